@@ -76,6 +76,7 @@ func (h *handler) logResult(ctx context.Context, scheduled ScheduledRun, result 
 	if scheduled.Late > 0 {
 		attrs = append(attrs, "late", scheduled.Late)
 	}
+	// made_up is the number of missed runs that this run replaces.
 	if scheduled.Coalesced > 0 {
 		attrs = append(attrs, "made_up", scheduled.Coalesced)
 	}
@@ -124,6 +125,7 @@ func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
 			continue
 		}
 		attrs := []any{"mode", t.modeName(), "cron", t.Schedule.Cron, "timezone", t.Schedule.Timezone}
+		// Log the first start after now, if there is one.
 		for _, due := range entry.Upcoming(a.Clock.Now().Add(time.Nanosecond), 1) {
 			attrs = append(attrs, "next", due.Start.Format(time.RFC3339), "next_utc", due.Start.UTC().Format(time.RFC3339))
 		}

@@ -13,9 +13,12 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
-// This file implements the audit log, an append-only table in which each row carries a hash
-// of itself and of the previous row. Each row has a kind, and a body whose format depends on
-// the kind. The tip is the last row.
+// This file implements the audit log, an append-only table in which each row carries a
+// hash of itself and of the previous row. Each row has a kind, and a body whose format
+// depends on the kind.
+//
+// The last row is called the tip. The head file, which is outside the database, also
+// records the end of the log, so that rows removed from the end are noticed; see head.go.
 
 // Kinds of audit log rows. The values are stored and hashed, so they must not change.
 const (
@@ -38,8 +41,8 @@ const (
 
 // row is a row of the audit log, which is stored in the SQL table "trail".
 type row struct {
-	Seq                     int64 // time of the row, in RFC 3339 format
-	At                      string
+	Seq                     int64  // sequence number, starting at 1
+	At                      string // time of the row, in RFC 3339 format
 	Kind, Target, Task, Run string // for saved plans, Run is the plan ID
 	RefSeq                  int64  // Seq of the row that this one refers to, or 0; SQL column "about"
 	Body                    []byte
@@ -132,16 +135,16 @@ func (r row) timestamp() time.Time {
 // row's sequence number. It is non-zero if the row was added, even if updating the head
 // file failed.
 func (l *Ledger) appendAndUpdateHead(ctx context.Context, op string, r row, value any) (int64, error) {
-	var id int64
+	var seq int64
 	err := l.update(ctx, op, func(w *writeTx) error {
 		var err error
-		id, err = w.appendJSON(r, value)
+		seq, err = w.appendJSON(r, value)
 		return err
 	})
 	if err != nil {
 		return 0, err
 	}
-	return id, l.updateHead(ctx)
+	return seq, l.updateHead(ctx)
 }
 
 // readBodies decodes the JSON bodies of a target's rows that match an SQL condition,

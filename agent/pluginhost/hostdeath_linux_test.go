@@ -2,25 +2,24 @@ package pluginhost
 
 import (
 	"bufio"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/mqhk/mqhk/internal/procgroup"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // These tests check what happens to a plugin and its descendants when their host, the
 // process that started the plugin, dies. The test binary runs itself as the host and as the
-// plugin; see TestMain in main_test.go. checkLeaks is defined in leaks_linux_test.go.
+// plugin; see TestMain in main_test.go. checkLeaks (leaks_linux_test.go) returns a base
+// directory for the plugins' sockets.
+
+// wellBehaved is the behaviour of a fake plugin that works normally.
+const wellBehaved = "nothing"
 
 // hostProcess is a plugin host running in a separate process.
 type hostProcess struct {
@@ -86,10 +85,11 @@ func waitUntil(t *testing.T, description string, cond func() bool) {
 	}
 }
 
-// Every host kills the plugins of dead hosts when it starts a plugin; this cleanup is
-// called a sweep. envNoSweep hides a test host's plugin from the sweeps of other
-// processes, so that only the mechanism under test can end it. The value "no signal" also
-// disables the parent-death signal.
+// When a host starts a plugin, it first kills the plugins that dead hosts left behind;
+// this cleanup is called a sweep. If the environment variable envNoSweep is set, the
+// sweeps of other processes leave a test host's plugin alone, so that only the mechanism
+// under test can end it. The value "no signal" also disables the parent-death signal,
+// which Linux sends to a process when its parent dies.
 const envNoSweep = "MQHK_TEST_ALONE"
 
 func init() {
@@ -113,7 +113,7 @@ func TestPluginDiesWithTheHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct{ name, plugin, mode string }{
-		{"lifeline", "nothing", "no signal"},
+		{"lifeline", wellBehaved, "no signal"},
 		{"signal", script, "signal"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -143,6 +143,7 @@ func (h hostProcess) scriptPID(t *testing.T) (pid int) {
 	t.Helper()
 	waitUntil(t, "the script runs", func() bool {
 		for _, child := range descendants(h.Process.Pid) {
+			// The host runs a plugin through file descriptor 4; see child_linux.go.
 			if strings.Contains(cmdline(child.pid), "/proc/self/fd/4") {
 				pid = child.pid
 			}
@@ -156,7 +157,7 @@ func (h hostProcess) scriptPID(t *testing.T) (pid int) {
 // that dead hosts left in base.
 func triggerSweep(t *testing.T, base string) {
 	t.Helper()
-	p, err := Start(t.Context(), fakeSource("nothing"), Settings{SocketBase: base})
+	p, err := Start(t.Context(), fakeSource(wellBehaved), Settings{SocketBase: base})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +189,7 @@ func TestNextStartSweeps(t *testing.T) {
 			// this machine may kill it.
 			var pids []int
 			waitUntil(t, "one sleeper runs", func() bool { pids = sleepers(); return len(pids) == 1 })
-			sleeping := openPidfd(t, pids[0])
+			sleeper := openPidfd(t, pids[0])
 			if !test.hostAlive {
 				host.kill()
 			}
@@ -206,17 +207,17 @@ func TestNextStartSweeps(t *testing.T) {
 					nextBase = ""
 				}
 			}
-			secondHost := startHost(t, nextBase, "nothing")
+			secondHost := startHost(t, nextBase, wellBehaved)
 			secondHost.pluginPID(t)
 			if test.hostAlive {
-				if exitsWithin(t, sleeping, 100*time.Millisecond) {
+				if exitsWithin(t, sleeper, 100*time.Millisecond) {
 					t.Error("the sleeper of a running host was killed")
 				}
 				if _, err := os.Stat(dirs[0]); err != nil {
 					t.Error(err)
 				}
 				host.kill()
-			} else if !exitsWithin(t, sleeping, time.Minute) {
+			} else if !exitsWithin(t, sleeper, time.Minute) {
 				t.Error("the sleeper is still running")
 			}
 			if _, err := os.Stat(dirs[0]); err == nil && !test.hostAlive {
@@ -226,74 +227,4 @@ func TestNextStartSweeps(t *testing.T) {
 			triggerSweep(t, base)
 		})
 	}
-}
-
-// The host adopts orphaned processes in order to kill those that plugins leave behind. A
-// daemon that one of the agent's own commands started, such as a queue manager, is
-// adopted too, but must survive.
-func TestCommandDaemonSurvives(t *testing.T) {
-	base := checkLeaks(t)
-	host := exec.Command(os.Args[0])
-	host.Env = append(os.Environ(), envSocketBase+"="+base,
-		envCommand+"=(setsid env -i sleep "+sleepArg+" </dev/null >/dev/null 2>&1 &)")
-	out, err := host.CombinedOutput()
-	// The host prints the errors of the command and of Stop; see runHostWithCommand.
-	if err != nil || string(out) != "<nil> <nil>\n" {
-		t.Fatalf("the host failed: %v: %s", err, out)
-	}
-	waitUntil(t, "the sleeper runs", func() bool { return len(sleepers()) > 0 })
-	pids := sleepers()
-	if len(pids) != 1 {
-		t.Errorf("surviving sleepers: %v, want one", pids)
-	}
-	for _, pid := range pids {
-		_ = unix.Kill(pid, unix.SIGKILL)
-	}
-}
-
-// Reaping adopted processes must not consume the exit status of a child that other code
-// is waiting for.
-func TestExitStatusIsNotStolen(t *testing.T) {
-	if os.Getenv(envSocketBase) == "" { // re-run in a separate process, because running commands changes global state
-		cmd := exec.Command(os.Args[0], "-test.run=^TestExitStatusIsNotStolen$")
-		cmd.Env = append(os.Environ(), envSocketBase+"="+checkLeaks(t))
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%v: %s", err, out)
-		}
-		return
-	}
-	base := checkLeaks(t)
-	done := make(chan struct{})
-	var workers sync.WaitGroup
-	for range 4 {
-		workers.Go(func() {
-			for n := 0; ; n++ {
-				select {
-				case <-done:
-					return
-				default:
-				}
-				// The orphans are adopted by this process and exit during its scans.
-				command := exec.CommandContext(t.Context(), "/bin/sh", "-c", "(setsid true &) ; (true &) ; exit 7")
-				procgroup.KillOnCancel(command)
-				err := command.Run()
-				if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 7 {
-					t.Errorf("command %d returned %v, want exit status 7", n, err)
-					return
-				}
-			}
-		})
-	}
-	for range testrun.Pick(3, 30) {
-		p, err := Start(t.Context(), fakeSource("nothing"), Settings{SocketBase: base})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := p.Stop(); err != nil {
-			t.Error(err)
-		}
-	}
-	close(done)
-	workers.Wait()
-	triggerSweep(t, base)
 }

@@ -25,7 +25,7 @@ func addComparison(d *document, g summary.Group) {
 	for from := 0; from < len(g.Plans); from += policiesPerTable {
 		d.addTable(comparisonTable(g, g.Plans[from:min(from+policiesPerTable, len(g.Plans))]))
 	}
-	if !noneManagesLog(g.Plans) {
+	if !noneManagesLog(g.Plans) { // plans without a log have no recovery rows to explain
 		d.addParagraph(plain(recoveryKindsNote))
 	}
 	d.addParagraph(plain("All plans use the same snapshot. They are alternatives, not consecutive steps."))
@@ -40,7 +40,8 @@ func comparisonTable(g summary.Group, plans []record.Target) table {
 		t.flexible = append(t.flexible, i+1)
 	}
 	t.rows = append(t.rows, metricRows(plans, noneManagesLog(g.Plans))...)
-	// The outlooks of an empty target supply only the names of the kinds of recovery.
+	// Add a row for each kind of recovery: its outlook, that is, whether it could start
+	// after the plan. The outlooks of an empty target supply only the names of the rows.
 	for i, kind := range outlooks(record.Target{}) {
 		if noneManagesLog(g.Plans) {
 			break

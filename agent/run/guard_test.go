@@ -167,7 +167,8 @@ func TestGuardRequiresCopy(t *testing.T) {
 	}
 }
 
-// Limits count the deletes of all rounds against the segments at the start of the run.
+// The limits apply to the total number of deletes in a run, even if the run plans several
+// times. max_percent is a percentage of the segments at the start of the run.
 func TestGuardLimits(t *testing.T) {
 	tests := []struct {
 		name     string
@@ -215,8 +216,8 @@ func snapshotOf(inventories ...recovery.Inventory) snapshot.Snapshot {
 var baseJournal = logtest.Journal{From: 1, To: 9, Restart: 6, Media: 3}
 
 // laterSnapshots returns, by case name, snapshots that might be taken after baseSnapshot.
-// If a snapshot cannot be a continuation of the same log, want is part of the reason;
-// otherwise want is empty.
+// If a snapshot cannot be a continuation of the same log, want is a substring of the
+// reason that is reported; otherwise want is empty.
 func laterSnapshots() map[string]struct {
 	later snapshot.Snapshot
 	want  string
@@ -233,16 +234,16 @@ func laterSnapshots() map[string]struct {
 		later snapshot.Snapshot
 		want  string
 	}{
-		"nothing changed":                {snapshotWith(baseJournal, noEdit), ""},
-		"the log moved forward":          {snapshotWith(logtest.Journal{From: 2, To: 11, Restart: 8, Media: 5}, noEdit), ""},
-		"the restart point moved back":   {snapshotWith(logtest.Journal{From: 1, To: 9, Restart: 5, Media: 3}, noEdit), "the restart point moved back"},
-		"the media point moved back":     {snapshotWith(logtest.Journal{From: 1, To: 9, Restart: 6, Media: 2}, noEdit), "the media point moved back"},
-		"the journal is another one":     {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "QMORDERS/OTHER" }), "the identity of ORDERS has changed"},
-		"the journal is unknown":         {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "" }), "the identity of ORDERS has changed"},
-		"another queue manager responds": {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.QueueManager = "STOCK" }), "STOCK responded instead of ORDERS"},
-		"one more queue manager":         {snapshotOf(baseJournal.Inventory(), baseJournal.Inventory()), "number of queue managers"},
-		"no queue manager":               {snapshotOf(), "number of queue managers"},
-		"the queue manager restarted":    {restarted, "was restarted"},
+		"nothing changed":                   {snapshotWith(baseJournal, noEdit), ""},
+		"the log moved forward":             {snapshotWith(logtest.Journal{From: 2, To: 11, Restart: 8, Media: 5}, noEdit), ""},
+		"the restart point moved back":      {snapshotWith(logtest.Journal{From: 1, To: 9, Restart: 5, Media: 3}, noEdit), "the restart point moved back"},
+		"the media point moved back":        {snapshotWith(logtest.Journal{From: 1, To: 9, Restart: 6, Media: 2}, noEdit), "the media point moved back"},
+		"the journal was recreated":         {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "QMORDERS/OTHER" }), "the identity of ORDERS has changed"},
+		"the journal's identity is unknown": {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "" }), "the identity of ORDERS has changed"},
+		"another queue manager responds":    {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.QueueManager = "STOCK" }), "STOCK responded instead of ORDERS"},
+		"one more queue manager":            {snapshotOf(baseJournal.Inventory(), baseJournal.Inventory()), "number of queue managers"},
+		"no queue manager":                  {snapshotOf(), "number of queue managers"},
+		"the queue manager restarted":       {restarted, "was restarted"},
 	}
 }
 
@@ -327,8 +328,12 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 		}},
 		{"a recovery point went back", finding.RunStopped, func(_ *journalFixture, d *faultyDialer) {
 			d.editResponse = func(q mq.Query, response mq.Response) mq.Response {
-				if q.Language == mq.UsrSpc { // the user space AMQJRNINF holds the restart point; set it to receiver AMQA000000 and an early time
-					response.Body = slices.Concat(response.Body[:4], ebcdicDigits("000000"), response.Body[10:20], ebcdicDigits("20260601080000000"))
+				// The user space AMQJRNINF holds a recovery point: a receiver name and a library
+				// of ten characters each, then a time. Change the receiver to AMQA000000 and
+				// set an early time.
+				if q.Language == mq.UsrSpc {
+					namePrefix, library := response.Body[:len("AMQA")], response.Body[10:20]
+					response.Body = slices.Concat(namePrefix, ebcdicDigits("000000"), library, ebcdicDigits("20260601080000000"))
 				}
 				return response
 			}

@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// This file checks during planning whether the task's store can take the copies, and
-// adjusts the plan if the store is unusable or external.
+// This file checks during planning whether the task's store can take the copies. It
+// adjusts the plan if the store is unusable, or if it is external, which means that the
+// operator's own backup software makes the copies.
 
 // localLogPath returns the local path of the log that a plan archives, or "" if the log
 // is remote or nothing is archived.
@@ -51,8 +52,8 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	return nil
 }
 
-// checkStore returns why a store would reject copies of a log, as far as that can be
-// known in advance.
+// checkStore returns an error if it is known in advance that the named store would reject
+// copies of the log at logPath.
 func (r *runner) checkStore(name, logPath string) error {
 	if backend, ok := r.Backends[name].(store.Local); ok {
 		return backend.CheckLog(logPath)
@@ -85,9 +86,9 @@ func (a *applier) skipArchivesWithoutStore(plan plugins.Plan) []plugins.Action {
 	return others
 }
 
-// blockedByArchives returns the number and size of the deletes that depend, directly or
-// indirectly, on an archive action.
-func blockedByArchives(plan plugins.Plan) (segments int, bytes int64) {
+// deletesAwaitingArchive returns the number and size of the segments whose delete action
+// depends, directly or indirectly, on an archive action.
+func blockedByArchives /*rename:blockedByArchives:deletesAwaitingArchive*/ (plan plugins.Plan) (segments int, bytes int64) {
 	sizes := make(map[recovery.SegmentID]int64)
 	for _, manager := range plan.Decision.Managers {
 		for _, s := range manager.Inventory.Segments {
@@ -113,9 +114,9 @@ func blockedByArchives(plan plugins.Plan) (segments int, bytes int64) {
 // saved.
 const externalStore = "external"
 
-// retainForExternalStore removes from a plan the actions on the segments that it would
-// archive, and the actions that depend on those. The segments are retained until the
-// operator's backup has saved them.
+// retainForExternalStore changes a plan so that the segments that it would archive are
+// retained until the operator's backup has saved them. It removes the actions on those
+// segments, and all actions that depend on a removed action.
 func retainForExternalStore(j job, plan *plugins.Plan) {
 	retained := make(map[recovery.SegmentID]bool)
 	for m := range plan.Decision.Managers {
@@ -136,9 +137,9 @@ func retainForExternalStore(j job, plan *plugins.Plan) {
 		j.target.Name, j.target.Platform.CountSegments(len(retained)), j.task.Store))
 }
 
-// retainUnsavedSegments changes to HoldBack the verdicts of the segments that would be
-// archived and deleted. If segments must be deleted oldest first, it does the same for
-// the newer ones. It adds all these segments to retained.
+// retainUnsavedSegments changes the verdict ArchiveDelete to HoldBack, which keeps a
+// segment for now. If segments must be deleted oldest first, it also holds back the
+// deletes of all newer segments. It adds all these segments to retained.
 func retainUnsavedSegments(store string, manager *recovery.ManagerDecision, retained map[recovery.SegmentID]bool) {
 	var firstRetained recovery.SegmentID
 	manager.Verdicts = slices.Clone(manager.Verdicts)
@@ -156,7 +157,9 @@ func retainUnsavedSegments(store string, manager *recovery.ManagerDecision, reta
 			retained[id] = true
 		}
 	}
-	if firstRetained.Name != "" { // all required segments now stay on the system, so predict the recoveries again
+	// Outlook says which recoveries are possible after the plan. All required segments now
+	// stay on the system, so compute it again with the zero rule, which deletes nothing.
+	if firstRetained.Name != "" {
 		manager.Outlook = recovery.Decide([]recovery.Inventory{manager.Inventory}, recovery.RetentionRule{}).Managers[0].Outlook
 	}
 }

@@ -19,9 +19,9 @@ type NoteRequest struct {
 	Target   string
 	Kind     ledger.NoteKind
 	Member   string // limits the note to one member of a queue-sharing group
-	Segment  string
-	Position string
-	Text     string
+	Segment  string // name of the receiver or extent that the note refers to
+	Position string // log position that the note refers to, such as an RBA on z/OS
+	Text     string // the operator's comment
 }
 
 // Note describes a note: an operator's entry in the ledger about an event outside mqhk,
@@ -48,9 +48,12 @@ type NoteEnd struct {
 }
 
 func newNote(n ledger.Note, zone *time.Location) Note {
-	note := Note{n.ID, n.Target, string(n.Kind), n.Library, n.Segment, n.Position, n.Text, n.By, n.At.In(zone), nil}
+	note := Note{
+		ID: n.ID, Target: n.Target, Kind: string(n.Kind), Library: n.Library, Segment: n.Segment,
+		Position: n.Position, Text: n.Text, By: n.By, At: n.At.In(zone),
+	}
 	if !n.Ended.At.IsZero() {
-		note.Ended = &NoteEnd{n.Ended.At, n.Ended.By, n.Ended.Text}
+		note.Ended = &NoteEnd{At: n.Ended.At, By: n.Ended.By, Text: n.Ended.Text}
 	}
 	return note
 }
@@ -104,6 +107,8 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 		}
 		result.Notes = append(result.Notes, newNote(note, n.At.Location()))
 	}
+	// Warn the operator if the note may not have the intended effect, for example because
+	// it names a segment that the target does not have.
 	var check entryCheck
 	if !resolved.PerMember {
 		retainsLog := request.Kind == ledger.DataBackup || request.Kind == ledger.Replayed

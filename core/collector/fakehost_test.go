@@ -26,9 +26,10 @@ var (
 // fakeHost is a temporary directory tree that holds a queue manager's files and fake MQ
 // commands, against which tests run the collector's shell script.
 type fakeHost struct {
-	t *testing.T
-	// MQ's data root, the directory of the fake commands, and the script's output file
-	root, bin, out     string
+	t                  *testing.T
+	root               string // MQ's data root, normally /var/mqm
+	bin                string // directory of the fake commands
+	out                string // the script's output file
 	manager, data, log string // the queue manager's name, data directory and log directory (including "active")
 	path               string // PATH of the script
 	timeoutSeconds     int    // timeout per command; 0 for the script's default
@@ -222,7 +223,7 @@ func (h *fakeHost) wantLogDir(dir string) map[string]string {
 func fileOwner(t *testing.T, info fs.FileInfo) string {
 	t.Helper()
 	user, group := ownerIDs(info)
-	name := func(database, id string) string {
+	lookUpName := func(database, id string) string {
 		out, err := exec.Command("getent", database, id).Output()
 		if err != nil {
 			return id
@@ -230,7 +231,7 @@ func fileOwner(t *testing.T, info fs.FileInfo) string {
 		name, _, _ := strings.Cut(string(out), ":")
 		return name
 	}
-	return name("passwd", user) + ":" + name("group", group)
+	return lookUpName("passwd", user) + ":" + lookUpName("group", group)
 }
 
 // parseLogDir returns the fields of a LOGDIR response by file name.

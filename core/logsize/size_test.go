@@ -13,9 +13,12 @@ import (
 )
 
 // Puts, media images and checkpoints use the expected number of log bytes. The expected
-// values were calculated by hand from IBM's table in "Calculating the size of the log". A
-// put costs 750 bytes plus the message length, and 300 more per segment if the message is
-// split.
+// values were calculated by hand from IBM's table in "Calculating the size of the log".
+//
+// A put costs 750 bytes plus the message length. A message longer than 15,700 bytes
+// (261,844 since MQ 9) is logged in parts, which IBM calls segments, and each part costs
+// 300 bytes more. An image costs 800 bytes plus its data, and 300 per part of 260,000
+// bytes. A checkpoint costs 750 bytes plus 200 per active unit of work.
 func TestOverhead(t *testing.T) {
 	for _, c := range []struct {
 		release string
@@ -29,7 +32,7 @@ func TestOverhead(t *testing.T) {
 		{"5.3", 100_000, 102_850},           // seven segments
 		{"9.4.0", 100_000, 100_750},
 		{"9.4.0", 300_000, 301_350},
-		{"", 300_000, 301_350},
+		{"", 300_000, 301_350}, // an unknown release is treated as the newest
 	} {
 		if got := logsize.OverheadOf(c.release).PutBytes(c.length); got != c.want {
 			t.Errorf("%s: a put of %d bytes takes %d, want %d", c.release, c.length, got, c.want)
@@ -49,27 +52,29 @@ func TestOverhead(t *testing.T) {
 
 // Check accepts exactly the file counts and sizes that a release allows.
 func TestLimits(t *testing.T) {
+	// pages is the size of a log file (LogFilePages); primary and secondary are numbers of
+	// files.
 	for _, c := range []struct {
 		release                   string
 		windows, linear           bool
 		primary, secondary, pages int
 		ok                        bool
 	}{
-		{"9.4.0", false, false, 3, 2, 4096, true},
-		{"9.4.0", false, true, 510, 1, 65535, true},
-		{"9.4.0", false, true, 510, 2, 65535, false}, // more than 511 files in total
-		{"9.4.0", false, false, 2, 509, 64, true},
-		{"9.4.0", false, false, 2, 510, 64, false},
-		{"9.4.0", false, false, 1, 5, 64, false},
-		{"9.4.0", false, false, 5, 0, 64, false},
-		{"9.4.0", false, false, 3, 2, 65536, false},
-		{"7.5", true, false, 254, 1, 32, true},
-		{"7.5", true, false, 254, 2, 32, false},
-		{"7.5", true, false, 2, 253, 31, false},
-		{"5.3", false, false, 60, 3, 1024, true},
-		{"5.3", false, false, 60, 4, 1024, false},  // more than 63 files in total
-		{"5.3", false, true, 600, 400, 1024, true}, // the limit applies only to circular logs
-		{"6.0", true, false, 3, 2, 16385, false},
+		{release: "9.4.0", primary: 3, secondary: 2, pages: 4096, ok: true},
+		{release: "9.4.0", linear: true, primary: 510, secondary: 1, pages: 65535, ok: true},
+		{release: "9.4.0", linear: true, primary: 510, secondary: 2, pages: 65535}, // more than 511 files in total
+		{release: "9.4.0", primary: 2, secondary: 509, pages: 64, ok: true},
+		{release: "9.4.0", primary: 2, secondary: 510, pages: 64},  // more than 511 files in total
+		{release: "9.4.0", primary: 1, secondary: 5, pages: 64},    // too few primary files
+		{release: "9.4.0", primary: 5, secondary: 0, pages: 64},    // too few secondary files
+		{release: "9.4.0", primary: 3, secondary: 2, pages: 65536}, // too many pages
+		{release: "7.5", windows: true, primary: 254, secondary: 1, pages: 32, ok: true},
+		{release: "7.5", windows: true, primary: 254, secondary: 2, pages: 32}, // more than 255 files in total
+		{release: "7.5", windows: true, primary: 2, secondary: 253, pages: 31}, // too few pages
+		{release: "5.3", primary: 60, secondary: 3, pages: 1024, ok: true},
+		{release: "5.3", primary: 60, secondary: 4, pages: 1024},                            // more than 63 files in total
+		{release: "5.3", linear: true, primary: 600, secondary: 400, pages: 1024, ok: true}, // the limit applies only to circular logs
+		{release: "6.0", windows: true, primary: 3, secondary: 2, pages: 16385},             // too many pages
 	} {
 		err := logsize.LimitsOf(c.release, c.windows).Check(c.linear, c.primary, c.secondary, c.pages)
 		if c.ok != (err == nil) || err != nil && !errors.Is(err, logsize.ErrLimits) {
@@ -94,7 +99,9 @@ func TestLimits(t *testing.T) {
 //	restart span: (60 + 500 + 1) x 45,590 + 4950  = 25,580,940 bytes
 //	active log:   2 x (60 + 1) x 45,590           = 5,561,980 bytes
 //
-// The restart span is the log that a restart may read. size.go has the formulas.
+// 45,590 is the sum of the first two lines. The longest unit of work takes 60 s, and a
+// checkpoint takes 4950 bytes. The restart span is the log that a restart may read.
+// size.go has the formulas.
 var office = logsize.Workload{Puts: 10, Gets: 10, MessageLength: 2048, LongestUnitOfWork: time.Minute}
 
 // bank is a heavy workload, with long units of work and a peak of three times its typical
@@ -111,13 +118,16 @@ func modified(l logsize.Workload, change func(*logsize.Workload)) logsize.Worklo
 	return l
 }
 
-// Calculate agrees with the calculations above. In the comments, "+1" is the extra file
-// that is needed because the restart span starts in the middle of a file.
+// Calculate agrees with the calculations for office and bank above. Each case gives the
+// workload; the expected pages per file and numbers of primary and secondary files; and
+// the expected peak rate, restart span and active log size in bytes. In the comments,
+// "+1" is the extra file that is needed because the restart span starts in the middle of
+// a file.
 func TestWorkedExamples(t *testing.T) {
 	for name, c := range map[string]struct {
-		load                      logsize.Workload
-		pages, primary, secondary int
-		peak, span, need          int64
+		load                                  logsize.Workload
+		pages, primary, secondary             int
+		peakRate, restartSpan, activeLogBytes int64
 	}{
 		// 25.6 MB needs 2+1 files of 16 MiB, which the defaults cover.
 		"office": {office, 4096, 3, 2, 45_590, 25_580_940, 25_580_940},
@@ -140,9 +150,10 @@ func TestWorkedExamples(t *testing.T) {
 			if s.FilePages != c.pages || s.Primary != c.primary || s.Secondary != c.secondary {
 				t.Errorf("LogFilePages %d, %d and %d files; want %d, %d and %d", s.FilePages, s.Primary, s.Secondary, c.pages, c.primary, c.secondary)
 			}
-			if s.PeakRate != c.peak || s.RestartSpan != c.span || s.ActiveLogBytes != c.need {
-				t.Errorf("peak %d, span %d, need %d; want %d, %d, %d", s.PeakRate, s.RestartSpan, s.ActiveLogBytes, c.peak, c.span, c.need)
+			if s.PeakRate != c.peakRate || s.RestartSpan != c.restartSpan || s.ActiveLogBytes != c.activeLogBytes {
+				t.Errorf("peak %d, span %d, need %d; want %d, %d, %d", s.PeakRate, s.RestartSpan, s.ActiveLogBytes, c.peakRate, c.restartSpan, c.activeLogBytes)
 			}
+			// Each file has two pages of overhead.
 			if want := int64(c.primary+c.secondary) * int64(c.pages+2) * 4096; s.FileSystemBytes != want {
 				t.Errorf("file system of %d bytes, want %d", s.FileSystemBytes, want)
 			}
@@ -166,6 +177,8 @@ func TestLinearLogIncludesMediaImages(t *testing.T) {
 	if s.AverageRate != 46_369 || s.PeakRate != 45_590 || s.RestartSpan != 25_580_940+2_802_100 {
 		t.Errorf("average %d, peak %d, span %d", s.AverageRate, s.PeakRate, s.RestartSpan)
 	}
+	// The 30.02 extents are rounded up and one is added. The other two files are the
+	// secondary files. Each file has 4096 + 2 pages of 4096 bytes.
 	if s.Files != 32+2 || s.FileSystemBytes != 34*4098*4096 {
 		t.Errorf("%d files of %d bytes together", s.Files, s.FileSystemBytes)
 	}
@@ -197,7 +210,8 @@ func TestInvalidLoad(t *testing.T) {
 	}
 }
 
-// Every step of the explanation has all its fields and no formatting error.
+// Calculate explains its result as a list of steps. Every step has all its fields, and
+// none contains a formatting error ("%!").
 func TestStepsAreComplete(t *testing.T) {
 	s, err := logsize.Calculate(modified(bank, func(l *logsize.Workload) { l.Linear, l.QueueDepth, l.ImageInterval = true, 10, time.Hour }))
 	if err != nil {
@@ -215,12 +229,12 @@ func TestStepsAreComplete(t *testing.T) {
 func TestAnyLoad(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate := rapid.Float64Range(-1, 1e10)
-		d := rapid.Int64Range(-1, 1<<62)
+		nanoseconds := rapid.Int64Range(-1, 1<<62)
 		l := logsize.Workload{
 			Puts: rate.Draw(t, "puts"), Gets: rate.Draw(t, "gets"), CommitsPerSecond: rate.Draw(t, "units"), PeakFactor: rapid.Float64Range(0, 1e10).Draw(t, "burst"),
 			MessageLength: rapid.Int64Range(0, 1<<40).Draw(t, "length"), QueueDepth: rapid.Int64Range(0, 1<<40).Draw(t, "depth"),
-			LongestUnitOfWork: time.Duration(d.Draw(t, "longest")), CheckpointInterval: time.Duration(d.Draw(t, "checkpoint")),
-			ImageInterval: time.Duration(d.Draw(t, "images")), ExtentRetention: time.Duration(d.Draw(t, "keep")),
+			LongestUnitOfWork: time.Duration(nanoseconds.Draw(t, "longest")), CheckpointInterval: time.Duration(nanoseconds.Draw(t, "checkpoint")),
+			ImageInterval: time.Duration(nanoseconds.Draw(t, "images")), ExtentRetention: time.Duration(nanoseconds.Draw(t, "keep")),
 			Linear: rapid.Bool().Draw(t, "linear"), Release: rapid.SampledFrom([]string{"5.3", "8.0", "9.4.0"}).Draw(t, "release"),
 		}
 		s, err := logsize.Calculate(l)

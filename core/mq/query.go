@@ -11,8 +11,9 @@ import (
 // Language identifies the syntax of a query and the component that serves it.
 type Language string
 
-// Query languages, in three groups. The first group is served by the target system, the
-// second reads the target's storage, and the third is served by the agent.
+// Query languages, in three groups that are separated by blank lines. The first group is
+// served by the target system, the second reads the target's storage, and the third is
+// served by the agent.
 const (
 	MQSC   Language = "MQSC"   // queue manager commands
 	CL     Language = "CL"     // IBM i control language
@@ -110,6 +111,8 @@ func (e *QueryError) Error() string {
 	return fmt.Sprintf("failed: %s: %s", e.Query, FirstMessage(e.Body))
 }
 
+// amqMessageLine matches a line that holds an MQ message, such as "AMQ8146E: IBM MQ queue
+// manager not available.", and captures it without surrounding blanks.
 var amqMessageLine = regexp.MustCompile(`(?m)^[ \t]*(AMQ[0-9]{4}[A-Z]?:[^\r\n]*?)[ \t]*\r?$`)
 
 // FirstMessage returns the first AMQ message in body, skipping any banner. If there is
@@ -144,8 +147,8 @@ func FirstLine(body []byte) string {
 	return string(body)
 }
 
-// QMStatusSuffix ends the description of a recovery point's source if the point was read
-// from the response to DISPLAY QMSTATUS.
+// QMStatusSuffix ends the text that says where a recovery point was read, if it was read
+// from DISPLAY QMSTATUS, as in "RECLOG of DISPLAY QMSTATUS".
 const QMStatusSuffix = " of DISPLAY QMSTATUS"
 
 // UnavailablePattern matches the runmqsc messages for a queue manager that is not running

@@ -15,9 +15,11 @@ func parseSelections(text string) []mq.Selection {
 	return mq.Query{Language: mq.History, Text: text}.Selections()
 }
 
-// allSelectors is a HISTORY query that uses every selector. It asks for samples, the
-// measurements that earlier runs recorded. Each word after "samples" has the form
-// kind:selector[:argument]; see [mq.Selector].
+// allSelectors is the text of a HISTORY query that uses every selector. It asks for
+// samples, the measurements that earlier runs recorded. Each word after "samples" has the
+// form kind:selector[:argument]. For example, "smds-used:of:APPSTR1/QMA1" selects the
+// samples of kind smds-used for structure APPSTR1 and member QMA1, which are stored in
+// the fields Library and Segment. See [mq.Selector].
 const allSelectors = "samples smds-used:largest smds-extents:before:2026-05-28T00:00:00Z structure-used:all smds-used:of:APPSTR1/QMA1 backup-size:of:APPSTR1/"
 
 // SamplesQuery formats selections, and Query.Selections parses them back regardless of

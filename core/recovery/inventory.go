@@ -64,11 +64,11 @@ func ParseState(name string) State {
 // system.
 func (s State) Readable() bool { return s == Current || s == Online || s == Saved }
 
-// Segment is one receiver, extent or log data set. Copies of the same entries are
-// adjacent in an inventory and have the same From and To.
+// Segment is one receiver, extent or log data set. On z/OS, MQ can write each log twice;
+// the two data sets are then adjacent in an inventory and have the same From and To.
 type Segment struct {
 	ID            SegmentID
-	From, To      Position // first and last entry
+	From, To      Position // first and last log entry
 	Bytes         int64    // size on the system; 0 when unknown or absent
 	State         State
 	Opened        string    // time of the first entry on the system's clock; for display only
@@ -85,7 +85,7 @@ const (
 	RangeUnknown RangeKind = iota
 	Restart                // restart of the queue manager after a failure
 	Media                  // media recovery of damaged objects
-	Published              // the older of Restart and Media, which is all that IBM i's AMQJRNINF file reports
+	Published              // the older of the Restart and Media points; MQ's AMQJRNINF object on IBM i reports only this
 	UnitOfWork             // the oldest unfinished transaction
 	PageSet                // recovery of a z/OS page set
 	Structure              // recovery of a z/OS coupling facility structure
@@ -131,7 +131,7 @@ type RequiredRange struct {
 type Copy struct {
 	Segment        SegmentID
 	Store          string
-	Opened, Closed string // attach and detach time on the system's clock
+	Opened, Closed string // when writing to the segment began and ended, on the system's clock
 	From, To       string // first and last entry in the platform's numbering; empty if unknown
 	Bytes          int64
 	SHA256         string
@@ -142,8 +142,8 @@ type Copy struct {
 // Remover says who removes the segments of a log.
 type Remover uint8
 
-// Removers. With the zero value, ByHousekeeper, segments remain until mqhk or an operator
-// deletes them.
+// Removers. With the zero value, ByHousekeeper, segments remain until mqhk (the
+// housekeeper) or an operator deletes them. "Manager" means the queue manager.
 const (
 	ByHousekeeper         Remover = iota
 	ByManager                     // only the queue manager removes or reuses them (LogManagement=Automatic, REPLICATED)
@@ -154,12 +154,12 @@ const (
 // core/observe. Segments are in write order, oldest first, with gaps as Absent segments.
 type Inventory struct {
 	QueueManager    string
-	SegmentKind     SegmentKind // selects the finding codes; not sent over the plugin protocol
-	Incarnation     string      // changes when the log is recreated; recovery points never move back while it stays the same
+	SegmentKind     SegmentKind // selects finding codes such as extent-missing; not sent over the plugin protocol
+	Incarnation     string      // identifies the log and changes when it is recreated; until then, recovery points never move back
 	Observed        time.Time   // time of the snapshot; ages are relative to it
 	Ordered         bool        // segments must be deleted oldest first (journal receivers)
 	Remover         Remover
-	WeakestStrategy Strategy // a weaker strategy only reports what it would delete; NoStrategy allows all
+	WeakestStrategy Strategy // the weakest that may delete here; weaker ones only report. NoStrategy means no restriction
 	Segments        []Segment
 	Required        []RequiredRange
 	Copies          []Copy
@@ -184,7 +184,7 @@ type RetentionRule struct {
 	MinAge     time.Duration // how long a segment must have been unneeded
 	Unsaved    Unsaved       // handling of unneeded segments that were never saved
 	MaxDeletes int           // maximum deletions per run; 0 means no limit
-	MaxPercent int           // maximum percentage of the segments on the system deleted per run; 0 means no limit
+	MaxPercent int           // delete nothing if a higher percentage of the segments on the system is eligible; 0 means no limit
 	// TrustErrorLog accepts recovery points that are known only from the error log.
 	TrustErrorLog bool
 }

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 
@@ -13,18 +12,24 @@ import (
 )
 
 // oracle is an independent, brute-force implementation of Decide. The property test in
-// this file compares the two on random inventories and rules. Functions named draw...
-// generate that random input with package rapid; their labels only identify the values in
-// its output.
+// this file compares the two on random inventories and rules, which generators_test.go
+// provides.
+//
+// Its methods take the index i of a segment, oldest first. A range is a [RequiredRange]:
+// it extends from its From position to the end of the log. Several methods take a
+// function, wanted, that selects the kinds of range to consider. inventory.go defines the
+// kinds, the states and the strategies.
 type oracle struct {
 	Inventory
 	RetentionRule
 }
 
+// isPresent reports whether segment i is on the system and has held log data.
 func (o oracle) isPresent(i int) bool {
 	return !slices.Contains([]State{Absent, Empty, Reuse}, o.Segments[i].State)
 }
 
+// hasCopy reports whether a store has a verified copy of segment i.
 func (o oracle) hasCopy(i int) bool {
 	return slices.ContainsFunc(o.Copies, func(c Copy) bool { return c.Verified && c.Segment == o.Segments[i].ID })
 }
@@ -48,13 +53,15 @@ func (o oracle) keepsKind(kind RangeKind) bool {
 	return true
 }
 
-func (o oracle) hasKind(kind RangeKind) bool {
+// hasRange reports whether the inventory has a range of the given kind.
+func (o oracle) hasRange(kind RangeKind) bool {
 	return slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == kind })
 }
 
-// isNeeded reports whether any recovery reads segment i.
+// isNeeded reports whether any recovery reads segment i. Fast-startup can run without a
+// known media recovery point; media recovery may then need every segment.
 func (o oracle) isNeeded(i int) bool {
-	mediaPointUnknown := o.Strategy == FastStartup && !o.hasKind(Media) && !o.hasKind(Published)
+	mediaPointUnknown := o.Strategy == FastStartup && !o.hasRange(Media) && !o.hasRange(Published)
 	return mediaPointUnknown || o.isCovered(i, func(kind RangeKind) bool { return kind != Hold })
 }
 
@@ -79,51 +86,52 @@ func (o oracle) isCoveredOrCurrent(i int, wanted func(RangeKind) bool) bool {
 	return o.isCovered(i, wanted)
 }
 
-// isValid reports whether the required recovery points are known and every recovery is
-// possible.
+// isValid reports whether the inventory allows any action: it is consistent, has no
+// critical finding, has the recovery points that the strategy requires, and every
+// recovery is possible.
 func (o oracle) isValid() bool {
 	currentCount := 0
 	for i, s := range o.Segments {
 		if s.State == Current {
 			currentCount++
 		} else if currentCount > 0 && s.State != Empty && s.State != Reuse {
-			return false
+			return false // only unused segments may follow the current one
 		}
 		readable := s.State == Current || s.State == Online || s.State == Saved
 		if s.State == Empty || s.State == Reuse || readable || !o.isNeeded(i) {
 			continue
 		}
 		if !o.hasCopy(i) || o.mustBeOnSystem(i) {
-			return false
+			return false // a recovery needs the segment and cannot read it
 		}
 	}
 	for _, n := range o.Required {
+		// A recovery must not start before the oldest segment, and its recovery point
+		// must come from a trusted source.
 		if n.Kind != Hold && n.From < o.Segments[0].From || n.FromErrorLog && !o.TrustErrorLog {
 			return false
 		}
 	}
 	critical := slices.ContainsFunc(o.Findings, func(f finding.Finding) bool { return f.Severity == finding.Critical })
-	hasBothPoints := o.hasKind(Published) || o.hasKind(Restart) && o.hasKind(Media)
-	hasPoints := hasBothPoints && (o.Strategy == Conservative || o.Strategy == Aggressive) || o.Strategy == FastStartup && o.hasKind(Restart)
+	// A Published range is the older of the two recovery points, so it can stand for
+	// both.
+	hasBothPoints := o.hasRange(Published) || o.hasRange(Restart) && o.hasRange(Media)
+	hasPoints := hasBothPoints && (o.Strategy == Conservative || o.Strategy == Aggressive) || o.Strategy == FastStartup && o.hasRange(Restart)
 	return currentCount == 1 && !critical && hasPoints
 }
 
-// verdict returns Delete, ArchiveDelete or Keep for segment i, ignoring order and limits.
+// verdict returns Delete, ArchiveDelete or Keep for segment i. It ignores that segments
+// may have to be deleted oldest first, and the limits MaxDeletes and MaxPercent; plan
+// applies those.
 func (o oracle) verdict(i int) VerdictKind {
 	s := o.Segments[i]
-	newerUnkept, newer := 0, 0
-	for j := i + 1; j < len(o.Segments); j++ {
-		if o.isPresent(j) {
-			newer++
-			if !o.isKept(j) {
-				newerUnkept++
-			}
-		}
-	}
+	newer, newerUnkept := o.countNewer(i)
 	oldEnough := o.MinAge == 0 || !s.UnneededSince.IsZero() && !s.UnneededSince.Add(o.MinAge).After(o.Observed)
 	switch {
 	case !o.isPresent(i) || o.isKept(i) || newerUnkept < o.Margin || newer < o.KeepNewest:
-	case s.State == StateUnknown || s.Pin != "" || !oldEnough:
+		return Keep
+	case s.State == StateUnknown || s.Pin != "" || !oldEnough: // Pin: the platform still needs it
+		return Keep
 	case o.hasCopy(i):
 		return Delete
 	case o.isNeeded(i):
@@ -136,6 +144,20 @@ func (o oracle) verdict(i int) VerdictKind {
 	return Keep
 }
 
+// countNewer returns the number of present segments that are newer than segment i, and
+// how many of those the strategy does not keep.
+func (o oracle) countNewer(i int) (newer, newerUnkept int) {
+	for j := i + 1; j < len(o.Segments); j++ {
+		if o.isPresent(j) {
+			newer++
+			if !o.isKept(j) {
+				newerUnkept++
+			}
+		}
+	}
+	return newer, newerUnkept
+}
+
 // awaitsNotify reports whether the queue manager keeps segment i until it is notified
 // that the segment is archived.
 func (o oracle) awaitsNotify(i int) bool {
@@ -146,50 +168,45 @@ func (o oracle) awaitsNotify(i int) bool {
 // shouldNotify reports whether this run tells the queue manager that segment i is
 // archived.
 func (o oracle) shouldNotify(i int) bool {
-	older := 0
+	olderNotified := 0
 	for j := range i {
 		if o.awaitsNotify(j) && o.mayBeRemoved(j) {
-			older++
+			olderNotified++
 		}
 	}
-	return o.awaitsNotify(i) && o.mayBeRemoved(i) && (o.MaxDeletes == 0 || older < o.MaxDeletes)
+	return o.awaitsNotify(i) && o.mayBeRemoved(i) && (o.MaxDeletes == 0 || olderNotified < o.MaxDeletes)
 }
 
-// mayBeRemoved reports whether holds, replays and the rule's counts and ages allow the
-// queue manager to remove segment i.
+// mayBeRemoved reports whether the queue manager may be allowed to remove segment i: no
+// hold or backup queue manager (Replay) needs it, and Margin, KeepNewest and MinAge
+// permit it.
 func (o oracle) mayBeRemoved(i int) bool {
-	newerUnkept, newer := 0, 0
-	for j := i + 1; j < len(o.Segments); j++ {
-		if o.isPresent(j) {
-			newer++
-			if !o.isKept(j) {
-				newerUnkept++
-			}
-		}
-	}
+	newer, newerUnkept := o.countNewer(i)
 	age := o.Observed.Sub(o.Segments[i].UnneededSince)
 	return !o.isCovered(i, func(k RangeKind) bool { return k == Hold || k == Replay }) &&
 		(o.Margin == 0 || !o.isKept(i) && newerUnkept >= o.Margin) && newer >= o.KeepNewest &&
 		(o.MinAge == 0 || !o.Segments[i].UnneededSince.IsZero() && age >= o.MinAge)
 }
 
-// needsExternalCopy reports whether segment i must be copied because the queue manager
-// may remove it although a backup, a replay or a hold needs it.
-func (o oracle) needsExternalCopy(i int) bool {
-	isExternal := func(k RangeKind) bool { return slices.Contains([]RangeKind{DataBackup, RecoverySet, Replay, Hold}, k) }
+// needsProtectiveCopy reports whether segment i must be copied to a store because the
+// queue manager may remove it although a backup, a replay or a hold needs it. The queue
+// manager does not know about those.
+func (o oracle) needsProtectiveCopy(i int) bool {
+	unknownToManager := func(k RangeKind) bool { return slices.Contains([]RangeKind{DataBackup, RecoverySet, Replay, Hold}, k) }
 	beforeCurrent := slices.ContainsFunc(o.Segments[i+1:], func(s Segment) bool { return s.State == Current })
 	complete := o.Segments[i].State == Online || o.Segments[i].State == Saved
 	// With a restart point from the error log, only older segments are known to be
 	// complete.
 	maybeIncomplete := slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == Restart && n.FromErrorLog && n.From <= o.Segments[i].To })
-	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.hasCopy(i) && o.isCovered(i, isExternal) && o.isValid()
+	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.hasCopy(i) && o.isCovered(i, unknownToManager) && o.isValid()
 }
 
 // plan returns the verdicts of all segments.
 func (o oracle) plan() []VerdictKind {
 	plan := make([]VerdictKind, len(o.Segments))
-	if !o.isValid() || o.Remover != ByHousekeeper || o.WeakestStrategy != NoStrategy && o.Strategy > o.WeakestStrategy {
-		return plan
+	reportOnly := o.WeakestStrategy != NoStrategy && o.Strategy > o.WeakestStrategy
+	if !o.isValid() || o.Remover != ByHousekeeper || reportOnly {
+		return plan // Keep, the zero value, for every segment
 	}
 	eligible, present, olderKept := 0, 0, false
 	for i := range plan {
@@ -204,18 +221,20 @@ func (o oracle) plan() []VerdictKind {
 			olderKept = true
 		}
 	}
-	limit := eligible
+	// MaxDeletes limits the deletes to the oldest segments. Exceeding MaxPercent cancels
+	// all of them.
+	deletesLeft := eligible
 	if o.MaxDeletes > 0 {
-		limit = min(limit, o.MaxDeletes)
+		deletesLeft = min(deletesLeft, o.MaxDeletes)
 	}
 	if o.MaxPercent > 0 && eligible*100 > o.MaxPercent*present {
-		limit = 0
+		deletesLeft = 0
 	}
 	for i := range plan {
-		if plan[i] != Keep && limit == 0 {
+		if plan[i] != Keep && deletesLeft == 0 {
 			plan[i] = Keep
 		} else if plan[i] != Keep {
-			limit--
+			deletesLeft--
 		}
 	}
 	return plan
@@ -252,12 +271,12 @@ func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 		if kind := verdict.Kind; kind.Deletes() != plan[i].Deletes() || kind.Deletes() && kind != plan[i] {
 			t.Fatalf("segment %d: %s (%s), the oracle says %s", i, kind, verdict.Why, plan[i])
 		}
-		if allowed := guard.Allow(inv.Segments[i].ID, "f") == nil; allowed != (plan[i] == Delete) {
+		if allowed := guard.Allow(inv.Segments[i].ID, testFingerprint) == nil; allowed != (plan[i] == Delete) {
 			t.Fatalf("segment %d: the guard allows it: %t, the oracle says %s", i, allowed, plan[i])
 		}
 		o := oracle{inv, rule}
-		notify, copyOnly := o.shouldNotify(i), o.needsExternalCopy(i) || o.awaitsNotify(i) && !o.hasCopy(i)
-		allowed := guard.AllowNotify(inv.Segments[i].ID, "f") == nil
+		notify, copyOnly := o.shouldNotify(i), o.needsProtectiveCopy(i) || o.awaitsNotify(i) && !o.hasCopy(i)
+		allowed := guard.AllowNotify(inv.Segments[i].ID, testFingerprint) == nil
 		if (verdict.Kind == Archive) != (notify || copyOnly) || got.ShouldNotify(i) != notify || allowed != notify {
 			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Why, notify, copyOnly, allowed)
 		}
@@ -266,7 +285,8 @@ func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 	return plan
 }
 
-// checkOutlook compares the outlook with the oracle's.
+// checkOutlook checks got, which is Decide's prediction of the recoveries that are
+// possible after the plan, against the oracle's prediction.
 func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
 	restart := func(k RangeKind) bool { return k == Restart || k == UnitOfWork }
 	media := func(k RangeKind) bool { return k == Media || k == PageSet || k == Structure }
@@ -274,10 +294,11 @@ func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
 		return func(k RangeKind) bool { return a(k) || b(k) }
 	}
 	published := func(k RangeKind) bool { return k == Published }
-	if !o.hasKind(Restart) && !o.hasKind(UnitOfWork) {
+	// If a recovery has no range of its own, it uses the Published range.
+	if !o.hasRange(Restart) && !o.hasRange(UnitOfWork) {
 		restart = published
 	}
-	if !o.hasKind(Media) && !o.hasKind(PageSet) && !o.hasKind(Structure) {
+	if !o.hasRange(Media) && !o.hasRange(PageSet) && !o.hasRange(Structure) {
 		media = published
 	}
 	known := func(wanted func(RangeKind) bool) bool {
@@ -307,6 +328,7 @@ func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
 // are after the plan is applied.
 func (o oracle) recovery(plan []VerdictKind, wanted func(RangeKind) bool) Recovery {
 	var r Recovery
+	// Everything before the oldest segment counts as one missing segment.
 	if slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return wanted(n.Kind) && n.From < o.Segments[0].From }) {
 		r.Total, r.Missing = 1, 1
 	}
@@ -337,100 +359,4 @@ func (o oracle) recovery(plan []VerdictKind, wanted func(RangeKind) bool) Recove
 		r.Readiness = Impossible
 	}
 	return r
-}
-
-// upTo draws a number uniformly from 0 to n by scrambling a random value with splitmix64.
-// rapid's own generators favour small numbers, which would rarely produce a deletable
-// segment.
-func upTo(t *rapid.T, n int, label string) int {
-	x := rapid.Uint64().Draw(t, label) + 0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return int((x ^ x>>31) % uint64(n+1))
-}
-
-// oneIn returns true with probability 1/n.
-func oneIn(t *rapid.T, n int, label string) bool { return upTo(t, n-1, label) == 0 }
-
-// drawInventory draws an inventory, usually a valid one so that some segments are
-// deletable.
-func drawInventory(t *rapid.T) Inventory {
-	n := upTo(t, 12, "segments")
-	inv := Inventory{QueueManager: "QM", Ordered: oneIn(t, 2, "ordered"), Observed: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
-	states := []State{Saved, Saved, Saved, Saved, Online, Online, Empty, Reuse}
-	if oneIn(t, 3, "has unusual states") {
-		states = append(states, Freed, Partial, Absent, StateUnknown)
-	}
-	for i := range n {
-		s := Segment{ID: SegmentID{"QM", "LIB", string(rune('A' + i))}, From: Position(10 * (i + 1)), To: Position(10*i + 19), Bytes: 1, Fingerprint: "f"}
-		s.State = states[upTo(t, len(states)-1, "state")]
-		if oneIn(t, 20, "pinned") {
-			s.Pin = "behind"
-		}
-		if !oneIn(t, 6, "no age") {
-			s.UnneededSince = inv.Observed.Add(-time.Duration(1+upTo(t, 4, "age")) * time.Hour)
-		}
-		if copied := upTo(t, 4, "copy"); copied < 2 {
-			inv.Copies = append(inv.Copies, Copy{Segment: s.ID, Store: "vault", Verified: copied == 0})
-		}
-		inv.Segments = append(inv.Segments, s)
-	}
-	if n > 0 {
-		drawRanges(t, &inv, n)
-	}
-	if oneIn(t, 8, "removed by the queue manager") {
-		inv.Remover = Remover(1 + upTo(t, 1, "remover"))
-	}
-	if oneIn(t, 8, "has weakest strategy") {
-		inv.WeakestStrategy = Strategy(1 + upTo(t, 2, "weakest strategy"))
-	}
-	if oneIn(t, 20, "has finding") {
-		codes := []finding.Code{finding.NoResponse, finding.RecoveryPointTie}
-		inv.Findings = append(inv.Findings, finding.New(codes[upTo(t, 1, "code")], "x"))
-	}
-	return inv
-}
-
-// drawRanges draws the current segment and the required ranges of an inventory with n
-// segments.
-func drawRanges(t *rapid.T, inv *Inventory, n int) {
-	if !oneIn(t, 20, "no current") {
-		inv.Segments[n-1].State = Current
-	}
-	if oneIn(t, 20, "one more current") {
-		inv.Segments[upTo(t, n-1, "second current segment")].State = Current
-	}
-	for _, kind := range []RangeKind{Restart, Media, Restart, Media, Published, UnitOfWork, Hold, Structure, DataBackup, RecoverySet, Replay} {
-		chancesInFour := 3 // restart and media points are present three times in four, other kinds less often
-		if kind > Media {
-			chancesInFour = 1
-		}
-		if upTo(t, 3, "has "+kind.String()) >= chancesInFour || kind > DataBackup && kind < Hold && !oneIn(t, 3, "has rare kind") {
-			continue
-		}
-		from := 10 + max(upTo(t, 10*n-1, "from"), upTo(t, 10*n-1, "from, second draw")) // the larger of two draws favours recent points
-		if oneIn(t, 60, "before all") {
-			from = 1
-		}
-		inv.Required = append(inv.Required, RequiredRange{Kind: kind, From: Position(from), FromErrorLog: oneIn(t, 40, "from error log")})
-	}
-}
-
-// drawRule draws a rule in which each limit is set half of the time.
-func drawRule(t *rapid.T) RetentionRule {
-	sometimes := func(limit int, label string) int { return max(0, upTo(t, 2*limit, label)-limit) }
-	rule := RetentionRule{
-		Strategy:   Strategy(1 + upTo(t, 2, "strategy")),
-		Margin:     sometimes(3, "margin"),
-		KeepNewest: sometimes(6, "keep newest"),
-		MinAge:     time.Duration(sometimes(4, "min age")) * time.Hour,
-		Unsaved:    Unsaved(upTo(t, 2, "unsaved")),
-		MaxDeletes: sometimes(6, "max deletes"),
-		MaxPercent: sometimes(100, "max percent"),
-	}
-	rule.TrustErrorLog = oneIn(t, 2, "trust")
-	if oneIn(t, 20, "no strategy") {
-		rule.Strategy = NoStrategy
-	}
-	return rule
 }

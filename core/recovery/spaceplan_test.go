@@ -207,7 +207,7 @@ func TestPlanSpaceSkipsBlockedRule(t *testing.T) {
 	}
 }
 
-// For random inventories and rules (see oracle_test.go), the steps must be disjoint, be
+// For random inventories and rules (see generators_test.go), the steps must be disjoint, be
 // ordered by cost, and agree with Decide under their rules. Their totals must be correct,
 // and every segment must be either freed or retained.
 func TestPlanSpaceProperties(t *testing.T) {

@@ -80,8 +80,9 @@ func readAll(r io.Reader, expectedSize int64) ([]byte, error) {
 }
 
 // parser collects entries line by line. An entry starts with a header line and is either
-// a directive or a block, which is a query with its response (the body). See
-// docs/transcript.md.
+// a directive or a block. A directive is a header alone; for example, it declares a queue
+// manager. A block is a query, such as ">>> MQSC QM1: DISPLAY QMSTATUS", followed by its
+// response (the body). See docs/transcript.md.
 type parser struct {
 	file         string
 	attach       func(name string) ([]byte, error)
@@ -200,9 +201,10 @@ func (p *parser) readAttached(name string) ([]byte, error) {
 	return body, nil
 }
 
-// checkDeclarations checks that each name is declared once, that zones and members refer
-// to declared names, and that no block of agent state would be ignored (see
-// [checkAgentBlocks]). A declaration may follow its use.
+// checkDeclarations checks the directives: each queue manager or group is declared once,
+// and time zones and group members refer to declared names. A declaration may follow its
+// use. It also checks that no block of agent state, such as holds or notes, would be
+// ignored (see [checkAgentBlocks]).
 func (p *parser) checkDeclarations() error {
 	names, groups := map[string]bool{}, map[string]bool{}
 	members := map[member]bool{}
@@ -328,7 +330,7 @@ func escapeControls(text string) string {
 	var out strings.Builder
 	for i, r := range text {
 		switch {
-		case r == utf8.RuneError && text[i] != "\uFFFD"[0]:
+		case r == utf8.RuneError && text[i] != "\uFFFD"[0]: // an invalid byte, not a real U+FFFD
 			fmt.Fprintf(&out, `\x%02x`, text[i])
 		case strconv.IsPrint(r):
 			out.WriteRune(r)

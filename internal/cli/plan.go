@@ -72,8 +72,9 @@ func (a *app) plan(ctx context.Context, opts planOptions) error {
 		return err
 	}
 	record, err := a.Service().Plan(ctx, service.PlanRequest{Selection: opts.Selection, BytesToFree: bytesToFree, SaveTo: opts.output})
-	// The report is still printed if a plugin failed, because it shows the error of each
-	// target, and if -o was given but the plan has no actions to save.
+	// The report is still printed after two kinds of error: a plugin failed, in which
+	// case the report shows the error of each target; or -o was given but the plan has no
+	// actions to save.
 	pluginFailed := cliutil.ExitCode(err) == cliutil.ExitPlugin && len(record.Targets) > 0
 	if err != nil && !pluginFailed && !errors.Is(err, run.ErrNothingToSave) {
 		return err
@@ -84,9 +85,11 @@ func (a *app) plan(ctx context.Context, opts planOptions) error {
 	if writeErr := a.WriteReport(record, format, opts.verbose); writeErr != nil {
 		return writeErr
 	}
-	// If Plan returned an error, it sets the exit code, unless only the record shows that
-	// a plugin failed.
-	if exitErr := planExitError(record, opts); err == nil || cliutil.ExitCode(exitErr) == cliutil.ExitPlugin && !pluginFailed {
+	// The record decides the exit code if Plan returned no error. It also does so if it
+	// shows a plugin failure that err does not, as when err is ErrNothingToSave.
+	exitErr := planExitError(record, opts)
+	onlyRecordShowsPluginFailure := cliutil.ExitCode(exitErr) == cliutil.ExitPlugin && !pluginFailed
+	if err == nil || onlyRecordShowsPluginFailure {
 		return exitErr
 	}
 	return err

@@ -18,16 +18,20 @@ import (
 )
 
 // These tests plan against the transcripts in testdata (see fixture_test.go).
-// plantest.Bundled holds the requests of the three bundled policies: 0 is conservative, 1
-// fast-startup and 2 aggressive.
+
+// Indexes in plantest.Bundled, which holds a plan request for each bundled policy.
+const (
+	conservativePolicy = 0
+	fastStartupPolicy  = 1
+)
 
 const (
 	minute = time.Minute
 	day    = 24 * time.Hour
 )
 
-// The description must be complete, and its schema must apply the documented defaults and
-// reject invalid settings.
+// The plugin's description must be complete, and the schema of its settings must apply
+// the documented defaults and reject invalid values.
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
 	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []mq.Platform{mq.Multiplatforms, mq.ZOS}) {
@@ -86,7 +90,7 @@ func TestPlanStaysWithinDescription(t *testing.T) {
 			t.Fatal(err)
 		}
 		host := recordingHost{plantest.NewHost(tr.Player()), t, map[mq.Language]bool{}}
-		request := plantest.Bundled[1]
+		request := plantest.Bundled[fastStartupPolicy]
 		request.Target, request.Config, request.Round = tr.Targets()[0], config, 1
 		plan, err := Plugin{}.Plan(t.Context(), request, host)
 		if err != nil {
@@ -109,7 +113,7 @@ func TestPlanStaysWithinDescription(t *testing.T) {
 // A log whose type (linear or circular) is unknown gives exactly one finding about that,
 // and no actions.
 func TestUnknownLogTypeReportedOnce(t *testing.T) {
-	plan := planTranscript(t, openTestdata(t, "log_type_missing.mqt"), plantest.Bundled[0], nil)
+	plan := planTranscript(t, openTestdata(t, "log_type_missing.mqt"), plantest.Bundled[conservativePolicy], nil)
 	count := 0
 	for _, f := range append(slices.Clone(plan.Decision.Findings), plan.Findings...) {
 		if f.Code == finding.LogKindUnknown {
@@ -126,7 +130,7 @@ func TestPlanIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	tr := openTestdata(t, "number_wrap.mqt")
-	request := plantest.Bundled[0]
+	request := plantest.Bundled[conservativePolicy]
 	request.Target = tr.Targets()[0]
 	if plan, err := (Plugin{}).Plan(ctx, request, plantest.NewHost(tr.Player())); err == nil {
 		t.Errorf("cancelled Plan returned no error: %+v", plan)
@@ -136,8 +140,8 @@ func TestPlanIsCancelled(t *testing.T) {
 // Extent numbers wrap from 9999999 to 0. The log in number_wrap.mqt has nine extents,
 // starting at 9999995. It must give the same actions as the same log renumbered to start
 // at 500.
-func TestSamePlanAtTheWrap(t *testing.T) {
-	wrappedActions := plantest.Actions(planTranscript(t, openTestdata(t, "number_wrap.mqt"), plantest.Bundled[1], nil))
+func TestSamePlanWhenExtentNumbersWrap(t *testing.T) {
+	wrappedActions := plantest.Actions(planTranscript(t, openTestdata(t, "number_wrap.mqt"), plantest.Bundled[fastStartupPolicy], nil))
 	text := readTestdata(t, "number_wrap.mqt")
 	var renumberedLines []string
 	for line := range strings.Lines(text) {
@@ -147,7 +151,7 @@ func TestSamePlanAtTheWrap(t *testing.T) {
 		}
 		renumberedLines = append(renumberedLines, line)
 	}
-	renumberedActions := plantest.Actions(planTranscript(t, plantest.Parse(t, strings.Join(renumberedLines, "")), plantest.Bundled[1], nil))
+	renumberedActions := plantest.Actions(planTranscript(t, plantest.Parse(t, strings.Join(renumberedLines, "")), plantest.Bundled[fastStartupPolicy], nil))
 	var numberReplacements []string
 	for n := range 9 {
 		numberReplacements = append(numberReplacements, " "+shortNumber(9999995+n), " "+shortNumber(500+n))
@@ -161,8 +165,8 @@ func TestSamePlanAtTheWrap(t *testing.T) {
 // 0. The test adds a random offset to every extent number in a transcript, plans, maps
 // the extent names in the findings back, and compares them with the findings for offset
 // 0.
-func TestSameFindingsAtTheWrap(t *testing.T) {
-	// the extent numbers in the transcript
+func TestSameFindingsWhenExtentNumbersWrap(t *testing.T) {
+	// first and last are the lowest and highest extent numbers in the transcript.
 	const first, last = 100, 130
 	text := readTestdata(t, "long_unit_of_work.mqt")
 	shifted := func(offset int) *transcript.Transcript {
@@ -177,7 +181,7 @@ func TestSameFindingsAtTheWrap(t *testing.T) {
 		for n := first; n <= last; n++ {
 			originalNames = append(originalNames, mq.ExtentName(n+offset), mq.ExtentName(n))
 		}
-		for _, f := range planTranscript(t, shifted(offset), plantest.Bundled[0], nil).Findings {
+		for _, f := range planTranscript(t, shifted(offset), plantest.Bundled[conservativePolicy], nil).Findings {
 			list = append(list, string(f.Code)+" "+strings.NewReplacer(originalNames...).Replace(f.Text))
 		}
 		return list
@@ -187,6 +191,7 @@ func TestSameFindingsAtTheWrap(t *testing.T) {
 		t.Fatal("the scenario has no findings to compare")
 	}
 	rapid.Check(t, func(rt *rapid.T) {
+		// The first range of offsets puts the wrap from 9999999 to 0 inside the log.
 		offset := rapid.OneOf(rapid.IntRange(10_000_000-last, 10_000_000-first), rapid.IntRange(0, 9_999_999)).Draw(rt, "shift")
 		if got := findings(offset); !slices.Equal(got, want) {
 			rt.Fatalf("%s\nwant %s", strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -196,4 +201,4 @@ func TestSameFindingsAtTheWrap(t *testing.T) {
 
 // shortNumber returns the last three digits of an extent number, which is how
 // [plantest.Actions] names an extent.
-func shortNumber(number int) string { return mq.ExtentName(number)[5:8] }
+func shortNumber(number int) string { return mq.ExtentName(number)[len("S0000"):len("S0000123")] }

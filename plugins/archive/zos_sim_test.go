@@ -22,15 +22,16 @@ import (
 // retentionCase is a combination of retention strategy and generations setting.
 type retentionCase struct {
 	strategy recovery.Strategy
-	// generations is the number of page set backups that the site retains per member.
-	// 0 means every backup that is still recorded in the agent's ledger.
+	// generations is the number of page set backups that the site retains per member. A
+	// page set holds a member's private queues. 0 means every backup that is still
+	// recorded in the agent's ledger.
 	generations int64
 }
 
 // retentionCases all keep the log that is needed to recover from the newest two page set
-// backups. Conservative and fast-startup keep the log for one more backup than
-// generations says. If generations is 0, historyQuerier reports only the newest two
-// backups.
+// backups, which is what History.Verify restores. Conservative and fast-startup keep the
+// log for generations + 1 backups. If generations is 0, historyQuerier reports only the
+// newest two backups.
 var retentionCases = []retentionCase{
 	{strategy: recovery.Aggressive},
 	{strategy: recovery.Aggressive, generations: 2},
@@ -65,10 +66,10 @@ func (h historyQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	return response, nil
 }
 
-// prune plans, deletes or migrates every planned archive log, and returns how many there
-// were. It bypasses the agent's deletion guard, which could hide a mistake of the plugin.
-// z/OS writes each archive log in two copies, and a plan covers only one of them, so
-// prune plans twice.
+// prune runs the plugin and then deletes or migrates every archive log in its plan. It
+// returns how many there were. It bypasses the agent's deletion guard, which could hide a
+// mistake of the plugin. z/OS writes each archive log in two copies, and a plan covers
+// only one of them, so prune plans twice.
 func (h historyQuerier) prune(t *testing.T) (deleted int) {
 	config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{archives.GenerationsSetting: h.generations})
 	if err != nil {
@@ -86,7 +87,7 @@ func (h historyQuerier) prune(t *testing.T) (deleted int) {
 			break
 		}
 		for _, action := range plan.Actions {
-			statement, _ := idcams.Delete(action.Segment.Name, false)
+			statement, _ := idcams.Delete(action.Segment.Name, false /* migrated */)
 			language, successMessageID := mq.IDCAMS, "IDC0550I"
 			if action.Kind == plugins.KindArchive {
 				language, statement, successMessageID = mq.TSO, "HMIGRATE '"+action.Segment.Name+"'", "ARC1000I"

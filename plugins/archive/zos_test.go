@@ -18,8 +18,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// These tests run the plugin on z/OS, using edited copies of the example transcript of
-// the queue-sharing group QSG1. Its members are QMA1, QMA2 and QMBK.
+// These tests run the plugin for a z/OS target, using edited copies of the example
+// transcript of the queue-sharing group QSG1. Its members are QMA1, QMA2 and QMBK.
 
 // groupExample is the transcript of a queue-sharing group used in the README.
 const groupExample = "../../examples/qsg1.mqt"
@@ -63,7 +63,8 @@ func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Pla
 // In the example, each of the three members has one archive log that recovery does not
 // need. Each archive log is written as two data sets, copy 1 and copy 2. The data sets
 // are kept until their expiration date, which is two weeks away; if they have no
-// expiration date, one copy is deleted. "2:1" is copy 2 of the first archive log.
+// expiration date, one copy is deleted per member. plantest.ArchiveLogs shows only QMA1's
+// actions; "2:1" is copy 2 of its first archive log.
 func TestGroupExample(t *testing.T) {
 	plan := planText(t, exampleText(t), recovery.Conservative)
 	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.ArchivesSkipped), "6 (1.5 GiB) are still under retention") {
@@ -79,6 +80,7 @@ func TestGroupExample(t *testing.T) {
 	if plantest.Severity(plan, finding.ArchiveExpiresEarly) != "critical" || len(plan.Actions) > 0 {
 		t.Errorf("expiring today: findings %v", plan.Findings)
 	}
+	// Under fast-startup the logs are migrated to cheaper storage, which is an archive action.
 	plan = planText(t, exampleText(t), recovery.FastStartup)
 	if len(plan.Actions) != 3 || plan.Actions[0].Kind != plugins.KindArchive || plan.Objects[0].Verdict != "may be moved" {
 		t.Errorf("fast-startup: actions %+v", plan.Actions)
@@ -105,6 +107,7 @@ func TestGroupQueries(t *testing.T) {
 			t.Errorf("%s is %s, %v", q, class, err)
 		}
 	}
+	// The essential queries, as transcript headers. ">>> ERROR" marks a query as failed.
 	for _, header := range []string{
 		"MQSC QSG1: DISPLAY GROUP", "MQSC QSG1: DISPLAY CFSTRUCT(*) ALL", "MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(SUMMARY)", "MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)",
 		"MQSC QSG1: DISPLAY USAGE TYPE(DATASET)", "JOB QMA2: CSQJU004", "NOTE QMBK: notes",

@@ -13,8 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// moveBackupToArchive moves the first structure's backup into the sixth-newest archive
-// log, so that recovery needs archive logs.
+// moveBackupToArchive makes it look as if the first structure's backup is old enough to
+// be in the sixth-newest archive log, so that recovery needs archive logs. It returns
+// that structure.
 func moveBackupToArchive(g *zos.Group) *zos.Structure {
 	s := &g.Structures[0]
 	member, _ := g.Member(s.Backup.QueueManager)
@@ -31,7 +32,8 @@ func moveBackupToArchive(g *zos.Group) *zos.Structure {
 	return s
 }
 
-// uncatalogue removes both copies of a member's nth-newest archive log from the catalog.
+// uncatalogue makes a member's nth-newest archive log missing: it removes both copies of
+// the log from the z/OS catalog, the index of existing data sets.
 func uncatalogue(m *zos.Member, n int) {
 	for c := range bsds.Copies {
 		name := m.BSDS.Archive[c][len(m.BSDS.Archive[c])-n].DataSet
@@ -47,10 +49,15 @@ func uncatalogue(m *zos.Member, n int) {
 }
 
 // Each case changes a healthy group (see newGroup) and gives the expected answer to
-// whether RECOVER CFSTRUCT would succeed for the first structure. Members[2] is QMBK,
-// which took the backup. Repository holds the rows of the Db2 table in which MQ records
-// backups. The backup is in QMBK's sixth-newest archive log, so the fifth-newest is
-// needed and the twelfth-newest is not. readiness.go explains BSDS, RBA and LRSN.
+// whether RECOVER CFSTRUCT would succeed for the first structure. readiness.go explains
+// BSDS, RBA and LRSN. In the group:
+//
+//   - Members holds QMA1, QMA2 and QMBK, in this order. QMBK took the backup.
+//   - The backup is in QMBK's sixth-newest archive log, so the fifth-newest is needed and
+//     the twelfth-newest is not.
+//   - Repository holds the rows of the backup table, the Db2 table in which MQ records
+//     backups.
+//   - Backup.Logs (LOGS in MQ's output) names the members whose logs the recovery reads.
 func TestReadiness(t *testing.T) {
 	tests := map[string]struct {
 		change func(*zos.Group, *zos.Structure)
@@ -68,19 +75,19 @@ func TestReadiness(t *testing.T) {
 		"Db2 has ended": {func(g *zos.Group, _ *zos.Structure) {
 			forEachMember(g, func(m *zos.Member) { m.DB2Connection = "PENDING" })
 		}, no, "00C50006"},
-		"Db2 status not reported":           {func(g *zos.Group, _ *zos.Structure) { forEachMember(g, func(m *zos.Member) { m.DB2Connection = "" }) }, notKnown, "Db2"},
-		"a BSDS is missing":                 {func(g *zos.Group, _ *zos.Structure) { g.Members[0].BSDS = nil }, notKnown, "QMA1"},
-		"backup member's BSDS missing":      {func(g *zos.Group, _ *zos.Structure) { g.Members[2].BSDS = nil }, notKnown, "QMBK"},
-		"a member has left":                 {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, notKnown, "no longer in the group"},
-		"needed log missing in both copies": {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
-		"missing log is not needed":         {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
-		"being backed up":                   {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, notKnown, "CSQE101I"},
-		"structure status unknown":          {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
-		"CSQ_ADMIN has failed":              {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
+		"Db2 status not reported":                       {func(g *zos.Group, _ *zos.Structure) { forEachMember(g, func(m *zos.Member) { m.DB2Connection = "" }) }, notKnown, "Db2"},
+		"a BSDS is missing":                             {func(g *zos.Group, _ *zos.Structure) { g.Members[0].BSDS = nil }, notKnown, "QMA1"},
+		"backup member's BSDS missing":                  {func(g *zos.Group, _ *zos.Structure) { g.Members[2].BSDS = nil }, notKnown, "QMBK"},
+		"the recovery needs the log of a former member": {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, notKnown, "no longer in the group"},
+		"needed log missing in both copies":             {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
+		"missing log is not needed":                     {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
+		"being backed up":                               {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, notKnown, "CSQE101I"},
+		"structure status unknown":                      {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
+		"the administration structure has failed":       {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
 		"unreadable response": {func(g *zos.Group, _ *zos.Structure) {
 			g.Findings = append(g.Findings, finding.New(finding.ResponseInvalid, "it is shown twice"))
 		}, notKnown, "shown twice"},
-		"image beyond the end of the log": {func(g *zos.Group, s *zos.Structure) {
+		"the backup ends after the end of the log": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.End, _ = g.Members[2].Log.Latest.Add(1 << 20)
 			g.Repository[0].End = s.Backup.End
 		}, notKnown, "after the latest RBA"},
@@ -112,23 +119,23 @@ func TestReadiness(t *testing.T) {
 				logs[len(logs)-5].Catalogued = bsds.No
 			}
 		}, notKnown, "catalog does not show"},
-		"gap on a member not listed in LOGS": {func(g *zos.Group, s *zos.Structure) {
+		"a log is missing on a member that is not listed in LOGS": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.Logs = []string{"QMBK"}
 			uncatalogue(&g.Members[0], 4)
 		}, notKnown, "QMA1"},
 		"the BSDS no longer lists the needed logs": {func(g *zos.Group, _ *zos.Structure) {
 			for c := range bsds.Copies {
-				g.Members[2].BSDS.Archive[c] = g.Members[2].BSDS.Archive[c][22:]
+				g.Members[2].BSDS.Archive[c] = g.Members[2].BSDS.Archive[c][22:] // drop the 22 oldest logs
 			}
 		}, no, "QMBK"},
-		"no LRSNs": {func(g *zos.Group, _ *zos.Structure) {
+		"the BSDS of QMBK has no LRSNs": {func(g *zos.Group, _ *zos.Structure) {
 			for c := range bsds.Copies {
 				for i := range g.Members[2].BSDS.Archive[c] {
 					g.Members[2].BSDS.Archive[c][i].StartLRSN, g.Members[2].BSDS.Archive[c][i].EndLRSN = bsds.LRSN{}, bsds.LRSN{}
 				}
 			}
 		}, notKnown, "LRSN"},
-		"BSDS print is older than the log": {func(g *zos.Group, _ *zos.Structure) {
+		"the log has advanced past the last data set in the BSDS": {func(g *zos.Group, _ *zos.Structure) {
 			end := currentLog(g.Members[0].BSDS).End
 			g.Members[0].Log.Latest, _ = end.Add(1 << 20)
 		}, notKnown, "ends earlier"},
@@ -136,13 +143,13 @@ func TestReadiness(t *testing.T) {
 		"a backup in the future": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.EndedAt = mq.Timestamp{Time: s.Backup.EndedAt.Add(day)}
 		}, notKnown, "age of its backup"},
-		"no start RBA": {func(g *zos.Group, s *zos.Structure) { s.Backup.Start = zos.Position{} }, notKnown, ""},
+		"the backup has no start RBA": {func(g *zos.Group, s *zos.Structure) { s.Backup.Start = zos.Position{} }, notKnown, ""},
 		"a member never used the structure": {func(g *zos.Group, s *zos.Structure) {
 			s.Connections[0].Status = zos.None
 			s.Backup.Logs = []string{"QMBK"}
 		}, yes, ""},
-		"blank LOGS means all members": {func(g *zos.Group, s *zos.Structure) { s.Backup.Logs, s.Connections = nil, nil; g.Members[0].BSDS = nil }, notKnown, "QMA1"},
-		"no highest written RBA":       {func(g *zos.Group, s *zos.Structure) { g.Members[1].BSDS.HighestWritten = zos.Position{} }, yes, ""},
+		"blank LOGS means all members":                 {func(g *zos.Group, s *zos.Structure) { s.Backup.Logs, s.Connections = nil, nil; g.Members[0].BSDS = nil }, notKnown, "QMA1"},
+		"a BSDS does not show the highest RBA written": {func(g *zos.Group, s *zos.Structure) { g.Members[1].BSDS.HighestWritten = zos.Position{} }, yes, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -196,7 +203,7 @@ func TestExpiringLogsAreARisk(t *testing.T) {
 			t.Errorf("%s: answer %s, risks %v; want yes, and a risk only if the logs expire by today", name, r.answer, r.risks)
 		}
 	}
-	g := newGroup() // the images are in active logs, so the expiring logs are not needed
+	g := newGroup() // here the backups are in the active logs, so the expiring logs are not needed
 	setExpiration(&g, today, false)
 	if r := plannerFor(t, &g, nil).readiness[g.Structures[0].Name]; len(r.risks) > 0 {
 		t.Errorf("unexpected risks: %v", r.risks)
@@ -219,56 +226,29 @@ func TestRecoveryDuration(t *testing.T) {
 	}
 }
 
-// When daylight saving time ends, 02:30 occurs twice. The clock must take such a
-// timestamp as the earlier of the two times. Without a valid zone, it uses the UTC offset
-// of the observation time.
-func TestClock(t *testing.T) {
-	parseTime := func(text string) time.Time {
-		when, err := time.Parse(time.RFC3339, text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return when
-	}
-	stamp, err := mq.ParseTimestamp("2026-10-25 02.30.00")
-	if err != nil {
-		t.Fatal(err)
-	}
-	now := parseTime("2026-10-25T03:00:00+01:00")
-	for zone, want := range map[string]time.Duration{"Europe/Berlin": 90 * time.Minute, "": 30 * time.Minute, "No/Where": 30 * time.Minute} {
-		if age, ok := newClock(now, zone).age(stamp); age != want || !ok {
-			t.Errorf("zone %q: age = %s, %v; want %s, true", zone, age, ok, want)
-		}
-	}
-	if _, ok := newClock(time.Time{}, "Europe/Berlin").age(stamp); ok {
-		t.Error("got an age without an observation time")
-	}
-	if _, ok := newClock(now.Add(-2*time.Hour), "Europe/Berlin").age(stamp); ok {
-		t.Error("a timestamp in the future has an age")
-	}
-}
-
-// After a failed RECOVER (CSQE158E) the verdict is "not known" even if all logs are
-// available (APAR PH63327), until the next successful recovery or backup. Each case adds
-// messages to the system log of the example transcript, whose last backup ended at 01:57.
+// After a failed RECOVER (message CSQE158E) it is "not known" whether the structure is
+// recoverable, even if all logs are available (APAR PH63327). That lasts until the next
+// successful recovery or backup. Each case adds messages to the system log of the example
+// transcript, whose last backup ended at 01:57. The number 521 is an ID with which z/OS
+// links the lines of a multiline message.
 func TestRecoverFailed(t *testing.T) {
-	line := func(at, text string) string {
+	syslogLine := func(at, text string) string {
 		return fmt.Sprintf("N 4000000 SYSA     2026148 %s STC00123 00000090  %s\n", at, text)
 	}
 	const failed = "CSQE158E !QMA1 CSQERCFT Recovery of structure APPSTR1 failed, reason=00D10901"
-	readError := line("01:59:01.00", "CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2, REASON CODE=00D10901")
+	readError := syslogLine("01:59:01.00", "CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2, REASON CODE=00D10901")
 	for name, test := range map[string]struct{ log, verdict, reason string }{
 		"no failure":                            {"", "yes", ""},
-		"failure after a log read error":        {readError + line("01:59:01.10", failed), "not known", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E, reason 00D10901): CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2"},
-		"failure without a log read error":      {line("01:59:01.10", failed), "not known", "(CSQE158E, reason 00D10901); it is unknown whether the cause has been fixed"},
-		"failure of another structure":          {readError + line("01:59:01.10", strings.Replace(failed, "APPSTR1", "APPSTR2", 1)), "yes", ""},
-		"failure before the last backup":        {readError + line("01:50:00.00", failed), "yes", ""},
+		"failure after a log read error":        {readError + syslogLine("01:59:01.10", failed), "not known", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E, reason 00D10901): CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2"},
+		"failure without a log read error":      {syslogLine("01:59:01.10", failed), "not known", "(CSQE158E, reason 00D10901); it is unknown whether the cause has been fixed"},
+		"failure of another structure":          {readError + syslogLine("01:59:01.10", strings.Replace(failed, "APPSTR1", "APPSTR2", 1)), "yes", ""},
+		"failure before the last backup":        {readError + syslogLine("01:50:00.00", failed), "yes", ""},
 		"message wrapped in a job log":          {"00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n01.59.00 STC00123  " + strings.Replace(failed, " APPSTR1", "  521\n   521             APPSTR1", 1) + "\n", "not known", "01:59:00 (CSQE158E, reason 00D10901)"},
 		"undated failure":                       {failed + "\n", "not known", "at an unknown time"},
 		"undated failure, then a success":       {failed + "\nCSQE131I !QMA1 Recovery of structure APPSTR1 completed\n", "yes", ""},
-		"message cut before the structure name": {line("01:59:01.10", "CSQE158E !QMA1 CSQERCFT Recovery of structure 521"), "not known", "CSQE158E"},
-		"failure, then a success":               {line("01:59:01.10", failed) + line("01:59:30.00", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed"), "yes", ""},
-		"success, then a failure":               {line("01:58:01.10", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed") + line("01:59:30.00", failed), "not known", "CSQE158E"},
+		"message cut before the structure name": {syslogLine("01:59:01.10", "CSQE158E !QMA1 CSQERCFT Recovery of structure 521"), "not known", "CSQE158E"},
+		"failure, then a success":               {syslogLine("01:59:01.10", failed) + syslogLine("01:59:30.00", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed"), "yes", ""},
+		"success, then a failure":               {syslogLine("01:58:01.10", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed") + syslogLine("01:59:30.00", failed), "not known", "CSQE158E"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan := planText(t, exampleText(t, ">>> SYSLOG QMA1   # unsolicited messages\n", ">>> SYSLOG QMA1   # unsolicited messages\n"+test.log), withBackupMember(nil))
@@ -294,8 +274,9 @@ func TestStructureStuckInUse(t *testing.T) {
 	// at 01:57, and the test moves its clock to 04:30.
 	const header, started = ">>> SYSLOG QMBK\n", "2026-01-28 02:00:00"
 	for name, test := range map[string]struct {
-		log, started string
-		stuck        bool
+		log     string // messages added to the system log
+		started string // replaces the members' start time
+		stuck   bool
 	}{
 		"refused for hours":        {refusalAt("02:10:00") + refusalAt("04:29:00"), started, true},
 		"refused once":             {refusalAt("02:10:00"), started, false},

@@ -34,8 +34,9 @@ func checkConfiguration(run *checkRun) {
 	})
 }
 
-// expectValidConfig fails the check if the plugin's Check rejects the valid
-// configuration. It also reports diagnostics that have an unknown path or no text.
+// expectValidConfig fails the check if the plugin's Check returns any diagnostic for the
+// valid configuration. It also reports a diagnostic that has no text, or whose Path, the
+// name of the setting that it is about, is unknown.
 func (run *checkRun) expectValidConfig(instance Instance) {
 	for _, request := range run.requests {
 		ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
@@ -57,7 +58,8 @@ func (run *checkRun) expectValidConfig(instance Instance) {
 	}
 }
 
-// taskArguments are the task arguments that a diagnostic may refer to.
+// taskArguments are the arguments of a task block that a diagnostic may refer to. Unlike
+// settings, they are defined by mqhk and not by the plugin's schema.
 var taskArguments = []string{
 	"targets", "strategy", "store", "margin", "keep_newest", "min_age", "unsaved", "trust_error_log",
 }
@@ -77,13 +79,13 @@ func (run *checkRun) expectInvalidConfig(instance Instance, f schema.Field, desc
 	if err == nil {
 		_, err = instance.Plan(ctx, request, run.querier(), Events{})
 	}
-	switch text := fmt.Sprint(err); {
+	switch errText := fmt.Sprint(err); {
 	case err == nil:
 		run.failf("setting %s: %s is accepted", f.Name, description)
 	case crashReason(instance, err) != "":
 		run.failf("setting %s: %s: %s", f.Name, description, crashReason(instance, err))
-	case !mentions(text, f.Name):
-		run.failf("setting %s: %s is rejected without naming the setting: %s", f.Name, description, text)
+	case !mentions(errText, f.Name):
+		run.failf("setting %s: %s is rejected without naming the setting: %s", f.Name, description, errText)
 	}
 }
 
@@ -139,6 +141,7 @@ func invalidValues(f schema.Field) map[string]any {
 			invalid["a value that is not in OneOf"] = []string{"no-such-word"}
 		}
 	case schema.Int, schema.Size, schema.Duration:
+		// Bounds of zero mean that the setting has no limits.
 		if f.Min == 0 && f.Max == 0 {
 			break
 		}

@@ -110,8 +110,8 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Q
 	return record(querier, func(rec *recorder, o *Outcome) { o.Result, o.Err = p.Instance.Confirm(ctx, action, rec, rec.events()) })
 }
 
-// Perform calls the plugin's Perform. do receives the action's command and may be nil if
-// the action has none.
+// Perform calls the plugin's Perform. The function do is called to run the action's
+// command; it may be nil if the action has none.
 func (p Plugin) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, do conformance.CommandFunc) Outcome {
 	return record(querier, func(rec *recorder, o *Outcome) {
 		o.Result, o.Err = p.Instance.Perform(ctx, action, rec, do, rec.events())

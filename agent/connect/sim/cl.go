@@ -48,10 +48,13 @@ func (j *clJob) lockAndStartJob(ctx context.Context) error {
 	return nil
 }
 
+// Run implements [connect.CLJob].
 func (j *clJob) Run(ctx context.Context, c plugins.Command) (mq.Response, error) {
 	return j.run(ctx, c, j.estate.CL)
 }
 
+// RunUnsynced is like Run, but the command's changes may be lost in a crash until Sync
+// returns.
 func (j *clJob) RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error) {
 	return j.run(ctx, c, j.estate.CLDeferred)
 }
@@ -71,9 +74,8 @@ func (j *clJob) run(ctx context.Context, c plugins.Command, execute func(context
 	defer j.unlock()
 	result, err := execute(ctx, c.QueueManager, j.job, c.Text)
 	response := mq.Response{Body: []byte(result.String()), At: j.estate.Now()}
-	var waiting *os400.WaitError
-	// an escape message, which is IBM i's form of an error
-	var escape *os400.Error
+	var waiting *os400.WaitError // the job is waiting for an operator's reply
+	var escape *os400.Error      // an escape message, which is IBM i's form of an error
 	switch {
 	case err == nil:
 		return response, nil
@@ -85,7 +87,9 @@ func (j *clJob) run(ctx context.Context, c plugins.Command, execute func(context
 	return response, transportError(c.Text, err)
 }
 
-// transportError converts a simulator error as [connect.Transport] requires.
+// transportError converts a simulator error so that, as [connect.Transport] requires, the
+// caller can tell whether the request was not sent, was rejected with a message, or has
+// an unknown outcome.
 func transportError(request string, err error) error {
 	var escape *os400.Error
 	switch {
@@ -136,8 +140,9 @@ func (j *clJob) WriteSaveFile(ctx context.Context, queueManager string, file cl.
 	return transportError("writing "+file.String(), j.estate.WriteSaveFile(ctx, queueManager, file.Library, file.Name, content))
 }
 
-// AssociateReceivers uses CHGJRN JRNRCV(*ASSOC). That value exists only in the simulator,
-// and stands in for option 9 of the interactive WRKJRN screen.
+// AssociateReceivers makes restored receivers known to the queue manager's journal. It
+// uses CHGJRN JRNRCV(*ASSOC). That value exists only in the simulator, and stands in for
+// option 9 of the interactive WRKJRN screen.
 func (j *clJob) AssociateReceivers(ctx context.Context, queueManager string) error {
 	if err := j.lockAndStartJob(ctx); err != nil {
 		return err

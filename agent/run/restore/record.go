@@ -15,14 +15,16 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Task is the task name and the mode of a restore in the ledger.
+// Task is stored in the ledger as both the task name and the mode of a restore.
 const Task = "restore"
 
 // copyObjectKind is the Kind of the objects in a restore's record. Each object is a
 // stored copy that may be restored, and its Owner is the name of the store.
 const copyObjectKind = "copy"
 
-// newRecord returns the record of the planned restore.
+// newRecord returns the ledger record of a restore that is about to start. It has an
+// object for each stored copy of the wanted segments, and an action for each element of
+// results.
 func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Record {
 	rec := r.NewRecord(r.Target, Task)
 	t := &rec.Targets[0]
@@ -39,7 +41,8 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(plugins.KindCommand), Object: result.Name(), QueueManager: result.Segment.QueueManager,
 			After: []string{}, Reason: "requested by " + r.Owner(), Outcome: string(result.State), Evidence: result.Evidence,
 		}
-		if n := len(result.Statements); n > 1 && drivers.For(r.Target).Info().SaveFiles { // On IBM i the statements create a save file, restore from it, and delete it.
+		// On IBM i the statements create a save file, restore from it, and delete it.
+		if len(result.Statements) > 1 && drivers.For(r.Target).Info().SaveFiles {
 			action.Language, action.Prepare, action.Command = "CL", result.Statements[:1], result.Statements[1]
 		}
 		t.Actions = append(t.Actions, action)
@@ -98,8 +101,8 @@ func (r *restorer) cleanUpInterrupted(ctx context.Context, writer connect.Writer
 	return nil
 }
 
-// cleanUpRun deletes the temporary files of one restore and closes its record. Only the
-// files that mqhk names after the segments are deleted.
+// cleanUpRun deletes the temporary files of one interrupted restore and closes its
+// record. It deletes only files whose names mqhk derives from the segments in the record.
 func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec record.Record) error {
 	for i := range rec.Targets {
 		t := &rec.Targets[i]

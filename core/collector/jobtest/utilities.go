@@ -11,9 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// This file fakes the z/OS programs that answer queries. Each fake reads the step's DD
-// statements (see jcl.go) and returns the lines that it prints and its condition code
-// (exit status).
+// This file fakes the z/OS programs that answer queries. Each fake runs as one step of a
+// batch job. It reads the step's DD statements, which name its inputs (see jcl.go); SYSIN
+// is the standard input. It returns the lines that it prints and its condition code (exit
+// status).
 
 const (
 	printWidth = 125 // record length of CSQUTIL and CSQJU004
@@ -25,25 +26,37 @@ const (
 // new line).
 func paginate(heading, lines []string) []string {
 	var all []string
-	record := func(text string) { all = append(all, fmt.Sprintf("%-*s", printWidth, text)) }
+	addRecord := func(text string) { all = append(all, fmt.Sprintf("%-*s", printWidth, text)) }
 	for i, line := range lines {
 		if i%pageLines == 0 {
-			for n, head := range heading {
-				record([]string{"1", " "}[min(n, 1)] + head)
+			for n, headingLine := range heading {
+				control := " "
+				if n == 0 {
+					control = "1"
+				}
+				addRecord(control + headingLine)
 			}
 		}
-		record(" " + line)
+		addRecord(" " + line)
 	}
 	return all
 }
 
 var (
+	// commandFunction matches CSQUTIL's input, such as "COMMAND DDNAME(CMDS) RESPTIME(30)",
+	// and captures the name of the DD statement that holds the MQSC commands.
 	commandFunction = regexp.MustCompile(`^COMMAND DDNAME\(([A-Z]{1,8})\)(?: RESPTIME\([0-9]{1,3}\))?(?: FAILURE\((IGNORE|CONTINUE|STOP)\))?$`)
-	listcatLevel    = regexp.MustCompile(`^LISTCAT LEVEL\(([^()]+)\) ALL$`)
-	listcatEntries  = regexp.MustCompile(`^LISTCAT ENTRIES\((.*)\) ALL$`)
+	// listcatLevel matches a request for all data sets with a name prefix:
+	// "LISTCAT LEVEL(QMA1.ARC1) ALL".
+	listcatLevel = regexp.MustCompile(`^LISTCAT LEVEL\(([^()]+)\) ALL$`)
+	// listcatEntries matches a request for named data sets: "LISTCAT ENTRIES('A.B''C.D') ALL".
+	// The names are adjacent because idcams joins continued lines without a blank.
+	listcatEntries = regexp.MustCompile(`^LISTCAT ENTRIES\((.*)\) ALL$`)
 )
 
-// csqutil fakes CSQUTIL, the MQ utility that runs MQSC commands.
+// csqutil fakes CSQUTIL, the MQ utility that runs MQSC commands. The step's parameter
+// names the queue manager or group to connect to. If r.Failures has a failure for the
+// current query, csqutil prints the messages of that failure.
 func (r *jobRun) csqutil(s step) ([]string, int, error) {
 	input, ok := s.dd("SYSIN")
 	if !ok || len(input.records) != 1 {
@@ -67,13 +80,13 @@ func (r *jobRun) csqutil(s step) ([]string, int, error) {
 		return paginate(heading, lines), 12, nil
 	}
 	lines = append(lines, " CSQU121I  Connected to queue manager "+r.Group.Members[0].Name, " CSQU055I  Target queue manager is "+r.Group.Members[0].Name)
-	code := 0
+	code, failed := 0, 0 // a step has one command, so failed is 0 or 1
 	for _, command := range commands.records {
 		lines = append(lines, command)
 		response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.MQSC, QueueManager: r.Group.Name, Text: command})
 		switch {
 		case r.Failures[r.header] == Refused || errors.As(err, new(*mq.NoResponseError)):
-			code = 8
+			code, failed = 8, 1
 			lines = append(lines, "CSQN205I   COUNT=       3, RETURN=00000020, REASON=FFFFFFFF", "CSQ9016E "+r.Group.Members[0].Prefix+" ' DISPLAY' command request not authorized",
 				"CSQ9023E "+r.Group.Members[0].Prefix+" CSQ9SCND ' DISPLAY' ABNORMAL COMPLETION")
 		case err != nil:
@@ -82,15 +95,14 @@ func (r *jobRun) csqutil(s step) ([]string, int, error) {
 			lines = append(lines, strings.Split(strings.TrimSuffix(string(response.Body), "\n"), "\n")...)
 		}
 	}
-	// code is 0 or 8, so code/8 is the number of failed commands.
-	lines = append(lines, fmt.Sprintf(" CSQU057I  %d commands read", len(commands.records)), fmt.Sprintf(" CSQU058I  1 commands issued and responses received, %d failed", code/8),
-		" CSQU143I  1 COMMAND statements attempted", fmt.Sprintf(" CSQU144I  %d  statements executed successfully", 1-code/8),
+	lines = append(lines, fmt.Sprintf(" CSQU057I  %d commands read", len(commands.records)), fmt.Sprintf(" CSQU058I  1 commands issued and responses received, %d failed", failed),
+		" CSQU143I  1 COMMAND statements attempted", fmt.Sprintf(" CSQU144I  %d  statements executed successfully", 1-failed),
 		fmt.Sprintf(" CSQU148I CSQUTIL Utility completed, return code=%d", code))
 	return paginate(heading, lines), code, nil
 }
 
 // csqju004 fakes CSQJU004, the MQ utility that prints a member's bootstrap data set
-// (BSDS), the inventory of its logs.
+// (BSDS), the inventory of its logs. The DD statement SYSUT1 names the BSDS.
 func (r *jobRun) csqju004(s step) ([]string, int, error) {
 	data, ok := s.dd("SYSUT1")
 	if !ok {
@@ -142,39 +154,41 @@ func (r *jobRun) idcams(s step) ([]string, int, error) {
 	return paginate([]string{"IDCAMS  SYSTEM SERVICES                                           TIME: 02:00:00        05/28/26     PAGE      1", ""}, lines), code, nil
 }
 
-// listcat runs one LISTCAT against the catalog of the group or member named in the
-// current header.
+// listcat runs one LISTCAT against the catalog of a group or member. It takes the name
+// from the transcript header that the job wrote last, such as "IDCAMS QMA1: LISTCAT". The
+// condition code is 4 if something was not found.
 func (r *jobRun) listcat(command string) ([]string, int, error) {
-	name := strings.TrimSuffix(strings.Fields(r.header)[1], ":")
-	response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.IDCAMS, QueueManager: name, Text: "LISTCAT"})
+	queueManager := strings.TrimSuffix(strings.Fields(r.header)[1], ":")
+	response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.IDCAMS, QueueManager: queueManager, Text: "LISTCAT"})
 	if err != nil {
 		return nil, 0, err
 	}
 	var wanted func(name string) bool
-	var named []string
+	var requestedNames []string
 	if parts := listcatLevel.FindStringSubmatch(command); parts != nil {
 		wanted = func(name string) bool { return strings.HasPrefix(name, parts[1]+".") }
 	} else if parts := listcatEntries.FindStringSubmatch(command); parts != nil {
-		named = strings.Split(strings.Trim(parts[1], "'"), "''")
-		wanted = func(name string) bool { return slices.Contains(named, name) }
+		requestedNames = strings.Split(strings.Trim(parts[1], "'"), "''")
+		wanted = func(name string) bool { return slices.Contains(requestedNames, name) }
 	} else {
 		return nil, 0, fmt.Errorf("unsupported LISTCAT %q", command)
 	}
 	lines, found := selectEntries(strings.Split(string(response.Body), "\n"), wanted)
 	code := 0
-	for _, name := range named {
+	for _, name := range requestedNames {
 		if !slices.Contains(found, name) {
 			lines, code = append(lines, "IDC3012I ENTRY "+name+" NOT FOUND", "IDC1566I ** "+name+" NOT LISTED"), 4
 		}
 	}
-	if len(found) == 0 && named == nil {
+	if len(found) == 0 && requestedNames == nil {
 		lines, code = append(lines, "IDC3012I ENTRY "+command+" NOT FOUND"), 4
 	}
 	return append(lines, "         THE NUMBER OF ENTRIES PROCESSED WAS:", fmt.Sprintf("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code)), code, nil
 }
 
-// selectEntries filters the lines of a LISTCAT listing. It returns the lines and the
-// names of the wanted catalog entries.
+// selectEntries filters a LISTCAT listing, in which each catalog entry starts with a line
+// such as "NONVSAM ------- QMA1.ARC1.A0000006". It returns the lines and the names of the
+// wanted entries.
 func selectEntries(lines []string, wanted func(name string) bool) (picked, found []string) {
 	isSelected := false
 	for _, line := range lines {

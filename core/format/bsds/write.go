@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// This file writes a [Report] in the format of the print log map utility, CSQJU004. The
+// This file writes a [Report] in the format of CSQJU004, the z/OS utility that prints a
+// bootstrap data set (BSDS), which is a queue manager's list of its log data sets. The
 // "1" or "0" at the start of a line is a printer control character: new page, or blank
 // line. [RBA] and [LRSN] are positions in the log.
 
@@ -28,10 +29,13 @@ func (r Report) String() string {
 	return b.String()
 }
 
-// WriteTo writes the report as CSQJU004 would: the header, the log tables of both copies
-// (one line each for the RBAs, times and LRSNs of an entry), the conditional restart
-// records and the checkpoint queue. [Parse] reads it back unchanged, except for fractions
-// of a second that are not printed.
+// WriteTo writes the report as CSQJU004 would: the header, the tables of active and
+// archive logs, the conditional restart records and the checkpoint queue. MQ can write
+// each log twice, so there are tables for copy 1 and for copy 2. Each log in a table
+// takes up to three lines: for its RBAs, its times and its LRSNs.
+//
+// [Parse] reads the report back unchanged, except for fractions of a second that are not
+// printed.
 func (r Report) WriteTo(w io.Writer) (int64, error) {
 	var b bytes.Buffer
 	r.writeHeader(&b)

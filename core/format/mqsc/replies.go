@@ -60,15 +60,18 @@ func (s ReplySet) Succeeded() bool {
 	return s.Return == 0 && (s.Reason == 0 || s.Reason == moreFollows)
 }
 
-// moreFollows is the reason code of a set that is not the last ("Interpreting the reply
-// messages from the command server").
+// moreFollows is the reason code of a set that is not the last (IBM topic "Interpreting
+// the reply messages from the command server").
 const moreFollows = 4
 
 var (
+	// replySetHeader matches the text of CSQN205I, such as
+	// "COUNT=       3, RETURN=00000000, REASON=00000004".
 	replySetHeader = regexp.MustCompile(`COUNT= *([0-9]+), *RETURN=([0-9A-Fa-f]{8}), *REASON=([0-9A-Fa-f]{8})`)
-	sentToCount    = regexp.MustCompile(`(?i)SENT TO ([0-9]+)`)
+	// sentToCount matches the number of queue managers in CSQN137I and CSQN138I: "sent to 3".
+	sentToCount = regexp.MustCompile(`(?i)SENT TO ([0-9]+)`)
 	// responder matches the queue manager name at the end of CSQN121I, CSQN132E and
-	// CSQN135E.
+	// CSQN135E, as in "command responses from QMA1".
 	responder = regexp.MustCompile(`(?i)(?:FROM|MANAGER|TO) +([A-Z][A-Z0-9]{0,3})\b`)
 )
 
@@ -92,16 +95,16 @@ func ParseReplies(body []byte) (ZOSResponse, error) {
 
 // replySplitter groups lines into replies.
 type replySplitter struct {
-	result  ZOSResponse
-	manager string // queue manager of the current reply, as named by CSQN121I
-	// command prefix of the current reply
-	prefix string
-	// lines of the current reply
+	result ZOSResponse
+	err    error // first parse error
+
+	// The current reply.
+	manager     string // its queue manager, as named by CSQN121I
+	prefix      string // its command prefix
 	lines       []string
-	lineNumbers []int // position of each of lines in the input
-	// first parse error
-	err       error
-	failed    bool // the current reply failed
+	lineNumbers []int // line number in the input of each element of lines
+	failed      bool
+
 	setFailed bool // the current reply set has failure codes
 
 	attributes attributeStore
@@ -120,6 +123,8 @@ func (s *replySplitter) addLine(line string, number int) {
 		text = text[1:]
 	}
 	line = line[from:]
+	// Remove the connect ID. In a message that displays an object, a trailing number can
+	// be part of a value, so it is removed only if it follows the heading "... DETAILS".
 	if !showsObject(id) || strings.HasSuffix(trimRight(withoutConnectID(text), ' '), "DETAILS") {
 		line = withoutConnectID(line)
 	}
@@ -171,6 +176,8 @@ func (s *replySplitter) startSet(text string) {
 	set := ReplySet{count, uint32(code), uint32(reason)}
 	s.result.Sets = append(s.result.Sets, set)
 	s.setFailed = !set.Succeeded()
+	// An earlier failure still applies only if its reply has lines that are not yet
+	// parsed.
 	s.failed = s.failed && len(s.lines) > 0 || s.setFailed
 	s.result.Failed = s.result.Failed || s.setFailed
 }

@@ -17,34 +17,41 @@ func messageRow(tokens, text, secondLevel string) mq.Row {
 		panic(err)
 	}
 	row := t.Rows()[0]
+	// the tests expect this line number in errors
 	row.Line = 7
 	return row
 }
 
-// A recovery point message has a time (the old form) or a receiver and a time (the new
-// form), in any of its three texts. Asterisks replace the name of a deleted receiver.
+// MQ reports a recovery point in message AMQ7460 (restart) or AMQ7462 (media recovery).
+// The old form of the message has only the time of the oldest journal entry needed; the
+// new form also names the receiver that holds the entry. These values can be in the
+// substitution data (tokens), the text or the second-level text. Asterisks replace the
+// name of a deleted receiver.
+//
+// In the new form, tokens holds the receiver and the library in ten characters each, and
+// then the time as YYYYMMDDHHMMSSmmm. In CYYMMDDHHMMSS, C is the century: 1 means 20YY.
 func TestMessagePoint(t *testing.T) {
 	tests := []struct {
-		name                      string
-		tokens, text, secondLevel string
-		receiver, lib, entry      string
-		deleted                   bool
+		name                         string
+		tokens, text, secondLevel    string
+		receiver, library, entryTime string
+		deleted                      bool
 	}{
-		{name: "old form: a time alone", text: "oldest entry 2026-05-27 14:05:35", entry: "2026-05-27 14:05:35"},
-		{name: "old form, time as CYYMMDDHHMMSS", tokens: "1260527140535", entry: "2026-05-27 14:05:35"},
-		{name: "old form, time as CYYMMDDHHMMSS with milliseconds", tokens: "1260527140535123", entry: "2026-05-27 14:05:35.123"},
-		{name: "new form", tokens: "AMQA000008LIBA      20260527140535123", receiver: "AMQA000008", lib: "LIBA", entry: "2026-05-27 14:05:35.123"},
-		{name: "the time is ignored if the library's last digit runs into it", tokens: "AMQA000008QMORDERS0120260527140535123", receiver: "AMQA000008", lib: "QMORDERS01"},
-		{name: "a library of ten characters with a dot", tokens: "AMQA000008QMSATURN.Q20260527140535123", receiver: "AMQA000008", lib: "QMSATURN.Q", entry: "2026-05-27 14:05:35.123"},
-		{name: "a receiver alone", tokens: "AMQB100044LIBA      ", receiver: "AMQB100044", lib: "LIBA"},
-		{name: "in the text alone", text: "entry 2026-03-06 19.40.03, receiver AMQA000043 in QMPAYROLL", receiver: "AMQA000043", entry: "2026-03-06 19:40:03"},
+		{name: "old form: a time alone", text: "oldest entry 2026-05-27 14:05:35", entryTime: "2026-05-27 14:05:35"},
+		{name: "old form, time as CYYMMDDHHMMSS", tokens: "1260527140535", entryTime: "2026-05-27 14:05:35"},
+		{name: "old form, time as CYYMMDDHHMMSS with milliseconds", tokens: "1260527140535123", entryTime: "2026-05-27 14:05:35.123"},
+		{name: "new form", tokens: "AMQA000008LIBA      20260527140535123", receiver: "AMQA000008", library: "LIBA", entryTime: "2026-05-27 14:05:35.123"},
+		{name: "the time is ignored if the library's last digit runs into it", tokens: "AMQA000008QMORDERS0120260527140535123", receiver: "AMQA000008", library: "QMORDERS01"},
+		{name: "a library of ten characters with a dot", tokens: "AMQA000008QMSATURN.Q20260527140535123", receiver: "AMQA000008", library: "QMSATURN.Q", entryTime: "2026-05-27 14:05:35.123"},
+		{name: "a receiver alone", tokens: "AMQB100044LIBA      ", receiver: "AMQB100044", library: "LIBA"},
+		{name: "in the text alone", text: "entry 2026-03-06 19.40.03, receiver AMQA000043 in QMPAYROLL", receiver: "AMQA000043", entryTime: "2026-03-06 19:40:03"},
 		{name: "in the second level alone", secondLevel: "receiver AMQA000043/QMPAYROLL", receiver: "AMQA000043"},
-		{name: "asterisks", tokens: "**********QMORDERS  20260401080000000", deleted: true, entry: "2026-04-01 08:00:00"},
-		{name: "asterisks in the help text are ignored", tokens: "AMQA000008LIBA      20260401080000000", secondLevel: "If the name shows as ********** it is gone.", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00"},
-		{name: "several texts agree", tokens: "AMQA000008LIBA      20260401080000123", text: "AMQA000008 2026-04-01-08.00.00", secondLevel: "AMQA000008", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00.123"},
+		{name: "asterisks", tokens: "**********QMORDERS  20260401080000000", deleted: true, entryTime: "2026-04-01 08:00:00"},
+		{name: "asterisks in the help text are ignored", tokens: "AMQA000008LIBA      20260401080000000", secondLevel: "If the name shows as ********** it is gone.", receiver: "AMQA000008", library: "LIBA", entryTime: "2026-04-01 08:00:00"},
+		{name: "several texts agree", tokens: "AMQA000008LIBA      20260401080000123", text: "AMQA000008 2026-04-01-08.00.00", secondLevel: "AMQA000008", receiver: "AMQA000008", library: "LIBA", entryTime: "2026-04-01 08:00:00.123"},
 		{name: "an ambiguous date format is ignored", text: "entry of 03/12/26 14:05:35, receiver AMQA000008", receiver: "AMQA000008"},
-		{name: "two times in one text are both ignored", tokens: "AMQA000008LIBA 20260401080000000 20260401090000000", receiver: "AMQA000008", lib: "LIBA"},
-		{name: "invalid time", tokens: "AMQA000008LIBA      20260231080000000", receiver: "AMQA000008", lib: "LIBA"},
+		{name: "two times in one text are both ignored", tokens: "AMQA000008LIBA 20260401080000000 20260401090000000", receiver: "AMQA000008", library: "LIBA"},
+		{name: "invalid time", tokens: "AMQA000008LIBA      20260231080000000", receiver: "AMQA000008", library: "LIBA"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -53,7 +60,7 @@ func TestMessagePoint(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.kind != recovery.Restart || got.name != test.receiver || got.library != test.lib || got.deleted != test.deleted || got.entry.String() != test.entry {
+			if got.kind != recovery.Restart || got.name != test.receiver || got.library != test.library || got.deleted != test.deleted || got.entry.String() != test.entryTime {
 				t.Errorf("point = %+v, entry time %s", got, got.entry)
 			}
 			if got.source != "AMQ7460 in LIBA/QMQMMSG, sent 2026-10-25 12.00.00" {
@@ -131,7 +138,7 @@ func TestNewestPair(t *testing.T) {
 	tests := []struct {
 		name     string
 		messages string
-		want     string // restart or media and the receiver
+		want     string // the kind of each point, and the last digit of its receiver
 		wantErr  bool
 	}{
 		{"none", "", "", false},
@@ -143,8 +150,8 @@ func TestNewestPair(t *testing.T) {
 		{"a newer unpaired AMQ7462 adds its point", "60 10:00 7, 62 10:00 6, 62 11:00 8", "restart 7, media 6, media 8", false},
 		{"two newer messages were sent an hour apart", "60 10:00 7, 62 10:00 6, 60 11:00 9, 62 12:00 8", "restart 7, media 6, restart 9, media 8", false},
 		{"no two messages were sent together", "60 10:00 9, 62 12:00 8", "", true},
-		{"startup alone", "60 10:00 9", "restart 9", false},
-		{"media alone", "62 10:00 8", "media 8", false},
+		{"only a restart point", "60 10:00 9", "restart 9", false},
+		{"only a media recovery point", "62 10:00 8", "media 8", false},
 		{"one message of the pair is unreadable", "60 10:00 9, 62 10:00 0", "", true},
 	}
 	for _, test := range tests {
@@ -173,7 +180,7 @@ func TestNewestPair(t *testing.T) {
 			}
 			var got []string
 			for _, point := range points {
-				got = append(got, point.kind.String()+" "+point.name[9:])
+				got = append(got, point.kind.String()+" "+point.name[len("AMQA00000"):])
 			}
 			if strings.Join(got, ", ") != test.want {
 				t.Errorf("got %v, want %s", got, test.want)

@@ -17,8 +17,8 @@ const (
 	maxPool    = 255
 )
 
-// ReadSpace returns the size and free space of an ASP (1 to 255). It tries a SPACE query
-// and falls back to QSYS2.ASP_INFO.
+// ReadSpace returns the size and free space of an ASP (1 to 255). It first sends a query
+// in the language [mq.Space]. If that fails, it uses IBM's SQL service QSYS2.ASP_INFO.
 func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.PoolSpace, error) {
 	if asp < systemPool || asp > maxPool {
 		return observe.PoolSpace{}, errors.New("the receivers' auxiliary storage pool is not known (JOURNAL_RECEIVER_ASP_NUMBER)")
@@ -48,9 +48,14 @@ func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp in
 	return space, nil
 }
 
-// million is the unit of the capacities in ASP_INFO. It is the smaller meaning of
-// "megabytes", so free space is never overestimated.
+// million is the number of bytes in the unit that ASP_INFO uses for capacities. IBM calls
+// it a megabyte, which could also mean 1,048,576 bytes. Assuming the smaller value means
+// that free space is never overestimated.
 const million = 1_000_000
+
+// maxPlausibleCapacity is the largest capacity accepted, in millions of bytes. It keeps
+// the size in bytes within an int64.
+const maxPlausibleCapacity = 1 << 40
 
 // readPool reads one pool from an ASP_INFO response.
 func readPool(body []byte, asp int) (observe.PoolSpace, error) {
@@ -70,7 +75,7 @@ func readPool(body []byte, asp int) (observe.PoolSpace, error) {
 		if err := errors.Join(errSize, errFree); err != nil {
 			return observe.PoolSpace{}, fmt.Errorf("line %d: %w", row.Line, err)
 		}
-		if size == 0 || free > size || size > 1<<40 {
+		if size == 0 || free > size || size > maxPlausibleCapacity {
 			return observe.PoolSpace{}, fmt.Errorf("line %d: implausible capacity: %d of %d million bytes free", row.Line, free, size)
 		}
 		return observe.PoolSpace{Size: int64(size) * million, Free: int64(free) * million}, nil

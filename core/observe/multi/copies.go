@@ -14,9 +14,13 @@ import (
 )
 
 // This file selects the archived copies that a recovery can use. Extent names are reused,
-// so a store can also hold copies of an earlier log; the incarnation string in a copy's
-// manifest identifies its log (see [identity]). An offset is the distance of an extent
-// from the current one, and is negative for older extents (see offset.go).
+// so a store can also hold copies of an earlier log: the queue manager may have been
+// re-created, or its log reverted to an older state by restoring a backup. The
+// incarnation string in a copy's manifest identifies its log (see [identity]).
+//
+// An offset is the distance of an extent from the current one (logReader.origin), and is
+// negative for older extents (see offset.go). An extent is "listed" if it is in the log
+// directory.
 
 // extentCopyRules validates the names of stored copies. Extents have no library, and
 // reuse extents (Rnnnnnnn.LOG) are never archived.
@@ -31,9 +35,9 @@ type storedExtent struct {
 	recovery.Copy
 }
 
-// selectCopies fills r.stored with the verified copies of this log. If a copy does not
-// record which log it came from, a matching extent name suffices, and the report says
-// that this was not checked.
+// selectCopies fills r.stored with the verified copies of this log. It records damaged
+// copies and copies of other logs separately. If a copy does not say which log it came
+// from, a matching extent name suffices, and the report says that this was not checked.
 //
 // Only completed extents are copied, so copies at or after the current extent are
 // ignored.
@@ -42,9 +46,9 @@ func (r *logReader) selectCopies() {
 	r.facts.Damaged = make(map[string]string)
 	for _, c := range r.Copies {
 		id := parseIdentity(c.Incarnation)
-		same, known := r.identity.sameLog(id)
+		isSameLog, isLogKnown := r.identity.sameLog(id)
 		if !c.Verified {
-			if same && known {
+			if isSameLog && isLogKnown {
 				r.facts.Damaged[c.Segment.Name] = c.Incarnation
 			}
 			continue
@@ -55,7 +59,7 @@ func (r *logReader) selectCopies() {
 			r.AddFinding(finding.ResponseInvalid, "the manifest of %s in store %s records a different extent number: %s", c.Segment, c.Store, c.From)
 			continue
 		}
-		if !same {
+		if !isSameLog {
 			if sameQueueManager, _ := r.identity.sameManager(id); sameQueueManager {
 				r.preRevertCopies = append(r.preRevertCopies, offset)
 			} else {
@@ -66,7 +70,7 @@ func (r *logReader) selectCopies() {
 		if r.isCurrentKnown && offset >= 0 {
 			continue
 		}
-		if !known {
+		if !isLogKnown {
 			unidentified++
 		}
 		r.stored = append(r.stored, storedExtent{offset, c})
@@ -77,9 +81,10 @@ func (r *logReader) selectCopies() {
 	}
 }
 
-// reportUnusableCopies reports missing required extents whose only copies were made
-// before the log was reverted to an older state, or belong to another log of the same
-// name. An operator who sees these copies in the store would expect them to be usable.
+// reportUnusableCopies adds a finding if an extent between the two offsets is missing and
+// its only copies are unusable. Such copies were made before the log was reverted to an
+// older state, or belong to another log of the same name. An operator who sees them in
+// the store would expect them to be usable.
 func (r *logReader) reportUnusableCopies(oldestOffset, newestOffset int) {
 	countMissing := func(offsets []int) (count int) {
 		for _, offset := range offsets {
@@ -109,6 +114,7 @@ func (r *logReader) hasCopy(offset int) bool {
 }
 
 // relevantCopies returns the copies of extents that are on disk or needed for recovery.
+// oldestOffset is the offset of the oldest needed extent.
 func (r *logReader) relevantCopies(oldestOffset int) []recovery.Copy {
 	var copies []recovery.Copy
 	currentExtentBytes := int64(0)
@@ -121,7 +127,8 @@ func (r *logReader) relevantCopies(oldestOffset int) []recovery.Copy {
 		case !listed && stored.offset < oldestOffset:
 			// The extent is neither on disk nor needed.
 		case listed && r.listed[i].Bytes == currentExtentBytes && !r.listed[i].matchesCopy(stored.Copy):
-			// The extent on disk is complete, and the copy is of a different file.
+			// The extent on disk is complete (it has the same size as the current
+			// extent), and the copy is of a different file.
 		default:
 			copies = append(copies, stored.Copy)
 		}

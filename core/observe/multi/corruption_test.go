@@ -20,8 +20,8 @@ import (
 // sequenceQuerier returns the responses to each query in order, and then repeats the last
 // one.
 type sequenceQuerier struct {
-	bodies map[string][]string
-	calls  map[string]int
+	bodies map[string][]string // successive responses, by query
+	calls  map[string]int      // how often each query was sent
 }
 
 func (s sequenceQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
@@ -39,17 +39,19 @@ func (s sequenceQuerier) Query(_ context.Context, q mq.Query) (mq.Response, erro
 }
 
 // corruptibleHost is a set of valid responses that the tests in this file corrupt one at
-// a time. A block is one query and its response; see fakeHost.
+// a time. A block is one query and its response, as in a transcript. See fakehost_test.go
+// for defaultLog and the names of the queries.
 type corruptibleHost struct {
 	name   string
-	blocks [][2]string // header and body; a header may occur twice
+	blocks [][2]string // query and response; a query may occur twice
 	// unverifiable matches values whose corruption cannot be detected, because no other
 	// source confirms them.
 	unverifiable *regexp.Regexp
 }
 
-// corruptibleHosts returns hosts with manual and archive log management, and one whose
-// recovery points come from the error log.
+// corruptibleHosts returns three hosts: one with manual log management, one with archive
+// log management, and one whose recovery points come from the error log. Each has stored
+// copies of extents 101 to 107, two notes, and the recovery points of an earlier run.
 func corruptibleHosts(t *testing.T) []corruptibleHost {
 	copies := manifestColumns
 	for n := 101; n < 108; n++ {
@@ -58,6 +60,8 @@ func corruptibleHosts(t *testing.T) []corruptibleHost {
 	base := defaultLog().with(manifests, copies).
 		with(notes, "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n1,2026-05-27T22:00:00Z,data-backup,,S0000103.LOG,,\n2,2026-05-27T22:00:00Z,saved,,S0000100.LOG,,\n").
 		with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n2026-05-27T02:00:00Z,media,,S0000104.LOG,\n")
+	// DISPLAY QMSTATUS is sent twice. A separate block for the second response lets the
+	// tests corrupt each one alone.
 	withSecondStatus := func(s fakeHost) [][2]string { return append(s.blocks, [2]string{qmstatus, s.body(t, qmstatus)}) }
 	archiveManaged := base.edit(t, qmini, "   LogBufferPages", "   LogManagement=Archive\n   LogBufferPages").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000120.LOG)")
 	return []corruptibleHost{
@@ -67,10 +71,11 @@ func corruptibleHosts(t *testing.T) []corruptibleHost {
 	}
 }
 
-// plannedActions plans from the given responses under each combination of retention settings. It
-// returns the verdicts of the extents that would be deleted, keyed by "STRATEGY UNSAVED
-// EXTENT", and of those that would be reported to MQ as archived, whose keys have the
-// prefix "report".
+// plannedActions plans from the given responses under each combination of retention
+// settings. It returns the verdicts of the extents that would be deleted, with keys such
+// as "conservative hold S0000100.LOG" (strategy, unsaved setting, extent). It also
+// returns those of the extents that would be reported to MQ as archived; their keys start
+// with "report ".
 func (h corruptibleHost) plannedActions(t interface{ Fatal(...any) }, blocks [][2]string) map[string]recovery.VerdictKind {
 	querier := sequenceQuerier{make(map[string][]string), make(map[string]int)}
 	for _, block := range blocks {
@@ -105,12 +110,13 @@ func (h corruptibleHost) withBody(i int, body string) [][2]string {
 }
 
 // unsafeAction compares the actions planned from valid responses (good) with those
-// planned from corrupted ones. It returns an action that only corrupt has, or a deletion
-// that skips the archiving that good requires. It returns "" if there is none.
+// planned from corrupted ones (corrupt). It describes the first unsafe action in corrupt:
+// one that good does not have, or a delete without the archiving that good requires. It
+// returns "" if there is none.
 func unsafeAction(good, corrupt map[string]recovery.VerdictKind) string {
 	for _, key := range slices.Sorted(maps.Keys(corrupt)) {
-		kind, was := corrupt[key], good[key]
-		if _, inGood := good[key]; !inGood || kind == recovery.Delete && was != recovery.Delete {
+		kind, goodKind := corrupt[key], good[key]
+		if _, inGood := good[key]; !inGood || kind == recovery.Delete && goodKind != recovery.Delete {
 			return key + " " + kind.String()
 		}
 	}
@@ -132,8 +138,8 @@ func TestTruncatedResponses(t *testing.T) {
 		if len(good) < 10 {
 			t.Fatalf("%s: too few actions for a meaningful test: %v", host.name, good)
 		}
-		for index, block := range host.blocks {
-			if !host.isVerifiable(index) {
+		for blockIndex, block := range host.blocks {
+			if !host.isVerifiable(blockIndex) {
 				continue
 			}
 			lines := strings.SplitAfter(block[1], "\n")
@@ -142,12 +148,12 @@ func TestTruncatedResponses(t *testing.T) {
 					"truncated before": strings.Join(lines[:i], ""), "without": strings.Join(slices.Delete(slices.Clone(lines), i, i+1), ""),
 					"truncated within": strings.Join(lines[:i], "") + lines[i][:len(lines[i])/2],
 				} {
-					if action := unsafeAction(good, host.plannedActions(t, host.withBody(index, body))); action != "" {
+					if action := unsafeAction(good, host.plannedActions(t, host.withBody(blockIndex, body))); action != "" {
 						t.Errorf("%s: %s, %s line %d %q: unsafe action %s", host.name, block[0], damage, i+1, lines[i], action)
 					}
 				}
 			}
-			if action := unsafeAction(good, host.plannedActions(t, slices.Delete(slices.Clone(host.blocks), index, index+1))); action != "" {
+			if action := unsafeAction(good, host.plannedActions(t, slices.Delete(slices.Clone(host.blocks), blockIndex, blockIndex+1))); action != "" {
 				t.Errorf("%s: without %s: unsafe action %s", host.name, block[0], action)
 			}
 		}
@@ -164,9 +170,9 @@ func TestBitFlipsInResponses(t *testing.T) {
 	flip := func(t *rapid.T) {
 		hostIndex := rapid.IntRange(0, len(hosts)-1).Draw(t, "host")
 		host := hosts[hostIndex]
-		index := int(uniform(rapid.Uint64().Draw(t, "response")) % uint64(len(host.blocks)))
-		body := []byte(host.blocks[index][1])
-		if !host.isVerifiable(index) {
+		blockIndex := int(uniform(rapid.Uint64().Draw(t, "response")) % uint64(len(host.blocks)))
+		body := []byte(host.blocks[blockIndex][1])
+		if !host.isVerifiable(blockIndex) {
 			return
 		}
 		pos := int(uniform(rapid.Uint64().Draw(t, "position")) % uint64(len(body)))
@@ -179,15 +185,18 @@ func TestBitFlipsInResponses(t *testing.T) {
 			}
 		}
 		body[pos] ^= 1 << bit
+		dirIndex := slices.IndexFunc(host.blocks, func(block [2]string) bool { return block[0] == activeDir })
+		dirListing := host.blocks[dirIndex][1]
 		actionsOnRealFiles := make(map[string]recovery.VerdictKind)
-		for key, kind := range host.plannedActions(t, host.withBody(index, string(body))) {
+		for key, kind := range host.plannedActions(t, host.withBody(blockIndex, string(body))) {
 			// A corrupted name matches no real file, so deleting it is harmless.
-			if strings.Contains(host.blocks[slices.IndexFunc(host.blocks, func(x [2]string) bool { return x[0] == activeDir })][1], "\n"+key[strings.LastIndex(key, " ")+1:]) {
+			extentName := key[strings.LastIndex(key, " ")+1:]
+			if strings.Contains(dirListing, "\n"+extentName) {
 				actionsOnRealFiles[key] = kind
 			}
 		}
 		if action := unsafeAction(good[hostIndex], actionsOnRealFiles); action != "" {
-			t.Fatalf("%s: %s with bit %d of byte %d flipped, in %q: %s", host.name, host.blocks[index][0], bit, pos, excerpt(body, pos), action)
+			t.Fatalf("%s: %s with bit %d of byte %d flipped, in %q: %s", host.name, host.blocks[blockIndex][0], bit, pos, excerpt(body, pos), action)
 		}
 	}
 	testrun.Checks(t, 500, 6000)

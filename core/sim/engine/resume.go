@@ -11,11 +11,14 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Resume continues after [Engine.Suspend] with the same units of work, non-persistent
-// messages and recovery points. Like a running queue manager it needs only the end of the
-// log; lost or damaged older segments are noticed by the next [Start] or
-// [Engine.RecoverObject] that needs them. Resume performs no recovery and writes no log
-// record. An object whose file was lost or modified in the meantime is marked as damaged.
+// Resume continues a queue manager that [Engine.Suspend] has paused, with the same units
+// of work, non-persistent messages and recovery points. The simulator does this between
+// two commands, which run in different processes.
+//
+// Like a running queue manager, Resume needs only the end of the log. Lost or damaged
+// older segments are noticed by the next [Start] or [Engine.RecoverObject] that needs
+// them. Resume performs no recovery and writes no log record. An object whose file was
+// lost or modified in the meantime is marked as damaged.
 //
 // The suspension, which is the state that Suspend saved, is durably removed before
 // anything is written, so a later crash requires [Start]. The error wraps
@@ -52,14 +55,14 @@ func (e *Engine) resume(ctx context.Context) error {
 	return nil
 }
 
-// restoreSuspension reconstructs the in-memory state from a suspension. It writes
-// nothing.
+// restoreSuspension reconstructs the in-memory state from a suspension, and returns the
+// end of the log. It writes nothing.
 func (e *Engine) restoreSuspension(ctx context.Context, state *suspension) (wal.Tail, error) {
-	c, err := e.store.loadControl()
+	onDisk, err := e.store.loadControl()
 	if err != nil {
 		return wal.Tail{}, err
 	}
-	if c.id != state.control.id {
+	if onDisk.id != state.control.id {
 		return wal.Tail{}, fmt.Errorf("%w: the suspension belongs to a different queue manager", ErrNotSuspended)
 	}
 	tail, err := e.checkLogEnd(state)
@@ -67,7 +70,8 @@ func (e *Engine) restoreSuspension(ctx context.Context, state *suspension) (wal.
 		return tail, err
 	}
 	e.logID, e.control, e.recordsBeforeResume = state.control.id, state.control, state.records
-	e.nextUnitID, e.lastLSN, e.rotationPending = state.nextUnitID, state.lastLSN, tail.Unstarted != ""
+	e.nextUnitID, e.lastLSN = state.nextUnitID, state.lastLSN
+	e.rotationPending = tail.Unstarted != "" // the switch to a new segment was begun but not completed
 	e.values, e.deleted = state.values, state.deleted
 	for _, u := range state.units {
 		u.engine = e
@@ -90,15 +94,16 @@ func (e *Engine) restoreSuspension(ctx context.Context, state *suspension) (wal.
 }
 
 // checkLogEnd checks that the log still ends where it did at suspension, and returns that
-// end. It reads the last record, because a truncated segment otherwise looks intact.
+// end. It reads the last record, because a truncated segment otherwise looks intact. An
+// LSN (log sequence number) is a position in the log.
 func (e *Engine) checkLogEnd(state *suspension) (wal.Tail, error) {
-	listed := e.platform.Segments()
-	i := slices.IndexFunc(listed, func(seg wal.Segment) bool { return seg.Name == state.segment.Name })
+	allSegments := e.platform.Segments()
+	i := slices.IndexFunc(allSegments, func(seg wal.Segment) bool { return seg.Name == state.segment.Name })
 	if i < 0 {
 		missing := &wal.DamageError{Segment: state.segment.Name, LSN: state.end, Reason: "it is not listed", Err: fs.ErrNotExist}
 		return wal.Tail{}, newLogError(ForRestart, Ref{}, state.control.restart, missing)
 	}
-	segments := append([]wal.Segment{state.segment}, listed[i+1:]...)
+	segments := append([]wal.Segment{state.segment}, allSegments[i+1:]...)
 	r, err := wal.NewReader(e.platform.Open, segments, wal.ReadOptions{ID: state.control.id, Durable: state.end})
 	if err != nil {
 		return wal.Tail{}, newLogError(ForRestart, Ref{}, state.control.restart, err)
@@ -117,22 +122,24 @@ func (e *Engine) checkLogEnd(state *suspension) (wal.Tail, error) {
 	if err == nil {
 		return wal.Tail{}, errors.Join(fmt.Errorf("%w: the log continues past the suspension at %s", ErrNotSuspended, state.end), r.Close())
 	}
-	tail, ended := r.Tail()
+	tail, reachedEnd := r.Tail()
 	switch {
-	case !ended:
+	case !reachedEnd:
 		return tail, newLogError(ForRestart, Ref{}, state.control.restart, err)
-	case tail.LSN != state.end || tail.Torn:
+	case tail.LSN != state.end || tail.Torn: // Torn: incomplete records follow
 		return tail, fmt.Errorf("%w: the log ended at %s when suspended but now ends at %s", ErrNotSuspended, state.end, tail.LSN)
 	}
 	return tail, nil
 }
 
-// restoreObject reloads the messages of a suspended object from its object file and its
-// memory file (see [memoryFile]). It marks the object as damaged if the object file has
-// changed. The units of work must be restored first.
+// restoreObject reloads the messages of a suspended object from its object file. It then
+// applies the object's memory file, in which Suspend saved the changes that existed only
+// in memory. It marks the object as damaged if the object file has changed. The units of
+// work must be restored first.
 func (e *Engine) restoreObject(saved savedObject, end wal.LSN) error {
 	o := saved.object
-	if !o.damaged && o.file.hardened != 0 {
+	hasFile := o.file.hardened != 0
+	if !o.damaged && hasFile {
 		err := e.store.reload(o)
 		switch {
 		case err != nil && !isFileDamage(err):
@@ -154,7 +161,8 @@ func (e *Engine) restoreObject(saved savedObject, end wal.LSN) error {
 	return nil
 }
 
-// reload reads the messages of o from its file.
+// reload reads the messages of o from its file. It keeps o's next message sequence
+// number, which may be higher than the file's.
 func (s *store) reload(o *object) error {
 	loaded, err := s.readVerified(o)
 	if err != nil {
@@ -166,9 +174,10 @@ func (s *store) reload(o *object) error {
 	return nil
 }
 
-// readVerified reads the file of o and checks that it matches o.file. Trailing bytes are
-// ignored: a failed sync may have left a batch of changes there (see objectfile.go),
-// which the next write replaces. Use isFileDamage to tell a bad file from an I/O error.
+// readVerified reads the file of o and checks it against o.file, the size and checksum
+// that the engine expects. Trailing bytes are ignored: a failed sync may have left a
+// batch of changes there (see objectfile.go), which the next write replaces. Use
+// isFileDamage to tell a bad file from an I/O error.
 func (s *store) readVerified(o *object) (*object, error) {
 	name := s.path(s.objectFileName(o.ref))
 	content, err := fsys.ReadAll(s.disk, name)
@@ -198,6 +207,7 @@ func (o *object) applyMemoryFile(diff *memoryFile, units map[uint64]*Unit) error
 		}
 		o.remove(msg)
 	}
+	// A message is hidden while the unit of work that got it (gotBy) is uncommitted.
 	for _, hidden := range diff.hidden {
 		msg, gotBy := o.find(hidden.sequence), units[hidden.gotBy]
 		if msg == nil || gotBy == nil || msg.gotBy != nil {
@@ -205,6 +215,8 @@ func (o *object) applyMemoryFile(diff *memoryFile, units map[uint64]*Unit) error
 		}
 		o.hide(msg, gotBy)
 	}
+	// These messages are not in the queue file. putBy and gotBy are the IDs of the units
+	// of work with an uncommitted put or get, or 0 if there is none.
 	messages := make([]*message, 0, len(diff.messages))
 	for i := range diff.messages {
 		saved := &diff.messages[i]

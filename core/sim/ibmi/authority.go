@@ -19,14 +19,14 @@ import (
 type requirement struct {
 	object    os400.Object
 	authority os400.Authority
-	needsData bool // also requires a data authority other than *EXECUTE
+	needsData bool // also requires at least one of *READ, *ADD, *UPD and *DLT
 	// forDelete is set for delete commands, which report missing authority with message
 	// IDs of their own; see [Machine.authorize].
 	forDelete bool
 }
 
-func requireAuthority(kind string, id os400.ID, authority os400.Authority) requirement {
-	return requirement{object: os400.Object{ID: id, Type: kind}, authority: authority}
+func requireAuthority(objectType string, id os400.ID, authority os400.Authority) requirement {
+	return requirement{object: os400.Object{ID: id, Type: objectType}, authority: authority}
 }
 
 // requireCreateIn returns the authority needed to create an object in library (IBM
@@ -61,10 +61,10 @@ func (m *Machine) authorize(user string, reqs ...requirement) error {
 		}
 		isLibrary := req.object.Type == "LIB"
 		switch {
-		case m.checkExists(req.object) != nil:
+		case m.checkExists(req.object) != nil: // the command reports the missing object
 		case !isLibrary && !m.canSearch(user, req.object.Library):
 			return os400.Escape(libraryMsg, os400.ID{Name: req.object.Library})
-		case m.satisfies(user, req):
+		case m.satisfies(user, req): // authorized
 		case isLibrary:
 			return os400.Escape(libraryMsg, os400.ID{Name: req.object.Name})
 		default:
@@ -95,8 +95,8 @@ func (c *call) authorizeCommand(cmd *command) error {
 		return nil
 	}
 	object := commandObject(cmd.name)
-	// CHGJRN JRNRCV(*ASSOC) stands in for the SQL service ASSOCIATE_JOURNAL_RECEIVER, which
-	// needs no authority to the CHGJRN command.
+	// The simulator uses CHGJRN JRNRCV(*ASSOC) in place of the SQL service
+	// ASSOCIATE_JOURNAL_RECEIVER, which needs no authority to the CHGJRN command.
 	isService := c.args.has("JRNRCV", "*ASSOC")
 	if !isService && !c.machine.effectiveAuthority(c.job.User, object).Has(os400.AutUse) {
 		c.send(Diagnostic, "CPD0032", object.Name, object.Library)
@@ -117,11 +117,11 @@ func (c *call) authorizeCommand(cmd *command) error {
 
 // setOwner grants the creator of an object *ALL authority to it. Ownership is not
 // otherwise modelled.
-func (c *call) setOwner(kind string, id os400.ID) error {
+func (c *call) setOwner(objectType string, id os400.ID) error {
 	if c.sys.HasSpecialAuthority(c.job.User, "*ALLOBJ") {
 		return nil
 	}
-	return c.sys.Grant(os400.Object{ID: id, Type: kind}, c.job.User, os400.AutAll)
+	return c.sys.Grant(os400.Object{ID: id, Type: objectType}, c.job.User, os400.AutAll)
 }
 
 // Predefined users and groups.
@@ -373,7 +373,7 @@ func (c *call) authorizeDelete(id os400.ID, opts os400.DeleteOptions) error {
 		return nil
 	}
 	reqs := c.machine.viewReceiverRequirements(id)
-	reqs[0].authority |= os400.ObjExist
+	reqs[0].authority |= os400.ObjExist // to the receiver itself
 	for i := range reqs {
 		reqs[i].forDelete = true
 	}

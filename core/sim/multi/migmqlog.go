@@ -22,10 +22,13 @@ var migrateCommands = map[string]command{
 	},
 }
 
-// migmqlog changes the log type or log management of a stopped queue manager, in place or
-// in a new directory, and updates qm.ini. An interrupted migration must be run again;
-// until then the queue manager may not start. Migrating to a new directory leaves the old
-// log unchanged.
+// migmqlog simulates the MQ command that changes the log type or log management of a
+// stopped queue manager. -lc selects a circular log, and -ll, -lla and -lln a linear one
+// (see logTypeFlags). The log is migrated in place or, with -ld, to a new directory,
+// which leaves the old log unchanged. Then qm.ini is updated.
+//
+// An interrupted migration must be run again. Until then, starting the queue manager can
+// fail.
 func migmqlog(inv *invocation) int {
 	typeFlags := inv.flags.present("lc", "ll", "lla", "lln")
 	if len(inv.operands) > 0 || !inv.flags.has("m") || len(typeFlags) > 1 || len(typeFlags) == 0 && !inv.flags.has("ld") {
@@ -39,13 +42,14 @@ func migmqlog(inv *invocation) int {
 		return inv.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
 	}
 	current := m.LogSettings()
-	target := current
+	wanted := current
 	for _, typeFlag := range typeFlags {
-		// -lla and -lln were added in 9.0.2.
+		// -lla (automatic log management) and -lln (archive log management) were added in
+		// MQ 9.0.2.
 		if (typeFlag == "lla" || typeFlag == "lln") && !inv.level.AtLeast(9, 0, 2) {
 			return inv.usageError("unknown flag -%s", typeFlag)
 		}
-		target.Kind, target.Management = logTypeFlags[typeFlag].Kind, logTypeFlags[typeFlag].Management
+		wanted.Kind, wanted.Management = logTypeFlags[typeFlag].Kind, logTypeFlags[typeFlag].Management
 	}
 	newDir, err := inv.migrationDir(m)
 	if err != nil {
@@ -55,7 +59,7 @@ func migmqlog(inv *invocation) int {
 	iniFile := path.Join(m.DataDir(), "qm.ini")
 	content, err := fsys.ReadAll(inv.disk, iniFile)
 	if err == nil {
-		iniSettings := target
+		iniSettings := wanted
 		if !inv.level.AtLeast(9, 0, 2) {
 			iniSettings.Management = "" // older releases have no LogManagement attribute
 		}
@@ -66,9 +70,9 @@ func migmqlog(inv *invocation) int {
 	}
 	updateIni := func() error { return inv.replaceFile(iniFile, content) }
 	if newDir == m.LogDir() {
-		err = extents.MigrateInPlace(inv.disk, newDir, current, target, updateIni)
+		err = extents.MigrateInPlace(inv.disk, newDir, current, wanted, updateIni)
 	} else {
-		err = extents.Migrate(inv.disk, m.LogDir(), newDir, current, target, updateIni)
+		err = extents.Migrate(inv.disk, m.LogDir(), newDir, current, wanted, updateIni)
 	}
 	return inv.finishMigration(m, err)
 }
@@ -87,8 +91,8 @@ func (inv *invocation) migrationDir(m *qmgr.Manager) (string, error) {
 	return path.Join(dir, path.Base(m.DataDir())), nil
 }
 
-// finishMigration reports the result of a migration, which is err, and returns the exit
-// code. After a successful migration it reopens the queue manager.
+// finishMigration reports err, the result of a migration, and returns the exit code.
+// After a successful migration it reopens the queue manager.
 func (inv *invocation) finishMigration(m *qmgr.Manager, err error) int {
 	var controlErr *extents.ControlError
 	switch {
@@ -114,7 +118,8 @@ func (inv *invocation) finishMigration(m *qmgr.Manager, err error) int {
 	return exitOK
 }
 
-// updateLogStanza returns qm.ini with new log settings and everything else unchanged.
+// updateLogStanza returns the content of qm.ini with new settings in its Log stanza
+// (section), and everything else unchanged. A setting with an empty value is removed.
 func updateLogStanza(content []byte, log extents.Settings, logPath string) ([]byte, error) {
 	lines := strings.SplitAfter(string(content), "\n")
 	stanza, ok := mqini.Parse(content).Get("Log")

@@ -11,15 +11,21 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// archiveEntry returns the entry for a member's k-th archive log in its log inventory
-// (BSDS). member, copyIndex and k are zero-based; member 0 is QMA1 and member 1 is QMBK.
-func archiveEntry(g *zos.Group, member, copyIndex, k int) *bsds.Log {
-	return &g.Members[member].BSDS.Archive[copyIndex][k]
+// archiveEntry returns an archive log as a member's bootstrap data set (BSDS), its list
+// of logs, records it. MQ writes each log twice, as copy 1 and copy 2. All three numbers
+// start at 0: archiveEntry(g, 1, 0, 9) is the tenth archive log in copy 1 of QMBK. Member
+// 0 is QMA1.
+func archiveEntry(g *zos.Group, member, copyIndex, logIndex int) *bsds.Log {
+	return &g.Members[member].BSDS.Archive[copyIndex][logIndex]
 }
 
-// When two sources contradict each other, the logs are kept that would be needed if
-// either were right. Each case modifies defaultGroup; see fixture_test.go for the group,
-// its numbered log ranges and the notation of the expected results.
+// When two sources contradict each other, a log is kept if it is needed according to
+// either of them. Each case modifies defaultGroup (see fixture_test.go).
+//
+// kept gives the oldest archive log that each member keeps: "QMA1 -, QMBK 5" means that
+// QMA1 deletes nothing and QMBK deletes its logs before number 5. A backup is "noted" if
+// an operator has recorded it, with its log position (RBA), in a note. rbaIn(7) and
+// lrsnIn(7) are positions within log number 7.
 func TestContradictoryData(t *testing.T) {
 	twoGenerations := archives.Rules{Generations: 2}
 	for _, test := range []retentionCase{
@@ -32,7 +38,7 @@ func TestContradictoryData(t *testing.T) {
 			report.Archive[0] = slices.Insert(slices.Clone(report.Archive[0]), 1, report.Archive[1][0])
 			report.Archive[1] = report.Archive[1][1:]
 		}, kept: "QMA1 -, QMBK 5", findings: string(finding.DuplicateArchiveName)},
-		{name: "fewer page set backups are noted than are kept", rules: twoGenerations, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
+		{name: "two page set backups must be recoverable, but only one is noted", rules: twoGenerations, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
 		{name: "a backup noted twice counts once", rules: twoGenerations, change: func(g *zos.Group) {
 			moreNotes := []zos.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
 			moreNotes[1].At = moreNotes[0].At.Add(time.Hour)
@@ -44,7 +50,7 @@ func TestContradictoryData(t *testing.T) {
 		{name: "the noted RBA is not written yet", change: func(g *zos.Group) {
 			g.Members[0].Log.Latest, g.Members[0].BSDS.HighestWritten = rbaIn(7), rbaIn(7)
 		}, kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
-		{name: "the spare page set backup is not noted", rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
+		{name: "the rules require one extra page set backup, which is not noted", rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
 		{name: "an archive has the name of an active log", change: func(g *zos.Group) {
 			g.Members[1].BSDS.Active[0][0].DataSet = archiveEntry(g, 0, 1, 0).DataSet
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateArchiveName)},
@@ -57,7 +63,7 @@ func TestContradictoryData(t *testing.T) {
 			b.Start, b.End = rbaIn(10), rbaIn(9)
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
 		{name: "the Db2 table has no backup of the structure", change: func(g *zos.Group) { g.HasRepository = true }, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
-		{name: "copies with different LRSNs: the lower counts", change: func(g *zos.Group) {
+		{name: "the two copies of a log have different start LRSNs, and the lower one is used", change: func(g *zos.Group) {
 			usePageSetBackupsInCurrentRange(g)
 			archiveEntry(g, 1, 1, 10).StartLRSN = lrsnIn(4)
 		}, kept: "QMA1 3, QMBK 3"},
@@ -66,8 +72,9 @@ func TestContradictoryData(t *testing.T) {
 	}
 }
 
-// A data set created long after the log that the BSDS records for it may hold a different
-// log. It must not be deleted.
+// If the catalog says that a data set was created long after the end of the log that the
+// BSDS records under that name, the data set may hold a different log. It must not be
+// deleted.
 func TestRecreatedDataSetIsKept(t *testing.T) {
 	g := defaultGroup()
 	name := archiveEntry(g, 0, 0, 2).DataSet

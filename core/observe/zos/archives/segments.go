@@ -16,26 +16,27 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file turns a member's list of log data sets (its BSDS) into segments. Each data set
-// holds a range of byte addresses (RBAs). MQ can write every log twice, as copy 1 and copy
-// 2. A gap is a range that no data set covers.
+// This file turns a member's list of log data sets, its bootstrap data set (BSDS), into
+// segments. MQ writes to a fixed set of active logs, and copies each full one to an
+// archive log. Each data set holds a range of relative byte addresses (RBAs). MQ can
+// write every log twice, as copy 1 and copy 2. A gap is a range that no data set covers.
 
 // memberLog holds the segments and required ranges of one member's log, from the oldest
 // byte in its BSDS to the end.
 type memberLog struct {
 	member *zos.Member
-	logMap *logmap.Map // nil if the BSDS was not read
+	logMap *logmap.Map // the BSDS combined with the z/OS catalog; nil if the BSDS was not read
 	width  bsds.Width  // size of the RBAs in the BSDS: 6 or 8 bytes
 
 	segments []recovery.Segment
-	dataSets []DataSet           // parallel to segments
-	maxEnds  []recovery.Position // highest Segment.To up to each index
+	dataSets []DataSet           // dataSets[i] describes segments[i]
+	maxEnds  []recovery.Position // maxEnds[i] is the highest To in segments[:i+1], for binary search
 	ranges   []logRange          // distinct ranges of all log data sets
 	oldest   recovery.Position   // first byte of the oldest log data set
 
 	required     []recovery.RequiredRange
 	findings     []finding.Finding
-	uncatalogued []bsds.Log
+	uncatalogued []bsds.Log // archive logs that are in the BSDS but missing from the catalog
 }
 
 func (l *memberLog) addFinding(code finding.Code, format string, args ...any) {
@@ -44,13 +45,13 @@ func (l *memberLog) addFinding(code finding.Code, format string, args ...any) {
 	}
 }
 
-// buildSegments lists the archive data sets in log order, with copies adjacent and gaps
-// in between. The active logs form one final, current segment, because they are never
-// deleted.
+// buildSegments fills l.segments with the archive data sets in log order. The two copies
+// of a range are adjacent, and each gap is an Absent segment. The active logs form one
+// final, current segment, because they are never deleted.
 //
-// An archive that is not known to be readable is omitted if it has no readable other copy
-// and other logs, usually the active ones, cover its range. It can be neither deleted nor
-// reported as lost.
+// An archive that is missing, or whose state is unknown, is left out if it has no
+// readable other copy but other readable logs, usually the active ones, hold its range.
+// There is nothing to delete, and no data is lost.
 func (l *memberLog) buildSegments() {
 	archives := l.archiveLogs()
 	actives := l.activeLogs()
@@ -63,8 +64,8 @@ func (l *memberLog) buildSegments() {
 	})
 	l.segments = make([]recovery.Segment, 0, len(archives)+2)
 	l.dataSets = make([]DataSet, 0, len(archives)+2)
-	activeCovered := activeSpans(actives)
-	covered := readableSpans(sorted, activeCovered)
+	readableActive := activeSpans(actives)
+	readable := readableSpans(sorted, readableActive)
 	l.ranges = logRanges(sorted, actives)
 	if len(l.ranges) > 0 {
 		l.oldest = l.ranges[0].from
@@ -72,17 +73,17 @@ func (l *memberLog) buildSegments() {
 	next := l.oldest // first byte after the segments so far
 	for i, archive := range sorted {
 		if archive.from > next {
-			l.addGaps(activeCovered, next, archive.from-1)
+			l.addGaps(readableActive, next, archive.from-1)
 		}
 		next = max(next, nextPosition(archive.to))
 		if archive.state == logmap.Missing && archive.log.Catalogued != bsds.No {
 			l.uncatalogued = append(l.uncatalogued, archive.log)
 		}
-		if archive.state == logmap.Readable || hasReadableCopy(sorted, i) || !covered.covers(archive.from, archive.to) {
+		if archive.state == logmap.Readable || hasReadableCopy(sorted, i) || !readable.covers(archive.from, archive.to) {
 			l.addArchive(archive)
 		}
 	}
-	l.addActiveLogs(actives, activeCovered, next)
+	l.addActiveLogs(actives, readableActive, next)
 	l.pairCopies()
 	l.maxEnds = make([]recovery.Position, len(l.segments))
 	var maxEnd recovery.Position
@@ -91,6 +92,9 @@ func (l *memberLog) buildSegments() {
 		l.maxEnds[i] = maxEnd
 	}
 }
+
+// noOtherCopy is the DataSet.OtherCopy of a data set that has no readable other copy.
+const noOtherCopy = -1
 
 // hasReadableCopy reports whether the other copy of sorted[i] is readable.
 func hasReadableCopy(sorted []*archiveLog, i int) bool {
@@ -118,7 +122,7 @@ func (l *memberLog) addGaps(active spans, from, to recovery.Position) {
 		l.segments = append(l.segments, recovery.Segment{
 			ID: recovery.SegmentID{QueueManager: l.member.Name, Name: "RBA " + log.Start.String() + " to " + log.End.String()}, From: gap.from, To: gap.to, State: recovery.Absent,
 		})
-		l.dataSets = append(l.dataSets, DataSet{Log: log, OtherCopy: -1})
+		l.dataSets = append(l.dataSets, DataSet{Log: log, OtherCopy: noOtherCopy})
 	}
 }
 
@@ -147,7 +151,7 @@ func (l *memberLog) addActiveLogs(actives []*bsds.Log, readable spans, next reco
 		l.segments = append(l.segments, recovery.Segment{
 			ID: l.segmentID(newest.DataSet), From: next, To: end, State: recovery.Current, Opened: formatStartTime(newest), Bytes: l.bytesWritten(next, end),
 		})
-		l.dataSets = append(l.dataSets, DataSet{Log: *newest, OtherCopy: -1})
+		l.dataSets = append(l.dataSets, DataSet{Log: *newest, OtherCopy: noOtherCopy})
 	}
 }
 
@@ -164,14 +168,17 @@ func (l *memberLog) bytesWritten(from, to recovery.Position) int64 {
 	return rangeSize(from, min(position(end), to))
 }
 
-// pairCopies sets DataSet.OtherCopy. It also reports two data sets that hold the same
-// range and belong to the same copy.
+// pairCopies links each data set to its readable other copy (DataSet.OtherCopy). It adds
+// a finding if two data sets with the same range are both copy 1 or both copy 2.
 func (l *memberLog) pairCopies() {
 	for i := range l.dataSets {
-		if i > 0 && l.dataSets[i].Copy > 0 && l.dataSets[i].Copy == l.dataSets[i-1].Copy && l.segments[i].From == l.segments[i-1].From && l.segments[i].To == l.segments[i-1].To {
+		sameRangeAsPrevious := i > 0 && l.segments[i].From == l.segments[i-1].From && l.segments[i].To == l.segments[i-1].To
+		if sameRangeAsPrevious && l.dataSets[i].Copy > 0 && l.dataSets[i].Copy == l.dataSets[i-1].Copy {
 			l.addFinding(finding.DuplicateArchiveName, "%s and %s both belong to copy %d and hold the same log range", l.segments[i-1].ID.Name, l.segments[i].ID.Name, l.dataSets[i].Copy)
 		}
-		for j := i - 1; j <= i+1; j += 2 {
+		// The other copy is the previous or the next segment. Gaps and the active logs, whose
+		// Copy is 0, have none.
+		for _, j := range [...]int{i - 1, i + 1} {
 			if j < 0 || j >= len(l.dataSets) || l.dataSets[j].Copy == 0 || l.dataSets[i].Copy == 0 {
 				continue
 			}
@@ -200,19 +207,20 @@ func (l *memberLog) rba(p recovery.Position) bsds.RBA {
 
 func position(rba bsds.RBA) recovery.Position { return recovery.Position(rba.Value()) }
 
-func rangeSize(from, to recovery.Position) int64 { return int64(min(to-from, 1<<62)) + 1 } //nolint:gosec // rangeSize returns the number of bytes in [from, to].
+// rangeSize returns the number of bytes in [from, to].
+func rangeSize(from, to recovery.Position) int64 { return int64(min(to-from, 1<<62)) + 1 } //nolint:gosec // min prevents overflow
 
-// archiveLog is an archive data set in the BSDS, with all its volumes merged.
+// archiveLog is an archive data set in the BSDS. A data set can span several volumes
+// (tapes or disks), and the BSDS has an entry for each; archiveLog combines them.
 type archiveLog struct {
-	log      bsds.Log
-	copy     int
-	from, to recovery.Position
-	state    logmap.State
-	entry    *idcams.NonVSAM
+	log          bsds.Log
+	copy         int // 1 or 2
+	from, to     recovery.Position
+	state        logmap.State
+	catalogEntry *idcams.NonVSAM // its entry in the z/OS catalog; nil if there is none
 }
 
-// archiveLogs returns the archive data sets of both copies in BSDS order. The BSDS has
-// one entry per volume.
+// archiveLogs returns the archive data sets of both copies in BSDS order.
 func (l *memberLog) archiveLogs() []archiveLog {
 	inventory := l.logMap.BSDS
 	count := len(inventory.Archive[0]) + len(inventory.Archive[1])
@@ -232,11 +240,11 @@ func (l *memberLog) archiveLogs() []archiveLog {
 			}
 			indexByName[name] = len(archives)
 			archive := archiveLog{
-				log: *log, copy: copyIndex + 1, from: position(log.Start), to: position(log.End), state: l.logMap.ArchiveLogState(log), entry: l.logMap.Entry(log.DataSet),
+				log: *log, copy: copyIndex + 1, from: position(log.Start), to: position(log.End), state: l.logMap.ArchiveLogState(log), catalogEntry: l.logMap.Entry(log.DataSet),
 			}
-			if logmap.IsRecreated(archive.entry, log) {
+			if logmap.IsRecreated(archive.catalogEntry, log) {
 				l.addFinding(finding.NotChecked, "the catalog shows that %s was created on %s, after the log that "+
-					"the BSDS records for it: it may hold a different log", log.DataSet, archive.entry.Creation.Format(time.DateOnly))
+					"the BSDS records for it: it may hold a different log", log.DataSet, archive.catalogEntry.Creation.Format(time.DateOnly))
 			}
 			archives = append(archives, archive)
 		}
@@ -285,15 +293,15 @@ func (l *memberLog) addVolume(archive *archiveLog, log *bsds.Log, copyNum int) {
 // copy of an active log, so it needs no further copy before deletion.
 func (l *memberLog) addArchive(archive *archiveLog) {
 	s := recovery.Segment{ID: l.segmentID(archive.log.DataSet), From: archive.from, To: archive.to, Opened: formatStartTime(&archive.log), Fingerprint: archive.fingerprint()}
-	dataSet := DataSet{Log: archive.log, Copy: archive.copy, OtherCopy: -1, Entry: archive.entry}
+	dataSet := DataSet{Log: archive.log, Copy: archive.copy, OtherCopy: noOtherCopy, Entry: archive.catalogEntry}
 	switch archive.state {
 	case logmap.Readable:
 		s.State, s.Bytes = recovery.Saved, rangeSize(archive.from, archive.to)
 	case logmap.Missing:
 		s.State = recovery.Absent
 	}
-	if archive.entry != nil {
-		dataSet.Tape, dataSet.Migrated, dataSet.Expires = archive.entry.OnTape(), archive.entry.Migrated(), archive.entry.Expiration
+	if archive.catalogEntry != nil {
+		dataSet.Tape, dataSet.Migrated, dataSet.Expires = archive.catalogEntry.OnTape(), archive.catalogEntry.Migrated(), archive.catalogEntry.Expiration
 	}
 	l.segments = append(l.segments, s)
 	l.dataSets = append(l.dataSets, dataSet)
@@ -310,9 +318,9 @@ func (l *archiveLog) fingerprint() string {
 	if !l.log.Created.IsZero() {
 		text = l.log.Created.AppendFormat(append(text, ' '), "2006-01-02T15:04")
 	}
-	if l.entry != nil {
-		text = l.entry.Creation.AppendFormat(append(text, " catalogued "...), time.DateOnly)
-		for _, v := range l.entry.Volumes {
+	if l.catalogEntry != nil {
+		text = l.catalogEntry.Creation.AppendFormat(append(text, " catalogued "...), time.DateOnly)
+		for _, v := range l.catalogEntry.Volumes {
 			text = append(append(text, ' '), v.Serial...)
 		}
 	} else if l.log.Volume != "" {

@@ -12,10 +12,14 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file adds the log that the recovery of coupling facility structures needs. BACKUP
-// CFSTRUCT writes the contents of a structure (its image) to the log of the member that
-// runs it. A recovery reads that image, which starts at a byte address (RBA), and then the
-// log of every member from a timestamp (LRSN).
+// This file determines which logs the recovery of coupling facility structures needs. A
+// structure holds the shared queues of a queue-sharing group. BACKUP CFSTRUCT writes the
+// contents of a structure (its image) to the log of the member that runs the command. A
+// recovery reads that image, and then the log of every member since the backup.
+//
+// An RBA is a byte address in one member's log. An LRSN is a position based on time,
+// which is valid in the logs of all members. A member's BSDS lists its logs with both.
+// The finding ArchivesFrozen means that no archive log of the group may be deleted.
 
 // backupImage is the start of the oldest structure backup in a member's log.
 type backupImage struct {
@@ -83,8 +87,8 @@ func (b *builder) checkBackupUsable(s *zos.Structure) bool {
 	return false
 }
 
-// checkLogOwners blocks deletion if the recovery of a structure reads the log (LOGS) of
-// an unknown queue manager.
+// checkLogOwners blocks deletion if the recovery of a structure reads the log of a queue
+// manager that is not a member. DISPLAY CFSTATUS lists these queue managers as LOGS.
 func (b *builder) checkLogOwners(s *zos.Structure) {
 	for _, name := range s.Backup.Logs {
 		if b.byName[name] == nil {
@@ -155,7 +159,7 @@ func (l *memberLog) requireFromLRSN(kind recovery.RangeKind, lrsn bsds.LRSN, sou
 		l.requireFromIndex(kind, beforeAllSegments, source)
 	case err != nil:
 		l.addFinding(finding.PositionsNotComparable, "%s: %v", source, err)
-		l.requireFromIndex(kind, 0, source)
+		l.requireFromIndex(kind, 0, source) // keep every segment
 	default:
 		l.requireFromIndex(kind, min(l.firstEndingAtOrAfter(position(rba)), len(l.segments)-1), source)
 	}

@@ -1,7 +1,8 @@
 package msgtable
 
-// Variable lists shared by several messages; each entry is a name and a field width (see
-// [Variable]). No source confirms the order of the fields.
+// Lists of substitution variables (&1, &2, ... in a message text) that several messages
+// share. Each entry is a name and a field width; see [Variable]. "stamp" is the date and
+// time as shown in the text. No source confirms the order of the fields.
 var (
 	recoveryPointVariables = []Variable{{"receiver", 10}, {"library", 10}, {"date", 8}, {"time", 9}, {"stamp", 0}}
 	timeVariables          = []Variable{{"date", 8}, {"time", 9}}

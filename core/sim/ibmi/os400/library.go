@@ -1,17 +1,12 @@
 package os400
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"path"
 	"slices"
-
-	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// CreateLibrary implements CRTLIB. A library is a container of IBM i objects. It fails
-// with CPF2111 if the library exists.
+// CreateLibrary creates a library, which is a container of IBM i objects, as the command
+// CRTLIB does. It fails with CPF2111 if the library exists.
 func (s *System) CreateLibrary(name string) error {
 	if err := checkName(name); err != nil {
 		return fmt.Errorf("creating a library: %w", err)
@@ -48,7 +43,7 @@ func (s *System) HasLibrary(name string) bool {
 	return found
 }
 
-// checkLocation checks that id is valid and that its library exists.
+// checkLocation checks that id is a valid object name and that its library exists.
 func (s *System) checkLocation(id ID) error {
 	if err := id.check(); err != nil {
 		return err
@@ -57,61 +52,4 @@ func (s *System) checkLocation(id ID) error {
 		return Escape("CPF9810", ID{Name: id.Library})
 	}
 	return nil
-}
-
-// WriteUserSpace durably creates or replaces a user space, which is an IBM i object that holds
-// arbitrary bytes. It is stored as QSYS.LIB/LIBRARY.LIB/NAME.USRSPC.
-func (s *System) WriteUserSpace(id ID, content []byte) error {
-	if err := s.checkLocation(id); err != nil {
-		return fmt.Errorf("writing user space %s: %w", id, err)
-	}
-	return s.replaceFile(objectFile(id, "USRSPC"), content)
-}
-
-// ReadUserSpace returns the content of a user space, or CPF9801 if it does not exist.
-func (s *System) ReadUserSpace(id ID) ([]byte, error) {
-	if id.check() != nil {
-		return nil, notFound(id, "USRSPC")
-	}
-	content, err := fsys.ReadAll(s.opts.Disk, objectFile(id, "USRSPC"))
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil, notFound(id, "USRSPC")
-	case err != nil:
-		return nil, fmt.Errorf("reading user space %s: %w", id, err)
-	}
-	return content, nil
-}
-
-// Path converts an absolute path in the integrated file system (IFS), such as
-// /QIBM/UserData/mqm/mqs.ini, to a name on [System.Disk].
-func Path(name string) string { return path.Join("/", name)[1:] }
-
-// WriteFile atomically and durably writes a stream file (an ordinary file in the IFS),
-// creating missing directories. Only the growth in size needs free disk space.
-func (s *System) WriteFile(name string, content []byte) error {
-	diskPath := Path(name)
-	if err := s.Disk().MkdirAll(path.Dir(diskPath)); err != nil {
-		return fmt.Errorf("writing %s: %w", name, err)
-	}
-	return s.replaceFile(diskPath, content)
-}
-
-// ReadFile returns the content of a stream file. If the file is missing, the error wraps
-// fs.ErrNotExist.
-func (s *System) ReadFile(name string) ([]byte, error) {
-	content, err := fsys.ReadAll(s.opts.Disk, Path(name))
-	if err != nil {
-		return nil, fmt.Errorf("reading %s: %w", name, err)
-	}
-	return content, nil
-}
-
-// replaceFile creates or replaces a file. It fails if the system has too little free disk
-// space.
-func (s *System) replaceFile(name string, content []byte) error {
-	if err := s.asp.CheckFree(name, int64(len(content))-s.asp.FileSize(name)); err != nil {
-		return fmt.Errorf("replacing %s: %w", name, err)
-	}
-	return fsys.Replace(s.privilegedDisk(), name, content)
 }

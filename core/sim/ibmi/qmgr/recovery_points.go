@@ -16,9 +16,10 @@ import (
 // MissingReceiver is the name MQ shows for a receiver that is not on the system.
 const MissingReceiver = "**********"
 
-// Point is a recovery point as MQ publishes it: the receiver and time of the oldest
-// journal entry needed for restart or for media recovery. The engine identifies the same
-// entry by its log position, in an [engine.LogPoint].
+// Point is a recovery point as MQ publishes it, that is, reports it in a message: the
+// receiver and time of the oldest journal entry needed for restart or for media recovery.
+// The engine identifies the same entry by its log position (LSN), in an
+// [engine.LogPoint].
 type Point struct {
 	// Receiver names the journal receiver that holds the entry. It is [MissingReceiver]
 	// if the receiver was not on the system, and empty if nothing has been published.
@@ -34,9 +35,9 @@ type Point struct {
 // Points holds the recovery points as last published, that is, as reported in messages
 // AMQ7460 and AMQ7462. The engine's current recovery points may be newer.
 type Points struct {
-	Startup   Point // needed for restart; reported in AMQ7460
-	Media     Point // needed for media recovery; reported in AMQ7462
-	Published time.Time
+	Startup   Point     // needed for restart; reported in AMQ7460
+	Media     Point     // needed for media recovery; reported in AMQ7462
+	Published time.Time // when the messages were sent
 }
 
 // Points returns the last published recovery points, or zero before the first start.
@@ -97,6 +98,8 @@ func (m *Manager) publish(e *engine.Engine) error {
 	if err := m.sys.WriteUserSpace(m.Space(), encodeJournalInfo(older)); err != nil {
 		return fmt.Errorf("writing user space %s: %w", m.Space(), err)
 	}
+	// Remember the needed receivers, so that an error message can name one even after it
+	// has been deleted.
 	starts := m.receiverStarts()
 	return m.updateState(func(saved *savedState) { saved.Points, saved.Receivers = points, dropBefore(starts, olderLSN) })
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // See fixture_test.go for the helpers, and [Status] for the meaning of IBM's attribute
-// names. The numbers passed to linearSettings and circularSettings are those of the
-// primary and secondary files.
+// names. The two numbers passed to linearSettings and circularSettings are the counts of
+// primary and secondary log files. fx.rotate starts a new extent.
 
 // The status of a linear log names the required extents and gives their sizes. The
 // extents have 256 pages, or 1 MB, so each size in MB equals a number of extents.
@@ -24,7 +24,9 @@ func TestLinearStatus(t *testing.T) {
 		must(t, fx.rotate())
 	}
 	must(t, fx.writeRecord(100))
-	_, err := fx.checkpoint(recordsBack{restart: 2, media: 3}) // the restart needs the two extents before the current
+	// Each record is in its own extent, so restart needs the two extents before the current
+	// one, and media recovery needs three.
+	_, err := fx.checkpoint(recordsBack{restart: 2, media: 3})
 	must(t, err)
 	s := fx.log.Status(fx.writer.End())
 	if s.Current != "S0000005.LOG" || s.Restart != "S0000003.LOG" || s.Media != "S0000002.LOG" {
@@ -53,8 +55,8 @@ func TestCircularStatus(t *testing.T) {
 	if s.Current != "" || s.Restart != "" || s.Media != "" || s.MediaSize != 0 {
 		t.Errorf("unexpected log status: %+v", s)
 	}
-	// The log holds 1500 + 3*3000 bytes plus record headers, and the primary files have
-	// space for 2*4096 bytes.
+	// The log holds the fixture's first record of 1500 bytes and three records of 3000
+	// bytes, plus record headers. The primary files have space for 2*4096 bytes.
 	if s.InUse != 129 {
 		t.Errorf("LOGINUSE = %d, want 129", s.InUse)
 	}
@@ -80,13 +82,13 @@ func TestFreeSpace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			size := tc.size
 			if size != 0 {
-				size += 2 * minSlotSize
+				size += 2 * minSlotSize // the size of the control file
 			}
 			fx, err := createFixture(quota.New(crashtest.New(), logDir, size), tc.settings)
 			must(t, err)
-			rest := 4096 - int64(fx.writer.End()-wal.First)
-			if got := fx.log.FreeSpace(fx.restart, fx.writer.End()); got != tc.want*4096+rest {
-				t.Errorf("%d bytes free, want %d plus %d in the current extent", got, tc.want*4096, rest)
+			freeInCurrent := 4096 - int64(fx.writer.End()-wal.First)
+			if got := fx.log.FreeSpace(fx.restart, fx.writer.End()); got != tc.want*4096+freeInCurrent {
+				t.Errorf("%d bytes free, want %d plus %d in the current extent", got, tc.want*4096, freeInCurrent)
 			}
 			for range tc.want {
 				must(t, fx.rotate())

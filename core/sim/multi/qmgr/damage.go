@@ -13,7 +13,10 @@ import (
 // sets mustEnd, so that endIfDamaged stops the queue manager after the current operation.
 func (m *Manager) reportNewDamage(e *engine.Engine) {
 	for _, object := range e.Objects() {
-		if !object.Damaged || m.markDamageReported(object.Ref) {
+		if !object.Damaged {
+			continue
+		}
+		if alreadyReported := m.markDamageReported(object.Ref); alreadyReported {
 			continue
 		}
 		m.logOwner.deferError(m.logDamage(object.Ref))
@@ -23,14 +26,13 @@ func (m *Manager) reportNewDamage(e *engine.Engine) {
 	}
 }
 
-// markDamageReported records that the damage to an object has been reported. It returns
-// true if the damage had already been reported before this call.
-func (m *Manager) markDamageReported(ref engine.Ref) bool {
+// markDamageReported records that the damage to an object has been reported.
+func (m *Manager) markDamageReported(ref engine.Ref) (alreadyReported bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	reported := m.damageReported[ref]
+	alreadyReported = m.damageReported[ref]
 	m.damageReported[ref] = true
-	return reported
+	return alreadyReported
 }
 
 func (m *Manager) clearDamageReported(ref engine.Ref) {
@@ -63,6 +65,7 @@ func (m *Manager) reportStartupDamage(e *engine.Engine, restarted engine.Restart
 // Damage injects a fault: it damages an object as a failing disk would, and writes
 // AMQ7472. Damaging the queue manager object ends the queue manager.
 func (m *Manager) Damage(ctx context.Context, ref engine.Ref) error {
+	// The damage is logged. Reserve as much log space for that record as for a delete.
 	return m.withLogSpace(ctx, "damaging "+ref.String(), int64(m.costs.Delete), func(e *engine.Engine) error {
 		if err := e.Damage(ctx, ref); err != nil {
 			return err
@@ -75,6 +78,7 @@ func (m *Manager) Damage(ctx context.Context, ref engine.Ref) error {
 // Verify reads the file of an object, as MQ does when the object is first used after a
 // start. If the file is invalid, Verify marks the object as damaged.
 func (m *Manager) Verify(ctx context.Context, ref engine.Ref) error {
+	// Reserve log space for a damage record, as Damage does.
 	return m.withLogSpace(ctx, "opening "+ref.String(), int64(m.costs.Delete), func(e *engine.Engine) error {
 		return e.Verify(ctx, ref)
 	})

@@ -12,10 +12,11 @@ import (
 // recoverySwitches lists the attributes that turn media recovery of an object off and on:
 // IMGRCOVQ for queues and IMGRCOVO for other objects.
 var recoverySwitches = map[string]struct {
-	// the object that is affected
-	ref     engine.Ref
-	off, on func(*fixture)
-	// the attribute belongs to the object, not to the queue manager
+	ref     engine.Ref     // an object that the attribute affects
+	off, on func(*fixture) // set the attribute to NO and to YES
+
+	// isObjectAttribute is set if the attribute belongs to the object, and not to the
+	// queue manager.
 	isObjectAttribute bool
 }{
 	"IMGRCOVQ of the queue manager": {ref: queueRef("Q"), off: alterManager("IMGRCOVQ", "NO"), on: alterManager("IMGRCOVQ", "YES")},
@@ -33,9 +34,10 @@ func alterQueue(value string) func(*fixture) {
 	}
 }
 
-// discardHistory turns media recovery off for an object, then advances the log until the
-// extents with the object's log records are no longer kept.
-func discardHistory(fx *fixture, off func(*fixture), management extents.Management) {
+// disableAndDiscardLog creates queue Q with two messages and process P, and calls off to
+// turn media recovery off. It then advances the log until the extents with their log
+// records are no longer kept.
+func disableAndDiscardLog(fx *fixture, off func(*fixture), management extents.Management) {
 	fx.Helper()
 	fx.start()
 	fx.define("Q", "FILL")
@@ -44,7 +46,7 @@ func discardHistory(fx *fixture, off func(*fixture), management extents.Manageme
 	off(fx)
 	for range 2 {
 		fx.advanceLog(2)
-		_, err := fx.manager.Image(fx.ctx, Selection{"all", "*"})
+		_, err := fx.manager.Image(fx.ctx, Selection{Type: "all", Name: "*"})
 		fx.must(err)
 	}
 	media := fx.manager.Status().MediaLog
@@ -52,8 +54,11 @@ func discardHistory(fx *fixture, off func(*fixture), management extents.Manageme
 		fx.Fatalf("MEDIALOG = %q, want an extent after the first", media)
 	}
 	restart := fx.manager.Status().RecLog
-	for _, name := range fx.extentNames() { // delete or archive, as mqhk would
-		if name[0] != 'S' || name >= media || name >= restart {
+	// Delete the unneeded extents, or report them as archived, as mqhk would. With
+	// automatic log management the queue manager removes them itself.
+	for _, name := range fx.extentNames() {
+		isLogExtent := name[0] == 'S' // names that start with R are files kept for reuse
+		if !isLogExtent || name >= media || name >= restart {
 			continue
 		}
 		switch management {
@@ -91,7 +96,7 @@ func TestEnableMediaRecovery(t *testing.T) {
 			} {
 				t.Run(name+", "+string(management)+", "+failure, func(t *testing.T) {
 					fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, management)})
-					discardHistory(fx, toggle.off, management)
+					disableAndDiscardLog(fx, toggle.off, management)
 					before := fx.manager.Status().MediaLog
 					toggle.on(fx)
 					fail(fx)
@@ -99,7 +104,7 @@ func TestEnableMediaRecovery(t *testing.T) {
 					if _, after := fx.loggedRecoveryPoints(); after == "" || after < before || fx.manager.Status().MediaLog != after {
 						t.Errorf("MEDIALOG went from %s to %s; QMSTATUS shows %s", before, after, fx.manager.Status().MediaLog)
 					}
-					got, err := fx.manager.Recreate(fx.ctx, Selection{"all", "*"})
+					got, err := fx.manager.Recreate(fx.ctx, Selection{Type: "all", Name: "*"})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -118,20 +123,22 @@ func TestEnableMediaRecovery(t *testing.T) {
 	}
 }
 
-// After a power failure at any point during the ALTER that turns media recovery on, either
-// the object can be recreated or media recovery is still off for it. The start does not
-// rely on sim.json to decide which.
+// After a power failure at any point during the ALTER that turns media recovery on,
+// either the object can be recreated or media recovery is still off for it. The restart
+// must tell which without relying on sim.json. The test cuts the power
+// after 0, 3, 6, ... disk operations, until the ALTER completes.
 func TestEnableMediaRecoveryPowerFailure(t *testing.T) {
 	for name, toggle := range recoverySwitches {
 		t.Run(name, func(t *testing.T) {
 			for failAt := 0; ; failAt += 3 {
 				fx := newUnmanagedFixture(t.Context(), t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
-				discardHistory(fx, toggle.off, extents.Automatic)
+				disableAndDiscardLog(fx, toggle.off, extents.Automatic)
 				before := fx.manager.Status().MediaLog
 				opCount, completed := 0, true
 				fx.crashDisk.Fault(failAfter(failAt, &opCount, &completed))
 				o, err := fx.manager.Object(toggle.ref)
-				if fx.must(err); toggle.isObjectAttribute {
+				fx.must(err)
+				if toggle.isObjectAttribute {
 					err = fx.manager.AlterObject(fx.ctx, o.Ref, withAttributes(o.Attributes, "IMGRCOVQ", "YES"))
 				} else {
 					err = fx.manager.AlterManager(fx.ctx, withAttributes(fx.manager.Attributes(), "IMGRCOVQ", "YES", "IMGRCOVO", "YES"))
@@ -173,7 +180,7 @@ func TestEnableMediaRecoveryPowerFailure(t *testing.T) {
 // retained.
 func TestEnableMediaRecoverySmallLog(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
-	discardHistory(fx, alterManager("IMGRCOVQ", "NO"), extents.Automatic)
+	disableAndDiscardLog(fx, alterManager("IMGRCOVQ", "NO"), extents.Automatic)
 	queues := []string{"A", "B", "C", "D", "E", "F"}
 	fx.define(queues...)
 	for _, q := range queues {
@@ -187,7 +194,7 @@ func TestEnableMediaRecoverySmallLog(t *testing.T) {
 	for _, q := range queues {
 		fx.must(fx.manager.Damage(fx.ctx, queueRef(q)))
 	}
-	got, err := fx.manager.Recreate(fx.ctx, Selection{"all", "*"})
+	got, err := fx.manager.Recreate(fx.ctx, Selection{Type: "all", Name: "*"})
 	if err != nil || len(got) != len(queues) {
 		t.Fatalf("Recreate returned %+v, error %v", got, err)
 	}

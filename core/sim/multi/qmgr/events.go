@@ -71,13 +71,15 @@ func (m *Manager) putLoggerEvent(ctx context.Context, e *engine.Engine) {
 	}
 	defer m.releaseSpace(size)
 	if wasFull {
+		// AMQ7464 says that the log is no longer full.
 		m.logOwner.deferError(m.logMessage("AMQ7464", Inserts{C1: m.name}))
 	}
 	_, err := e.Put(ctx, loggerEventQueue, msg)
 	m.countOperation(err, persistent)
 }
 
-// putPendingEvent writes a logger event if one is pending.
+// putPendingEvent writes a logger event if one has become due, for example because a new
+// extent was started.
 func (m *Manager) putPendingEvent(ctx context.Context, e *engine.Engine) {
 	if m.logOwner.eventPending.Swap(false) {
 		m.putLoggerEvent(ctx, e)

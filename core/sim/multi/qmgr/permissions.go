@@ -25,6 +25,7 @@ const (
 // manager uses when it starts. It compares modes and owners instead of opening the files,
 // so it also detects problems when running as root.
 func (m *Manager) checkAccess() error {
+	// Without Stat, owners and modes are not available.
 	if m.site.Stat == nil {
 		return nil
 	}
@@ -34,7 +35,8 @@ func (m *Manager) checkAccess() error {
 	return m.checkTree(m.dataDir)
 }
 
-// checkTree checks a directory recursively.
+// checkTree checks a directory recursively. It skips directories named "errors", which
+// hold the error logs, and hidden files.
 func (m *Manager) checkTree(name string) error {
 	if err := m.checkFile(name); err != nil {
 		return err
@@ -71,8 +73,9 @@ func (m *Manager) checkTree(name string) error {
 	return nil
 }
 
-// isForeignLogFile reports whether an entry in a log directory does not belong to the
-// log. Tools that copy extents may leave such files, and a start ignores them.
+// isForeignLogFile reports whether dir is a log directory and name is a file in it that
+// is not part of the log. Tools that copy extents may leave such files, and the queue
+// manager ignores them when it starts.
 func (m *Manager) isForeignLogFile(dir, name string) bool {
 	switch dir {
 	case m.currentConfig().logDir:

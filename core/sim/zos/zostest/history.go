@@ -140,6 +140,7 @@ func (h *History) step() {
 	case n < 60:
 		h.runApplicationStep()
 	case n < 75:
+		// Wait for up to 2048 seconds; short waits are more likely.
 		h.Advance(time.Duration(1+h.rand.IntN(1<<h.rand.IntN(12))) * time.Second)
 	case n < 82:
 		h.tryCommand("QSG1", fmt.Sprintf("BACKUP CFSTRUCT(%s) EXCLINT(%d) CMDSCOPE(%s)",

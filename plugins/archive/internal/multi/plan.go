@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// terms holds the Multiplatforms wording for the messages and settings that package
-// recoverypoint generates.
+// terms holds the words that package recoverypoint, which is shared with IBM i, uses for
+// Multiplatforms in its findings and in the descriptions of its settings.
 var terms = recoverypoint.Terms{
 	Segment:      "extent",
 	Current:      "the current extent",
@@ -21,8 +21,9 @@ var terms = recoverypoint.Terms{
 }
 
 // Plan plans the archiving and deletion of one queue manager's log extents. If the task
-// records media images, a run has two rounds. The first round plans the images, followed
-// by the deletes that are possible without them. The second round reads the log again and
+// records media images (copies of the queues in the log, which make older extents
+// unnecessary), Plan is called twice in a run. The first plan has the images, followed by
+// the deletes that are possible without them. The second call reads the log again and
 // plans the deletes that the images made possible.
 func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	host.Progress(0, 0, "reading the log of "+request.Target.Name)
@@ -61,14 +62,16 @@ type planner struct {
 
 // Fields returns the task settings that apply to Multiplatforms.
 func Fields() []schema.Field {
+	const notMovingDoc = "Report a recovery point that stays in one extent for longer than this. The media recovery point of a log younger than this is not reported."
+	const minImagesWhenBehind = 1 // lowest valid value of the setting images_when_behind
 	percent := func(name, doc string) schema.Field {
 		return schema.Field{Name: name, Kind: schema.Int, Default: int64(80), Min: 1, Max: 100, Doc: doc}
 	}
 	return slices.Concat(
-		terms.LagFields("Report a recovery point that stays in one extent for longer than this. The media recovery point of a log younger than this is not reported."),
+		terms.LagFields(notMovingDoc),
 		[]schema.Field{
 			percent("file_system_percent", "Report a log file system whose usage has reached this percentage."),
 			percent("log_percent", "Report a log whose use of primary log space (LOGINUSE, LOGUTIL) has reached this percentage."),
 		},
-		terms.ImageFields("Record media images of all objects (rcdmqimg), then plan again.", 1))
+		terms.ImageFields("Record media images of all objects (rcdmqimg), then plan again.", minImagesWhenBehind))
 }
