@@ -21,7 +21,7 @@ import (
 // formatting, comments or order, or on the policy's name and description.
 type property struct{ path, value string }
 
-const none = "none" // stands for an unset value; it has no quotes, unlike the string "none"
+const unsetValue = "none" // it has no quotes, unlike the string "none"
 
 // properties returns the policy's properties, sorted by path. A schedule is attributed to
 // each task that uses it, wherever it is written.
@@ -66,9 +66,9 @@ func (t Task) properties() []property {
 
 func (s *Schedule) properties() []property {
 	if s == nil {
-		return []property{{"schedule", none}}
+		return []property{{"schedule", unsetValue}}
 	}
-	within := none
+	within := unsetValue
 	if s.CatchUp == Once {
 		within = strconv.Quote(formatDuration(s.CatchUpWithin))
 	}
@@ -99,7 +99,7 @@ func (v value) canonical() string {
 	case secretValue:
 		return v.secret.From()
 	default:
-		return none
+		return unsetValue
 	}
 }
 
@@ -113,14 +113,14 @@ func quoteAll(words []string) string {
 
 func quoteOrNone(word string) string {
 	if word == "" {
-		return none
+		return unsetValue
 	}
 	return strconv.Quote(word)
 }
 
 func countOrNone(n int) string {
 	if n == 0 {
-		return none
+		return unsetValue
 	}
 	return strconv.Itoa(n)
 }
@@ -139,10 +139,14 @@ func Digest(p Policy) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// Diff returns the semantic differences between two policies, one line per setting: `task
-// "receivers" unsaved: "hold" -> "save"`. Differences in recovery guarantees get their
-// own lines. Names and descriptions are ignored. The result is empty for equivalent
-// policies.
+// Diff returns the differences in meaning between two policies, one line per setting, for
+// example:
+//
+//	task "receivers" unsaved: "hold" -> "save"
+//
+// If a change of strategy affects which recoveries are possible without a restore (the
+// recovery guarantees), that gets its own lines. Names and descriptions are ignored. The
+// result is empty for equivalent policies.
 func Diff(a, b Policy) []string {
 	before, after := tasksByName(a), tasksByName(b)
 	names := slices.Collect(maps.Keys(before))
@@ -190,10 +194,11 @@ func propertiesByPath(p Policy, t Task) map[string]string {
 	return all
 }
 
-// guarantees returns the recovery guarantees of the task's strategy.
+// guarantees returns, for each kind of recovery, how ready the task's strategy keeps it:
+// for example, "at once" or "restore first".
 func guarantees(t Task) map[string]string {
 	guarantee := t.Strategy.Guarantee()
-	if t.isZOSArchiveTask() { // logs needed for recovery are kept under every strategy
+	if t.isZOSArchiveTask() { // on z/OS, every strategy keeps the archive logs that a recovery needs
 		guarantee = recovery.Conservative.Guarantee()
 	}
 	return map[string]string{
@@ -211,9 +216,10 @@ func tasksByName(p Policy) map[string]Task {
 	return tasks
 }
 
+// describeTask returns the text with which Diff shows a task that was added or removed.
 func describeTask(t Task, exists bool) string {
 	if !exists {
-		return none
+		return unsetValue
 	}
 	return "plugin " + strconv.Quote(t.Plugin)
 }
@@ -222,5 +228,5 @@ func orNone(values map[string]string, path string) string {
 	if value, ok := values[path]; ok {
 		return value
 	}
-	return none
+	return unsetValue
 }

@@ -31,7 +31,8 @@ func smdsRecord(id string, at time.Time, used int) record.Record {
 
 // historyLines returns the CSV rows of the target's history, without the header. For a
 // sample (one measurement; see sample.go), the columns are time, metric, coupling
-// facility structure, group member and value.
+// facility structure, group member and value. In the header they are called AT, KIND,
+// LIBRARY, SEGMENT and POSITION, because other rows of the history describe log segments.
 func historyLines(t *testing.T, l *Ledger, target string) []string {
 	t.Helper()
 	response, err := l.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuery})
@@ -66,7 +67,8 @@ func TestSampleRetention(t *testing.T) {
 }
 
 // Only one sample per day is kept in the long term. For blocks in use it is the one
-// nearest to noon, and for free buffers it is the day's minimum.
+// nearest to noon. For the lowest number of free buffers, which is negative if requests
+// had to wait, it is the day's minimum.
 func TestDailySample(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	begin := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
@@ -137,15 +139,18 @@ func TestReadOnlyOlderSchema(t *testing.T) {
 	}
 }
 
-// A query for samples can select a subset (METRIC:largest, METRIC:before:TIME,
-// METRIC:of:STRUCTURE/MEMBER or METRIC:all) from both the daily and the recent samples.
-// Each expected row is "DAY MEMBER VALUE"; the member is empty for a metric of a whole
-// structure.
+// A query for samples can select a subset of both the daily and the recent samples. For
+// each structure and member, METRIC:largest selects the largest value, and
+// METRIC:before:TIME the last one before that time. METRIC:of:STRUCTURE/MEMBER selects
+// the samples of one data set, and METRIC:all selects all.
+//
+// Each expected row is "DAY MEMBER VALUE", where DAY is the day of the month. The member
+// is empty for a metric of a whole structure.
 func TestSampleSelections(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	for day, used := range []int{10, 90, 30, 40, 50, 20} {
 		r := smdsRecord(fmt.Sprint("run-", day), time.Date(2026, 5, 1+day, 2, 0, 0, 0, time.UTC), used)
-		r.Targets[0].Objects[3].Attributes["used_blocks"] = fmt.Sprint(day)
+		r.Targets[0].Objects[3].Attributes["used_blocks"] = fmt.Sprint(day) // the data set of QMA2
 		addRun(t, l, r)
 	}
 	other := smdsRecord("other", time.Date(2026, 5, 3, 1, 0, 0, 0, time.UTC), 999)
@@ -168,7 +173,9 @@ func TestSampleSelections(t *testing.T) {
 		must(t, err)
 		var got []string
 		for _, row := range table.Rows() {
-			got = append(got, row.Text("AT")[8:10]+" "+row.Text("SEGMENT")+" "+row.Text("POSITION"))
+			dayOfMonth := row.Text("AT")[len("2026-05-"):len("2026-05-01")]
+			member, value := row.Text("SEGMENT"), row.Text("POSITION")
+			got = append(got, dayOfMonth+" "+member+" "+value)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s: %s", text, diff)

@@ -106,23 +106,38 @@ func TestRevertedJournal(t *testing.T) {
 		after     []string // commands to run after the revert
 		detected  bool     // mqhk is expected to report the revert
 	}{
-		{"recovery points are older than before", false, []string{changeReceiver, recordImages, changeReceiver, changeReceiver, recordImages}, []string{changeReceiver}, true},
-		{"recovery points are newer than before", false, []string{changeReceiver}, []string{changeReceiver, recordImages}, false},
-		{"queue manager is re-created", true, []string{changeReceiver, recordImages, changeReceiver}, []string{changeReceiver}, true},
+		{
+			name:     "recovery points are older than before",
+			before:   []string{changeReceiver, recordImages, changeReceiver, changeReceiver, recordImages},
+			after:    []string{changeReceiver},
+			detected: true,
+		},
+		{
+			name:   "recovery points are newer than before",
+			before: []string{changeReceiver},
+			after:  []string{changeReceiver, recordImages},
+		},
+		{
+			name:      "queue manager is re-created",
+			recreated: true,
+			before:    []string{changeReceiver, recordImages, changeReceiver},
+			after:     []string{changeReceiver},
+			detected:  true,
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			fixture := newJournalFixture(t, 12)
+			fixture := newJournalFixture(t, 12) // has run for 12 hours
 			backup := fixture.backUpEstate()
 			fixture.advanceHours(14)
 			fixture.runCommands(test.before...)
-			fixture.run(connect.Plan, "aggressive")
+			fixture.run(connect.Plan, "aggressive") // the first run on a target must be a dry run
 			if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied || len(fixture.receivers()) != 1 {
 				t.Fatalf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 			}
 			storedBefore := fixture.storedNames()
 			if test.recreated {
-				backup = newJournalFixture(t, 11).backUpEstate()
+				backup = newJournalFixture(t, 11).backUpEstate() // another queue manager with the same name
 			}
 			fixture.restoreEstate(backup)
 			fixture.advanceMinutes(25)

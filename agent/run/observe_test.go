@@ -9,11 +9,15 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// The tests use the IBM i fixture; see journal_fixture_test.go for it and for the
-// policies that they run by name, such as "unsaved".
+// These tests check what a run records in the ledger about its snapshot, the observed
+// state of the log. They use the simulated IBM i queue manager ORDERS; see
+// journal_fixture_test.go for it and for the policies that they run by name, such as
+// "unsaved".
 
-// history returns the ledger's observation history for ORDERS as comma-separated rows,
-// without the header.
+// history returns what the ledger has recorded about earlier snapshots of ORDERS, as
+// comma-separated rows without the header. The second column is the kind of row:
+// "restart" or "media" for a recovery point, and "unneeded" for a segment that no
+// recovery needs.
 func (s *journalFixture) history() string {
 	s.t.Helper()
 	response, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuery})
@@ -22,8 +26,9 @@ func (s *journalFixture) history() string {
 	return lines
 }
 
-// A dry run through Run stores in the ledger the recovery points and the time since which
-// each segment has been unneeded. A dry run through Plan stores nothing.
+// A dry run through the function Run stores in the ledger the recovery points and the
+// time since which each segment has been unneeded. The function Plan stores nothing. An
+// apply removes the rows of the segments that it deletes.
 func TestSnapshotsAreRecorded(t *testing.T) {
 	fixture := newJournalFixture(t, 30)
 	fixture.runCommands(changeReceiver, recordImages)
@@ -34,15 +39,16 @@ func TestSnapshotsAreRecorded(t *testing.T) {
 		t.Fatalf("Plan wrote to the ledger: %v\n%s", err, fixture.history())
 	}
 	fixture.run(connect.Plan, "unsaved")
-	planned := fixture.history()
+	afterDryRun := fixture.history()
 	for _, kind := range []string{"restart", "media", "unneeded"} {
-		if !strings.Contains(planned, ","+kind+",") {
-			t.Errorf("the recorded dry run has no %s row:\n%s", kind, planned)
+		if !strings.Contains(afterDryRun, ","+kind+",") {
+			t.Errorf("the recorded dry run has no %s row:\n%s", kind, afterDryRun)
 		}
 	}
-	unneeded := strings.Count(planned, ",unneeded,")
+	unneededBefore := strings.Count(afterDryRun, ",unneeded,")
 	rec := fixture.run(connect.Apply, "unsaved")
-	if left := strings.Count(fixture.history(), ",unneeded,"); rec.Targets[0].ReadBack.Deleted == 0 || left != unneeded-rec.Targets[0].ReadBack.Deleted {
-		t.Errorf("%d of %d were deleted, and %d are still recorded", rec.Targets[0].ReadBack.Deleted, unneeded, left)
+	deleted := rec.Targets[0].ReadBack.Deleted
+	if unneededAfter := strings.Count(fixture.history(), ",unneeded,"); deleted == 0 || unneededAfter != unneededBefore-deleted {
+		t.Errorf("%d of %d were deleted, and %d are still recorded", deleted, unneededBefore, unneededAfter)
 	}
 }

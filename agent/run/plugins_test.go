@@ -20,9 +20,13 @@ import (
 // This file tests how a run starts plugins and how it isolates their failures. A starter
 // is an implementation of the Plugins interface. See plan_test.go for fakePlugin and
 // transcriptOptions.
+//
+// The error texts that the fakes return are arbitrary. "it is not locked" stands for a
+// plugin that is missing from the plugin lock file, the list of approved plugins.
 
-// barrierStarter blocks each Start call until n of them are in progress, so it succeeds
-// only if the plugins are started in parallel.
+// barrierStarter blocks each Start call until as many calls are in progress as
+// newBarrierStarter was told to expect. It therefore succeeds only if the plugins are
+// started in parallel.
 type barrierStarter struct {
 	fakePlugin
 	pendingStarts *sync.WaitGroup
@@ -31,9 +35,9 @@ type barrierStarter struct {
 	running       *atomic.Int64    // the number of plugins that were started and not yet stopped
 }
 
-func newBarrierStarter(n int, startErrors map[string]error) barrierStarter {
+func newBarrierStarter(expectedStarts int, startErrors map[string]error) barrierStarter {
 	starter := barrierStarter{fakePlugin: newFakeStarter().fakePlugin, pendingStarts: new(sync.WaitGroup), startErrors: startErrors, started: new(sync.Map), running: new(atomic.Int64)}
-	starter.pendingStarts.Add(n)
+	starter.pendingStarts.Add(expectedStarts)
 	return starter
 }
 
@@ -94,7 +98,7 @@ func TestPluginsStartInParallel(t *testing.T) {
 
 // pluginDied is true only for errors which mean that the plugin's process has ended.
 func TestPluginDied(t *testing.T) {
-	limit := &pluginhost.LimitError{Plugin: "x", Resource: "bytes"}
+	limitErr := &pluginhost.LimitError{Plugin: "x", Resource: "bytes"}
 	for _, test := range []struct {
 		err  error
 		want bool
@@ -103,8 +107,8 @@ func TestPluginDied(t *testing.T) {
 		{&pluginhost.CrashError{Plugin: "x"}, true},
 		{&PluginError{"x", &pluginhost.CrashError{Plugin: "x"}}, true},
 		{fmt.Errorf("plugin x: Plan: %w", pluginhost.ErrStopped), true},
-		{limit, true}, // the agent killed the plugin at its memory limit
-		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: limit}, false},
+		{limitErr, true}, // the agent killed the plugin at its memory limit
+		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: limitErr}, false}, // a call failed with the same error, but the plugin still runs
 		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: errors.New("no")}, false},
 		{&pluginhost.DeadlineError{Plugin: "x", Call: "Plan"}, false},
 		{context.Canceled, false},
@@ -116,7 +120,8 @@ func TestPluginDied(t *testing.T) {
 }
 
 // resultsByPlugin returns the result of each task, by plugin name. A result is "planned",
-// or "FAILURE: ERROR" with the kind of failure and the error text.
+// or the kind of failure and the error text. For example, "plugin: plugin b: no such
+// file" is a failure of the kind "plugin" with the text "plugin b: no such file".
 func resultsByPlugin(rec record.Record) map[string][]string {
 	results := make(map[string][]string)
 	for _, t := range rec.Targets {
@@ -232,7 +237,7 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 			if call == "Check" {
 				slow.check = hang
 			}
-			text := policyWithPlugins("a", "b") + strings.Replace(policyWithPlugins("b"), `"many"`, `"more"`, 1)
+			text := policyWithPlugins("a", "b") + strings.Replace(policyWithPlugins("b"), `"many"`, `"more"`, 1) // two tasks of plugin a and four of plugin b
 			opts := transcriptOptions(t, text, starter)
 			opts.Plugins = namedStarter{starter, map[string]Plugin{"b": slow}}
 			rec, err := Plan(t.Context(), opts)

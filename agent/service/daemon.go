@@ -47,9 +47,10 @@ func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func
 
 // runScheduled performs one scheduled run. It may be called concurrently.
 func (s *session) runScheduled(ctx context.Context, selection Selection, scheduled agent.ScheduledRun) (record.Record, error) {
-	// Read transcripts again, because the job that collects them may have replaced them
-	// since the last run. Reuse all other connections, so that concurrent runs share an
-	// open estate.
+	// A target may be a transcript, a file of recorded queries and responses. Read such
+	// files again, because the job that collects them may have replaced them since the
+	// last run. Reuse all other connections, so that concurrent runs on simulated targets
+	// share one open estate.
 	targets, err := s.resolveTargets(ctx, s.config, selection.Source, selection.Targets)
 	if err != nil {
 		return record.Record{}, err
@@ -59,14 +60,16 @@ func (s *session) runScheduled(ctx context.Context, selection Selection, schedul
 			targets.connections[name] = conn
 		}
 	}
-	sess := *s
+	sess := *s // a copy, because other runs use s concurrently
 	sess.policies, sess.targets = []policies.Policy{scheduled.Task.Policy}, targets
 	options, err := sess.runOptions(scheduled.Task.Mode())
 	if err != nil {
 		return record.Record{}, err
 	}
 	options.Targets = scheduled.Task.Targets
-	options.Key, options.Late, options.Lease = scheduled.Key, scheduled.Late > 0, agent.LeaseTTL
+	options.Key = scheduled.Key
+	options.Late = scheduled.Late > 0
+	options.Lease = agent.LeaseTTL
 	options.By = fmt.Sprintf("%s, agent %d", currentUser(), os.Getpid())
 	return run.Run(ctx, options)
 }

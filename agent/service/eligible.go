@@ -38,6 +38,9 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 	if err != nil {
 		return run.Eligibility{}, err
 	}
+	// Complete a name that was given without its extension, such as S0000123 for
+	// S0000123.LOG. An invalid name is left as it is, and is later reported as not being
+	// in the log.
 	if driver := drivers.For(target); driver.Info().ShortNames {
 		// Complete a name that was given without its extension. An invalid name is left
 		// as it is, and is later reported as not being in the log.
@@ -109,7 +112,7 @@ func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run
 // matchingConstraints returns the retention constraints of the tasks that match the
 // target, and the names of the policies that have no such task.
 func matchingConstraints(selected []policies.Policy, target mq.Target) (constraints []run.Constraint, unmatched []string) {
-	// On a platform with ObserveOnDemand (z/OS), many tasks do not concern the log at
+	// On z/OS, the platform with ObserveOnDemand, many tasks do not concern the log at
 	// all, so only the tasks that may delete segments count.
 	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand
 	for _, policy := range selected {

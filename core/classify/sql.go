@@ -17,8 +17,11 @@ import (
 type Condition struct{ Column, Value string }
 
 // ParseService parses an SQL or DB2 query: a service or table name with an optional
-// schema, followed by COLUMN='value' conditions separated by blanks or AND. A doubled
-// quote in a value stands for one quote. Names are returned in upper case.
+// schema, followed by COLUMN='value' conditions separated by blanks or AND. For example:
+//
+//	QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='QMORDERS' AND JOURNAL_NAME='AMQAJRN'
+//
+// A doubled quote in a value stands for one quote. Names are returned in upper case.
 //
 // The query is not an SQL statement, and text that starts like one is rejected. The
 // connection builds the SELECT from the result.
@@ -79,8 +82,9 @@ func (s *serviceScanner) scanName() string {
 	end := 0
 	for end < len(s.rest) {
 		c := s.rest[end]
-		letter := 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z'
-		if !letter && (end == 0 || !('0' <= c && c <= '9') && c != '_' && c != '#' && c != '@' && c != '$') {
+		isLetter := 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z'
+		isDigitOrSymbol := '0' <= c && c <= '9' || c == '_' || c == '#' || c == '@' || c == '$'
+		if !isLetter && (end == 0 || !isDigitOrSymbol) { // a name starts with a letter
 			break
 		}
 		end++
@@ -124,6 +128,8 @@ func (s *serviceScanner) scanCondition(allowAnd bool) (Condition, error) {
 	}
 }
 
+// classifyService classifies an SQL or DB2 query as read-only (Display). It returns an
+// error if the query is malformed or its service is not allowed.
 func classifyService(language mq.Language, text string) (classification, error) {
 	service, _, err := ParseService(text)
 	if err != nil {
@@ -137,13 +143,14 @@ func classifyService(language mq.Language, text string) (classification, error) 
 		return result, fmt.Errorf("the schema %s is not one of %s", schema, strings.Join(allowedSchemas[language], ", "))
 	case slices.Contains(forbiddenServices, service):
 		return result, fmt.Errorf("%s has side effects or exposes message bodies", service)
-	case strings.Contains(service, "DLTJRNRCV"):
+	case strings.Contains(service, "DLTJRNRCV"): // the IBM i command that deletes a journal receiver
 		return result, errors.New("service name contains DLTJRNRCV")
 	}
 	return result, nil
 }
 
-// withSchema adds the default schema to an unqualified service name.
+// withSchema adds the default schema, which is the language's first allowed schema, to a
+// service name that has none.
 func withSchema(language mq.Language, service string) string {
 	if strings.Contains(service, ".") {
 		return service

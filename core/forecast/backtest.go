@@ -15,13 +15,13 @@ import (
 const (
 	maxTrials = 90   // most trials per method and horizon
 	minTrials = 6    // fewer trials give no usable error estimate
-	widening  = 2.5  // an error band grows by this factor divided by the number of independent periods
-	missRate  = 0.06 // share of the trials' errors that is left outside the error band
+	widening  = 2.5  // an error band is widened by 1 + widening/N if its trials cover N non-overlapping periods
+	missRate  = 0.06 // share of the trials' errors that is left outside the error band, half at each end
 )
 
 // errorBand is the range of a method's backtest errors at one horizon.
 type errorBand struct {
-	low, high float64
+	low, high float64 // bounds of the error, which is the actual minus the predicted value
 	median    float64
 	trials    int
 	span      float64 // hours between the first and the last trial
@@ -44,13 +44,14 @@ type candidate struct {
 	score  float64 // mean width of the bands; lower is better
 }
 
-// chooseMethod returns the method with the narrowest intervals. A more complex method
-// must be at least 3% better than a simpler one.
+// chooseMethod returns the method with the narrowest intervals. It tries the methods in
+// order of complexity, and a more complex one must be at least 3% better than a simpler
+// one. The simplest method, at index 0, can always be used.
 func (s *series) chooseMethod(horizons []time.Duration) candidate {
 	var best, simplest candidate
 	for i, m := range methods {
 		if _, ok := m.predict(s, len(s.at)-1, day); !ok && i > 0 {
-			continue
+			continue // m has too little data to predict one day ahead from the last measurement
 		}
 		c := s.evaluate(m, horizons)
 		if i == 0 {
@@ -64,9 +65,10 @@ func (s *series) chooseMethod(horizons []time.Duration) candidate {
 }
 
 // hasEnoughHistory reports whether c was backtested over at least half as much history as
-// the simplest method. A downsampled history has hourly values only for the last two
-// days. A method that needs hourly values is tested only on those days, and would look
-// better than it is if the value changed little then.
+// the simplest method, at each horizon of a day or more. This matters because the ledger
+// keeps hourly values only for the last two days, and one value for each earlier day. A
+// method that needs hourly values is tested only on those two days, and would look better
+// than it is if the value changed little then.
 func (c candidate) hasEnoughHistory(simplest candidate, horizons []time.Duration) bool {
 	for i, b := range simplest.bands {
 		if horizons[i].Hours() >= day && b.trials >= minTrials && c.bands[i].span < b.span/2 {
@@ -118,8 +120,8 @@ func (s *series) fallbackBand() errorBand {
 // band is widened when the history holds few independent (non-overlapping) periods of
 // that length.
 func (s *series) backtest(m method, hours float64) errorBand {
-	var errors []float64
-	first, last := math.Inf(1), 0.0
+	var trialErrors []float64
+	firstTrial, lastTrial := math.Inf(1), 0.0
 	for _, i := range s.trialPoints(hours) {
 		actual, ok := s.valueAt(s.at[i]+hours, len(s.at)-1)
 		if !ok {
@@ -129,29 +131,34 @@ func (s *series) backtest(m method, hours float64) errorBand {
 		if !ok {
 			continue
 		}
-		errors = append(errors, actual-predicted)
-		first, last = min(first, s.at[i]), max(last, s.at[i])
+		trialErrors = append(trialErrors, actual-predicted)
+		firstTrial, lastTrial = min(firstTrial, s.at[i]), max(lastTrial, s.at[i])
 	}
-	if len(errors) < minTrials {
+	if len(trialErrors) < minTrials {
 		return errorBand{}
 	}
-	slices.Sort(errors)
-	rank := int(math.Floor(missRate / 2 * float64(len(errors)+1)))
-	low, high := errors[max(0, rank-1)], errors[min(len(errors)-1, len(errors)-rank)]
-	periods := max(1, (last-first)/max(hours, 6, 4*s.tolerance))
+	slices.Sort(trialErrors)
+	// Leave out the most extreme errors at both ends.
+	rank := int(math.Floor(missRate / 2 * float64(len(trialErrors)+1)))
+	low, high := trialErrors[max(0, rank-1)], trialErrors[min(len(trialErrors)-1, len(trialErrors)-rank)]
+	// A period is as long as the horizon. It is longer if the horizon is very short or
+	// the measurements are far apart; s.tolerance grows with the gaps between them.
+	const minPeriodHours = 6
+	periods := max(1, (lastTrial-firstTrial)/max(hours, minPeriodHours, 4*s.tolerance))
 	factor := 1 + widening/periods
-	middle := median(errors)
-	return errorBand{low: middle - (middle-low)*factor, high: middle + (high-middle)*factor, median: middle, trials: len(errors), span: last - first}
+	middle := median(trialErrors)
+	return errorBand{low: middle - (middle-low)*factor, high: middle + (high-middle)*factor, median: middle, trials: len(trialErrors), span: lastTrial - firstTrial}
 }
 
 // trialPoints returns the indexes of up to maxTrials evenly spaced measurements to start
 // trials from. The history continues for at least the given hours after each of them.
 func (s *series) trialPoints(hours float64) []int {
-	end, _ := slices.BinarySearch(s.at, s.span()-hours+s.tolerance/2)
-	count := min(end, maxTrials)
+	// The measurements before this index have enough history after them.
+	usable, _ := slices.BinarySearch(s.at, s.span()-hours+s.tolerance/2)
+	count := min(usable, maxTrials)
 	trials := make([]int, 0, count)
 	for i := range count {
-		trials = append(trials, i*end/count)
+		trials = append(trials, i*usable/count)
 	}
 	return trials
 }

@@ -13,14 +13,16 @@ import (
 	"github.com/mqhk/mqhk/core/forecast"
 )
 
-// Predict needs at least eight values that span at least two days. The helpers points and
-// hourlyValues are in generate_test.go.
+// Predict needs at least eight values that span at least two days. The helpers in
+// generate_test.go make the histories: hourlyValues(n, f) returns f(0) to f(n-1), and
+// points turns values into hourly measurements. The variable horizons lists how far ahead
+// to predict.
 func TestShortHistory(t *testing.T) {
 	rising := func(h int) float64 { return float64(h) }
 	cases := []struct {
-		name    string
-		history []forecast.Point
-		enough  bool
+		name       string
+		history    []forecast.Point
+		longEnough bool
 	}{
 		{"no values", nil, false},
 		{"one value", points([]float64{1}), false},
@@ -34,8 +36,8 @@ func TestShortHistory(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := forecast.Predict(c.history, horizons, forecast.Options{})
 			var short *forecast.ShortHistoryError
-			if c.enough != (err == nil) || err != nil && !errors.As(err, &short) {
-				t.Errorf("got error %v; the history is long enough: %v", err, c.enough)
+			if c.longEnough != (err == nil) || err != nil && !errors.As(err, &short) {
+				t.Errorf("got error %v; the history is long enough: %v", err, c.longEnough)
 			}
 		})
 	}
@@ -76,8 +78,9 @@ func TestNoiseFreeSeriesIsPredictedExactly(t *testing.T) {
 	}
 }
 
-// Reaches returns the first step whose High reaches the limit and the first step whose
-// Middle does, or zero times if no step reaches the limit.
+// A step is the prediction for one time: an interval from Low to High, and the expected
+// value Middle. Reaches returns the times of the first step whose High reaches the limit
+// and of the first step whose Middle does, or zero times if no step reaches the limit.
 func TestReaches(t *testing.T) {
 	f := forecast.Forecast{Steps: []forecast.Step{
 		{At: start, Low: 10, Middle: 20, High: 30},
@@ -103,8 +106,8 @@ func TestAnyHistory(t *testing.T) {
 			at = at.Add(time.Duration(rapid.IntRange(1, 2000).Draw(t, "minutes")) * time.Minute)
 			history = append(history, forecast.Point{At: at, Value: rapid.Float64Range(-1e6, 1e6).Draw(t, "value")})
 		}
-		steps := []time.Duration{48 * time.Hour, time.Hour, 24 * time.Hour}
-		f, err := forecast.Predict(history, steps, forecast.Options{Floor: 0, Ceiling: 100})
+		unsortedHorizons := []time.Duration{48 * time.Hour, time.Hour, 24 * time.Hour}
+		f, err := forecast.Predict(history, unsortedHorizons, forecast.Options{Floor: 0, Ceiling: 100})
 		if err != nil {
 			return
 		}
@@ -114,17 +117,19 @@ func TestAnyHistory(t *testing.T) {
 			}
 		}
 		rand.New(rand.NewPCG(1, 2)).Shuffle(len(history), func(i, j int) { history[i], history[j] = history[j], history[i] })
-		again, err := forecast.Predict(history, steps, forecast.Options{Floor: 0, Ceiling: 100})
+		again, err := forecast.Predict(history, unsortedHorizons, forecast.Options{Floor: 0, Ceiling: 100})
 		if err != nil || again.Method != f.Method || !slices.Equal(again.Steps, f.Steps) {
 			t.Fatalf("shuffling the history changed the forecast from %+v to %+v, %v", f, again, err)
 		}
 	})
 }
 
-// BenchmarkPredict forecasts one downsampled series of 90 days. A queue-sharing group may
-// have 2,000 such series.
+// BenchmarkPredict forecasts one series of 90 days, thinned out to one value per day
+// before the last two days, as the ledger does. A queue-sharing group may have 2,000 such
+// series.
 func BenchmarkPredict(b *testing.B) {
-	history := downsample(points(generators[4].generate(rand.New(rand.NewPCG(1, 2)), 90*24)))
+	growthAndWave := generators[4]
+	history := downsample(points(growthAndWave.generate(rand.New(rand.NewPCG(1, 2)), 90*24)))
 	for b.Loop() {
 		if _, err := forecast.Predict(history, horizons, forecast.Options{Ceiling: 100}); err != nil {
 			b.Fatal(err)

@@ -44,7 +44,7 @@ func (k VerdictKind) Deletes() bool { return k == Delete || k == ArchiveDelete }
 // Verdict is the decision for one segment.
 type Verdict struct {
 	Kind   VerdictKind
-	Reason string // a stable identifier: needed-restart, not-saved, behind, ...
+	Reason string // a stable identifier, such as needed-restart or not-saved
 	Why    string // the reason as text for the report
 }
 
@@ -59,7 +59,7 @@ type Decision struct {
 type ManagerDecision struct {
 	Inventory Inventory // the input; shared with the caller, not copied
 	Verdicts  []Verdict // Verdicts[i] belongs to Inventory.Segments[i]
-	Cut       int       // index of the oldest segment that the strategy keeps; 0 if deletion is blocked
+	Cut       int       // index in Inventory.Segments of the oldest segment that the strategy keeps; 0 if deletion is blocked
 	Outlook   Outlook   // which recoveries are possible after the deletions
 }
 
@@ -103,7 +103,8 @@ func ParseReadiness(name string) Readiness {
 	return ReadinessUnknown
 }
 
-// Recovery counts the segments that one kind of recovery reads, by location.
+// Recovery describes one kind of recovery: whether it can start, and where the segments
+// that it reads are.
 type Recovery struct {
 	Readiness Readiness
 	Total     int    // segments that it reads

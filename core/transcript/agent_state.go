@@ -11,10 +11,13 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// agentQueries holds the only valid query of each language that reads agent state. Agent
-// state is the data that the agent keeps itself (stored copies, holds, notes and
-// history), so these queries are never sent to MQ. A transcript stores each response as a
+// Agent state is the data that the agent keeps itself. It is read with queries, like the
+// state of MQ, but these queries are never sent to MQ. Each kind of agent state has its
+// own query language: STORE (archived copies), HOLD, NOTE and HISTORY (observations and
+// measurements from earlier runs). A transcript stores each query with its response as a
 // [block].
+
+// agentQueries holds, for each language of agent state, the only query that a block may have.
 var agentQueries = map[mq.Language]string{
 	mq.Store:   observe.ManifestsQuery,
 	mq.Hold:    observe.HoldsQuery,
@@ -28,9 +31,10 @@ func (b *block) hasStandardAgentQuery() bool {
 	return b.text == "" || classify.Fold(b.text) == classify.Fold(agentQueries[b.language])
 }
 
-// storedQuery returns the query under which the response to q is stored. It differs from
-// q only for HISTORY, the agent's table of earlier measurements (samples). A query can
-// select some of the samples, but a transcript has a single HISTORY block per target.
+// storedQuery returns the query under which a transcript stores the response to q. That
+// is q itself, unless q selects some of the measurements (samples) in HISTORY, as
+// "samples smds-used:largest" does. A transcript has a single HISTORY block per target,
+// so such a query is replaced by the standard HISTORY query.
 func storedQuery(q mq.Query) mq.Query {
 	if len(q.Selections()) > 0 {
 		q.Text = observe.SegmentsQuery
@@ -39,8 +43,9 @@ func storedQuery(q mq.Query) mq.Query {
 }
 
 // widenHistoryQuery turns a query for selected HISTORY samples into a query for all
-// samples of the same kinds. A plan that is replayed later may select different samples,
-// because it uses another policy or because anonymised names sort differently.
+// samples of the same kinds: "samples smds-used:largest" becomes "samples smds-used:all".
+// A plan that is replayed later may select different samples, because it uses another
+// policy or because anonymised names sort differently.
 func widenHistoryQuery(q mq.Query) mq.Query {
 	var kinds []mq.Selection
 	for _, part := range q.Selections() {
@@ -82,9 +87,10 @@ func (t *Transcript) HasAgentState() bool {
 	})
 }
 
-// checkAgentBlocks returns the index of the first agent-state block that would be
-// ignored, wholly or in part, and the reason. problem is empty if there is no such block.
-// The declared argument lists the names from QMGR, QSG and MEMBER lines.
+// checkAgentBlocks looks for agent-state blocks that a replay would ignore, wholly or in
+// part. It returns the index of the first one and the reason, or an empty problem if
+// there is none. declared lists the targets and group members that the transcript
+// declares in its QMGR, QSG and MEMBER lines.
 //
 // If a block of MQ output is ignored, its query has no response and deletion is blocked,
 // which is safe. But a missing block of agent state means that there are no holds, copies
@@ -94,7 +100,7 @@ func checkAgentBlocks(entries []entry, declared []string) (index int, problem st
 		language mq.Language
 		manager  string
 	}
-	first := map[blockKey]*block{}
+	seen := map[blockKey]*block{}
 	for i, e := range entries {
 		b, ok := e.(*block)
 		if !ok || !b.language.ServedByAgent() {
@@ -108,10 +114,10 @@ func checkAgentBlocks(entries []entry, declared []string) (index int, problem st
 		case !slices.Contains(declared, b.manager):
 			return i, fmt.Sprintf("%s of %s, which no QMGR, QSG or MEMBER line declares, would be ignored%s",
 				b.language, b.manager, suggestName(b.manager, declared))
-		case first[key] != nil && !sameResponse(first[key], b):
+		case seen[key] != nil && !sameResponse(seen[key], b):
 			return i, fmt.Sprintf("%s %s appears twice with different contents, and only one would be read; put all rows in one block", b.language, b.manager)
 		}
-		first[key] = b
+		seen[key] = b
 	}
 	return 0, ""
 }

@@ -40,7 +40,7 @@ type response struct {
 // Player returns a new player, which starts with the first response to each query.
 func (t *Transcript) Player() *Player {
 	p := &Player{exact: map[queryKey][]response{}, general: map[queryKey][]response{}, listcats: map[string][]response{}, counts: map[queryKey]int{}}
-	latest := clocks{}
+	latest := clocks{} // the time of the latest CLOCK line so far, by queue manager
 	for _, e := range t.entries {
 		switch e := e.(type) {
 		case *clock:
@@ -63,10 +63,10 @@ func (b *block) key() queryKey {
 	return queryKey{language: b.language, manager: b.manager, text: classify.Canonical(b.language, b.text)}
 }
 
-// generalKey returns the key under which a block that names only the verb and object of
-// b's query is stored. Such a block, for example DISPLAY QMSTATUS, answers that query
-// with any parameters. It returns false for languages whose queries have no verb and
-// object.
+// generalKey reduces b's query to its verb and object and returns the key of the result:
+// DISPLAY QMSTATUS ALL becomes DISPLAY QMSTATUS. A block that is recorded with such a
+// short query answers all longer forms of it. generalKey returns false for languages
+// whose queries have no verb and object.
 func (b *block) generalKey() (queryKey, bool) {
 	form := classify.VerbObject(b.language, b.text)
 	return queryKey{language: b.language, manager: b.manager, text: classify.Fold(form)}, form != ""
@@ -145,8 +145,8 @@ func (p *Player) next(q mq.Query) (response, bool) {
 	return responses[index], true
 }
 
-// listcatEntries matches a LISTCAT command that names its data sets. LISTCAT lists the
-// z/OS catalog.
+// listcatEntries matches a LISTCAT command that names its data sets, such as LISTCAT
+// ENTRIES(A.B) or LISTC ENT(A.B). LISTCAT lists the z/OS catalog.
 var listcatEntries = regexp.MustCompile(`(?i)^\s*LISTC(AT)?\s+ENT(RIES|RY)?\s*\(`)
 
 // isListcatEntries reports whether b is a LISTCAT of named data sets. Such blocks can be

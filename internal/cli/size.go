@@ -22,11 +22,9 @@ const sizeSchema = "mqhk.size/v1"
 
 // sizeOptions holds the flags of mqhk size log.
 type sizeOptions struct {
-	workload logsize.Workload
-	// --length
-	length string
-	// --type
-	logType   string
+	workload  logsize.Workload   // set directly by most flags, and completed by parse
+	length    string             // the unparsed value of --length
+	logType   string             // the unparsed value of --type
 	durations map[string]*string // the unparsed values of the duration flags, keyed by flag name
 }
 

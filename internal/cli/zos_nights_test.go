@@ -38,7 +38,7 @@ func TestZOSNights(t *testing.T) {
 	for _, want := range []struct {
 		policy         string
 		nights         int           // in a normal test run; kept low, because each structure backup costs about 0.3 CPU seconds
-		backupInterval time.Duration // between structure backups
+		backupInterval time.Duration // between backups of the structure APP1
 		altersSMDS     bool          // whether the policy lets a full SMDS expand
 		removeCommand  string        // the command that removes unneeded archive logs; HMIGRATE moves them to cheaper storage
 		generations    int           // number of recent page set backups whose archive logs are kept
@@ -64,9 +64,9 @@ func TestZOSNights(t *testing.T) {
 // zosNightsTest is the state of TestZOSNights for one policy.
 type zosNightsTest struct {
 	*testing.T
-	dir     string
-	estate  string
-	start   time.Time
+	dir     string    // holds the configuration, the agent's state and the estate
+	estate  string    // directory of the simulated systems
+	start   time.Time // simulated time, as is end
 	end     time.Time
 	profile workload.Profile
 	done    []doneCommand
@@ -83,7 +83,8 @@ type doneCommand struct {
 // largeQueue is the queue whose large messages fill the SMDS.
 const largeQueue = "LARGE"
 
-// newZOSNightsTest creates the group QSG1 with a light workload. Its configuration is a
+// newZOSNightsTest creates the group QSG1 with a light workload. Applications use the
+// members QM01 and QM02, and the member QMBK takes the backups. The configuration is a
 // copy of the bundled policy that is changed to apply its plans and to allow the removal
 // of archive logs.
 func newZOSNightsTest(t *testing.T, policy string) *zosNightsTest {
@@ -92,7 +93,7 @@ func newZOSNightsTest(t *testing.T, policy string) *zosNightsTest {
 	fixture.sim("init", "QSG1", "--platform", "zos", "--members", "QM01,QM02", "--backup-member", "QMBK", "--configure", "--no-sync",
 		"--zone", "UTC", "--start", fixture.start.Format("2006-01-02T15:04:05"), "--log-size", "64KiB", "--active-logs", "36", "--maxarch", "1000",
 		"--dsblock", "8KiB", "--smds-primary", "1MiB")
-	fixture.sim("mqsc", "QM01", "ALTER CFSTRUCT(APP1) DSEXPAND(NO)")
+	fixture.sim("mqsc", "QM01", "ALTER CFSTRUCT(APP1) DSEXPAND(NO)") // a full SMDS does not expand unless the agent allows it
 
 	source, _ := policies.BundledSource(policy)
 	for _, edit := range [][2]string{
@@ -117,10 +118,15 @@ func newZOSNightsTest(t *testing.T, policy string) *zosNightsTest {
 		t.Fatal(err)
 	}
 	fixture.profile.Messages = workload.Messages{Persistent: testrun.Pick(5000.0, 1200.0), NonPersistent: 200}
-	fixture.profile.Weekend, fixture.profile.Long, fixture.profile.Queues[2].MinDepth = 1, workload.LongUnits{}, 10
+	// The message rate is the same at every hour and on every day, and there are no
+	// long-running units of work.
+	fixture.profile.Weekend = 1
 	fixture.profile.Hours = slices.Repeat([]float64{1}, 24)
+	fixture.profile.Long = workload.LongUnits{}
 	fixture.profile.Sizes.Typical = 1000
-	fixture.profile.Queues[2].MeanWait = workload.Duration(time.Minute)
+	// One queue always holds some messages, so that there is something to recover.
+	reports := &fixture.profile.Queues[2]
+	reports.MinDepth, reports.MeanWait = 10, workload.Duration(time.Minute)
 	fixture.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QSG1", fixture.profile, 7) }) // 7 is the random seed
 	return fixture
 }
@@ -146,7 +152,7 @@ func (n *zosNightsTest) withEstate(do func(*sim.Estate) error) {
 // external jobs back up the page sets several times a day, and on the first evening they
 // keep the SMDS of QM01 over 80% full for two hours.
 func (n *zosNightsTest) runAgent(nights int) {
-	n.end = n.start.AddDate(0, 0, nights-1).Add(7*time.Hour + 45*time.Minute)
+	n.end = n.start.AddDate(0, 0, nights-1).Add(7*time.Hour + 45*time.Minute) // 02:25
 	simulation := simcli.AgentSimulation{App: newTestApp().App, Estate: n.estate, Until: n.end, OnRun: n.collectRun}
 	addJob := func(after time.Duration, do func()) {
 		simulation.Jobs = append(simulation.Jobs, simcli.ExternalJob{At: n.start.Add(after), Run: func(context.Context) error { do(); return nil }})
@@ -154,7 +160,9 @@ func (n *zosNightsTest) runAgent(nights int) {
 	addJob(time.Minute, n.fillDataSet)
 	addJob(5*time.Minute, n.backUpPageSets)
 	addJob(2*time.Hour, func() { n.sim("fault", "QSG1", "drain", largeQueue) })
-	for after := testrun.Pick(3*time.Hour, 6*time.Hour) + 5*time.Minute; n.start.Add(after).Before(n.end); after += testrun.Pick(3*time.Hour, 12*time.Hour) {
+	firstRepeat := testrun.Pick(3*time.Hour, 6*time.Hour) + 5*time.Minute // the second values apply in the nightly test run
+	backupInterval := testrun.Pick(3*time.Hour, 12*time.Hour)
+	for after := firstRepeat; n.start.Add(after).Before(n.end); after += backupInterval {
 		addJob(after, n.backUpPageSets)
 	}
 	simulation.App.ConfigPath, simulation.App.StateDir = filepath.Join(n.dir, "mqhk.d"), filepath.Join(n.dir, "state")
@@ -185,7 +193,8 @@ func (n *zosNightsTest) backUpPageSets() {
 	})
 }
 
-// collectRun collects the commands of a run and fails on a run that did not succeed.
+// collectRun adds the commands of a run to n.done, and returns an error if the run did
+// not succeed. It ignores the first run on the target, which is a dry run.
 func (n *zosNightsTest) collectRun(scheduled agent.ScheduledRun, record record.Record) error {
 	if err := demo.CheckRun(record); err != nil {
 		return err
@@ -219,12 +228,14 @@ func (n *zosNightsTest) checkBackups(interval time.Duration) {
 	}
 }
 
-// archiveOfQM01 matches the quoted name of an archive log of QM01. Its second group is
-// the log's sequence number.
+// archiveOfQM01 matches the quoted name of an archive log of QM01, which ends in, for
+// example, .A0000012. The second submatch is that number; archive logs are numbered
+// consecutively.
 var archiveOfQM01 = regexp.MustCompile(`'(\S*QM01\S*\.A(\d{7}))'`)
 
-// checkArchiveLogs checks that the archive logs of QM01 were removed with the
-// given command, up to the oldest page set backup that the policy keeps.
+// checkArchiveLogs checks that the archive logs of QM01 were removed with the given
+// command, and only those older than the page set backups that the policy keeps.
+// generations is the number of those backups.
 func (n *zosNightsTest) checkArchiveLogs(command string, generations int) {
 	removed := n.commandsWithPrefix(command)
 	if all := len(n.commandsWithPrefix("DELETE")) + len(n.commandsWithPrefix("HMIGRATE")); all != len(removed) {
@@ -239,11 +250,11 @@ func (n *zosNightsTest) checkArchiveLogs(command string, generations int) {
 	}
 	// The newest removed log must lie between the oldest kept page set backup and the
 	// backup before it.
-	backups := append([]int{0}, n.archivesAtBackup...)
-	oldestKept := len(backups) - generations
-	if newestRemoved <= backups[oldestKept-1] || newestRemoved > backups[oldestKept] {
+	archivesAt := append([]int{0}, n.archivesAtBackup...)
+	oldestKept := len(archivesAt) - generations
+	if newestRemoved <= archivesAt[oldestKept-1] || newestRemoved > archivesAt[oldestKept] {
 		n.Errorf("archive logs were removed up to number %d, want between %d and %d; page set backups were at %v",
-			newestRemoved, backups[oldestKept-1], backups[oldestKept], n.archivesAtBackup)
+			newestRemoved, archivesAt[oldestKept-1], archivesAt[oldestKept], n.archivesAtBackup)
 	}
 	n.Logf("%d backups of APP1, %d archive logs removed", len(n.commandsWithPrefix("BACKUP CFSTRUCT(APP1)")), len(removed))
 }

@@ -9,15 +9,16 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// This file checks which members can take backups. A backup writes a copy of the
-// structure, the image, to the log of the member that takes it. The dedicated member is
-// the one configured for this work. The fallback members, listed in the stand_in setting,
-// are used when it cannot take a backup.
+// This file checks which members (queue managers) of a queue-sharing group can take
+// backups of its coupling facility structures. A backup writes a copy of the structure,
+// the image, to the log of the member that takes it. The dedicated member is the one
+// configured for this work. The fallback members, listed in the stand_in setting, are
+// used when it cannot take a backup.
 
 // precondition is the result of checking one requirement for taking backups.
 type precondition struct {
 	name   string
-	state  answer // whether the requirement is met
+	state  answer // whether the requirement is met: yes, no or notKnown
 	detail string
 }
 
@@ -25,7 +26,7 @@ type precondition struct {
 type candidate struct {
 	name   string
 	checks []precondition
-	space  logSpace
+	space  logSpace // in the member's active logs
 	// whyUnreadable explains, by structure name, why the member cannot read one of the
 	// structure's shared message data sets.
 	whyUnreadable map[string]string
@@ -53,6 +54,8 @@ func (ca candidate) problems() string {
 func (pl planner) evaluateMember(name string) candidate {
 	c := candidate{name: name, whyUnreadable: map[string]string{}}
 	m, ok := pl.group.Member(name)
+	// DISPLAY GROUP reports a number or a status for each member that it lists. If no
+	// member has either, its output is missing and says nothing about this member.
 	isListed := func(m zos.Member) bool { return m.Number.Known || m.Status != zos.MemberUnknown }
 	if !ok || !isListed(*m) && slices.ContainsFunc(pl.group.Members, isListed) {
 		c.checks = []precondition{{"member", no, fmt.Sprintf("DISPLAY GROUP does not list %s", name)}}
@@ -74,21 +77,22 @@ func (pl planner) evaluateMember(name string) candidate {
 	return c
 }
 
-// stateIs answers whether state equals want. It returns notKnown if state is empty or
-// equals the argument unknown.
-func stateIs(state, want, unknown string) answer {
+// stateIs returns yes if state equals want, notKnown if state is empty or equals
+// unknownState, and no otherwise.
+func stateIs(state, want, unknownState string) answer {
 	switch state {
 	case want:
 		return yes
-	case unknown, "":
+	case unknownState, "":
 		return notKnown
 	}
 	return no
 }
 
 // checkCommandServer checks that the member's command server responds, which is needed to
-// route a command to the member with CMDSCOPE. If the members were queried one by one,
-// the member's response to DISPLAY LOG proves that it does.
+// route a command to the member with CMDSCOPE. If the members were queried one by one
+// instead of through routed commands, m.CommandServer is unknown. The member's response
+// to DISPLAY LOG (m.Log.Known) then proves that the server works.
 func checkCommandServer(m *zos.Member) precondition {
 	switch {
 	case m.CommandServer == zos.Yes, m.CommandServer == zos.FlagUnknown && m.Log.Known:
@@ -190,10 +194,12 @@ func listApplications(m *zos.Member) string {
 	return strings.Join(names, ", ")
 }
 
+// dedicatedMember returns the name of the dedicated member; see backupMember.
 func (pl planner) dedicatedMember() string { return backupMember(pl.request) }
 
-// backupMember returns the dedicated backup member. The task's setting overrides the
-// target's.
+// backupMember returns the name of the dedicated member: the task's setting
+// backup_queue_manager or, if that is empty, the member that is configured for the
+// target.
 func backupMember(request plugins.Request) string {
 	if name := request.Config.String("backup_queue_manager"); name != "" {
 		return strings.ToUpper(name)

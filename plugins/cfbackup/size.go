@@ -10,10 +10,16 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// This file estimates the size of an image, which is the copy of a structure that a
-// backup writes to the log, and the free space in a member's active logs.
+// This file estimates the size of an image, which is the copy of a coupling facility
+// structure that a backup writes to the log. It also calculates the free space in a
+// member's active logs. These are a fixed set of data sets that the member fills in turn.
+// A full one can be reused only after it has been archived.
 
 const megabyte = 1 << 20
+
+// implausibleSize limits the sizes in KB or MB that are accepted from MQ, so that their
+// conversion to bytes cannot overflow.
+const implausibleSize = 1 << 40
 
 // imageSize estimates how much log a backup writes.
 type imageSize struct {
@@ -34,15 +40,18 @@ func (i imageSize) String() string {
 // holds less than that, it uses the current content instead. Otherwise a single backup
 // that was larger than the active logs would block all later backups.
 func estimateImage(g *zos.Group, s zos.Structure) imageSize {
-	b := s.Backup
-	if !b.Taken() || !b.SizeMB.Known || b.SizeMB.Value < 0 || b.SizeMB.Value >= 1<<40 {
+	backup := s.Backup
+	if !backup.Taken() || !backup.SizeMB.Known || backup.SizeMB.Value < 0 || backup.SizeMB.Value >= implausibleSize {
 		return contentSize(g, s)
 	}
-	last := imageSize{(b.SizeMB.Value + 1) * megabyte, "from the last BKUPSIZE", true}
-	if b.SizeMB.Value == 0 && b.Start.Before(b.End) && b.End.Value()-b.Start.Value() < megabyte {
-		return imageSize{int64(b.End.Value()-b.Start.Value()) + 1, "from the last backup's RBA range", true} //nolint:gosec // below 1 MB
+	last := imageSize{bytes: (backup.SizeMB.Value + 1) * megabyte, source: "from the last BKUPSIZE", known: true}
+	// For a backup below 1 MB, its start and end in the log are more exact. They are
+	// relative byte addresses (RBAs).
+	if backup.SizeMB.Value == 0 && backup.Start.Before(backup.End) && backup.End.Value()-backup.Start.Value() < megabyte {
+		bytes := int64(backup.End.Value()-backup.Start.Value()) + 1 //nolint:gosec // below 1 MB
+		return imageSize{bytes: bytes, source: "from the last backup's RBA range", known: true}
 	}
-	s.SizeUsed.Value++ // MQ rounds the percentage down
+	s.SizeUsed.Value++ // round up the percentage in use, which MQ rounds down; s is a copy
 	if current := contentSize(g, s); current.known && current.bytes < last.bytes-megabyte && isOffloadMeasured(g, s) {
 		return current
 	}
@@ -56,22 +65,22 @@ func isOffloadMeasured(g *zos.Group, s zos.Structure) bool {
 	if s.OffloadUse != "SMDS" {
 		return s.OffloadUse == "NONE"
 	}
-	measured := false
+	allUsageKnown := false
 	for _, dataSet := range g.DataSets {
 		if dataSet.Structure != s.Name {
 			continue
 		}
-		if measured = dataSet.Usage.Used.Known; !measured {
+		if allUsageKnown = dataSet.Usage.Used.Known; !allUsageKnown {
 			break
 		}
 	}
-	return measured && s.Defined.DSBlock.Known
+	return allUsageKnown && s.Defined.DSBlock.Known
 }
 
 // contentSize returns the space used in a structure and its data sets, plus 10%. It
 // includes nonpersistent messages, which an image does not.
 func contentSize(g *zos.Group, s zos.Structure) imageSize {
-	if !s.SizeMaxKB.Known || s.SizeMaxKB.Value < 0 || s.SizeMaxKB.Value > 1<<40 {
+	if !s.SizeMaxKB.Known || s.SizeMaxKB.Value < 0 || s.SizeMaxKB.Value > implausibleSize {
 		return imageSize{}
 	}
 	bytes, source := s.SizeMaxKB.Value<<10, "from SIZEMAX; usage is unknown"
@@ -84,12 +93,13 @@ func contentSize(g *zos.Group, s zos.Structure) imageSize {
 			bytes += max(dataSet.Usage.Used.Value, 0) * block.Value
 		}
 	}
-	return imageSize{bytes + bytes/10, source, true}
+	return imageSize{bytes: bytes + bytes/10, source: source, known: true}
 }
 
 // backlogFindings warns of images whose estimate fits in the active logs, but which may
-// be larger because messages have accumulated since the last backup. An image can exceed
-// neither the structure's content nor the last image plus the log written since.
+// not fit after all, because messages have accumulated since the last backup. The upper
+// bound of an image is the smaller of two sizes: the structure's current content, and the
+// estimate plus the log written since the last backup.
 func (pl planner) backlogFindings(sched schedule) []finding.Finding {
 	var found []finding.Finding
 	for _, plan := range sched.structures {
@@ -97,8 +107,8 @@ func (pl planner) backlogFindings(sched schedule) []finding.Finding {
 			continue
 		}
 		upperBound := contentSize(pl.group, plan.structure).bytes
-		if r := pl.readiness[plan.structure.Name]; r.hasBytes {
-			upperBound = min(upperBound, plan.image.bytes+r.bytes)
+		if logSinceBackup := pl.readiness[plan.structure.Name]; logSinceBackup.hasBytes {
+			upperBound = min(upperBound, plan.image.bytes+logSinceBackup.bytes)
 		}
 		if space := sched.candidate(plan.member).space; upperBound > space.free && plan.image.bytes <= space.free {
 			found = append(found, pl.newFinding(finding.ImageMayNotFit, "%s: its image is estimated at %s but could reach %s, given "+
@@ -109,11 +119,13 @@ func (pl planner) backlogFindings(sched schedule) []finding.Finding {
 	return found
 }
 
-// countActiveLogs returns a member's number of active logs and how many of them are full
-// and not yet archived. A member can write two copies of its log. IBM does not document
-// whether DISPLAY LOG counts both, so the total is capped at the number that the BSDS
-// (the member's log inventory) lists for the first copy. To be safe, all waiting logs are
-// assumed to belong to one copy.
+// countActiveLogs returns a member's number of active logs and how many of them are
+// waiting, that is, full and not yet archived.
+//
+// A member can write two copies of its log. IBM does not document whether DISPLAY LOG
+// counts both, so the total is capped at the number that the BSDS (the member's list of
+// its logs) has for the first copy, Active[0]. To be safe, all waiting logs are assumed
+// to belong to one copy.
 func countActiveLogs(m *zos.Member) (total, waiting int64) {
 	total = m.Log.Total.Value
 	if m.BSDS != nil && len(m.BSDS.Active[0]) > 0 {
@@ -157,13 +169,17 @@ func activeLogSpace(m *zos.Member) logSpace {
 			continue
 		}
 		if order, ok := active.Start.Compare(active.End); !ok || order > 0 {
-			continue
+			continue // the range is invalid
 		}
-		if bytes := int64(min(active.End.Value()-active.Start.Value(), 1<<50)) + 1; !active.Truncated && (logSize == 0 || bytes < logSize) { //nolint:gosec // bounded
+		if active.Truncated {
+			continue // it was closed before it was full, so its range is less than its size
+		}
+		const maxBytes = 1 << 50                                                                                         // prevents overflow
+		if bytes := int64(min(active.End.Value()-active.Start.Value(), maxBytes)) + 1; logSize == 0 || bytes < logSize { //nolint:gosec // bounded
 			logSize = bytes
 		}
 	}
-	if logSize == 0 || log.Total.Value < 1 || log.Total.Value > 1000 {
+	if logSize == 0 || log.Total.Value < 1 || log.Total.Value > 1000 { // unknown or implausible
 		return logSpace{}
 	}
 	var percentFull int64
@@ -174,6 +190,8 @@ func activeLogSpace(m *zos.Member) logSpace {
 		percentFull = max(percentFull, c.Full.Value)
 	}
 	total, waiting := countActiveLogs(m)
-	free := max(total-1-waiting, 0)*logSize + max(100-percentFull, 0)*(logSize/100) - logSize/2
-	return logSpace{max(free, 0), total * logSize, true}
+	archivedLogs := max(total-1-waiting, 0) // neither current nor waiting
+	restOfCurrent := max(100-percentFull, 0) * (logSize / 100)
+	reserve := logSize / 2
+	return logSpace{free: max(archivedLogs*logSize+restOfCurrent-reserve, 0), size: total * logSize, known: true}
 }

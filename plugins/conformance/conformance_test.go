@@ -20,6 +20,7 @@ import (
 )
 
 // The sample plugin (see faults_test.go) must pass every check; no check may be skipped.
+// Options.Tree is a directory that the plugin must leave unchanged.
 func TestValidPluginPasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		verdicts := Run(t.Context(), InMemory(samplePlugin{}, io.Discard), Options{Transcript: parseSampleTranscript(t), Tree: t.TempDir()})
@@ -95,23 +96,25 @@ func TestSkipReasons(t *testing.T) {
 		}
 	}
 	broken := Run(t.Context(), InMemory(samplePlugin{describe: func(*plugins.Description) { panic("no") }}, io.Discard), Options{})
-	for _, v := range broken[1:] {
+	for _, v := range broken[1:] { // all but the check "start"
 		if v.State != Skipped || v.SkipReason != "the plugin did not start" {
 			t.Errorf("%s of a plugin that does not start: %s, %s", v.Check, v.State, v.SkipReason)
 		}
 	}
 }
 
-// Checks that depend on responses are skipped without a transcript. With one, they detect
-// a plan that depends on map order.
+// Checks that depend on responses are skipped without a transcript. With one, the check
+// "determinism" detects a plan that depends on map order. The first verdict of each run,
+// for the check "start", is not examined.
 func TestChecksThatNeedTranscript(t *testing.T) {
-	mapOrder := planFaults("")[slices.IndexFunc(planFaults(""), func(b faultyPlugin) bool { return b.name == "depends on map order" })]
+	faults := planFaults("")
+	mapOrder := faults[slices.IndexFunc(faults, func(f faultyPlugin) bool { return f.name == "depends on map order" })]
 	ignoresErrors := samplePlugin{onQueryError: func(error) error { return nil }}
 	checks := []string{"determinism", "questions", "one-answer-missing", "findings", "actions", "deadline"}
 	const noTranscript = "there is no transcript, so no query got a response"
 	for name, test := range map[string]struct {
 		plugin  plugins.Plugin
-		reasons map[string]string // by check; the default is noTranscript
+		reasons map[string]string // the skip reason, by check; the default is noTranscript
 	}{
 		"fails without responses": {mapOrder.plugin, map[string]string{
 			"determinism": "no plan succeeded: no response", "findings": "no plan had a finding", "actions": "no plan had an action",
@@ -125,7 +128,11 @@ func TestChecksThatNeedTranscript(t *testing.T) {
 		}
 	}
 	for _, v := range Run(t.Context(), InMemory(mapOrder.plugin, io.Discard), Options{Transcript: parseSampleTranscript(t), Only: checks})[1:] {
-		if want := map[bool]State{true: Failed, false: Passed}[v.Check == "determinism"]; v.State != want {
+		want := Passed
+		if v.Check == "determinism" {
+			want = Failed
+		}
+		if v.State != want {
 			t.Errorf("with a transcript: %s %s %q %q", v.Check, v.State, v.Problems, v.SkipReason)
 		}
 	}
@@ -153,15 +160,16 @@ func TestUnvalidatedSettingsAreDetected(t *testing.T) {
 		"setting tone: a value that is not in OneOf is rejected without naming the setting: no": func() error { return errors.New("no") },
 	} {
 		s := &suite{subject: unvalidatedSubject{planResult}, options: Options{Transcript: parseSampleTranscript(t), Timeout: time.Second}}
-		s.runCheck(t.Context(), Checks()[0]) // "start" must run first
-		verdict := s.runCheck(t.Context(), Checks()[3])
+		s.runCheck(t.Context(), Checks()[0])            // "start" must run first
+		verdict := s.runCheck(t.Context(), Checks()[3]) // "configuration"
 		if verdict.Check != "configuration" || verdict.State != Failed || !slices.Contains(verdict.Problems, want) {
 			t.Errorf("%s is %s %q, want %q", verdict.Check, verdict.State, verdict.Problems, want)
 		}
 	}
 }
 
-// unvalidatedSubject is a subject whose Plan ignores the settings.
+// unvalidatedSubject is a plugin under test that does not validate its settings. Its Plan
+// returns the result of the function plan, whatever the settings.
 type unvalidatedSubject struct{ plan func() error }
 
 func (s unvalidatedSubject) Start(ctx context.Context, options StartOptions) (Instance, error) {
@@ -172,6 +180,7 @@ func (s unvalidatedSubject) Start(ctx context.Context, options StartOptions) (In
 // withoutChecker hides a plugin's Check method.
 type withoutChecker struct{ plugins.Plugin }
 
+// unvalidatedInstance is a started unvalidatedSubject.
 type unvalidatedInstance struct {
 	Instance
 	plan func() error
@@ -199,6 +208,8 @@ func TestCanonicalJSONSortsMaps(t *testing.T) {
 	}
 }
 
+// Diff lists the files that were changed, removed or added between two readings of a
+// directory tree.
 func TestTreeDiff(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) {

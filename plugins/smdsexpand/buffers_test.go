@@ -6,9 +6,11 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// A buffer pool is enlarged by the number of requests that waited for a buffer at the
-// same time, which MQ reports as a negative lowest free count. The storage limit and the
-// DSBUFS maximum cap the increase; the remainder is the shortfall.
+// A member accesses the shared message data sets through a pool of buffers. The pool is
+// enlarged by the number of requests that waited for a buffer at the same time, which MQ
+// reports as a negative lowest free count. The increase is limited by maxStorage, in
+// bytes, and by the maximum of 9999 buffers (DSBUFS). The buffers that exceed these
+// limits are the shortfall.
 func TestPoolResize(t *testing.T) {
 	const block256K, block1M = 256 << 10, 1 << 20
 	known := zos.KnownNumber
@@ -63,15 +65,27 @@ func TestPoolOf(t *testing.T) {
 	}
 }
 
-// The table maps block sizes in KB to the bytes of data that one space map block covers.
-// With 8 KB blocks, that is 4096 data blocks.
+// A data set's space map records which of its blocks are in use. The table maps block
+// sizes in KB to the bytes of data that one block of the space map covers. With 8 KB
+// blocks, that is 4096 data blocks.
 func TestMapBlockCoverage(t *testing.T) {
 	for block, want := range map[int64]int64{8: 32 << 20, 16: 192 << 20, 32: 896 << 20, 64: 3840 << 20, 128: 15872 << 20, 256: 63 << 30, 512: 254 << 30, 1024: 1020 << 30} {
 		if got := mapBlockCoverage(block << 10); got != want {
 			t.Errorf("mapBlockCoverage(%d KB) = %d, want %d", block, got, want)
 		}
 	}
-	if !exceedsOneMapBlock(zos.KnownNumber(8<<10), zos.KnownNumber(4097)) || exceedsOneMapBlock(zos.KnownNumber(8<<10), zos.KnownNumber(4096)) || exceedsOneMapBlock(zos.KnownNumber(64<<10), zos.KnownNumber(1<<30)) || exceedsOneMapBlock(zos.Number{}, zos.KnownNumber(5)) {
-		t.Error("exceedsOneMapBlock is wrong at a boundary")
+	for _, test := range []struct {
+		name                  string
+		blockSize, dataBlocks zos.Number
+		want                  bool
+	}{
+		{"one block more than a map block covers", zos.KnownNumber(8 << 10), zos.KnownNumber(4097), true},
+		{"exactly what a map block covers", zos.KnownNumber(8 << 10), zos.KnownNumber(4096), false},
+		{"blocks of 64 KB or more are never reported", zos.KnownNumber(64 << 10), zos.KnownNumber(1 << 30), false},
+		{"block size unknown", zos.Number{}, zos.KnownNumber(5), false},
+	} {
+		if got := exceedsOneMapBlock(test.blockSize, test.dataBlocks); got != test.want {
+			t.Errorf("%s: exceedsOneMapBlock = %t, want %t", test.name, got, test.want)
+		}
 	}
 }

@@ -37,8 +37,8 @@ var (
 	_ plugins.Confirmer = Plugin{}
 )
 
-// requiredData selects what Plan reads from the group. Samples are loaded by
-// [sampleCache].
+// requiredData selects what Plan reads from the group. It omits the samples, which are
+// measurements from earlier runs; [sampleCache] loads those separately.
 const requiredData = zos.Structures | zos.Backups | zos.DataSets | zos.Catalog | zos.FailureData
 
 // Describe implements [plugins.Plugin].
@@ -66,14 +66,14 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 		return plugins.Plan{}, err
 	}
 	host.Log().Debug("group read", "data_sets", len(group.DataSets), "open", len(group.Findings))
-	c := configOf(request.Config)
-	state := newGroupState(ctx, &group, loadSamples(ctx, host, &group), c)
-	found := findings(&group, state, c)
-	chartList := charts(ctx, &group, state, c) // loads samples, which may add to group.Findings
+	settings := configOf(request.Config)
+	state := newGroupState(ctx, &group, loadSamples(ctx, host, &group), settings)
+	found := findings(&group, state, settings)
+	chartList := charts(ctx, &group, state, settings) // loads samples, which may add to group.Findings
 	plan := plugins.Plan{
 		Decision: emptyDecision(&group, request),
-		Objects:  objects(state, c),
-		Actions:  actions(&group, state.dataSets, c),
+		Objects:  objects(state, settings),
+		Actions:  actions(&group, state.dataSets, settings),
 		Findings: slices.Concat(group.Findings, group.Failures(), found),
 		Charts:   chartList,
 	}

@@ -100,6 +100,7 @@ func TestFailedRestoreLeavesNoFile(t *testing.T) {
 			"other extent size":     {65535, bytes.NewReader(content[1:]), "extent size"},
 			"read error at the end": {65536, io.MultiReader(bytes.NewReader(content), iotest.ErrReader(errDamaged)), errDamaged.Error()},
 		} {
+			// The restored extent must have the size of its sibling, S0000104.LOG.
 			if err := dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", test.size, test.content); !errorContains(err, test.want) {
 				t.Errorf("%s: got error %v, want one containing %q", name, err, test.want)
 			}
@@ -110,7 +111,8 @@ func TestFailedRestoreLeavesNoFile(t *testing.T) {
 	})
 }
 
-// Reading an extent fails if the file changes after it was opened.
+// Reading an extent fails with ErrFileChanged if the file changes after it was opened. If
+// the file is deleted, any error is accepted.
 func TestOpenDetectsChanges(t *testing.T) {
 	changes := map[string]func(string) error{
 		"overwritten": func(path string) error { return os.WriteFile(path, bytes.Repeat([]byte("y"), 1<<20), 0o600) },
@@ -169,6 +171,8 @@ func TestList(t *testing.T) {
 				t.Errorf("no line %q in\n%s", quoted, body)
 			}
 		}
+		// The parent directory holds the log control file, of 3 bytes, and the directory
+		// "active".
 		body, err = fx.files.List(t.Context(), filepath.Dir(fx.logDir))
 		if err != nil || !strings.Contains(string(body), "amqhlctl.lfh 3 ") || !strings.Contains(string(body), "\nactive ") && !strings.HasPrefix(string(body), "active ") {
 			t.Errorf("listing the parent directory: %v: %s", err, body)

@@ -22,7 +22,7 @@ type checker struct {
 	ctx     context.Context
 	target  mq.Target
 	querier mq.Querier
-	needs   platform.Needs
+	needs   platform.Needs // selects the checks to run
 	user    profile
 }
 
@@ -61,8 +61,8 @@ const mqsIni = "/QIBM/UserData/mqm/mqs.ini"
 // queryCheck is a query that must succeed.
 type queryCheck struct {
 	description string
-	uses        []platform.Use
-	optional    bool
+	uses        []platform.Use // the operations that need the query, such as planning
+	optional    bool           // mqhk can work without the query
 	language    mq.Language
 	text        string
 	// validate, if not nil, returns the problem with a response, or "" if there is none.
@@ -72,8 +72,9 @@ type queryCheck struct {
 	grant string
 }
 
-// queryChecks returns the queries that docs/ibmi.md lists. Each must have the same text
-// as in core/observe/ibmi, so that a recorded transcript can answer it.
+// queryChecks returns the queries that docs/ibmi.md lists, for the library and journal of
+// this queue manager. Each must have the same text as in core/observe/ibmi, so that a
+// recorded transcript can answer it. An ASP (auxiliary storage pool) is a set of disks.
 func (l managerObjects) queryChecks(user profile) []queryCheck {
 	plan := []platform.Use{platform.ForPlan}
 	return []queryCheck{
@@ -113,6 +114,9 @@ func requireTable(minRows int, columns ...string) func([]byte) string {
 	}
 }
 
+// validateReceiverList checks that the list of receivers has the needed columns and is as
+// long as the journal says. IBM i omits the receivers to which the user is not
+// authorized.
 func (l managerObjects) validateReceiverList(body []byte) string {
 	if problem := requireTable(1, "JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP")(body); problem != "" {
 		return problem
@@ -133,8 +137,8 @@ func validateJournalInfo(body []byte) string {
 	return ""
 }
 
-// checkQuery runs one check. It returns false if none of the selected uses needs the
-// check.
+// checkQuery runs one check. It returns false if the check is skipped, because it
+// concerns none of the operations that c.needs selects.
 func (c *checker) checkQuery(check queryCheck) (platform.CheckResult, bool) {
 	result := platform.CheckResult{Description: check.description, Uses: c.needs.Filter(check.uses...), Optional: check.optional, Verdict: platform.Yes}
 	if len(result.Uses) == 0 {
@@ -191,7 +195,9 @@ var (
 	fieldValue = regexp.MustCompile(`\. *:\s+(\S+)\s*$`)
 	// specialAuthority matches special authorities, which are never translated.
 	specialAuthority = regexp.MustCompile(`\*(ALLOBJ|AUDIT|IOSYSCFG|JOBCTL|SAVSYS|SECADM|SERVICE|SPLCTL)\b`)
-	groupLine        = regexp.MustCompile(`(?i)^\s*group profile.*:\s+(\S+)\s*$`)
+	// groupLine matches the line that names the group profile, such as
+	// "Group profile . . . : QMQMADM".
+	groupLine = regexp.MustCompile(`(?i)^\s*group profile.*:\s+(\S+)\s*$`)
 )
 
 // parseProfile parses the output of DSPUSRPRF (Display User Profile). The profile's name
@@ -212,7 +218,8 @@ func parseProfile(output string) profile {
 	return p
 }
 
-// checkProfile looks up the user profile and sets c.user.
+// checkProfile looks up the user profile and sets c.user. A user name in c.needs takes
+// precedence over the name that the system reports.
 func (c *checker) checkProfile() platform.CheckResult {
 	result := platform.CheckResult{Description: "user profile", Uses: []platform.Use{platform.ForPlan}, Optional: true, Verdict: platform.Unknown}
 	body, err := c.query(&result, mq.CL, "DSPUSRPRF USRPRF(*CURRENT) TYPE(*BASIC) OUTPUT(*PRINT)")
@@ -242,9 +249,13 @@ var (
 	notAuthorizedIDs        = []string{"CPF9802", "CPF2189", "CPF2217", "CPF222E", "CPFA09C", "AMQ8135"}
 	libraryNotAuthorizedIDs = []string{"CPF9820", "CPF2182"}
 	notFoundIDs             = []string{"CPF9801", "CPF9810", "CPF2105", "CPF2110", "CPFA0A9", "SQL0204"}
-	messageID               = regexp.MustCompile(`^\s*((?:CPF|AMQ|SQL|CPD)[0-9A-F]{4})`)
-	detailLibraryDenied     = "the user is not authorized to its library"
 )
+
+// messageID matches the ID at the start of a message, such as CPF9802.
+var messageID = regexp.MustCompile(`^\s*((?:CPF|AMQ|SQL|CPD)[0-9A-F]{4})`)
+
+// detailLibraryDenied is the text that a check reports for causeLibraryDenied.
+const detailLibraryDenied = "the user is not authorized to its library"
 
 // failureCause is the reason why a query failed.
 type failureCause int

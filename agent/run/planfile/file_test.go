@@ -21,6 +21,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// A plan is read back as it was written. The journal has the receivers 1 to 9, and
+// recovery needs those from 5 onwards, so the plan deletes 4.
 func TestWriteAndRead(t *testing.T) {
 	saved := planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5})
 	path := filepath.Join(t.TempDir(), "friday.plan")

@@ -52,7 +52,7 @@ func DeleteReceiver(library, name string, options ...DeleteOption) (Command, err
 // exists.
 func CreateSaveFile(file Qualified, text string) (Command, error) {
 	name, err := objectValue(file.Library, file.Name)
-	if err = errors.Join(err, checkText(text)); err != nil {
+	if err = errors.Join(err, checkDescription(text)); err != nil {
 		return Command{}, fmt.Errorf("creating a save file: %w", err)
 	}
 	params := []Param{{Keyword: "FILE", Values: []Value{name}}}
@@ -62,15 +62,15 @@ func CreateSaveFile(file Qualified, text string) (Command, error) {
 	return Command{Name: "CRTSAVF", Params: params}, nil
 }
 
-// checkText validates an object description: at most 50 characters (CL, parameter TEXT)
-// that every system can display.
-func checkText(text string) error {
-	if len(text) > 50 {
-		return fmt.Errorf("invalid description %q: must have at most 50 characters", text)
+// checkDescription validates the description of an object, the CL parameter TEXT: at most
+// 50 characters that every system can display.
+func checkDescription(description string) error {
+	if len(description) > 50 {
+		return fmt.Errorf("invalid description %q: must have at most 50 characters", description)
 	}
-	for _, c := range text {
+	for _, c := range description {
 		if c < ' ' || c > '~' {
-			return fmt.Errorf("invalid description %q: %q is not allowed", text, c)
+			return fmt.Errorf("invalid description %q: %q is not allowed", description, c)
 		}
 	}
 	return nil
@@ -173,11 +173,14 @@ func objectValue(library, name string) (Value, error) {
 	return Value{Text: Qualified{library, name}.String()}, nil
 }
 
-// characterValue returns text as a word if CL preserves it unquoted, and as a quoted
-// string otherwise.
+// characterValue returns text unquoted if CL would read it unchanged, and quoted
+// otherwise. For example, QM.1 needs no quotes, but qm1 does, because CL would convert it
+// to upper case.
 func characterValue(text string) Value {
 	for i, c := range text {
-		if !('A' <= c && c <= 'Z' || i > 0 && ('0' <= c && c <= '9' || c == '.' || c == '_')) {
+		isUpper := 'A' <= c && c <= 'Z'
+		isDigitOrSymbol := '0' <= c && c <= '9' || c == '.' || c == '_'
+		if !isUpper && (i == 0 || !isDigitOrSymbol) {
 			return Value{Kind: Text, Text: text}
 		}
 	}

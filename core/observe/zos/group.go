@@ -8,9 +8,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Group is the observed state of a queue-sharing group. Data that was not queried, not
-// returned or invalid is marked as unknown; it never appears as 0 or NO. See the package
-// documentation for IBM's terms, such as structure, XCF and BSDS.
+// Group is the observed state of a queue-sharing group: z/OS queue managers (members)
+// that share queues, which are held in coupling facility structures. Data that was not
+// queried, not returned or invalid is marked as unknown; it never appears as 0 or NO. See
+// the package documentation for more of IBM's terms.
 type Group struct {
 	Name string
 	// Standalone marks a queue manager outside any queue-sharing group. It is the only
@@ -26,8 +27,8 @@ type Group struct {
 
 	Repository    []BackupRow  // rows of the Db2 table of structure backups; see BackupRow
 	HasRepository bool         // the Db2 table was read; it may be empty
-	Allocated     []Allocation // structures as reported by XCF
-	Events        []Event      // unsolicited messages, in the order of each member's log
+	Allocated     []Allocation // structures as reported by z/OS itself (XCF)
+	Events        []Event      // messages that the members wrote to their system logs, in that order
 	Notes         []Note       // operators' notes ("mqhk note") on the group and its members
 	Holds         []Hold       // active holds on the group and its members
 	History       []Sample     // samples from earlier runs, oldest first
@@ -79,15 +80,15 @@ const (
 	Backups                              // DISPLAY CFSTATUS TYPE(BACKUP)
 	Connections                          // DISPLAY CFSTATUS TYPE(CONNECT)
 	DataSets                             // definitions, status, connections and usage of shared message data sets
-	Catalog                              // LISTCAT of the shared message data sets
+	Catalog                              // catalog entries (LISTCAT) of the shared message data sets
 	Logs                                 // DISPLAY LOG
 	Archives                             // DISPLAY ARCHIVE
 	Systems                              // DISPLAY SYSTEM
 	Usage                                // DISPLAY USAGE TYPE(DATASET)
-	BSDS                                 // CSQJU004 output of each member
-	ArchiveCatalog                       // LISTCAT of each member's archive data sets; requires Archives and BSDS
+	BSDS                                 // each member's list of its logs (bootstrap data set), as printed by CSQJU004
+	ArchiveCatalog                       // catalog entries of each member's archive data sets; requires Archives and BSDS
 	Repository                           // the Db2 table CSQ.ADMIN_B_STRBACKUP
-	Allocations                          // D XCF,STR of each structure
+	Allocations                          // the console command D XCF,STR for each structure; see Allocation
 	Messages                             // the system log of each member
 	Notes                                // the agent's notes on the group and on each member
 	Holds                                // the agent's holds on the group and on each member
@@ -156,7 +157,7 @@ const (
 	NotFound  Status = "NOTFOUND" // defined, but not allocated
 	InBackup  Status = "INBACKUP"
 	InRecover Status = "INRECOVER"
-	None      Status = "NONE" // never connected; never backed up
+	None      Status = "NONE" // a connection was never made, or a backup never taken
 	Unknown   Status = "UNKNOWN"
 	New       Status = "NEW"
 	Empty     Status = "EMPTY"
@@ -177,7 +178,7 @@ func parseStatus(text string) Status {
 // looks up backups. Start and End refer to the log of QueueManager.
 type BackupRow struct {
 	Structure, QueueManager string
-	Start, End              Position
+	Start, End              Position // where the backup begins and ends
 	At                      mq.Timestamp
 	Line                    int // line in the response, starting at 1
 }
@@ -191,7 +192,7 @@ type Allocation struct {
 	PolicyKB    Number // maximum size in the coupling facility resource management (CFRM) policy
 	Duplexed    Flag
 	Facility    string   // name of the coupling facility
-	Connections []string // names of connectors
+	Connections []string // names of the connections to the structure
 }
 
 // Hold is an active operator hold (mqhk hold) on the group or a member. A hold with an

@@ -9,8 +9,9 @@ import (
 
 var testTime = time.Date(2026, 5, 28, 2, 0, 0, 1, time.UTC)
 
-// sampleRecords returns at least one log record of every kind. The IDs and log positions
-// are arbitrary.
+// sampleRecords returns at least one log record of every kind. The unit of work IDs
+// (unit), object IDs (object) and log positions (LSN, begin, prev, hardened and last) are
+// arbitrary.
 func sampleRecords() []record {
 	point := LogPoint{LSN: 4096, Time: testTime}
 	message := Message{Sequence: 9, Persistent: true, PutTime: testTime, Body: []byte("body")}
@@ -74,17 +75,17 @@ func TestRecordRoundTrip(t *testing.T) {
 		}
 		kinds[r.kind] = true
 	}
-	if len(kinds) != int(numKinds)-1 {
+	if len(kinds) != int(numKinds)-1 { // kinds are numbered from 1
 		t.Errorf("the samples cover %d record kinds, want %d", len(kinds), numKinds-1)
 	}
 }
 
 // sampleObjectFile returns a queue file with two batches of changes (see objectfile.go).
-// The first, current up to log position 96, adds messages 1 and 2. The second, current up
-// to position 480, removes message 1 and adds message 3.
+// The field hardened is the log position up to which the file is current after the batch.
+// The first batch adds messages 1 and 2. The second removes message 1 and adds message 3.
 func sampleObjectFile() []byte {
 	b := []byte(objectFileMagic)
-	var sum uint32
+	var sum uint32 // checksum of the previous batch
 	for _, changes := range []batch{
 		{hardened: 96, id: 48, nextSequence: 3, hasDefinition: true, ref: Ref{Queue, "A"}, attrs: map[string]string{"GET": "ENABLED"},
 			added: []Message{{Sequence: 1, PutTime: testTime, Body: []byte("1")}, {Sequence: 2, PutTime: testTime, Body: []byte("2")}}},

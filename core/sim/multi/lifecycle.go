@@ -17,7 +17,8 @@ import (
 )
 
 // lifecycleCommands are the control commands that create, start, end and delete a queue
-// manager. See [command] for the fields.
+// manager. In the lists of flags, a trailing = marks a flag that takes a value. The
+// ignored flags are accepted without effect, and the unsupported ones are rejected.
 var lifecycleCommands = map[string]command{
 	"crtmqm": {
 		usage:     "crtmqm [-z] [-q] [-c Text] [-d DefXmitQ] [-h MaxHandles] [-t TrigInt] [-x MaxUMsgs] [-u DeadQ] [-g Group] [-oa group | user] [-lc | -ll | -lla | -lln] [-lf Pages] [-lp Files] [-ls Files] [-ld LogPath] [-md DataPath] QMgrName",
@@ -37,7 +38,9 @@ var lifecycleCommands = map[string]command{
 	"dltmqm": {usage: "dltmqm [-z] QMgrName", supported: []string{"z"}, usageCode: exitBadParameter, run: dltmqm},
 }
 
-// strmqm starts a queue manager and prints its restart messages.
+// strmqm starts a queue manager and prints its restart messages. The flags -r and -a are
+// for a backup queue manager, a standby that replays the log of another: -r replays, and
+// -a activates it. The flag -c recreates the default objects, and -d sets the verbosity.
 func strmqm(inv *invocation) int {
 	name, ok := inv.optionalOperand()
 	if !ok || len(inv.flags.present("a", "r", "c")) > 1 {
@@ -48,7 +51,7 @@ func strmqm(inv *invocation) int {
 		return inv.usageError("invalid -d %s: use none, minimal or all", verbosity)
 	}
 	if verbosity == "none" {
-		defer inv.stdout.Reset()
+		defer inv.stdout.Reset() // discard the output
 	}
 	m, code := inv.queueManager(name, "AMQ8118", exitNoManager)
 	switch {
@@ -79,8 +82,8 @@ func strmqm(inv *invocation) int {
 	return exitOK
 }
 
-// checkCanStart rejects a quiescing queue manager and a backup queue manager that has not
-// been activated.
+// checkCanStart rejects a queue manager that is quiescing (waiting for its units of work
+// before it ends), and a backup queue manager that has not been activated.
 func (inv *invocation) checkCanStart(m *qmgr.Manager) int {
 	if m.State() == qmgr.Running && slices.Contains(inv.state.Quiescing, m.Name()) {
 		fmt.Fprintf(&inv.stderr, "%s queue manager '%s' is ending.\n", inv.product(), m.Name())
@@ -93,14 +96,16 @@ func (inv *invocation) checkCanStart(m *qmgr.Manager) int {
 	return exitOK
 }
 
+// printRestartSummary prints how many log records the restart read and how many units of
+// work it resolved. In the inserts, A1 and A2 are numbers and C1 is a string.
 func (inv *invocation) printRestartSummary(m *qmgr.Manager, restarted engine.RestartReport) {
-	units := len(restarted.BackedOut) + len(restarted.InDoubt)
+	unfinishedUnits := len(restarted.BackedOut) + len(restarted.InDoubt)
 	inv.printMessage("AMQ7229", amqerr.Inserts{A1: int64(restarted.Records), C1: m.Name()})
 	inv.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
 	inv.printMessage("AMQ7231", amqerr.Inserts{A1: int64(restarted.UnfinishedRecords), C1: m.Name()})
 	inv.printMessage("AMQ7232", amqerr.Inserts{C1: m.Name()})
-	if units > 0 {
-		inv.printMessage("AMQ7233", amqerr.Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.Name()})
+	if unfinishedUnits > 0 {
+		inv.printMessage("AMQ7233", amqerr.Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(unfinishedUnits), C1: m.Name()})
 	}
 }
 
@@ -116,7 +121,7 @@ func (inv *invocation) recreateDefaultObjects(m *qmgr.Manager) int {
 		case errors.Is(err, engine.ErrNoObject):
 			counter, err = &created, m.DefineObject(inv.ctx, def.Ref, def.Attributes)
 		case err == nil && o.Damaged:
-			if err = m.DeleteObject(inv.ctx, def.Ref, true); err == nil {
+			if err = m.DeleteObject(inv.ctx, def.Ref, true /* purge */); err == nil {
 				err = m.DefineObject(inv.ctx, def.Ref, def.Attributes)
 			}
 		case err == nil:
@@ -141,8 +146,8 @@ func (inv *invocation) reportStartError(m *qmgr.Manager, err error) int {
 	var mqErr *qmgr.Error
 	var missing *engine.FileError
 	switch {
-	case errors.As(err, &mqErr) && (mqErr.ID == "AMQ7017" || mqErr.ID == "AMQ6767"):
-		defer fmt.Fprintf(&inv.stderr, "   %v\n", mqErr.Err) // the underlying error names the file
+	case errors.As(err, &mqErr) && (mqErr.ID == "AMQ7017" || mqErr.ID == "AMQ6767"): // the log or one of its files is not available
+		defer fmt.Fprintf(&inv.stderr, "   %v\n", mqErr.Err) // after the message, print the cause, which names the file
 		return inv.fail(exitLogNotAvailable, mqErr.ID, mqErr.Inserts)
 	case errors.As(err, &missing):
 		return inv.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: inv.absPath(path.Join(m.DataDir(), missing.Name))})
@@ -154,8 +159,10 @@ func (inv *invocation) reportStartError(m *qmgr.Manager, err error) int {
 	return inv.reportError(err)
 }
 
-// endmqm ends a queue manager. In a controlled shutdown (-c, the default, or -w) the
-// queue manager quiesces: it keeps running until its open units of work are complete.
+// endmqm ends a queue manager. In a controlled shutdown the queue manager quiesces: it
+// keeps running until its open units of work are complete. That is the default (-c); with
+// -w the command also waits for the end. An immediate (-i) or pre-emptive (-p) shutdown
+// does not quiesce.
 func endmqm(inv *invocation) int {
 	name, ok := inv.optionalOperand()
 	modes := inv.flags.present("c", "w", "i", "p")
@@ -214,22 +221,23 @@ func (h *Host) endQuiesced(ctx context.Context) error {
 	var errs error
 	for _, name := range slices.Clone(h.state.Quiescing) {
 		m := h.Manager(name)
-		if m != nil && m.Engine() != nil {
+		if m != nil && m.Engine() != nil { // running
 			err := m.End(ctx, qmgr.EndOptions{})
 			if errors.Is(err, qmgr.ErrOpenUnits) {
 				continue
 			}
 			errs = errors.Join(errs, err)
 		}
-		if m == nil || !m.Suspended() {
+		if m == nil || !m.Suspended() { // a suspended one is only saved to disk, and has not ended yet
 			errs = errors.Join(errs, h.setQuiescing(name, false))
 		}
 	}
 	return errs
 }
 
-// dltmqm deletes a stopped queue manager: first its mqs.ini stanza, then its log and
-// data.
+// dltmqm deletes a stopped queue manager: first its entry in mqs.ini, the list of the
+// host's queue managers, then its log and data. It also deletes a queue manager whose
+// files cannot be read.
 func dltmqm(inv *invocation) int {
 	name, ok := inv.optionalOperand()
 	if !ok || name == "" {

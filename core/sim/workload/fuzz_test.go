@@ -38,13 +38,14 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// Any state that decodes can be run and encoded again.
+// Any saved state of a workload that can be decoded from JSON can be run and encoded
+// again.
 func FuzzState(f *testing.F) {
 	for _, name := range Profiles() {
 		s := New(mustProfile(f, name), 1, monday)
 		s.saved.Initialized = true
 		mustRun(f, s, newFakeManager(f, time.UTC), monday.Add(26*time.Hour))
-		s.saved.Due = s.saved.Due[:min(5, len(s.saved.Due))]
+		s.saved.Due = s.saved.Due[:min(5, len(s.saved.Due))] // keep the seed input small
 		content, err := json.Marshal(s)
 		if err != nil {
 			f.Fatal(err)

@@ -10,9 +10,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// This file simulates units of work (transactions): put, get, prepare, commit and
-// backout. A commit takes effect in two steps. Its record is appended to the log buffer,
-// and its changes become visible when the log is forced, that is, synced to disk.
+// This file simulates units of work (transactions) on the members of a queue-sharing
+// group: put, get, prepare, commit and backout. A commit takes effect in two steps. Its
+// record is appended to the log buffer, and its changes become visible when the log is
+// forced, that is, synced to disk.
+//
+// A position in a member's log is a relative byte address (RBA). A log record sequence
+// number (LRSN) is a timestamp that orders the records of all members.
 
 // Errors of puts and gets, with IBM MQ's reason codes. Package engine defines further
 // errors.
@@ -30,14 +34,14 @@ const maxMessageSize = 100 << 20
 
 // unit is a unit of work that has not ended.
 type unit struct {
-	ID       uint64 // the log record sequence number (LRSN) at which the unit began
+	ID       uint64 // the LRSN at which the unit began
 	Member   string
 	Changes  []change
 	Logged   bool   // the unit has written a log record
 	FirstRBA uint64 // log position of the unit's first record; valid if Logged is set
 	InDoubt  bool   // the unit is prepared for a two-phase commit and waits for the outcome
 
-	commitEnd uint64 // log position after the unit's commit record until that record is forced; otherwise 0
+	commitEnd uint64 // RBA after the unit's commit record; 0 until the unit commits
 }
 
 func (m *member) begin() *unit {
@@ -95,7 +99,7 @@ func (m *member) put(u *unit, queueName string, in engine.Message) error {
 		return ErrMessageTooBig
 	}
 	msg := &message{Persistent: in.Persistent, Length: len(in.Body), PutBy: u.ID}
-	if q.structure != nil {
+	if q.structure != nil { // a shared queue
 		if err := q.structure.chooseStorage(m, q, msg); err != nil {
 			return err
 		}
@@ -109,6 +113,8 @@ func (m *member) put(u *unit, queueName string, in engine.Message) error {
 	} else {
 		msg.ID = g.nextLRSN()
 	}
+	// The body of a message that is offloaded to a shared message data set (SMDS) is
+	// written there. Any other body is kept in memory.
 	if msg.Offload != offloadSMDS {
 		msg.Body = bytes.Clone(in.Body)
 	} else if err := q.structure.dataSet(m.Name).write(q, msg, in.Body); err != nil {
@@ -141,8 +147,8 @@ func (m *member) get(u *unit, queueName string) (engine.Message, error) {
 	return out, nil
 }
 
-// toEngineMessage returns the message in the form in which an application that is
-// connected to the member reader receives it.
+// toEngineMessage returns the message as an application receives it. reader is the member
+// to which the application is connected.
 func (m *message) toEngineMessage(reader *member) (engine.Message, error) {
 	if m.Offload == offloadDB2 && reader.DB2Down {
 		return engine.Message{}, ErrDB2Unavailable
@@ -151,13 +157,16 @@ func (m *message) toEngineMessage(reader *member) (engine.Message, error) {
 	return engine.Message{Sequence: m.ID, Persistent: m.Persistent, PutTime: lrsnTime(m.ID), Body: body}, err
 }
 
+// newPrepareRecord returns a record that lists the unit's changes. kind is prepareRecord,
+// or imagePrepareRecord for the copy that a structure backup writes.
 func (u *unit) newPrepareRecord(kind recordKind) *record {
 	return &record{kind: kind, unit: u.ID, unitRBA: u.FirstRBA, member: u.Member, changes: u.Changes}
 }
 
+// prepare performs the first phase of a two-phase commit, which leaves the unit in doubt.
 func (m *member) prepare(u *unit) error {
 	if !u.Logged {
-		u.FirstRBA = m.EndRBA
+		u.FirstRBA = m.EndRBA // the prepare record will be the unit's first
 	}
 	if err := m.logFor(u, u.newPrepareRecord(prepareRecord)); err != nil {
 		return err
@@ -169,7 +178,7 @@ func (m *member) prepare(u *unit) error {
 // commit logs the commit of a unit. The unit's changes become visible at the next force.
 func (m *member) commit(u *unit) error {
 	if !u.Logged {
-		m.group.finish(u, true)
+		m.group.finish(u, true /* committed */)
 		return nil
 	}
 	if err := m.logFor(u, &record{kind: commitRecord, changes: u.Changes}); err != nil {
@@ -192,7 +201,7 @@ func (m *member) backOut(u *unit) error {
 			return err
 		}
 	}
-	m.group.finish(u, false)
+	m.group.finish(u, false /* committed */)
 	return nil
 }
 
@@ -204,7 +213,7 @@ func (m *member) force() error {
 		return fmt.Errorf("%s failed while writing its log: %w", m.Name, err)
 	}
 	for _, u := range m.unforced {
-		m.group.finish(u, true)
+		m.group.finish(u, true /* committed */)
 	}
 	m.unforced = nil
 	return nil
@@ -227,9 +236,9 @@ func (g *Group) finish(u *unit, committed bool) {
 		case c.Get == committed:
 			g.dequeue(msg)
 		case c.Get:
-			msg.GotBy = 0
+			msg.GotBy = 0 // a backed-out get makes the message available again
 		default:
-			msg.PutBy = 0
+			msg.PutBy = 0 // a committed put makes the message available
 		}
 	}
 	delete(g.Units, u.ID)

@@ -65,7 +65,7 @@ func (n *node) sync() {
 // file is an open file of a [Disk].
 type file struct {
 	disk       *Disk
-	generation int // Disk.generation at the time of opening; the file is invalid if they differ
+	generation int // Disk.generation when the file was opened; a crash or Disk.Kill changes that and invalidates the file
 	name       string
 	node       *node
 	writable   bool
@@ -133,13 +133,14 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	return n, err
 }
 
-// available returns the number of bytes that can be written at off.
+// available returns the number of bytes that can be written at off before the disk is
+// full. Overwriting existing bytes needs no free space.
 func (f *file) available(off int64) int64 {
-	if f.disk.limit == 0 {
+	if f.disk.limit == 0 { // unlimited
 		return 1<<63 - 1
 	}
-	within := int64(len(f.node.current)) - off
-	return max(0, within, within+f.disk.limit-f.disk.used())
+	existing := int64(len(f.node.current)) - off // negative if off is beyond the end of the file
+	return max(0, existing, existing+f.disk.limit-f.disk.used())
 }
 
 func (f *file) Truncate(size int64) error {

@@ -13,11 +13,16 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Query errors and context errors must keep their type and fields, also when they are
-// wrapped or their body spans several parts.
+// Query errors and context errors must keep their type and fields when they are encoded
+// and decoded. That also holds if they are wrapped, or if their body is longer than
+// PartSize and is therefore sent in several parts.
 func TestErrorRoundTrip(t *testing.T) {
 	query := mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"}
-	long := bytes.Repeat([]byte("AMQ8118E: no such queue manager.\n"), 3*PartSize/32)
+	long := bytes.Repeat([]byte("AMQ8118E: no such queue manager.\n"), 3*PartSize/32) // about three parts long
+	// A context error must be the identical value. A query error must have equal fields.
+	sameError := func(a, b error) bool {
+		return cmp.Equal(a, b, cmp.Comparer(errors.Is)) || cmp.Equal(a, b, cmp.Comparer(bytes.Equal))
+	}
 	for _, want := range []error{
 		&mq.NoResponseError{Query: query},
 		&mq.RefusedError{Query: query, Reason: "a release"},
@@ -26,12 +31,12 @@ func TestErrorRoundTrip(t *testing.T) {
 		context.Canceled,
 		context.DeadlineExceeded,
 	} {
-		if _, got := roundTripResponse(t, mq.Response{}, want); !cmp.Equal(want, got, cmp.Comparer(errors.Is)) && !cmp.Equal(want, got, cmp.Comparer(bytes.Equal)) {
+		if _, got := roundTripResponse(t, mq.Response{}, want); !sameError(want, got) {
 			t.Errorf("%T: got %#v", want, got)
 		}
 		wrapped := fmt.Errorf("looking at QM1: %w", want)
 		_, got := roundTripResponse(t, mq.Response{}, wrapped)
-		if got.Error() != wrapped.Error() || !cmp.Equal(errors.Unwrap(got), want, cmp.Comparer(errors.Is)) && !cmp.Equal(errors.Unwrap(got), want, cmp.Comparer(bytes.Equal)) {
+		if got.Error() != wrapped.Error() || !sameError(errors.Unwrap(got), want) {
 			t.Errorf("wrapped %T: got %#v", want, got)
 		}
 	}

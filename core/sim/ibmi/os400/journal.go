@@ -10,9 +10,20 @@ import (
 )
 
 // A journal writes its entries to one receiver at a time, the attached receiver. Each
-// entry has a sequence number. The journal's writer is the program that has opened it;
-// see [Writer]. log.go describes pending and started receivers, and directory.go
-// describes the order of receivers.
+// entry has a sequence number. The journal's directory lists its receivers, oldest first
+// (see directory.go).
+//
+// The journal's writer is the program that has opened it; see [Writer]. The writer moves
+// to a new receiver in two steps (see log.go). First the receiver is reserved, and is
+// then "pending". Once the writer has begun to write to it, the receiver is "started":
+// its start position in the log is known.
+//
+// The attached receiver is replaced by a user (CHGJRN) or by the system. The system stops
+// doing so if the name that it generates for the next receiver is already in use. The
+// journal is then "suspended".
+//
+// Names such as CRTJRN are IBM i commands, and names such as CPF7010 are the IDs of the
+// messages with which they fail.
 
 // CreateJournal creates a journal (CRTJRN) and its first receiver (CRTJRNRCV). It fails
 // with CPF7010 if either object exists.
@@ -52,8 +63,8 @@ func (spec *JournalSpec) checkOptions() error {
 	return nil
 }
 
-// DeleteJournal implements DLTJRN. The receivers remain, outside any directory. It fails
-// with SIM0101 if the journal has a writer.
+// DeleteJournal deletes a journal (DLTJRN). Its receivers remain, but no longer belong to
+// a journal's directory. It fails with SIM0101 if the journal has a writer.
 func (s *System) DeleteJournal(id ID) error {
 	err := s.update(func(st *state) error {
 		j, ok := st.journals[id]
@@ -63,6 +74,8 @@ func (s *System) DeleteJournal(id ID) error {
 		case s.logs[id] != nil:
 			return Escape("SIM0101", id)
 		}
+		// Before the journal is gone, bring its receivers up to date with what the last
+		// writer wrote.
 		if err := s.reconcile(st, &j); err != nil {
 			return err
 		}
@@ -86,52 +99,55 @@ func (s *System) DeleteJournal(id ID) error {
 
 // Journal returns a journal, or CPF9801 if it does not exist.
 func (s *System) Journal(id ID) (Journal, error) {
-	live := s.queryWriters()
+	entryCounts := s.queryWriters()
 	st := s.state()
 	j, ok := st.journals[id]
 	if !ok {
 		return Journal{}, notFound(id, "JRN")
 	}
-	return s.journalView(st, j, live), nil
+	return s.journalView(st, j, entryCounts), nil
 }
 
 // Journals returns the journals in a library, sorted by name. An empty library selects
 // all libraries.
 func (s *System) Journals(library string) []Journal {
-	live := s.queryWriters()
+	entryCounts := s.queryWriters()
 	st := s.state()
 	var all []Journal
 	for _, j := range sortedValues(st.journals) {
 		if library == "" || j.Library == library {
-			all = append(all, s.journalView(st, j, live))
+			all = append(all, s.journalView(st, j, entryCounts))
 		}
 	}
 	return all
 }
 
-// journalView converts j to its exported form.
-func (s *System) journalView(st *state, j journal, live liveCounts) Journal {
+// journalView converts j to its exported form. entryCounts holds the numbers of entries
+// in the attached receivers, as their writers report them.
+func (s *System) journalView(st *state, j journal, entryCounts liveCounts) Journal {
 	view := Journal{
 		JournalSpec: j.JournalSpec, Remote: j.Remote, Attached: j.Attached, Suspended: j.Suspended, NextSequence: j.NextSequence,
 	}
 	if len(j.Remotes) > 0 {
-		view.Remotes = j.remoteViews(s.totalEntries(st, &j, live))
+		view.Remotes = j.remoteViews(s.totalEntries(st, &j, entryCounts))
 	}
 	return view
 }
 
-// generateName is the JRNRCV value that makes the system choose the name.
+// generateName is the value of CHGJRN's parameter JRNRCV that makes the system create the
+// new receiver and choose its name.
 const generateName = "*GEN"
 
 // ChangeJournal implements CHGJRN: it changes the attributes of a journal, attaches a new
 // receiver, or both. If the journal has a writer, the new receiver is attached when the
-// writer switches to it. Otherwise the receiver is attached at once and gets its start
-// position with the first write. Attaching a receiver ends a suspension; see
-// [Journal.Suspended]. CPF7020 (receiver detached) is not sent, because it reports only
+// writer switches to it. Otherwise the receiver is attached at once and is started by the
+// first write. Attaching a receiver to a suspended journal lets the system change
+// receivers again. CPF7020 (receiver detached) is not sent, because it reports only
 // changes that the system makes by itself.
 //
-// It fails with CPF7010 if the generated name exists, CPF701A if the receiver was
-// attached before, and CPF7018 for a sequence number reset without a new receiver.
+// It fails with CPF7010 if a receiver with the generated name exists, CPF701A if the
+// receiver was attached before, and CPF7018 for a sequence number reset without a new
+// receiver.
 func (s *System) ChangeJournal(ctx context.Context, id ID, change Change) error {
 	if err := s.changeJournal(ctx, id, change); err != nil {
 		return fmt.Errorf("changing journal %s: %w", id, err)
@@ -151,8 +167,8 @@ func (s *System) changeJournal(ctx context.Context, id ID, change Change) error 
 		return err
 	}
 	s.mu.Lock()
-	l := s.logs[id]
-	if l == nil {
+	writerLog := s.logs[id]
+	if writerLog == nil {
 		defer s.mu.Unlock()
 		if _, err := s.switchWithoutWriter(id, change); err != nil {
 			return err
@@ -160,7 +176,7 @@ func (s *System) changeJournal(ctx context.Context, id ID, change Change) error 
 		return s.warnAboutSequence(id)
 	}
 	s.mu.Unlock()
-	return l.switchReceiver(ctx, change)
+	return writerLog.switchReceiver(ctx, change)
 }
 
 // changeAttributes applies the changes that need no new receiver.
@@ -177,8 +193,8 @@ func (s *System) changeAttributes(id ID, change Change) error {
 		if err := j.checkOptions(); err != nil {
 			return err
 		}
-		// Observed on real systems: DLTRCV(*YES) is refused while the journal has
-		// detached receivers.
+		// Observed on real systems: automatic deletion, DLTRCV(*YES), is refused while
+		// the journal has detached receivers.
 		if j.DeleteReceivers && !wasAutoDelete && len(j.Directory) > 1 {
 			return Escape("CPF70E3", id, "the directory has receivers beside the attached one")
 		}
@@ -215,7 +231,7 @@ func (s *System) resolveReceiver(j *journal, change Change) (attachRequest, erro
 }
 
 // switchWithoutWriter attaches a new receiver to a journal that has no writer and returns
-// the previously attached receiver.
+// the previously attached receiver. The caller must hold s.mu.
 func (s *System) switchWithoutWriter(id ID, change Change) (previous ID, err error) {
 	err = s.updateLocked(func(st *state) error {
 		j := st.journals[id]
@@ -232,6 +248,8 @@ func (s *System) switchWithoutWriter(id ID, change Change) (previous ID, err err
 	return previous, err
 }
 
+// attachWithoutWriter attaches the requested receiver, which it creates if necessary. It
+// cancels any other receiver that an earlier writer left pending.
 func (s *System) attachWithoutWriter(st *state, j *journal, req attachRequest) error {
 	if j.Pending.ID == req.id {
 		j.Pending = pendingReceiver{} // so that cancelPending does not delete the receiver being attached
@@ -246,10 +264,7 @@ func (s *System) attachWithoutWriter(st *state, j *journal, req attachRequest) e
 	return nil
 }
 
-// switchReceiver makes the writer switch to the receiver that change asks for. The writer
-// may first switch to a receiver that was already pending, so it is asked up to twice.
-// The writer may also reach the size threshold and start the requested receiver before it
-// is asked.
+// switchReceiver makes the writer switch to the receiver that change asks for.
 func (l *Log) switchReceiver(ctx context.Context, change Change) error {
 	select {
 	case <-l.switchToken:
@@ -261,6 +276,9 @@ func (l *Log) switchReceiver(ctx context.Context, change Change) error {
 	if err != nil {
 		return err
 	}
+	// The writer is asked up to twice, because its first switch may go to another
+	// receiver that was already pending. It is not asked at all if it has meanwhile
+	// filled its receiver and switched to the requested one by itself.
 	for range 2 {
 		if err == nil && !l.isStarted(req.id) {
 			err = l.writer.Change(ctx)
@@ -278,6 +296,7 @@ func (l *Log) switchReceiver(ctx context.Context, change Change) error {
 	return nil
 }
 
+// isStarted reports whether the writer has begun to write to a receiver.
 func (l *Log) isStarted(id ID) bool { return l.sys.state().receivers.get(id).Start != 0 }
 
 // requestReceiver records the receiver that [Log.NextSegment] must return.
@@ -328,12 +347,13 @@ func (s *System) detach(r *receiver) {
 	r.Size = s.asp.FileSize(s.FileOf(r.ID))
 }
 
-// recordStart records the start position of the attached receiver. That position is also
-// the end of the previous started receiver, unless that receiver already has an end
-// position, as it does if a receiver between the two was deleted.
+// recordStart records that the attached receiver starts at the log position start. The
+// previous receiver (the newest one that was started earlier) ends at the same position,
+// so its end and its number of entries are recorded too. That is skipped if it already
+// has an end, as it does if a receiver between the two was deleted.
 //
-// count is the number of entries in the previous started receiver. If isCountExact is
-// false, the entries are counted from the receiver's file instead.
+// count is the number of entries in the previous receiver. If isCountExact is false,
+// count is ignored and the entries are counted in the receiver's file.
 func (s *System) recordStart(st *state, j *journal, start wal.LSN, count uint64, isCountExact bool) {
 	old, ok := st.lastStarted(j)
 	r := st.receivers.get(j.Attached)
@@ -352,134 +372,4 @@ func (s *System) recordStart(st *state, j *journal, start wal.LSN, count uint64,
 	}
 	j.NextSequence = r.FirstSequence
 	st.receivers.put(r)
-}
-
-// IPL restarts the system (initial program load). It fails with SIM0101 if any journal
-// has a writer. All jobs end and release their locks. Every system-managed journal gets a
-// new receiver, and its sequence number is reset to 1. A journal with the size option
-// MAXOPT3 is reset only if its sequence number exceeds [JournalSpec.resetThreshold]. If a
-// receiver with the generated name exists, the journal is suspended (CPI70E3).
-func (s *System) IPL(ctx context.Context) error {
-	if err := s.ipl(ctx); err != nil {
-		return fmt.Errorf("IPL of system %s: %w", s.Settings().Name, err)
-	}
-	return nil
-}
-
-func (s *System) ipl(ctx context.Context) error {
-	ended, err := s.endAllJobs()
-	if err != nil {
-		return err
-	}
-	for _, w := range ended {
-		err = errors.Join(err, s.recordReply(w.Key, replyCancel))
-	}
-	for _, j := range sortedValues(s.state().journals) {
-		err = errors.Join(err, ctx.Err(), s.switchAtIPL(j))
-	}
-	return err
-}
-
-func (s *System) endAllJobs() (ended []waiter, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for id := range s.logs {
-		return nil, Escape("SIM0101", id)
-	}
-	err = s.updateLocked(func(st *state) error {
-		ended = st.endJobs(func(string) bool { return true })
-		return nil
-	})
-	return ended, err
-}
-
-func (s *System) switchAtIPL(j journal) error {
-	if j.Remote || j.UserManaged || j.Suspended {
-		return nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	reset := j.SizeOption != "MAXOPT3" || j.NextSequence > j.resetThreshold()
-	previous, err := s.switchWithoutWriter(j.ID, Change{Receiver: generateName, Reset: reset})
-	var escape *Error
-	if errors.As(err, &escape) && escape.ID == "CPF7010" {
-		return s.suspend(j.ID, escape.Object)
-	}
-	if err != nil {
-		return err
-	}
-	return errors.Join(s.notifyDetached(j.ID, previous), s.warnAboutSequence(j.ID))
-}
-
-// CheckSequence returns CPA7090 with reason 4 if the next entry would exceed the
-// journal's maximum sequence number.
-func (l *Log) CheckSequence() error {
-	entries := l.writer.Entries()
-	st := l.sys.state()
-	j := st.journals[l.journal]
-	r := st.receivers.get(j.Attached)
-	limit := Journal{JournalSpec: j.JournalSpec}.MaxSequence()
-	if r.FirstSequence <= limit && entries <= limit-r.FirstSequence {
-		return nil
-	}
-	return NotJournaled(l.journal, r.ID, SequenceExhausted, nil)
-}
-
-// resetThreshold returns the sequence number above which the system advises a reset when
-// it attaches a receiver.
-func (spec *JournalSpec) resetThreshold() uint64 {
-	switch spec.SizeOption {
-	case "MAXOPT1", "MAXOPT2":
-		return 9_500_000_000
-	case "MAXOPT3":
-		return 18_446_600_000_000_000_000
-	default:
-		return 2_000_000_000
-	}
-}
-
-// sequenceWarningMargin is the distance from the maximum sequence number at which the
-// system warns. The value is a guess; no source documents it.
-const sequenceWarningMargin = 10_000_000
-
-// warnAboutSequence is called after a receiver change. It sends CPF7019 if the sequence
-// number should be reset and CPI70E7 if it is near the maximum. The two limits are
-// independent.
-func (s *System) warnAboutSequence(id ID) error {
-	j := s.state().journals[id]
-	next := fmt.Sprintf("the next entry is number %d", j.NextSequence)
-	var err error
-	if j.NextSequence > j.resetThreshold() {
-		err = s.notify(j.MessageQueue, "CPF7019", id, next)
-	}
-	limit := Journal{JournalSpec: j.JournalSpec}.MaxSequence()
-	if j.NextSequence > limit-sequenceWarningMargin {
-		err = errors.Join(err, s.notify(j.MessageQueue, "CPI70E7", id, next))
-	}
-	return err
-}
-
-// SetSequence injects a fault: it sets the sequence number of the next entry. It fails
-// with CPF7018 unless next exceeds the number of entries in the attached receiver.
-func (s *System) SetSequence(id ID, next uint64) error {
-	live := s.queryWriters()
-	err := s.update(func(st *state) error {
-		j, ok := st.journals[id]
-		if !ok || j.Remote {
-			return notFound(id, "JRN")
-		}
-		r := st.receivers.get(j.Attached)
-		entries := s.entryCount(&r, live)
-		if next <= entries {
-			return Escape("CPF7018", id, fmt.Sprintf("the attached receiver has %d entries", entries))
-		}
-		r.FirstSequence, r.Reset, j.NextSequence = next-entries, true, next-entries
-		st.receivers.put(r)
-		st.journals[id] = j
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("setting the sequence number of journal %s: %w", id, err)
-	}
-	return nil
 }

@@ -12,8 +12,14 @@ import (
 )
 
 // These tests save receivers and journals to a save file (an IBM i archive) and restore
-// them. directory.go describes receiver chains and associated receivers. See
-// fixture.directory for the notation of wantDirectory.
+// them.
+//
+// A chain is an unbroken sequence of receivers. A receiver's entries can be read only
+// while it is associated, that is, part of a chain; see directory.go.
+//
+// wantDirectory lists the journal's receivers, oldest first: "000000:SAVED" is the
+// receiver AMQA000000 with the status SAVED. wantEscape expects an error with the given
+// IBM i message ID.
 
 // newSavedFixture returns a fixture with n detached receivers and an attached one, all
 // saved to testSaveFile. Each detached receiver has two entries, and the attached
@@ -62,7 +68,7 @@ func TestSave(t *testing.T) {
 	fx.wantEscape(err, "CPF3770")
 	_, err = fx.sys.SaveReceivers(library, []string{"AMQA*"}, ID{"QGPL", "NONE"}, SaveOptions{})
 	fx.wantEscape(err, "CPF9801")
-	fx.must(fx.delete("AMQA000000", DeleteOptions{})) // saved, so no inquiry
+	fx.must(fx.delete("AMQA000000", DeleteOptions{})) // it is saved, so the operator is not asked to confirm
 	f, err := fx.sys.SaveFile(testSaveFile)
 	fx.must(err)
 	if f.Library != library || len(f.Objects) != 3 || f.Objects[0].Receiver.Status != Online || f.Objects[2].Receiver.Status != Attached {
@@ -117,11 +123,11 @@ func TestRestoreOrder(t *testing.T) {
 		fx.t.Helper()
 		fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 000003:SAVED 000004:ATTACHED")
 		for i, r := range fx.sys.Receivers(testJournal) {
-			if !r.Associated || r.Number != (Number{0, i + 1}) {
+			if !r.Associated || r.Number != (Number{Chain: 0, Place: i + 1}) {
 				fx.t.Errorf("receiver is not at its place in the chain: %+v", r)
 			}
 		}
-		if n, err := fx.writer.countReadable(); n != 9 || err != nil {
+		if n, err := fx.writer.countReadable(); n != 9 || err != nil { // two entries in each of four detached receivers, and one in the attached one
 			fx.t.Errorf("read %d entries, error %v; want 9 entries", n, err)
 		}
 		fx.reopen()
@@ -197,7 +203,9 @@ func TestRestoreRefused(t *testing.T) {
 	fx.wantEscape(err, "CPF3707")
 }
 
-// A receiver saved while attached does not count as saved, and its copy is partial.
+// A receiver saved while attached does not count as saved, and its copy is partial: it
+// lacks the entries written after the save. When that copy is restored, it cannot join
+// the chain, and deleting it needs an operator's confirmation (an inquiry).
 func TestRestorePartialReceiver(t *testing.T) {
 	fx := newSavedFixture(t, 1, SaveOptions{Free: true})
 	fx.must(fx.writer.put("not in the save"))
@@ -223,8 +231,9 @@ func TestRestorePartialReceiver(t *testing.T) {
 	}
 }
 
-// A restored journal takes back its remaining receivers and starts a new chain with
-// AMQA100002 (see restoredName). The old receivers stay readable.
+// A restored journal lists its remaining receivers again, and they stay readable. It
+// attaches a new receiver, which starts a new chain. That receiver's name is the last
+// attached one's with the first digit incremented: AMQA000002 is followed by AMQA100002.
 func TestRestoreJournal(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{})
 	file := ID{"QGPL", "JOURNAL"}
@@ -242,7 +251,7 @@ func TestRestoreJournal(t *testing.T) {
 	fx.must(fx.restoreJournal(file))
 	fx.wantEscape(fx.restoreJournal(file), "CPF3773")
 	fx.wantDirectory("000000:SAVED 000001:SAVED 100002:ATTACHED")
-	if r := fx.receiver("AMQA100002"); r.Number != (Number{1, 1}) || r.Previous != (ID{}) {
+	if r := fx.receiver("AMQA100002"); r.Number != (Number{Chain: 1, Place: 1}) || r.Previous != (ID{}) {
 		t.Errorf("receiver does not start a new chain: %+v", r)
 	}
 	fx.reopen()
@@ -257,8 +266,8 @@ func TestRestoreJournal(t *testing.T) {
 	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 100002:ONLINE 100003:ATTACHED")
 }
 
-// A save with SaveOptions.NoHistory does not mark receivers as saved, unless it also
-// frees their storage.
+// A save with SaveOptions.NoHistory, which leaves the objects' save history unchanged,
+// does not mark receivers as saved, unless it also frees their storage.
 func TestSaveWithoutHistory(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{NoHistory: true})
 	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
@@ -324,6 +333,9 @@ func TestCorruptSaveFile(t *testing.T) {
 	fx.must(err)
 }
 
+// A save file can be downloaded (FetchSaveFile) and uploaded again (SendSaveFile), and
+// then restored from. An upload needs an existing save file (CPF9801). Invalid content is
+// accepted, but is rejected when it is used (CPF3782).
 func TestSaveFileTransferRoundTrip(t *testing.T) {
 	fx := newSavedFixture(t, 1, SaveOptions{})
 	reader, size, err := fx.sys.FetchSaveFile(testSaveFile)

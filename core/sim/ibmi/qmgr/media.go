@@ -15,10 +15,13 @@ import (
 // number. A media image is a full copy of an object in the journal, so the image of a
 // queue with many messages may span several receivers.
 //
-// If all objects are selected and selection.Checkpoint is set, RecordImages takes a
-// checkpoint and publishes the recovery points (see [Manager.publish]); otherwise the
-// media recovery point moves without being published. Damaged objects are skipped and
-// reported at the end in a *[DamagedError].
+// New images move the media recovery point, the oldest journal entry that media recovery
+// needs. Programs such as mqhk learn of this only when the queue manager publishes its
+// recovery points, that is, reports them in the messages AMQ7460 and AMQ7462 and in the
+// user space AMQJRNINF. RecordImages takes a checkpoint and publishes them only if all
+// objects are selected and selection.Checkpoint is set.
+//
+// Damaged objects are skipped and reported at the end in a *[DamagedError].
 func (m *Manager) RecordImages(ctx context.Context, selection Selection) (int, error) {
 	count := 0
 	var damaged DamagedError
@@ -55,7 +58,8 @@ func (m *Manager) checkpointAfterImages(ctx context.Context, e *engine.Engine, s
 	if !selection.isAll() || !selection.Checkpoint {
 		return m.handleEvent(ctx, onSomeImages, e)
 	}
-	// This checkpoint also covers any receiver changes that the images caused.
+	// The images may have filled a receiver, and the change to the next receiver makes a
+	// checkpoint due. This checkpoint replaces that one, unless it fails.
 	wasDue := m.writer.checkpointDue.Swap(false)
 	err := m.handleEvent(ctx, onAllImages, e)
 	if err != nil && wasDue {
@@ -102,7 +106,7 @@ var ErrSelection = errors.New("invalid object selection")
 // Selection selects objects by name and type, like the OBJ and OBJTYPE parameters of
 // RCDMQMIMG and RCRMQMOBJ.
 type Selection struct {
-	// Name is *ALL, a generic name that ends in an asterisk, or a name.
+	// Name is *ALL, an object's name, or a generic name: a prefix and an asterisk.
 	Name string
 	// Type is *ALL, *Q (queues), *LCLQ (local queues), *MQM (the queue manager object),
 	// *CTLG (the object catalogue) or another key of objectTypes.
@@ -112,8 +116,8 @@ type Selection struct {
 	Checkpoint bool
 }
 
-// objectTypes maps OBJTYPE values to object kinds. Types without a kind are valid but not
-// simulated (IBM MQ, RCDMQMIMG and RCRMQMOBJ).
+// objectTypes maps the OBJTYPE values that IBM documents for RCDMQMIMG and RCRMQMOBJ to
+// object kinds. Types without a kind are valid but not simulated.
 var objectTypes = map[string][]engine.Kind{
 	"*ALL":  {engine.Queue, kindManager, kindCatalogue},
 	"*Q":    {engine.Queue},
@@ -160,26 +164,26 @@ func (s Selection) matches(name string) bool {
 	return s.Name == "*" || os400.MatchGeneric(s.Name, name)
 }
 
-// managerObjects returns the queue manager object and the catalogue, whose images MQ
-// records automatically.
+// managerObjects returns the queue manager object and the catalogue (the list of its
+// objects), whose images MQ records automatically.
 func managerObjects(e *engine.Engine) []engine.Ref {
-	return filterObjects(e, func(o engine.Object) bool { return o.Ref.Kind != engine.Queue })
+	return filterUndamaged(e, func(o engine.Object) bool { return o.Ref.Kind != engine.Queue })
 }
 
 // objectsWithoutMessages returns the objects whose images are recorded whenever the queue
 // manager ends: all undamaged objects except non-empty local queues.
 func objectsWithoutMessages(e *engine.Engine) []engine.Ref {
-	return filterObjects(e, func(o engine.Object) bool {
+	return filterUndamaged(e, func(o engine.Object) bool {
 		return o.Ref.Kind != engine.Queue || o.Depth == 0 && o.Uncommitted == 0
 	})
 }
 
 func undamagedObjects(e *engine.Engine) []engine.Ref {
-	return filterObjects(e, func(engine.Object) bool { return true })
+	return filterUndamaged(e, func(engine.Object) bool { return true })
 }
 
-// filterObjects returns the undamaged objects that match.
-func filterObjects(e *engine.Engine, match func(engine.Object) bool) []engine.Ref {
+// filterUndamaged returns the undamaged objects that match.
+func filterUndamaged(e *engine.Engine, match func(engine.Object) bool) []engine.Ref {
 	var refs []engine.Ref
 	for _, o := range e.Objects() {
 		if !o.Damaged && match(o) {
@@ -227,7 +231,7 @@ func (m *Manager) Damage(ctx context.Context, object string) error {
 
 // CountNonPersistent returns the number of non-persistent messages, which [Manager.Crash]
 // would lose. Uncommitted messages are not counted. It returns 0 if the queue manager is
-// stopped or suspended.
+// stopped or suspended (saved to disk between simulator commands).
 func (m *Manager) CountNonPersistent() int {
 	n := 0
 	count := func(msg engine.Message) bool {

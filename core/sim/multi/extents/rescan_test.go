@@ -7,8 +7,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// When older extents have been restored to the directory, the next start adds them to the
-// log's extent list again. It works backwards, and stops at the first extent that is
+// A log keeps a list of its extents, from which it drops those that were deleted. If they
+// are restored to the directory, the next start adds them to the list again. It works
+// backwards from the oldest extent in the list, and stops at the first extent that is
 // missing, belongs to another log or has a header that does not match.
 func TestOlderExtentsAreListedAgain(t *testing.T) {
 	// setup deletes S0000000 to S0000003 from a new log and returns their contents.
@@ -22,11 +23,12 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 			saved = append(saved, content)
 			fx.removeExtent(t, fmt.Sprintf("S000000%d", i))
 		}
-		_, err := fx.checkpoint(recordsBack{restart: 1, media: 1})
+		_, err := fx.checkpoint(recordsBack{restart: 1, media: 1}) // drops the deleted extents from the list
 		must(t, err)
 		fx.wantExtentList(t, "S0000004", "S0000005", "S0000006")
 		return fx, saved
 	}
+	// foreignExtent returns the content of S0000003 of another log.
 	foreignExtent := func(t *testing.T) []byte {
 		fx, err := createFixture(crashtest.New(), linearSettings(Manual, 3, 4))
 		must(t, err)
@@ -38,7 +40,7 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 	for name, tc := range map[string]struct {
 		// returns the files to restore, by extent number
 		restored func(t *testing.T, saved [][]byte) map[int][]byte
-		// the extents that are listed again
+		// the restored extents that the log adds to its list
 		want []string
 	}{
 		"all extents are restored": {func(_ *testing.T, saved [][]byte) map[int][]byte {
@@ -71,8 +73,8 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 	}
 }
 
-// If the control file is out of date, the log finds the newer extents by scanning its
-// directory.
+// The control file records the log's extents. If it is out of date, the log finds the
+// newer extents by scanning its directory.
 func TestOutdatedControlFile(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 3, 4))
 	fx.fillExtents(t, 2)

@@ -13,7 +13,8 @@ type Definition struct {
 	Attributes map[string]string
 }
 
-// systemObject is a row of the table of default objects.
+// systemObject is a row of systemObjects, the table of default objects. These are the
+// objects named SYSTEM.* that every new queue manager has.
 type systemObject struct {
 	kind       engine.Kind
 	name       string
@@ -21,8 +22,8 @@ type systemObject struct {
 	since      mqversion.Level // first release with the object; zero means every release
 }
 
-// System returns the default objects that crtmqm creates at a release, excluding the
-// queue manager object.
+// System returns the default objects that crtmqm (create queue manager) creates in the
+// given MQ release, excluding the queue manager object.
 func System(level mqversion.Level) []Definition {
 	var all []Definition
 	for _, o := range systemObjects {
@@ -55,8 +56,9 @@ var systemQueues = map[mqversion.Level][]string{
 	{Version: 8}:             {"SYSTEM.AMQP.COMMAND.QUEUE", "SYSTEM.REST.REPLY.QUEUE"},
 }
 
-// systemObjects lists the objects that crtmqm creates. Not all of the first releases
-// given here have been checked against IBM's documentation.
+// systemObjects lists the default objects. The last column is the release that introduced
+// the object; mqversion.Level{} means that every release has it. Not all of these
+// releases have been checked against IBM's documentation.
 var systemObjects = append(systemQueueRows(), []systemObject{
 	{Queue, "SYSTEM.ADMIN.COMMAND.QUEUE", attrs{"MAXDEPTH": "3000", "MAXMSGL": "104857600"}, mqversion.Level{}},
 	{Queue, "SYSTEM.CLUSTER.REPOSITORY.QUEUE", attrs{"MAXDEPTH": "999999999", "DEFPSIST": "YES"}, mqversion.Level{}},

@@ -8,8 +8,10 @@ import (
 )
 
 // loggerEvents removes all messages from the logger event queue and returns the
-// parameters of each, by parameter ID. See events.go for the message format (PCF) and its
-// constants.
+// parameters of each, by parameter ID. A logger event tells monitoring tools which
+// extents the queue manager needs. It consists of a header (MQCFH) and string parameters
+// (MQCFST); see events.go. The numbers here are IBM's constants. They are written out, so
+// that the test does not depend on the constants in events.go.
 func (fx *fixture) loggerEvents() []map[uint32]string {
 	fx.Helper()
 	var events []map[uint32]string
@@ -20,17 +22,19 @@ func (fx *fixture) loggerEvents() []map[uint32]string {
 		}
 		fx.must(err)
 		uint32At := func(offset int) uint32 { return binary.LittleEndian.Uint32(msg.Body[offset:]) }
-		// MQCFH fields: Type (MQCFT_EVENT), StrucLength, Command (MQCMD_LOGGER_EVENT),
-		// CompCode (warning) and Reason (MQRC_LOGGER_STATUS). ParameterCount is at offset
-		// 32.
-		if uint32At(0) != 7 || uint32At(4) != 36 || uint32At(12) != 91 || uint32At(24) != 1 || uint32At(28) != 2411 {
+		isLoggerEvent := uint32At(0) == 7 && // Type is MQCFT_EVENT
+			uint32At(4) == 36 && // StrucLength, the size of the header
+			uint32At(12) == 91 && // Command is MQCMD_LOGGER_EVENT
+			uint32At(24) == 1 && // CompCode is MQCC_WARNING
+			uint32At(28) == 2411 // Reason is MQRC_LOGGER_STATUS
+		if !isLoggerEvent {
 			fx.Fatalf("not a logger event: % x", msg.Body[:36])
 		}
 		fields, offset := map[uint32]string{}, 36
-		for range uint32At(32) {
+		for range uint32At(32) { // ParameterCount
 			// MQCFST fields: Type at 0, StrucLength at 4, Parameter at 8, StringLength at
 			// 16 and String at 20.
-			if uint32At(offset) != 4 || uint32At(offset+4)%4 != 0 {
+			if uint32At(offset) != 4 || uint32At(offset+4)%4 != 0 { // the type is MQCFT_STRING, and the length a multiple of 4
 				fx.Fatalf("no MQCFST at offset %d: % x", offset, msg.Body)
 			}
 			fields[uint32At(offset+8)] = string(msg.Body[offset+20 : offset+20+int(uint32At(offset+16))])
@@ -60,13 +64,18 @@ func TestLoggerEvents(t *testing.T) {
 		wantOneEvent := func(step string) {
 			t.Helper()
 			status := fx.manager.Status()
-			// The keys are PCF parameter IDs; see events.go.
-			want := map[uint32]string{2015: "QM1", 3071: status.CurrLog, 3072: status.RecLog, 3073: status.MediaLog, 3074: status.LogPath}
+			want := map[uint32]string{
+				2015: "QM1",           // MQCA_Q_MGR_NAME
+				3071: status.CurrLog,  // MQCACF_CURRENT_LOG_EXTENT_NAME
+				3072: status.RecLog,   // MQCACF_RESTART_LOG_EXTENT_NAME
+				3073: status.MediaLog, // MQCACF_MEDIA_LOG_EXTENT_NAME
+				3074: status.LogPath,  // MQCACF_LOG_PATH
+			}
 			got := fx.loggerEvents()
 			if len(got) != 1 {
 				t.Fatalf("%s: got %d events, want 1", step, len(got))
 			}
-			// 3208 is MQCACF_ARCHIVE_LOG_EXTENT_NAME.
+			// 3208 is MQCACF_ARCHIVE_LOG_EXTENT_NAME, present only with LogManagement=Archive.
 			archive, hasArchive := got[0][3208]
 			delete(got[0], 3208)
 			for id, value := range want {
@@ -102,13 +111,14 @@ func TestLoggerEvents(t *testing.T) {
 	}
 }
 
-// Applications are unaffected when an event cannot be put. Persistent events survive a
-// crash.
+// Applications are unaffected when an event cannot be put, because the event queue is
+// disabled, full or deleted. Persistent events survive a crash. A circular log has no
+// logger events.
 func TestLoggerEventQueueUnavailable(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()
 	alterManager("LOGGEREV", "ENABLED")(fx)
-	fx.loggerEvents()
+	fx.loggerEvents() // discard the event that enabling caused
 	alterEventQueue := func(attributes ...string) {
 		fx.must(fx.manager.AlterObject(fx.ctx, queueRef(loggerEventQueue), withAttributes(nil, attributes...)))
 	}

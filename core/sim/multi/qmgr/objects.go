@@ -12,8 +12,9 @@ import (
 )
 
 // Objects returns all objects (queues, channels and so on) in the order in which they
-// were defined. For a suspended queue manager it returns the objects as of the
-// suspension, and for an ended queue manager it returns nil.
+// were defined. If the queue manager is suspended (saved to disk between simulator
+// commands), it returns the objects as they were saved. If the queue manager has ended,
+// it returns nil.
 func (m *Manager) Objects() []engine.Object {
 	if snap := m.snapshot(); snap != nil {
 		return snap.Objects
@@ -138,17 +139,17 @@ func (m *Manager) AlterManager(ctx context.Context, attributes map[string]string
 
 // AlterObject replaces the attributes of an object.
 //
-// A change of IMGRCOVQ or IMGRCOVO can turn media recovery on for objects. AlterObject
-// first records durable media images of those objects, because the extents with their
-// earlier records may have been deleted. If the log has no space for the images, nothing
-// is altered.
+// The attributes IMGRCOVQ (for queues) and IMGRCOVO (for other objects) turn media
+// recovery on or off. If the change turns it on for some objects, AlterObject first
+// records durable media images of them, because the extents with their earlier records
+// may have been deleted. If the log has no space for the images, nothing is altered.
 func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes map[string]string) error {
 	m.alterMu.Lock()
 	defer m.alterMu.Unlock()
 	err := m.withEngine("altering "+ref.String(), func(e *engine.Engine) error {
 		err := m.imageNewlyRecoverable(ctx, e, ref, attributes)
 		if err != nil {
-			e.DiscardEarlyImages()
+			e.DiscardEarlyImages() // the images recorded so far are no longer needed
 		}
 		return err
 	})
@@ -163,7 +164,10 @@ func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes ma
 			return err
 		}
 		eventsWereEnabled := m.loggerEventsEnabled()
-		if m.cacheAttributes(e); !eventsWereEnabled {
+		m.cacheAttributes(e)
+		if !eventsWereEnabled {
+			// The change may have enabled logger events, which itself causes an event. If
+			// they are still disabled, none is put.
 			m.logOwner.eventPending.Store(true)
 		}
 		return m.updateChannelTableFor(ctx, e, ref)
@@ -182,8 +186,9 @@ func (m *Manager) imageNewlyRecoverable(ctx context.Context, e *engine.Engine, r
 	return nil
 }
 
-// recordImage reserves log space for an image of object and calls image.
-func (m *Manager) recordImage(ctx context.Context, e *engine.Engine, object engine.Object, image func(context.Context, ...engine.Ref) error) error {
+// recordImage reserves log space for an image of object and calls writeImage, which is
+// the engine method that writes it.
+func (m *Manager) recordImage(ctx context.Context, e *engine.Engine, object engine.Object, writeImage func(context.Context, ...engine.Ref) error) error {
 	size, err := m.imageCost(e, object)
 	if err != nil {
 		return err
@@ -192,13 +197,13 @@ func (m *Manager) recordImage(ctx context.Context, e *engine.Engine, object engi
 		return err
 	}
 	defer m.releaseSpace(size)
-	return image(ctx, object.Ref)
+	return writeImage(ctx, object.Ref)
 }
 
 // rules returns the limits that the attributes of a local queue or of the queue manager
-// impose on applications; -1 means no limit. Other attributes have no effect (see
-// docs/limits.md).
+// impose on applications. Other attributes have no effect (see docs/limits.md).
 func (m *Manager) rules(ref engine.Ref, attributes map[string]string) engine.Rules {
+	const unlimited = -1
 	value := func(name string) string {
 		if explicit, ok := attributes[name]; ok {
 			return explicit
@@ -209,19 +214,19 @@ func (m *Manager) rules(ref engine.Ref, attributes map[string]string) engine.Rul
 		if n, err := strconv.Atoi(value(name)); err == nil {
 			return n
 		}
-		return -1
+		return unlimited
 	}
 	switch ref.Kind {
 	case objects.Queue:
 		return engine.Rules{
 			NoPut: value("PUT") == "DISABLED", NoGet: value("GET") == "DISABLED",
-			MaxDepth: number("MAXDEPTH"), MaxLength: number("MAXMSGL"), MaxChanges: -1,
+			MaxDepth: number("MAXDEPTH"), MaxLength: number("MAXMSGL"), MaxChanges: unlimited,
 			Priority: max(0, number("DEFPRTY")), Persistent: value("DEFPSIST") == "YES", FIFO: value("MSGDLVSQ") == "FIFO",
 		}
 	case objects.QueueManager:
-		return engine.Rules{MaxDepth: -1, MaxLength: number("MAXMSGL"), MaxChanges: number("MAXUMSGS")}
+		return engine.Rules{MaxDepth: unlimited, MaxLength: number("MAXMSGL"), MaxChanges: number("MAXUMSGS")}
 	}
-	return engine.Rules{MaxDepth: -1, MaxLength: -1, MaxChanges: -1}
+	return engine.Rules{MaxDepth: unlimited, MaxLength: unlimited, MaxChanges: unlimited}
 }
 
 // cacheAttributes caches the attributes of the queue manager object.

@@ -9,14 +9,16 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// Recreate performs media recovery as the command rcrmqobj does: it recreates damaged
-// objects from their media images and the later log records, and returns an outcome for
-// each object.
+// Recreate performs media recovery as the command rcrmqobj does: it recreates each
+// damaged object from its media image (a full copy of the object in the log) and the
+// later log records. It returns an outcome for each object.
 //
 // If an extent is missing, Recreate stops at that object and returns an [*Error] with ID
 // AMQ6767 that wraps the [*engine.LogError]. A new call succeeds once that extent and all
-// later ones are restored. For a circular log Recreate returns [ErrLogType], unless the
-// selection is a derived file (see isDerived), which needs no image.
+// later ones are restored.
+//
+// A circular log has no media images, so Recreate returns [ErrLogType] for it. The
+// exception is a selection of a file that needs no image; see isDerived.
 func (m *Manager) Recreate(ctx context.Context, selection Selection) ([]RecreateResult, error) {
 	var results []RecreateResult
 	err := m.withLogSpace(ctx, "recreating objects", int64(m.costs.Define+m.costs.Delete), func(e *engine.Engine) error {
@@ -24,14 +26,16 @@ func (m *Manager) Recreate(ctx context.Context, selection Selection) ([]Recreate
 		if errors.Is(err, ErrObjectType) || err != nil && m.isLinear() {
 			return err
 		}
+		// On a circular log, "media recovery not allowed" takes precedence over "no such
+		// object".
 		if !m.isLinear() && (err != nil || !isDerived(found[0].Ref.Kind)) {
 			return &Error{ID: "AMQ7044", Err: ErrLogType}
 		}
 		for _, object := range found {
 			if selection.isGeneric() && !object.Damaged {
-				continue // a generic name selects only damaged objects
+				continue // a name with a wildcard selects only damaged objects
 			}
-			result := m.recreateOne(ctx, e, object)
+			result := m.recreateAndReport(ctx, e, object)
 			results = append(results, result)
 			if result.Err != nil && result.Outcome == NoImage {
 				return result.Err
@@ -42,13 +46,16 @@ func (m *Manager) Recreate(ctx context.Context, selection Selection) ([]Recreate
 	return results, err
 }
 
-// isDerived reports whether a file is recreated from the queue manager's other data
-// instead of from an image.
+// isDerived reports whether kind is one of the two files that are recreated from the
+// queue manager's other data instead of from a media image: the channel synchronization
+// file and the client channel table.
 func isDerived(kind engine.Kind) bool {
 	return kind == objects.SyncFile || kind == objects.ClientChannelTable
 }
 
-func (m *Manager) recreateOne(ctx context.Context, e *engine.Engine, object engine.Object) RecreateResult {
+// recreateAndReport recreates one object, writes the message for the outcome to the error
+// log, and returns the outcome.
+func (m *Manager) recreateAndReport(ctx context.Context, e *engine.Engine, object engine.Object) RecreateResult {
 	result := RecreateResult{Ref: object.Ref}
 	recreated, err := m.recreateObject(ctx, e, object.Ref)
 	var logErr *engine.LogError
@@ -69,6 +76,9 @@ func (m *Manager) recreateOne(ctx context.Context, e *engine.Engine, object engi
 	return result
 }
 
+// recreateObject recovers an object from its media image or, for a derived file, deletes
+// the file and creates it again. It returns false without an error if there was nothing
+// to do, because the object is not damaged.
 func (m *Manager) recreateObject(ctx context.Context, e *engine.Engine, ref engine.Ref) (bool, error) {
 	if !isDerived(ref.Kind) {
 		return e.RecoverObject(ctx, ref)

@@ -10,9 +10,18 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// See helpers_test.go for newFakeManager and run. The tests compare message IDs, whose texts
-// are in the catalog of package amqerr. An ID that ends in I reports success, except for the
-// syntax error AMQ8405I. An ID that ends in E or S reports a failure.
+// See helpers_test.go for newFakeManager and run. The tests compare message IDs, whose
+// texts are in the catalog of package amqerr. An ID that ends in I reports success,
+// except for the syntax error AMQ8405I. An ID that ends in E or S reports a failure, such
+// as:
+//
+//	AMQ8147E  object not found
+//	AMQ8150E  object already exists
+//	AMQ8151E  object has a different type
+//	AMQ8404E  command failed
+//
+// got.attribute(0, name) returns an attribute of the first object that a command
+// displays.
 
 // DEFINE, ALTER and DELETE reply with the right message for each kind of object, and LIKE
 // copies attributes. The steps run in order on one queue manager.
@@ -64,8 +73,9 @@ func TestDefine(t *testing.T) {
 	if !strings.Contains(got.text, "NOSHARE") {
 		t.Error("LIKE did not copy NOSHARE")
 	}
+	// Only DESCR, MAXDEPTH, SHARE and the four dates and times are stored.
 	if o, _ := fake.Object(engine.Ref{Kind: engine.Queue, Name: "B"}); len(o.Attributes) != 7 {
-		t.Errorf("default values were stored: %v", o.Attributes) // want DESCR, MAXDEPTH, SHARE and four dates and times
+		t.Errorf("default values were stored: %v", o.Attributes)
 	}
 }
 
@@ -130,7 +140,8 @@ func TestAlterManager(t *testing.T) {
 	}
 }
 
-// A dmpmqcfg script loads, except for authority records, and its values are displayed
+// A script written by dmpmqcfg, IBM's command that dumps a queue manager's configuration,
+// runs without errors, except for its authority records. Its values are displayed
 // unchanged.
 func TestLoadDmpmqcfgScript(t *testing.T) {
 	body, err := os.ReadFile("../../../format/mqsc/testdata/dmpmqcfg.mqsc")

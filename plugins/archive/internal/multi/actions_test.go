@@ -18,11 +18,19 @@ import (
 
 // The logs in these tests come from newLog (see fixture_test.go). Its first argument is
 // the extent of the media recovery point, and the others are the states of extents 100,
-// 101 and so on. Extent 100 has log position 1.
+// 101 and so on. The state Online means on disk, and Saved means on disk and marked as
+// archived. Extent 100 has log position 1.
+//
+// Inventory.Remover says who removes extents: mqhk (ByHousekeeper, with
+// LogManagement=Manual), the queue manager (ByManager), or the queue manager after an
+// extent is marked as archived (ByManagerOnceArchived).
 
 // plannedActions formats p's actions. "delete-2 101 after delete-1" is the action with ID
 // delete-2, on extent 101, which waits for delete-1.
 func plannedActions(p planner) string { return plantest.Actions(plugins.Plan{Actions: p.actions()}) }
+
+// Indexes of two policies in plantest.Bundled.
+const conservativeIndex, fastStartupIndex = 0, 1
 
 // The actions depend on whether mqhk or the queue manager removes extents, which
 // LogManagement in qm.ini decides. The strategy matters only if mqhk removes them. Each
@@ -37,14 +45,15 @@ func TestActionsByLogManagement(t *testing.T) {
 	replicated.Inventory.Remover, replicated.Log.Management, replicated.Log.Type = recovery.ByManager, observemulti.Archiving, observemulti.Replicated
 	archiving := newLog(102, saved, online, online, online, recovery.Current)
 	archiving.Inventory.Remover, archiving.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
-	// withRange adds a reason to keep the log from the given position onwards.
-	withRange := func(facts observemulti.ExtentFacts, kind recovery.RangeKind, from recovery.Position) observemulti.ExtentFacts {
+	// withRequiredRange adds a reason to keep the log from the given position onwards.
+	// Position 2 is extent 101.
+	withRequiredRange := func(facts observemulti.ExtentFacts, kind recovery.RangeKind, from recovery.Position) observemulti.ExtentFacts {
 		facts.Inventory.Required = append(slices.Clone(facts.Inventory.Required), recovery.RequiredRange{Kind: kind, From: from, Name: mq.ExtentName(99 + int(from)), Source: "note 17"})
 		return facts
 	}
 	allMarked := newLog(102, saved, saved, saved, online, recovery.Current)
 	allMarked.Inventory.Remover, allMarked.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
-	oneCopyDamaged := withRange(allMarked, recovery.DataBackup, 2)
+	oneCopyDamaged := withRequiredRange(allMarked, recovery.DataBackup, 2)
 	oneCopyDamaged.Inventory.Copies = []recovery.Copy{{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"}, {Segment: extentID(102), Store: "vault", Incarnation: "qmid=QM1_2"}}
 	const managerRemoves, unprotected = "queue-manager-removes", "queue-manager-removes backup-not-kept"
 	const archiveAll = "archive-1 101; archive-2 102; archive-3 103"
@@ -53,18 +62,18 @@ func TestActionsByLogManagement(t *testing.T) {
 		name  string
 		facts observemulti.ExtentFacts
 		want  [3]string // actions under each bundled policy, in the notation of plantest.Actions
-		codes string    // codes of removerFindings under the first two policies, separated by "/"
+		codes string    // finding codes under conservative, then "/", then those under fast-startup
 	}{
 		{"manual", manual, [3]string{"delete-1 100; delete-2 101 after delete-1",
 			"archive-1 100; delete-2 100 after archive-1; archive-3 101; delete-4 101 after archive-3 delete-2; archive-5 102; delete-6 102 after archive-5 delete-4", ""}, "/"},
 		{"automatic", automatic, [3]string{}, "queue-manager-removes/queue-manager-removes"},
 		{"replicated", replicated, [3]string{}, "queue-manager-removes/queue-manager-removes"},
 		{"archive", archiving, [3]string{"", archiveAndMark, archiveAndMark}, "queue-manager-removes store-not-configured/queue-manager-removes"},
-		{"automatic, a data backup is noted", withRange(automatic, recovery.DataBackup, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
-		{"replicated, another queue manager replays the log", withRange(replicated, recovery.Replay, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
-		{"automatic, a hold keeps extents", withRange(automatic, recovery.Hold, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
-		{"automatic, backup needs only the current extent", withRange(automatic, recovery.DataBackup, 5), [3]string{}, managerRemoves + "/" + managerRemoves},
-		{"archive, marked extents have no copy", withRange(allMarked, recovery.DataBackup, 2), [3]string{"", "archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3",
+		{"automatic, a data backup is noted", withRequiredRange(automatic, recovery.DataBackup, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
+		{"replicated, another queue manager replays the log", withRequiredRange(replicated, recovery.Replay, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
+		{"automatic, a hold keeps extents", withRequiredRange(automatic, recovery.Hold, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
+		{"automatic, backup needs only the current extent", withRequiredRange(automatic, recovery.DataBackup, 5), [3]string{}, managerRemoves + "/" + managerRemoves},
+		{"archive, marked extents have no copy", withRequiredRange(allMarked, recovery.DataBackup, 2), [3]string{"", "archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3",
 			"archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3"}, unprotected + " store-not-configured/" + managerRemoves},
 		{"archive, one copy is damaged", oneCopyDamaged, [3]string{"", "archive-1 102; archive-2 103; mark-archived-3 103 after archive-2",
 			"archive-1 102; archive-2 103; mark-archived-3 103 after archive-2"}, unprotected + " store-not-configured/" + managerRemoves},
@@ -102,7 +111,7 @@ func TestArchivedExtentIsOnlyMarked(t *testing.T) {
 		{Segment: extentID(102), Store: "vault", Verified: true},
 		{Segment: extentID(103), Store: "vault", Incarnation: "qmid=QM1_2"},
 	}
-	p := newTestPlanner(facts, plantest.Bundled[1])
+	p := newTestPlanner(facts, plantest.Bundled[fastStartupIndex])
 	want := "mark-archived-1 100; archive-2 101; mark-archived-3 101 after archive-2; archive-4 102; mark-archived-5 102 after archive-4; archive-6 103; mark-archived-7 103 after archive-6"
 	if got := plannedActions(p); got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
@@ -111,7 +120,7 @@ func TestArchivedExtentIsOnlyMarked(t *testing.T) {
 		t.Errorf("the reason is %q, want it to name the store", got)
 	}
 	facts.Inventory.Incarnation = "" // no copy can be matched to this log
-	if got := plannedActions(newTestPlanner(facts, plantest.Bundled[1])); !strings.HasPrefix(got, "archive-1 100; mark-archived-2 100 after archive-1; ") {
+	if got := plannedActions(newTestPlanner(facts, plantest.Bundled[fastStartupIndex])); !strings.HasPrefix(got, "archive-1 100; mark-archived-2 100 after archive-1; ") {
 		t.Errorf("incarnation unknown: got %s, want extent 100 to be archived again", got)
 	}
 }
@@ -124,7 +133,7 @@ func TestBackupNotProtected(t *testing.T) {
 	facts.Inventory.Remover, facts.Log.Management = recovery.ByManager, observemulti.Automatic
 	facts.Inventory.Required = append(facts.Inventory.Required,
 		recovery.RequiredRange{Kind: recovery.DataBackup, From: 2, Source: "note 17 data-backup 2026-05-20T18:00:00Z"}, recovery.RequiredRange{Kind: recovery.Hold, From: 4, Source: "hold 7 case 4711"})
-	p := newTestPlanner(facts, plantest.Bundled[0])
+	p := newTestPlanner(facts, plantest.Bundled[conservativeIndex])
 	found := p.removerFindings()
 	want := "QM1: 3 extents, S0000101.LOG to S0000103.LOG: needed by note 17 data-backup 2026-05-20T18:00:00Z and hold 7 case 4711 and not in a store; the queue manager may remove or reuse it at any time; no copy is made because the task has no store"
 	if len(found) != 2 || found[1].Code != finding.BackupNotProtected || found[1].Severity != finding.Critical || found[1].Text != want {
@@ -153,7 +162,7 @@ func TestNoActionsWhenBlocked(t *testing.T) {
 // first, and after their copy if one is required. They are marked as archived only if the
 // queue manager waits for that, and after their copy. No other actions are planned.
 func TestActionsMatchVerdicts(t *testing.T) {
-	deleted, marked, archivedOnly := 0, 0, 0
+	deleted, marked, archivedForManager := 0, 0, 0 // the last counts copies of extents that the queue manager removes
 	property := func(t *rapid.T) {
 		p := drawPlanner(t)
 		verdictKinds := make(map[recovery.SegmentID]recovery.VerdictKind)
@@ -175,27 +184,34 @@ func TestActionsMatchVerdicts(t *testing.T) {
 				}
 				waitsForCopy = waitsForCopy || dependency.Kind == plugins.KindArchive && dependency.Segment == a.Segment
 			}
-			kind, remover := verdictKinds[a.Segment], p.manager.Inventory.Remover
+			verdict, remover := verdictKinds[a.Segment], p.manager.Inventory.Remover
 			switch a.Kind {
 			case plugins.KindArchive:
-				if len(a.DependsOn) > 0 || kind != recovery.ArchiveDelete && kind != recovery.Archive || a.Store != p.request.Store || a.Store == "" && remover != recovery.ByHousekeeper {
-					t.Fatalf("invalid archive action %+v for verdict %s", a, kind)
+				verdictArchives := verdict == recovery.ArchiveDelete || verdict == recovery.Archive
+				wrongStore := a.Store != p.request.Store || a.Store == "" && remover != recovery.ByHousekeeper
+				if len(a.DependsOn) > 0 || !verdictArchives || wrongStore {
+					t.Fatalf("invalid archive action %+v for verdict %s", a, verdict)
 				}
 				if remover != recovery.ByHousekeeper {
-					archivedOnly++
+					archivedForManager++
 				}
 			case plugins.KindDelete:
 				deleted++
 				inOrder := lastDelete.ID == "" || slices.Contains(a.DependsOn, lastDelete.ID) && segmentIndex[lastDelete.Segment] < segmentIndex[a.Segment]
-				if remover != recovery.ByHousekeeper || !kind.Deletes() || !inOrder || waitsForCopy != (kind == recovery.ArchiveDelete) || p.request.Retention.Strategy == recovery.Aggressive {
-					t.Fatalf("invalid delete action %+v for verdict %s", a, kind)
+				mayDelete := remover == recovery.ByHousekeeper && verdict.Deletes() && p.request.Retention.Strategy != recovery.Aggressive
+				needsCopy := verdict == recovery.ArchiveDelete
+				if !mayDelete || !inOrder || waitsForCopy != needsCopy {
+					t.Fatalf("invalid delete action %+v for verdict %s", a, verdict)
 				}
 				lastDelete = a
 			case plugins.KindMarkArchived:
 				marked++
 				_, copied := p.verifiedCopies()[a.Segment]
-				if remover != recovery.ByManagerOnceArchived || kind != recovery.Archive || p.manager.Inventory.Segments[segmentIndex[a.Segment]].State != recovery.Online || waitsForCopy == copied || p.request.Store == "" {
-					t.Fatalf("invalid mark-archived action %+v for verdict %s", a, kind)
+				isUnmarked := p.manager.Inventory.Segments[segmentIndex[a.Segment]].State == recovery.Online
+				mayMark := remover == recovery.ByManagerOnceArchived && verdict == recovery.Archive && isUnmarked && p.request.Store != ""
+				needsCopy := !copied
+				if !mayMark || waitsForCopy != needsCopy {
+					t.Fatalf("invalid mark-archived action %+v for verdict %s", a, verdict)
 				}
 			default:
 				t.Fatalf("unexpected kind of action: %+v", a)
@@ -205,8 +221,8 @@ func TestActionsMatchVerdicts(t *testing.T) {
 	}
 	testrun.Checks(t, 500, 5000)
 	rapid.Check(t, property)
-	if deleted == 0 || marked == 0 || archivedOnly <= marked {
-		t.Errorf("insufficient coverage: %d deleted, %d marked, %d archived under automatic or archive log management", deleted, marked, archivedOnly)
+	if deleted == 0 || marked == 0 || archivedForManager <= marked {
+		t.Errorf("insufficient coverage: %d deleted, %d marked, %d archived under automatic or archive log management", deleted, marked, archivedForManager)
 	}
 }
 
@@ -240,7 +256,7 @@ func TestLongLogIsDeletedInOrder(t *testing.T) {
 		states[i] = recovery.Online
 	}
 	states[999] = recovery.Current
-	request := plantest.Bundled[1]
+	request := plantest.Bundled[fastStartupIndex]
 	request.Retention.MaxDeletes = 0
 	previous := ""
 	for _, a := range newTestPlanner(newLog(1098, states...), request).actions() {
