@@ -12,24 +12,25 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file stores samples, which are measurements of z/OS objects from which forecasts are
-// made. A metric is one measured attribute, such as the used blocks of a shared message data
-// set (SMDS). A series consists of the samples of one metric for one object. The objects are
-// data sets, coupling facility structures, and the members of a queue-sharing group.
+// This file stores samples, which are measurements of z/OS objects from which forecasts
+// are made. A metric is one measured attribute, such as the used blocks of a shared
+// message data set (SMDS). A series consists of the samples of one metric for one object.
+// The objects are data sets, coupling facility structures, and the members of a
+// queue-sharing group.
 //
-// The table "sample" keeps every sample for two days. The table "sample_day" keeps one sample
-// per day for longer, which limits the size of the ledger: a group with 63 structures and 32
-// members has 2016 data sets. The daily sample is the one nearest to noon UTC. A fixed hour
-// shows growth without the daily cycle, whereas daily maxima would bias the forecast upwards
-// (see TestCoverage in core/forecast).
+// The table "sample" keeps every sample for two days. The table "sample_day" keeps only
+// one sample per series and day, for 400 days. This limits the size of the ledger: a
+// group with 63 structures and 32 members has 2016 data sets. The daily sample is the one
+// nearest to noon UTC. A fixed hour shows growth without the daily cycle, whereas daily
+// maxima would bias the forecast upwards (see TestCoverage in core/forecast).
 
 // sampledMetrics maps the object attributes that are sampled to their metrics.
 var sampledMetrics = map[metricKey]metric{
 	{"data-set", "used_blocks"}:   {kind: "smds-used"},
 	{"data-set", "data_blocks"}:   {kind: "smds-total"},
-	{"data-set", "hi_a_rba"}:      {kind: "smds-allocated"},
+	{"data-set", "hi_a_rba"}:      {kind: "smds-allocated"}, // the highest allocated byte address
 	{"data-set", "extents"}:       {kind: "smds-extents"},
-	{"data-set", "lowest_free"}:   {kind: "smds-lowest-free", keepMin: true}, // if negative, the number of tasks that waited for a buffer
+	{"data-set", "lowest_free"}:   {kind: "smds-lowest-free", keepMin: true}, // fewest free buffers; negative if tasks had to wait for one
 	{"structure", "size_used"}:    {kind: "structure-used"},
 	{"structure", "entries_used"}: {kind: "structure-entries"},
 	{"structure", "backup_size"}:  {kind: "backup-size"},
@@ -56,9 +57,14 @@ const (
 	dailySampleRetention = 400 * 24 * time.Hour
 )
 
-// sample is one measurement. Its fields are named after the columns of the response to a
-// HISTORY query (see [Ledger.Query]), which samples share with log segments: library
-// holds the structure name, and segment holds the member or the owner of the data set.
+// sample is one measurement. Plugins read samples with a HISTORY query (see
+// [Ledger.Query]), whose columns were designed for log segments. The fields library and
+// segment are named after those columns, but here they identify the measured object:
+//
+//	object     library              segment
+//	structure  its name             its owner, if any
+//	data set   its structure's name the member that owns it
+//	member     empty                its name
 type sample struct {
 	metric
 	library, segment string
@@ -71,7 +77,7 @@ func samplesOf(t record.Target) []sample {
 		return nil
 	}
 	var list []sample
-	seen := map[sample]bool{}
+	seenSeries := map[sample]bool{}
 	for _, o := range t.Objects {
 		for attribute, text := range o.Attributes {
 			sampled, ok := sampledMetrics[metricKey{o.Kind, attribute}]
@@ -83,8 +89,8 @@ func samplesOf(t record.Target) []sample {
 			if o.Kind == "member" {
 				s.library, s.segment = "", o.Name
 			}
-			if !seen[s] {
-				seen[s] = true
+			if !seenSeries[s] { // s has no value yet, so it identifies the series
+				seenSeries[s] = true
 				s.value = value
 				list = append(list, s)
 			}
@@ -95,7 +101,8 @@ func samplesOf(t record.Target) []sample {
 
 // recordSamples stores the samples in a record and deletes expired ones.
 func (w *writeTx) recordSamples(rec record.Record) error {
-	expired := map[string]bool{}
+	// A record can have several tasks for one target, whose samples expire only once.
+	alreadyExpired := map[string]bool{}
 	for _, t := range rec.Targets {
 		at := observedNanos(t)
 		list := samplesOf(t)
@@ -105,8 +112,8 @@ func (w *writeTx) recordSamples(rec record.Record) error {
 		if err := w.insertSamples(t.Name, at, list); err != nil {
 			return err
 		}
-		if !expired[t.Name] {
-			expired[t.Name] = true
+		if !alreadyExpired[t.Name] {
+			alreadyExpired[t.Name] = true
 			if err := w.expireSamples(t.Name, at); err != nil {
 				return err
 			}
@@ -116,14 +123,15 @@ func (w *writeTx) recordSamples(rec record.Record) error {
 }
 
 // insertSamples stores samples taken at the given time, in Unix nanoseconds. Each sample
-// also replaces that day's sample of its series if it is nearer to noon or, with keepMin,
-// smaller.
+// also becomes the daily sample of its series if it is nearer to noon than the existing
+// one or, for a metric with keepMin, smaller.
 func (w *writeTx) insertSamples(target string, at int64, list []sample) error {
 	insert, err := w.tx.PrepareContext(w.ctx, "INSERT OR REPLACE INTO sample (target, kind, library, segment, at, value) VALUES (?, ?, ?, ?, ?, ?)")
 	if err != nil {
 		return err
 	}
 	defer insert.Close()
+	// ?8 is keepMin and ?9 is noon. In SQLite, "excluded" is the row being inserted.
 	upsertDaily, err := w.tx.PrepareContext(w.ctx, `INSERT INTO sample_day (target, kind, library, segment, day, at, value) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)
 		ON CONFLICT DO UPDATE SET at = excluded.at, value = excluded.value
 		WHERE CASE WHEN ?8 THEN excluded.value < value ELSE excluded.at = at OR abs(excluded.at - ?9) < abs(at - ?9) END`)
@@ -131,13 +139,13 @@ func (w *writeTx) insertSamples(target string, at int64, list []sample) error {
 		return err
 	}
 	defer upsertDaily.Close()
-	const day = int64(24 * time.Hour)
-	noon := at/day*day + day/2
+	const nanosPerDay = int64(24 * time.Hour)
+	noon := at/nanosPerDay*nanosPerDay + nanosPerDay/2
 	for _, s := range list {
 		if _, err := insert.ExecContext(w.ctx, target, s.kind, s.library, s.segment, at, s.value); err != nil {
 			return err
 		}
-		if _, err := upsertDaily.ExecContext(w.ctx, target, s.kind, s.library, s.segment, at/day, at, s.value, s.keepMin, noon); err != nil {
+		if _, err := upsertDaily.ExecContext(w.ctx, target, s.kind, s.library, s.segment, at/nanosPerDay, at, s.value, s.keepMin, noon); err != nil {
 			return err
 		}
 	}
@@ -153,8 +161,10 @@ func (w *writeTx) expireSamples(target string, at int64) error {
 	return err
 }
 
-// These are the SQL queries for samples. Parameter ?1 is the target, ?2 is the metric's
-// kind, and further parameters depend on the selector; see [Ledger.selectedLines].
+// These are the SQL queries for samples. Parameter ?1 is the target and ?2 is the
+// metric's kind. The selector of a HISTORY query chooses among all samples of the metric,
+// those of one series, the largest of each series, and the last of each series before a
+// time. [Ledger.selectedLines] supplies the further parameters.
 var (
 	allSamplesQuery  = listQuery("target = ?1")
 	selectionQueries = map[mq.Selector]string{
@@ -210,17 +220,17 @@ func (l *Ledger) selectedLines(ctx context.Context, target string, selections []
 	return lines, nil
 }
 
-// sampleLines runs a sample query and formats the result as HISTORY rows.
+// sampleLines runs a sample query and formats the result as HISTORY rows, in the order of
+// historyColumns.
 func (l *Ledger) sampleLines(ctx context.Context, query string, args ...any) ([][]string, error) {
 	if l.readOnly && l.version < samplesSchemaVersion {
 		return nil, nil
 	}
 	scan := func(rows *sql.Rows) ([]string, error) {
 		var at, value int64
-		line := make([]string, len(historyColumns))
-		err := rows.Scan(&at, &line[1], &line[2], &line[3], &value)
-		line[0], line[4] = formatTime(fromNanos(at)), strconv.FormatInt(value, 10)
-		return line, err
+		var kind, library, segment string
+		err := rows.Scan(&at, &kind, &library, &segment, &value)
+		return []string{formatTime(fromNanos(at)), kind, library, segment, strconv.FormatInt(value, 10)}, err
 	}
 	return queryAll(ctx, l.db, scan, query, args...)
 }

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// deathSignal is the parent-death signal, which Linux sends to a plugin when the host
-// dies. Tests of the lifeline (see [child.prepare]) disable it.
+// deathSignal is the signal that Linux sends to a plugin when its parent, the host
+// process (mqhk), dies. Tests of the lifeline (see [child.prepare]) disable it.
 var deathSignal = syscall.SIGKILL
 
 // prepare sets up the plugin's command before it is started. The process gets its own
@@ -22,17 +22,17 @@ var deathSignal = syscall.SIGKILL
 //     descriptor, because the path may refer to another file by now. The descriptor stays
 //     open in the child so that a script's interpreter can reopen it.
 //
-// Executing a descriptor needs /proc. Without /proc, only the agent's own executable can
+// Executing a descriptor needs /proc. Without /proc, only the host's own executable can
 // be started, by its path.
 func (c *child) prepare(lifeline *os.File) error {
 	c.cmd.ExtraFiles = []*os.File{lifeline}
 	c.cmd.Env = append(c.cmd.Env, lifelineEnv("3"))
-	// The signal is tied to the starting thread, which [child.run] keeps alive. The
-	// lifeline is a second, independent way for a plugin to notice that the host has
-	// died.
+	// Linux sends the signal as soon as the thread that started the process ends, so
+	// [child.run] keeps that thread alive. The lifeline is a second, independent way for
+	// a plugin to notice that the host has died.
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: deathSignal}
 	if _, err := os.Stat("/proc/self/fd"); err != nil {
-		if !c.binary.shared {
+		if !c.binary.shared { // only the host's own executable is shared
 			return fmt.Errorf("running a verified plugin requires /proc: %w", err)
 		}
 		return c.binary.verifyPath()

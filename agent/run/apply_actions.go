@@ -18,6 +18,9 @@ import (
 // its dependencies have succeeded. Before it runs, an intent, which announces the action,
 // is written to the ledger. Its result consists of a state and the evidence, a text that
 // explains the state.
+//
+// A plugin may ask to plan again once its actions have run. Each plan and its actions
+// make up one round.
 
 // Timeouts for actions that do not specify one.
 const (
@@ -27,9 +30,16 @@ const (
 )
 
 // perform runs the actions of one round in dependency order. An action is skipped if one
-// of its dependencies did not succeed. Archive actions run first, so that the guard needs
-// only one new snapshot to see all their copies. Deletes follow in batches, and commands
-// run last.
+// of its dependencies did not succeed. There are three phases, which repeat until no
+// action makes progress:
+//
+//   - Archive actions run first, so that the deletion guard needs only one new snapshot
+//     of the target to see all their copies.
+//   - Deletes follow in batches.
+//   - Commands run last.
+//
+// Each phase takes the pending actions. It returns those that still have no result, and
+// whether it ran or skipped any.
 //
 // An error ends the round and skips the remaining actions. The error is a *StopError, or
 // comes from the context or the ledger.
@@ -40,8 +50,9 @@ func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
 		for _, phase := range []func(context.Context, []plugins.Action) ([]plugins.Action, bool, error){
 			a.performArchives, a.performDeletes, a.performOthers,
 		} {
-			remaining, ran, err := phase(ctx, pending)
-			if pending, progressed = remaining, progressed || ran; err != nil {
+			remaining, phaseProgressed, err := phase(ctx, pending)
+			pending, progressed = remaining, progressed || phaseProgressed
+			if err != nil {
 				a.skipRemaining(pending, err.Error())
 				return err
 			}
@@ -54,41 +65,50 @@ func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
 // performArchives runs the ready archive, mark-archived and alert actions, and returns
 // the actions that have not run.
 func (a *applier) performArchives(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
-	return a.performReady(ctx, pending, plugins.KindDelete, plugins.KindCommand, plugins.KindCustom)
+	return a.performReadyExcept(ctx, pending, plugins.KindDelete, plugins.KindCommand, plugins.KindCustom)
 }
 
 // performOthers runs all ready actions except deletes. It runs after the deletes because
 // confirming a command, such as recording media images, can take an hour while the disk
 // fills up.
 func (a *applier) performOthers(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
-	return a.performReady(ctx, pending, plugins.KindDelete)
+	return a.performReadyExcept(ctx, pending, plugins.KindDelete)
 }
 
-// performReady runs the ready actions in plan order, except those whose kind is in
-// deferred, and returns the actions that have not run. Segments that are files are
-// archived in parallel.
-func (a *applier) performReady(ctx context.Context, pending []plugins.Action, deferred ...plugins.Kind) (remaining []plugins.Action, progressed bool, err error) {
-	var parallel []plugins.Action // archives to run at the same time
-	waitingFrom := 0              // index in remaining of the first action that may wait for these archives
+// performReadyExcept runs the ready actions in plan order, except those of the deferred
+// kinds, and returns the actions that have not run. It skips the actions that have a
+// failed dependency.
+//
+// Archive actions for segments that are files are collected into batches of
+// maxParallelArchives. The actions of a batch run at the same time.
+func (a *applier) performReadyExcept(ctx context.Context, pending []plugins.Action, deferred ...plugins.Kind) (remaining []plugins.Action, progressed bool, err error) {
+	var batch []plugins.Action // archive actions that have been collected but have not run
+	// The actions in remaining[waitingFrom:] were set aside since the last batch ran, so
+	// they may be waiting for the current batch.
+	waitingFrom := 0
 	for i, action := range pending {
-		if ready, why := a.isReady(action); !ready || slices.Contains(deferred, action.Kind) {
-			if why == "" {
-				remaining = append(remaining, action)
-				continue
-			}
-			a.setResult(action, plugins.Skipped, why)
+		ready, skipReason := a.isReady(action)
+		if skipReason != "" {
+			a.setResult(action, plugins.Skipped, skipReason)
 			progressed = true
 			continue
 		}
+		if !ready || slices.Contains(deferred, action.Kind) {
+			remaining = append(remaining, action)
+			continue
+		}
 		if ctx.Err() != nil {
-			return slices.Concat(remaining, parallel, pending[i:]), progressed, context.Cause(ctx)
+			return slices.Concat(remaining, batch, pending[i:]), progressed, context.Cause(ctx)
 		}
 		progressed = true
 		if a.canRunInParallel(action) {
-			if parallel = append(parallel, action); len(parallel) < maxParallelArchives {
+			batch = append(batch, action)
+			if len(batch) < maxParallelArchives {
 				continue
 			}
-			if err, parallel = a.archiveParallel(ctx, parallel), nil; err == nil {
+			err = a.archiveParallel(ctx, batch)
+			batch = nil
+			if err == nil {
 				remaining, err = a.performDependents(ctx, remaining, waitingFrom)
 			}
 			waitingFrom = len(remaining)
@@ -96,16 +116,16 @@ func (a *applier) performReady(ctx context.Context, pending []plugins.Action, de
 			err = a.performOne(ctx, action)
 		}
 		if err != nil {
-			return slices.Concat(remaining, parallel, pending[i+1:]), progressed, err
+			return slices.Concat(remaining, batch, pending[i+1:]), progressed, err
 		}
 	}
-	return remaining, progressed, a.archiveParallel(ctx, parallel)
+	return remaining, progressed, a.archiveParallel(ctx, batch) // the last, incomplete batch
 }
 
-// performDependents runs the actions in remaining[waitingFrom:], other than deletes, that
-// were waiting for the archives just made, and returns the remaining ones. The oldest
-// extents are thus marked as archived, and their space can be reused, before newer ones
-// are copied.
+// performDependents is called after a batch of archive actions. It runs the actions in
+// remaining[waitingFrom:] that have now become ready, other than deletes, and returns
+// remaining without them. The oldest extents are thus marked as archived, and MQ can
+// reuse their space, before newer ones are copied.
 func (a *applier) performDependents(ctx context.Context, remaining []plugins.Action, waitingFrom int) ([]plugins.Action, error) {
 	waiting := remaining[:waitingFrom]
 	for i, action := range remaining[waitingFrom:] {
@@ -121,8 +141,8 @@ func (a *applier) performDependents(ctx context.Context, remaining []plugins.Act
 }
 
 // isReady reports whether all dependencies of an action have succeeded. If a dependency
-// ended without success, the action can never run, and why names that dependency.
-func (a *applier) isReady(action plugins.Action) (ready bool, why string) {
+// ended without success, the action can never run, and skipReason names that dependency.
+func (a *applier) isReady(action plugins.Action) (ready bool, skipReason string) {
 	ready = true
 	for _, id := range action.DependsOn {
 		switch result, hasResult := a.results[id]; {
@@ -143,6 +163,7 @@ func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
 		a.setResult(action, plugins.Done, "logged")
 		return nil
 	}
+	// An earlier run may have performed the same action without learning its outcome.
 	if why, ok := a.unresolved[idempotencyKey(action)]; ok {
 		a.setResult(action, plugins.Skipped, "not sent again: "+why)
 		return nil
@@ -157,7 +178,7 @@ func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
 	case plugins.KindCommand:
 		result = a.sendCommand(ctx, action)
 	case plugins.KindArchive:
-		if a.job.info().Migrates {
+		if a.job.info().Migrates { // z/OS moves a log to cheaper storage instead of copying it to a store
 			result, runErr = a.migrate(ctx, action)
 			break
 		}
@@ -171,7 +192,7 @@ func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
 		result = plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("this action is not supported on %s", a.job.target.Platform)}
 	}
 	result.Action = action.ID
-	a.guard.invalidate()
+	a.guard.invalidate() // the target may have changed, so the guard needs a new snapshot
 	a.setResult(action, result.State, result.Evidence)
 	return errors.Join(runErr, a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, []plugins.Result{result}))
 }
@@ -211,8 +232,8 @@ func (a *applier) setResult(action plugins.Action, state plugins.State, evidence
 	a.logResult(log, action, state, evidence)
 }
 
-// logResult records an action's result and logs it with the given function.
-func (a *applier) logResult(log func(string, ...any), action plugins.Action, state plugins.State, evidence string) {
+// setResultAndLog records an action's result and logs it with the given function.
+func (a *applier) logResult /*rename:logResult:setResultAndLog*/ (log func(string, ...any), action plugins.Action, state plugins.State, evidence string) {
 	a.results[action.ID] = plugins.Result{Action: action.ID, State: state, Evidence: evidence}
 	if i, ok := a.actionIndex[action.ID]; ok {
 		a.record.Actions[i].Outcome, a.record.Actions[i].Evidence = string(state), evidence

@@ -71,6 +71,8 @@ func TestLiftRestoreHolds(t *testing.T) {
 	}
 }
 
+// The fixture's restore places a hold. With a canceled context, liftRestoreHolds must
+// fail and leave the hold in place.
 func TestInterruptedRunLiftsNoHolds(t *testing.T) {
 	fixture, _, _ := newStoreOnlyFixture(t)
 	fixture.crashAndRestore()

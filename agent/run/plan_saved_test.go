@@ -202,7 +202,9 @@ func TestSavedPlanNeedsAllLeases(t *testing.T) {
 	}
 }
 
-// A saved plan has no later rounds, because their actions would not have been approved.
+// A plugin can ask to plan again after its actions have run, which starts another round.
+// For a saved plan this request is ignored, because the new actions would not have been
+// approved.
 func TestSavedPlanHasOneRound(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	fixture.advanceHours(20)

@@ -28,7 +28,7 @@ type fileBackend struct {
 func (fileBackend) CanRemove() bool { return true }
 
 // Write implements [Backend]. It writes a temporary file, syncs it, reads it back,
-// renames it and syncs the directory.
+// renames it and syncs the directory. It sets the encoding, sizes and digest in m.
 func (b fileBackend) Write(ctx context.Context, m *Manifest, opts WriteOptions, src io.Reader) error {
 	if b.frameSize > 0 {
 		m.Encoding, m.FrameBytes = Zstd, b.frameSize
@@ -100,8 +100,9 @@ func (b fileBackend) Stat(m Manifest) error {
 	return f.Close()
 }
 
-// RemoveStale removes the segment's other content files: a damaged copy that was
-// replaced, or content that a crash left without a manifest.
+// RemoveStale removes all content files of m's segment except the one that m describes.
+// Such files are a damaged copy that was replaced, or content that a crash left without a
+// manifest.
 func (b fileBackend) RemoveStale(m Manifest) error {
 	id := m.identity()
 	return removeSegmentFiles(b.files, queueManagerDir(m.QueueManager), id.stem(), m.contentPath(), id.manifestPath())
@@ -238,7 +239,7 @@ func NewVerifyingReader(src io.ReadCloser, m Manifest) io.ReadCloser {
 // verifyingReader compares content with its manifest as it is read.
 type verifyingReader struct {
 	src   io.Reader
-	raw   *fileReader // the file underlying src, if src decodes it as a stream; otherwise nil
+	raw   *fileReader // the file behind src, used to tell I/O errors from corrupt data; may be nil
 	want  Manifest
 	sum   countingHash
 	close func() error

@@ -73,8 +73,9 @@ func TestDirLockIsShared(t *testing.T) {
 	})
 }
 
-// The prepare function passed to acquire runs once per acquisition of the directory lock,
-// and all other goroutines wait until it has finished.
+// acquire takes a function, prepare, that must run before any goroutine uses the
+// directory. It runs once per acquisition of the directory lock, and all other goroutines
+// wait until it has finished.
 func TestPrepareRunsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		locks := newLockManager(newFakeLock().lock)

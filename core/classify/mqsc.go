@@ -88,9 +88,9 @@ func expandVerb(word string) string {
 	return match
 }
 
-// mqscClass returns the class of a parsed MQSC command. The classes [Never] (only for an
-// operator) and [Release] (lets MQ remove a log extent) must be checked before the
-// allowed changes.
+// mqscClass returns the class of a parsed MQSC command. The cases for the classes [Never]
+// (only for an operator) and [Release] (lets MQ remove a log extent) must come before the
+// lookup in mqscChanges, which ignores a command's parameters.
 func mqscClass(command mqsc.Command) (Class, error) {
 	verb, object := command.Verb, command.Object()
 	has := func(keyword string) bool { _, ok := command.Get(keyword); return ok }
@@ -98,9 +98,9 @@ func mqscClass(command mqsc.Command) (Class, error) {
 	switch {
 	case verb == "DISPLAY":
 		return Display, nil
-	case verb == "RECOVER", slices.Contains(mqscOperatorOnly, verbObject), hasValue(command, "TYPE", "ARCHLOG"), has("ARCHLOG"):
+	case verb == "RECOVER", slices.Contains(mqscOperatorOnly, verbObject), hasValue(command, "TYPE", "ARCHLOG"), has("ARCHLOG"): // TYPE(ARCHLOG) marks many extents as archived at once
 		return Never, nil
-	case (verbObject == "SUSPEND QMGR" || verbObject == "RESUME QMGR") && has("LOG"):
+	case (verbObject == "SUSPEND QMGR" || verbObject == "RESUME QMGR") && has("LOG"): // stops or resumes logging
 		return Never, nil
 	case verbObject == "SET LOG" && has("ARCHIVED"):
 		return Release, nil
@@ -110,6 +110,8 @@ func mqscClass(command mqsc.Command) (Class, error) {
 	if why, ok := mqscRefused[verbObject]; ok {
 		return Unknown, fmt.Errorf("%s: %s", verbObject, why)
 	}
+	// These attributes enable the recovery of a z/OS structure (RECOVER) and the media
+	// images of queues and other objects (IMGRCOVQ, IMGRCOVO).
 	for _, keyword := range []string{"RECOVER", "IMGRCOVQ", "IMGRCOVO"} {
 		if hasValue(command, keyword, "NO") {
 			return Unknown, fmt.Errorf("%s %s(NO) disables recovery", verbObject, keyword)

@@ -9,11 +9,14 @@ import (
 )
 
 // The tests in this file describe a log with one letter per segment, oldest first: s is
-// saved and c is current (see chain in decide_test.go). Segment 1 is named "1" and has
-// the fingerprint "f1".
+// saved and c is current (see chain in decide_test.go). Segments are numbered from 0.
+// Segment 1 is named "1" and has the fingerprint "f1". A fingerprint summarizes a
+// segment's attributes; a deletion is refused if it has changed since the plan.
 //
 // In TestGuard, the media recovery point is in segment 2, the restart point in segment 4,
-// and segment 5 is being written.
+// and segment 5 is being written. The conservative strategy keeps segments 2 to 5.
+// Fast-startup keeps 4 and 5, and aggressive keeps only 5; both may delete a needed
+// segment once it has been archived in a store.
 func TestGuard(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
 	fast := RetentionRule{Strategy: FastStartup}
@@ -22,9 +25,9 @@ func TestGuard(t *testing.T) {
 		name        string
 		rules       []RetentionRule
 		change      func(*Inventory)
-		segment     string
-		fingerprint string
-		refused     string // part of the error message; empty if deletion is allowed
+		segment     string // the segment to delete
+		fingerprint string // its fingerprint according to the plan
+		wantRefusal string // part of the error message; empty if deletion is allowed
 	}{
 		{"the segment is not needed", []RetentionRule{conservative}, nil, "1", "f1", ""},
 		{"the segment is needed", []RetentionRule{conservative}, nil, "2", "f2", "conservative: needed by the media point"},
@@ -63,7 +66,7 @@ func TestGuard(t *testing.T) {
 				test.change(&inv)
 			}
 			err := Allow([]Inventory{inv}, test.rules, SegmentID{"QM", "LIB", test.segment}, test.fingerprint)
-			if test.refused == "" {
+			if test.wantRefusal == "" {
 				if err != nil {
 					t.Error(err)
 				}
@@ -73,8 +76,8 @@ func TestGuard(t *testing.T) {
 			if !errors.As(err, &refusal) {
 				t.Fatalf("got %v, want a refusal", err)
 			}
-			if refusal.Segment.Name != test.segment || !strings.Contains(err.Error(), test.refused) || !strings.HasPrefix(err.Error(), "cannot delete LIB/"+test.segment+": ") {
-				t.Errorf("Allow = %v, want a refusal that contains %q", err, test.refused)
+			if refusal.Segment.Name != test.segment || !strings.Contains(err.Error(), test.wantRefusal) || !strings.HasPrefix(err.Error(), "cannot delete LIB/"+test.segment+": ") {
+				t.Errorf("Allow = %v, want a refusal that contains %q", err, test.wantRefusal)
 			}
 		})
 	}

@@ -7,9 +7,14 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// The tests in this file describe a log with one letter per segment, oldest first: s
-// saved, o online (not saved), p partial, a absent, c current. Segment 0 covers positions
-// 10 to 19, segment 1 covers 20 to 29, and so on. See chain in decide_test.go.
+// This file tests the wording of verdicts and findings. The tests describe a log with one
+// letter per segment, oldest first: s saved, o online (not saved), p partial, a absent, c
+// current. Segment 0 is named LIB/0 and covers positions 10 to 19, segment 1 covers 20 to
+// 29, and so on. See chain in decide_test.go.
+//
+// A RequiredRange is the log from a recovery point on. From is the point's position, Name
+// is the name of its segment, Entry is its time, and Source is the MQ message, status
+// attribute or operator's note that reported it.
 //
 // TestVerdictReasons checks that a verdict names every recovery point that keeps the
 // segment.
@@ -54,7 +59,7 @@ func TestReasonNamesOldestRange(t *testing.T) {
 // whatever the order of the required ranges. It does not name holds.
 func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 	media := RequiredRange{Kind: Media, From: 15, Name: "0", Entry: "2026-05-02 00:10:00", Source: "AMQ7462"}
-	published := RequiredRange{Kind: Published, From: 15, Source: "AMQJRNINF"}
+	published := RequiredRange{Kind: Published, From: 15, Source: "AMQJRNINF"} // the older of the restart and media recovery points
 	mediaBeforeLog := RequiredRange{Kind: Media, From: 1, Entry: "2026-05-01 00:10:00", Source: "AMQ7462"}
 	restart, hold := RequiredRange{Kind: Restart, From: 35, Source: "AMQ7460"}, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"}
 	lostText := "LIB/1 is needed by the media recovery point 0 at 2026-05-02 00:10:00 (AMQ7462), but neither on the system nor in a store"
@@ -95,7 +100,7 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 	restart := RequiredRange{Kind: Restart, From: 35, Name: "2", Source: "RECLOG"}
 	media := RequiredRange{Kind: Media, From: 15, Name: "0", Source: "MEDIALOG"}
 	backup := RequiredRange{Kind: DataBackup, From: 15, Name: "0", Source: "note 17"}
-	replay := RequiredRange{Kind: Replay, From: 25, Name: "1", Source: "note 18"}
+	replay := RequiredRange{Kind: Replay, From: 25, Name: "1", Source: "note 18"} // not yet replayed by a backup queue manager
 	tests := []struct {
 		name     string
 		chain    string
@@ -104,9 +109,9 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 		copied   []int // indexes of the segments that have a copy in a store
 		want     string
 	}{
-		{"the restart range is only in the store", "ssasc", []RequiredRange{media, restart}, FastStartup, []int{2},
+		{"a segment that a restart needs is only in the store", "ssasc", []RequiredRange{media, restart}, FastStartup, []int{2},
 			"LIB/2 is needed by the restart point 2 (RECLOG), but only in a store, although fast-startup guarantees recovery without a restore: the next start of the queue manager would fail"},
-		{"conservative guarantees both", "ssasc", []RequiredRange{media, restart}, Conservative, []int{2},
+		{"the same segment under conservative, which also guarantees media recovery", "ssasc", []RequiredRange{media, restart}, Conservative, []int{2},
 			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG), but only in a store, although conservative guarantees recovery without a restore: the next start of the queue manager would fail, and media recovery would fail"},
 		{"only media recovery reads the segment", "sassc", []RequiredRange{media, restart}, Conservative, []int{1},
 			"LIB/1 is needed by the media recovery point 0 (MEDIALOG), but only in a store, although conservative guarantees recovery without a restore: media recovery would fail"},
@@ -151,12 +156,12 @@ func TestExtentFindingCodes(t *testing.T) {
 
 // Segments 0 and 3 were never saved, so they are kept. Segments are deleted oldest first,
 // so the saved segments 1, 2 and 4 must name segment 0 as the one that blocks them.
-// Segment 3 (i == 2 in the loop) has its own reason.
 func TestBlockedVerdictNamesOldestUnsavedSegment(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ossosc"), Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 5)}}
-	for i, v := range Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts[1:5] {
-		if want := "blocked by LIB/0: segments are deleted oldest first"; i != 2 && v.Why != want {
-			t.Errorf("reason for segment %d = %q, want %q", i+1, v.Why, want)
+	verdicts := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts
+	for _, i := range []int{1, 2, 4} {
+		if want := "blocked by LIB/0: segments are deleted oldest first"; verdicts[i].Why != want {
+			t.Errorf("reason for segment %d = %q, want %q", i, verdicts[i].Why, want)
 		}
 	}
 }

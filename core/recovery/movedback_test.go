@@ -3,8 +3,7 @@ package recovery
 import "testing"
 
 // MovedBack must detect a recovery point that is in an older segment than it was in an
-// earlier inventory. The first argument of restart and media is the name of the point's
-// segment.
+// earlier inventory.
 func TestMovedBack(t *testing.T) {
 	// Each character of names is the name of one segment, oldest first.
 	newInventory := func(names string, required ...RequiredRange) Inventory {
@@ -14,12 +13,17 @@ func TestMovedBack(t *testing.T) {
 		}
 		return inv
 	}
-	restart := func(name, source string) RequiredRange {
-		return RequiredRange{Kind: Restart, Name: name, Source: source}
+	// In these helpers, segment is the name of the segment that contains the point. The
+	// first word of source is the MQ message or attribute that reported the point.
+	// entryTime is the time of the point's log entry.
+	restart := func(segment, source string) RequiredRange {
+		return RequiredRange{Kind: Restart, Name: segment, Source: source}
 	}
-	media := func(name string) RequiredRange { return RequiredRange{Kind: Media, Name: name, Source: "AMQ7462 2026"} }
-	mediaAt := func(name, entry string) RequiredRange {
-		return RequiredRange{Kind: Media, Name: name, Entry: entry, Source: "AMQ7462 2026"}
+	media := func(segment string) RequiredRange {
+		return RequiredRange{Kind: Media, Name: segment, Source: "AMQ7462 2026"}
+	}
+	mediaAt := func(segment, entryTime string) RequiredRange {
+		return RequiredRange{Kind: Media, Name: segment, Entry: entryTime, Source: "AMQ7462 2026"}
 	}
 	tests := []struct {
 		name           string
@@ -35,8 +39,8 @@ func TestMovedBack(t *testing.T) {
 		{"forward in log order, although the name is lower", newInventory("890", media("9")), newInventory("890", media("0")), false},
 		{"back in log order, although the name is higher", newInventory("890", media("0")), newInventory("890", media("9")), true},
 		{"both segments are deleted", newInventory("12", media("1")), newInventory("34", media("2")), false},
-		{"the same entry is located in an older segment", newInventory("123", mediaAt("3", "12.30.00.100")), newInventory("123", mediaAt("2", "12.30.00.100")), false},
-		{"an older entry is in an older segment", newInventory("123", mediaAt("3", "12.30.00.100")), newInventory("123", mediaAt("2", "12.30.00.099")), true},
+		{"the segment is older, but the entry time is unchanged", newInventory("123", mediaAt("3", "12.30.00.100")), newInventory("123", mediaAt("2", "12.30.00.100")), false},
+		{"both the segment and the entry time are older", newInventory("123", mediaAt("3", "12.30.00.100")), newInventory("123", mediaAt("2", "12.30.00.099")), true},
 		{"points of different kinds are not compared", newInventory("123", media("3")), newInventory("123", restart("1", "AMQ7460")), false},
 		{"points from different sources are not compared", newInventory("123", restart("3", "AMQ7460 x")), newInventory("123", restart("1", "RECLOG x")), false},
 		{"points from the same source are compared", newInventory("123", restart("3", "RECLOG x")), newInventory("123", restart("1", "RECLOG y")), true},

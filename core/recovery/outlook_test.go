@@ -4,64 +4,82 @@ import (
 	"testing"
 )
 
-// The outlook says whether each recovery could start after the deletions. Each case gives
-// the expected Outlook: restart, media recovery, and restart with a damaged object. The
-// helpers ready, restore and impossible build these from the number of segments on the
-// system, in a store and missing, and from the names of the first and last segment to
-// restore. The published point is the older of the restart and media recovery points; see
-// [Published].
+// The tests in this file describe a log with one letter per segment, oldest first, and
+// number the segments from 0 (see chain in decide_test.go):
+//
+//	s saved    c current (being written)    a absent    f freed (its content is gone)
+//	p partial  e empty                      r kept for reuse
+
+// An Outlook says whether a recovery could start once the planned deletions are done. It
+// has one Recovery each for a restart, for media recovery, and for a restart with a
+// damaged object, which reads the segments of both. The cases list them in that order.
+//
+// A recovery reads all segments from its recovery point to the current one. In the first
+// case, a restart thus reads two segments (4 and 5), and media recovery reads four.
+//
+// A Published point is the older of the restart and media recovery points, without
+// saying which of them it is. IBM i reports such a point.
 func TestOutlook(t *testing.T) {
+	const unknown = -1
 	conservative := RetentionRule{Strategy: Conservative}
 	fast := RetentionRule{Strategy: FastStartup}
 	aggressive := RetentionRule{Strategy: Aggressive}
+	// ready is a recovery that reads n segments, all of which are on the system.
 	ready := func(n int) Recovery { return Recovery{Readiness: Immediate, Total: n, OnSystem: n} }
+	// restore is a recovery for which inStore segments, named first to last, must be
+	// restored from a store.
 	restore := func(onSystem, inStore int, first, last string) Recovery {
-		return Recovery{RestoreFirst, onSystem + inStore, onSystem, inStore, 0, first, last}
+		return Recovery{
+			Readiness: RestoreFirst, Total: onSystem + inStore,
+			OnSystem: onSystem, InStore: inStore, First: first, Last: last,
+		}
 	}
+	// impossible is like restore, but some segments exist nowhere.
 	impossible := func(onSystem, inStore, missing int, first, last string) Recovery {
-		return Recovery{Impossible, onSystem + inStore + missing, onSystem, inStore, missing, first, last}
+		return Recovery{
+			Readiness: Impossible, Total: onSystem + inStore + missing,
+			OnSystem: onSystem, InStore: inStore, Missing: missing, First: first, Last: last,
+		}
 	}
 	tests := []struct {
-		name string
-		// one state letter per segment, such as s for saved and c for current; see chain
-		// in decide_test.go
+		name           string
 		chain          string
-		restart, media int // index of the recovery point's segment; -1 if unknown
+		restart, media int // number of the segment with the recovery point, or unknown
 		rule           RetentionRule
 		change         func(*Inventory)
 		want           Outlook
 	}{
 		{"conservative", "sssssc", 4, 2, conservative, nil, Outlook{ready(2), ready(4), ready(4)}},
-		{"conservative, restart is the older", "sssssc", 2, 4, conservative, nil, Outlook{ready(4), ready(2), ready(4)}},
+		{"conservative, the restart point is older than the media recovery point", "sssssc", 2, 4, conservative, nil, Outlook{ready(4), ready(2), ready(4)}},
 		{"fast-startup", "sssssc", 4, 2, fast, nil, Outlook{ready(2), restore(2, 2, "2", "3"), restore(2, 2, "2", "3")}},
-		{"fast-startup, in the store already", "sssssc", 4, 2, fast, withCopies(2, 3), Outlook{ready(2), restore(2, 2, "2", "3"), restore(2, 2, "2", "3")}},
+		{"fast-startup, segments 2 and 3 are already in the store", "sssssc", 4, 2, fast, withCopies(2, 3), Outlook{ready(2), restore(2, 2, "2", "3"), restore(2, 2, "2", "3")}},
 		{"fast-startup, both points in one segment", "sssssc", 4, 4, fast, nil, Outlook{ready(2), ready(2), ready(2)}},
 		{"aggressive", "sssssc", 4, 2, aggressive, nil, Outlook{restore(1, 1, "4", "4"), restore(1, 3, "2", "4"), restore(1, 3, "2", "4")}},
 		{"aggressive, points in the current segment", "ssc", 2, 2, aggressive, nil, Outlook{ready(1), ready(1), ready(1)}},
-		{"only the published point is known", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
-		{"two published points", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 2), rangeAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
-		{"two published points, reversed", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 1), rangeAt(Published, 2)), Outlook{ready(3), ready(3), ready(3)}},
-		{"two units of work", "sssc", 3, 3, conservative, withRanges(rangeAt(UnitOfWork, 1), rangeAt(UnitOfWork, 2)), Outlook{ready(3), ready(1), ready(3)}},
-		{"the restart point and the published point are known", "sssc", 2, -1, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(2), ready(3), ready(3)}},
-		{"a unit of work is read by a restart", "sssc", 3, 2, conservative, withRanges(rangeAt(UnitOfWork, 1)), Outlook{ready(3), ready(2), ready(3)}},
-		{"no recovery point is known", "sssc", -1, -1, conservative, nil, Outlook{}},
-		{"only the restart point is known", "sssc", 2, -1, conservative, nil, Outlook{Restart: ready(2)}},
-		{"only the media recovery point is known", "sssc", -1, 2, conservative, nil, Outlook{Media: ready(2)}},
+		{"only the published point is known", "sssc", unknown, unknown, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
+		{"two published points", "sssc", unknown, unknown, conservative, withRanges(rangeAt(Published, 2), rangeAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
+		{"two published points, reversed", "sssc", unknown, unknown, conservative, withRanges(rangeAt(Published, 1), rangeAt(Published, 2)), Outlook{ready(3), ready(3), ready(3)}},
+		{"a restart reads from the older of two open units of work", "sssc", 3, 3, conservative, withRanges(rangeAt(UnitOfWork, 1), rangeAt(UnitOfWork, 2)), Outlook{ready(3), ready(1), ready(3)}},
+		{"the restart point and the published point are known", "sssc", 2, unknown, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(2), ready(3), ready(3)}},
+		{"a restart reads from an open unit of work that is older than both points", "sssc", 3, 2, conservative, withRanges(rangeAt(UnitOfWork, 1)), Outlook{ready(3), ready(2), ready(3)}},
+		{"no recovery point is known", "sssc", unknown, unknown, conservative, nil, Outlook{}},
+		{"only the restart point is known", "sssc", 2, unknown, conservative, nil, Outlook{Restart: ready(2)}},
+		{"only the media recovery point is known", "sssc", unknown, 2, conservative, nil, Outlook{Media: ready(2)}},
 		{"a needed segment is lost", "sasc", 3, 1, conservative, nil, Outlook{ready(1), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
 		{"one needed segment is lost and one is in the store", "aasc", 3, 0, fast, withCopies(0), Outlook{ready(1), impossible(2, 1, 1, "0", "0"), impossible(2, 1, 1, "0", "0")}},
 		{"a needed segment is freed but has a copy", "sfsc", 2, 1, fast, withCopies(1), Outlook{ready(2), restore(2, 1, "1", "1"), restore(2, 1, "1", "1")}},
 		{"a needed segment is partial and has no copy", "spsc", 2, 1, fast, nil, Outlook{ready(2), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
-		{"point older than all segments", "ssc", 2, 2, conservative, withRanges(RequiredRange{Kind: Media, From: 1}), Outlook{ready(1), impossible(3, 0, 1, "", ""), impossible(3, 0, 1, "", "")}},
+		{"a media recovery point is older than all segments", "ssc", 2, 2, conservative, withRanges(RequiredRange{Kind: Media, From: 1}), Outlook{ready(1), impossible(3, 0, 1, "", ""), impossible(3, 0, 1, "", "")}},
 		{"empty and reusable segments are not read", "sercsr", 0, 0, conservative, func(inv *Inventory) { inv.Segments[4].State = Empty }, Outlook{ready(2), ready(2), ready(2)}},
 		{"a hold is not a recovery", "sssc", 3, 3, conservative, withRanges(rangeAt(Hold, 0)), Outlook{ready(1), ready(1), ready(1)}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain)}
-			if test.restart >= 0 {
+			if test.restart != unknown {
 				inv.Required = append(inv.Required, rangeAt(Restart, test.restart))
 			}
-			if test.media >= 0 {
+			if test.media != unknown {
 				inv.Required = append(inv.Required, rangeAt(Media, test.media))
 			}
 			if test.change != nil {

@@ -14,18 +14,20 @@ import (
 const title = "# mqhk transcript\n"
 
 // WriteTo writes the transcript in canonical form, which [Parse] reads back unchanged.
-// Every response is written inline, as text if that is lossless and otherwise as BASE64.
+// Every response is written into the transcript itself, never to a separate file: as text
+// if that is lossless, and otherwise as BASE64.
 //
 // WriteTo writes nothing and returns an error if a query cannot be represented in a
-// header line (for example, it contains " # "), or if Parse would reject a block of agent
-// state (see [checkAgentBlocks]).
-func (t *Transcript) WriteTo(w io.Writer) (int64, error) {
-	if _, problem := checkAgentBlocks(t.entries, declaredNames(t.entries)); problem != "" {
+// header line, for example because it contains " # ", which starts a comment. It also
+// fails if Parse would reject a block of agent state, such as holds or notes (see
+// [checkAgentBlocks]).
+func (table *Transcript) WriteTo(w io.Writer) (int64, error) {
+	if _, problem := checkAgentBlocks(table.entries, declaredNames(table.entries)); problem != "" {
 		return 0, fmt.Errorf("writing transcript: %s", escapeControls(problem))
 	}
 	var out bytes.Buffer
 	out.WriteString(title)
-	for _, e := range t.entries {
+	for _, e := range table.entries {
 		if err := writeEntry(&out, e); err != nil {
 			return 0, fmt.Errorf("writing transcript: %w", err)
 		}
@@ -33,6 +35,8 @@ func (t *Transcript) WriteTo(w io.Writer) (int64, error) {
 	return out.WriteTo(w)
 }
 
+// writeEntry writes a header line, such as ">>> QMGR QM1 multiplatforms". If the entry is
+// a block, that is, a query with its response, the response follows as the body.
 func writeEntry(out *bytes.Buffer, e entry) error {
 	line, body := headerLine(e), []byte(nil)
 	if b, ok := e.(*block); ok {
@@ -50,15 +54,16 @@ func writeEntry(out *bytes.Buffer, e entry) error {
 	return nil
 }
 
-// headerLine formats an entry's header without the prefix.
+// headerLine formats an entry's header without the prefix ">>>". docs/transcript.md
+// describes the forms.
 func headerLine(e entry) string {
 	switch e := e.(type) {
 	case *clock:
-		return strings.Join(strings.Fields("CLOCK "+e.manager+" "+e.t.Format(time.RFC3339Nano)), " ")
+		return strings.Join(strings.Fields("CLOCK "+e.manager+" "+e.t.Format(time.RFC3339Nano)), " ") // e.manager may be empty
 	case *target:
 		word := "QMGR"
 		if e.group {
-			word = "QSG"
+			word = "QSG" // queue-sharing group
 		}
 		return fmt.Sprintf("%s %s %s", word, e.name, e.platform)
 	case *zone:
@@ -75,7 +80,7 @@ func headerLine(e entry) string {
 			line = "ERROR " + line
 		}
 		switch {
-		case strings.HasPrefix(e.text, "#"): // a blank before it would start a comment
+		case strings.HasPrefix(e.text, "#"): // " #" would start a comment
 			line += ":" + e.text
 		case e.text != "":
 			line += ": " + e.text

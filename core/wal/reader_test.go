@@ -11,8 +11,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// The helper newLog(t, size, grow, opts) is in writer_test.go; segmentLayout(n, size,
-// grow) and readLog are in log_test.go.
+// The helpers newLog, segmentLayout and readLog are in writer_test.go and log_test.go.
 
 // A Reader reads a file in chunks of chunkSize bytes, and reserves headroom bytes before
 // each chunk for a record that began in the previous chunk. Records of all lengths must
@@ -20,16 +19,17 @@ import (
 // than two chunks.
 func TestRecordsAcrossChunks(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	d, w := newLog(t, 0, 1<<20, Options{})
+	const preallocated, growBy = 0, 1 << 20
+	d, w := newLog(t, preallocated, growBy, Options{})
 	var want []entry
-	for i, n := range []int{chunkSize - 3*recordHeaderSize, 100, headroom, 2 * headroom, 5, chunkSize - 40, 3 * chunkSize, 0, 17, headroom + 1, chunkSize} {
-		payload := bytes.Repeat([]byte{byte(i), 0, 255}, n/3+1)[:n]
+	for i, length := range []int{chunkSize - 3*recordHeaderSize, 100, headroom, 2 * headroom, 5, chunkSize - 40, 3 * chunkSize, 0, 17, headroom + 1, chunkSize} {
+		payload := bytes.Repeat([]byte{byte(i), 0, 255}, length/3+1)[:length]
 		at, err := w.Append(payload)
 		must(t, err)
 		want = append(want, entry{at, payload})
 	}
 	must(t, w.Close())
-	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
+	segments := onlyFirstSegment()
 	got, _, err := readLog(d, segments, ReadOptions{})
 	must(t, err)
 	if !equalEntries(got, want) {
@@ -45,17 +45,23 @@ func TestRecordsAcrossChunks(t *testing.T) {
 	}
 }
 
+// onlyFirstSegment returns the segment list of a log that newLog has just created.
+func onlyFirstSegment() []Segment {
+	return []Segment{{Name: segmentLayout(0, 0, 0).Name, Start: First}}
+}
+
 // Closing a reader in the middle of a segment leaks no goroutine, and Seek makes the
 // reader usable again.
 func TestReaderClosesInTheMiddle(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	d, w := newLog(t, 4<<20, 0, Options{})
+	const preallocated, growBy = 4 << 20, 0
+	d, w := newLog(t, preallocated, growBy, Options{})
 	for range 10000 {
 		_, err := w.Append(make([]byte, 300))
 		must(t, err)
 	}
 	must(t, w.Close())
-	r, err := NewReader(FileOpener(d), []Segment{{segmentLayout(0, 0, 0).Name, First}}, ReadOptions{})
+	r, err := NewReader(FileOpener(d), onlyFirstSegment(), ReadOptions{})
 	must(t, err)
 	for range 5000 {
 		_, err := r.Next()
@@ -71,8 +77,9 @@ func TestReaderClosesInTheMiddle(t *testing.T) {
 	must(t, r.Close())
 }
 
-// A read error must not be mistaken for the end of the log. The test fails each read in
-// turn; reading this log takes at least eight reads.
+// A read error must not be mistaken for the end of the log. In each pass, the disk fails
+// from read number n on. Reading this log takes at least eight reads, so the last pass
+// may succeed.
 func TestReadErrorIsDamage(t *testing.T) {
 	d := crashtest.New()
 	segments := writeThreeSegments(t, d, 1<<20)
@@ -93,7 +100,7 @@ func TestReaderRejectsInvalidList(t *testing.T) {
 	d := crashtest.New()
 	for _, segments := range [][]Segment{
 		nil,                    // no segments
-		{{"a", 0}, {"b", 64}},  // only the last start may be unknown
+		{{"a", 0}, {"b", 64}},  // a start position of 0 (unknown) is allowed only in the last segment
 		{{"a", 64}, {"b", 32}}, // the starts decrease
 		{{"a", 17}},            // the start is not a multiple of Align
 	} {
@@ -103,6 +110,8 @@ func TestReaderRejectsInvalidList(t *testing.T) {
 	}
 }
 
+// Inspect reads the start position from a segment's header. A file that was prepared but
+// not yet used has start position 0.
 func TestInspectReturnsSegmentStart(t *testing.T) {
 	d := crashtest.New()
 	segments := writeThreeSegments(t, d, 8192)
@@ -124,14 +133,15 @@ func TestInspectReturnsSegmentStart(t *testing.T) {
 	}
 }
 
-func TestScanAllocatesNothing(t *testing.T) {
-	d, w := newLog(t, 8<<20, 0, Options{})
+func TestNextAllocatesNothing(t *testing.T) {
+	const preallocated, growBy = 8 << 20, 0
+	d, w := newLog(t, preallocated, growBy, Options{})
 	for range 20000 {
 		_, err := w.Append(make([]byte, 300))
 		must(t, err)
 	}
 	must(t, w.Close())
-	r, err := NewReader(FileOpener(d), []Segment{{segmentLayout(0, 0, 0).Name, First}}, ReadOptions{})
+	r, err := NewReader(FileOpener(d), onlyFirstSegment(), ReadOptions{})
 	must(t, err)
 	defer r.Close()
 	if allocs := testing.AllocsPerRun(15000, func() {

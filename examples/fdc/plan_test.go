@@ -15,11 +15,13 @@ import (
 	"github.com/mqhk/mqhk/plugins/plugintest"
 )
 
-// newMQDir creates an MQ data directory with queue manager QM1 and returns its path.
+// newMQDir creates an MQ data directory with queue manager QM1 and returns its path. The
+// directory has failure reports (.FDC), traces (.TRC), error logs, a dated copy of an
+// error log, and a log extent.
 func newMQDir(t *testing.T) string {
 	t.Helper()
 	root := t.TempDir()
-	for dir, files := range map[string]map[string]int{ // age in days
+	for dir, files := range map[string]map[string]int{ // directory, file name, age in days
 		"errors":           {"AMQ100.0.FDC": 90, "AMQ101.0.FDC": 60, "AMQ102.0.FDC": 5, "AMQ103.0.FDC.for-ibm": 90, "AMQERR01.LOG": 90, "AMQERR02.LOG": 90, "AMQERR01.LOG.20260201": 90},
 		"trace":            {"AMQ100.0.TRC": 45, "AMQ100.1.TRC": 45, "AMQ200.0.TRC": 1},
 		"qmgrs/QM1/errors": {"AMQERR01.LOG": 90, "AMQERR01.json": 90, "AMQ7.0.FDC": 31},
@@ -78,7 +80,7 @@ func TestPlanAndPerform(t *testing.T) {
 		settings map[string]any
 		removed  []string
 	}{
-		{"default settings remove nothing", nil, nil}, // the default keeps ten, and there are fewer
+		{"default settings remove nothing", nil, nil}, // by default the newest ten files of each kind are kept
 		{"the newest file of each kind is kept", map[string]any{settingKeepNewest: int64(1)},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQ101.0.FDC", "trace/AMQ100.0.TRC", "trace/AMQ100.1.TRC"}},
 		{"all old failure reports are removed", map[string]any{settingKeepNewest: int64(0), settingKinds: []string{kindReport}},

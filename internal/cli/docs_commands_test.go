@@ -33,13 +33,15 @@ var (
 func TestSimulatorPage(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	newPageRunner(t, "simulator.md").runAll(20)
+	const minCommands = 20
+	newPageRunner(t, "simulator.md").runAll(minCommands)
 }
 
 func TestApplyPage(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	newPageRunner(t, "apply.md").runAll(20)
+	const minCommands = 20
+	newPageRunner(t, "apply.md").runAll(minCommands)
 }
 
 // pageRunner runs the commands of a documentation page in an empty directory.
@@ -65,6 +67,7 @@ func newPageRunner(t *testing.T, name string) *pageRunner {
 		t.Fatal(err)
 	}
 	runner := &pageRunner{t: t, page: string(page), binDir: t.TempDir(), dir: t.TempDir(), rewrite: func(line string) string { return line }}
+	// The test binary acts as mqhk if envRunAsMqhk is set.
 	self, err := filepath.Abs(os.Args[0])
 	if err == nil {
 		err = os.Symlink(self, filepath.Join(runner.binDir, "mqhk"))
@@ -80,18 +83,20 @@ func newPageRunner(t *testing.T, name string) *pageRunner {
 func (r *pageRunner) runAll(minCommands int) {
 	r.t.Helper()
 	for _, file := range fileBlock.FindAllStringSubmatch(r.page, -1) {
-		path := filepath.Join(r.dir, filepath.FromSlash(file[1]))
+		name, content := file[1], file[2]
+		path := filepath.Join(r.dir, filepath.FromSlash(name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			r.t.Fatal(err)
 		}
-		if err := os.WriteFile(path, []byte(r.rewrite(file[2])), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(r.rewrite(content)), 0o600); err != nil {
 			r.t.Fatal(err)
 		}
 	}
 	count := 0
 	for _, block := range commandBlock.FindAllStringSubmatch(r.page, -1) {
-		for line := range strings.Lines(block[2]) {
-			if block[1] == "cron" {
+		language, commands := block[1], block[2]
+		for line := range strings.Lines(commands) {
+			if language == "cron" {
 				line = cronPrefix.ReplaceAllString(line, "")
 			}
 			count++
@@ -165,7 +170,8 @@ func TestMultiplatformsPage(t *testing.T) {
 		"mqhk archive restore QM1 --for media":   func() { checkExtents("QM1", absent, "108", "111") },
 		"sh qm1.sh":                              func() { checkExtents("QM1", present, "108") },
 	}
-	runner.runAll(25)
+	const minCommands = 25
+	runner.runAll(minCommands)
 	if _, err := os.Stat(filepath.Join(runner.dir, "mqhk-QM1.mqt")); err != nil {
 		t.Error(err)
 	}

@@ -112,8 +112,9 @@ func TestFallbackMemberTakesLargeImage(t *testing.T) {
 	g := newGroup()
 	dedicated, large := &g.Members[2], &g.Structures[0]
 	dedicated.Log.ToOffload = zos.KnownNumber(2)
+	// Make the structure's last image 1 MB larger than the member's free log space.
 	large.Backup.SizeMB = zos.KnownNumber(activeLogSpace(dedicated).free/megabyte + 1)
-	large.SizeUsed = zos.KnownNumber(50)
+	large.SizeUsed = zos.KnownNumber(50) // percent
 	pl := plannerFor(t, &g, withBackupMember(map[string]any{"stand_in": []string{"QMA2"}}))
 	for _, plan := range pl.buildSchedule().structures {
 		if isLarge := plan.structure.Name == large.Name; plan.disposition != backUp || isLarge != (plan.member == "QMA2") {
@@ -122,9 +123,9 @@ func TestFallbackMemberTakesLargeImage(t *testing.T) {
 	}
 }
 
-// A structure that is half full gets the warning that its image may not fit only if much
-// log was written since its last backup. If little was logged, the new messages must be
-// nonpersistent, and an image excludes those.
+// A structure that is half full gets the warning that its backup image may not fit in the
+// active logs only if much log was written since its last backup. If little was logged,
+// the new messages must be nonpersistent, and an image excludes those.
 func TestImageMayNotFitAfterBacklog(t *testing.T) {
 	g := zostest.Group(zostest.Size{Archives: 8, LogSize: 512 << 10, Traffic: 400 << 10})
 	g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(8<<20), zos.KnownNumber(50)
@@ -132,6 +133,7 @@ func TestImageMayNotFitAfterBacklog(t *testing.T) {
 	if found := pl.backlogFindings(pl.buildSchedule()); found != nil {
 		t.Errorf("unexpected warning although little was logged since the backup: %v", found)
 	}
+	// Date the backup back by six archive logs.
 	s := moveBackupToArchive(&g)
 	pl = plannerFor(t, &g, withBackupMember(nil))
 	if found := pl.backlogFindings(pl.buildSchedule()); len(found) == 0 || !strings.Contains(fmt.Sprint(found), s.Name) {

@@ -19,8 +19,12 @@ type dirEntry struct {
 	name, owner, group, mode string // empty if unknown
 }
 
-// parseListing parses a LOGDIR response, whose lines are "name size [mtime owner mode]"
-// with a dash for an unknown value. Unlike a plan, it tolerates malformed lines.
+// parseListing parses a LOGDIR response. Its lines are "name size [mtime owner:group
+// mode]", with a dash for an unknown value; the name may be quoted. For example:
+//
+//	S0000100.LOG 16785408 2026-05-27T20:00:00Z mqm:mqm -rw-rw----
+//
+// Unlike the parser that is used for planning, it tolerates malformed lines.
 func parseListing(body []byte) []dirEntry {
 	var files []dirEntry
 	for line := range strings.Lines(string(body)) {
@@ -31,9 +35,11 @@ func parseListing(body []byte) []dirEntry {
 			rest = line[len(quoted):]
 		}
 		f := dirEntry{name: name}
-		if fields := strings.Fields(rest); len(fields) == 4 && fields[2] != "-" && fields[3] != "-" {
-			f.owner, f.group, _ = strings.Cut(fields[2], ":")
-			f.mode = fields[3]
+		if fields := strings.Fields(rest); len(fields) == 4 {
+			if owner, mode := fields[2], fields[3]; owner != "-" && mode != "-" {
+				f.owner, f.group, _ = strings.Cut(owner, ":")
+				f.mode = mode
+			}
 		}
 		if name != "" {
 			files = append(files, f)
@@ -54,7 +60,9 @@ func parseExtents(body []byte) (extents []dirEntry, hasControlFile bool) {
 	return extents, hasControlFile
 }
 
-// Offsets in a mode string such as drwxrws--T.
+// Offsets in a mode string as ls -l prints it, such as drwxrws--T. After the file type
+// come three letters each for the owner, the group and others. The last letter also shows
+// the sticky bit.
 const (
 	ownerOffset, groupOffset, otherOffset = 1, 4, 7
 	modeLength                            = 10
@@ -70,7 +78,7 @@ func (e dirEntry) classOffset(user identity) (int, bool) {
 		return 0, false
 	case user.matches(e.owner):
 		return ownerOffset, true
-	case e.group == "":
+	case e.group == "": // the group is unknown, which is harmless if it has the same permissions as others
 		return otherOffset, e.mode[groupOffset:otherOffset] == e.mode[otherOffset:modeLength]
 	case user.inGroup(e.group):
 		return groupOffset, true
@@ -79,8 +87,8 @@ func (e dirEntry) classOffset(user identity) (int, bool) {
 }
 
 // allows reports whether user has the given permissions, a subset of "rwx". If the mode
-// denies them but has a suffix that indicates an access control list, the verdict is
-// unknown.
+// denies them but has an extra character, as in "-rw-r-----+", an access control list may
+// grant them, and the verdict is unknown.
 func (e dirEntry) allows(user identity, perms string) platform.Verdict {
 	if user.isRoot() {
 		return platform.Yes
@@ -103,10 +111,10 @@ func (e dirEntry) allows(user identity, perms string) platform.Verdict {
 
 // hasPermission reports whether the permission class at an offset (see classOffset) has
 // the permission r, w or x. A lowercase s or t includes execute permission.
-func (e dirEntry) hasPermission(class int, perm rune) bool {
+func (e dirEntry) hasPermission(offset int, perm rune) bool {
 	index := strings.IndexRune("rwx", perm)
-	letter := e.mode[class+index]
-	return letter == "rwx"[index] || index == 2 && (letter == 's' || letter == 't')
+	letter := e.mode[offset+index]
+	return letter == "rwx"[index] || perm == 'x' && (letter == 's' || letter == 't')
 }
 
 func (e dirEntry) isSticky() bool {

@@ -23,8 +23,12 @@ import (
 )
 
 // writer implements [connect.Writer] for the queue managers of one host. It deletes,
-// copies and restores extents as files, and checks each against the queue manager's
-// latest status; see [logStatus] for the attributes CURRLOG, RECLOG and ARCHLOG.
+// copies and restores log extents as files. Before each operation it checks the extent
+// against the queue manager's last known status (see [logStatus]):
+//
+//   - CURRLOG is the extent being written. Older extents are called closed.
+//   - RECLOG is the oldest extent that a restart needs.
+//   - ARCHLOG is the oldest extent that has yet to be marked as archived.
 type writer struct {
 	*session
 	sem     *semaphore.Weighted // serializes operations and guards the fields below
@@ -151,8 +155,8 @@ func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Con
 
 // commandOutcome converts the error from running a command to the results of Do. A
 // command that was rejected or not started changed nothing; after any other error the
-// outcome is unknown. A timeout is reported with JobEnded set, because the transport
-// kills the command.
+// outcome is unknown. After a timeout the command is no longer running (JobEnded),
+// because the transport kills it.
 func commandOutcome(ctx context.Context, c plugins.Command, start time.Time, response mq.Response, err error) (mq.Response, plugins.State, error) {
 	var exitErr *connect.ExitError
 	switch {
@@ -175,7 +179,9 @@ func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response,
 	return mq.Response{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
-// MarkArchived sends SET LOG ARCHIVED, which requires LogManagement=Archive.
+// MarkArchived tells the queue manager that an extent has been archived, so that it may
+// reuse or delete the extent. It sends SET LOG ARCHIVED, which requires
+// LogManagement=Archive in qm.ini.
 //
 // The IDs of the response messages are undocumented. Success therefore requires exit code
 // 0 and at least one message, none of which is an error. In addition, the status
@@ -245,7 +251,7 @@ func (w *writer) extentToMark(ctx context.Context, id recovery.SegmentID) (int, 
 }
 
 // logDirOf returns the queue manager's log directory. The directory is opened on first
-// use, and again if LOGPATH has changed.
+// use, and again if the log path in the queue manager's status has changed.
 func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, error) {
 	if dir, ok := w.logDirs[queueManager]; ok {
 		status := w.latestStatus(queueManager)
@@ -267,8 +273,10 @@ func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, er
 }
 
 // Remove deletes one extent. The extent must be a log extent (Snnnnnnn.LOG) in the queue
-// manager's log directory, be older than both the current extent and the restart point,
-// and match the fingerprint.
+// manager's log directory and be older than both CURRLOG and RECLOG. The file must also
+// still have the fingerprint (size, modification time and so on) that the plan recorded.
+// Only a linear log with LogManagement=Manual allows this; in other modes MQ deletes
+// extents itself.
 func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	if err := w.lock(ctx); err != nil {
 		return mq.Response{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
@@ -334,7 +342,8 @@ func (w *writer) Sync(ctx context.Context) error {
 	return nil
 }
 
-// Save opens an extent that is no longer being written, for reading. It changes nothing.
+// Save opens a closed extent for reading, so that the caller can copy it to a store. It
+// changes nothing.
 func (w *writer) Save(ctx context.Context, id recovery.SegmentID, _ connect.Store) (connect.Content, error) {
 	if err := w.lock(ctx); err != nil {
 		return connect.Content{}, fmt.Errorf("saving extent %s: %w", id, err)
@@ -388,12 +397,12 @@ func (w *writer) discard(ctx context.Context, id recovery.SegmentID) error {
 // works while the queue manager is stopped, because a missing extent may be what prevents
 // a restart. It returns [connect.ErrExists] if the extent exists, and
 // [connect.ErrNotLocal] if another host may be writing the log.
-func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.Store, content io.Reader) (mq.Response, error) {
-	id := copied.Segment
+func (w *writer) Restore(ctx context.Context, archived recovery.Copy, _ connect.Store, content io.Reader) (mq.Response, error) {
+	id := archived.Segment
 	err := w.lock(ctx)
 	if err == nil {
 		defer w.unlock()
-		err = w.restore(ctx, copied, content)
+		err = w.restore(ctx, archived, content)
 	}
 	if err != nil {
 		return mq.Response{}, fmt.Errorf("restoring extent %s: %w", id, err)
@@ -401,27 +410,27 @@ func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.St
 	return mq.Response{At: w.host.Now()}, nil
 }
 
-func (w *writer) restore(ctx context.Context, copied recovery.Copy, content io.Reader) error {
-	dir, err := w.logDirOf(ctx, copied.Segment.QueueManager)
+func (w *writer) restore(ctx context.Context, archived recovery.Copy, content io.Reader) error {
+	dir, err := w.logDirOf(ctx, archived.Segment.QueueManager)
 	if err != nil {
 		return err
 	}
-	status := w.latestStatus(copied.Segment.QueueManager)
+	status := w.latestStatus(archived.Segment.QueueManager)
 	if kind := cmp.Or(status.logType, string(dir.settings.Type.Value)); kind == string(mqini.Circular) {
 		return fmt.Errorf("%w: the log is circular", errSelfManaged)
 	}
-	number, err := closedExtentNumber(copied.Segment.Name, status)
+	number, err := closedExtentNumber(archived.Segment.Name, status)
 	if err == nil {
-		err = w.requireLocal(ctx, copied.Segment.QueueManager)
+		err = w.requireLocal(ctx, archived.Segment.QueueManager)
 	}
 	if err != nil {
 		return err
 	}
-	sibling, err := w.nearestExtent(ctx, dir, number)
+	template, err := w.nearestExtent(ctx, dir, number)
 	if err != nil {
 		return err
 	}
-	return dir.Restore(ctx, copied.Segment.Name, sibling, copied.Bytes, content)
+	return dir.Restore(ctx, archived.Segment.Name, template, archived.Bytes, content)
 }
 
 // requireLocal returns [connect.ErrNotLocal] unless the queue manager is running or ended

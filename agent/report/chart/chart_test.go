@@ -60,7 +60,8 @@ func TestWindowScale(t *testing.T) {
 		}
 	}
 	bar := line[strings.IndexByte(line, '|')+1 : strings.LastIndexByte(line, '|')]
-	if archived, missing, active := strings.Count(bar, ":"), strings.Count(bar, "!"), strings.Count(bar, "#"); archived != len(bar)/2 || missing < 1 || missing > 4 || archived+missing+active != len(bar) {
+	archived, missing, active := strings.Count(bar, ":"), strings.Count(bar, "!"), strings.Count(bar, "#")
+	if archived != len(bar)/2 || missing < 1 || missing > 4 || archived+missing+active != len(bar) {
 		t.Errorf("bar %q should be half archive, a little missing and the rest active", bar)
 	}
 }

@@ -15,18 +15,25 @@ import (
 )
 
 // This file keeps a restore from mixing up the extents of different logs. Extent names
-// repeat when a queue manager gets a new log, so each copy records its incarnation, a
-// text that identifies the log that it came from. By default only copies of the current
-// log are restored. The operator overrides that by selecting copies by their SHA-256
-// checksum, with an argument NAME@CHECKSUM or FIRST@CHECKSUM..LAST.
+// repeat when a queue manager gets a new log, because it was recreated (crtmqm) or
+// started with an empty log (a cold start). Each archived copy therefore records its
+// incarnation, a text that identifies the log that it came from.
+//
+// By default only copies of the current log are restored. The operator overrides that by
+// naming a copy together with the first digits of its SHA-256 checksum. The command-line
+// arguments then look like this:
+//
+//	S0000100.LOG@6f1e0c2a9b37                 this copy
+//	S0000100.LOG@6f1e0c2a9b37..S0000110.LOG   this copy and those up to 110 of the same log
 
 // ErrOtherLog means that a copy has the name of the requested extent but may
 // belong to an earlier log of the queue manager.
 var ErrOtherLog = errors.New("the copy may belong to a different log")
 
-// checkLogContent returns [ErrOtherLog] if the extents on disk differ from their archived
-// copies, because the log has then been replaced. The check is skipped if every extent to
-// be written was selected by checksum.
+// checkLogContent returns [ErrOtherLog] if extents that are both on disk and in a store
+// differ from their copies. That means that the log was replaced, even if its incarnation
+// is unchanged. The check is skipped if every wanted extent either is already on disk or
+// was selected by checksum.
 func (r *restorer) checkLogContent(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot, wanted []storedSegment) error {
 	needsCheck := func(seg storedSegment) bool {
 		_, exists := snap.Segment(seg.id())
@@ -46,16 +53,17 @@ func (r *restorer) checkLogContent(ctx context.Context, writer connect.Writer, s
 // minChecksumDigits is the minimum number of SHA-256 digits in NAME@CHECKSUM.
 const minChecksumDigits = 12
 
-// selectedBy reports whether an argument NAME@CHECKSUM names this copy.
-func (seg storedSegment) selectedBy(argument string) bool {
+// isNamedWithChecksum reports whether argument has the form NAME@CHECKSUM and names the
+// first copy of seg.
+func (seg storedSegment) selectedBy /*rename:selectedBy:isNamedWithChecksum*/ (argument string) bool {
 	name, checksum, _ := strings.Cut(argument, "@")
 	return name == seg.id().Name && len(checksum) >= minChecksumDigits && strings.HasPrefix(seg.copies[0].SHA256, strings.ToLower(checksum))
 }
 
-// selectedByChecksum reports whether the operator selected this copy by checksum: either
-// an argument NAME@CHECKSUM names it, or a range FIRST@CHECKSUM..LAST includes it and
-// FIRST belongs to the same log. rangeStarts maps each such argument to its copy of
-// FIRST.
+// selectedByChecksum reports whether the operator selected the first copy of seg by
+// checksum. That is so if an argument NAME@CHECKSUM names it, or if it lies in a range
+// FIRST@CHECKSUM..LAST and belongs to the same log as the copy FIRST@CHECKSUM.
+// rangeStarts maps each such argument to that copy.
 func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[string]recovery.Copy, identity platform.LogIdentity) bool {
 	for argument, start := range rangeStarts {
 		if same, _ := identity.SameLog(start.Incarnation, seg.copies[0].Incarnation); same && coversExtent(argument, seg.id().Name) {
@@ -65,11 +73,12 @@ func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[
 	return slices.ContainsFunc(arguments, seg.selectedBy)
 }
 
-// restorableExtents reduces the stored extents to one entry per name: the copies of the
-// current log, or the copy that an argument selects by checksum. It fails if an argument
-// names an extent that only has copies of other logs.
+// restorableExtents reduces the stored extents to one storedSegment per name. It holds
+// the copies that an argument selects by checksum or, if there are none, the copies of
+// the current log. restorableExtents fails if an argument includes an extent for which no
+// such copies exist, or for which they differ in content.
 func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []string) ([]storedSegment, error) {
-	if snap.Directory == "" { // segments are not files
+	if snap.Directory == "" { // the segments are not extents, which are files in a log directory
 		return all, nil
 	}
 	rangeStarts := make(map[string]recovery.Copy) // by argument FIRST@CHECKSUM..LAST
@@ -79,9 +88,11 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 			rangeStarts[argument] = all[i].copies[0]
 		}
 	}
+	// Make one candidate of each copy, because two stores may hold different content
+	// under one name.
 	byName := make(map[string][]storedSegment)
 	for _, seg := range all {
-		for _, c := range seg.copies { // two stores may hold different content
+		for _, c := range seg.copies {
 			seg.copies = []recovery.Copy{c}
 			seg.byChecksum = seg.selectedByChecksum(arguments, rangeStarts, snap.Identity)
 			byName[c.Segment.Name] = append(byName[c.Segment.Name], seg)
@@ -90,8 +101,8 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 	var list []storedSegment
 	for _, seg := range all {
 		name := seg.id().Name
-		candidates, pending := byName[name] // each name is handled once
-		if !pending {
+		candidates, ok := byName[name]
+		if !ok { // this name was already handled
 			continue
 		}
 		delete(byName, name)
@@ -104,19 +115,21 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 	return sortStored(list, snap), nil
 }
 
-// mergeCopies combines the usable copies of one extent into one entry. If any copies were
-// selected by checksum, those are usable; otherwise the copies of the current log are. It
-// returns false if there are no usable copies or if their contents differ.
+// mergeCopies combines candidates, which all have the same name and one copy each, into
+// one storedSegment. If any candidates were selected by checksum, it takes those;
+// otherwise it takes those from the current log. It returns false if that leaves none, or
+// if their contents differ.
 //
-// Copies of the same log can have different incarnations, if the extent was archived
-// again after a restart.
+// It compares incarnations with SameLog and not as strings, because an incarnation also
+// changes when the queue manager is restarted.
 func mergeCopies(candidates []storedSegment, snap snapshot.Snapshot) (storedSegment, bool) {
 	anyByChecksum := slices.ContainsFunc(candidates, func(seg storedSegment) bool { return seg.byChecksum })
 	var merged storedSegment
 	for _, seg := range candidates {
-		sameLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
+		isOfCurrentLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
+		isChosen := seg.byChecksum || !anyByChecksum && isOfCurrentLog
 		switch {
-		case !seg.byChecksum && (anyByChecksum || !sameLog): // not usable
+		case !isChosen:
 		case merged.copies == nil:
 			merged = seg
 		case merged.copies[0].SHA256 != seg.copies[0].SHA256:
@@ -128,7 +141,8 @@ func mergeCopies(candidates []storedSegment, snap snapshot.Snapshot) (storedSegm
 	return merged, merged.copies != nil
 }
 
-// coversExtent reports whether an argument NAME or FIRST..LAST includes an extent.
+// coversExtent reports whether an argument NAME or FIRST..LAST includes the named extent.
+// Checksums in a range are ignored.
 func coversExtent(argument, name string) bool {
 	first, last, _ := strings.Cut(argument, "..")
 	first, _, _ = strings.Cut(first, "@")
@@ -136,7 +150,8 @@ func coversExtent(argument, name string) bool {
 	_, from, errFrom := mq.ParseExtent(first)
 	_, to, errTo := mq.ParseExtent(last)
 	_, number, err := mq.ParseExtent(name)
-	return argument == name || errors.Join(errFrom, errTo, err) == nil && mq.ExtentDistance(from, number) >= 0 && mq.ExtentDistance(number, to) >= 0
+	isRange := errors.Join(errFrom, errTo, err) == nil
+	return argument == name || isRange && mq.ExtentDistance(from, number) >= 0 && mq.ExtentDistance(number, to) >= 0
 }
 
 // otherLogError returns an [ErrOtherLog] that tells the operator how to select one of the

@@ -41,16 +41,18 @@ func (listOnlyStore) Open(context.Context, recovery.Copy) (io.ReadCloser, error)
 // LIB. For example, "2 09:00 10:00 11 20" is receiver AMQA000002, attached from 09:00 to
 // 10:00, with journal entries 11 to 20.
 func parseCopy(spec string) recovery.Copy {
-	f := strings.Fields(spec)
+	fields := strings.Fields(spec)
+	number, attached, detached, first, last := fields[0], fields[1], fields[2], fields[3], fields[4]
 	return recovery.Copy{
-		Segment: recovery.SegmentID{QueueManager: "Q", Library: "LIB", Name: "AMQA00000" + f[0]}, Store: "vault",
-		Opened: "2026-05-27 " + f[1] + ":00", Closed: "2026-05-27 " + f[2] + ":00", From: f[3], To: f[4], Verified: true,
+		Segment: recovery.SegmentID{QueueManager: "Q", Library: "LIB", Name: "AMQA00000" + number}, Store: "vault",
+		Opened: "2026-05-27 " + attached + ":00", Closed: "2026-05-27 " + detached + ":00", From: first, To: last, Verified: true,
 	}
 }
 
 // If several stored receivers have the same name, selectByName selects the one in the
-// journal's current chain of receivers. If none of them is in the chain, the operator
-// must give an attach or detach time, as NAME@TIME.
+// journal's current chain (sequence) of receivers, which here consists of the copies that
+// the snapshot lists. If none of them is in the chain, the operator must give an attach
+// or detach time, as NAME@TIME. An argument FIRST..LAST selects a range.
 func TestSelectByName(t *testing.T) {
 	inChain := []recovery.Copy{parseCopy("1 08:00 09:00 1 10"), parseCopy("2 09:00 10:00 11 20"), parseCopy("3 10:00 04:00 21 30"), parseCopy("4 04:00 05:00 31 40")}
 	notInChain := []recovery.Copy{parseCopy("2 09:00 10:30 11 20"), parseCopy("3 10:30 11:00 21 30"), parseCopy("6 12:00 13:00 51 60"), parseCopy("7 13:00 14:00 61 70"), parseCopy("7 13:00 15:00 61 80")}
@@ -66,17 +68,17 @@ func TestSelectByName(t *testing.T) {
 		{argument: "LIB/AMQA000003", want: "3 to 04:00"},
 		{argument: "AMQA000001..AMQA000004", want: "4 to 05:00, 3 to 04:00, 2 to 10:00, 1 to 09:00"}, // chain order applies although the clock was set back during receiver 3
 		{argument: "AMQA000006", want: "6 to 13:00"},
-		{argument: "AMQA000007", err: ErrAmbiguous},
+		{argument: "AMQA000007", err: ErrAmbiguous}, // two receivers have this name, and neither is in the chain
 		{argument: "AMQA000007@2026-05-27T15:00:00", want: "7 to 15:00"},
 		{argument: "LIB/AMQA000007@2026-05-27-14.00.00", want: "7 to 14:00"},
-		{argument: "AMQA000007@2026-05-27T13:00:00", err: ErrAmbiguous},
+		{argument: "AMQA000007@2026-05-27T13:00:00", err: ErrAmbiguous}, // both were attached at this time
 		{argument: "AMQA000007@2026-05-27T16:00:00", err: ErrNoCopy},
 		{argument: "AMQA000003@2026-05-27T11:00:00", want: "3 to 11:00"},
 		{argument: "AMQA000006..AMQA000007@2026-05-27T15:00:00", err: ErrAmbiguous},
 		{argument: "AMQA000003@2026-05-27T11:00:00..AMQA000004", err: ErrAmbiguous},
 		{argument: "AMQA000009", err: ErrNoCopy},
 		{argument: "AMQA000001@", err: ErrNoCopy},
-		{argument: "AMQA000004..AMQA000002", err: ErrNoRange},
+		{argument: "AMQA000004..AMQA000002", err: ErrNoRange}, // the range is reversed
 	}
 	for _, test := range tests {
 		list, err := selectByName(all, []string{test.argument})

@@ -7,27 +7,41 @@ import (
 	"slices"
 )
 
-// This file builds the result of [Watermarks] from the records of all error logs.
+// This file builds the result of [Watermarks], which summarizes the error logs of a queue
+// manager. A record is one message in such a log. The summary has these parts:
 //
-//   - A mark is a recovery point that a message reports; see [Mark].
-//   - A notice is a message of interest to the administrator; see [Notice].
-//   - Damage is an unreadable part of a log; see [Damage].
+//   - Marks: the newest messages that name a recovery point, that is, the oldest extent
+//     that a restart or media recovery needs; see [Mark].
+//   - The newest messages that say that the queue manager was created, started or ended.
+//   - Notices: other messages of interest to the administrator; see [Notice].
+//   - Damage: the unreadable parts of the logs; see [Damage].
+//
+// Files arrive in any order, and a date such as 01/02/2018 may become clear only from
+// later records. For each kind of message, a newestTracker therefore keeps the records
+// that could be the newest, called candidates. buildMarks chooses among them at the end.
 
 // maxSeenRecords limits the number of record hashes kept for duplicate detection.
 const maxSeenRecords = 1 << 16
 
 // collector accumulates the results from the error logs of one queue manager. It groups
-// the files into series: a log together with its rotated copies (see series.go).
+// the files into series. A series is a log together with its rotated copies, such as
+// AMQERR01.LOG to AMQERR03.LOG (see series.go).
 type collector struct {
 	queueManager string
 	series       []*series
-	seed         maphash.Seed
-	result       Marks
+	// for the hashes in isDuplicate
+	seed   maphash.Seed
+	result Marks
 
-	inReplay bool // inReplay is set while the current file has shown the log replay messages of a start, but not yet the "started" message (AMQ8003) or any damage.
+	// inReplay is set while the collector reads the messages of a queue manager start:
+	// from the first message about replaying the log until "started" (AMQ8003). Damage
+	// or the beginning of another file resets it.
+	inReplay bool
 }
 
-// noticeKey identifies the messages that are counted as one notice.
+// noticeKey identifies the messages that are counted as one notice: those with the same
+// message ID and subject. The subject is the object or path that the message is about; it
+// is empty for message IDs that are not counted per subject.
 type noticeKey struct{ id, subject string }
 
 // noticeTally counts one notice within a series.
@@ -48,8 +62,8 @@ func (c *collector) readFile(file File) error {
 	c.inReplay = false
 	for r, err := range Scan(file.Log) {
 		if err == nil {
-			pos := position{-name.number, r.Offset}
-			c.addRecord(file, ser, &candidate{FileRecord: FileRecord{file.Name, r}, series: ser, pos: pos})
+			pos := position{file: -name.number, offset: r.Offset} // negated, because file 01 is the newest
+			c.addRecord(file, ser, &candidate{FileRecord: FileRecord{File: file.Name, Record: r}, series: ser, pos: pos})
 		} else if err := c.addDamage(file, ser, err); err != nil {
 			return err
 		}
@@ -66,8 +80,8 @@ func (c *collector) addDamage(file File, ser *series, err error) error {
 	}
 	c.inReplay = false
 	number := splitName(file.Name).number
-	pos := position{-number, damage.Offset}
-	if damage.Kind == Unfinished {
+	pos := position{file: -number, offset: damage.Offset}
+	if damage.Kind == Unfinished { // the file ends inside a record
 		ser.unfinished[number] = pos
 	} else {
 		ser.damages[number] = pos
@@ -79,6 +93,9 @@ func (c *collector) addDamage(file File, ser *series, err error) error {
 	return nil
 }
 
+// addRecord adds a record according to the meaning of its message ID. It skips the
+// records of other queue managers. In a log that several queue managers share, it also
+// skips records that name none.
 func (c *collector) addRecord(file File, ser *series, record *candidate) {
 	ownership := record.owner(c.queueManager)
 	ser.learnDateOrder(record.Record)
@@ -87,11 +104,12 @@ func (c *collector) addRecord(file File, ser *series, record *candidate) {
 		return
 	}
 	c.result.Records++
-	// The tracker for Other follows the newest record of any kind.
+	// Other is the meaning of irrelevant messages, which need no tracker. Its slot is
+	// used for the newest record of any kind instead.
 	ser.newest[Other].addWithoutAlternatives(record)
 	entry := catalogueByID[record.ID]
 	switch entry.meaning {
-	case Other:
+	case Other: // not relevant
 	case RestartPoint, MediaPoint:
 		c.addMark(ser, record, entry.meaning, ownership)
 	case Created, Starting, Started, Ended:
@@ -130,7 +148,7 @@ func (c *collector) addNotice(ser *series, record *candidate, entry catalogueEnt
 		return
 	}
 	key := noticeKey{id: record.ID}
-	if entry.subject != nil && len(ser.notices) < maxListed {
+	if entry.subject != nil && len(ser.notices) < maxListed { // beyond this limit, all subjects are counted together
 		key.subject = entry.subject(record.Record)
 	}
 	tally := ser.notices[key]
@@ -175,11 +193,11 @@ func (c *collector) buildMarks() Marks {
 		marks.Complete = marks.Complete && !ser.mayHaveDiscarded()
 	}
 	marks.Restart, marks.Media = c.newestMark(RestartPoint), c.newestMark(MediaPoint)
-	marks.Newest = c.newest(Other)
+	marks.Newest = c.newest(Other) // of any kind; see addRecord
 	marks.Created, marks.Started, marks.Ended = c.newest(Created), c.newest(Started), c.newest(Ended)
 	if record := c.newest(LogStatistics); record != nil {
 		if counts, found := record.statistics(); found {
-			marks.Statistics = &Statistics{counts[0], counts[1], counts[2], *record}
+			marks.Statistics = &Statistics{Created: counts[0], Reused: counts[1], Deleted: counts[2], Source: *record}
 		}
 	}
 	c.mergeNotices(marks)
@@ -187,7 +205,9 @@ func (c *collector) buildMarks() Marks {
 }
 
 // mergeNotices combines the notices of all series. MQ may write the same message to each
-// series, for example as text and as JSON, so the count is the maximum, not the sum.
+// series, for example as text and as JSON, so the count is the maximum, not the sum. A
+// message about how full a file system is goes to marks.FileSystems instead of
+// marks.Notices.
 func (c *collector) mergeNotices(marks *Marks) {
 	counts := make(map[noticeKey]int)
 	candidates := make(map[noticeKey][]candidate)
@@ -201,10 +221,10 @@ func (c *collector) mergeNotices(marks *Marks) {
 		newest := newestOf(list).FileRecord
 		meaning := newest.Meaning()
 		if percent, found := newest.percent(); meaning == FileSystemUse && found {
-			marks.FileSystems = append(marks.FileSystems, FileSystem{key.subject, percent, newest})
+			marks.FileSystems = append(marks.FileSystems, FileSystem{Path: key.subject, Percent: percent, Source: newest})
 			continue
 		}
-		marks.Notices = append(marks.Notices, Notice{meaning, newest, counts[key]})
+		marks.Notices = append(marks.Notices, Notice{Meaning: meaning, Newest: newest, Count: counts[key]})
 	}
 	slices.SortFunc(marks.FileSystems, func(a, b FileSystem) int { return cmp.Compare(a.Path, b.Path) })
 	slices.SortFunc(marks.Notices, func(a, b Notice) int {

@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The date of a text record is in the writer's locale. It yields a time (clock Local) if
-// it has exactly one valid reading, Ambiguous if it has several, and NoClock if it has
-// none.
+// An error log in text format has dates in the locale of the process that wrote them, so
+// the order of day, month and year is not known. The Clock value says how many times a
+// date can stand for: Local if exactly one, Ambiguous if several, and NoClock if none.
 func TestParseDate(t *testing.T) {
 	tests := []struct {
 		date, want string // want is empty if the time is unknown
@@ -28,12 +28,12 @@ func TestParseDate(t *testing.T) {
 		{"2018年12月29日 下午11时31分51秒", "2018-12-29 23:31:51", Local},
 		{"2018/12/29 午前 11:31:51", "2018-12-29 11:31:51", Local},
 		{"29.12.2018 23.31.51", "2018-12-29 23:31:51", Local},
-		{"03/03/2018 23:31:51", "2018-03-03 23:31:51", Local}, // the same in both orders
-		{"29/12/18 11:31:51 nachm.", "", NoClock},             // unknown word for PM
-		{"29/12/18 13:31:51 Uhr", "2018-12-29 13:31:51", Local},
+		{"03/03/2018 23:31:51", "2018-03-03 23:31:51", Local},   // the same in both orders
+		{"29/12/18 11:31:51 nachm.", "", NoClock},               // unknown word for PM
+		{"29/12/18 13:31:51 Uhr", "2018-12-29 13:31:51", Local}, // an unknown word does not matter after hour 12
 		{"01/02/2018 23:31:51", "", Ambiguous},
 		{"01/02/03 23:31:51", "", Ambiguous},
-		{"13/02/03 23:31:51", "2003-02-13 23:31:51", Local},
+		{"13/02/03 23:31:51", "2003-02-13 23:31:51", Local}, // a two-digit year comes first only if no other order is valid
 		{"99/02/03 23:31:51", "2099-02-03 23:31:51", Local},
 		{"32/02/03 23:31:51", "2032-02-03 23:31:51", Local},
 		{"13/32/2018 23:31:51", "", NoClock},
@@ -73,16 +73,16 @@ func TestResolveDate(t *testing.T) {
 		// empty if the date stays ambiguous
 		want string
 	}{
-		"no other dates":                      {nil, "01/02/2018 23:31:51", ""},
-		"another date shows day first":        {[]Record{{Date: "29/12/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
-		"another date shows month first":      {[]Record{{Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
-		"two-digit year, order still unknown": {[]Record{{Date: "03/04/31 23:31:51"}}, "01/02/03 23:31:51", ""},
-		"two-digit years in two orders":       {[]Record{{Date: "29/04/31 23:31:51"}, {Date: "31/04/29 23:31:51"}}, "01/02/03 23:31:51", ""},
-		"the locale changed":                  {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
-		"other separator is ignored":          {[]Record{{Date: "29.12.2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
-		"UTC time shows day first":            {[]Record{withDate(utc("2018-02-03T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
-		"UTC time shows month first":          {[]Record{withDate(utc("2018-03-02T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
-		"repeated day is skipped":             {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "29/12/2017 23:31:52"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"no other dates":                        {nil, "01/02/2018 23:31:51", ""},
+		"another date shows day first":          {[]Record{{Date: "29/12/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"another date shows month first":        {[]Record{{Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
+		"two-digit year, order still unknown":   {[]Record{{Date: "03/04/31 23:31:51"}}, "01/02/03 23:31:51", ""},
+		"two-digit years in two orders":         {[]Record{{Date: "29/04/31 23:31:51"}, {Date: "31/04/29 23:31:51"}}, "01/02/03 23:31:51", ""},
+		"the locale changed":                    {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
+		"other separator is ignored":            {[]Record{{Date: "29.12.2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
+		"UTC time shows day first":              {[]Record{withDate(utc("2018-02-03T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"UTC time shows month first":            {[]Record{withDate(utc("2018-03-02T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
+		"two records of one day show day first": {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "29/12/2017 23:31:52"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
 	}
 	for name, test := range tests {
 		logSeries := newCollector("QM1").seriesFor(fileName{prefix: "x"})

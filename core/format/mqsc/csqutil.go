@@ -8,10 +8,12 @@ import (
 	"strings"
 )
 
-// Utility describes the lines that CSQUTIL prints around the responses. CSQUTIL is IBM's
-// batch utility for z/OS; its COMMAND function runs MQSC commands and prints a listing.
+// Utility holds what CSQUTIL reports about its own run, as opposed to the queue manager's
+// replies. CSQUTIL is IBM's batch utility for z/OS. Its COMMAND function runs MQSC
+// commands and prints a listing, in which its own messages (CSQU...) surround the
+// replies.
 type Utility struct {
-	Printed bool     // the response is CSQUTIL output
+	Printed bool     // the response is a CSQUTIL listing; if false, the other fields are unset
 	Ended   bool     // the output has a completion message (CSQU148I or CSQU147I)
 	Code    int      // return code, if printed
 	Faults  []string // the utility's error messages, in order
@@ -49,18 +51,20 @@ func (z ZOSResponse) Empty() bool {
 }
 
 var (
+	// utilityMessage matches a message of CSQUTIL, which may follow a printer control
+	// character (see controlChars). For "0CSQU148I Utility completed", the submatches
+	// are "CSQU148I", the severity "I" and "Utility completed".
 	utilityMessage = regexp.MustCompile(`^[01+-]? *(CSQU[0-9]{3}([A-Z]))\b *(.*)$`)
-	// utilityCode matches the return code at the end of CSQU147I and CSQU148I, in any
-	// language.
+	// utilityCode matches the return code at the end of CSQU147I and CSQU148I, such as
+	// the 8 in "return code=8". It ignores the words, which may be translated.
 	utilityCode = regexp.MustCompile(`= *([0-9]{1,4})\b[^0-9]*$`)
-	// echoedStatement matches an input line that the utility echoes: a utility function
-	// or a DISPLAY command.
+	// echoedStatement matches a line of input that CSQUTIL repeats in its listing: the
+	// COMMAND statement that starts the function, or a DISPLAY command.
 	echoedStatement = regexp.MustCompile(`(?i)^ *(COMMAND|DISPLAY|DIS) `)
 )
 
-// matchUtilityMessage returns the submatches of a utility message (ID, severity and
-// text), or nil. A quick test comes before the regular expression, because listings are
-// long.
+// matchUtilityMessage returns the submatches of utilityMessage, or nil. It looks for
+// "CSQU" first, because listings are long and the regular expression is slow.
 func matchUtilityMessage(line string) []string {
 	if !strings.Contains(line, "CSQU") {
 		return nil
@@ -80,7 +84,7 @@ func isEchoedStatement(line string) bool {
 // over the previous line.
 const controlChars = " 01-+"
 
-// stripUtilityOutput removes CSQUTIL's own output and ASA control characters. Removed
+// stripUtilityOutput removes CSQUTIL's own output and the printer control characters. Removed
 // lines are left empty to preserve line numbers. Other input is returned unchanged.
 func stripUtilityOutput(body []byte) ([]byte, Utility) {
 	if !bytes.Contains(body, []byte("CSQU")) {
@@ -108,10 +112,10 @@ func stripUtilityOutput(body []byte) ([]byte, Utility) {
 
 // utilityFilter separates CSQUTIL's own output from the responses.
 type utilityFilter struct {
-	utility    Utility
-	inResponse bool   // a queue manager message has started a response
-	continued  bool   // the echoed statement continues on the next line
-	last       string // previous line of the response
+	utility      Utility
+	inResponse   bool   // a queue manager message has started a response
+	continued    bool   // the echoed statement ends with + or - and continues on the next line
+	previousLine string // the last line that was kept
 }
 
 // filterLine returns text if it is part of a response, and "" otherwise. A listing
@@ -129,13 +133,13 @@ func (f *utilityFilter) filterLine(text string, overprinted bool) string {
 		return ""
 	case !isMessage && strings.HasPrefix(strings.TrimLeft(text, " "), "*"): // a comment among the statements
 		return ""
-	case overprinted && text == f.last:
+	case overprinted && text == f.previousLine:
 		return ""
 	}
 	if f.inResponse = f.inResponse || isMessage; !f.inResponse {
 		return ""
 	}
-	f.last = text
+	f.previousLine = text
 	return text
 }
 

@@ -31,12 +31,16 @@ const (
 	historyQuery = "HISTORY QM1: segments"
 )
 
-// fakeHost is the transcript of a host. Each block is a query header and the response to
-// it. Tests start from defaultLog and modify single blocks.
+// fakeHost is the transcript of a host that runs queue manager QM1. Tests start from
+// defaultLog and modify single blocks.
 type fakeHost struct {
-	clock  string      // RFC 3339 time of the responses; empty if unknown
-	blocks [][2]string // header, body
+	clock  string // RFC 3339 time of the responses; empty if unknown
+	blocks []block
 }
+
+// block is a pair of a query, written as a transcript header, and the body of its
+// response.
+type block = [2]string
 
 func (h fakeHost) text() string {
 	var b strings.Builder
@@ -44,25 +48,26 @@ func (h fakeHost) text() string {
 		fmt.Fprintf(&b, ">>> CLOCK %s\n", h.clock)
 	}
 	b.WriteString(">>> QMGR QM1 multiplatforms\n")
-	for _, block := range h.blocks {
-		fmt.Fprintf(&b, ">>> %s\n%s\n", block[0], strings.TrimSuffix(block[1], "\n"))
+	for _, blk := range h.blocks {
+		fmt.Fprintf(&b, ">>> %s\n%s\n", blk[0], strings.TrimSuffix(blk[1], "\n"))
 	}
 	return b.String()
 }
 
 // without returns a copy without the responses to the given queries.
 func (h fakeHost) without(headers ...string) fakeHost {
-	h.blocks = slices.DeleteFunc(slices.Clone(h.blocks), func(b [2]string) bool {
+	h.blocks = slices.DeleteFunc(slices.Clone(h.blocks), func(b block) bool {
 		return slices.Contains(headers, strings.TrimPrefix(b[0], "ERROR "))
 	})
 	return h
 }
 
-// with returns a copy in which a query gets the given responses in order.
+// with returns a copy in which a query gets the given responses: the first body the first
+// time it is sent, and so on.
 func (h fakeHost) with(header string, bodies ...string) fakeHost {
 	h = h.without(header)
 	for _, body := range bodies {
-		h.blocks = append(h.blocks, [2]string{header, body})
+		h.blocks = append(h.blocks, block{header, body})
 	}
 	return h
 }
@@ -70,7 +75,7 @@ func (h fakeHost) with(header string, bodies ...string) fakeHost {
 // failing returns a copy in which a query fails.
 func (h fakeHost) failing(header, body string) fakeHost {
 	h = h.without(header)
-	h.blocks = append(h.blocks, [2]string{"ERROR " + header, body})
+	h.blocks = append(h.blocks, block{"ERROR " + header, body})
 	return h
 }
 
@@ -95,14 +100,17 @@ func (h fakeHost) edit(t *testing.T, header, old, replacement string) fakeHost {
 	return h.with(header, strings.ReplaceAll(body, old, replacement))
 }
 
-// editSecondStatus returns a copy with old replaced in the second DISPLAY QMSTATUS
-// response only.
+// editSecondStatus is like edit for DISPLAY QMSTATUS, which is sent twice during one
+// observation. It changes only the second response.
 func (h fakeHost) editSecondStatus(t *testing.T, old, replacement string) fakeHost {
 	t.Helper()
 	first := h.body(t, qmstatus)
 	return h.with(qmstatus, first, h.edit(t, qmstatus, old, replacement).body(t, qmstatus))
 }
 
+// statusText is a response to DISPLAY QMSTATUS, with placeholders for the current extent
+// (CURRLOG), the oldest extent that media recovery needs (MEDIALOG) and the oldest that a
+// restart needs (RECLOG).
 const statusText = `AMQ8705I: Display Queue Manager Status Details.
    QMNAME(QM1)                             STATUS(RUNNING)
    ARCHLOG( )                              CURRLOG(%s)
@@ -115,6 +123,7 @@ const statusText = `AMQ8705I: Display Queue Manager Status Details.
    STARTDA(2026-05-20)                     STARTTI(08.00.00)
 `
 
+// iniText is the queue manager's configuration file, qm.ini.
 const iniText = `#* Module Name: qm.ini
 Log:
    LogPrimaryFiles=3
@@ -128,6 +137,7 @@ Service:
    Name=AuthorizationService
 `
 
+// mqsText is the host's list of queue managers, mqs.ini.
 const mqsText = `AllQueueManagers:
    DefaultPrefix=/var/mqm
 QueueManager:
@@ -143,7 +153,8 @@ func fileLine(name string) string {
 	return name + " 16785408 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----\n"
 }
 
-// extentLines returns the LOGDIR lines for a range of extents, which may wrap.
+// extentLines returns the LOGDIR lines for the extents numbered from through to. After
+// 9999999, the numbers start again at 0.
 func extentLines(from, to int) string {
 	var b strings.Builder
 	for n := from; ; n++ {
@@ -158,7 +169,7 @@ func extentLines(from, to int) string {
 // current, restart and media are the extents that it reports as CURRLOG, RECLOG and
 // MEDIALOG.
 func linearLog(listing string, current, restart, media string) fakeHost {
-	return fakeHost{"2026-05-28T02:00:00+02:00", [][2]string{
+	return fakeHost{"2026-05-28T02:00:00+02:00", []block{
 		{qmstatus, fmt.Sprintf(statusText, current, media, restart)},
 		{qmid, "AMQ8408I: Display Queue Manager details.\n   QMNAME(QM1)   QMID(QM1_2024-01-01_12.00.00)\n"},
 		{dspmq, "QMNAME(QM1)                                               STATUS(Running)\n    INSTANCE(host1) MODE(Active)\n"},
@@ -199,13 +210,14 @@ func (h fakeHost) read(tb testing.TB) multi.ExtentFacts {
 func extentsWithVerdict(facts multi.ExtentFacts, rule recovery.RetentionRule, kinds ...recovery.VerdictKind) string {
 	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers[0]
 	var list []string
+	// indexes of the range being collected; first is -1 if there is none
 	first, last := -1, -1
 	flush := func() {
 		segments := manager.Inventory.Segments
 		if first >= 0 {
-			text := segments[first].ID.Name[:8]
+			text := strings.TrimSuffix(segments[first].ID.Name, ".LOG")
 			if last > first {
-				text += "-" + segments[last].ID.Name[:8]
+				text += "-" + strings.TrimSuffix(segments[last].ID.Name, ".LOG")
 			}
 			list = append(list, text)
 		}
@@ -276,8 +288,8 @@ func runExtentCases(t *testing.T, cases []extentCase) {
 
 const manifestColumns = "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED,INCARNATION\n"
 
-// defaultIncarnation identifies the log of defaultLog in the manifests of archived
-// copies.
+// defaultIncarnation is the incarnation of defaultLog: the text that identifies the log
+// in the manifests of archived copies.
 const defaultIncarnation = "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820"
 
 // manifestOf returns the manifest row of a verified copy of an extent of defaultLog.

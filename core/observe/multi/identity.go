@@ -6,21 +6,35 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// identity distinguishes a log from other logs that have the same extent names. Its
-// string form, the incarnation, is stored with each archived copy.
+// identity distinguishes a queue manager's log from other logs that have the same extent
+// names. Its string form is called the incarnation, for example:
 //
-// MQ reports no identifier for a log. QMID identifies the queue manager, and mqhk itself
-// records when the log was reverted to an older state by a cold start or a restored
-// backup (see revert.go, and "Log identity" in docs/multiplatforms.md).
+//	qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820
+//
+// The incarnation is stored in the manifest (the metadata) of each archived copy.
+//
+// MQ reports no identifier for a log, so the identity combines the queue manager's ID
+// with the time of the last revert. A revert returns the log to an older state, after
+// which extent names are used again. It is caused by a restored backup or by a cold
+// start, that is, a start with a new, empty log. See revert.go, and "Log identity" in
+// docs/multiplatforms.md.
 type identity struct {
-	qmid           string // QMID
-	directory      string // log directory without "active"; changes when the log is moved
-	logStart       string // LOGSTRDA, LOGSTRTI and LOGSTRL; change at every restart
-	inferredRevert string // first log start after a revert that only the manifests show
-	recordedRevert string // when a run last detected a revert
+	// qmid is the attribute QMID: the name and creation time of the queue manager.
+	qmid string
+	// directory is the log directory without its subdirectory "active". It changes when
+	// the log is moved.
+	directory string
+	// logStart is the date, time and position of a log record, from the status attributes
+	// LOGSTRDA, LOGSTRTI and LOGSTRL. It moves forward at every restart.
+	logStart string
+	// inferredRevert dates a revert that no run recorded, but that a comparison of the
+	// archived copies reveals. It is the time of the first log start after that revert,
+	// or empty.
+	inferredRevert string
+	// recordedRevert is the time at which a run last detected a revert, or empty.
+	recordedRevert string
 }
 
 // identityField is one "key=value" part of an incarnation.
@@ -70,12 +84,17 @@ func LogDirectory(incarnation string) (dir string, ok bool) {
 // If there is no evidence either way, same is true and known is false.
 func SameLog(a, b string) (same, known bool) { return parseIdentity(a).sameLog(parseIdentity(b)) }
 
-// ContinuesLog reports whether a later observation is known to show the same log
-// as an earlier one. It accepts incarnations of every platform.
+// ContinuesLog reports whether the incarnations from two observations are known to
+// describe the same log, with no sign that it went back in between. It also accepts the
+// incarnations of other platforms, which must be equal.
 func ContinuesLog(earlier, later string) bool {
-	a, b := parseIdentity(earlier), parseIdentity(later)
-	same, known := a.sameLog(b)
-	return earlier == later || same && known && !parseLogStart(b.logStart).contradicts(parseLogStart(a.logStart))
+	if earlier == later {
+		return true
+	}
+	before, after := parseIdentity(earlier), parseIdentity(later)
+	same, known := before.sameLog(after)
+	logStartWentBack := parseLogStart(after.logStart).contradicts(parseLogStart(before.logStart))
+	return same && known && !logStartWentBack
 }
 
 // SameStart reports whether two incarnations show the same log start, which
@@ -85,6 +104,8 @@ func SameStart(a, b string) bool {
 	return start != "" && start == parseIdentity(b).logStart
 }
 
+// sameLog implements [SameLog]. Two logs are the same if no revert separates them and
+// they belong to the same queue manager.
 func (i identity) sameLog(other identity) (same, known bool) {
 	if i.recordedRevert != other.recordedRevert || i.predates(other.inferredRevert) || other.predates(i.inferredRevert) {
 		return false, true
@@ -92,7 +113,10 @@ func (i identity) sameLog(other identity) (same, known bool) {
 	return i.sameManager(other)
 }
 
-// sameManager compares QMIDs. The other parts matter only if a QMID is missing.
+// sameManager reports whether both identities belong to the same queue manager. The QMIDs
+// decide if both are known. Otherwise, different log directories show that the queue
+// managers differ, and equal log starts show that they are the same. Without either, same
+// is true and known is false.
 func (i identity) sameManager(other identity) (same, known bool) {
 	switch {
 	case i.qmid != "" && other.qmid != "":
@@ -103,63 +127,30 @@ func (i identity) sameManager(other identity) (same, known bool) {
 	return true, i.logStart != "" && i.logStart == other.logStart
 }
 
-// predates reports whether the identity was recorded before a revert at revertTime, which
-// has the format inferredRevertLayout. It returns false if revertTime is empty. An
-// identity without a log start counts as older than the revert.
+// predates reports whether the identity belongs to the log as it was before the revert at
+// revertTime, which is the inferredRevert of another identity. It returns false if
+// revertTime is empty. An identity without a log start counts as older than the revert.
 func (i identity) predates(revertTime string) bool {
-	return revertTime != "" && i.inferredRevert < revertTime && parseLogStart(i.logStart).at.Format(inferredRevertLayout) < revertTime
+	if revertTime == "" || i.inferredRevert >= revertTime { // no revert, or i already includes it
+		return false
+	}
+	return parseLogStart(i.logStart).at.Format(inferredRevertLayout) < revertTime
 }
 
-// inferredRevertLayout is the format of identity.inferredRevert. It sorts
-// chronologically.
+// inferredRevertLayout is the format of identity.inferredRevert. Times in this format can
+// be compared as strings.
 const inferredRevertLayout = "2006-01-02T15:04:05"
 
 // readIdentity reads the QMID and the log start.
 func (r *logReader) readIdentity() {
-	day, _ := r.status.attribute("LOGSTRDA")
-	clock, _ := r.status.attribute("LOGSTRTI")
+	date, _ := r.status.attribute("LOGSTRDA")
+	timeOfDay, _ := r.status.attribute("LOGSTRTI")
 	position, _ := r.status.attribute("LOGSTRL")
-	r.identity.logStart = strings.Join(strings.Fields(day+" "+clock+" "+position), " ")
+	r.identity.logStart = strings.Join(strings.Fields(date+" "+timeOfDay+" "+position), " ")
 	if body, ok := r.Try(mq.MQSC, observe.QMIDQuery); ok {
 		r.identity.qmid = observe.ParseQMID(body, r.Target.Name)
 	}
 	if r.identity.qmid == "" {
 		r.notChecked("whether the queue manager was re-created: %s returned no QMID%s", observe.QMIDQuery, colonSuffix(r.FailureReasons(observe.QMIDQuery)))
 	}
-}
-
-// newestQMID returns the most recently created QMID in the manifests.
-func newestQMID(groups []copyGroup) string {
-	newest := ""
-	for _, group := range groups {
-		if newest == "" || observe.CreationTime(group.qmid).After(observe.CreationTime(newest).Time) {
-			newest = group.qmid
-		}
-	}
-	return newest
-}
-
-// copyGroup holds the verified copies that have the same incarnation.
-type copyGroup struct {
-	identity
-	start  logStart
-	copies []recovery.Copy
-}
-
-func groupCopies(copies []recovery.Copy) []copyGroup {
-	var groups []copyGroup
-	index := make(map[string]int)
-	for _, c := range copies {
-		if !c.Verified {
-			continue
-		}
-		i, ok := index[c.Incarnation]
-		if !ok {
-			i, index[c.Incarnation] = len(groups), len(groups)
-			id := parseIdentity(c.Incarnation)
-			groups = append(groups, copyGroup{identity: id, start: parseLogStart(id.logStart)})
-		}
-		groups[i].copies = append(groups[i].copies, c)
-	}
-	return groups
 }

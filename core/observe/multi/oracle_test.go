@@ -17,43 +17,67 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// logModel is the true state of a log. It answers queries, and serves as the oracle: an
-// independent calculation of what may be deleted. It identifies extents by an index that
-// starts at 0 and never wraps; responses show only extent numbers.
+// This file has a property test that compares the verdicts for random logs with an
+// oracle, an independent calculation of what may be deleted. To "draw" a value is to
+// generate it at random with the library rapid.
+//
+// Besides restart and media recovery, three things can require an extent. An operator
+// declares them:
+//
+//   - A data backup needs all extents from a given one on, to be rolled forward.
+//   - A backup queue manager needs all extents after the last one that it has replayed.
+//   - A hold keeps all extents from a given one on.
+
+// none is the value of an optional extent index that is not set.
+const none = -1
+
+// logModel is the true state of a log. It answers the observer's queries and is also the
+// oracle. It identifies extents by an index that starts at 0. Responses show extent
+// numbers instead, which start at base and wrap around from 9999999 to 0.
 type logModel struct {
-	base             int // extent number of index 0
-	first            int // oldest extent on disk
-	current          int // extent being written
-	restart          int // oldest extent that a restart needs
-	media            int // oldest extent that media recovery needs
-	preformatted     int // number of empty extents after the current one
-	missing          map[int]bool
-	abnormal         map[int]string // listing attributes of extents with a wrong size, owner or type
-	stored           map[int]bool   // extents that have a copy in a store
-	otherLog         map[int]bool   // copies of another log with the same name
-	reuseFiles       int
-	backup           int    // first extent that a data backup needs, or -1
-	held             int    // first extent that an operator holds, or -1
-	replayed         int    // last extent that another queue manager replayed, or -1
-	management       string // LogManagement
-	oldestUnarchived int    // oldest extent waiting to be archived (ARCHLOG), or -1
-	isRunning        bool
-	hasStatus        bool          // if false, the recovery points come from the error log
-	loggedPointAge   time.Duration // age of the recovery points in the error log
-	uptime           time.Duration // time since the queue manager started
-	moved            int           // how far the points move between the two readings
-	statusCalls      int
+	base         int // extent number of index 0
+	first        int // oldest extent on disk
+	current      int // extent being written
+	restart      int // restart point: the oldest extent that a restart needs
+	media        int // media recovery point: the oldest extent that media recovery needs
+	preformatted int // number of empty extents after the current one
+	reuseFiles   int // number of spare files (Rnnnnnnn.LOG) that MQ keeps for reuse
+
+	missing  map[int]bool   // extents from first on that are not on disk
+	abnormal map[int]string // "size time owner mode" of extents with a wrong size, owner or file type
+	stored   map[int]bool   // extents that have a copy in a store
+	otherLog map[int]bool   // extents whose name is also that of a copy from an earlier log
+
+	backup   int // first extent that a data backup needs, or none
+	held     int // first extent that an operator holds, or none
+	replayed int // last extent that a backup queue manager has replayed, or none
+
+	// management is the setting LogManagement. With "Manual", mqhk deletes extents. With
+	// "Automatic" and "Archive" MQ does, in the latter case only once they are archived.
+	management       string
+	oldestUnarchived int // oldest extent waiting to be archived (ARCHLOG), or none
+
+	isRunning      bool          // if false, this host is the standby
+	hasStatus      bool          // DISPLAY QMSTATUS responds; if not, the recovery points come from the error log
+	loggedPointAge time.Duration // age of the recovery points in the error log
+	uptime         time.Duration // time since the queue manager started
+
+	// The observer sends DISPLAY QMSTATUS twice. In the second response, the current
+	// extent and both recovery points have moved by this many extents; negative is back.
+	moved       int
+	statusCalls int
 }
 
 var modelNow = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
-// drawLogModel generates a random log with archived, pruned, lost and foreign extents, on
-// an active or standby host.
+// drawLogModel generates a random log. Its extents may be archived, already deleted, lost
+// or abnormal, and its host may be the active one or the standby.
 func drawLogModel(t *rapid.T) *logModel {
+	// draw returns a uniformly distributed number from low to high, inclusive.
 	draw := func(low, high int, label string) int {
 		return low + int(uniform(rapid.Uint64().Draw(t, label))%uint64(high-low+1))
 	}
-	m := &logModel{missing: map[int]bool{}, abnormal: map[int]string{}, stored: map[int]bool{}, otherLog: map[int]bool{}, backup: -1, held: -1, replayed: -1, oldestUnarchived: -1, management: "Manual", isRunning: true, hasStatus: true}
+	m := &logModel{missing: map[int]bool{}, abnormal: map[int]string{}, stored: map[int]bool{}, otherLog: map[int]bool{}, backup: none, held: none, replayed: none, oldestUnarchived: none, management: "Manual", isRunning: true, hasStatus: true}
 	m.base = draw(0, 9_999_999, "base")
 	if draw(0, 1, "near the wrap") == 1 {
 		m.base = 9_999_999 - draw(0, 60, "distance to the wrap")
@@ -64,6 +88,7 @@ func drawLogModel(t *rapid.T) *logModel {
 	m.first = draw(0, min(m.current, min(m.restart, m.media)+5), "pruned")
 	m.preformatted, m.reuseFiles = draw(0, 3, "ahead"), draw(0, 3, "reuse")
 	for i := range m.current {
+		// Half of the extents have a copy, and more of those that are already deleted.
 		if draw(0, 9, "stored") < 5 || i < m.first && draw(0, 9, "stored too") < 8 {
 			m.stored[i] = true
 		}
@@ -106,8 +131,10 @@ func drawLogModel(t *rapid.T) *logModel {
 	return m
 }
 
+// name returns the file name of the extent with index i.
 func (m *logModel) name(i int) string { return mq.ExtentName(m.base + i) }
 
+// Query implements mq.Querier. The query constants are in fakehost_test.go.
 func (m *logModel) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	response := mq.Response{At: modelNow}
 	text := ""
@@ -179,12 +206,14 @@ func (m *logModel) listing() string {
 		}
 	}
 	for i := range m.reuseFiles {
-		lines = append(lines, fileLine("R"+m.name(m.first + i)[1:]))
+		lines = append(lines, fileLine("R"+strings.TrimPrefix(m.name(m.first+i), "S")))
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "")
 }
 
+// errorLog returns an error log with both recovery points and the start of the queue
+// manager, oldest message first.
 func (m *logModel) errorLog() string {
 	header := func(at time.Time) string {
 		return at.Format("01/02/2006 03:04:05 PM") + " - Process(1.1) User(mqm) Program(amqzmuc0)\n                    Host(h) Installation(Installation1)\n                    VRMF(9.1.0.0) QMgr(QM1)\n                    Time(" + at.Format("2006-01-02T15:04:05.000Z") + ")\n\n"
@@ -201,6 +230,8 @@ func (m *logModel) errorLog() string {
 	return pointRecords + start
 }
 
+// manifests returns the list of archived copies. The copies from an earlier log have an
+// older QMID (queue manager ID).
 func (m *logModel) manifests() string {
 	var b strings.Builder
 	b.WriteString(manifestColumns)
@@ -222,21 +253,26 @@ func (m *logModel) isIntact(i int) bool {
 	return i >= m.first && !m.missing[i] && !abnormal
 }
 
-// isPrunable reports whether any deletion is allowed: the recovery points are current,
+// isSymlink reports whether a symbolic link has taken the place of an extent.
+func (m *logModel) isSymlink(i int) bool { return strings.HasPrefix(m.abnormalMode(i), "l") }
+
+// isPrunable reports whether any deletion is allowed: the recovery points are up to date,
 // the queue manager runs on this host, and all required extents exist.
 func (m *logModel) isPrunable(strategy recovery.Strategy) bool {
+	// Recovery points in the error log are stale after a day or after a restart.
 	stale := !m.hasStatus && (m.loggedPointAge > 24*time.Hour || m.uptime <= m.loggedPointAge)
 	newest := m.current
-	newestMissing := m.missing[newest] || strings.HasPrefix(m.abnormalMode(newest), "l") // a link is not an extent
+	newestMissing := m.missing[newest] || m.isSymlink(newest)
 	if !m.hasStatus && newestMissing && m.preformatted == 0 && max(m.restart, m.media) < newest {
-		newest-- // without CURRLOG, this looks like a log that ends one extent earlier
+		newest-- // without the status, this looks like a log that ends one extent earlier
 	}
 	if !m.isRunning || m.moved < 0 || stale || !m.isIntact(newest) {
 		return false
 	}
 	onDisk := m.oldestRequiredOnDisk(strategy)
 	for i := m.oldestNeeded(); i <= newest; i++ {
-		if !m.isIntact(i) && (i >= onDisk || !m.stored[i] || strings.HasPrefix(m.abnormalMode(i), "l")) {
+		copyIsEnough := i < onDisk && m.stored[i] && !m.isSymlink(i)
+		if !m.isIntact(i) && !copyIsEnough {
 			return false
 		}
 	}
@@ -244,6 +280,7 @@ func (m *logModel) isPrunable(strategy recovery.Strategy) bool {
 }
 
 // oldestRequiredOnDisk returns the oldest extent that the strategy requires on disk.
+// Older extents that a recovery needs may be in a store instead.
 func (m *logModel) oldestRequiredOnDisk(strategy recovery.Strategy) int {
 	onDisk := m.restart
 	switch strategy {
@@ -280,10 +317,11 @@ func (m *logModel) oldestNeeded() int {
 	return oldest
 }
 
-// TestExtentsAgainstOracle compares plans for random logs with an independent model. No
+// TestExtentsAgainstOracle compares the verdicts for random logs with the oracle. No
 // required extent may be deleted, and at least 95% of the eligible ones must be. If the
-// queue manager removes extents itself, those needed by a data backup, a replay or a hold
-// must be archived. Adding a constant to all extent numbers must not change the plan.
+// queue manager removes extents itself, those needed by a data backup, a backup queue
+// manager or a hold must be archived. Adding a constant to all extent numbers must not
+// change the verdicts.
 func TestExtentsAgainstOracle(t *testing.T) {
 	totalDeleted, totalEligible := 0, 0
 	property := func(t *rapid.T) {
@@ -302,7 +340,8 @@ func TestExtentsAgainstOracle(t *testing.T) {
 			t.Fatalf("verdicts with shifted numbers: %v, want %v", got, verdicts)
 		}
 	}
-	testrun.Checks(t, 300, 3000)
+	const normalRuns, nightlyRuns = 300, 3000
+	testrun.Checks(t, normalRuns, nightlyRuns)
 	rapid.Check(t, property)
 	t.Logf("deleted %d of %d eligible extents", totalDeleted, totalEligible)
 	if totalDeleted*100 < totalEligible*95 {
@@ -310,7 +349,8 @@ func TestExtentsAgainstOracle(t *testing.T) {
 	}
 }
 
-// decide returns the verdict for each extent up to the current one.
+// decide runs the code under test. It returns the verdict for each extent up to the
+// current one, by index.
 func (m *logModel) decide(t *rapid.T, rule recovery.RetentionRule) []recovery.VerdictKind {
 	facts, err := multi.ReadExtents(t.Context(), m, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if err != nil {
@@ -342,20 +382,23 @@ func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recov
 		m.checkManaged(t, verdicts, prunable)
 		return 0, 0
 	}
-	prunable = prunable && rule.Strategy != recovery.Aggressive
+	prunable = prunable && rule.Strategy != recovery.Aggressive // Multiplatforms does not permit this strategy
 	onDisk := m.oldestRequiredOnDisk(rule.Strategy)
 	if m.held >= 0 {
 		onDisk = min(onDisk, m.held)
 	}
+	// Extents are deleted oldest first, so one that belongs to another user blocks all
+	// newer ones.
 	blocked := false
 	for i, kind := range verdicts {
-		_, abnormal := m.abnormal[i]
 		exists := i >= m.first && !m.missing[i]
-		isEligible := prunable && exists && i < onDisk && !blocked && m.abnormalMode(i) != "lrwxrwxrwx"
-		if abnormal && exists && strings.Contains(m.abnormal[i], "root") {
+		hasOtherOwner := exists && strings.Contains(m.abnormal[i], "root")
+		hasWrongSize := exists && strings.HasPrefix(m.abnormal[i], "4096 ")
+		isEligible := prunable && exists && i < onDisk && !blocked && !m.isSymlink(i)
+		if hasOtherOwner {
 			isEligible, blocked = false, blocked || i < onDisk
 		}
-		if exists && strings.HasPrefix(m.abnormal[i], "4096 ") && i < m.oldestNeeded() {
+		if hasWrongSize && i < m.oldestNeeded() {
 			isEligible = false // an unneeded file of the wrong size is not part of the log
 		}
 		if isEligible {
@@ -378,17 +421,21 @@ func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recov
 }
 
 // checkManaged checks the verdicts for a queue manager that removes extents itself. None
-// may be deleted. Extents must be archived if MQ is waiting for that, or if they have no
-// copy and a data backup, a replay or a hold needs them.
+// may be deleted. An extent must be archived if MQ is waiting for that, or if it has no
+// copy and a data backup, a backup queue manager or a hold needs it.
 func (m *logModel) checkManaged(t *rapid.T, verdicts []recovery.VerdictKind, prunable bool) {
-	firstIncomplete := m.current
-	if !m.hasStatus { // the error log has neither CURRLOG nor ARCHLOG
+	firstIncomplete := m.current // the oldest extent that may still be being written
+	if !m.hasStatus {            // the error log does not name the current extent
 		firstIncomplete = m.restart
 	}
 	atOrAfter := func(i, start int) bool { return start >= 0 && i >= start }
 	for i, kind := range verdicts {
-		retained := m.replayed >= 0 && i > m.replayed || atOrAfter(i, m.held) // An extent that a replay or a hold retains is copied, but not reported to MQ as archived.
-		mqWaits := m.hasStatus && atOrAfter(i, m.oldestUnarchived) && m.management == "Archive" && i < m.current && !(retained && m.stored[i])
+		// An extent that a backup queue manager or a hold retains is copied. MQ is not
+		// told that it is archived, because MQ would then remove it. Once such an extent
+		// has a copy, there is nothing left to do.
+		retained := m.replayed >= 0 && i > m.replayed || atOrAfter(i, m.held)
+		isUnarchived := m.hasStatus && m.management == "Archive" && atOrAfter(i, m.oldestUnarchived) && i < m.current
+		mqWaits := isUnarchived && !(retained && m.stored[i])
 		operatorNeeds := i < firstIncomplete && !m.stored[i] && (atOrAfter(i, m.backup) || retained)
 		want := prunable && m.isIntact(i) && (mqWaits || operatorNeeds)
 		if kind.Deletes() || (kind == recovery.Archive) != want {
@@ -397,7 +444,8 @@ func (m *logModel) checkManaged(t *rapid.T, verdicts []recovery.VerdictKind, pru
 	}
 }
 
-// uniform makes rapid's draws, which favour small numbers, uniform (splitmix64).
+// uniform scrambles x with the hash function splitmix64. The library rapid favours small
+// numbers; the scrambled ones are evenly distributed.
 func uniform(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

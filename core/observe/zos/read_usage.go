@@ -8,9 +8,11 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// readUsage reads DISPLAY USAGE TYPE(DATASET) of every member, which shows the oldest log
-// positions that the member needs. A failed, truncated or inconsistent report is
-// rejected, because a row that was lost would look as if no log were needed.
+// readUsage sends DISPLAY USAGE TYPE(DATASET) to every member of the group. The reply
+// shows the oldest log positions that the member needs, as an RBA (a byte address in the
+// member's own log) or an LRSN (a time stamp that is valid for all members). A failed,
+// truncated or inconsistent reply is rejected, because a row that was lost would look as
+// if no log were needed.
 func (r *reader) readUsage() {
 	const query = "DISPLAY USAGE TYPE(DATASET)"
 	for name, reply := range r.queryEach("oldest required log positions", query) {
@@ -52,15 +54,16 @@ func parseUsage(reply mqsc.Reply) (LogUsage, error) {
 	return usage, nil
 }
 
-// IDs of the report's messages, without the severity letter.
+// IDs of the messages in the reply, without the severity letter.
 const (
 	restartMessage = "CSQI024" // restart position
-	offlineMessage = "CSQI025" // restart position including offline page sets
+	offlineMessage = "CSQI025" // restart position if offline page sets (message storage) are included
 	usageMessage   = "CSQI070" // table of the oldest log needed for each purpose
 )
 
 // parseUsageMessage parses one message and returns a LogUsage in which only the fields
-// for that message are set. id is empty if the message is not part of the report.
+// for that message are set. id is one of the three IDs above, or empty for any other
+// message.
 func parseUsageMessage(message mqsc.Message) (part LogUsage, id string, err error) {
 	switch {
 	case message.Is(restartMessage):
@@ -74,13 +77,15 @@ func parseUsageMessage(message mqsc.Message) (part LogUsage, id string, err erro
 	return LogUsage{}, "", nil
 }
 
-// parseUsageRows parses CSQI070I. The report must have its end line, because an absent
-// row means that no log is needed.
-func parseUsageRows(report mqsc.Message) (LogUsage, error) {
-	if !report.Ended() {
-		return LogUsage{}, fmt.Errorf("report %s is truncated: its end line is missing", report.ID)
+// parseUsageRows parses message CSQI070I, a table with up to one row each for the oldest
+// active unit of work, for page set recovery and for the recovery of coupling facility
+// structures. The table must have its end line, because an absent row means that no log
+// is needed.
+func parseUsageRows(table mqsc.Message) (LogUsage, error) {
+	if !table.Ended() {
+		return LogUsage{}, fmt.Errorf("report %s is truncated: its end line is missing", table.ID)
 	}
-	rows, err := report.DataSetRows()
+	rows, err := table.DataSetRows()
 	if err != nil {
 		return LogUsage{}, err
 	}

@@ -15,7 +15,9 @@
 //     work is "in doubt". Open and prepared units of work are active.
 //   - A media image is a complete copy of an object in the log. Media recovery
 //     restores a damaged object from its last image and the later log records.
-//   - The control file locates the last checkpoint in the log.
+//   - A checkpoint hardens all objects. The control file locates the last
+//     checkpoint in the log.
+//   - The recovery points say where a restart and media recovery begin to read.
 //
 // # Usage
 //
@@ -53,7 +55,7 @@
 //     in Create, Start and End. Platform methods run with the engine locked, so
 //     work that is due after a rotation must be deferred until the engine call
 //     returns.
-//   - Publishing the [RecoveryPoints]. A point lies in the last listed segment
+//   - Reporting the [RecoveryPoints]. A point lies in the last listed segment
 //     that starts at or before it. A restart needs all segments from the
 //     restart point on, media recovery all from the media recovery point on.
 //   - IBM messages. [LogError] has the details for AMQ7432 (log not available), and [RestartReport]

@@ -28,16 +28,18 @@ type RestartReport struct {
 	// Damaged lists the objects that are still damaged.
 	Recovered []Ref
 	Damaged   []Ref
-	// UnstartedSegment names the last listed segment if the engine had not begun to use
-	// it, and is empty otherwise. The platform adds such a segment to end the previous
-	// one while the queue manager is stopped, so the start writes its first record there.
+	// UnstartedSegment names the last segment in the platform's list if the engine had
+	// not begun to use it, and is empty otherwise. A platform adds such a segment to
+	// rotate the log while the queue manager is stopped. Start writes its first record
+	// there.
 	UnstartedSegment string
 }
 
 // Start starts a queue manager after a shutdown or crash. It replays the log from the
 // restart point, recovers the damaged objects it needs ([Options.Essential] objects and
 // queues with uncommitted persistent work), backs out open units of work and takes a
-// checkpoint. Non-persistent messages are lost.
+// checkpoint. Non-persistent messages are lost, and so is any state saved by
+// [Engine.Suspend].
 //
 // A *[LogError] or *[FileError] identifies what is missing. Nothing is written until the
 // log has been read completely, so the call can be retried.
@@ -61,23 +63,27 @@ func Start(ctx context.Context, platform Platform, opts Options) (*Engine, Resta
 }
 
 // recoverState reconstructs the in-memory state from the object files and the log. It
-// writes nothing.
+// writes nothing. The returned tail describes the end of the log, where writing
+// continues.
 func (e *Engine) recoverState(ctx context.Context) (RestartReport, wal.Tail, error) {
 	if err := e.store.checkDirs(); err != nil {
 		return RestartReport{}, wal.Tail{}, err
 	}
-	c, err := e.store.loadControl()
+	controlFile, err := e.store.loadControl()
 	if err != nil {
 		return RestartReport{}, wal.Tail{}, err
 	}
-	report := RestartReport{From: c.restart}
-	replayed, tail, err := e.replayLog(ctx, c)
+	report := RestartReport{From: controlFile.restart}
+	replayed, tail, err := e.replayLog(ctx, controlFile)
 	if err != nil {
 		return report, tail, err
 	}
-	report.End, report.Torn, report.UnstartedSegment, report.Records = tail.LSN, tail.Torn, tail.Unstarted, replayed.recordCount
-	e.nextUnitID, e.rotationPending = max(1, replayed.tracker.nextUnitID), tail.Unstarted != ""
-	e.values, e.deleted, e.needsCleanup = replayed.values, replayed.deleted, true
+	report.End, report.Torn, report.UnstartedSegment = tail.LSN, tail.Torn, tail.Unstarted
+	report.Records = replayed.recordCount
+	e.nextUnitID = max(1, replayed.tracker.nextUnitID)
+	e.rotationPending = tail.Unstarted != ""
+	e.values, e.deleted = replayed.values, replayed.deleted
+	e.needsCleanup = true // a crash may have left temporary files
 	active := replayed.tracker.active()
 	for _, logged := range active {
 		report.UnfinishedRecords += logged.records
@@ -90,13 +96,13 @@ func (e *Engine) recoverState(ctx context.Context) (RestartReport, wal.Tail, err
 
 // replayLog reads the log from the restart point to its end and redoes the committed
 // changes. The result holds the unfinished units of work.
-func (e *Engine) replayLog(ctx context.Context, c control) (*replay, wal.Tail, error) {
-	e.logID, e.control = c.id, c.positionsOnly()
-	replayed := newReplay(&e.store, c)
-	errInfo := LogError{Purpose: ForRestart, From: c.restart}
-	tail, err := e.readLog(ctx, errInfo, wal.ReadOptions{Durable: c.durable}, replayed.process)
+func (e *Engine) replayLog(ctx context.Context, controlFile control) (*replay, wal.Tail, error) {
+	e.logID, e.control = controlFile.id, controlFile.positionsOnly()
+	replayed := newReplay(&e.store, controlFile)
+	errInfo := LogError{Purpose: ForRestart, From: controlFile.restart}
+	tail, err := e.readLog(ctx, errInfo, wal.ReadOptions{Durable: controlFile.durable}, replayed.process)
 	if err == nil && !replayed.objectsLoaded {
-		err = fmt.Errorf("%w: the checkpoint at %s has no end", ErrFormat, c.begin.LSN)
+		err = fmt.Errorf("%w: the checkpoint at %s has no end", ErrFormat, controlFile.begin.LSN)
 	}
 	if err != nil {
 		return nil, tail, err
@@ -105,12 +111,12 @@ func (e *Engine) replayLog(ctx context.Context, c control) (*replay, wal.Tail, e
 		e.addObject(o)
 	}
 	for _, o := range e.orderedObjects() {
-		// An object file that is newer than the end of the log proves that log records
-		// were lost.
+		// An object file holds the changes up to the log position file.hardened. If that
+		// lies beyond the end of the log, log records were lost.
 		if o.file.hardened > tail.LSN {
 			truncated := &wal.DamageError{Segment: tail.Segment, Offset: tail.Offset, LSN: tail.LSN,
 				Reason: fmt.Sprintf("the log ends, and the file of %s was hardened up to %s", o.ref, o.file.hardened)}
-			return nil, tail, newLogError(ForRestart, Ref{}, c.restart, truncated)
+			return nil, tail, newLogError(ForRestart, Ref{}, controlFile.restart, truncated)
 		}
 	}
 	return replayed, tail, nil
@@ -151,8 +157,9 @@ func (e *Engine) recoverRequiredObjects(ctx context.Context, end wal.LSN, report
 			return fmt.Errorf("%s is damaged and required for startup: %w", o.ref, ErrNotRecoverable)
 		case unrecoverable:
 			e.discardUncommittedWork(o)
-			fallthrough
-		case !essential && !e.hasUncommittedWork(o):
+			report.Damaged = append(report.Damaged, o.ref)
+			continue
+		case !essential && !e.hasUncommittedWork(o): // the start does not need it
 			report.Damaged = append(report.Damaged, o.ref)
 			continue
 		}
@@ -176,7 +183,7 @@ func (e *Engine) recoverRequiredObjects(ctx context.Context, end wal.LSN, report
 func (e *Engine) repairSegmentList() error {
 	segments := e.platform.Segments()
 	current, _ := e.log.Current()
-	if last := segments[len(segments)-1]; last.Start == 0 && last.Name == current.Name {
+	if last := segments[len(segments)-1]; last.Start == 0 && last.Name == current.Name { // 0 means unknown
 		return e.notifySegmentStarted()
 	}
 	return nil

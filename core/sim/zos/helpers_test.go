@@ -91,15 +91,15 @@ func (f *fixture) runCommand(wantOK bool, member, text string, want ...string) {
 
 // mustRun issues an MQSC command on the named member. The command must succeed, and its
 // output must contain every string in want.
-func (f *fixture) mustRun(name, text string, want ...string) {
+func (f *fixture) mustRun(member, text string, want ...string) {
 	f.t.Helper()
-	f.runCommand(true, name, text, want...)
+	f.runCommand(true, member, text, want...)
 }
 
 // expectFailure is like mustRun, but the command must fail.
-func (f *fixture) expectFailure(name, text string, want ...string) {
+func (f *fixture) expectFailure(member, text string, want ...string) {
 	f.t.Helper()
-	f.runCommand(false, name, text, want...)
+	f.runCommand(false, member, text, want...)
 }
 
 func (f *fixture) wantContains(got string, want ...string) {
@@ -143,7 +143,8 @@ func (f *fixture) wantDepth(want int) {
 }
 
 // backUp backs up all structures on QMBK and waits until the backups are complete. It
-// first waits a minute, because a backup leaves out the most recent messages (EXCLINT).
+// first waits a minute, because a backup leaves out the messages that were put just
+// before it (the exclusion interval, EXCLINT).
 func (f *fixture) backUp() {
 	f.t.Helper()
 	f.advanceMinutes(1)
@@ -173,6 +174,8 @@ func (f *fixture) saveCopy(pattern string) (restore func()) {
 }
 
 // observe reads the state of the group with the parsers that are used for real systems.
+// It leaves out the data set allocations and the agent's own state: notes, holds and
+// history.
 func (f *fixture) observe() observezos.Group {
 	f.t.Helper()
 	g, err := observezos.Read(f.t.Context(), f.Group, f.Target(), observezos.Everything&^(observezos.Allocations|observezos.Notes|observezos.Holds|observezos.History))

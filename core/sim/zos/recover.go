@@ -12,16 +12,18 @@ import (
 // This file simulates RECOVER CFSTRUCT, which rebuilds failed coupling facility
 // structures from their last backup and the logs of all members. A member's restart uses
 // the same [replay]. An RBA is a byte position in one member's log. An LRSN is a time
-// stamp that orders the log records of all members.
+// stamp that orders the log records of all members. See doc.go for the other terms.
 
 // autoRecoveryDelay is the time from a failure to automatic recovery (RECAUTO).
 const autoRecoveryDelay = 30 * time.Second
 
-// replay recovers messages from an image (a structure backup or a page set) and from log
-// records. Its steps are idempotent, so the image may be read before or after the commits
-// and backouts that it already reflects.
+// replay recovers messages from log records and from an image, which is a snapshot of the
+// messages: a structure backup or a page set. Applying a commit or backout that the image
+// already reflects has no effect, so such records may be read before or after the image.
 type replay struct {
-	from     map[string]uint64           // by structure name ("" for private queues): the LRSN from which puts are not in the image
+	// from holds the LRSN at which each image ends, by structure name, or under "" for a
+	// member's private queues. Puts from that LRSN on are taken from the log.
+	from     map[string]uint64
 	messages map[uint64]recoveredMessage // by message ID
 	inDoubt  map[uint64]*unit            // units of work that were prepared and have not ended, by ID
 }
@@ -35,6 +37,7 @@ func newReplay() *replay {
 	return &replay{from: map[string]uint64{}, messages: map[uint64]recoveredMessage{}, inDoubt: map[uint64]*unit{}}
 }
 
+// apply redoes one log record.
 func (r *replay) apply(rec *record) {
 	switch rec.kind {
 	case putRecord:
@@ -46,23 +49,25 @@ func (r *replay) apply(rec *record) {
 	case commitRecord, backoutRecord:
 		committed := rec.kind == commitRecord
 		for _, c := range rec.changes {
-			// A committed get or a backed-out put removes the message.
-			if c.Get == committed {
+			isCommittedGet, isBackedOutPut := c.Get && committed, !c.Get && !committed
+			if isCommittedGet || isBackedOutPut {
 				delete(r.messages, c.Message)
 			} else if msg, ok := r.messages[c.Message]; ok && committed {
-				msg.PutBy = 0
+				msg.PutBy = 0 // the put is no longer pending in a unit of work
 			}
 		}
 		delete(r.inDoubt, rec.unit)
 	}
 }
 
+// add recovers the message that rec holds, under the given message ID.
 func (r *replay) add(id uint64, rec *record) {
 	r.messages[id] = recoveredMessage{structure: rec.structure, queue: rec.queue, message: &message{
 		ID: id, Persistent: true, Length: len(rec.body), Body: bytes.Clone(rec.body), PutBy: rec.unit, Offload: rec.offload, Owner: rec.member,
 	}}
 }
 
+// prepare marks the unit of work of rec as in doubt.
 func (r *replay) prepare(rec *record) {
 	r.inDoubt[rec.unit] = &unit{
 		ID: rec.unit, Member: rec.member, Changes: slices.Clone(rec.changes), Logged: true, FirstRBA: rec.unitRBA, InDoubt: true,
@@ -145,7 +150,7 @@ func (m *member) recoverStructures(structures []*structure, purge bool) error {
 	}
 	for _, s := range structures {
 		if purge {
-			s.Since, s.Backup = g.nextLRSN(), nil
+			s.Since, s.Backup = g.nextLRSN(), nil // later recoveries ignore all older records
 		}
 		s.FailedAt = time.Time{}
 		m.issue("CSQE131I", "CSQERCF2 Recovery of structure %s completed", s.Name)
@@ -174,8 +179,9 @@ func (g *Group) installStructures(structures []*structure, r *replay) error {
 	return err
 }
 
-// replayStructures merges the logs of all members, which also contain the backup images,
-// and applies the records to r.
+// replayStructures merges the logs of all members and applies the records to r. A
+// structure backup is itself written to a member's log, as image records. Of these, only
+// the records of each structure's last backup are used.
 func (m *member) replayStructures(structures []*structure, r *replay) error {
 	g := m.group
 	if err := g.forceAll(); err != nil {
@@ -259,7 +265,7 @@ func (g *Group) autoRecover() error {
 	const purge = false
 	err := m.recoverStructures(due, purge)
 	for _, s := range due {
-		s.AutoRecovered = err != nil
+		s.AutoRecovered = err != nil // despite its name, this marks a failed attempt, which is not repeated
 	}
 	if errors.Is(err, errRecovery) {
 		return nil

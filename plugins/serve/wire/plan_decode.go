@@ -3,6 +3,7 @@ package wire
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -17,7 +18,9 @@ const maxManagers = 4096
 var errAfterLast = errors.New("a part follows the last one")
 
 // PlanDecoder assembles a plan from the messages, called parts, that [EncodePlan]
-// produces; plan_encode.go describes the format. The zero value is ready to use.
+// produces; plan_encode.go describes the format. Each part has a string table, which
+// holds each distinct string once. The rows (list elements) of the part refer to strings
+// by index, and a tableReader resolves these references. The zero value is ready to use.
 type PlanDecoder struct {
 	plan        plugins.Plan
 	nextManager int // index of the queue manager whose header is expected next
@@ -64,13 +67,13 @@ func (d *PlanDecoder) Plan() (plugins.Plan, error) {
 // addManager decodes the rows of a part that belong to one queue manager: its segments,
 // verdicts, required ranges, copies and findings. A part with a header starts the next
 // queue manager, and a part without a header continues the current one.
-func (d *PlanDecoder) addManager(t *tableReader, part *PlanPart) error {
+func (d *PlanDecoder) addManager(table *tableReader, part *PlanPart) error {
 	index := int64(part.GetManager())
 	if header := part.GetHeader(); header != nil {
 		if index != int64(d.nextManager) || index >= maxManagers {
 			return fmt.Errorf("header of queue manager %d, expected %d (limit %d)", index, d.nextManager, maxManagers)
 		}
-		m, err := decodeHeader(t, header)
+		m, err := decodeHeader(table, header)
 		if err != nil {
 			return err
 		}
@@ -85,36 +88,39 @@ func (d *PlanDecoder) addManager(t *tableReader, part *PlanPart) error {
 		return fmt.Errorf("rows of queue manager %d are out of order", index)
 	}
 	m := &d.plan.Decision.Managers[d.nextManager-1]
-	decodeSegments(t, part.GetSegments(), &m.Inventory)
+	decodeSegments(table, part.GetSegments(), &m.Inventory)
 	m.Verdicts = grow(m.Verdicts, len(part.GetVerdicts()))
 	for _, v := range part.GetVerdicts() {
 		m.Verdicts = append(m.Verdicts, recovery.Verdict{
-			Kind: decodeEnum[recovery.VerdictKind](v.GetKind()), Reason: t.text(v.GetReason()), Why: t.text(v.GetExplanation()),
+			Kind: decodeEnum[recovery.VerdictKind](v.GetKind()), Reason: table.text(v.GetReason()), Why: table.text(v.GetExplanation()),
 		})
 	}
 	for _, required := range part.GetRequiredRanges() {
 		m.Inventory.Required = append(m.Inventory.Required, recovery.RequiredRange{
 			Kind: decodeEnum[recovery.RangeKind](required.GetKind()), From: recovery.Position(required.GetFrom()),
-			Name: t.text(required.GetName()), Entry: t.text(required.GetEntry()), Source: t.text(required.GetSource()),
+			Name: table.text(required.GetName()), Entry: table.text(required.GetEntry()), Source: table.text(required.GetSource()),
 			FromErrorLog: required.GetFromErrorLog(),
 		})
 	}
-	decodeCopies(t, part.GetCopies(), &m.Inventory)
-	m.Inventory.Findings = decodeFindings(t, part.GetInventoryFindings(), m.Inventory.Findings)
+	decodeCopies(table, part.GetCopies(), &m.Inventory)
+	m.Inventory.Findings = decodeFindings(table, part.GetInventoryFindings(), m.Inventory.Findings)
 	return nil
 }
 
 // decodeHeader decodes the fields of a queue manager's decision that are not lists.
-func decodeHeader(t *tableReader, header *ManagerHeader) (m recovery.ManagerDecision, err error) {
-	m.Inventory.QueueManager = t.text(header.GetQueueManager())
-	m.Inventory.Incarnation = t.text(header.GetIncarnation())
+func decodeHeader(table *tableReader, header *ManagerHeader) (m recovery.ManagerDecision, err error) {
+	m.Inventory.QueueManager = table.text(header.GetQueueManager())
+	m.Inventory.Incarnation = table.text(header.GetIncarnation())
 	m.Inventory.Observed = DecodeTime(header.GetObserved())
 	m.Inventory.Ordered = header.GetOrdered()
 	m.Inventory.Remover = decodeEnum[recovery.Remover](header.GetRemover())
 	m.Inventory.WeakestStrategy = decodeEnum[recovery.Strategy](header.GetWeakestStrategy())
+	// The Go field Cut is the protocol's first_kept: the index of the oldest segment that
+	// is kept.
 	if m.Cut, err = decodeInt("first_kept", header.GetFirstKept()); err != nil {
 		return m, err
 	}
+	// The outlook has one entry for each kind of recovery.
 	for _, r := range []struct {
 		to   *recovery.Recovery
 		from *Recovery
@@ -123,7 +129,7 @@ func decodeHeader(t *tableReader, header *ManagerHeader) (m recovery.ManagerDeci
 		{&m.Outlook.Media, header.GetMediaRecovery()},
 		{&m.Outlook.StartupDamage, header.GetStartUpDamage()},
 	} {
-		if *r.to, err = decodeRecovery(t, r.from); err != nil {
+		if *r.to, err = decodeRecovery(table, r.from); err != nil {
 			return m, err
 		}
 	}
@@ -131,9 +137,9 @@ func decodeHeader(t *tableReader, header *ManagerHeader) (m recovery.ManagerDeci
 }
 
 // decodeRecovery decodes the counts of the segments that one kind of recovery reads.
-func decodeRecovery(t *tableReader, r *Recovery) (out recovery.Recovery, err error) {
+func decodeRecovery(table *tableReader, r *Recovery) (out recovery.Recovery, err error) {
 	out.Readiness = decodeEnum[recovery.Readiness](r.GetReady())
-	out.First, out.Last = t.text(r.GetFirst()), t.text(r.GetLast())
+	out.First, out.Last = table.text(r.GetFirst()), table.text(r.GetLast())
 	for _, count := range []struct {
 		to   *int
 		from int64
@@ -148,8 +154,8 @@ func decodeRecovery(t *tableReader, r *Recovery) (out recovery.Recovery, err err
 	return out, nil
 }
 
-// grow ensures capacity for n more elements. It doubles the capacity, because append
-// grows large slices by only a quarter and would copy a long chain of segments many
+// grow ensures capacity for n more elements. It at least doubles the capacity, because
+// append grows large slices by only a quarter and would copy a long list of segments many
 // times.
 func grow[E any](list []E, n int) []E {
 	if cap(list)-len(list) >= n {
@@ -158,62 +164,62 @@ func grow[E any](list []E, n int) []E {
 	return slices.Grow(list, max(n, len(list)))
 }
 
-func decodeSegments(t *tableReader, segments []*Segment, inventory *recovery.Inventory) {
+func decodeSegments(table *tableReader, segments []*Segment, inventory *recovery.Inventory) {
 	inventory.Segments = grow(inventory.Segments, len(segments))
 	for _, s := range segments {
 		inventory.Segments = append(inventory.Segments, recovery.Segment{
-			ID:   recovery.SegmentID{QueueManager: t.text(s.GetQueueManager()), Library: t.text(s.GetLibrary()), Name: t.text(s.GetName())},
+			ID:   recovery.SegmentID{QueueManager: table.text(s.GetQueueManager()), Library: table.text(s.GetLibrary()), Name: table.text(s.GetName())},
 			From: recovery.Position(s.GetFrom()), To: recovery.Position(s.GetTo()),
 			Bytes: s.GetBytes(), State: decodeEnum[recovery.State](s.GetState()),
-			Opened: t.text(s.GetOpened()), Fingerprint: t.text(s.GetFingerprint()), Pin: t.text(s.GetPin()),
+			Opened: table.text(s.GetOpened()), Fingerprint: table.text(s.GetFingerprint()), Pin: table.text(s.GetPin()),
 			UnneededSince: DecodeTime(s.GetUnneeded()),
 		})
 	}
 }
 
-func decodeCopies(t *tableReader, copies []*Copy, inventory *recovery.Inventory) {
+func decodeCopies(table *tableReader, copies []*Copy, inventory *recovery.Inventory) {
 	for _, c := range copies {
 		inventory.Copies = append(inventory.Copies, recovery.Copy{
-			Segment: recovery.SegmentID{QueueManager: t.text(c.GetQueueManager()), Library: t.text(c.GetLibrary()), Name: t.text(c.GetName())},
-			Store:   t.text(c.GetStore()), Opened: t.text(c.GetOpened()), Closed: t.text(c.GetClosed()),
-			From: t.text(c.GetFrom()), To: t.text(c.GetTo()), Bytes: c.GetBytes(),
-			SHA256: t.text(c.GetSha256()), Incarnation: t.text(c.GetIncarnation()), Verified: c.GetVerified(),
+			Segment: recovery.SegmentID{QueueManager: table.text(c.GetQueueManager()), Library: table.text(c.GetLibrary()), Name: table.text(c.GetName())},
+			Store:   table.text(c.GetStore()), Opened: table.text(c.GetOpened()), Closed: table.text(c.GetClosed()),
+			From: table.text(c.GetFrom()), To: table.text(c.GetTo()), Bytes: c.GetBytes(),
+			SHA256: table.text(c.GetSha256()), Incarnation: table.text(c.GetIncarnation()), Verified: c.GetVerified(),
 		})
 	}
 }
 
 // decodeFindings appends the decoded findings to out.
-func decodeFindings(t *tableReader, findings []*Finding, out []finding.Finding) []finding.Finding {
+func decodeFindings(table *tableReader, findings []*Finding, out []finding.Finding) []finding.Finding {
 	for _, f := range findings {
 		severity := finding.Critical // treat an unknown severity as the worst
-		if number := f.GetSeverity(); number >= 0 && number <= 255 {
+		if number := f.GetSeverity(); number >= 0 && number <= math.MaxUint8 {
 			severity = finding.Severity(number)
 		}
-		out = append(out, finding.Finding{Severity: severity, Code: finding.Code(t.text(f.GetCode())), Text: t.text(f.GetText())})
+		out = append(out, finding.Finding{Severity: severity, Code: finding.Code(table.text(f.GetCode())), Text: table.text(f.GetText())})
 	}
 	return out
 }
 
 // addPlanRows decodes the findings, objects and actions of a part, which belong to the
 // plan as a whole.
-func (d *PlanDecoder) addPlanRows(t *tableReader, part *PlanPart) {
+func (d *PlanDecoder) addPlanRows(table *tableReader, part *PlanPart) {
 	plan := &d.plan
-	plan.Decision.Findings = decodeFindings(t, part.GetDecisionFindings(), plan.Decision.Findings)
+	plan.Decision.Findings = decodeFindings(table, part.GetDecisionFindings(), plan.Decision.Findings)
 	for _, o := range part.GetObjects() {
 		object := plugins.Object{
-			Kind: t.text(o.GetKind()), Name: t.text(o.GetName()), Owner: t.text(o.GetOwner()),
-			Verdict: t.text(o.GetVerdict()), Reason: t.text(o.GetReason()),
+			Kind: table.text(o.GetKind()), Name: table.text(o.GetName()), Owner: table.text(o.GetOwner()),
+			Verdict: table.text(o.GetVerdict()), Reason: table.text(o.GetReason()),
 		}
 		if len(o.GetAttributes()) > 0 {
 			object.Attributes = make(map[string]string, len(o.GetAttributes()))
 		}
 		for _, attr := range o.GetAttributes() {
-			object.Attributes[t.text(attr.GetKey())] = t.text(attr.GetValue())
+			object.Attributes[table.text(attr.GetKey())] = table.text(attr.GetValue())
 		}
 		plan.Objects = append(plan.Objects, object)
 	}
 	for _, a := range part.GetActions() {
-		plan.Actions = append(plan.Actions, decodeAction(t, a))
+		plan.Actions = append(plan.Actions, decodeAction(table, a))
 	}
-	plan.Findings = decodeFindings(t, part.GetFindings(), plan.Findings)
+	plan.Findings = decodeFindings(table, part.GetFindings(), plan.Findings)
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// EncodeQuery encodes a query. The host repeats id in its response.
+// EncodeQuery encodes a query that a plugin sends to the host, the mqhk agent. The host
+// repeats id in its response.
 func EncodeQuery(id uint64, q mq.Query) *Query {
 	return &Query{Id: id, Language: string(q.Language), QueueManager: q.QueueManager, Scope: q.Scope, Text: q.Text}
 }
@@ -20,7 +21,7 @@ func DecodeQuery(q *Query) mq.Query {
 	}
 }
 
-// EncodeCommand encodes a command.
+// EncodeCommand encodes a command, which is like a query but changes the target.
 func EncodeCommand(c plugins.Command) *Command {
 	return &Command{Language: string(c.Language), QueueManager: c.QueueManager, Text: c.Text}
 }
@@ -30,14 +31,15 @@ func DecodeCommand(c *Command) plugins.Command {
 	return plugins.Command{Language: mq.Language(c.GetLanguage()), QueueManager: c.GetQueueManager(), Text: c.GetText()}
 }
 
-// EncodeResponse encodes the response to a query, or its error, as messages with at most
-// [PartSize] bytes of body each.
+// EncodeResponse encodes the response to a query, or its error, as one or more messages,
+// called parts, with at most [PartSize] bytes of body each. The last part carries the
+// time and the error.
 func EncodeResponse(id uint64, response mq.Response, err error) []*FromHost {
 	body := response.Body
 	var failure *Failure
 	if err != nil {
 		failure, body = EncodeError(err), failedQueryOutput(err)
-		failure.Body = nil // sent in the parts instead
+		failure.Body = nil // the output of a failed query is sent as the body of the parts
 	}
 	var messages []*FromHost
 	for {

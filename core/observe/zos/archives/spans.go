@@ -10,7 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file calculates which parts of a member's log its data sets cover.
+// This file calculates which parts of a member's log are covered by its log data sets
+// (files). These are the active logs, which the member writes in turn, and the archive
+// logs, which are copies of full active logs.
 
 // span is an inclusive range of log positions.
 type span struct{ from, to recovery.Position }
@@ -78,7 +80,8 @@ func (s spans) missing(from, to recovery.Position) []span {
 	return append(gaps, span{from, to})
 }
 
-// logRange is the range of one or more log data sets, active or archived.
+// logRange is the span of a log data set. Data sets with the same span, such as an active
+// log and its archive copies, share one logRange.
 type logRange struct {
 	span
 	isMissing bool // all its data sets are missing
@@ -105,10 +108,12 @@ func logRanges(archives []*archiveLog, actives []*bsds.Log) []logRange {
 	return merged
 }
 
-// startOfEarlierLog looks at the range that contains p and at the count ranges before it,
-// and returns the start of the oldest of them that is not missing. A missing range in
-// between does not stop the search, because its data sets may only have been removed from
-// the catalog and could still be found.
+// startOfEarlierLog goes back count ranges from the range that contains p, and returns
+// the start of the range that it reaches. If that range is missing, the next newer one
+// that exists is used. If no range contains p, it returns p.
+//
+// A missing range on the way does not stop the search, because its data sets may only
+// have been removed from the z/OS catalog and could still be found.
 func (l *memberLog) startOfEarlierLog(p recovery.Position, count int) recovery.Position {
 	index := sort.Search(len(l.ranges), func(i int) bool { return l.ranges[i].from > p }) - 1
 	if index < 0 || l.ranges[index].to < p {

@@ -12,7 +12,9 @@ import (
 // BlockingFindings returns the critical findings that make it uncertain which logs a
 // recovery in this group would read or what those logs contain. While there are such
 // findings, no archive log is deleted and no recovery is reported as possible. Most
-// checks examine each member's log inventory, the bootstrap data set (BSDS).
+// checks examine each member's log inventory, the bootstrap data set (BSDS). It lists the
+// active logs, which the member writes in turn, and the archive logs, which are copies of
+// full active logs. Both lists exist twice, because MQ can keep two copies of the log.
 func BlockingFindings(g *zos.Group) []finding.Finding {
 	c := checker{group: g}
 	for _, f := range g.Findings {
@@ -45,7 +47,7 @@ func (c *checker) addFinding(code finding.Code, format string, args ...any) {
 // rebuilt from the members' logs before any other structure can be recovered (CSQE103E).
 func (c *checker) checkAdminStructure() {
 	admin := c.group.Admin
-	if shown := admin.Status != "" || admin.Type != ""; shown && admin.Status != zos.Active {
+	if wasReported := admin.Status != "" || admin.Type != ""; wasReported && admin.Status != zos.Active {
 		c.addFinding(finding.ArchivesFrozen, "%s has STATUS(%s)", zos.AdminStructure, admin.Status)
 	}
 }
@@ -84,7 +86,7 @@ func (c *checker) checkCheckpoints(members []zos.Member) {
 	for _, m := range members {
 		end, running := m.BSDS.HighestWritten, m.Status == zos.MemberActive
 		if running && !m.Log.Latest.Known() {
-			continue
+			continue // DISPLAY LOG did not show the end of the log
 		}
 		if end.Before(m.Log.Latest) {
 			end = m.Log.Latest

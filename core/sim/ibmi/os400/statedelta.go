@@ -7,25 +7,26 @@ import (
 	"slices"
 )
 
-// stateDelta is the difference between two states. It is stored as one line of the change
-// log system.changes; see statestore.go. An empty field means that nothing changed. Some
-// JSON keys differ from the field names so that existing files stay readable.
+// stateDelta is the difference between two values of [state], the metadata of the
+// simulated system. It is stored as one line of the file system.changes; see
+// statestore.go. An empty field means that nothing changed. Some JSON keys differ from
+// the field names so that existing files stay readable.
 type stateDelta struct {
 	OtherFields     *state          `json:"Rest,omitempty"` // all state fields not listed below
-	Reclaim         *splice[string] `json:",omitempty"`
+	Reclaim         *splice[string] `json:",omitempty"`     // change to the list of files that are still to be removed
 	Journals        []journalDelta  `json:",omitempty"`
 	DeletedJournals []ID            `json:"NoMore,omitempty"`
 	// Receivers lists the receivers that were created or changed.
 	Receivers        []receiver `json:",omitempty"`
 	DeletedReceivers []ID       `json:"Gone,omitempty"`
-	Locks            []lock     `json:",omitempty"` // an entry without jobs releases the lock
+	Locks            []lock     `json:",omitempty"` // changed locks on receivers; an entry without jobs releases the lock
 }
 
 // journalDelta describes a journal that was created or changed.
 type journalDelta struct {
 	ID
-	Attributes *journal    `json:",omitempty"` // everything except the directory
-	Directory  *splice[ID] `json:",omitempty"`
+	Attributes *journal    `json:",omitempty"` // all fields except Directory; nil if they are unchanged
+	Directory  *splice[ID] `json:",omitempty"` // change to the journal's list of receivers
 }
 
 // diffStates returns the delta from old to current, which must have been cloned from old.
@@ -59,6 +60,7 @@ func (st *state) otherFields() *state {
 	return &rest
 }
 
+// diffJournals returns the delta from old to current, or nil if they are equal.
 func diffJournals(old, current journal, isNew bool) *journalDelta {
 	delta := journalDelta{ID: current.ID, Directory: diffSlices(old.Directory, current.Directory)}
 	old.Directory, current.Directory = nil, nil
@@ -71,17 +73,18 @@ func diffJournals(old, current journal, isNew bool) *journalDelta {
 	return &delta
 }
 
-// diffReceivers compares only the receivers touched since the clone.
+// diffReceivers adds the changed receivers to d. It compares only those that were written
+// or removed since current was cloned, which current.receivers.touched lists.
 func (d *stateDelta) diffReceivers(old, current *state) {
 	touched := slices.Clone(current.receivers.touched)
 	slices.SortFunc(touched, compareIDs)
 	for _, id := range slices.Compact(touched) {
-		before, had := old.receivers.find(id)
-		r, has := current.receivers.find(id)
+		before, existed := old.receivers.find(id)
+		after, exists := current.receivers.find(id)
 		switch {
-		case has && (!had || r != before):
-			d.Receivers = append(d.Receivers, r)
-		case had && !has:
+		case exists && (!existed || after != before):
+			d.Receivers = append(d.Receivers, after)
+		case existed && !exists:
 			d.DeletedReceivers = append(d.DeletedReceivers, id)
 		}
 	}
@@ -105,7 +108,7 @@ func (d *stateDelta) isEmpty() bool {
 	return d.OtherFields == nil && d.Reclaim == nil && len(d.Journals)+len(d.DeletedJournals)+len(d.Receivers)+len(d.DeletedReceivers)+len(d.Locks) == 0
 }
 
-// apply applies the delta to st, which must not be shared.
+// apply applies the delta to st. It modifies st in place, so no reader may be using st.
 func (d *stateDelta) apply(st *state) (err error) {
 	if d.OtherFields != nil {
 		rest := *d.OtherFields
@@ -157,9 +160,11 @@ type splice[T comparable] struct {
 	Inserted []T `json:"Came,omitempty"`
 }
 
-// diffSlices returns the splice that turns old into current, or nil if they are equal.
+// diffSlices returns the splice that turns old into current, or nil if they are equal. It
+// finds their common prefix and suffix; the splice replaces what lies between.
+//
 // Usually the oldest of thousands of receivers was removed or a new one appended. The
-// slices then share memory, and no elements need to be compared.
+// slices then begin or end at the same address, and no elements need to be compared.
 func diffSlices[T comparable](old, current []T) *splice[T] {
 	shorter, prefix, suffix := min(len(old), len(current)), 0, 0
 	if shorter > 0 && &old[0] == &current[0] {

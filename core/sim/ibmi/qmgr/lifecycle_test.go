@@ -8,9 +8,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// A controlled (not immediate) end fails while units of work are open. Only an end with
-// EndOptions.Images records a new media image of a non-empty queue, which moves that
-// queue's media recovery point.
+// A controlled (not immediate) end fails while units of work are open.
+//
+// A media image is a copy of a queue in the log; recording one moves the queue's media
+// recovery point. An end records images of the empty queues only, unless
+// EndOptions.Images is set. Queue A holds a message throughout. Queue B is empty once
+// the immediate end has backed out its uncommitted message.
 func TestEndOptions(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", textMessage("deep"))
@@ -24,23 +27,23 @@ func TestEndOptions(t *testing.T) {
 		fx.must(err)
 		return o.Media
 	}
-	imageA, imageB := mediaPoint("A"), mediaPoint("B")
+	initialPointA, initialPointB := mediaPoint("A"), mediaPoint("B")
 	fx.must(fx.manager.End(t.Context(), EndOptions{Immediate: true}))
 	if state := fx.manager.Status().State; state != string(Ended) || fx.manager.Queues() != nil {
 		t.Errorf("state after the immediate end: %s", state)
 	}
 	fx.start()
-	if mediaPoint("A") != imageA || len(fx.bodies("B")) != 0 {
+	if mediaPoint("A") != initialPointA || len(fx.bodies("B")) != 0 {
 		t.Errorf("immediate end recorded an image of A, or B has messages")
 	}
 	fx.must(fx.manager.End(t.Context(), EndOptions{}))
 	fx.start()
-	if mediaPoint("A") != imageA || mediaPoint("B") == imageB {
+	if mediaPoint("A") != initialPointA || mediaPoint("B") == initialPointB {
 		t.Errorf("end without images must record images of empty queues only")
 	}
 	fx.must(fx.manager.End(t.Context(), EndOptions{Images: true}))
 	fx.start()
-	if mediaPoint("A") == imageA {
+	if mediaPoint("A") == initialPointA {
 		t.Errorf("end with images did not record an image of A")
 	}
 	fx.checkEntryCounts()

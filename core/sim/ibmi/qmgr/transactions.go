@@ -147,7 +147,8 @@ func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
 		if err := u.unit.Prepare(ctx, xid); err != nil {
 			return err
 		}
-		// Writing sim.json, even with an empty update, saves the application names.
+		// The application names are saved in the state file (sim.json) whenever it is
+		// written, so an empty update is enough.
 		return u.manager.updateState(func(*savedState) {})
 	})
 }
@@ -185,5 +186,5 @@ func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 
 // Force makes earlier calls of [Unit.CommitAsync] durable.
 func (m *Manager) Force(ctx context.Context) error {
-	return m.withEngine("forcing the journal", func(e *engine.Engine) error { return m.toEscape(e.Force(ctx, 0)) })
+	return m.withEngine("forcing the journal", func(e *engine.Engine) error { return m.toEscape(e.Force(ctx, 0)) }) // 0: up to the latest record
 }

@@ -75,7 +75,8 @@ func TestConcurrentApplications(t *testing.T) {
 // a unit of work that is committed.
 func (fx *fixture) runTransaction(app, step int, checkErr func(error)) []string {
 	body := func(i int) string { return fmt.Sprintf("%d.%d.%d:%s", app, step, i, payload(6000)) }
-	if step%3 == 0 {
+	const singlePut, backedOut = 0, 1 // values of step%3
+	if step%3 == singlePut {
 		if _, err := fx.manager.Put(fx.ctx, "Q", persistent(body(0))); err != nil {
 			checkErr(err)
 			return nil
@@ -96,7 +97,7 @@ func (fx *fixture) runTransaction(app, step int, checkErr func(error)) []string 
 		}
 		bodies = append(bodies, body(i))
 	}
-	if step%3 == 1 {
+	if step%3 == backedOut {
 		checkErr(u.Backout(fx.ctx))
 		return nil
 	}

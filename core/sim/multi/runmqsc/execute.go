@@ -12,7 +12,17 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// executor runs one command.
+// Values of syntaxError.index, which says where in a command the error is. In
+// "RESET QMGR TYPE(ARCHLOG)", RESET is the verb, QMGR is the object and has index 0 in
+// Command.Params, and TYPE has index 1.
+const (
+	atVerb       = -1
+	atObject     = 0
+	atFirstParam = 1 // the first parameter after the object
+)
+
+// executor runs one MQSC command on a simulated queue manager. level is the simulated MQ
+// release.
 type executor struct {
 	ctx          context.Context
 	manager      Manager
@@ -31,7 +41,7 @@ func (e *executor) managerAttributes() map[string]string {
 // *commandError or an error of the queue manager.
 func (e *executor) execute(command mqsc.Command) (string, error) {
 	if len(command.Params) == 0 {
-		return "", &syntaxError{-1}
+		return "", &syntaxError{atVerb}
 	}
 	switch command.Verb {
 	case "DISPLAY", "DIS":
@@ -53,10 +63,11 @@ func (e *executor) execute(command mqsc.Command) (string, error) {
 	case "REFRESH", "REF":
 		return e.refresh(command)
 	}
-	return "", &syntaxError{-1}
+	return "", &syntaxError{atVerb}
 }
 
-// formatMessage returns a formatted message with a newline.
+// formatMessage returns the IBM message with the given ID, followed by a newline. inserts
+// are the values for the message's placeholders.
 func (e *executor) formatMessage(id string, inserts amqerr.Inserts) string {
 	return amqerr.Format(e.level, id, inserts) + "\n"
 }
@@ -72,7 +83,8 @@ func classByKeyword(keyword string) (*objects.Class, bool) {
 	return class, true
 }
 
-// checkKeywords returns a syntax error if a parameter after the first is not in known.
+// checkKeywords returns a syntax error if the keyword of a parameter after the object is
+// not in known.
 func checkKeywords(command mqsc.Command, known ...string) error {
 	for i, param := range command.Params[1:] {
 		if !slices.Contains(known, param.Keyword) {
@@ -82,8 +94,15 @@ func checkKeywords(command mqsc.Command, known ...string) error {
 	return nil
 }
 
-// paramValue returns the single value of a parameter, its index, and whether it is
-// present.
+// isObjectWithoutName reports whether the command's object is keyword and has no name in
+// parentheses, like QMGR in "PING QMGR".
+func isObjectWithoutName(command mqsc.Command, keyword string) bool {
+	return command.Object() == keyword && command.Params[0].Values == nil
+}
+
+// paramValue returns the value of the parameter with the given keyword, and its index in
+// command.Params. The value is empty unless the parameter has exactly one. If the
+// parameter is absent, the index is -1.
 func paramValue(command mqsc.Command, keyword string) (value string, index int, present bool) {
 	for i, param := range command.Params {
 		if param.Keyword == keyword {
@@ -96,22 +115,23 @@ func paramValue(command mqsc.Command, keyword string) (value string, index int, 
 	return "", -1, false
 }
 
-// set implements SET LOG ARCHIVED(name), which exists from MQ 9.0.2. The real success
-// message is unknown, so set prints the success message of ALTER QMGR, as
-// [executor.reset] does. SET AUTHREC and SET CHLAUTH are rejected.
+// set implements SET LOG ARCHIVED(name), which marks one extent as archived and exists
+// from MQ 9.0.2. The message that a real queue manager prints on success is not known, so
+// set prints that of ALTER QMGR (AMQ8005), as [executor.reset] does. SET AUTHREC and SET
+// CHLAUTH are rejected.
 func (e *executor) set(command mqsc.Command) (string, error) {
 	if kind := command.Object(); kind == "AUTHREC" || kind == "CHLAUTH" {
 		return "", e.unsupportedError("does not support authority records")
 	}
-	if command.Object() != "LOG" || command.Params[0].Values != nil || !e.level.AtLeast(9, 0, 2) {
-		return "", &syntaxError{0}
+	if !isObjectWithoutName(command, "LOG") || !e.level.AtLeast(9, 0, 2) {
+		return "", &syntaxError{atObject}
 	}
 	if err := checkKeywords(command, "ARCHIVED"); err != nil {
 		return "", err
 	}
 	name, index, present := paramValue(command, "ARCHIVED")
 	if !present || name == "" {
-		return "", &syntaxError{max(index, 0)}
+		return "", &syntaxError{max(index, atObject)}
 	}
 	if err := e.manager.SetArchived(name); err != nil {
 		return "", err
@@ -126,31 +146,31 @@ func (e *executor) unsupportedError(reason string) error {
 
 // reset implements RESET QMGR.
 func (e *executor) reset(command mqsc.Command) (string, error) {
-	if command.Object() != "QMGR" || command.Params[0].Values != nil {
-		return "", &syntaxError{0}
+	if !isObjectWithoutName(command, "QMGR") {
+		return "", &syntaxError{atObject}
 	}
-	kind, index, present := paramValue(command, "TYPE")
+	resetType, index, present := paramValue(command, "TYPE")
 	if !present {
-		return "", &syntaxError{0}
+		return "", &syntaxError{atObject}
 	}
 	var err error
 	switch {
-	case kind == "ADVANCELOG":
+	case resetType == "ADVANCELOG":
 		if err = checkKeywords(command, "TYPE"); err == nil {
 			err = e.manager.AdvanceLog(e.ctx)
 		}
-	case kind == "STATISTICS":
+	case resetType == "STATISTICS":
 		// A real queue manager ends the statistics interval and writes its messages.
 		if err = checkKeywords(command, "TYPE"); err == nil {
 			err = e.unsupportedError("does not collect statistics")
 		}
-	case kind == "PUBSUB":
+	case resetType == "PUBSUB":
 		if err = checkKeywords(command, "TYPE", "CHILD", "PARENT"); err == nil {
 			err = e.unsupportedError("does not support publish/subscribe hierarchies")
 		}
-	case kind == "ARCHLOG" && e.level.AtLeast(9, 0, 2):
-		err = e.archiveLog(command)
-	case kind == "REDUCELOG" && e.level.AtLeast(9, 0, 2):
+	case resetType == "ARCHLOG" && e.level.AtLeast(9, 0, 2):
+		err = e.markArchivedUpTo(command)
+	case resetType == "REDUCELOG" && e.level.AtLeast(9, 0, 2):
 		err = e.reduceLog(command)
 	default:
 		return "", &syntaxError{index}
@@ -161,15 +181,15 @@ func (e *executor) reset(command mqsc.Command) (string, error) {
 	return e.formatMessage("AMQ8005", amqerr.Inserts{}), nil
 }
 
-// archiveLog implements RESET QMGR TYPE(ARCHLOG), which marks the extents up to the named
-// one as archived.
-func (e *executor) archiveLog(command mqsc.Command) error {
+// markArchivedUpTo implements RESET QMGR TYPE(ARCHLOG), which marks the extents up to the
+// named one as archived.
+func (e *executor) markArchivedUpTo(command mqsc.Command) error {
 	if err := checkKeywords(command, "TYPE", "ARCHIVED"); err != nil {
 		return err
 	}
 	name, index, present := paramValue(command, "ARCHIVED")
 	if !present || name == "" {
-		return &syntaxError{max(index, 1)}
+		return &syntaxError{max(index, atFirstParam)}
 	}
 	return e.manager.ArchiveUpTo(name)
 }
@@ -198,9 +218,13 @@ func (e *executor) reduceLog(command mqsc.Command) error {
 	return err
 }
 
+// ping implements PING QMGR, which takes no parameters.
 func (e *executor) ping(command mqsc.Command) (string, error) {
-	if command.Object() != "QMGR" || command.Params[0].Values != nil || len(command.Params) > 1 {
-		return "", &syntaxError{min(1, len(command.Params)-1)}
+	if len(command.Params) > 1 {
+		return "", &syntaxError{atFirstParam}
+	}
+	if !isObjectWithoutName(command, "QMGR") {
+		return "", &syntaxError{atObject}
 	}
 	return e.formatMessage("AMQ8415", amqerr.Inserts{}), nil
 }
@@ -208,7 +232,7 @@ func (e *executor) ping(command mqsc.Command) (string, error) {
 // refresh implements REFRESH SECURITY. It checks the syntax and does nothing else.
 func (e *executor) refresh(command mqsc.Command) (string, error) {
 	if command.Object() != "SECURITY" {
-		return "", &syntaxError{0}
+		return "", &syntaxError{atObject}
 	}
 	if err := checkKeywords(command, "TYPE"); err != nil {
 		return "", err
