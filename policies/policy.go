@@ -13,7 +13,8 @@ type Policy struct {
 	Schedule    *Schedule // nil for manual runs only
 	Tasks       []Task    // in file order; there is at least one
 	Bundled     bool      // built into mqhk
-	At          Position
+	// where the policy is defined, for diagnostics
+	At Position
 }
 
 // Task runs one plugin on the targets that match its patterns.
@@ -21,9 +22,9 @@ type Task struct {
 	Plugin     string
 	Name       string            // unique within its policy
 	Targets    []string          // patterns of the form platform/name
-	Strategy   recovery.Strategy // never NoStrategy
+	Strategy   recovery.Strategy // which recoveries must be possible without a restore; never NoStrategy
 	Store      string            // store name; empty for none
-	Margin     int               // extra segments to keep before the required range
+	Margin     int               // segments to keep before the oldest one that a recovery needs
 	KeepNewest int               // newest segments that are always kept
 	MinAge     time.Duration     // how long a segment must have been unneeded before deletion
 	Unsaved    recovery.Unsaved  // what to do with an unneeded segment that has no saved copy
@@ -33,10 +34,11 @@ type Task struct {
 	Limits        Limits
 	Schedule      *Schedule // if not nil, replaces the policy's schedule entirely
 	Config        Settings  // plugin settings; decode with DecodeConfig
-	// Allow lists the only actions that the plugin may plan: the allow argument, or the
-	// plugin's default.
+	// Allow lists the only actions that the plugin may plan. It comes from the task's
+	// allow argument or, if there is none, from the plugin's default.
 	Allow Capabilities
-	At    Position
+	// where the task is defined, for diagnostics
+	At Position
 
 	defaultAllow Capabilities        // value of Allow when there is no allow argument
 	argPositions map[string]Position // position of each argument, by name, for diagnostics
@@ -109,15 +111,16 @@ const (
 
 // Schedule defines when a policy or task runs.
 type Schedule struct {
-	Cron          string // checked by the caller's Checks.Cron
+	Cron          string // cron expression; validated by the function in Checks.Cron
 	Timezone      string // Area/City or UTC
 	Mode          Mode
 	CatchUp       CatchUp
-	CatchUpWithin time.Duration // how late a missed run may still start; 0 with Skip
+	CatchUpWithin time.Duration // how late a missed run may still start; 0 if CatchUp is Skip
 	Overlap       Overlap
 	Jitter        time.Duration // maximum start delay
 	Timeout       time.Duration // maximum duration of one run
-	At            Position
+	// where the schedule is defined, for diagnostics
+	At Position
 }
 
 // DefaultTimeout limits scheduled and manual runs if the policy sets no timeout.

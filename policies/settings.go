@@ -26,11 +26,13 @@ type setting struct {
 	value   value
 }
 
-// remainingSettings reads all arguments of the block that have not been read yet, and
-// marks them as known. They may contain secrets.
+// remainingSettings returns the arguments of the block that have not been read yet, and
+// adds them to b.knownArgs so that they are not reported as unknown. They may contain
+// secrets.
 func (b *block) remainingSettings(blockType string) Settings {
 	s := Settings{blockType: blockType, at: b.at, dir: b.source.dir()}
-	// The hint is general, because the expected type is known only from the schema.
+	// The hint is shown for a value that cannot be read. It cannot name the expected
+	// type, because the schema is not known yet.
 	const hint = "write a string in quotes, or a number in digits"
 	eval := evaluator{source: b.source, allowSecrets: true, hint: hint, diags: b.diags}
 	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
@@ -167,6 +169,8 @@ func decodeSettings(s Settings, fields schema.Schema) (schema.Value, Diagnostics
 	if err != nil { // each field passed, but the schema may have further rules
 		diags.add(s.at, "invalid settings", "%v", err)
 	}
+	// With Lenient, reading a setting that is not in the schema returns zero instead of
+	// panicking.
 	return v.Lenient(), diags
 }
 
@@ -175,15 +179,16 @@ func decodeSettings(s Settings, fields schema.Schema) (schema.Value, Diagnostics
 func convertSetting(argument setting, f schema.Field, diags *Diagnostics) (any, bool) {
 	v := argument.value
 	if v.kind == invalidValue {
+		// The problem was reported when the value was read.
 		return nil, false
 	}
 	if problem := checkSecret(v, f); problem != "" {
 		diags.add(v.at, "wrong type", "%s", problem)
 		return nil, false
 	}
-	converted, wrongKind := toFieldType(v, f)
-	if wrongKind.summary != "" {
-		diags.add(v.at, wrongKind.summary, "%s", wrongKind.detail)
+	converted, conversionErr := toFieldType(v, f)
+	if conversionErr.summary != "" {
+		diags.add(v.at, conversionErr.summary, "%s", conversionErr.detail)
 		return nil, false
 	}
 	if text := checkField(f, converted); text != "" {
@@ -208,7 +213,7 @@ func checkSecret(v value, f schema.Field) string {
 // toFieldType converts v to the Go type of the field's kind.
 func toFieldType(v value, f schema.Field) (any, valueError) {
 	mismatch := valueError{"wrong type", fmt.Sprintf("%s must be a %s, not a %s", f.Name, f.Kind, v.kind)}
-	match := func(kind valueKind, converted any) (any, valueError) {
+	requireKind := func(kind valueKind, converted any) (any, valueError) {
 		if v.kind != kind {
 			return nil, mismatch
 		}
@@ -219,13 +224,13 @@ func toFieldType(v value, f schema.Field) (any, valueError) {
 		if v.kind == secretValue {
 			return v.secret.Reveal(), valueError{}
 		}
-		return match(stringValue, v.text)
+		return requireKind(stringValue, v.text)
 	case schema.Bool:
-		return match(boolValue, v.flag)
+		return requireKind(boolValue, v.flag)
 	case schema.Int:
-		return match(numberValue, v.number)
+		return requireKind(numberValue, v.number)
 	case schema.Strings:
-		return match(listValue, v.strings())
+		return requireKind(listValue, v.strings())
 	case schema.Duration:
 		d, problem, detail := v.asDuration()
 		return d, valueError{problem, detail}

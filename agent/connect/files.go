@@ -26,9 +26,10 @@ type FileSystem interface {
 // Dir is an open log directory. It verifies the identity of files; the caller
 // decides whether they may be deleted.
 type Dir interface {
-	// Verify returns [ErrNotLogDir] unless the path still leads to this directory and a
-	// file named marker exists in it or in its parent. The marker is a file that only a
-	// log directory has, such as MQ's log control file.
+	// Verify returns [ErrNotLogDir] unless the path given to OpenDir still refers to this
+	// directory, and a file with the name in the marker argument exists in it or in its
+	// parent. The caller passes the name of a file that only a log directory has, such as
+	// MQ's log control file.
 	Verify(ctx context.Context, marker string) error
 	// Names returns the names of all entries.
 	Names(ctx context.Context) ([]string, error)
@@ -39,9 +40,9 @@ type Dir interface {
 	Sync(ctx context.Context) error
 	// Open opens a file for copying. Reading fails if the file changes meanwhile.
 	Open(ctx context.Context, name string) (Content, error)
-	// Restore creates the file name from content. sibling names an existing extent in the
-	// directory: the new file gets its owner and mode, and must have its size. Restore
-	// returns [ErrExists] if name exists.
+	// Restore creates the file name from content, which has size bytes. sibling names an
+	// existing extent in the directory: the new file gets that extent's owner and mode,
+	// and must have the same size. Restore returns [ErrExists] if name exists.
 	Restore(ctx context.Context, name, sibling string, size int64, content io.Reader) error
 	// Discard deletes the temporary file of an interrupted Restore, if any.
 	Discard(ctx context.Context, name string) error

@@ -92,6 +92,7 @@ func TestIntentValidation(t *testing.T) {
 			t.Errorf("%s: got error %v, want %q", name, err, test.wantText)
 		}
 	}
+	// Action AMQA000007 is part of the largest batch above, whose intent is still open.
 	if err := l.RecordIntent(ctx, lease, deleteBatch(7, 1)); err == nil || !strings.Contains(err.Error(), "already has an open intent") {
 		t.Errorf("second intent for an open action: %v", err)
 	}
@@ -228,7 +229,9 @@ func TestStoredFormat(t *testing.T) {
 	must(t, err)
 	var text strings.Builder
 	for _, r := range found {
-		body, _, _ := strings.Cut(string(r.Body), `,"was"`) // Accept stores the previous head file in "was", which differs in each ledger.
+		// The row that Accept writes ends in "was", the old content of the ledger's head
+		// file. Cut it off, because it differs in each ledger.
+		body, _, _ := strings.Cut(string(r.Body), `,"was"`)
 		fmt.Fprintf(&text, "%d %s %s target=%s task=%s run=%s about=%d %s\n", r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, body)
 	}
 	assertGolden(t, "stored.txt", text.String())

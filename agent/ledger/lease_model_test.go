@@ -46,9 +46,10 @@ type modelLease struct {
 	lease  *Lease
 	ledger *Ledger
 	task   string
-	key    string
-	epoch  int64
-	until  time.Time
+	// ScheduledRun.Key; empty for a manual run, which can be repeated
+	key   string
+	epoch int64
+	until time.Time
 }
 
 // isCurrent reports whether the lease has been neither taken over nor released.
@@ -93,7 +94,7 @@ func (m *leaseModel) Claim(t *rapid.T) {
 		if lease.Epoch() != task.epoch {
 			t.Fatalf("epoch %d, want %d", lease.Epoch(), task.epoch)
 		}
-		m.leases = append(m.leases, &modelLease{lease, l, name, key, task.epoch, task.until})
+		m.leases = append(m.leases, &modelLease{lease: lease, ledger: l, task: name, key: key, epoch: task.epoch, until: task.until})
 	}
 }
 
@@ -135,6 +136,7 @@ func (m *leaseModel) Release(t *rapid.T) {
 func (m *leaseModel) RecordIntent(t *rapid.T) {
 	granted := m.drawLease(t)
 	m.actionCount++
+	// any unique name will do
 	action := deleteAction(time.Duration(m.actionCount).String())
 	valid := m.isValid(granted)
 	m.checkResult("RecordIntent", valid, granted.ledger.RecordIntent(context.Background(), granted.lease, []plugins.Action{action}))
@@ -197,6 +199,7 @@ func TestLeasesAgainstModel(t *testing.T) {
 			completed: map[[2]string]bool{}, openActions: map[string]bool{},
 			tasks: map[string]*modelTask{"receivers": {}, "structures": {}},
 		}
+		// rapid calls the function with the empty name after every operation.
 		t.Repeat(map[string]func(*rapid.T){
 			"claim": m.Claim, "check": m.Check, "renew": m.Renew, "release": m.Release,
 			"record intent": m.RecordIntent, "record outcome": m.RecordOutcome, "advance": m.Advance, "": m.Invariant,

@@ -15,8 +15,8 @@ import (
 // writes. Where the kernel forbids executing a memfd (vm.memfd_noexec), the copy is an
 // unnamed file in tempDir.
 func sealedCopy(file *os.File, tempDir string) (*os.File, error) {
-	// The copy is always executable, so check the original's mode and noexec mount
-	// option.
+	// The copy is always executable, so check here that the original is: its mode must
+	// allow execution, and its file system must not be mounted noexec.
 	path := descriptorPath(int(file.Fd()))
 	if err := unix.Faccessat(unix.AT_FDCWD, path, unix.X_OK, unix.AT_EACCESS); err != nil {
 		return nil, fmt.Errorf("not executable: %w", err)
@@ -70,6 +70,7 @@ func copyToTmpfile(file *os.File, dir string) (*os.File, error) {
 	if err := copyContents(writer, file); err != nil {
 		return nil, err
 	}
+	// Reopen the file read-only, so that it can be executed once writer is closed.
 	return os.Open(descriptorPath(fd))
 }
 

@@ -129,8 +129,9 @@ func TestConcurrentPlansOnOneProcess(t *testing.T) {
 	group.Wait()
 }
 
-// All previous results reach the plugin, even if they need several messages. The plugin
-// returns their number as the name of an object.
+// A request carries the results of the actions of earlier rounds. All of them reach the
+// plugin, even if they need several messages. The fake plugin returns their number as the
+// name of an object.
 func TestPreviousResultsReachPlugin(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "many previous results", Settings{})
@@ -243,6 +244,8 @@ func TestAbandonedQueryIsCancelled(t *testing.T) {
 	}
 }
 
+// While it performs an action, a plugin may send only that action's command. The fake
+// plugin tries to send DELETE QLOCAL instead.
 func TestPerformRefusesOtherCommand(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "another command", Settings{})

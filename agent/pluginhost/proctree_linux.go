@@ -13,40 +13,44 @@ import (
 	"github.com/mqhk/mqhk/internal/procgroup"
 )
 
-// processTree tracks a plugin's process (the leader, since it leads its own session) and
-// all its descendants, so that they can be measured and killed. While plugins run, the
-// host, which is this process, is a subreaper: Linux reparents orphaned descendants to
-// it. Such a process is called adopted. A descendant is therefore found even if it
-// changed its session and environment and lost its parent.
+// processTree tracks a plugin's process and all its descendants, so that they can be
+// measured and killed. These terms are used:
+//   - The host is this process, which starts the plugins.
+//   - The leader is the plugin's own process. It leads a new session (setsid(2)).
+//   - The [marker] is a pair of environment variables that the leader and its descendants
+//     inherit. It names the host and the plugin's socket directory.
+//   - A process is adopted if its parent has exited and Linux has made it a child of the
+//     host. Linux does so because the host is a subreaper (prctl(2)) while plugins run.
 //
-// A process is a member of the tree if it is in the leader's session, has the tree's
-// [marker] in its environment, was seen as a descendant earlier, or holds one of the
-// plugin's pipes. Any other adopted process is attributed to the plugin only if nothing
-// else could have started it. Otherwise it is not touched, because it might be a queue
-// manager that one of the agent's commands started.
+// Descendants of the leader are members of the tree. An adopted process is a member,
+// along with its descendants, if it is in the leader's session, has the tree's marker,
+// was a member in an earlier scan, or holds one of the plugin's pipes. Any other adopted
+// process is a member only if nothing but a plugin could have started it. Otherwise it is
+// not touched, because it might be a queue manager that one of the agent's commands
+// started.
 type processTree struct {
 	marker marker
 
-	mu          sync.Mutex
-	leader      int // PID; 0 before the start
-	leaderAlive bool
-	pipes       []string       // the plugin's pipes, as returned by pipeNames
-	known       map[int]uint64 // start time of each known member, by PID
+	mu           sync.Mutex
+	leader       int // PID; 0 before the start
+	leaderAlive  bool
+	pipes        []string       // the plugin's pipes, as returned by pipeNames
+	memberStarts map[int]uint64 // start times, by PID, of the members found by earlier scans
 }
 
 // allTrees is the registry of this process's plugin process trees.
 var allTrees struct {
 	scanMu sync.Mutex // serializes scans
 
-	mu        sync.Mutex
-	trees     []*processTree
-	launches  int // total number of launches begun
-	launching int // number of launches in progress
+	mu                 sync.Mutex
+	trees              []*processTree
+	launchesBegun      int // never decreases, so a scan can tell that a launch began meanwhile
+	launchesInProgress int
 }
 
 // newProcessTree registers an empty tree. The caller must call release.
 func newProcessTree(m marker) *processTree {
-	t := &processTree{marker: m, known: make(map[int]uint64)}
+	t := &processTree{marker: m, memberStarts: make(map[int]uint64)}
 	allTrees.mu.Lock()
 	defer allTrees.mu.Unlock()
 	if len(allTrees.trees) == 0 {
@@ -66,12 +70,14 @@ func (t *processTree) release() {
 	}
 }
 
-// launch calls start, which returns the leader's PID. It counts launches so that a scan
-// does not mistake a newly forked process for an orphan.
+// launch calls start, which starts the plugin and returns the leader's PID. Until start
+// returns, the new process is a child of the host that belongs to no tree. launch updates
+// the counters in allTrees so that a concurrent scan does not mistake it for an adopted
+// process.
 func (t *processTree) launch(pipes []*os.File, start func() (pid int, err error)) error {
 	allTrees.mu.Lock()
-	allTrees.launches++
-	allTrees.launching++
+	allTrees.launchesBegun++
+	allTrees.launchesInProgress++
 	allTrees.mu.Unlock()
 	pid, err := start()
 	t.mu.Lock()
@@ -81,7 +87,7 @@ func (t *processTree) launch(pipes []*os.File, start func() (pid int, err error)
 	}
 	t.mu.Unlock()
 	allTrees.mu.Lock()
-	allTrees.launching--
+	allTrees.launchesInProgress--
 	allTrees.mu.Unlock()
 	return err
 }
@@ -98,23 +104,28 @@ func (t *processTree) leaderExited() {
 
 // treesSnapshot is a snapshot of allTrees.
 type treesSnapshot struct {
-	leaders  map[int]*processTree    // by PID of the leader
-	markers  map[string]*processTree // by socket directory in the marker
-	launches int
-	stable   bool // no launch was in progress
+	byLeaderPID        map[int]*processTree
+	bySocketDir        map[string]*processTree
+	launchesBegun      int
+	noLaunchInProgress bool // if false, a child of the host may be a leader that is not yet in byLeaderPID
 }
 
 func snapshotTrees() treesSnapshot {
 	allTrees.mu.Lock()
 	defer allTrees.mu.Unlock()
-	snapshot := treesSnapshot{map[int]*processTree{}, map[string]*processTree{}, allTrees.launches, allTrees.launching == 0}
+	snapshot := treesSnapshot{
+		byLeaderPID:        map[int]*processTree{},
+		bySocketDir:        map[string]*processTree{},
+		launchesBegun:      allTrees.launchesBegun,
+		noLaunchInProgress: allTrees.launchesInProgress == 0,
+	}
 	for _, t := range allTrees.trees {
 		t.mu.Lock()
 		if t.leader != 0 {
-			snapshot.leaders[t.leader] = t
+			snapshot.byLeaderPID[t.leader] = t
 		}
 		t.mu.Unlock()
-		snapshot.markers[t.marker.dir] = t
+		snapshot.bySocketDir[t.marker.dir] = t
 	}
 	return snapshot
 }
@@ -128,10 +139,12 @@ func (t *processTree) scan() []proc {
 	if err != nil {
 		return nil // no /proc
 	}
+	// List the host's children between two snapshots, to detect a launch that overlaps
+	// with the listing.
 	before := snapshotTrees()
 	childPIDs := children(self.pid)
 	after := snapshotTrees()
-	after.stable = before.stable && after.launches == before.launches
+	after.noLaunchInProgress = before.noLaunchInProgress && after.launchesBegun == before.launchesBegun
 	var roots []int
 	if leader := t.leaderPID(); leader != 0 {
 		roots = append(roots, leader)
@@ -140,11 +153,20 @@ func (t *processTree) scan() []proc {
 	for _, pid := range childPIDs {
 		child, err := readProc(pid)
 		switch {
-		case err != nil, before.leaders[pid] != nil, after.leaders[pid] != nil: // gone, or a plugin's leader
-		case child.parent != self.pid: // the PID was reused
-		case child.session == self.session && !child.zombie: // for example a command run by another package
-		case child.zombie && (!after.stable || !isAdopted(child, self) || reap(pid)): // not ours to reap, or reaped now
-		case t.owns(child, after): // adopted, and a member of this tree
+		case err != nil:
+			// The child is gone.
+		case before.byLeaderPID[pid] != nil, after.byLeaderPID[pid] != nil:
+			// The child is the leader of this or another tree.
+		case child.parent != self.pid:
+			// The child has exited, and an unrelated process now has its PID.
+		case child.session == self.session && !child.zombie:
+			// Plugins have their own sessions. This is, for example, a command that
+			// another package is running.
+		case child.zombie && (!after.noLaunchInProgress || !isAdopted(child, self)):
+			// Other code in this process may be waiting for the child, so do not reap it.
+		case child.zombie && reap(pid):
+			// The child was adopted and has now been reaped.
+		case t.owns(child, after):
 			found, roots = append(found, child), append(roots, pid)
 		}
 	}
@@ -167,28 +189,29 @@ func isAdopted(child, self proc) bool {
 // owns reports whether an adopted process belongs to the tree.
 func (t *processTree) owns(child proc, trees treesSnapshot) bool {
 	t.mu.Lock()
-	start, known := t.known[child.pid]
+	start, known := t.memberStarts[child.pid]
 	leader, pipes := t.leader, t.pipes
 	t.mu.Unlock()
 	if known && start == child.start || leader != 0 && child.session == leader {
 		return true
 	}
-	if trees.leaders[child.session] != nil || !runsAsCurrentUser(child.pid) {
+	// The process is in another plugin's session, or runs as another user.
+	if trees.byLeaderPID[child.session] != nil || !runsAsCurrentUser(child.pid) {
 		return false
 	}
 	switch m, err := readMarker(child.pid); {
 	case err != nil:
 		return false
-	// The process belongs to this tree, or to a plugin of this host that has already been
-	// stopped.
+	// A process with a marker is a member if the marker is this tree's. The tree also
+	// takes over processes that a stopped plugin of the same host has left behind.
 	case m.dir != "":
-		return m.dir == t.marker.dir || m.host == t.marker.host && trees.markers[m.dir] == nil
+		return m.dir == t.marker.dir || m.host == t.marker.host && trees.bySocketDir[m.dir] == nil
 	}
-	// The process has no marker. While a launch is in progress, it could be the newly
-	// forked plugin, which holds all of the host's descriptors. Otherwise it is a member
-	// if it holds one of the plugin's pipes, or if the agent has run no command that
-	// could have started it.
-	return trees.stable && (holdsPipe(child.pid, pipes) || !procgroup.Used() && subreaper.cameFromPlugin(child))
+	// The process has no marker. During a launch it could be the newly forked plugin,
+	// which briefly holds all of the host's descriptors, so it is left alone. Otherwise
+	// it is a member if it holds one of the plugin's pipes, or if only a plugin can have
+	// started it. That requires that the agent has never run a command (procgroup.Used).
+	return trees.noLaunchInProgress && (holdsPipe(child.pid, pipes) || !procgroup.Used() && subreaper.cameFromPlugin(child))
 }
 
 // remember records the members found and forgets those that have exited.
@@ -196,11 +219,11 @@ func (t *processTree) remember(found []proc) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range found {
-		t.known[p.pid] = p.start
+		t.memberStarts[p.pid] = p.start
 	}
-	for pid, start := range t.known {
+	for pid, start := range t.memberStarts {
 		if p, err := readProc(pid); err != nil || p.start != start {
-			delete(t.known, pid)
+			delete(t.memberStarts, pid)
 		}
 	}
 }
@@ -249,7 +272,8 @@ func (t *processTree) killDescendants(timeout time.Duration) error {
 	return nil
 }
 
-// pipeNames returns the link targets of pipes as they appear in /proc/PID/fd.
+// pipeNames returns the link targets of pipes as they appear in /proc/PID/fd, such as
+// "pipe:[12345]".
 func pipeNames(pipes []*os.File) []string {
 	var targets []string
 	for _, pipe := range pipes {
@@ -273,6 +297,8 @@ func holdsPipe(pid int, pipes []string) bool {
 // any plugin is running. allTrees.mu guards enable and disable.
 var subreaper subreaperState
 
+// subreaperState records the situation before the first plugin started. It is needed to
+// tell whether an adopted process can have an origin other than a plugin.
 type subreaperState struct {
 	wasEnabled    bool           // the process was a subreaper before, so adopted processes may have any origin
 	priorChildren map[int]uint64 // start times, by PID, of children that predate the plugins

@@ -17,9 +17,10 @@ import (
 )
 
 // reconcile determines the outcome of open intents: actions that earlier runs announced
-// in the ledger without recording a final result. Nothing is blindly repeated: an action
-// that did not happen is planned again, and a command whose outcome is unknown is not
-// sent again.
+// in the ledger without recording a final result. Nothing is blindly repeated. An action
+// that did not happen is recorded as failed, so that the plugin can plan it again. A
+// command whose outcome is unknown is added to a.unresolved, so that this run does not
+// send it again.
 func (a *applier) reconcile(ctx context.Context) error {
 	open, err := a.Ledger.OpenIntents(ctx, a.job.target.Name)
 	if err != nil {
@@ -31,7 +32,7 @@ func (a *applier) reconcile(ctx context.Context) error {
 	if len(open) == 0 {
 		return nil
 	}
-	a.shared.invalidate() // the plan must not be older than the outcomes found here
+	a.shared.invalidate() // drop the cached responses, which are older than the outcomes found here
 	var snap snapshot.Snapshot
 	if slices.ContainsFunc(open, func(o ledger.OpenIntent) bool { return a.job.needsSnapshot(o.Action) }) {
 		if snap, err = a.takeSnapshot(ctx); err != nil {
@@ -54,7 +55,9 @@ func (a *applier) reconcile(ctx context.Context) error {
 }
 
 // canReconcile reports whether this task can find the outcome of an action. Several
-// plugins can work on one target, and each confirms only the commands it may send.
+// plugins can work on one target, and each confirms only the commands that its task's
+// allow list permits. A command that no task can permit, which makes requiredCapabilities
+// fail, may be reconciled by any task.
 func (a *applier) canReconcile(action plugins.Action) bool {
 	if action.Kind != plugins.KindCommand {
 		return true
@@ -76,6 +79,7 @@ func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, s
 			return plugins.Failed, "checked later: " + why
 		}
 	case plugins.KindArchive:
+		// On z/OS, archiving means that the system migrates the data set.
 		if a.job.info().Migrates {
 			return migrationOutcome(action, snap)
 		}
@@ -143,8 +147,8 @@ func (a *applier) discardTempFile(ctx context.Context, action plugins.Action) er
 // confirmEarlierCommand asks the plugin for the outcome of a command that an earlier run
 // sent. If the plugin reports the command as pending, the platform driver decides: the
 // outcome is unknown while the command is running, and failed if it is not. If the driver
-// cannot tell, the command counts as failed once its timeout has expired; otherwise it
-// could never be sent again.
+// cannot tell, the command counts as failed once its timeout has expired. Without that
+// limit, its outcome would stay unknown and it could never be sent again.
 func (a *applier) confirmEarlierCommand(ctx context.Context, action plugins.Action, intendedAt time.Time) (plugins.State, string) {
 	if !a.pluginInfo.Confirms() {
 		return plugins.Unknown, "its result was not recorded, and the plugin cannot confirm it"

@@ -18,7 +18,9 @@ import (
 
 // This file tests whole applies, including those with several rounds (a round is one plan
 // and its actions). The tests use the IBM i fixture; see journal_fixture_test.go for it
-// and for the policies that they run by name, such as "unsaved".
+// and for the policies that they run by name. The policy "unsaved" deletes receivers
+// without saving them first. A target's ReadBack holds what the agent observed after the
+// actions, such as the number of receivers that are really gone.
 
 // The first run on a target is a dry run even in apply mode. The second run deletes the
 // oldest receivers, and the third finds nothing to do.
@@ -122,7 +124,8 @@ func TestApplyWithPluginThatIgnoresLog(t *testing.T) {
 
 // A plugin can ask to plan again after its actions have run. In this second round it
 // receives the results of the first, and its action IDs get the prefix "2:". A dry run
-// has only one round.
+// has only one round. The plugin's command, whose action ID is "do", records media
+// images, which makes more receivers eligible for deletion.
 func TestPluginCanRequestSecondRound(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	fixture.advanceHours(20)
@@ -256,6 +259,8 @@ func TestPercentLimitSpansRounds(t *testing.T) {
 
 // Each skipped action has its result in the record, but only one warning is logged.
 func TestSkipAllLogsOnce(t *testing.T) {
+	// The keys are the number of skipped actions, and the values are text that the log
+	// must contain.
 	for n, want := range map[int]string{0: "", 1: "outcome=skipped evidence=why", 3: "actions=3 first=S0.LOG evidence=why"} {
 		var out bytes.Buffer
 		a := &applier{runner: &runner{Options: Options{Log: slog.New(slog.NewTextHandler(&out, nil))}}, results: map[string]plugins.Result{}, actionIndex: map[string]int{}, record: &record.Target{}}

@@ -85,7 +85,7 @@ func (w faultyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Respons
 type spyDialer struct {
 	connect.Dialer
 	opened func()                                                         // called before a writer is returned
-	remove func(ctx context.Context, id recovery.SegmentID, unsaved bool) // called before each delete
+	remove func(ctx context.Context, id recovery.SegmentID, unsaved bool) // called before each delete; unsaved is Removal.Unsaved
 	// sync replaces each sync of the deletes. Calling next really performs the sync.
 	sync func(next func() error) error
 

@@ -20,9 +20,12 @@ import (
 )
 
 // This file holds the observe stage: the queries about the agent's own state, the cache
-// of responses, and the snapshots, which are the agent's own observations of a log. A log
-// is reverted if it has gone back to an older state, for example because the queue
-// manager was restored from a backup.
+// of responses, and the snapshots, which are the agent's own observations of a log.
+//
+// It also handles reverted logs. A log is reverted if it has gone back to an older state,
+// for example because the queue manager was restored from a backup. The first apply that
+// finds this stops, and records the new state in the ledger so that the next run can
+// proceed.
 
 // AgentState answers the queries that plugins make about the agent's own state rather
 // than about a target. Queries for stored copies (mq.Store) are answered from the stores'
@@ -39,13 +42,13 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 	switch {
 	case q.Language == mq.Store:
 		stores := make([]store.Store, 0, len(s.Stores))
-		var missing error
+		var missingStoreErr error
 		for _, name := range slices.Sorted(maps.Keys(s.Stores)) {
 			stores = append(stores, s.Stores[name])
-			missing = errors.Join(missing, s.CheckStore(ctx, name, q.QueueManager))
+			missingStoreErr = errors.Join(missingStoreErr, s.CheckStore(ctx, name, q.QueueManager))
 		}
 		body, err := store.ManifestsCSV(ctx, stores, q.QueueManager)
-		if err := errors.Join(missing, err); err != nil {
+		if err := errors.Join(missingStoreErr, err); err != nil {
 			return mq.Response{Body: body}, &mq.QueryError{Query: q, Body: []byte(err.Error())}
 		}
 		return mq.Response{Body: body}, nil
@@ -58,19 +61,22 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 	}
 }
 
-// CheckStore calls [operation.CheckStore] for the named store.
+// CheckStore returns an error if the ledger shows that segments of the queue manager were
+// archived to the named store, but their directory is gone.
 func (s AgentState) CheckStore(ctx context.Context, name, queueManager string) error {
 	return operation.CheckStore(ctx, s.Ledger, s.Stores, name, queueManager)
 }
 
-// targetState is shared by the tasks of one apply on one target. They run sequentially.
+// targetState is the state that the tasks of one apply share on one target. It needs no
+// lock, because those tasks run sequentially.
 type targetState struct {
 	responses *querycache.Cache // nil if none are cached
-	logCopy   int               // on z/OS, which of the two log copies this run removes from; 0 until the first removal
+	logCopy   int               // on z/OS, the copy (1 or 2) of the dual archive logs from which this run deletes; 0 until the first deletion
 }
 
-// queryCache returns a cache that replays the responses given to earlier tasks and sends
-// other queries to reader.
+// queryCache returns a new cache for one task. Behind it is t.responses, which all tasks
+// share, so a query that an earlier task has sent is answered from there. Other queries
+// go to reader.
 func (t *targetState) queryCache(reader mq.Querier) *querycache.Cache {
 	if t.responses == nil {
 		t.responses = querycache.New(reader)
@@ -111,9 +117,12 @@ func (a *applier) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 	return snap, errors.Join(err, observeErr)
 }
 
-// recordSnapshot stores a snapshot in the ledger for later runs. If the log was reverted
-// to an older state, a dry run records only that fact and not the new state. The next
-// apply then still stops for it, even if the dry run's report was never read.
+// recordSnapshot stores a snapshot in the ledger for later runs, unless this run records
+// nothing or the platform keeps no history of its log (ObserveOnDemand).
+//
+// If the log was reverted, a dry run records only that fact and not the new state. The
+// next apply therefore detects the reversion too and stops, even if nobody read the dry
+// run's report.
 func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
 	if !r.isRecorded || j.info().ObserveOnDemand {
 		return nil
@@ -134,10 +143,13 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 	return nil
 }
 
-// rememberReverted stores whether the current snapshot shows that the target's log was
-// reverted to an older state. It returns true if the current snapshot does not show this,
-// but an earlier task of this apply did find it. The ledger has accepted the new state by
-// then, but nothing more may be done on the target in this run.
+// rememberReverted notes, for the rest of this apply, whether a task's snapshot shows the
+// target's log as reverted. It returns true if this snapshot does not, but an earlier
+// task's did.
+//
+// That happens because the earlier task has recorded the new state in the ledger, so
+// later snapshots no longer look reverted. Nothing more may be done on the target in this
+// run all the same.
 func (r *runner) rememberReverted(target string, isReverted bool) bool {
 	if r.Gate.Mode() != connect.Apply {
 		return false
@@ -162,19 +174,21 @@ func (r *runner) isKnownTarget(ctx context.Context, j job) (bool, error) {
 }
 
 // checkLogContent compares extents on disk with their archived copies, and stops the run
-// if several differ. If the queue manager has restarted since the copies were made, the
-// log counts as reverted, and the next run archives the extents again. Otherwise the
+// if several differ. If the queue manager may have restarted since the copies were made,
+// the log counts as reverted, and the next run archives the extents again. Otherwise the
 // extents are probably damaged.
 func (a *applier) checkLogContent(ctx context.Context) error {
 	snap := a.guard.snapshot
-	names := a.Env().RewrittenExtents(ctx, a.writer, snap)
-	if len(names) < operation.MinDifferingExtents {
+	differing := a.Env().RewrittenExtents(ctx, a.writer, snap)
+	if len(differing) < operation.MinDifferingExtents {
 		return nil
 	}
-	newest, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.Name, Name: names[0]})
-	if snap.Identity.SameStart(newest.Incarnation, snap.Inventories[0].Incarnation) {
+	newestCopy, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.Name, Name: differing[0]})
+	// SameStart reports that the queue manager has not restarted between the copy and
+	// this snapshot.
+	if snap.Identity.SameStart(newestCopy.Incarnation, snap.Inventories[0].Incarnation) {
 		return stopErrorf(finding.RunStopped, "%s: %s differ from their archived copies, and the queue manager has not restarted since; if they are damaged, move them out of the log directory and run mqhk archive restore",
-			a.job.target.Name, strings.Join(names, " and "))
+			a.job.target.Name, strings.Join(differing, " and "))
 	}
 	snap.Reverted = true
 	a.rememberReverted(a.job.target.Name, true)
@@ -182,5 +196,5 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 		return err
 	}
 	return stopErrorf(finding.RecoveryPointWentBack, "%s: %s differ from their archived copies: the queue manager was cold-started or restored from a backup; the next run ignores the old copies",
-		a.job.target.Name, strings.Join(names, " and "))
+		a.job.target.Name, strings.Join(differing, " and "))
 }

@@ -94,20 +94,20 @@ func TestManifestUnknownField(t *testing.T) {
 
 func TestInvalidManifest(t *testing.T) {
 	for name, change := range map[string]func(*Manifest){
-		"no digest":            func(m *Manifest) { m.SHA256 = "" },
-		"short digest":         func(m *Manifest) { m.SHA256 = "6f1e" },
-		"upper-case digest":    func(m *Manifest) { m.SHA256 = strings.ToUpper(m.SHA256) },
-		"no bytes":             func(m *Manifest) { m.Bytes = 0 },
-		"negative stored size": func(m *Manifest) { m.StoredBytes = -1 },
-		"unknown encoding":     func(m *Manifest) { m.Encoding = "rot13" },
-		"no form":              func(m *Manifest) { m.Form = "" },
-		"no queue manager":     func(m *Manifest) { m.QueueManager = "" },
-		"invalid time":         func(m *Manifest) { m.Closed = "2026-13-01-00.00.00" },
-		"no detach time":       func(m *Manifest) { m.Closed = "" },
-		"leading space":        func(m *Manifest) { m.Segment = " A" },
-		"large frames":         func(m *Manifest) { m.FrameBytes, m.StoredCRC32C = frameBytes+1, "0badc0de" },
-		"uncompressed frames":  func(m *Manifest) { m.FrameBytes, m.StoredCRC32C, m.Encoding = frameBytes, "0badc0de", Uncompressed },
-		"no CRC-32C":           func(m *Manifest) { m.FrameBytes = frameBytes },
+		"no digest":                          func(m *Manifest) { m.SHA256 = "" },
+		"short digest":                       func(m *Manifest) { m.SHA256 = "6f1e" },
+		"upper-case digest":                  func(m *Manifest) { m.SHA256 = strings.ToUpper(m.SHA256) },
+		"no bytes":                           func(m *Manifest) { m.Bytes = 0 },
+		"negative stored size":               func(m *Manifest) { m.StoredBytes = -1 },
+		"unknown encoding":                   func(m *Manifest) { m.Encoding = "rot13" },
+		"no form":                            func(m *Manifest) { m.Form = "" },
+		"no queue manager":                   func(m *Manifest) { m.QueueManager = "" },
+		"invalid time":                       func(m *Manifest) { m.Closed = "2026-13-01-00.00.00" },
+		"receiver without its detach time":   func(m *Manifest) { m.Closed = "" },
+		"segment name with a leading space":  func(m *Manifest) { m.Segment = " A" },
+		"compression frames too large":       func(m *Manifest) { m.FrameBytes, m.StoredCRC32C = frameBytes+1, "0badc0de" },
+		"frame size set without compression": func(m *Manifest) { m.FrameBytes, m.StoredCRC32C, m.Encoding = frameBytes, "0badc0de", Uncompressed },
+		"frame size set without a CRC-32C":   func(m *Manifest) { m.FrameBytes = frameBytes },
 	} {
 		m := saveFileManifest(t)
 		change(&m)

@@ -26,7 +26,7 @@ const (
 	CopyBackupTable        Code = "copy-backup-table"
 )
 
-// Documentation sections for structures.
+// Sections of the documentation under docs/ to which the entries below refer.
 const (
 	cfReady  = "cfbackup.md#would-recover-work-right-now"
 	cfPlan   = "cfbackup.md#what-is-backed-up-when-and-where"
@@ -36,7 +36,12 @@ const (
 )
 
 // structureCatalog describes the codes for coupling facility structures, which hold the
-// shared queues of a queue-sharing group. See [Entry] for the fields.
+// shared queues of a queue-sharing group. Each [Entry] has a code, a severity, a meaning,
+// a remedy and a documentation section.
+//
+// BACKUP CFSTRUCT writes an image of a structure to the log of one member. A recovery set
+// is what another site needs to recover the group: the backups, the archive logs of all
+// members, and the Db2 table that locates the backups.
 var structureCatalog = []Entry{
 	{RecoverWouldFail, Critical, "If the structure failed now, RECOVER CFSTRUCT would fail because data that it needs is missing.",
 		"The finding names the missing data and its member. Fix the cause and back up the " +

@@ -1,6 +1,7 @@
 package mq
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -71,7 +72,7 @@ func TestParseTimestampRoundTrip(t *testing.T) {
 		precision time.Duration
 	}{
 		{"2006-01-02-15.04.05.000000", time.Microsecond},
-		{"2006-01-02 15:04:05.000000000", 1},
+		{"2006-01-02 15:04:05.000000000", time.Nanosecond},
 		{"20060102150405.000", time.Millisecond},
 		{"20060102150405", time.Second},
 	}
@@ -81,8 +82,8 @@ func TestParseTimestampRoundTrip(t *testing.T) {
 		form := rapid.SampledFrom(forms).Draw(t, "form")
 		text := at.Format(form.layout)
 		if form.precision == time.Millisecond {
-			// remove the decimal point
-			text = text[:14] + text[15:]
+			// Remove the decimal point, as in 20260527140535123.
+			text = strings.Replace(text, ".", "", 1)
 		}
 		got, err := ParseTimestamp(text)
 		if err != nil || !got.Equal(at.Truncate(form.precision)) {
@@ -99,7 +100,7 @@ func TestTimestampString(t *testing.T) {
 		"20260527140535120": "2026-05-27 14:05:35.120",
 	} {
 		s, err := ParseTimestamp(text)
-		if err != nil || s.String() != want || s.WholeSeconds().String() != want[:19] {
+		if err != nil || s.String() != want || s.WholeSeconds().String() != want[:len(time.DateTime)] {
 			t.Errorf("%s: %s, %v", text, s, err)
 		}
 	}

@@ -4,16 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// QueueLoad describes the contents of a local queue.
+// QueueLoad describes how much data a local queue holds. The upper-case names in the
+// comments are MQSC attributes.
 type QueueLoad struct {
 	Name      string
 	Depth     int64 // CURDEPTH: messages, persistent or not
@@ -27,9 +26,10 @@ type QueueLoad struct {
 	Recoverable string
 }
 
-// ReadQueueLoads returns the load of every local queue. It fails if the response is
-// truncated, lists no queues, or lacks a depth. The attributes from DISPLAY QLOCAL are
-// optional; on IBM i they are queried only if some queue has messages.
+// ReadQueueLoads returns the load of every local queue. It fails if the response to
+// DISPLAY QSTATUS is truncated, lists no queues, or lacks a depth. MaxMsgLen and
+// Recoverable come from a second query, DISPLAY QLOCAL, and stay unknown if it fails. On
+// IBM i, that query is sent only if some queue has messages.
 func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) ([]QueueLoad, error) {
 	status, err := queryObjects(ctx, querier, target, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
 	if err != nil {
@@ -56,7 +56,7 @@ func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) (
 	}
 	local, err := queryObjects(ctx, querier, target, text)
 	if err != nil {
-		return loads, ctx.Err() // the file sizes may be enough
+		return loads, ctx.Err() // DISPLAY QLOCAL is optional, so only an ended context is an error
 	}
 	defined := make(map[string]mqsc.Object, len(local))
 	for _, o := range local {
@@ -80,6 +80,7 @@ func parseQueueLoad(o mqsc.Object) (QueueLoad, error) {
 		return load, fmt.Errorf("queue %q has no depth: CURDEPTH(%s)", load.Name, Attribute(o, "CURDEPTH"))
 	}
 	load.Depth = depth
+	// The limit prevents an overflow in the conversion to bytes.
 	if mebibytes, ok := uintAttribute(o, "CURFSIZE"); ok && mebibytes < 1<<40 {
 		load.FileBytes = mebibytes << 20
 	}
@@ -111,68 +112,8 @@ func queryObjects(ctx context.Context, querier mq.Querier, target mq.Target, tex
 	return parsed.Objects, nil
 }
 
-// Pin is something that prevents a recovery point from advancing: a unit of work for the
-// restart point, or a queue with an old image for the media recovery point.
-type Pin struct {
-	Kind        recovery.RangeKind // Restart or Media
-	Segment     string             // the receiver or extent that it needs
-	Description string             // the connection or queue, for messages
-	Depth       int                // messages on the queue; -1 if unknown; 0 for a unit of work
-}
-
-// ReadPins returns the units of work and queues that need log segments. Failed queries
-// are ignored.
-func ReadPins(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
-	query := func(text string) []mqsc.Object {
-		objects, err := queryObjects(ctx, querier, target, text)
-		if err != nil {
-			return nil
-		}
-		return objects
-	}
-	var pins []Pin
-	for _, o := range query("DISPLAY CONN(*) ALL") {
-		if segment := Attribute(o, "UOWLOG"); isSegmentName(target, segment) {
-			description := fmt.Sprintf("unit of work of connection %s (%s, started %s %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), Attribute(o, "UOWLOGDA"), Attribute(o, "UOWLOGTI"))
-			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, Description: description})
-		}
-	}
-	queues := "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH"
-	if target.Platform == mq.Multiplatforms {
-		queues = "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL" // the same query as in ReadQueueLoads
-	}
-	for _, o := range query(queues) {
-		if segment := Attribute(o, "MEDIALOG"); isSegmentName(target, segment) {
-			pins = append(pins, queuePin(o, segment))
-		}
-	}
-	return pins
-}
-
-// isSegmentName reports whether name is a valid segment name on the target's platform.
-func isSegmentName(t mq.Target, name string) bool {
-	if t.Platform == mq.IBMi {
-		return ReceiverPattern.MatchString(name)
-	}
-	kind, _, err := mq.ParseExtent(name)
-	return err == nil && kind == mq.LogExtent
-}
-
-// queuePin returns the pin of a queue whose last media image is in segment.
-func queuePin(queue mqsc.Object, segment string) Pin {
-	description, depth := "queue "+Attribute(queue, "QUEUE"), -1
-	if number, err := strconv.Atoi(Attribute(queue, "CURDEPTH")); err == nil && number >= 0 {
-		description, depth = fmt.Sprintf("%s (depth %d)", description, number), number
-	}
-	return Pin{recovery.Media, segment, description, depth}
-}
-
 // Attribute returns the trimmed value of an attribute, or "" if it is missing.
 func Attribute(o mqsc.Object, name string) string {
 	value, _ := o.Get(name)
 	return strings.TrimSpace(value)
 }
-
-// ReceiverPattern matches the receiver names that MQ generates on IBM i: AMQ, the
-// journal's letter, a digit that a restore increments, and a five-digit number.
-var ReceiverPattern = regexp.MustCompile(`AMQ[A-Z][0-9]{6}`)

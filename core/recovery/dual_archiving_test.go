@@ -7,13 +7,15 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// dualChain builds a z/OS log with dual archiving from a spec such as "ss sa c". Each
-// word is one log range, oldest first, and each letter is the state of one copy of it: s
-// saved, a absent, u unknown, c current (see chain in decide_test.go).
+// dualChain builds a z/OS log with dual archiving, in which each range of the log is
+// archived to two data sets. In spec, each word is one range, oldest first, and each
+// letter is the state of one copy of it: s saved, a absent, u unknown, c current. For
+// example, "ss sa c" is a range with both copies, a range whose second copy is absent,
+// and the current log. Each copy is one segment.
 func dualChain(spec string) []Segment {
 	var segments []Segment
-	for i, group := range strings.Fields(spec) {
-		for _, s := range chain(group) {
+	for i, copyStates := range strings.Fields(spec) {
+		for _, s := range chain(copyStates) {
 			s.ID.Name = string(rune('A'+i)) + s.ID.Name
 			s.From, s.To = Position(10*(i+1)), Position(10*(i+1)+9)
 			segments = append(segments, s)
@@ -29,7 +31,7 @@ func TestDualCopies(t *testing.T) {
 		name          string
 		spec          string // see dualChain
 		firstRequired int    // index of the oldest needed range
-		want          string // one letter per copy: d delete, k keep, h hold back, L lost
+		want          string // one verdict per letter of spec: d delete, k keep, h hold back (unneeded, but blocked), L lost
 		code          finding.Code
 	}{
 		{"both needed copies are kept", "ss ss ss c", 1, "ddkkkkk", ""},
@@ -46,6 +48,8 @@ func TestDualCopies(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			inv := Inventory{QueueManager: "QMA1", Segments: dualChain(test.spec), WeakestStrategy: Conservative,
+				// Restart needs only the current log. The recovery of page sets, the data
+				// sets that hold messages on z/OS, needs the log from firstRequired on.
 				Required: []RequiredRange{rangeAt(Restart, len(strings.Fields(test.spec))-1), rangeAt(PageSet, test.firstRequired)}}
 			decision := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative})
 			manager := decision.Managers[0]
@@ -63,8 +67,9 @@ func TestDualCopies(t *testing.T) {
 	}
 }
 
-// On z/OS a missing page set point blocks deletion, as a missing media recovery point
-// does elsewhere.
+// On z/OS, deletion is blocked if it is unknown how much log the recovery of page sets
+// needs, as it is elsewhere if the media recovery point is unknown. Both copies are held
+// back (h).
 func TestMissingPageSetPoint(t *testing.T) {
 	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("ss c"), Required: []RequiredRange{rangeAt(Restart, 1)}}
 	decision := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative})
@@ -73,7 +78,8 @@ func TestMissingPageSetPoint(t *testing.T) {
 	}
 }
 
-// One readable copy is enough for immediate recovery.
+// The outlook says whether a recovery could start. With one readable copy of each range,
+// a restart can start immediately.
 func TestDualCopiesOutlook(t *testing.T) {
 	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("sa us c"), Required: []RequiredRange{rangeAt(Restart, 0), rangeAt(PageSet, 1)}}
 	if got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Outlook.Restart; got.Readiness != Immediate || got.Missing != 0 {

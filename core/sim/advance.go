@@ -56,8 +56,9 @@ func (e *Estate) Advance(ctx context.Context, by time.Duration, progress func(ti
 	return results.all, nil
 }
 
-// step advances all systems to the given time. It first saves that time as state.Until,
-// so that after a crash the clock is not earlier than anything the systems wrote.
+// step advances all systems to the given time. Before they run, it saves that time as
+// state.Until. After a crash the clock restarts at state.Until, so it is never earlier
+// than a timestamp that a system has already written.
 func (e *Estate) step(ctx context.Context, to time.Time, results *workloadResults) error {
 	e.state.Until, e.untilIsAhead = to, false
 	if err := e.saveState(); err != nil {
@@ -85,6 +86,7 @@ func (e *Estate) advanceSystem(ctx context.Context, s *system, to time.Time, res
 	}
 	e.pauseUnreadable(s, to, results)
 	ticker := &ticker{system: s, last: s.clock.estateTime()}
+	// A single workload runs to the end of the step in one go, and drives the ticker itself.
 	interval := to.Sub(s.clock.estateTime())
 	if len(withWorkload) != 1 {
 		interval = tickLength // alternate between the workloads, so that none gets ahead of the others
@@ -139,14 +141,18 @@ func (e *Estate) finishCommand(ctx context.Context) error {
 	return e.saveState()
 }
 
-// finishDeferredCommand is like finishCommand but, for speed, does not save the state for
-// every command. It saves a state.Until that is a whole step in the future, and saves
-// again only when that time is reached or the estate is closed. After a crash, the clock
-// is at state.Until.
+// finishDeferredCommand is like finishCommand, for a command whose changes are synced
+// later (see [Estate.CLDeferred]). by is the command's duration.
+//
+// For speed, it does not save the state after every command. Instead it saves a
+// state.Until that lies one step (an hour) ahead, and sets untilIsAhead. Later commands
+// need no save until the clock passes state.Until. A crash in between moves the clock
+// forward to state.Until, whereas [Estate.Close] saves the exact time.
 func (e *Estate) finishDeferredCommand(ctx context.Context, by time.Duration) error {
 	to := e.state.Now.Add(by)
 	if !e.untilIsAhead || to.After(e.state.Until) {
 		e.state.Until = to.Add(stepLength)
+		// A step ahead may be beyond the latest supported time.
 		if checkTime(e.state.Until) != nil {
 			e.state.Until = to
 		}
@@ -162,7 +168,8 @@ func (e *Estate) finishDeferredCommand(ctx context.Context, by time.Duration) er
 	return nil
 }
 
-// tick sets all systems to the given time and runs the work that is due.
+// tick moves the clocks of all systems to the given time in one jump, and runs the
+// background work that is due. It does not run workloads.
 func (e *Estate) tick(ctx context.Context, to time.Time) error {
 	for _, s := range e.systems {
 		t := &ticker{system: s, last: s.clock.estateTime()}

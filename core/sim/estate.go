@@ -36,9 +36,11 @@ type Estate struct {
 	state     state
 	systems   []*system
 	workloads map[string]*workload.State // by queue manager
-	problems  []error
-	// untilIsAhead is set while state.Until is later than anything a system has written.
-	// See finishDeferredCommand.
+	// see [Estate.Problems]
+	problems []error
+	// untilIsAhead is set while state.Until, the time at which the clock would restart
+	// after a crash, has been saved ahead of the clock to avoid a save after every
+	// command. Close then sets it back to the exact time. See finishDeferredCommand.
 	untilIsAhead bool
 }
 
@@ -213,6 +215,7 @@ func (e *Estate) usedOnOtherSystem(systemName string) func(string) bool {
 func (e *Estate) Close(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	var err error
+	// Only an estate that is open for changes has anything to save.
 	if !e.lock.RLocked() {
 		err = e.Force()
 		for _, s := range e.systems {
@@ -228,8 +231,8 @@ func (e *Estate) Close(ctx context.Context) error {
 	return errors.Join(err, e.lock.Unlock())
 }
 
-// Abandon unlocks the estate as the death of the process would: running queue managers
-// crash.
+// Abandon simulates the death of the process: it crashes the running queue managers and
+// unlocks the estate without saving anything.
 func (e *Estate) Abandon() {
 	for _, s := range e.systems {
 		if z, ok := s.platform.(*zosSystem); ok {
@@ -303,7 +306,7 @@ func (e *Estate) Add(ctx context.Context, spec Spec) error {
 	} else if other := e.platformOf(s); other != spec.platform() {
 		return fmt.Errorf("adding queue manager %s: %w: system %s has platform %s", name, ErrUsage, s.name, other)
 	}
-	start, err := spec.create(ctx, s, e.state.NoSync)
+	startManager, err := spec.create(ctx, s, e.state.NoSync)
 	if err != nil {
 		if isNew {
 			err = errors.Join(err, os.RemoveAll(e.systemDir(s.name)))
@@ -317,7 +320,7 @@ func (e *Estate) Add(ctx context.Context, spec Spec) error {
 			return fmt.Errorf("adding queue manager %s: %w", name, err)
 		}
 	}
-	if err := start(ctx); err != nil {
+	if err := startManager(ctx); err != nil {
 		return fmt.Errorf("starting queue manager %s: %w", name, err)
 	}
 	return e.finishCommand(ctx)

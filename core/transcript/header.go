@@ -17,6 +17,7 @@ const headerPrefix = ">>>"
 // header is a parsed header line. It starts either a directive, which has no body, or a
 // block, which is a query followed by its response (the body).
 type header struct {
+	// the *block or the directive that the line starts
 	entry      entry
 	attachment string // name of the file next to the transcript that holds the body; empty if the body follows the header
 	// the body is BASE64-encoded
@@ -24,11 +25,14 @@ type header struct {
 }
 
 var (
-	// headerComment matches a comment: a # with white space on both sides.
+	// headerComment matches a trailing comment: a # with white space before it and either
+	// white space or the end of the line after it. The # in a name such as LIB#1 does not
+	// start a comment.
 	headerComment = regexp.MustCompile(`[ \t]#([ \t].*)?$`)
 	// headerBase64 and headerAttachment match the optional suffixes of a block's header,
-	// "BASE64" and "= NAME". NAME has no quotes or parentheses, so that an SQL condition
-	// such as A = 'B' stays part of the query.
+	// "BASE64" and "= NAME", where NAME is the file that holds the body. NAME has no
+	// quotes or parentheses, so that an SQL condition such as A = 'B' stays part of the
+	// query.
 	headerBase64     = regexp.MustCompile(`(^|[ \t])BASE64$`)
 	headerAttachment = regexp.MustCompile(`(^|[ \t])=[ \t]+([^\s'"()=,;]+)$`)
 )
@@ -84,8 +88,9 @@ func parseBlockHeader(b *block, rest string) (header, error) {
 	if match := headerBase64.FindStringIndex(rest); match != nil {
 		h.isBase64, rest = true, strings.TrimSpace(rest[:match[0]])
 	}
-	if match := headerAttachment.FindStringSubmatchIndex(rest); match != nil {
-		h.attachment, rest = rest[match[4]:match[5]], strings.TrimSpace(rest[:match[0]])
+	if match := headerAttachment.FindStringSubmatch(rest); match != nil {
+		suffix, name := match[0], match[2]
+		h.attachment, rest = name, strings.TrimSpace(strings.TrimSuffix(rest, suffix))
 		if err := checkAttachmentName(h.attachment); err != nil {
 			return header{}, err
 		}
@@ -95,6 +100,7 @@ func parseBlockHeader(b *block, rest string) (header, error) {
 	if err := checkManagerName(b.manager); err != nil {
 		return header{}, err
 	}
+	// A suffix remains if one is repeated or they are in the wrong order.
 	if headerBase64.MatchString(b.text) || headerAttachment.MatchString(b.text) {
 		return header{}, fmt.Errorf("header of %q has extra text after \"= NAME BASE64\"", b.text)
 	}

@@ -9,20 +9,24 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// CheckUsable accepts only files that Prepare has fully or partly filled with zeros,
-// files whose header a crash left incomplete (torn) and, with Layout.Reuse, segments of
-// the same log.
+// CheckUsable reports whether an existing file may be overwritten with a new segment. It
+// accepts:
+//   - a file of zeros, as Prepare writes it, even if it is still too short;
+//   - a full-size file whose header a crash left incomplete (torn);
+//   - with Layout.Reuse, an old segment of the same log.
 func TestCheckUsable(t *testing.T) {
-	own, other := ID{1}, ID{2}
-	l := Layout{Name: "s", Size: 4096}
+	thisLog, otherLog := ID{1}, ID{2}
+	layout := Layout{Name: "s", Size: 4096}
 	const fileSize = recordsOffset + 4096
 	segment := func(id ID) []byte {
-		h := header{ID: id, Start: First, Size: l.Size}
+		h := header{ID: id, Start: First, Size: layout.Size}
 		return append(h.encode(), make([]byte, fileSize-sectorSize)...)
 	}
-	torn := segment(own)
+	torn := segment(thisLog)
+	// the end of the header was not written
 	torn[sectorSize-1] = 0
-	damaged := segment(own)
+	damaged := segment(thisLog)
+	// one bit inside the header is wrong
 	damaged[100] ^= 1
 	for name, c := range map[string]struct {
 		content                 []byte
@@ -37,26 +41,26 @@ func TestCheckUsable(t *testing.T) {
 		"garbage of the right length":               {slices.Repeat([]byte{7}, fileSize), false, false},
 		"torn header":                               {torn, true, true},
 		"torn header in a short file":               {torn[:sectorSize], false, false},
-		"segment of this log":                       {segment(own), false, true},
+		"segment of this log":                       {segment(thisLog), false, true},
 		"segment of this log with a damaged header": {damaged, false, true},
-		"segment of another log":                    {segment(other), false, false},
+		"segment of another log":                    {segment(otherLog), false, false},
 	} {
 		d := crashtest.New()
 		d.Put("s", c.content)
 		open := func(name string) (Source, error) { return d.Open(name) }
 		for _, reuse := range []bool{false, true} {
-			l.Reuse = reuse
+			layout.Reuse = reuse
 			want := c.usable
 			if reuse {
 				want = c.usableWithReuse
 			}
-			if err := CheckUsable(open, l, own); (err == nil) != want || err != nil && !errors.Is(err, ErrOccupied) {
+			if err := CheckUsable(open, layout, thisLog); (err == nil) != want || err != nil && !errors.Is(err, ErrOccupied) {
 				t.Errorf("%s, reuse %t: got %v, want usable=%t (ErrOccupied if not)", name, reuse, err, want)
 			}
 		}
 	}
 	open := func(name string) (Source, error) { return crashtest.New().Open(name) }
-	if err := CheckUsable(open, l, own); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrOccupied) {
+	if err := CheckUsable(open, layout, thisLog); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrOccupied) {
 		t.Errorf("missing file: got %v, want fs.ErrNotExist and not ErrOccupied", err)
 	}
 }

@@ -239,6 +239,8 @@ func (f *fixture) expireLeasesOf(target, task string) {
 	clock := func() time.Time { return time.Now().Add(time.Hour) }
 	l, err := ledger.Open(f.t.Context(), f.path("state", service.LedgerDirName), ledger.Options{Clock: clock})
 	f.must(err)
+	// An apply holds two leases: one for its task, and one for the whole target
+	// (ApplyTask).
 	for _, task := range []string{task, operation.ApplyTask} {
 		lease, err := l.Claim(f.t.Context(), ledger.ScheduledRun{Target: target, Task: task, Run: takeoverRun, Holder: "a test", TTL: time.Second})
 		f.must(err)
@@ -294,6 +296,7 @@ func (f *fixture) orphans() []string {
 	for _, name := range all {
 		environ, err := os.ReadFile(name) // fails for other users' processes and those that have exited
 		if err == nil && bytes.Contains(environ, []byte(f.home)) {
+			// the PID in /proc/PID/environ
 			left = append(left, strings.Split(name, "/")[2])
 		}
 	}

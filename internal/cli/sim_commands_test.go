@@ -30,10 +30,10 @@ func requireShell(t *testing.T) {
 }
 
 // A plan on a transcript (recorded queries and responses) of a simulated Multiplatforms
-// queue manager equals a plan made directly on it, apart from the report's "run" section.
-// This is tested after each of several faults, and for two connection types: "sim", and
-// "local", which runs the simulator's imitations of the IBM MQ commands. Connection
-// "local" uses the real clock, so observation times are ignored.
+// queue manager equals a plan made directly on that queue manager, apart from the
+// report's "run" section. This is tested after each of several faults, and for two
+// connection types: "sim", and "local", which runs the simulator's imitations of the IBM
+// MQ commands. Connection "local" uses the real clock, so observation times are ignored.
 func TestMultiplatformsPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
 	skipIfShort(t)
 	requireShell(t)
@@ -56,7 +56,9 @@ func TestMultiplatformsPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
 			if fault != nil {
 				sim(fault...)
 			}
-			sim("advance", "1h") // the estate may be a copy; opening it also updates the paths in its mqs.ini and qm.ini
+			// testrun.Fixture may have copied the estate from another test. This command also
+			// corrects the paths in the copy's mqs.ini and qm.ini.
+			sim("advance", "1h")
 			sources := map[string][]string{"sim": {"--estate", estate}, "local": {"--config", config}}
 			writeLocalConnection(t, estate, dir, config)
 			for connection, sourceFlags := range sources {

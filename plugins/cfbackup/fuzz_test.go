@@ -21,13 +21,15 @@ import (
 var allowedCommand = regexp.MustCompile(`^(BACKUP CFSTRUCT\([A-Z][A-Z0-9]{0,11}\) CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\) EXCLINT\(30\)|ARCHIVE LOG CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\))$`)
 
 // For any transcript, Plan and Confirm must be deterministic and must not panic. Backups
-// may run only on the configured members, and RECOVER is never planned.
+// may run only on the configured members, QMBK and its fallback (stand_in) M60A, and
+// RECOVER is never planned.
 func FuzzPlan(f *testing.F) {
 	sample, err := os.ReadFile(filepath.Join("testdata", "qsg6.mqt"))
 	if err != nil {
 		f.Fatal(err)
 	}
-	// The second argument of each seed is the recovery_set setting.
+	// The second argument of each seed is the recovery_set setting, which makes the
+	// plugin plan ARCHIVE LOG after the backups.
 	f.Add(string(sample), false)
 	g := zostest.Group(zostest.Size{Members: 2, Structures: 2, Archives: 3})
 	for _, layout := range zostest.Layouts() {
@@ -61,13 +63,15 @@ func FuzzPlan(f *testing.F) {
 		}
 		seenIDs := map[string]bool{}
 		for _, a := range plan.Actions {
-			// parts[2] is the member of a BACKUP command, parts[3] that of an ARCHIVE
-			// LOG.
-			parts := allowedCommand.FindStringSubmatch(a.Command.Text)
-			if parts == nil || parts[2]+parts[3] != a.QueueManager || a.Command.QueueManager != a.QueueManager || seenIDs[a.ID] {
+			match := allowedCommand.FindStringSubmatch(a.Command.Text)
+			if match == nil {
+				t.Fatalf("the command is not allowed: %+v", a)
+			}
+			backupMember, archiveMember := match[2], match[3] // one of them is empty
+			if backupMember+archiveMember != a.QueueManager || a.Command.QueueManager != a.QueueManager || seenIDs[a.ID] {
 				t.Fatalf("invalid or duplicate action: %+v", a)
 			}
-			if parts[2] != "" && parts[2] != "QMBK" && parts[2] != "M60A" {
+			if backupMember != "" && backupMember != "QMBK" && backupMember != "M60A" {
 				t.Errorf("%s runs on a member that is not configured", a.Command.Text)
 			}
 			for _, id := range a.DependsOn {

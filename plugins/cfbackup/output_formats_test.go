@@ -18,10 +18,11 @@ func readSample(t *testing.T) string {
 	return string(text)
 }
 
-// testdata/qsg6.mqt contains a published sample of DISPLAY CFSTATUS output, unchanged. It
-// has 12-digit log positions (RBAs), a 3.449 MB backup shown as BKUPSIZE(3), and one
-// member in LOGS. The plan must report these values, with the verdict "yes": the
-// structures can be recovered.
+// testdata/qsg6.mqt contains a publicly available sample of DISPLAY CFSTATUS output,
+// unchanged. It has 12-digit log positions (RBAs), a 3.449 MB backup shown as
+// BKUPSIZE(3), and one member in LOGS, the list of members whose logs a recovery needs.
+// The plan must report these values, with the verdict "yes": the structures can be
+// recovered.
 func TestPublishedBackup(t *testing.T) {
 	plan := planText(t, readSample(t), map[string]any{"backup_queue_manager": "M60A"})
 	if summary := plan.Objects[0]; summary.Name != "QSG6" || summary.Verdict != "yes" {
@@ -45,16 +46,17 @@ func TestPublishedBackup(t *testing.T) {
 	}
 }
 
-// Formatting differences between releases must not change the plan.
+// Formatting differences between releases must not change the plan. Each case lists pairs
+// of old and new text, which are replaced in the sample.
 func TestPublishedBackupInOtherForms(t *testing.T) {
 	want := planText(t, readSample(t), map[string]any{"backup_queue_manager": "M60A"})
 	for name, changes := range map[string][]string{
-		"no connect id":              {"DETAILS 284", "DETAILS"},
-		"no blanks in LOGS":          {"LOGS( M60A )", "LOGS(M60A)"},
-		"two names in LOGS":          {"LOGS( M60A )", "LOGS( M60A,M60A )"},
-		"two attributes on one line": {"QMNAME(M60A)\nBKUPTIME(15.56.15)\n", "QMNAME(M60A) BKUPTIME(15.56.15) "},
-		"mixed case":                 {"QUEUE MANAGERS IN GROUP", "Queue managers in group", "LOG STATUS REPORT", "Log status report"},
-		"CRLF line endings":          {"\n", "\r\n"},
+		"no number after DETAILS":     {"DETAILS 284", "DETAILS"},
+		"no blanks in LOGS":           {"LOGS( M60A )", "LOGS(M60A)"},
+		"the same name twice in LOGS": {"LOGS( M60A )", "LOGS( M60A,M60A )"},
+		"two attributes on one line":  {"QMNAME(M60A)\nBKUPTIME(15.56.15)\n", "QMNAME(M60A) BKUPTIME(15.56.15) "},
+		"mixed case":                  {"QUEUE MANAGERS IN GROUP", "Queue managers in group", "LOG STATUS REPORT", "Log status report"},
+		"CRLF line endings":           {"\n", "\r\n"},
 	} {
 		text := readSample(t)
 		for i := 0; i < len(changes); i += 2 {
@@ -90,7 +92,8 @@ func TestFailedBackupInJobLog(t *testing.T) {
 		done   = "01.40.00 STC00123  CSQE121I +QMBK CSQELBK1 Backup of structure APPSTR1 completed at RBA=00000089C1E1, size 3 MB\n"
 	)
 	for name, test := range map[string]struct{ log, want string }{
-		"failure without a date":               {failed, "on an unknown date"},
+		"failure without a date": {failed, "on an unknown date"},
+		// START SMDSCONN is the finding's advice for reason 00C50D00.
 		"failure after a successful backup":    {done + failed, "START SMDSCONN"},
 		"failure before a successful backup":   {failed + done, ""},
 		"failure after a date line":            {"00.00.00 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n" + failed, "failed at 2026-05-28 01:30:01"},
@@ -120,7 +123,8 @@ End of ARCHIVE report
 }
 
 // Truncated or contradictory output must never give the verdict that the structures can
-// be recovered.
+// be recovered. Each case is an old and a new text, which exampleText replaces in the
+// example transcript.
 func TestCorruptOutputIsNeverYes(t *testing.T) {
 	const entry = "NONVSAM ------- MQP.QMA2.ARC2.A0000001\n"
 	for name, change := range map[string][]string{

@@ -29,7 +29,7 @@ type fixture struct {
 	ctx     context.Context
 	sim     *sim.Estate
 	rule    recovery.RetentionRule
-	history string // recovery points seen by earlier runs, as CSV rows of the response to an mq.History query
+	history string // media recovery points seen by earlier runs, as CSV rows; see rememberMediaPoint
 }
 
 // newFixture creates a fixture. A capacity of 0 means unlimited storage.
@@ -120,6 +120,12 @@ func (fx *fixture) runDeletes(plan plugins.Plan) {
 
 func (fx *fixture) journalBytes() int64 { return fx.sim.Status().Managers[0].Bytes }
 
+// rememberMediaPoint adds the current media recovery point to fx.history, as the agent
+// would record it in its ledger.
+func (fx *fixture) rememberMediaPoint() {
+	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
+}
+
 // Recording media images must advance the media recovery point. The bytes written and the
 // receivers freed must not exceed the plugin's estimates. The remaining journal must
 // suffice for a restart.
@@ -143,11 +149,15 @@ func TestImagesOnSimulator(t *testing.T) {
 func (fx *fixture) runBothRounds() {
 	first := fx.plan(1)
 	manager := first.Decision.Managers[0]
+	// A plan that records images asks for a second round.
 	if !first.Replan {
 		fx.Fatalf("no images: %v", imageFindings(first))
 	}
-	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
-	estimated, deletableBefore := recoverypoint.Deletable(recoverypoint.DecideAfterImages(manager.Inventory, fx.rule)), recoverypoint.Deletable(manager)
+	fx.rememberMediaPoint()
+	// estimated holds the receivers that the plugin expects to be deletable once the
+	// images are recorded.
+	estimated := recoverypoint.Deletable(recoverypoint.DecideAfterImages(manager.Inventory, fx.rule))
+	deletableBefore := recoverypoint.Deletable(manager)
 	fx.recordImages(first)
 	fx.runDeletes(first)
 	second := fx.plan(2)
@@ -161,12 +171,14 @@ func (fx *fixture) runBothRounds() {
 		fx.Errorf("the images freed %d receivers, replan %v: %v", len(deletableAfter), second.Replan, second.Findings)
 	}
 	fx.runDeletes(second)
-	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
+	fx.rememberMediaPoint()
 	_, err := fx.sim.InjectFault(fx.ctx, "ORDERS", "crash")
 	fx.must(err)
 	fx.runCL("STRMQM MQMNAME(ORDERS)")
+	// Both commands of round 1 must still be confirmed as done, although the receiver
+	// that was attached at planning time may be deleted by now.
 	for _, a := range first.Actions[:2] {
-		fx.confirm(a, plugins.Done) // must work even though the receiver attached at planning time may be deleted
+		fx.confirm(a, plugins.Done)
 	}
 	if third := fx.plan(1); third.Replan {
 		fx.Errorf("images were planned again immediately: %v", third.Actions[1].Reason)
@@ -198,12 +210,14 @@ func TestImagesFailWhenQueueManagerEnds(t *testing.T) {
 	if !planned.Replan {
 		t.Fatalf("no images: %v", imageFindings(planned))
 	}
-	fx.runCL(planned.Actions[0].Command.Text)
+	attach, record := planned.Actions[0], planned.Actions[1] // as in recordImages
+	fx.runCL(attach.Command.Text)
 	fx.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)")
-	fx.confirm(planned.Actions[0], plugins.Done)
-	fx.confirm(planned.Actions[1], plugins.Failed)
+	fx.confirm(attach, plugins.Done)
+	fx.confirm(record, plugins.Failed)
 }
 
+// The pool is the system's disk space, here 7 MiB.
 func TestNoImagesWhenPoolIsFull(t *testing.T) {
 	fx := newFixture(t, 7<<20)
 	fx.runWorkload(1, 7)

@@ -64,7 +64,7 @@ func (e *sharedEstate) openRead(ctx context.Context) (*session, error) {
 	defer e.mu.RUnlock()
 	if e.writable != nil {
 		e.writableSessions.Add(1)
-		return &session{estate: e.writable, commandLock: e.commandLock, release: e.release}, nil
+		return &session{estate: e.writable, commandLock: e.commandLock, release: e.releaseWritable}, nil
 	}
 	estate, err := sim.OpenReadOnly(ctx, e.dir)
 	if err != nil {
@@ -97,12 +97,12 @@ func (e *sharedEstate) openWrite(ctx context.Context) (*session, error) {
 		e.writable = estate
 	}
 	e.writableSessions.Add(1)
-	return &session{estate: e.writable, commandLock: e.commandLock, release: e.release}, nil
+	return &session{estate: e.writable, commandLock: e.commandLock, release: e.releaseWritable}, nil
 }
 
-// release drops a reference to the writable handle, and closes the handle when the last
+// releaseWritable drops a reference to the writable handle, and closes the handle when the last
 // reference is dropped.
-func (e *sharedEstate) release() error {
+func (e *sharedEstate) releaseWritable() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.writableSessions.Add(-1) > 0 {

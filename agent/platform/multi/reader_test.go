@@ -76,7 +76,7 @@ func TestRefusedAndUnsupportedQueries(t *testing.T) {
 		{mq.CTL, "rcdmqimg -m QM.1 -t all '*'", new(*mq.RefusedError)},
 		{mq.CTL, "sh -c 'rm x'", new(*mq.RefusedError)},
 		{mq.CTL, "dspmq; rm x", new(*mq.RefusedError)},
-		{mq.CTL, "dmpmqlog -m QM.1", new(*mq.NoResponseError)}, // it prints message bodies
+		{mq.CTL, "dmpmqlog -m QM.1", new(*mq.NoResponseError)}, // not supported, because it prints message bodies
 		{mq.SQL, "QSYS2.JOURNAL_INFO", new(*mq.NoResponseError)},
 		{mq.File, "/no/such/file", new(*mq.NoResponseError)},
 		{mq.File, fx.logDir, new(*mq.QueryError)}, // a directory
@@ -155,7 +155,8 @@ func (fx *fixture) tryQuery(language mq.Language, text string) queryResult {
 	return queryResult{response.Body, errors.Join(err, reader.Close())}
 }
 
-// Killing a command prefix such as "docker exec" does not stop the command inside the
+// A connection can run its commands through a prefix such as "docker exec"; "env" stands
+// in for it here. Killing the prefix's process does not stop the command inside the
 // container, so that command needs its own timeout.
 func TestTimeoutInContainer(t *testing.T) {
 	behaviours := []fakemq.Behaviour{fakemq.Hanging, fakemq.IgnoringSignals}

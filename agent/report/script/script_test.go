@@ -31,7 +31,7 @@ func commandLines(text string) []string {
 }
 
 // The script for an IBM i plan consists of the CL commands that delete the two eligible
-// receivers.
+// receivers. Figure1 is the basic sample plan, with six receivers.
 func TestCLScript(t *testing.T) {
 	got := commandLines(Render(fixture.Figure1(), testBanner))
 	want := []string{
@@ -52,6 +52,7 @@ func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 		return r
 	}
 	for name, r := range map[string]record.Record{
+		// alternative plans for one target
 		"several policies": fixture.ThreePolicies(),
 		"a critical finding": modified(func(t *record.Target) {
 			t.Findings = []finding.Finding{finding.New(finding.RecoveryPointMissing, "AMQ7462 is not known.")}

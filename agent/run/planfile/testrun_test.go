@@ -1,3 +1,4 @@
 package planfile
 
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+// Importing testrun fixes the seed of rapid, the library for property tests.
+import _ "github.com/mqhk/mqhk/internal/testutil/testrun"

@@ -11,42 +11,51 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// A note is an operator's record of something done outside mqhk. A "data-backup" note
-// names the first extent needed to roll a backup forward; that extent and later ones may
-// be deleted only after archiving. A "replayed" note names the last extent that a backup
-// queue manager has replayed; later ones must stay on disk. The note's text names the
-// site where that queue manager runs.
+const noteColumns = "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"
+
+// A note is an operator's record of something done outside mqhk. Its kind says what it
+// means for the extent that it names:
+//   - "data-backup": rolling a backup forward needs this extent and all later ones, so
+//     they may be deleted only after archiving.
+//   - "replayed": a backup queue manager has replayed the log up to this extent, so later
+//     ones must stay on disk. The note's text, such as "standby A", names the site of
+//     that queue manager.
+//   - "saved" and "shipped": the extent was copied elsewhere. These notes retain nothing.
 //
-// See fakehost_test.go for defaultLog, and extentCase there for the columns of the table.
+// In defaultLog (fakehost_test.go), the extents on disk begin at 100, media recovery
+// needs 104 and later ones, and 130 is current. Without notes, 100 to 103 are deleted
+// (defaultDeleted).
 func TestNotes(t *testing.T) {
 	base := defaultLog()
 	withNotes := func(rows ...string) fakeHost {
-		return base.with(notes, "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"+strings.Join(rows, "\n")+"\n")
+		return base.with(notes, noteColumns+strings.Join(rows, "\n")+"\n")
 	}
 	const at = "2026-05-20T18:00:00Z"
+	// Each case has a name, a host, the extents eligible for deletion and the expected
+	// finding codes.
 	runExtentCases(t, []extentCase{
-		{"a data backup", withNotes("17," + at + ",data-backup,,S0000102.LOG,,"), defaultDeleted, ""},
+		{"a data backup does not keep extents on disk", withNotes("17," + at + ",data-backup,,S0000102.LOG,,"), defaultDeleted, ""},
 		{"the extent is given in the POSITION column", withNotes("17," + at + ",data-backup,,,s0000102.log,"), defaultDeleted, ""},
 		{"two data backups", withNotes("17,"+at+",data-backup,,S0000101.LOG,,", "18,"+at+",data-backup,,S0000103.LOG,,"), defaultDeleted, ""},
 		{"replayed up to an extent", withNotes("17," + at + ",replayed,,S0000101.LOG,,"), "S0000100-S0000101", ""},
 		{"the newest replay note counts", withNotes("17,2026-05-21T18:00:00Z,replayed,,S0000102.LOG,,", "18,"+at+",replayed,,S0000100.LOG,,"), "S0000100-S0000102", ""},
-		{"replay started over", withNotes("17,"+at+",replayed,,S0000102.LOG,,", "18,2026-05-21T18:00:00Z,replayed,,S0000100.LOG,,"), "S0000100", ""},
+		{"the newest replay note counts even if it names an older extent", withNotes("17,"+at+",replayed,,S0000102.LOG,,", "18,2026-05-21T18:00:00Z,replayed,,S0000100.LOG,,"), "S0000100", ""},
 		{"two sites, newer note from the leading site", withNotes("17,"+at+",replayed,,S0000100.LOG,,standby A", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B"), "S0000100", ""},
 		{"two sites, newer note from the lagging site", withNotes("17,"+at+",replayed,,S0000125.LOG,,standby A", "18,2026-05-21T18:00:00Z,replayed,,S0000101.LOG,,standby B"), "S0000100-S0000101", ""},
 		{"newest note of each site counts", withNotes("17,"+at+",replayed,,S0000100.LOG,,standby A", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B", "19,2026-05-22T18:00:00Z,replayed,,S0000102.LOG,,standby  A"), "S0000100-S0000102", ""},
-		{"named and unnamed site", withNotes("17,"+at+",replayed,,S0000100.LOG,,", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B"), "S0000100", ""},
-		{"replayed a deleted extent", withNotes("17," + at + ",replayed,,S0000099.LOG,,"), "", ""},
+		{"a note without text counts as a site of its own", withNotes("17,"+at+",replayed,,S0000100.LOG,,", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B"), "S0000100", ""},
+		{"replayed up to the extent before the oldest on disk", withNotes("17," + at + ",replayed,,S0000099.LOG,,"), "", ""},
 		{"replayed all completed extents", withNotes("17," + at + ",replayed,,S0000129.LOG,,"), defaultDeleted, ""},
-		{"saved and shipped", withNotes("17,"+at+",saved,,S0000100.LOG,,", "18,"+at+",shipped,,S0000090.LOG,,"), defaultDeleted, ""},
+		{"saved and shipped notes retain nothing", withNotes("17,"+at+",saved,,S0000100.LOG,,", "18,"+at+",shipped,,S0000090.LOG,,"), defaultDeleted, ""},
 		{"backup at a missing extent", withNotes("17," + at + ",data-backup,,S0000099.LOG,,"), "", ""},
 		{"backup at an extent with a damaged copy", withNotes("17,"+at+",data-backup,,S0000099.LOG,,").with(manifests, manifestColumns+manifestWith(99, 16785408, "NO", defaultIncarnation)), "", "copy-damaged"},
-		{"replayed, next extent missing", withNotes("17," + at + ",replayed,,S0000090.LOG,,"), "", ""},
+		{"the next extent to replay is missing", withNotes("17," + at + ",replayed,,S0000090.LOG,,"), "", ""},
 		{"saved a missing extent", withNotes("17," + at + ",saved,,S0000090.LOG,,"), defaultDeleted, ""},
 		{"replayed the current extent", withNotes("17," + at + ",replayed,,S0000130.LOG,,"), "", "note-position-unknown"},
 		{"backup at a future extent", withNotes("17," + at + ",data-backup,,S0000140.LOG,,"), "", "note-position-unknown"},
-		{"backup at an extent 5 million numbers away", withNotes("17," + at + ",data-backup,,S5100130.LOG,,"), "", "note-position-unknown"},
-		{"not an extent name", withNotes("17," + at + ",data-backup,,,<0:0:8:65136>,"), "", "note-position-unknown"},
-		{"the note predates the log", withNotes("17,2023-12-31T18:00:00Z,data-backup,,S0000102.LOG,,"), "", "note-position-unknown"},
+		{"backup at a number so distant that it could be older or newer", withNotes("17," + at + ",data-backup,,S5100130.LOG,,"), "", "note-position-unknown"},
+		{"the position is not an extent name", withNotes("17," + at + ",data-backup,,,<0:0:8:65136>,"), "", "note-position-unknown"},
+		{"the note was made before the log was created", withNotes("17,2023-12-31T18:00:00Z,data-backup,,S0000102.LOG,,"), "", "note-position-unknown"},
 		{"unknown kind", withNotes("17," + at + ",moved,,S0000102.LOG,,"), "", "note-position-unknown"},
 		{"without a time", withNotes("17,,data-backup,,S0000102.LOG,,"), "", "response-invalid"},
 		{"required columns are missing", base.with(notes, "ID,AT\n1,"+at+"\n"), "", "response-invalid"},
@@ -65,14 +74,15 @@ func TestNotes(t *testing.T) {
 			}
 		}
 	}
-	// Extents that a backup needs can be deleted once they are in a store.
+	// Extents that a backup needs can be deleted once they are in a store. Here the store
+	// has copies of 98 to 101, so 102 and 103 must be archived first.
 	withCopies := withNotes("17,"+at+",data-backup,,S0000098.LOG,,").with(manifests, manifestColumns+manifestOf(98)+manifestOf(99)+manifestOf(100)+manifestOf(101))
 	facts := withCopies.read(t)
 	if got := extentsWithVerdict(facts, conservative, recovery.Archived); got != "S0000098-S0000099" {
 		t.Errorf("archived %s", got)
 	}
-	if del, save := extentsWithVerdict(facts, conservative, recovery.Delete), extentsWithVerdict(facts, conservative, recovery.ArchiveDelete); del != "S0000100-S0000101" || save != "S0000102-S0000103" {
-		t.Errorf("deletes %s, saves %s", del, save)
+	if deleted, archivedFirst := extentsWithVerdict(facts, conservative, recovery.Delete), extentsWithVerdict(facts, conservative, recovery.ArchiveDelete); deleted != "S0000100-S0000101" || archivedFirst != "S0000102-S0000103" {
+		t.Errorf("deletes %s, saves %s", deleted, archivedFirst)
 	}
 }
 
@@ -80,11 +90,11 @@ func TestNotes(t *testing.T) {
 // log management it marks the extent as saved, unless the file was modified after the
 // note was made.
 func TestNotedSaved(t *testing.T) {
-	holdUnsaved := recovery.RetentionRule{Strategy: recovery.Conservative}
+	keepUnsaved := recovery.RetentionRule{Strategy: recovery.Conservative}
 	base := defaultLog()
-	const after, before = "2026-05-27T22:00:00Z", "2026-05-27T19:59:59Z" // relative to the modification time of the extents
+	const afterWrite, beforeWrite = "2026-05-27T22:00:00Z", "2026-05-27T19:59:59Z" // The extents were last modified between these two times.
 	withNotes := func(rows ...string) fakeHost {
-		return base.with(notes, "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"+strings.Join(rows, "\n")+"\n")
+		return base.with(notes, noteColumns+strings.Join(rows, "\n")+"\n")
 	}
 	savedNotes := func(at string, numbers ...int) (rows []string) {
 		for _, n := range numbers {
@@ -96,42 +106,48 @@ func TestNotedSaved(t *testing.T) {
 		return s.edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
 	}
 	for _, c := range []struct {
-		name, saved, deleted string
-		log                  fakeHost
+		name    string
+		saved   string // the extents that count as saved
+		deleted string // the extents eligible for deletion under keepUnsaved
+		log     fakeHost
 	}{
 		{"no notes", "", "", base},
-		{"the two oldest extents are saved", "S0000100-S0000101", "S0000100-S0000101", withNotes(savedNotes(after, 100, 101)...)},
-		{"oldest not saved", "S0000101-S0000102", "", withNotes(savedNotes(after, 101, 102)...)},
-		{"the note is older than the file", "", "", withNotes(savedNotes(before, 100)...)},
-		{"saved again since", "S0000100", "S0000100", withNotes(append(savedNotes(after, 100), savedNotes(before, 100)...)...)},
-		{"a required extent is saved", "S0000104", "", withNotes(savedNotes(after, 104)...)},
-		{"the current extent is noted as saved", "", "", withNotes(savedNotes(after, 130)...)},
-		{"note on an older log", "", "", withNotes(savedNotes("2023-05-27T22:00:00Z", 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 2023-05-27T20:00:00Z mqm:mqm -rw-rw----\n")},
-		{"no modification time", "", "", withNotes(savedNotes(after, 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 - mqm:mqm -rw-rw----\n")},
-		{"incomplete extent", "", "", withNotes(savedNotes(after, 100)...).edit(t, activeDir, "S0000100.LOG 16785408", "S0000100.LOG 4096")},
-		{"shipped note", "", "", withNotes(strings.Replace(savedNotes(after, 100)[0], "saved", "shipped", 1))},
-		{"LogManagement=Automatic ignores notes", "", "", withManagement(withNotes(savedNotes(after, 100)...), "Automatic")},
-		{"LogManagement=Archive relies on ARCHLOG alone", "", "", withManagement(withNotes(savedNotes(after, 101)...), "Archive").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000100.LOG)")},
+		{"the two oldest extents are saved", "S0000100-S0000101", "S0000100-S0000101", withNotes(savedNotes(afterWrite, 100, 101)...)},
+		{"an unsaved oldest extent blocks the saved ones after it", "S0000101-S0000102", "", withNotes(savedNotes(afterWrite, 101, 102)...)},
+		{"the note is older than the file", "", "", withNotes(savedNotes(beforeWrite, 100)...)},
+		{"the newer of two notes counts", "S0000100", "S0000100", withNotes(append(savedNotes(afterWrite, 100), savedNotes(beforeWrite, 100)...)...)},
+		{"a required extent is saved", "S0000104", "", withNotes(savedNotes(afterWrite, 104)...)},
+		{"the current extent is noted as saved", "", "", withNotes(savedNotes(afterWrite, 130)...)},
+		{"the note was made before the log was created", "", "", withNotes(savedNotes("2023-05-27T22:00:00Z", 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 2023-05-27T20:00:00Z mqm:mqm -rw-rw----\n")},
+		{"the modification time is unknown", "", "", withNotes(savedNotes(afterWrite, 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 - mqm:mqm -rw-rw----\n")},
+		{"the file is too short for an extent", "", "", withNotes(savedNotes(afterWrite, 100)...).edit(t, activeDir, "S0000100.LOG 16785408", "S0000100.LOG 4096")},
+		{"a shipped note does not count as saved", "", "", withNotes(strings.Replace(savedNotes(afterWrite, 100)[0], "saved", "shipped", 1))},
+		{"LogManagement=Automatic ignores notes", "", "", withManagement(withNotes(savedNotes(afterWrite, 100)...), "Automatic")},
+		{"LogManagement=Archive relies on ARCHLOG alone", "", "", withManagement(withNotes(savedNotes(afterWrite, 101)...), "Archive").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000100.LOG)")},
 	} {
 		facts := c.log.read(t)
-		got := extentsWithVerdict(onlyState(facts, recovery.Saved), conservative, recovery.Delete)
-		if deleted := extentsWithVerdict(facts, holdUnsaved, recovery.Delete, recovery.ArchiveDelete); got != c.saved || deleted != c.deleted {
+		got := extentsWithVerdict(onlyStateDeletable(facts, recovery.Saved), conservative, recovery.Delete)
+		if deleted := extentsWithVerdict(facts, keepUnsaved, recovery.Delete, recovery.ArchiveDelete); got != c.saved || deleted != c.deleted {
 			t.Errorf("%s: saved %q, want %q; deleted %q, want %q", c.name, got, c.saved, deleted, c.deleted)
 		}
 	}
 }
 
-// onlyState returns facts in which exactly the segments in the given state are eligible
-// for deletion, so that extentsWithVerdict can list them.
-func onlyState(facts multi.ExtentFacts, state recovery.State) multi.ExtentFacts {
+// onlyStateDeletable returns facts in which exactly the segments in the given state are
+// eligible for deletion, so that extentsWithVerdict can list them.
+func onlyStateDeletable(facts multi.ExtentFacts, state recovery.State) multi.ExtentFacts {
 	inv := recovery.Inventory{QueueManager: "QM1"}
 	for _, s := range facts.Inventory.Segments {
 		if s.State != state {
+			// Extents that the queue manager keeps for reuse are never deleted.
 			s.State = recovery.Reuse
 		}
 		inv.Segments = append(inv.Segments, s)
 	}
-	inv.Segments = append(inv.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: "current"}, From: 1 << 40, To: 1 << 40, State: recovery.Current})
-	inv.Required = []recovery.RequiredRange{{Kind: recovery.Restart, From: 1 << 40}, {Kind: recovery.Media, From: 1 << 40}}
+	// Put the current segment and both recovery points after all other segments, so that
+	// no recovery needs them.
+	const end = 1 << 40
+	inv.Segments = append(inv.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: "current"}, From: end, To: end, State: recovery.Current})
+	inv.Required = []recovery.RequiredRange{{Kind: recovery.Restart, From: end}, {Kind: recovery.Media, From: end}}
 	return multi.ExtentFacts{Inventory: inv}
 }

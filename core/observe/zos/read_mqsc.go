@@ -12,16 +12,19 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file sends MQSC commands to the group. A response contains one reply from each
-// member that ran the command. queryAny is for commands whose result is the same on every
-// member, and queryEach for those whose result differs.
+// This file sends MQSC commands to a queue-sharing group. A response contains one reply
+// from each member (queue manager) that ran the command. queryAny is for commands whose
+// result is the same on every member, and queryEach for those whose result differs.
 
 // allMembersScope routes a command to all active members.
 const allMembersScope = " CMDSCOPE(*)"
 
-// runMQSC runs an MQSC command and parses the response. A transcript may return the same
-// response to consecutive commands with the same verb and object, so the latest parsed
-// response is cached.
+// runMQSC runs an MQSC command and parses the response. It adds findings for a response
+// that is malformed or incomplete.
+//
+// A transcript may answer consecutive commands that have the same verb and object with
+// the same text. To avoid parsing that text again, the latest response of each queue
+// manager is cached.
 func (r *reader) runMQSC(queueManager, text string) (*mqsc.ZOSResponse, error) {
 	body, err := r.query(mq.MQSC, queueManager, text)
 	if err != nil {
@@ -40,6 +43,7 @@ func (r *reader) runMQSC(queueManager, text string) (*mqsc.ZOSResponse, error) {
 	if err != nil {
 		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %v; the rest of the response is ignored", queueManager, text, err)
 	}
+	// A response arrives in sets of messages. More means that a set is missing.
 	if replies.More {
 		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: its last reply set announces another", queueManager, text)
 	}
@@ -50,11 +54,14 @@ func (r *reader) runMQSC(queueManager, text string) (*mqsc.ZOSResponse, error) {
 	return &replies, nil
 }
 
-// queryAny runs a command that has the same result on every member. It tries the group
-// and then each member. If none responds, it adds a finding with the given code, in which
-// subject describes the missing data, and returns false. The code finding.NoResponse
-// marks the data as required.
-func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Response, bool) {
+// queryAny runs a command that has the same result on every member. It sends the command
+// to the group and then to each member, until one responds. If none does, it returns
+// false and adds the finding "<subject> unknown: ...", whose code is missingCode.
+//
+// Pass finding.NoResponse as missingCode for data that is required. The response is then
+// also checked more strictly.
+func (r *reader) queryAny(subject, text string, missingCode finding.Code) (mqsc.Response, bool) {
+	isRequired := missingCode == finding.NoResponse
 	var queries []mq.Query
 	var firstErr error
 	for _, name := range r.groupAndMembers(r.reachableMembers()) {
@@ -63,10 +70,10 @@ func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Respons
 			// Required data must be complete. A failed command may have returned only
 			// some of the objects.
 			response := mergeReplies(replies)
-			if replies.Failed && (code == finding.NoResponse || !hasObjects(replies)) {
+			if replies.Failed && (isRequired || !hasObjects(replies)) {
 				r.addFinding(finding.ResponseInvalid, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response))
 			}
-			if code == finding.NoResponse {
+			if isRequired {
 				r.checkDuplicateAttributes(text, response)
 			}
 			return response, true
@@ -76,7 +83,8 @@ func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Respons
 		}
 		queries = append(queries, mq.Query{Language: mq.MQSC, QueueManager: name, Text: text})
 	}
-	r.reportUnanswered(code, subject, queries[:1], firstErr)
+	// the finding cites only the first attempt
+	r.reportUnanswered(missingCode, subject, queries[:1], firstErr)
 	return mqsc.Response{}, false
 }
 
@@ -85,6 +93,7 @@ func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Respons
 // completion).
 func failureReason(response mqsc.Response) string {
 	i := slices.IndexFunc(response.Messages, func(m mqsc.Message) bool { return m.Is("CSQ9023") })
+	// CSQN205I is only the heading of a set of messages.
 	if i < 1 || response.Messages[i-1].Is("CSQN205") {
 		return ""
 	}
@@ -119,9 +128,9 @@ func (s MemberStatus) Down() bool {
 }
 
 // queryEach runs a command whose result differs by member, and yields each member's name
-// and reply. It routes the command to all members and then directly queries any member
-// whose reply is missing. The replies are sorted by member name, so that findings have a
-// stable order. subject describes the data in a finding about missing replies.
+// and reply, sorted by name so that findings have a stable order. It routes the command
+// to all members and then directly queries any member whose reply is missing. If that
+// fails too, it adds the finding "<subject> unknown: ...".
 func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 	byMember := map[string]mqsc.Reply{}
 	var replies *mqsc.ZOSResponse
@@ -142,6 +151,7 @@ func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 			r.setCommandServer(name, Yes)
 			continue
 		}
+		// Other members replied to the routed command, but this one did not.
 		if groupResponded && len(byMember) > 0 {
 			r.setCommandServer(name, No)
 		}
@@ -166,19 +176,23 @@ func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 	}
 }
 
-// setCommandServer records whether a member's command server responds. Yes is never
-// overwritten.
-func (r *reader) setCommandServer(name string, flag Flag) {
+// setCommandServer records whether a member's command server, the task that runs MQSC
+// commands, responds. Once a member has responded, the flag stays Yes.
+func (r *reader) setCommandServer(name string, responds Flag) {
 	if m, ok := r.members[name]; ok && m.CommandServer != Yes {
-		m.CommandServer = flag
+		m.CommandServer = responds
 	}
 }
 
-// assignReplies adds each reply to byMember. A reply belongs to the member that its
-// routing message (CSQN121I) names, or else to the member whose command prefix it has, or
-// else to the member that was queried directly; queried is empty if the group was
-// queried. Other replies are dropped: data attributed to the wrong member would be worse
-// than missing data.
+// assignReplies adds each reply to byMember. queried is the member to which the command
+// was sent directly, or empty if it was sent to the group. A reply belongs to the first
+// of these that is known:
+//   - the member that its routing message (CSQN121I) names;
+//   - the member whose console command prefix, such as !QMA1, is in its messages;
+//   - the queried member.
+//
+// Other replies are dropped: data attributed to the wrong member would be worse than
+// missing data.
 func (r *reader) assignReplies(byMember map[string]mqsc.Reply, replies *mqsc.ZOSResponse, queried string) {
 	for _, reply := range replies.Replies {
 		name := reply.QueueManager
@@ -194,20 +208,23 @@ func (r *reader) assignReplies(byMember map[string]mqsc.Reply, replies *mqsc.ZOS
 		if r.members[name] == nil || !hasData(reply) {
 			continue
 		}
-		all, ok := byMember[name]
+		merged, ok := byMember[name]
 		if !ok {
+			// Clip the slices so that appending to them does not modify the cached
+			// response.
 			reply.Objects, reply.Messages = slices.Clip(reply.Objects), slices.Clip(reply.Messages)
 			byMember[name] = reply
 			continue
 		}
-		all.Objects = append(all.Objects, reply.Objects...)
-		all.Messages = append(all.Messages, reply.Messages...)
-		all.Failed = all.Failed || reply.Failed
-		byMember[name] = all
+		merged.Objects = append(merged.Objects, reply.Objects...)
+		merged.Messages = append(merged.Messages, reply.Messages...)
+		merged.Failed = merged.Failed || reply.Failed
+		byMember[name] = merged
 	}
 }
 
-// hasData reports whether a reply has more than routing and completion messages.
+// hasData reports whether a reply has more than routing messages (CSQN...) and completion
+// messages (CSQ90...).
 func hasData(reply mqsc.Reply) bool {
 	return len(reply.Objects) > 0 || slices.ContainsFunc(reply.Messages, func(m mqsc.Message) bool {
 		return !strings.HasPrefix(m.ID, "CSQN") && !strings.HasPrefix(m.ID, "CSQ90")

@@ -9,9 +9,13 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// This file writes records to the log. An LSN is a position in the log. To "force" the
-// log is to sync it to disk, and to "rotate" it is to end the current segment and start
-// the next.
+// This file writes records to the log. A log sequence number (LSN) is a position in the
+// log. To "force" the log is to sync it to disk, and to "rotate" it is to end the current
+// segment and start the next.
+//
+// With Options.Detail, the log also holds data that only log dumps need, including
+// auxiliary records that begin a unit of work and end a backout. With Options.Costs,
+// records are padded so that each operation uses a set amount of log space.
 
 // notifySegmentStarted reports the start position of the current segment to the platform.
 func (e *Engine) notifySegmentStarted() error {
@@ -86,16 +90,16 @@ func (e *Engine) appendRecord(ctx context.Context, u *Unit, r *record) (LogPoint
 	}
 	r.padded = e.opts.Costs != nil
 	e.encodeBuf = r.encode(e.encodeBuf[:0])
-	bytes := e.opts.Costs.recordSize(r, len(e.encodeBuf))
-	lsn, err := e.log.AppendPadded(e.encodeBuf, bytes)
+	paddedSize := e.opts.Costs.recordSize(r, len(e.encodeBuf))
+	lsn, err := e.log.AppendPadded(e.encodeBuf, paddedSize)
 	if errors.Is(err, wal.ErrFull) {
 		if err := e.rotate(ctx); err != nil {
 			return LogPoint{}, err
 		}
-		lsn, err = e.log.AppendPadded(e.encodeBuf, bytes)
+		lsn, err = e.log.AppendPadded(e.encodeBuf, paddedSize)
 	}
 	if err != nil {
-		return LogPoint{}, fmt.Errorf("writing %d bytes to the log: %w", max(bytes, len(e.encodeBuf)), err)
+		return LogPoint{}, fmt.Errorf("writing %d bytes to the log: %w", max(paddedSize, len(e.encodeBuf)), err)
 	}
 	e.lastLSN = lsn
 	point := LogPoint{LSN: lsn, Time: r.time}
@@ -105,8 +109,10 @@ func (e *Engine) appendRecord(ctx context.Context, u *Unit, r *record) (LogPoint
 	return point, nil
 }
 
-// addDetail sets the fields of r that only log dumps need (see Options.Detail), and
-// accounts for the size of the extra records that such a log has.
+// addDetail sets the fields of r that only log dumps need (see Options.Detail). For a
+// commit or backout, it also adds the size of the unit of work's auxiliary records to
+// r.auxBytes. r is padded by that much less, so the total log space stays as in
+// Options.Costs.
 func (e *Engine) addDetail(u *Unit, r *record) {
 	r.detail = true
 	if u != nil {
@@ -130,9 +136,9 @@ func (e *Engine) addDetail(u *Unit, r *record) {
 // that values compare equal after a restart.
 func (e *Engine) now() time.Time { return e.platform.Now().Round(0).UTC() }
 
-// rotateIfDue rotates if the platform has ended the current segment or the segment has
-// reached Options.Threshold. The threshold is a soft limit: if the platform has no next
-// segment, writing continues in the current one.
+// rotateIfDue rotates if the platform has ended the current segment (rotationPending) or
+// the segment has reached Options.Threshold. The threshold is a soft limit: if the
+// platform has no next segment, writing continues in the current one.
 func (e *Engine) rotateIfDue(ctx context.Context) error {
 	if e.rotationPending {
 		return e.rotate(ctx)

@@ -118,6 +118,7 @@ func Example() {
 	monday := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 	p := &platform{disk: crashtest.New(), now: monday}
 	opts := engine.Options{Disk: p.disk, Dir: "qmgr"}
+	// wal.ID is an arbitrary identifier of the log.
 	e, err := engine.Create(ctx, p, opts, wal.ID{1, 2, 3})
 	check(err)
 
@@ -142,6 +143,7 @@ func Example() {
 	check(err)
 	fmt.Println("persistent messages:", first.Persistent > 100, second.Persistent > 100)
 	fmt.Println("failures:", len(first.Failures)+len(second.Failures))
+	// LongLost counts the long units of work that a crash rolled back.
 	fmt.Println("open units of work were lost:", openUnits > 0 && second.LongLost == openUnits)
 	fmt.Println("segments:", len(p.segments) > 2)
 	check(e.End(ctx))

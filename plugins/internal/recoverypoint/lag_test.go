@@ -19,10 +19,11 @@ func TestFormatAge(t *testing.T) {
 	}
 }
 
-// A pin is a queue or unit of work that holds a recovery point back. The finding must
-// name only the pins of the right kind in the recovery point's segment, deepest queue
-// first. It names at most five and counts the rest; if there are more than five queues,
-// empty ones are only counted. A depth of -1 means unknown.
+// A pin is a queue or unit of work that holds a recovery point back. The finding names
+// the pins in the recovery point's segment: queues for the media recovery point, deepest
+// first, and units of work for the restart point. It names at most five and counts the
+// rest. If there are more than five queues, empty ones are only counted. A depth of -1
+// means unknown.
 func TestPinFindings(t *testing.T) {
 	queue := func(name string, depth int) observe.Pin {
 		return observe.Pin{Kind: recovery.Media, Segment: "AMQA000003", Description: name, Depth: depth}

@@ -11,9 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// queueBound limits each queue by its file size plus 1 MB, or by its depth times the
-// maximum message length plus 1024 bytes, whichever is smaller. A value of -1 means
-// unknown.
+// queueBound returns an upper bound for the bytes of messages in the queues. Each queue
+// counts with its file size plus 1 MiB, or with depth × (maximum message length + 1024),
+// whichever is smaller. In a QueueLoad, -1 means unknown.
 func TestQueueBound(t *testing.T) {
 	tests := []struct {
 		name  string
@@ -22,9 +22,9 @@ func TestQueueBound(t *testing.T) {
 	}{
 		{"empty queue", []observe.QueueLoad{{Name: "A", FileBytes: -1, MaxMsgLen: -1}}, 0},
 		{"bounded by the queue file size", []observe.QueueLoad{{Depth: 100, FileBytes: 2 << 20, MaxMsgLen: 4 << 20}}, 3 << 20},
-		{"bounded by the maximum message length", []observe.QueueLoad{{Depth: 2, FileBytes: 8 << 20, MaxMsgLen: 1000}}, 2 * 2024},
+		{"bounded by the maximum message length", []observe.QueueLoad{{Depth: 2, FileBytes: 8 << 20, MaxMsgLen: 1000}}, 2 * (1000 + 1024)},
 		{"maximum message length unknown", []observe.QueueLoad{{Depth: 2, FileBytes: 0, MaxMsgLen: -1}}, 1 << 20},
-		{"two queues", []observe.QueueLoad{{Depth: 1, FileBytes: -1, MaxMsgLen: 0}, {Depth: 1, FileBytes: -1, MaxMsgLen: 76}}, 2124},
+		{"two queues", []observe.QueueLoad{{Depth: 1, FileBytes: -1, MaxMsgLen: 0}, {Depth: 1, FileBytes: -1, MaxMsgLen: 76}}, (0 + 1024) + (76 + 1024)},
 		{"one of two queues has no size information", []observe.QueueLoad{{Depth: 1, FileBytes: 1, MaxMsgLen: 1}, {Depth: 1, FileBytes: -1, MaxMsgLen: -1}}, unknownSize},
 		{"overflow", []observe.QueueLoad{{Depth: 1 << 62, FileBytes: -1, MaxMsgLen: 1 << 62}, {Depth: 3, FileBytes: -1, MaxMsgLen: 1 << 61}}, maxSize},
 	}
@@ -45,18 +45,19 @@ func TestLogBound(t *testing.T) {
 		}
 		return list
 	}
-	media := []recovery.RequiredRange{{Kind: recovery.Media, From: 2}, {Kind: recovery.Restart, From: 1}}
+	required := []recovery.RequiredRange{{Kind: recovery.Media, From: 2}, {Kind: recovery.Restart, From: 1}}
 	tests := []struct {
 		name string
 		inv  recovery.Inventory
 		want int64
 	}{
-		{"since the media recovery point", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Online, recovery.Saved, recovery.Current, recovery.Empty), Required: media}, 2 + 4 + 8},
-		{"older segments are ignored", recovery.Inventory{Segments: segments(recovery.Absent, recovery.Online, recovery.Current), Required: media}, 2 + 4},
-		{"missing segment", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Absent, recovery.Current), Required: media}, unknownSize},
-		{"segment with freed storage", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Freed, recovery.Current), Required: media}, unknownSize},
-		{"a segment has no size", recovery.Inventory{Segments: []recovery.Segment{{From: 2, State: recovery.Current}}, Required: media}, unknownSize},
-		{"no media recovery point", recovery.Inventory{Segments: segments(recovery.Current), Required: media[1:]}, unknownSize},
+		{"since the media recovery point", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Online, recovery.Saved, recovery.Current, recovery.Empty), Required: required}, 2 + 4 + 8},
+		{"older segments are ignored", recovery.Inventory{Segments: segments(recovery.Absent, recovery.Online, recovery.Current), Required: required}, 2 + 4},
+		{"missing segment", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Absent, recovery.Current), Required: required}, unknownSize},
+		{"segment with freed storage", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Freed, recovery.Current), Required: required}, unknownSize},
+		{"a segment has no size", recovery.Inventory{Segments: []recovery.Segment{{From: 2, State: recovery.Current}}, Required: required}, unknownSize},
+		// required[1:] holds only the restart point.
+		{"no media recovery point", recovery.Inventory{Segments: segments(recovery.Current), Required: required[1:]}, unknownSize},
 	}
 	for _, test := range tests {
 		if got := logBound(test.inv); got != test.want {
@@ -77,7 +78,7 @@ func TestImageSizeString(t *testing.T) {
 		1: "up to 1.5 MiB uncompressed (estimate); 1 queue holds messages: A (depth 9)",
 		7: "up to 1.5 MiB uncompressed (estimate); 7 queues hold messages: A (depth 9), B (depth 8), C (depth 7), D (depth 6), E (depth 5), 2 more queues",
 	} {
-		if got := (ImageSize{3 << 19, queues(n)}).String(); got != want {
+		if got := (ImageSize{1536 << 10, queues(n)}).String(); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
@@ -108,6 +109,8 @@ func TestByteRounding(t *testing.T) {
 	}
 }
 
+// Images fit if they leave a reserve free, which is a percentage of the disk pool's size.
+// The second argument of newImageSpace is that percentage.
 func TestImageSpace(t *testing.T) {
 	space := newImageSpace(observe.PoolSpace{Size: 1005, Free: 400}, 10)
 	if space.reserve != 100 || !space.fits(ImageSize{Bytes: 300}) || space.fits(ImageSize{Bytes: 301}) {

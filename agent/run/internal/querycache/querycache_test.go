@@ -19,8 +19,10 @@ func (slowTarget) Query(context.Context, mq.Query) (mq.Response, error) {
 	return mq.Response{}, nil
 }
 
-// Each case sends a second query ten seconds after DISPLAY GROUP, which takes a minute,
-// and checks how long the second query takes. The time is simulated.
+// Each case sends DISPLAY GROUP, which takes a minute, and ten seconds later a second
+// query. It checks how long the second query takes: 50 seconds if it shares the first
+// query's response, a minute if it is sent at once, and 110 seconds if it has to wait its
+// turn. A View is one reader's handle on the cache. The time is simulated.
 func TestConcurrentQueries(t *testing.T) {
 	for name, test := range map[string]struct {
 		sameView bool          // both queries use the same View

@@ -13,6 +13,9 @@ import (
 // The z/OS catalog determines whether an archive log is readable. A log written with
 // CATALOG(NO) is not expected in the catalog, so its absence there leaves its state
 // unknown.
+//
+// Each case changes the result of a member's catalog lookup, m.Archives. Its field
+// NonVSAM lists the data sets that were found, and Missing those that were not.
 func TestArchiveLogState(t *testing.T) {
 	tests := []struct {
 		name   string
@@ -35,6 +38,7 @@ func TestArchiveLogState(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			g := zostest.Group(zostest.Size{Members: 2, Structures: 2, Archives: 4})
+			// the first archive log of copy 1 in the member's log inventory (BSDS)
 			log := &g.Members[0].BSDS.Archive[0][0]
 			test.change(&g.Members[0], log)
 			logMap := logmap.New(&g.Members[0])

@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// An inquiry is a message that needs a reply; see inquiry.go. See fixture.directory for
-// the notation of wantDirectory.
+// An inquiry is a message that needs a reply; see inquiry.go. An escape message is IBM
+// i's form of an error. wantDirectory checks the journal's receivers: "000001:ONLINE"
+// means that AMQA000001 has the status ONLINE.
 
 // sendInquiry sends an inquiry that no job waits for, as a queue manager does when it
 // cannot write its journal.
@@ -19,31 +20,36 @@ func sendInquiry(fx *fixture) uint64 {
 }
 
 // An inquiry that no job waits for can be answered once, with a valid reply: R (retry) or
-// C (cancel), in either case and with spaces around it. System.Reply documents the
-// message IDs of the errors.
+// C (cancel), in upper or lower case and with spaces around it.
 func TestReplyWithoutWaitingJob(t *testing.T) {
 	for _, reply := range []string{"R", " c"} {
 		fx := newFixture(t, JournalSpec{}, Settings{})
 		key := sendInquiry(fx)
 		other := sendInquiry(fx)
+		// invalid reply
 		fx.wantEscape(fx.sys.Reply(t.Context(), key, "I"), "CPF2422")
 		fx.must(fx.sys.Reply(t.Context(), key, reply))
 		fx.reopen()
+		// already answered
 		fx.wantEscape(fx.sys.Reply(t.Context(), key, "R"), "CPF2420")
 		all, err := fx.sys.Messages(operatorQueue)
 		fx.must(err)
+		// Expect the answered inquiry, the other inquiry and the reply.
 		if len(all) != 3 || !all[0].Answered || all[1].Answered || all[1].Key != other || all[2].Kind != Reply || all[2].InquiryKey != key {
 			t.Errorf("operator messages: %+v", all)
 		}
+		// not an inquiry
 		fx.wantEscape(fx.sys.Reply(t.Context(), all[2].Key, "R"), "CPF2432")
 		fx.must(fx.sys.ClearQueue(operatorQueue))
+		// no such message
 		fx.wantEscape(fx.sys.Reply(t.Context(), other, "R"), "CPF2410")
 	}
 }
 
 // Replying I (ignore) to CPA7025, "receiver never fully saved", overrides only that
-// check. If a remote journal falls behind while the job waits, the deletion still fails
-// or raises another inquiry.
+// check. If a remote journal falls behind while the job waits, the receiver is still not
+// deleted: the deletion fails with CPF705E if the remote journal is active, and raises
+// the inquiry CPA705E if it is not.
 func TestReplyCoversOneInquiry(t *testing.T) {
 	remote := Remote{ID: ID{library, "AMQBJRN"}, Database: "BACKUP", Active: true}
 	replyWithRemoteBehind := func(t *testing.T, active bool) error {

@@ -23,8 +23,8 @@ type Options struct {
 	// NoSync disables syncing to disk. It is for temporary systems that need not survive
 	// a crash.
 	NoSync bool
-	// Exits are the programs that may be registered for the exit point
-	// QIBM_QJO_DLT_JRNRCV, by LIBRARY/NAME.
+	// Exits are the programs, by LIBRARY/NAME, that may be registered to run before a
+	// receiver is deleted (exit point QIBM_QJO_DLT_JRNRCV).
 	Exits map[string]ExitProgram
 }
 
@@ -59,9 +59,10 @@ const (
 	Empty    Status = "EMPTY"   // never attached
 )
 
-// Number is the number of a receiver in its journal's directory. A chain is an unbroken
-// run of receivers, and Place is the receiver's position in its chain, from 1. IBM i
-// shows the number as five digits: two for the chain and three for the place.
+// Number is the number of a receiver in its journal's directory, which is the list of the
+// journal's receivers. A chain is an unbroken run of receivers, and Place is the
+// receiver's position in its chain, from 1. IBM i shows the number as five digits: 02015
+// is place 15 in chain 2.
 type Number struct{ Chain, Place int }
 
 // Receiver describes a journal receiver. Times are in the system's zone, have a
@@ -71,7 +72,7 @@ type Receiver struct {
 	Journal   ID
 	Number    Number // zero if the receiver is in no directory
 	Status    Status
-	Damaged   bool  // CPF8136
+	Damaged   bool  // IBM i reports the damage as CPF8136
 	Threshold int64 // size in KB at which the journal switches to a new receiver
 	Attach    time.Time
 	Detach    time.Time
@@ -82,7 +83,7 @@ type Receiver struct {
 	Previous    ID // zero if there is none
 	Next        ID
 	// Associated is set if the receiver is part of a chain, so that its entries can be
-	// read. A restored receiver whose successor is missing is not.
+	// read. It is false for a restored receiver whose successor is missing.
 	Associated bool
 	// Start is the log position of the first entry, or zero if no writer has started to
 	// write to the receiver. End is the position after the last entry, or zero while the
@@ -160,8 +161,8 @@ type Remote struct {
 	Behind   uint64 // entries not yet received
 }
 
-// Change holds the parameters of CHGJRN (change journal). Nil and empty fields are left
-// unchanged.
+// Change holds the parameters of CHGJRN (change journal). A nil or empty field leaves
+// that property of the journal unchanged.
 type Change struct {
 	// Receiver is the receiver to attach: "*GEN" for a new receiver with a generated
 	// name, or the name of an empty receiver in Library.
@@ -177,7 +178,8 @@ type Change struct {
 // Writer is the program that writes a journal. Its methods are called with no system lock
 // held.
 type Writer interface {
-	// Change switches to the receiver returned by [Log.NextSegment].
+	// Change makes the writer switch to the receiver that [Log.NextSegment] returns, as
+	// CHGJRN does.
 	Change(ctx context.Context) error
 	// Entries returns the number of entries in the attached receiver.
 	Entries() uint64

@@ -145,7 +145,7 @@ func (fx *fixture) crash() { fx.t.Helper(); fx.must(fx.manager.Crash(fx.outerT.C
 
 // sizedMessage returns a persistent message with a body of n bytes.
 func sizedMessage(n int) engine.Message {
-	return engine.Message{Persistent: true, Body: []byte(strings.Repeat("secret-", n/7+1)[:n])}
+	return engine.Message{Persistent: true, Body: []byte(strings.Repeat("secret-", n/len("secret-")+1)[:n])}
 }
 
 func (fx *fixture) put(queue string, m engine.Message) {
@@ -177,7 +177,8 @@ func (fx *fixture) putInUnitOfWork(u *Unit, queue, text string) {
 }
 
 // recordAllImages records media images of all objects, takes a checkpoint and publishes
-// the recovery points, like RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) DSPJRNDTA(*YES).
+// the recovery points (makes them visible to operators), like RCDMQMIMG OBJ(*ALL)
+// OBJTYPE(*ALL) DSPJRNDTA(*YES).
 func (fx *fixture) recordAllImages() {
 	fx.t.Helper()
 	_, err := fx.manager.RecordImages(fx.outerT.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
@@ -211,6 +212,7 @@ func (fx *fixture) receiversBefore(receiver string) []string {
 // saveAndRemove removes a receiver and returns a function that restores it.
 func (fx *fixture) saveAndRemove(receiver string) (restore func()) {
 	fx.t.Helper()
+	// save file SMQA000001 for receiver AMQA000001
 	file := os400.ID{Library: "QGPL", Name: "S" + receiver[1:]}
 	fx.must(fx.sys.CreateSaveFile(file))
 	n, err := fx.sys.SaveReceivers(fx.manager.Library(), []string{receiver}, file, os400.SaveOptions{})
@@ -235,21 +237,22 @@ func (fx *fixture) saveAndRemove(receiver string) (restore func()) {
 // returns the engine error that err wraps.
 func (fx *fixture) wantUnavailable(err error, receiver string, entryTime time.Time) *engine.LogError {
 	fx.t.Helper()
-	var escape *os400.Error
-	if !errors.As(err, &escape) || escape.ID != "AMQ7432" {
+	var systemErr *os400.Error
+	if !errors.As(err, &systemErr) || systemErr.ID != "AMQ7432" {
 		fx.t.Fatalf("want AMQ7432, got %v", err)
 	}
-	stamp := entryTime.In(fx.clock.tick().Location()).Truncate(time.Millisecond).Format("2006-01-02 15.04.05.000")
-	if !strings.Contains(escape.Text, receiver) || !entryTime.IsZero() && !strings.Contains(escape.Text, stamp) {
-		fx.t.Errorf("%q does not name receiver %s and entry %s", escape.Text, receiver, stamp)
+	wantTime := entryTime.In(fx.clock.tick().Location()).Truncate(time.Millisecond).Format("2006-01-02 15.04.05.000")
+	if !strings.Contains(systemErr.Text, receiver) || !entryTime.IsZero() && !strings.Contains(systemErr.Text, wantTime) {
+		fx.t.Errorf("%q does not name receiver %s and entry %s", systemErr.Text, receiver, wantTime)
 	}
+	// The error must read like IBM's and not reveal the simulator's internals.
 	for _, internal := range []string{"LSN", "log position", "segment", ".JRNRCV", "record"} {
 		if strings.Contains(err.Error(), internal) {
 			fx.t.Errorf("%q mentions the internal term %s", err, internal)
 		}
 	}
 	sent := fx.sentMessages("AMQ7432")
-	if len(sent) == 0 || sent[len(sent)-1].Text != escape.Text {
+	if len(sent) == 0 || sent[len(sent)-1].Text != systemErr.Text {
 		fx.t.Errorf("AMQ7432 on QMQMMSG does not match the error: %+v", sent)
 	}
 	var logErr *engine.LogError
@@ -377,6 +380,7 @@ func (fx *fixture) checkEntryCounts() {
 	next := uint64(0)
 	for _, r := range fx.sys.Receivers(fx.manager.Journal()) {
 		if r.Start == 0 || r.Status == os400.Freed || r.Status == os400.Partial {
+			// Skip receivers that were never written to or lack some of their data.
 			continue
 		}
 		n, err := fx.sys.CountEntries(r.ID)

@@ -21,8 +21,9 @@ const (
 	msgFailed   = "AMQ7716E: DMPMQLOG command has finished unsuccessfully.\n"
 )
 
-// Dump prints a log. It returns one of this package's errors, a *wal.DamageError or a write
-// error. After an error, the partial output ends with a failure message.
+// Dump prints a log as IBM's dmpmqlog command does. It returns one of this package's
+// errors, a *wal.DamageError or a write error. After an error, the partial output ends
+// with a failure message.
 func Dump(ctx context.Context, w io.Writer, log Source, o Options) error {
 	p := newPrinter(w, &o)
 	p.printMessage("AMQ7701", msgStarting)
@@ -76,9 +77,10 @@ func (p *printer) dump(ctx context.Context, log *Source) error {
 	return nil
 }
 
-// classifyReadError distinguishes an invalid start position from a damaged log. If the
-// very first record, at the log sequence number (LSN) from, cannot be decoded, it assumes
-// that no record starts there.
+// classifyReadError distinguishes an invalid start position from a damaged log. from is
+// the log sequence number (LSN), or position, at which the dump starts. If the very first
+// record cannot be decoded there, and there is no underlying error such as a missing
+// file, it assumes that from is not the start of a record.
 func classifyReadError(err error, from wal.LSN, isFirstRecord bool) error {
 	var damage *wal.DamageError
 	if isFirstRecord && errors.As(err, &damage) && damage.LSN == from && damage.Err == nil {
@@ -87,7 +89,8 @@ func classifyReadError(err error, from wal.LSN, isFirstRecord bool) error {
 	return fmt.Errorf("reading the log: %w", err)
 }
 
-// printHeader prints the log file header.
+// printHeader prints the log file header with IBM's field names. The head is the position
+// at which a restart begins, and the tail is the last position written.
 func (p *printer) printHeader(log *Source, bounds logBounds) {
 	p.write("LOG FILE HEADER\n***************\n\n")
 	p.printNumberField("logactive  . . . : ", uint64(log.Primary))

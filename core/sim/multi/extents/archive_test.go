@@ -6,11 +6,16 @@ import (
 )
 
 // With Archive management, the log releases an extent (deletes it, or renames it to
-// Rnnnnnnn.LOG for reuse) only when it is marked as archived and neither restart nor media
-// recovery needs it. Extents are released oldest first.
+// Rnnnnnnn.LOG for reuse) only when it is marked as archived and neither restart nor
+// media recovery needs it. Extents are released oldest first.
+//
+// wantExtentList checks the extents in the log's control file, and wantFiles the files on
+// disk. In the status, ARCHLOG is the oldest extent that waits to be archived, and RECLOG
+// the oldest that a restart needs.
 func TestReleaseWaitsForArchive(t *testing.T) {
 	fx := newFixture(t, linearSettings(Archive, 2, 6)) // two primary and six secondary files
 	fx.fillExtents(t, 5)                               // S0000000 to S0000005
+	// puts both recovery points in S0000004
 	_, err := fx.checkpoint(recordsBack{restart: 1, media: 1})
 	must(t, err)
 	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
@@ -109,7 +114,9 @@ func TestCrashDuringRelease(t *testing.T) {
 	fx.fillExtents(t, 3)
 	must(t, fx.log.MarkArchivedUpTo("S0000001.LOG"))
 	fx.restart, fx.media = fx.lsnFromEnd(0), fx.lsnFromEnd(0)
-	l := fx.log // perform only the first step, for the two oldest extents
+	// Perform only the first step, for the two oldest extents, as a checkpoint at the last
+	// record would.
+	l := fx.log
 	l.state.restart, l.state.media, l.hasCheckpoint = fx.restart, fx.media, true
 	l.state.extents, l.state.released = l.state.extents[2:], l.state.extents[:2]
 	must(t, l.save()) // the power fails here

@@ -25,8 +25,11 @@ func (s Selection) find(e *engine.Engine) ([]engine.Object, error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: %q", ErrObjectType, s.Type)
 	}
-	if len(kinds) > 1 && slices.Contains(kinds, objects.QueueManager) {
-		// "all" selects only the kinds that have images, which excludes channels.
+	isAll := len(kinds) > 1 && slices.Contains(kinds, objects.QueueManager) // the type is "all" or "*"
+	if isAll {
+		// "all" selects only the kinds that have media images, which excludes channels. It
+		// also selects two of the queue manager's own files: the object catalogue and the
+		// channel synchronization file.
 		kinds = slices.DeleteFunc(kinds, func(kind engine.Kind) bool { return !objects.ClassOf(kind).HasImage })
 		kinds = append(kinds, objects.Catalogue, objects.SyncFile)
 	}

@@ -11,9 +11,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Suspend saves a running queue manager to disk so that another process can resume it.
-// Status queries on a read-only disk still see it running, and after Resume applications
-// continue as if nothing had happened.
+// Suspend saves a running queue manager to disk so that another process can resume it. A
+// process that opens the disk read-only meanwhile sees the queue manager as running, with
+// the same status, but cannot put messages. After Resume, applications continue as if
+// nothing had happened: even a nonpersistent message ("in memory") and an open unit of
+// work survive.
 func TestSuspendAndResume(t *testing.T) {
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
@@ -72,8 +74,8 @@ func TestSuspendAndResume(t *testing.T) {
 	}
 }
 
-// equalIgnoringZones compares two values, ignoring time zones, whose names the snapshot
-// file does not keep.
+// equalIgnoringZones compares two values, ignoring time zones, because Suspend does not
+// save their names.
 func equalIgnoringZones(a, b any) bool {
 	return reflect.DeepEqual(normalize(reflect.ValueOf(a)), normalize(reflect.ValueOf(b)))
 }
@@ -123,7 +125,9 @@ func TestCrashWhileSuspended(t *testing.T) {
 func TestSuspendFilesLost(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
 	fx.must(fx.manager.Suspend(fx.ctx))
+	// written by the engine
 	fx.must(os.Remove(fx.dataPath("suspended")))
+	// written by this package
 	fx.must(os.Remove(fx.dataPath(suspendedStateFile)))
 	fx.reopen()
 	fx.wantError(fx.manager.Resume(fx.ctx), engine.ErrNotSuspended)

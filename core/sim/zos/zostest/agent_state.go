@@ -13,7 +13,7 @@ import (
 // NotePageSets adds a note to every member, saying that its page sets were backed up. (A
 // note is an operator's record of an event that mqhk cannot observe.) The backup is dated
 // at the start of an archive log: the newest if logsBack is 0, the one before it if
-// logsBack is 1, and so on.
+// logsBack is 1, and so on. A member with too few archive logs gets no note.
 func NotePageSets(g *zos.Group, logsBack int) { addNotes(g, zos.NotePageSets, logsBack) }
 
 // NoteShipped is like [NotePageSets], but the notes say that the backups needed for
@@ -22,6 +22,7 @@ func NoteShipped(g *zos.Group, logsBack int) { addNotes(g, zos.NoteShipped, logs
 
 func addNotes(g *zos.Group, kind string, logsBack int) {
 	for _, m := range g.Members {
+		// copy 1 of the archive logs
 		logs := m.BSDS.Archive[0]
 		if logsBack >= len(logs) {
 			continue
@@ -48,6 +49,8 @@ func addUsageHistory(g *zos.Group, days int) {
 		at := g.Observed.Add(-time.Duration(hours) * time.Hour)
 		for i := range g.DataSets {
 			d := &g.DataSets[i]
+			// The base level is 30% to 70%, depending on the data set. The daily cycle
+			// adds up to ±10%, and noise up to 2%.
 			fractionUsed := 0.3 + float64(i%5)/10 + 0.1*math.Sin(2*math.Pi*float64(hours)/24) + noise.Float64()/50
 			used := zos.KnownNumber(int64(fractionUsed * float64(d.Usage.Data.Value)))
 			if hours == 0 {

@@ -14,6 +14,8 @@ import (
 // reads only data sets listed in the BSDS, and mqhk does not touch any others.
 func (p *planner) catalogFindings(log *archives.Log) []finding.Finding {
 	found := p.uncataloguedFindings(log)
+	// Strays are data sets in the catalog that are named like archive logs but are in no
+	// BSDS.
 	if n := len(log.Strays); n > 0 {
 		found = append(found, p.newFinding(finding.ArchiveNotInBSDS, "%s: %s catalogued under its archive prefixes but not in any "+
 			"BSDS of the group; MQ and mqhk ignore such data sets",
@@ -22,24 +24,28 @@ func (p *planner) catalogFindings(log *archives.Log) []finding.Finding {
 	return found
 }
 
-// uncataloguedFindings reports data sets that are in the BSDS but not in the catalog.
-// This is critical only if a needed range has no readable copy left.
+// uncataloguedFindings reports archive data sets that are in the BSDS but not in the
+// catalog, and so cannot be read. Each holds a range of the log, of which a second data
+// set may hold another copy. The finding is critical only if a recovery needs the range
+// and no readable copy is left.
 func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 	if len(log.Uncatalogued) == 0 {
 		return nil
 	}
-	index := make(map[string]int, len(log.DataSets))
+	indexByName := make(map[string]int, len(log.DataSets))
 	for i := range log.DataSets {
-		index[log.DataSets[i].DataSet] = i
+		indexByName[log.DataSets[i].DataSet] = i
 	}
 	var lost, oneCopyLeft, onlyInActiveLog, unneeded []string
 	for _, entry := range log.Uncatalogued {
-		i, listed := index[entry.DataSet]
+		// log.DataSets omits an unreadable data set if the active logs still hold its range.
+		i, inDataSets := indexByName[entry.DataSet]
 		switch {
-		case !listed && !isUnneededRange(log, entry): // its records are still in an active log
+		case !inDataSets && !isUnneededRange(log, entry):
 			onlyInActiveLog = append(onlyInActiveLog, entry.DataSet)
-		case !listed || !log.DataSets[i].Needed:
+		case !inDataSets || !log.DataSets[i].Needed:
 			unneeded = append(unneeded, entry.DataSet)
+		// OtherCopy is the index of a readable other copy, or -1.
 		case log.DataSets[i].OtherCopy >= 0:
 			oneCopyLeft = append(oneCopyLeft, entry.DataSet)
 		default:
@@ -66,7 +72,8 @@ func isUnneededRange(log *archives.Log, entry bsds.Log) bool {
 	return i >= 0 && !log.DataSets[i].Needed
 }
 
-// dataSetsAre returns the subject and verb of a sentence about n data sets.
+// dataSetsAre returns the subject and verb of a sentence about n data sets, such as "A
+// is" or "3 data sets, A to C, are".
 func dataSetsAre(n int, first, last string) string {
 	if n == 1 {
 		return first + " is"

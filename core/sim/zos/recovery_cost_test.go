@@ -15,8 +15,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// These benchmarks, and one test, measure how much log a structure recovery reads and how
-// fast it reads. See helpers_test.go for the fixture and its members QM01, QM02 and QMBK.
+// This file measures how much log the recovery of a coupling facility structure (RECOVER
+// CFSTRUCT) reads, and how fast. See helpers_test.go for the fixture and its members:
+// QM01 and QM02 run applications, and QMBK runs the backups.
 
 // logBytes returns the total log written by the named members, or by all members if none
 // is named.
@@ -95,6 +96,7 @@ func recoverEightStructures(tb testing.TB, logSize, traffic int64) (together, se
 		fx.mustRun("QM01", "DEFINE CFSTRUCT("+names[i]+") RECOVER(YES)")
 		fx.mustRun("QM01", "DEFINE QLOCAL("+names[i]+") QSGDISP(SHARED) CFSTRUCT("+names[i]+")")
 	}
+	// fill the structures before the backups
 	fx.generateLog(traffic/5, names...)
 	before := fx.logBytes()
 	fx.backUp()
@@ -147,53 +149,60 @@ func (l *segmentList) SegmentStarted(s wal.Segment, _ uint64) error {
 	return nil
 }
 
-// BenchmarkMergeAgainstRestart compares two log replay speeds for the same traffic:
-// RECOVER CFSTRUCT, which merges the logs of three members, and a restart of the queue
-// manager of package engine, which reads one log. It reports the medians.
+// BenchmarkMergeAgainstRestart compares the speed of two kinds of log replay for the same
+// traffic, and reports the medians:
+//   - "merge" is RECOVER CFSTRUCT, which merges the logs of three members.
+//   - "restart" is the restart of a plain queue manager of package engine, which reads
+//     one log.
 func BenchmarkMergeAgainstRestart(b *testing.B) {
-	const total, segment = 128 << 20, 16 << 20
+	const logBytes, segmentSize = 128 << 20, 16 << 20
 	spec := smallSpec()
-	spec.LogSize = segment
+	spec.LogSize = segmentSize
 	fx := newFixture(b, spec)
-	fx.generateLog(total, "Q")
+	fx.generateLog(logBytes, "Q")
 
-	platform := &segmentList{disk: fsys.NoSync(fsys.Dir(b.TempDir())), size: segment}
+	platform := &segmentList{disk: fsys.NoSync(fsys.Dir(b.TempDir())), size: segmentSize}
 	opts := engine.Options{Disk: platform.disk, Dir: "qm"}
 	queueManager, err := engine.Create(b.Context(), platform, opts, wal.ID{1})
 	fx.check(err)
 	fx.check(queueManager.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "Q"}, nil))
-	for queueManager.Status().Log.Bytes < total {
+	for queueManager.Status().Log.Bytes < logBytes {
 		u, err := queueManager.Begin()
 		fx.check(err)
 		replaceMessages(b, u, "Q", func(msg engine.Message) error { _, err := u.Put(b.Context(), "Q", msg); return err })
 	}
-	replayed := float64(queueManager.Status().End)
+	replayedBytes := float64(queueManager.Status().End)
 	fx.check(queueManager.Crash())
-	names, err := platform.disk.List("qm")
+	// Remember the files and the control file as the crash left them, to put them back
+	// after each restart.
+	namesAfterCrash, err := platform.disk.List("qm")
 	fx.check(err)
-	control, err := fsys.ReadAll(platform.disk, "qm/control")
+	controlAfterCrash, err := fsys.ReadAll(platform.disk, "qm/control")
 	fx.check(err)
 
 	var merges, restarts, ratios []float64
 	for b.Loop() {
+		// Take an odd number of samples, for the median.
 		for range 11 {
 			began := time.Now()
 			mergeSpeed := float64(fx.failAndRecover(DefaultStructure)) / time.Since(began).Seconds()
 			began = time.Now()
 			restarted, startReport, err := engine.Start(b.Context(), platform, opts)
-			restartSpeed := replayed / time.Since(began).Seconds()
-			if fx.check(err); startReport.From.LSN > 1000 {
+			restartSpeed := replayedBytes / time.Since(began).Seconds()
+			fx.check(err)
+			const nearStart = 1000 // an LSN among the first records
+			if startReport.From.LSN > nearStart {
 				b.Fatalf("the restart began at %v, want the start of the log", startReport.From)
 			}
 			merges, restarts, ratios = append(merges, mergeSpeed/1e6), append(restarts, restartSpeed/1e6), append(ratios, mergeSpeed/restartSpeed)
 
 			// Undo the checkpoint that the restart took, so that the next restart replays
 			// the whole log again.
-			fx.check(errors.Join(restarted.Crash(), fsys.Replace(platform.disk, "qm/control", control)))
-			namesAfter, err := platform.disk.List("qm")
+			fx.check(errors.Join(restarted.Crash(), fsys.Replace(platform.disk, "qm/control", controlAfterCrash)))
+			namesAfterRestart, err := platform.disk.List("qm")
 			fx.check(err)
-			for _, name := range namesAfter {
-				if !slices.Contains(names, name) {
+			for _, name := range namesAfterRestart {
+				if !slices.Contains(namesAfterCrash, name) {
 					fx.check(platform.disk.Remove("qm/" + name))
 				}
 			}
@@ -218,6 +227,7 @@ func BenchmarkDedicatedBackupMember(b *testing.B) {
 					spec.BackupMember = member
 				}
 				fx := newFixture(b, spec)
+				// 200 messages of 100,000 bytes
 				fx.putMessages("QSG1", 200, 100_000)
 				profile, err := workload.BundledProfile("office")
 				fx.check(err)

@@ -1,0 +1,74 @@
+package observe
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Pin is a unit of work or a queue that holds a recovery point back, and so keeps old log
+// segments needed. An open unit of work holds back the restart point. A queue whose last
+// media image is old holds back the media recovery point.
+type Pin struct {
+	Kind        recovery.RangeKind // Restart or Media
+	Segment     string             // the receiver or extent that it needs
+	Description string             // the connection or queue, for messages
+	Depth       int                // messages on the queue; -1 if unknown; 0 for a unit of work
+}
+
+// ReadPins returns the units of work and queues that need log segments. Failed queries
+// are ignored.
+func ReadPins(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
+	query := func(text string) []mqsc.Object {
+		objects, err := queryObjects(ctx, querier, target, text)
+		if err != nil {
+			return nil
+		}
+		return objects
+	}
+	var pins []Pin
+	for _, o := range query("DISPLAY CONN(*) ALL") {
+		if segment := Attribute(o, "UOWLOG"); isSegmentName(target, segment) {
+			description := fmt.Sprintf("unit of work of connection %s (%s, started %s %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), Attribute(o, "UOWLOGDA"), Attribute(o, "UOWLOGTI"))
+			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, Description: description})
+		}
+	}
+	queues := "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH"
+	if target.Platform == mq.Multiplatforms {
+		queues = "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL" // the same query as in ReadQueueLoads
+	}
+	for _, o := range query(queues) {
+		if segment := Attribute(o, "MEDIALOG"); isSegmentName(target, segment) {
+			pins = append(pins, queuePin(o, segment))
+		}
+	}
+	return pins
+}
+
+// isSegmentName reports whether name is a valid segment name on the target's platform.
+func isSegmentName(t mq.Target, name string) bool {
+	if t.Platform == mq.IBMi {
+		return ReceiverPattern.MatchString(name)
+	}
+	kind, _, err := mq.ParseExtent(name)
+	return err == nil && kind == mq.LogExtent
+}
+
+// queuePin returns the pin of a queue whose last media image is in segment.
+func queuePin(queue mqsc.Object, segment string) Pin {
+	description, depth := "queue "+Attribute(queue, "QUEUE"), -1
+	if number, err := strconv.Atoi(Attribute(queue, "CURDEPTH")); err == nil && number >= 0 {
+		description, depth = fmt.Sprintf("%s (depth %d)", description, number), number
+	}
+	return Pin{Kind: recovery.Media, Segment: segment, Description: description, Depth: depth}
+}
+
+// ReceiverPattern matches the receiver names that MQ generates on IBM i, such as
+// AMQA000008: AMQ, the journal's letter (A), a digit that a restore increments (0), and a
+// five-digit number (00008).
+var ReceiverPattern = regexp.MustCompile(`AMQ[A-Z][0-9]{6}`)
