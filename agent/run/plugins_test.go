@@ -216,7 +216,7 @@ func TestCheckFailureAffectsOnlyOwnTasks(t *testing.T) {
 				t.Fatal(err)
 			}
 			results := resultsByPlugin(rec)
-			if want := fmt.Sprintf("plugin: plugin b: %v", failure); results["a"][1] != "planned" || results["b"][0] != want || results["b"][1] != want {
+			if want := "plugin: plugin b: " + strings.TrimPrefix(failure.Error(), "plugin b: "); results["a"][1] != "planned" || results["b"][0] != want || results["b"][1] != want {
 				t.Errorf("%q, want %q", results, want)
 			}
 		})

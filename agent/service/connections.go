@@ -63,11 +63,10 @@ func (s *Service) newConnection(target mq.Target, block *policies.Connection, es
 	case simKind:
 		return estateConnection(estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
 	case localKind:
-		dialer, err := drivers.Dial(target, local.New(local.Settings{
+		return connection{dialer: drivers.DialHost(local.New(local.Settings{
 			Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),
 			DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
-		}))
-		return connection{dialer: dialer}, err
+		}))}, nil
 	default: // transcriptKind
 		recorded, err := s.openTranscript(resolvePath(block.Settings.Dir(), settings.String("path")))
 		if err != nil {

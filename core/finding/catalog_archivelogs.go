@@ -67,12 +67,13 @@ var archiveLogCatalog = []Entry{
 		"member's BSDS, so it can no longer be rolled forward.",
 		"If you have newer backups, end its note (mqhk note end). Otherwise register " +
 			"the older archive logs again (CSQJU003 NEWLOG) and raise MAXARCH.", zosPageSets},
-	{LogDataSetMissing, Critical, "A part of a member's log that a recovery needs is in no active log and in no catalogued archive log.",
+	{LogDataSetMissing, Critical, "A part of a member's log that a recovery needs is in no usable active log and in no catalogued archive log.",
 		"Restore the archive log from your own backups and catalog it. If no copy exists, take new page set " +
 			"and structure backups, so that no recovery reads that part of the log.", zosNeeded},
-	{LogDataSetUnreadable, Critical, "A part of a member's log that a recovery needs is only in data sets that may not be readable, such as stopped active logs.",
-		"Check the data sets that the finding names. If no copy is readable, take new page set " +
-			"and structure backups, so that no recovery reads that part of the log.", zosNeeded},
+	{LogDataSetUnreadable, Critical, "A part of a member's log that a recovery needs is only in archive logs that " +
+		"are not known to be readable: they were written with CATALOG(NO), the catalog was not queried, or a data set was re-created under the same name.",
+		"If the catalog was not queried, collect its listing and plan again. Otherwise check that the data sets can be read. " +
+			"If none can, take new page set and structure backups, so that no recovery reads that part of the log.", zosNeeded},
 	{ArchiveNotCatalogued, Warning, "The BSDS lists archive data sets as catalogued, but they are not in the catalog.",
 		"Find out who deleted or renamed them. Recovery works as long as the " +
 			"other copy is readable; restore the missing one from it. If neither " +

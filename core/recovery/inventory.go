@@ -154,7 +154,7 @@ const (
 // core/observe. Segments are in write order, oldest first, with gaps as Absent segments.
 type Inventory struct {
 	QueueManager    string
-	SegmentKind     SegmentKind // selects finding codes such as extent-missing; not sent over the plugin protocol
+	SegmentKind     SegmentKind // selects finding codes such as extent-missing
 	Incarnation     string      // identifies the log and changes when it is recreated; until then, recovery points never move back
 	Observed        time.Time   // time of the snapshot; ages are relative to it
 	Ordered         bool        // segments must be deleted oldest first (journal receivers)

@@ -62,3 +62,8 @@ func Dial(target mq.Target, transport connect.Transport) (connect.Dialer, error)
 	}
 	return nil, fmt.Errorf("%s: this kind of connection does not support %s", target, target.Platform)
 }
+
+// DialHost returns the dialer over a transport that runs programs on a host. Only
+// Multiplatforms is reached that way. If a target of another platform is configured with
+// it, the queries of that target fail, and the other targets of a run are not affected.
+func DialHost(transport connect.HostTransport) connect.Dialer { return multi.Dial(transport) }

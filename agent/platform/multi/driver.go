@@ -102,7 +102,7 @@ func (Driver) SameStart(a, b string) bool { return multi.SameStart(a, b) }
 // LogTitle returns the queue manager and its log directory, because the whole incarnation
 // (the text that identifies the log) is too long to show.
 func (Driver) LogTitle(inv recovery.Inventory) string {
-	if dir, _ := multi.LogDirectory(inv.Incarnation); dir != "" {
+	if dir := multi.LogDirectory(inv.Incarnation); dir != "" {
 		return inv.QueueManager + ", log in " + dir
 	}
 	return inv.QueueManager

@@ -72,12 +72,8 @@ func parseIdentity(incarnation string) identity {
 	return i
 }
 
-// LogDirectory returns the log directory recorded in an incarnation, if any, and
-// whether the incarnation is that of a Multiplatforms log.
-func LogDirectory(incarnation string) (dir string, ok bool) {
-	i := parseIdentity(incarnation)
-	return i.directory, i != identity{}
-}
+// LogDirectory returns the log directory recorded in an incarnation, or "".
+func LogDirectory(incarnation string) string { return parseIdentity(incarnation).directory }
 
 // SameLog reports whether two incarnations describe the same Multiplatforms log.
 // A restart, failover, upgrade or moved log directory makes no difference.
@@ -85,8 +81,7 @@ func LogDirectory(incarnation string) (dir string, ok bool) {
 func SameLog(a, b string) (same, known bool) { return parseIdentity(a).sameLog(parseIdentity(b)) }
 
 // ContinuesLog reports whether the incarnations from two observations are known to
-// describe the same log, with no sign that it went back in between. It also accepts the
-// incarnations of other platforms, which must be equal.
+// describe the same log, with no sign that it went back in between.
 func ContinuesLog(earlier, later string) bool {
 	if earlier == later {
 		return true

@@ -97,7 +97,7 @@ func TestSameLogAcrossReverts(t *testing.T) {
 			t.Errorf("SameLog(%q, %q) = %t, %t; want %t, %t", c.a, c.b, same, known, c.same, c.known)
 		}
 	}
-	if dir, ok := multi.LogDirectory(strings.TrimPrefix(revertedOn27May, "qmid=QM1_2024-01-01_12.00.00; ")); dir != "/var/mqm/log/QM1" || !ok {
-		t.Errorf("LogDirectory = %q, %t; want /var/mqm/log/QM1, true", dir, ok)
+	if dir := multi.LogDirectory(strings.TrimPrefix(revertedOn27May, "qmid=QM1_2024-01-01_12.00.00; ")); dir != "/var/mqm/log/QM1" {
+		t.Errorf("LogDirectory = %q, want /var/mqm/log/QM1", dir)
 	}
 }

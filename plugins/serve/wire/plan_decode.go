@@ -113,6 +113,7 @@ func decodeHeader(table *tableReader, header *ManagerHeader) (m recovery.Manager
 	m.Inventory.Incarnation = table.text(header.GetIncarnation())
 	m.Inventory.Observed = DecodeTime(header.GetObserved())
 	m.Inventory.Ordered = header.GetOrdered()
+	m.Inventory.SegmentKind = decodeEnum[recovery.SegmentKind](header.GetSegmentKind())
 	m.Inventory.Remover = decodeEnum[recovery.Remover](header.GetRemover())
 	m.Inventory.WeakestStrategy = decodeEnum[recovery.Strategy](header.GetWeakestStrategy())
 	// The Go field Cut is the protocol's first_kept: the index of the oldest segment that

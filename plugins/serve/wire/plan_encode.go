@@ -144,6 +144,7 @@ func (e *planEncoder) addHeader(m *recovery.ManagerDecision) error {
 		Incarnation:     e.table.ref(m.Inventory.Incarnation),
 		Observed:        EncodeTime(m.Inventory.Observed),
 		Ordered:         m.Inventory.Ordered,
+		SegmentKind:     ManagerHeader_SegmentKind(m.Inventory.SegmentKind),
 		Remover:         ManagerHeader_Remover(m.Inventory.Remover),
 		WeakestStrategy: RetentionRule_Strategy(m.Inventory.WeakestStrategy),
 		FirstKept:       int64(m.Cut),

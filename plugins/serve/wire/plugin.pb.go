@@ -267,6 +267,56 @@ func (RetentionRule_Unsaved) EnumDescriptor() ([]byte, []int) {
 	return file_mqhk_plugin_v1_plugin_proto_rawDescGZIP(), []int{25, 1}
 }
 
+// SegmentKind is the platform's term for its segments.
+type ManagerHeader_SegmentKind int32
+
+const (
+	ManagerHeader_SEGMENT_KIND_RECEIVERS     ManagerHeader_SegmentKind = 0 // IBM i
+	ManagerHeader_SEGMENT_KIND_EXTENTS       ManagerHeader_SegmentKind = 1 // Multiplatforms
+	ManagerHeader_SEGMENT_KIND_LOG_DATA_SETS ManagerHeader_SegmentKind = 2 // z/OS
+)
+
+// Enum value maps for ManagerHeader_SegmentKind.
+var (
+	ManagerHeader_SegmentKind_name = map[int32]string{
+		0: "SEGMENT_KIND_RECEIVERS",
+		1: "SEGMENT_KIND_EXTENTS",
+		2: "SEGMENT_KIND_LOG_DATA_SETS",
+	}
+	ManagerHeader_SegmentKind_value = map[string]int32{
+		"SEGMENT_KIND_RECEIVERS":     0,
+		"SEGMENT_KIND_EXTENTS":       1,
+		"SEGMENT_KIND_LOG_DATA_SETS": 2,
+	}
+)
+
+func (x ManagerHeader_SegmentKind) Enum() *ManagerHeader_SegmentKind {
+	p := new(ManagerHeader_SegmentKind)
+	*p = x
+	return p
+}
+
+func (x ManagerHeader_SegmentKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ManagerHeader_SegmentKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_mqhk_plugin_v1_plugin_proto_enumTypes[4].Descriptor()
+}
+
+func (ManagerHeader_SegmentKind) Type() protoreflect.EnumType {
+	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[4]
+}
+
+func (x ManagerHeader_SegmentKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ManagerHeader_SegmentKind.Descriptor instead.
+func (ManagerHeader_SegmentKind) EnumDescriptor() ([]byte, []int) {
+	return file_mqhk_plugin_v1_plugin_proto_rawDescGZIP(), []int{29, 0}
+}
+
 // Remover identifies who deletes segments.
 type ManagerHeader_Remover int32
 
@@ -301,11 +351,11 @@ func (x ManagerHeader_Remover) String() string {
 }
 
 func (ManagerHeader_Remover) Descriptor() protoreflect.EnumDescriptor {
-	return file_mqhk_plugin_v1_plugin_proto_enumTypes[4].Descriptor()
+	return file_mqhk_plugin_v1_plugin_proto_enumTypes[5].Descriptor()
 }
 
 func (ManagerHeader_Remover) Type() protoreflect.EnumType {
-	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[4]
+	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[5]
 }
 
 func (x ManagerHeader_Remover) Number() protoreflect.EnumNumber {
@@ -314,7 +364,7 @@ func (x ManagerHeader_Remover) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ManagerHeader_Remover.Descriptor instead.
 func (ManagerHeader_Remover) EnumDescriptor() ([]byte, []int) {
-	return file_mqhk_plugin_v1_plugin_proto_rawDescGZIP(), []int{29, 0}
+	return file_mqhk_plugin_v1_plugin_proto_rawDescGZIP(), []int{29, 1}
 }
 
 type Recovery_Readiness int32
@@ -353,11 +403,11 @@ func (x Recovery_Readiness) String() string {
 }
 
 func (Recovery_Readiness) Descriptor() protoreflect.EnumDescriptor {
-	return file_mqhk_plugin_v1_plugin_proto_enumTypes[5].Descriptor()
+	return file_mqhk_plugin_v1_plugin_proto_enumTypes[6].Descriptor()
 }
 
 func (Recovery_Readiness) Type() protoreflect.EnumType {
-	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[5]
+	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[6]
 }
 
 func (x Recovery_Readiness) Number() protoreflect.EnumNumber {
@@ -420,11 +470,11 @@ func (x Segment_State) String() string {
 }
 
 func (Segment_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_mqhk_plugin_v1_plugin_proto_enumTypes[6].Descriptor()
+	return file_mqhk_plugin_v1_plugin_proto_enumTypes[7].Descriptor()
 }
 
 func (Segment_State) Type() protoreflect.EnumType {
-	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[6]
+	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[7]
 }
 
 func (x Segment_State) Number() protoreflect.EnumNumber {
@@ -481,11 +531,11 @@ func (x Verdict_Kind) String() string {
 }
 
 func (Verdict_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_mqhk_plugin_v1_plugin_proto_enumTypes[7].Descriptor()
+	return file_mqhk_plugin_v1_plugin_proto_enumTypes[8].Descriptor()
 }
 
 func (Verdict_Kind) Type() protoreflect.EnumType {
-	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[7]
+	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[8]
 }
 
 func (x Verdict_Kind) Number() protoreflect.EnumNumber {
@@ -554,11 +604,11 @@ func (x RequiredRange_Kind) String() string {
 }
 
 func (RequiredRange_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_mqhk_plugin_v1_plugin_proto_enumTypes[8].Descriptor()
+	return file_mqhk_plugin_v1_plugin_proto_enumTypes[9].Descriptor()
 }
 
 func (RequiredRange_Kind) Type() protoreflect.EnumType {
-	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[8]
+	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[9]
 }
 
 func (x RequiredRange_Kind) Number() protoreflect.EnumNumber {
@@ -603,11 +653,11 @@ func (x Finding_Severity) String() string {
 }
 
 func (Finding_Severity) Descriptor() protoreflect.EnumDescriptor {
-	return file_mqhk_plugin_v1_plugin_proto_enumTypes[9].Descriptor()
+	return file_mqhk_plugin_v1_plugin_proto_enumTypes[10].Descriptor()
 }
 
 func (Finding_Severity) Type() protoreflect.EnumType {
-	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[9]
+	return &file_mqhk_plugin_v1_plugin_proto_enumTypes[10]
 }
 
 func (x Finding_Severity) Number() protoreflect.EnumNumber {
@@ -3001,17 +3051,18 @@ func (x *PlanPart) GetLast() bool {
 // ManagerHeader holds the fields of one queue manager's inventory (its list of
 // log segments) and retention decision that are not repeated.
 type ManagerHeader struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	QueueManager    uint32                 `protobuf:"varint,1,opt,name=queue_manager,json=queueManager" json:"queue_manager,omitempty"`
-	Incarnation     uint32                 `protobuf:"varint,2,opt,name=incarnation" json:"incarnation,omitempty"` // identifies the log; changes when the log is re-created
-	Observed        *Time                  `protobuf:"bytes,3,opt,name=observed" json:"observed,omitempty"`
-	Ordered         bool                   `protobuf:"varint,4,opt,name=ordered" json:"ordered,omitempty"`                      // segments must be deleted oldest first
-	FirstKept       int64                  `protobuf:"varint,5,opt,name=first_kept,json=firstKept" json:"first_kept,omitempty"` // index of the oldest segment that the strategy keeps
-	Restart         *Recovery              `protobuf:"bytes,6,opt,name=restart" json:"restart,omitempty"`
-	MediaRecovery   *Recovery              `protobuf:"bytes,7,opt,name=media_recovery,json=mediaRecovery" json:"media_recovery,omitempty"`
-	StartUpDamage   *Recovery              `protobuf:"bytes,8,opt,name=start_up_damage,json=startUpDamage" json:"start_up_damage,omitempty"` // restart while an object needed for startup is damaged
-	Remover         ManagerHeader_Remover  `protobuf:"varint,9,opt,name=remover,enum=mqhk.plugin.v1.ManagerHeader_Remover" json:"remover,omitempty"`
-	WeakestStrategy RetentionRule_Strategy `protobuf:"varint,10,opt,name=weakest_strategy,json=weakestStrategy,enum=mqhk.plugin.v1.RetentionRule_Strategy" json:"weakest_strategy,omitempty"` // weaker strategies are reported but not applied
+	state           protoimpl.MessageState    `protogen:"open.v1"`
+	QueueManager    uint32                    `protobuf:"varint,1,opt,name=queue_manager,json=queueManager" json:"queue_manager,omitempty"`
+	Incarnation     uint32                    `protobuf:"varint,2,opt,name=incarnation" json:"incarnation,omitempty"` // identifies the log; changes when the log is re-created
+	Observed        *Time                     `protobuf:"bytes,3,opt,name=observed" json:"observed,omitempty"`
+	Ordered         bool                      `protobuf:"varint,4,opt,name=ordered" json:"ordered,omitempty"`                      // segments must be deleted oldest first
+	FirstKept       int64                     `protobuf:"varint,5,opt,name=first_kept,json=firstKept" json:"first_kept,omitempty"` // index of the oldest segment that the strategy keeps
+	Restart         *Recovery                 `protobuf:"bytes,6,opt,name=restart" json:"restart,omitempty"`
+	MediaRecovery   *Recovery                 `protobuf:"bytes,7,opt,name=media_recovery,json=mediaRecovery" json:"media_recovery,omitempty"`
+	StartUpDamage   *Recovery                 `protobuf:"bytes,8,opt,name=start_up_damage,json=startUpDamage" json:"start_up_damage,omitempty"` // restart while an object needed for startup is damaged
+	Remover         ManagerHeader_Remover     `protobuf:"varint,9,opt,name=remover,enum=mqhk.plugin.v1.ManagerHeader_Remover" json:"remover,omitempty"`
+	WeakestStrategy RetentionRule_Strategy    `protobuf:"varint,10,opt,name=weakest_strategy,json=weakestStrategy,enum=mqhk.plugin.v1.RetentionRule_Strategy" json:"weakest_strategy,omitempty"` // weaker strategies are reported but not applied
+	SegmentKind     ManagerHeader_SegmentKind `protobuf:"varint,11,opt,name=segment_kind,json=segmentKind,enum=mqhk.plugin.v1.ManagerHeader_SegmentKind" json:"segment_kind,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -3114,6 +3165,13 @@ func (x *ManagerHeader) GetWeakestStrategy() RetentionRule_Strategy {
 		return x.WeakestStrategy
 	}
 	return RetentionRule_STRATEGY_NONE
+}
+
+func (x *ManagerHeader) GetSegmentKind() ManagerHeader_SegmentKind {
+	if x != nil {
+		return x.SegmentKind
+	}
+	return ManagerHeader_SEGMENT_KIND_RECEIVERS
 }
 
 // Recovery counts the segments that one kind of recovery reads.
@@ -4727,7 +4785,7 @@ const file_mqhk_plugin_v1_plugin_proto_rawDesc = "" +
 	"\aactions\x18\r \x03(\v2\x16.mqhk.plugin.v1.ActionR\aactions\x123\n" +
 	"\bfindings\x18\x0e \x03(\v2\x17.mqhk.plugin.v1.FindingR\bfindings\x12-\n" +
 	"\x06charts\x18\x10 \x03(\v2\x15.mqhk.plugin.v1.ChartR\x06charts\x12\x12\n" +
-	"\x04last\x18\x0f \x01(\bR\x04last\"\xee\x04\n" +
+	"\x04last\x18\x0f \x01(\bR\x04last\"\xa1\x06\n" +
 	"\rManagerHeader\x12#\n" +
 	"\rqueue_manager\x18\x01 \x01(\rR\fqueueManager\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\rR\vincarnation\x120\n" +
@@ -4740,7 +4798,12 @@ const file_mqhk_plugin_v1_plugin_proto_rawDesc = "" +
 	"\x0fstart_up_damage\x18\b \x01(\v2\x18.mqhk.plugin.v1.RecoveryR\rstartUpDamage\x12?\n" +
 	"\aremover\x18\t \x01(\x0e2%.mqhk.plugin.v1.ManagerHeader.RemoverR\aremover\x12Q\n" +
 	"\x10weakest_strategy\x18\n" +
-	" \x01(\x0e2&.mqhk.plugin.v1.RetentionRule.StrategyR\x0fweakestStrategy\"`\n" +
+	" \x01(\x0e2&.mqhk.plugin.v1.RetentionRule.StrategyR\x0fweakestStrategy\x12L\n" +
+	"\fsegment_kind\x18\v \x01(\x0e2).mqhk.plugin.v1.ManagerHeader.SegmentKindR\vsegmentKind\"c\n" +
+	"\vSegmentKind\x12\x1a\n" +
+	"\x16SEGMENT_KIND_RECEIVERS\x10\x00\x12\x18\n" +
+	"\x14SEGMENT_KIND_EXTENTS\x10\x01\x12\x1e\n" +
+	"\x1aSEGMENT_KIND_LOG_DATA_SETS\x10\x02\"`\n" +
 	"\aRemover\x12\x11\n" +
 	"\rREMOVER_AGENT\x10\x00\x12\x19\n" +
 	"\x15REMOVER_QUEUE_MANAGER\x10\x01\x12'\n" +
@@ -4932,153 +4995,155 @@ func file_mqhk_plugin_v1_plugin_proto_rawDescGZIP() []byte {
 	return file_mqhk_plugin_v1_plugin_proto_rawDescData
 }
 
-var file_mqhk_plugin_v1_plugin_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_mqhk_plugin_v1_plugin_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
 var file_mqhk_plugin_v1_plugin_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_mqhk_plugin_v1_plugin_proto_goTypes = []any{
-	(Failure_Kind)(0),           // 0: mqhk.plugin.v1.Failure.Kind
-	(Field_Kind)(0),             // 1: mqhk.plugin.v1.Field.Kind
-	(RetentionRule_Strategy)(0), // 2: mqhk.plugin.v1.RetentionRule.Strategy
-	(RetentionRule_Unsaved)(0),  // 3: mqhk.plugin.v1.RetentionRule.Unsaved
-	(ManagerHeader_Remover)(0),  // 4: mqhk.plugin.v1.ManagerHeader.Remover
-	(Recovery_Readiness)(0),     // 5: mqhk.plugin.v1.Recovery.Readiness
-	(Segment_State)(0),          // 6: mqhk.plugin.v1.Segment.State
-	(Verdict_Kind)(0),           // 7: mqhk.plugin.v1.Verdict.Kind
-	(RequiredRange_Kind)(0),     // 8: mqhk.plugin.v1.RequiredRange.Kind
-	(Finding_Severity)(0),       // 9: mqhk.plugin.v1.Finding.Severity
-	(*FromHost)(nil),            // 10: mqhk.plugin.v1.FromHost
-	(*FromPlugin)(nil),          // 11: mqhk.plugin.v1.FromPlugin
-	(*Start)(nil),               // 12: mqhk.plugin.v1.Start
-	(*PreviousResults)(nil),     // 13: mqhk.plugin.v1.PreviousResults
-	(*Query)(nil),               // 14: mqhk.plugin.v1.Query
-	(*Execute)(nil),             // 15: mqhk.plugin.v1.Execute
-	(*Cancel)(nil),              // 16: mqhk.plugin.v1.Cancel
-	(*Response)(nil),            // 17: mqhk.plugin.v1.Response
-	(*Progress)(nil),            // 18: mqhk.plugin.v1.Progress
-	(*LogRecord)(nil),           // 19: mqhk.plugin.v1.LogRecord
-	(*LogAttribute)(nil),        // 20: mqhk.plugin.v1.LogAttribute
-	(*Failure)(nil),             // 21: mqhk.plugin.v1.Failure
-	(*Time)(nil),                // 22: mqhk.plugin.v1.Time
-	(*DescribeRequest)(nil),     // 23: mqhk.plugin.v1.DescribeRequest
-	(*DescribeReply)(nil),       // 24: mqhk.plugin.v1.DescribeReply
-	(*Schema)(nil),              // 25: mqhk.plugin.v1.Schema
-	(*Field)(nil),               // 26: mqhk.plugin.v1.Field
-	(*Value)(nil),               // 27: mqhk.plugin.v1.Value
-	(*StringList)(nil),          // 28: mqhk.plugin.v1.StringList
-	(*Setting)(nil),             // 29: mqhk.plugin.v1.Setting
-	(*CheckRequest)(nil),        // 30: mqhk.plugin.v1.CheckRequest
-	(*CheckReply)(nil),          // 31: mqhk.plugin.v1.CheckReply
-	(*Diagnostic)(nil),          // 32: mqhk.plugin.v1.Diagnostic
-	(*Request)(nil),             // 33: mqhk.plugin.v1.Request
-	(*Target)(nil),              // 34: mqhk.plugin.v1.Target
-	(*RetentionRule)(nil),       // 35: mqhk.plugin.v1.RetentionRule
-	(*Command)(nil),             // 36: mqhk.plugin.v1.Command
-	(*Result)(nil),              // 37: mqhk.plugin.v1.Result
-	(*PlanPart)(nil),            // 38: mqhk.plugin.v1.PlanPart
-	(*ManagerHeader)(nil),       // 39: mqhk.plugin.v1.ManagerHeader
-	(*Recovery)(nil),            // 40: mqhk.plugin.v1.Recovery
-	(*Segment)(nil),             // 41: mqhk.plugin.v1.Segment
-	(*Verdict)(nil),             // 42: mqhk.plugin.v1.Verdict
-	(*RequiredRange)(nil),       // 43: mqhk.plugin.v1.RequiredRange
-	(*Copy)(nil),                // 44: mqhk.plugin.v1.Copy
-	(*Finding)(nil),             // 45: mqhk.plugin.v1.Finding
-	(*Object)(nil),              // 46: mqhk.plugin.v1.Object
-	(*ObjectAttribute)(nil),     // 47: mqhk.plugin.v1.ObjectAttribute
-	(*Chart)(nil),               // 48: mqhk.plugin.v1.Chart
-	(*ChartValue)(nil),          // 49: mqhk.plugin.v1.ChartValue
-	(*ChartLimit)(nil),          // 50: mqhk.plugin.v1.ChartLimit
-	(*ChartRow)(nil),            // 51: mqhk.plugin.v1.ChartRow
-	(*ChartSpan)(nil),           // 52: mqhk.plugin.v1.ChartSpan
-	(*ChartPoint)(nil),          // 53: mqhk.plugin.v1.ChartPoint
-	(*ChartMark)(nil),           // 54: mqhk.plugin.v1.ChartMark
-	(*Action)(nil),              // 55: mqhk.plugin.v1.Action
+	(Failure_Kind)(0),              // 0: mqhk.plugin.v1.Failure.Kind
+	(Field_Kind)(0),                // 1: mqhk.plugin.v1.Field.Kind
+	(RetentionRule_Strategy)(0),    // 2: mqhk.plugin.v1.RetentionRule.Strategy
+	(RetentionRule_Unsaved)(0),     // 3: mqhk.plugin.v1.RetentionRule.Unsaved
+	(ManagerHeader_SegmentKind)(0), // 4: mqhk.plugin.v1.ManagerHeader.SegmentKind
+	(ManagerHeader_Remover)(0),     // 5: mqhk.plugin.v1.ManagerHeader.Remover
+	(Recovery_Readiness)(0),        // 6: mqhk.plugin.v1.Recovery.Readiness
+	(Segment_State)(0),             // 7: mqhk.plugin.v1.Segment.State
+	(Verdict_Kind)(0),              // 8: mqhk.plugin.v1.Verdict.Kind
+	(RequiredRange_Kind)(0),        // 9: mqhk.plugin.v1.RequiredRange.Kind
+	(Finding_Severity)(0),          // 10: mqhk.plugin.v1.Finding.Severity
+	(*FromHost)(nil),               // 11: mqhk.plugin.v1.FromHost
+	(*FromPlugin)(nil),             // 12: mqhk.plugin.v1.FromPlugin
+	(*Start)(nil),                  // 13: mqhk.plugin.v1.Start
+	(*PreviousResults)(nil),        // 14: mqhk.plugin.v1.PreviousResults
+	(*Query)(nil),                  // 15: mqhk.plugin.v1.Query
+	(*Execute)(nil),                // 16: mqhk.plugin.v1.Execute
+	(*Cancel)(nil),                 // 17: mqhk.plugin.v1.Cancel
+	(*Response)(nil),               // 18: mqhk.plugin.v1.Response
+	(*Progress)(nil),               // 19: mqhk.plugin.v1.Progress
+	(*LogRecord)(nil),              // 20: mqhk.plugin.v1.LogRecord
+	(*LogAttribute)(nil),           // 21: mqhk.plugin.v1.LogAttribute
+	(*Failure)(nil),                // 22: mqhk.plugin.v1.Failure
+	(*Time)(nil),                   // 23: mqhk.plugin.v1.Time
+	(*DescribeRequest)(nil),        // 24: mqhk.plugin.v1.DescribeRequest
+	(*DescribeReply)(nil),          // 25: mqhk.plugin.v1.DescribeReply
+	(*Schema)(nil),                 // 26: mqhk.plugin.v1.Schema
+	(*Field)(nil),                  // 27: mqhk.plugin.v1.Field
+	(*Value)(nil),                  // 28: mqhk.plugin.v1.Value
+	(*StringList)(nil),             // 29: mqhk.plugin.v1.StringList
+	(*Setting)(nil),                // 30: mqhk.plugin.v1.Setting
+	(*CheckRequest)(nil),           // 31: mqhk.plugin.v1.CheckRequest
+	(*CheckReply)(nil),             // 32: mqhk.plugin.v1.CheckReply
+	(*Diagnostic)(nil),             // 33: mqhk.plugin.v1.Diagnostic
+	(*Request)(nil),                // 34: mqhk.plugin.v1.Request
+	(*Target)(nil),                 // 35: mqhk.plugin.v1.Target
+	(*RetentionRule)(nil),          // 36: mqhk.plugin.v1.RetentionRule
+	(*Command)(nil),                // 37: mqhk.plugin.v1.Command
+	(*Result)(nil),                 // 38: mqhk.plugin.v1.Result
+	(*PlanPart)(nil),               // 39: mqhk.plugin.v1.PlanPart
+	(*ManagerHeader)(nil),          // 40: mqhk.plugin.v1.ManagerHeader
+	(*Recovery)(nil),               // 41: mqhk.plugin.v1.Recovery
+	(*Segment)(nil),                // 42: mqhk.plugin.v1.Segment
+	(*Verdict)(nil),                // 43: mqhk.plugin.v1.Verdict
+	(*RequiredRange)(nil),          // 44: mqhk.plugin.v1.RequiredRange
+	(*Copy)(nil),                   // 45: mqhk.plugin.v1.Copy
+	(*Finding)(nil),                // 46: mqhk.plugin.v1.Finding
+	(*Object)(nil),                 // 47: mqhk.plugin.v1.Object
+	(*ObjectAttribute)(nil),        // 48: mqhk.plugin.v1.ObjectAttribute
+	(*Chart)(nil),                  // 49: mqhk.plugin.v1.Chart
+	(*ChartValue)(nil),             // 50: mqhk.plugin.v1.ChartValue
+	(*ChartLimit)(nil),             // 51: mqhk.plugin.v1.ChartLimit
+	(*ChartRow)(nil),               // 52: mqhk.plugin.v1.ChartRow
+	(*ChartSpan)(nil),              // 53: mqhk.plugin.v1.ChartSpan
+	(*ChartPoint)(nil),             // 54: mqhk.plugin.v1.ChartPoint
+	(*ChartMark)(nil),              // 55: mqhk.plugin.v1.ChartMark
+	(*Action)(nil),                 // 56: mqhk.plugin.v1.Action
 }
 var file_mqhk_plugin_v1_plugin_proto_depIdxs = []int32{
-	12, // 0: mqhk.plugin.v1.FromHost.start:type_name -> mqhk.plugin.v1.Start
-	13, // 1: mqhk.plugin.v1.FromHost.previous_results:type_name -> mqhk.plugin.v1.PreviousResults
-	17, // 2: mqhk.plugin.v1.FromHost.response:type_name -> mqhk.plugin.v1.Response
-	14, // 3: mqhk.plugin.v1.FromPlugin.query:type_name -> mqhk.plugin.v1.Query
-	15, // 4: mqhk.plugin.v1.FromPlugin.execute:type_name -> mqhk.plugin.v1.Execute
-	16, // 5: mqhk.plugin.v1.FromPlugin.cancel:type_name -> mqhk.plugin.v1.Cancel
-	18, // 6: mqhk.plugin.v1.FromPlugin.progress:type_name -> mqhk.plugin.v1.Progress
-	19, // 7: mqhk.plugin.v1.FromPlugin.log_record:type_name -> mqhk.plugin.v1.LogRecord
-	38, // 8: mqhk.plugin.v1.FromPlugin.plan:type_name -> mqhk.plugin.v1.PlanPart
-	37, // 9: mqhk.plugin.v1.FromPlugin.result:type_name -> mqhk.plugin.v1.Result
-	21, // 10: mqhk.plugin.v1.FromPlugin.failure:type_name -> mqhk.plugin.v1.Failure
-	33, // 11: mqhk.plugin.v1.Start.request:type_name -> mqhk.plugin.v1.Request
-	55, // 12: mqhk.plugin.v1.Start.action:type_name -> mqhk.plugin.v1.Action
-	37, // 13: mqhk.plugin.v1.PreviousResults.results:type_name -> mqhk.plugin.v1.Result
-	36, // 14: mqhk.plugin.v1.Execute.command:type_name -> mqhk.plugin.v1.Command
-	22, // 15: mqhk.plugin.v1.Response.at:type_name -> mqhk.plugin.v1.Time
-	21, // 16: mqhk.plugin.v1.Response.failure:type_name -> mqhk.plugin.v1.Failure
-	22, // 17: mqhk.plugin.v1.LogRecord.time:type_name -> mqhk.plugin.v1.Time
-	20, // 18: mqhk.plugin.v1.LogRecord.attributes:type_name -> mqhk.plugin.v1.LogAttribute
-	22, // 19: mqhk.plugin.v1.LogAttribute.time:type_name -> mqhk.plugin.v1.Time
+	13, // 0: mqhk.plugin.v1.FromHost.start:type_name -> mqhk.plugin.v1.Start
+	14, // 1: mqhk.plugin.v1.FromHost.previous_results:type_name -> mqhk.plugin.v1.PreviousResults
+	18, // 2: mqhk.plugin.v1.FromHost.response:type_name -> mqhk.plugin.v1.Response
+	15, // 3: mqhk.plugin.v1.FromPlugin.query:type_name -> mqhk.plugin.v1.Query
+	16, // 4: mqhk.plugin.v1.FromPlugin.execute:type_name -> mqhk.plugin.v1.Execute
+	17, // 5: mqhk.plugin.v1.FromPlugin.cancel:type_name -> mqhk.plugin.v1.Cancel
+	19, // 6: mqhk.plugin.v1.FromPlugin.progress:type_name -> mqhk.plugin.v1.Progress
+	20, // 7: mqhk.plugin.v1.FromPlugin.log_record:type_name -> mqhk.plugin.v1.LogRecord
+	39, // 8: mqhk.plugin.v1.FromPlugin.plan:type_name -> mqhk.plugin.v1.PlanPart
+	38, // 9: mqhk.plugin.v1.FromPlugin.result:type_name -> mqhk.plugin.v1.Result
+	22, // 10: mqhk.plugin.v1.FromPlugin.failure:type_name -> mqhk.plugin.v1.Failure
+	34, // 11: mqhk.plugin.v1.Start.request:type_name -> mqhk.plugin.v1.Request
+	56, // 12: mqhk.plugin.v1.Start.action:type_name -> mqhk.plugin.v1.Action
+	38, // 13: mqhk.plugin.v1.PreviousResults.results:type_name -> mqhk.plugin.v1.Result
+	37, // 14: mqhk.plugin.v1.Execute.command:type_name -> mqhk.plugin.v1.Command
+	23, // 15: mqhk.plugin.v1.Response.at:type_name -> mqhk.plugin.v1.Time
+	22, // 16: mqhk.plugin.v1.Response.failure:type_name -> mqhk.plugin.v1.Failure
+	23, // 17: mqhk.plugin.v1.LogRecord.time:type_name -> mqhk.plugin.v1.Time
+	21, // 18: mqhk.plugin.v1.LogRecord.attributes:type_name -> mqhk.plugin.v1.LogAttribute
+	23, // 19: mqhk.plugin.v1.LogAttribute.time:type_name -> mqhk.plugin.v1.Time
 	0,  // 20: mqhk.plugin.v1.Failure.kind:type_name -> mqhk.plugin.v1.Failure.Kind
-	14, // 21: mqhk.plugin.v1.Failure.query:type_name -> mqhk.plugin.v1.Query
-	25, // 22: mqhk.plugin.v1.DescribeReply.schema:type_name -> mqhk.plugin.v1.Schema
-	26, // 23: mqhk.plugin.v1.Schema.fields:type_name -> mqhk.plugin.v1.Field
+	15, // 21: mqhk.plugin.v1.Failure.query:type_name -> mqhk.plugin.v1.Query
+	26, // 22: mqhk.plugin.v1.DescribeReply.schema:type_name -> mqhk.plugin.v1.Schema
+	27, // 23: mqhk.plugin.v1.Schema.fields:type_name -> mqhk.plugin.v1.Field
 	1,  // 24: mqhk.plugin.v1.Field.kind:type_name -> mqhk.plugin.v1.Field.Kind
-	27, // 25: mqhk.plugin.v1.Field.default:type_name -> mqhk.plugin.v1.Value
-	28, // 26: mqhk.plugin.v1.Value.list_value:type_name -> mqhk.plugin.v1.StringList
-	27, // 27: mqhk.plugin.v1.Setting.value:type_name -> mqhk.plugin.v1.Value
-	33, // 28: mqhk.plugin.v1.CheckRequest.request:type_name -> mqhk.plugin.v1.Request
-	32, // 29: mqhk.plugin.v1.CheckReply.diagnostics:type_name -> mqhk.plugin.v1.Diagnostic
-	34, // 30: mqhk.plugin.v1.Request.target:type_name -> mqhk.plugin.v1.Target
-	29, // 31: mqhk.plugin.v1.Request.config:type_name -> mqhk.plugin.v1.Setting
-	35, // 32: mqhk.plugin.v1.Request.retention:type_name -> mqhk.plugin.v1.RetentionRule
+	28, // 25: mqhk.plugin.v1.Field.default:type_name -> mqhk.plugin.v1.Value
+	29, // 26: mqhk.plugin.v1.Value.list_value:type_name -> mqhk.plugin.v1.StringList
+	28, // 27: mqhk.plugin.v1.Setting.value:type_name -> mqhk.plugin.v1.Value
+	34, // 28: mqhk.plugin.v1.CheckRequest.request:type_name -> mqhk.plugin.v1.Request
+	33, // 29: mqhk.plugin.v1.CheckReply.diagnostics:type_name -> mqhk.plugin.v1.Diagnostic
+	35, // 30: mqhk.plugin.v1.Request.target:type_name -> mqhk.plugin.v1.Target
+	30, // 31: mqhk.plugin.v1.Request.config:type_name -> mqhk.plugin.v1.Setting
+	36, // 32: mqhk.plugin.v1.Request.retention:type_name -> mqhk.plugin.v1.RetentionRule
 	2,  // 33: mqhk.plugin.v1.RetentionRule.strategy:type_name -> mqhk.plugin.v1.RetentionRule.Strategy
 	3,  // 34: mqhk.plugin.v1.RetentionRule.unsaved:type_name -> mqhk.plugin.v1.RetentionRule.Unsaved
-	35, // 35: mqhk.plugin.v1.PlanPart.retention:type_name -> mqhk.plugin.v1.RetentionRule
-	39, // 36: mqhk.plugin.v1.PlanPart.header:type_name -> mqhk.plugin.v1.ManagerHeader
-	41, // 37: mqhk.plugin.v1.PlanPart.segments:type_name -> mqhk.plugin.v1.Segment
-	42, // 38: mqhk.plugin.v1.PlanPart.verdicts:type_name -> mqhk.plugin.v1.Verdict
-	43, // 39: mqhk.plugin.v1.PlanPart.required_ranges:type_name -> mqhk.plugin.v1.RequiredRange
-	44, // 40: mqhk.plugin.v1.PlanPart.copies:type_name -> mqhk.plugin.v1.Copy
-	45, // 41: mqhk.plugin.v1.PlanPart.inventory_findings:type_name -> mqhk.plugin.v1.Finding
-	45, // 42: mqhk.plugin.v1.PlanPart.decision_findings:type_name -> mqhk.plugin.v1.Finding
-	46, // 43: mqhk.plugin.v1.PlanPart.objects:type_name -> mqhk.plugin.v1.Object
-	55, // 44: mqhk.plugin.v1.PlanPart.actions:type_name -> mqhk.plugin.v1.Action
-	45, // 45: mqhk.plugin.v1.PlanPart.findings:type_name -> mqhk.plugin.v1.Finding
-	48, // 46: mqhk.plugin.v1.PlanPart.charts:type_name -> mqhk.plugin.v1.Chart
-	22, // 47: mqhk.plugin.v1.ManagerHeader.observed:type_name -> mqhk.plugin.v1.Time
-	40, // 48: mqhk.plugin.v1.ManagerHeader.restart:type_name -> mqhk.plugin.v1.Recovery
-	40, // 49: mqhk.plugin.v1.ManagerHeader.media_recovery:type_name -> mqhk.plugin.v1.Recovery
-	40, // 50: mqhk.plugin.v1.ManagerHeader.start_up_damage:type_name -> mqhk.plugin.v1.Recovery
-	4,  // 51: mqhk.plugin.v1.ManagerHeader.remover:type_name -> mqhk.plugin.v1.ManagerHeader.Remover
+	36, // 35: mqhk.plugin.v1.PlanPart.retention:type_name -> mqhk.plugin.v1.RetentionRule
+	40, // 36: mqhk.plugin.v1.PlanPart.header:type_name -> mqhk.plugin.v1.ManagerHeader
+	42, // 37: mqhk.plugin.v1.PlanPart.segments:type_name -> mqhk.plugin.v1.Segment
+	43, // 38: mqhk.plugin.v1.PlanPart.verdicts:type_name -> mqhk.plugin.v1.Verdict
+	44, // 39: mqhk.plugin.v1.PlanPart.required_ranges:type_name -> mqhk.plugin.v1.RequiredRange
+	45, // 40: mqhk.plugin.v1.PlanPart.copies:type_name -> mqhk.plugin.v1.Copy
+	46, // 41: mqhk.plugin.v1.PlanPart.inventory_findings:type_name -> mqhk.plugin.v1.Finding
+	46, // 42: mqhk.plugin.v1.PlanPart.decision_findings:type_name -> mqhk.plugin.v1.Finding
+	47, // 43: mqhk.plugin.v1.PlanPart.objects:type_name -> mqhk.plugin.v1.Object
+	56, // 44: mqhk.plugin.v1.PlanPart.actions:type_name -> mqhk.plugin.v1.Action
+	46, // 45: mqhk.plugin.v1.PlanPart.findings:type_name -> mqhk.plugin.v1.Finding
+	49, // 46: mqhk.plugin.v1.PlanPart.charts:type_name -> mqhk.plugin.v1.Chart
+	23, // 47: mqhk.plugin.v1.ManagerHeader.observed:type_name -> mqhk.plugin.v1.Time
+	41, // 48: mqhk.plugin.v1.ManagerHeader.restart:type_name -> mqhk.plugin.v1.Recovery
+	41, // 49: mqhk.plugin.v1.ManagerHeader.media_recovery:type_name -> mqhk.plugin.v1.Recovery
+	41, // 50: mqhk.plugin.v1.ManagerHeader.start_up_damage:type_name -> mqhk.plugin.v1.Recovery
+	5,  // 51: mqhk.plugin.v1.ManagerHeader.remover:type_name -> mqhk.plugin.v1.ManagerHeader.Remover
 	2,  // 52: mqhk.plugin.v1.ManagerHeader.weakest_strategy:type_name -> mqhk.plugin.v1.RetentionRule.Strategy
-	5,  // 53: mqhk.plugin.v1.Recovery.ready:type_name -> mqhk.plugin.v1.Recovery.Readiness
-	6,  // 54: mqhk.plugin.v1.Segment.state:type_name -> mqhk.plugin.v1.Segment.State
-	22, // 55: mqhk.plugin.v1.Segment.unneeded:type_name -> mqhk.plugin.v1.Time
-	7,  // 56: mqhk.plugin.v1.Verdict.kind:type_name -> mqhk.plugin.v1.Verdict.Kind
-	8,  // 57: mqhk.plugin.v1.RequiredRange.kind:type_name -> mqhk.plugin.v1.RequiredRange.Kind
-	9,  // 58: mqhk.plugin.v1.Finding.severity:type_name -> mqhk.plugin.v1.Finding.Severity
-	47, // 59: mqhk.plugin.v1.Object.attributes:type_name -> mqhk.plugin.v1.ObjectAttribute
-	49, // 60: mqhk.plugin.v1.Chart.values:type_name -> mqhk.plugin.v1.ChartValue
-	50, // 61: mqhk.plugin.v1.Chart.limits:type_name -> mqhk.plugin.v1.ChartLimit
-	22, // 62: mqhk.plugin.v1.Chart.from:type_name -> mqhk.plugin.v1.Time
-	22, // 63: mqhk.plugin.v1.Chart.to:type_name -> mqhk.plugin.v1.Time
-	51, // 64: mqhk.plugin.v1.Chart.rows:type_name -> mqhk.plugin.v1.ChartRow
-	53, // 65: mqhk.plugin.v1.Chart.points:type_name -> mqhk.plugin.v1.ChartPoint
-	54, // 66: mqhk.plugin.v1.Chart.marks:type_name -> mqhk.plugin.v1.ChartMark
-	22, // 67: mqhk.plugin.v1.ChartValue.at:type_name -> mqhk.plugin.v1.Time
-	52, // 68: mqhk.plugin.v1.ChartRow.spans:type_name -> mqhk.plugin.v1.ChartSpan
-	22, // 69: mqhk.plugin.v1.ChartSpan.from:type_name -> mqhk.plugin.v1.Time
-	22, // 70: mqhk.plugin.v1.ChartSpan.to:type_name -> mqhk.plugin.v1.Time
-	23, // 71: mqhk.plugin.v1.Plugin.Describe:input_type -> mqhk.plugin.v1.DescribeRequest
-	30, // 72: mqhk.plugin.v1.Plugin.Check:input_type -> mqhk.plugin.v1.CheckRequest
-	10, // 73: mqhk.plugin.v1.Plugin.Plan:input_type -> mqhk.plugin.v1.FromHost
-	10, // 74: mqhk.plugin.v1.Plugin.Confirm:input_type -> mqhk.plugin.v1.FromHost
-	10, // 75: mqhk.plugin.v1.Plugin.Perform:input_type -> mqhk.plugin.v1.FromHost
-	24, // 76: mqhk.plugin.v1.Plugin.Describe:output_type -> mqhk.plugin.v1.DescribeReply
-	31, // 77: mqhk.plugin.v1.Plugin.Check:output_type -> mqhk.plugin.v1.CheckReply
-	11, // 78: mqhk.plugin.v1.Plugin.Plan:output_type -> mqhk.plugin.v1.FromPlugin
-	11, // 79: mqhk.plugin.v1.Plugin.Confirm:output_type -> mqhk.plugin.v1.FromPlugin
-	11, // 80: mqhk.plugin.v1.Plugin.Perform:output_type -> mqhk.plugin.v1.FromPlugin
-	76, // [76:81] is the sub-list for method output_type
-	71, // [71:76] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	4,  // 53: mqhk.plugin.v1.ManagerHeader.segment_kind:type_name -> mqhk.plugin.v1.ManagerHeader.SegmentKind
+	6,  // 54: mqhk.plugin.v1.Recovery.ready:type_name -> mqhk.plugin.v1.Recovery.Readiness
+	7,  // 55: mqhk.plugin.v1.Segment.state:type_name -> mqhk.plugin.v1.Segment.State
+	23, // 56: mqhk.plugin.v1.Segment.unneeded:type_name -> mqhk.plugin.v1.Time
+	8,  // 57: mqhk.plugin.v1.Verdict.kind:type_name -> mqhk.plugin.v1.Verdict.Kind
+	9,  // 58: mqhk.plugin.v1.RequiredRange.kind:type_name -> mqhk.plugin.v1.RequiredRange.Kind
+	10, // 59: mqhk.plugin.v1.Finding.severity:type_name -> mqhk.plugin.v1.Finding.Severity
+	48, // 60: mqhk.plugin.v1.Object.attributes:type_name -> mqhk.plugin.v1.ObjectAttribute
+	50, // 61: mqhk.plugin.v1.Chart.values:type_name -> mqhk.plugin.v1.ChartValue
+	51, // 62: mqhk.plugin.v1.Chart.limits:type_name -> mqhk.plugin.v1.ChartLimit
+	23, // 63: mqhk.plugin.v1.Chart.from:type_name -> mqhk.plugin.v1.Time
+	23, // 64: mqhk.plugin.v1.Chart.to:type_name -> mqhk.plugin.v1.Time
+	52, // 65: mqhk.plugin.v1.Chart.rows:type_name -> mqhk.plugin.v1.ChartRow
+	54, // 66: mqhk.plugin.v1.Chart.points:type_name -> mqhk.plugin.v1.ChartPoint
+	55, // 67: mqhk.plugin.v1.Chart.marks:type_name -> mqhk.plugin.v1.ChartMark
+	23, // 68: mqhk.plugin.v1.ChartValue.at:type_name -> mqhk.plugin.v1.Time
+	53, // 69: mqhk.plugin.v1.ChartRow.spans:type_name -> mqhk.plugin.v1.ChartSpan
+	23, // 70: mqhk.plugin.v1.ChartSpan.from:type_name -> mqhk.plugin.v1.Time
+	23, // 71: mqhk.plugin.v1.ChartSpan.to:type_name -> mqhk.plugin.v1.Time
+	24, // 72: mqhk.plugin.v1.Plugin.Describe:input_type -> mqhk.plugin.v1.DescribeRequest
+	31, // 73: mqhk.plugin.v1.Plugin.Check:input_type -> mqhk.plugin.v1.CheckRequest
+	11, // 74: mqhk.plugin.v1.Plugin.Plan:input_type -> mqhk.plugin.v1.FromHost
+	11, // 75: mqhk.plugin.v1.Plugin.Confirm:input_type -> mqhk.plugin.v1.FromHost
+	11, // 76: mqhk.plugin.v1.Plugin.Perform:input_type -> mqhk.plugin.v1.FromHost
+	25, // 77: mqhk.plugin.v1.Plugin.Describe:output_type -> mqhk.plugin.v1.DescribeReply
+	32, // 78: mqhk.plugin.v1.Plugin.Check:output_type -> mqhk.plugin.v1.CheckReply
+	12, // 79: mqhk.plugin.v1.Plugin.Plan:output_type -> mqhk.plugin.v1.FromPlugin
+	12, // 80: mqhk.plugin.v1.Plugin.Confirm:output_type -> mqhk.plugin.v1.FromPlugin
+	12, // 81: mqhk.plugin.v1.Plugin.Perform:output_type -> mqhk.plugin.v1.FromPlugin
+	77, // [77:82] is the sub-list for method output_type
+	72, // [72:77] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_mqhk_plugin_v1_plugin_proto_init() }
@@ -5122,7 +5187,7 @@ func file_mqhk_plugin_v1_plugin_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_mqhk_plugin_v1_plugin_proto_rawDesc), len(file_mqhk_plugin_v1_plugin_proto_rawDesc)),
-			NumEnums:      10,
+			NumEnums:      11,
 			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   1,
