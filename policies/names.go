@@ -66,6 +66,8 @@ func checkPattern(pattern string) string {
 	if strings.ContainsAny(pattern, `?[]\`) || strings.ContainsAny(name, "/ \t\n") {
 		return fmt.Sprintf("%q: the only wildcard is *, which matches any characters", pattern)
 	}
+	// A wildcard in the platform must match at least one platform. Test this with a
+	// target that has an empty name, and a pattern with an empty name.
 	if strings.Contains(platform, "*") {
 		for _, known := range platformNames {
 			if (mq.Target{Platform: mq.Platform(known)}).Matches([]string{platform + "/"}) {

@@ -37,6 +37,7 @@ func TestSweep(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = lock.Unlock() })
+	// the directory of the host that sweeps
 	ownDir := makeDir("mqhk-4", hasLockFile)
 
 	// A host first creates an empty directory, and then locks a temporary lock file in it.
@@ -67,6 +68,8 @@ func TestSweep(t *testing.T) {
 			t.Errorf("a new directory was swept: %v", err)
 		}
 	}
+	// Where open files cannot be renamed (Windows), even a directory with an unlocked
+	// lock file is kept while it is new.
 	if !canRenameOpenFiles {
 		if _, err := os.Stat(dead); err != nil {
 			t.Errorf("a new directory was swept: %v", err)

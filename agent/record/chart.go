@@ -51,7 +51,7 @@ type Row struct {
 type Span struct {
 	From  string `json:"from,omitempty"`
 	To    string `json:"to,omitempty"`
-	State string `json:"state"` // needed, image, active, archive, expiring, missing
+	State string `json:"state"` // needed, image, active, archive, expiring or missing; see plugins.SpanState
 	Text  string `json:"text,omitempty"`
 }
 

@@ -53,17 +53,19 @@ func parseCron(expression string) (rule, string, error) {
 	for i, s := range sets {
 		numbers[i] = s.String()
 	}
-	dates, err := cronParser.Parse(strings.Join(numbers, " "))
+	wallClockSchedule, err := cronParser.Parse(strings.Join(numbers, " "))
 	if err != nil {
 		return nil, "", fmt.Errorf("cron expression %q: %w", expression, err)
 	}
-	if spec, ok := dates.(*cron.SpecSchedule); ok {
+	// Match wall-clock times, which the rules represent as times in UTC; see [rule].
+	if spec, ok := wallClockSchedule.(*cron.SpecSchedule); ok {
 		spec.Location = time.UTC
 	}
+	// The two kinds of rule differ when daylight saving time skips or repeats an hour.
 	if strings.Contains(parts[hour], "*") {
-		return wildcardHours{calendar{dates}}, dayFieldsWarning(sets, parts), nil
+		return wildcardHours{calendar{wallClockSchedule}}, dayFieldsWarning(sets, parts), nil
 	}
-	return fixedHours{calendar{dates}}, dayFieldsWarning(sets, parts), nil
+	return fixedHours{calendar{wallClockSchedule}}, dayFieldsWarning(sets, parts), nil
 }
 
 // maxDaysInMonth is indexed by month and includes 29 February.
@@ -123,6 +125,7 @@ var fields = [5]field{
 
 // valueSet is the set of values that a field matches.
 type valueSet struct {
+	// bit n is set if the field matches the value n
 	bits uint64
 	star bool // written as *, so the field is unrestricted
 }
@@ -204,8 +207,8 @@ func (f field) parseRange(text string, hasStep bool) (low, high int, err error) 
 	return low, high, nil
 }
 
-// parseStep rejects a step larger than the range. robfig/cron would treat */90 minutes as
-// every hour.
+// parseStep parses the number after the slash, and rejects a step larger than the range
+// from low to high. robfig/cron would treat */90 minutes as every hour.
 func (f field) parseStep(text string, low, high int) (int, error) {
 	step, err := parseDigits(text)
 	if err != nil {
@@ -241,6 +244,7 @@ func (f field) parseValue(text string) (int, error) {
 	return n, nil
 }
 
+// isDayOfWeek identifies the field by its highest value, 6, which no other field has.
 func (f field) isDayOfWeek() bool { return f.high == 6 }
 
 // bits returns the values from low to high as a bit set, mapping day 7 to Sunday.
@@ -269,8 +273,8 @@ func parseDigits(text string) (int, error) {
 	return strconv.Atoi(text)
 }
 
-// parseZone rejects "" and "Local", which time.LoadLocation treats as UTC and the host's
-// zone.
+// parseZone loads a time zone. It rejects "" and "Local", which time.LoadLocation treats
+// as UTC and the host's zone.
 func parseZone(name string) (*time.Location, error) {
 	if name == "" || name == "Local" {
 		return nil, fmt.Errorf("invalid time zone %q: use UTC or Area/City, such as Europe/Berlin", name)

@@ -62,7 +62,8 @@ func (s Schedule) Warning() string { return s.warning }
 
 // Occurrence is one scheduled time of a schedule.
 type Occurrence struct {
-	// At is the time in the schedule's zone, without jitter.
+	// At is the scheduled time in the schedule's zone. It excludes jitter, the delay that
+	// is added to spread out runs.
 	At time.Time
 	// Key identifies the occurrence by its wall-clock time. It is unique within the
 	// schedule and the same on every agent, so the ledger uses it to ensure that only one
@@ -72,7 +73,7 @@ type Occurrence struct {
 	Key string
 }
 
-// The range of years that a key can represent.
+// The range of years that an [Occurrence.Key] can represent.
 const (
 	firstYear = 1
 	lastYear  = 9998
@@ -83,7 +84,8 @@ const (
 //
 // Occurrences strictly increase. When the clock jumps forward, the scheduled times that
 // it skips, and a scheduled time that it lands on, are therefore merged into one
-// occurrence. That occurrence has the key of the last of these times.
+// occurrence, which has the key of the last of these times. For example, if the clock
+// jumps from 02:00 to 03:00, "0 2,3 * * *" occurs once, with the key of 03:00.
 func (s Schedule) Next(after time.Time) (Occurrence, bool) {
 	switch year := after.Year(); {
 	case s.rule == nil || year > lastYear:
@@ -98,12 +100,12 @@ func (s Schedule) Next(after time.Time) (Occurrence, bool) {
 // length.
 const maxSearchSpan = 100 * 366 * 24 * time.Hour
 
-// Missed returns the newest occurrences after last and up to now, oldest first. It
-// returns at most limit occurrences; a limit below 1 counts as 1. more reports whether
-// older occurrences were left out.
+// Missed returns the occurrences that were due after the time last and up to now, oldest
+// first. If there are more than limit, it returns only the newest ones and sets more. A
+// limit below 1 counts as 1.
 //
 // Missed searches backwards from now in a window that doubles, so its running time
-// depends on limit, not on how long ago last was.
+// depends on limit, not on how much time has passed.
 func (s Schedule) Missed(last, now time.Time, limit int) (missed []Occurrence, more bool) {
 	limit = max(limit, 1)
 	for span := time.Duration(limit) * minInterval; ; span *= 2 {
@@ -117,6 +119,7 @@ func (s Schedule) Missed(last, now time.Time, limit int) (missed []Occurrence, m
 			break
 		}
 	}
+	// Check for older occurrences before the window that was searched.
 	if len(missed) > 0 && !more {
 		first, _ := s.Next(last)
 		more = first.At.Before(missed[0].At)

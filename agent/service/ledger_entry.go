@@ -92,11 +92,11 @@ type Receipt struct {
 	Warnings []string `json:"warnings"`
 }
 
-// entryCheck selects the checks to make after a hold or note has been recorded.
+// if not empty, warn if this segment is neither on the target nor in a store
 type entryCheck struct {
-	segment    string // if not empty, warn if the target does not list this segment
-	ifUnlisted string // advice to add to that warning
-	retainsLog bool   // the entry is meant to keep segments; warn if the queue manager removes them itself
+	segment                                                string // if not empty, warn if this segment is neither on the target nor in a store
+	ifUnlisted/*rename:ifUnlisted:adviceIfMissing*/ string // advice to add to that warning
+	retainsLog                                             bool // the entry is meant to keep segments; warn if the queue manager removes them itself
 }
 
 // checkEntry checks a recorded hold or note for likely mistakes and returns them as

@@ -34,7 +34,8 @@ type Config struct {
 	Compress bool
 	// Sequential allows only one Backend.Write at a time.
 	Sequential bool
-	// Form is the default form of archived content. Empty means Plain.
+	// Form is the kind of content that Put assumes if its Metadata names none: the
+	// segment itself (Plain) or an IBM i save file. Empty means Plain.
 	Form Form
 	// Rate limits how fast segments are read, in bytes per second over all concurrent
 	// Puts. Zero means 100 MiB/s for a local log (one on the same machine as mqhk), and
@@ -43,7 +44,8 @@ type Config struct {
 	// FullSpeed disables the default rate limit. It also disables the low priority
 	// (Linux only) at which local logs are copied and copies are verified.
 	FullSpeed bool
-	// CheckLog, if not nil, can reject a Put based on the path of the log.
+	// CheckLog, if not nil, is called by Put with the local path of the log
+	// (Metadata.LogPath). If it returns an error, Put fails.
 	CheckLog func(logPath string) error
 	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
@@ -303,6 +305,8 @@ func (r *Repository) lockSegment(ctx context.Context, id identity) (release func
 // always includes result, so damage is reported even if it cannot be recorded.
 func (r *Repository) recordVerification(ctx context.Context, m Manifest, result error) error {
 	damaged := errors.Is(result, ErrDamaged)
+	// There is nothing to record if the verification was inconclusive, or if the manifest
+	// already agrees with its result.
 	if !damaged && result != nil || damaged == (m.Damage != nil) {
 		return result
 	}
@@ -314,7 +318,7 @@ func (r *Repository) recordVerification(ctx context.Context, m Manifest, result 
 	if err == nil && current.SHA256 == m.SHA256 && current.Created.Equal(m.Created) { // otherwise the copy was replaced meanwhile
 		current.Damage = nil
 		if damaged {
-			current.Damage = &Damage{r.now().UTC().Round(0), result.Error()}
+			current.Damage = &Damage{Detected: r.now().UTC().Round(0), Reason: result.Error()}
 		}
 		err = r.writeManifest(current)
 	}
@@ -359,6 +363,8 @@ func (r *Repository) limiterFor(meta Metadata) *rate.Limiter {
 	return r.remoteLimiter
 }
 
+// put stores src as the content of the copy that m describes, unless an intact copy
+// exists. It returns the manifest of the new or existing copy.
 func (r *Repository) put(ctx context.Context, m Manifest, opts WriteOptions, src io.Reader) (_ Manifest, err error) {
 	release, err := r.lockSegment(ctx, m.identity())
 	if err != nil {

@@ -25,7 +25,9 @@ import (
 )
 
 // These tests run the generated z/OS job on a fake system (package jobtest), and then
-// read the transcript that the job wrote with zos.Read, as a plan does.
+// read the transcript that the job wrote with zos.Read, as a plan does. The target is a
+// queue-sharing group: its members are queue managers, and its structures are the
+// coupling facility structures that hold its shared queues.
 
 // collectedData is the data that a job collects when it is given the names of all
 // members, structures and data sets. No job collects coupling facility allocations or the
@@ -102,8 +104,8 @@ var groupCmpOptions = []cmp.Option{
 // A job's output yields the same data as direct responses, both for a small group and for
 // one that needs several jobs.
 func TestJobCollectsSameData(t *testing.T) {
-	for _, size := range [][2]int{{2, 2}, {5, 63}} { // members, structures
-		g := testGroup(size[0], size[1])
+	for _, size := range []struct{ members, structures int }{{2, 2}, {5, 63}} {
+		g := testGroup(size.members, size.structures)
 		s, direct := newFakeSystem(t, g)
 		got, want := readGroup(t, submit(t, s, optionsFor(t, g)), collectedData), readGroup(t, direct, collectedData)
 		if diff := cmp.Diff(want, got, groupCmpOptions...); diff != "" {
@@ -186,6 +188,7 @@ func TestJobQueriesApplications(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := Group{Name: g.Name, Backup: target.Backup}.applicationsQuery()
+	// Join the job's input lines, which end in + where the command continues.
 	text := blockHeader(mq.MQSC, g.Name, classify.Fold(strings.ReplaceAll(strings.Join(q.Input, " "), "+", "")))
 	if !slices.Contains(logger.queries, text) || !strings.HasPrefix(text, q.Header) {
 		t.Errorf("the job sends %s under header %s, the observer sends %q", text, q.Header, logger.queries)
@@ -245,11 +248,12 @@ func TestFailedStepIsReported(t *testing.T) {
 	want := readGroup(t, submit(t, healthy, o), collectedData)
 	for _, q := range o.Group.queries() {
 		failures := map[string]jobtest.Failure{"abend": jobtest.Abend, "truncated": jobtest.Truncated}
-		switch q.Proc {
-		case "ASK": // CSQUTIL
+		switch q.Proc { // the JCL procedure of the step
+		case "ASK": // sends an MQSC command with the utility CSQUTIL
 			maps.Copy(failures, map[string]jobtest.Failure{"not connected": jobtest.NotConnected, "refused": jobtest.Refused})
-		case "COPY": // truncation of a data set that the administrator prepared cannot be detected
-			if delete(failures, "truncated"); strings.HasPrefix(q.Header, "SYSLOG ") {
+		case "COPY": // copies a data set that the administrator prepared; its truncation cannot be detected
+			delete(failures, "truncated")
+			if strings.HasPrefix(q.Header, "SYSLOG ") { // no failure is tested for the system log
 				failures = nil
 			}
 		}
@@ -285,8 +289,9 @@ func reportedProblems(g zos.Group) []string {
 	return all
 }
 
-// mentionsQuery reports whether text names a query, either for the group or for one
-// member.
+// mentionsQuery reports whether text names the query with the given transcript header,
+// such as "MQSC QSG1: DISPLAY LOG CMDSCOPE(*)". It is enough that text has the command,
+// "DISPLAY LOG", because the query may have been repeated for one member.
 func mentionsQuery(text, header string) bool {
 	header = strings.TrimSuffix(header, allMembers)
 	if strings.Contains(text, header) {

@@ -18,7 +18,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Multi describes a Multiplatforms queue manager to add to an estate.
+// Multi describes an IBM MQ for Multiplatforms queue manager to add to an estate.
 type Multi struct {
 	qmgr.Spec
 	// System names an existing or new system. If empty, a new system with a generated
@@ -46,6 +46,7 @@ func (m Multi) createSystem(e *Estate, name string) (*system, error) {
 	return e.newMultiSystem(name, c, host, opts.Disk), nil
 }
 
+// create creates the queue manager on s and returns a function that starts it.
 func (m Multi) create(ctx context.Context, s *system, _ bool) (func(context.Context) error, error) {
 	sys, ok := s.platform.(multiSystem)
 	if !ok {
@@ -118,7 +119,7 @@ func (s multiSystem) unreadable() map[string]error { return s.Unreadable() }
 
 func (s multiSystem) tick(ctx context.Context) error    { return s.Tick(ctx) }
 func (s multiSystem) suspend(ctx context.Context) error { return s.Suspend(ctx) }
-func (s multiSystem) force() error                      { return nil }
+func (s multiSystem) force() error                      { return nil } // only IBM i defers changes
 
 // query always fails with [mq.NoResponseError]. A Multiplatforms system is observed by
 // running commands ([Host.Display]) and reading files instead.

@@ -7,9 +7,12 @@ import (
 	"unicode"
 )
 
-// This file anonymises names, words and free text. A known name is a name that the first
-// pass collected (see [anonymiser]); it is replaced by its pseudonym. Other words may be
-// masked, which means that their letters become x and their digits 0.
+// This file anonymises names, words and free text. The [anonymiser] makes two passes over
+// a transcript. The first, during which s.collecting is set, only collects names. The
+// second replaces these "known names" by their pseudonyms. Other words may be masked,
+// which means that their letters become x and their digits 0.
+//
+// Words in [vocabulary] and names that IBM supplies, such as AMQAJRN, are kept.
 
 // strictness selects which other words of free text are masked. Known names are replaced
 // at every level.
@@ -25,13 +28,16 @@ var (
 	// textToken matches a token of free text: a timestamp, a URL, or a word with the
 	// punctuation used in names, paths and addresses.
 	textToken = regexp.MustCompile(`[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}[.:][0-9]{2}[.:][0-9]{2}([.,][0-9]+)?|[A-Za-z][A-Za-z0-9+.-]*://[^\s"'<>()` + "`" + `]+|[\pL\pN_.$#@%!&/\\*:+~-]+`)
-	// numberTimeOrMessageID matches words that cannot be names.
+	// numberTimeOrMessageID matches words that cannot be names: text without letters, a
+	// time such as 2026-05-28T02:00:00Z, or a message ID such as AMQ7460I, CSQJ322I,
+	// SQL0204 or CPF7022.
 	numberTimeOrMessageID = regexp.MustCompile(`^([^\pL]*|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]+(Z|[+-][0-9:]+)?|AMQ[0-9]{4,5}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z]?|SQL[0-9]{4,5}[A-Z]?|SQLSTATE[0-9]{5}|(CP[A-Z]|MCH)[0-9A-F]{4})$`)
 	// alphanumericWord matches a sequence of letters and digits.
 	alphanumericWord = regexp.MustCompile(`[\pL\pN]+`)
-	// trailingTimestamp matches a word that ends in a timestamp. The substitution data of
-	// an IBM i message has fixed-width fields, so no blank separates a ten-character
-	// library name from the time that follows it.
+	// trailingTimestamp matches a word that ends in a timestamp, such as
+	// QMSATURN.Q20260527140535123. The values in an IBM i message have fixed-width
+	// fields, so no blank separates a ten-character library name from the time that
+	// follows it.
 	trailingTimestamp = regexp.MustCompile(`^(.*[^0-9])([0-9]{13,})$`)
 	// segmentNameForm matches an IBM i object name or a data set name.
 	segmentNameForm = regexp.MustCompile(`^[A-Za-z0-9_#$@.*]{1,44}$`)
@@ -114,9 +120,9 @@ func (s *anonymiser) rewriteFreeText(text string, level strictness) string {
 	})
 }
 
-// noteTag matches the key=value tags, such as log positions, that "mqhk note" appends to
-// the text of a queue-sharing group's notes. Plans read these tags, so they must not be
-// masked.
+// noteTag matches the key=value tags that "mqhk note" appends to the text of a
+// queue-sharing group's notes: log positions such as restart=000000050000, and the group
+// name, as in qsg=QSG1. Plans read these tags, so they must not be masked.
 var noteTag = regexp.MustCompile(`\b(?:(?:restart|offline|pagesets|unit|copied|lrsn)=[0-9A-F]{12}(?:[0-9A-F]{4})?\b|qsg=(\S{1,4})$)`)
 
 // rewriteUserText rewrites text written by a person, and keeps its note tags.
@@ -125,8 +131,9 @@ func (s *anonymiser) rewriteUserText(text string) string {
 	end := 0
 	for _, match := range noteTag.FindAllStringSubmatchIndex(text, -1) {
 		tag := text[match[0]:match[1]]
-		if group := match[2]; group >= 0 {
-			tag = text[match[0]:group] + s.rewriteName(text[group:match[1]])
+		// The submatch is the group name in a qsg= tag, which needs a pseudonym.
+		if groupNameStart := match[2]; groupNameStart >= 0 {
+			tag = text[match[0]:groupNameStart] + s.rewriteName(text[groupNameStart:match[1]])
 		}
 		out.WriteString(s.rewriteFreeText(text[end:match[0]], personal) + tag)
 		end = match[1]
@@ -178,7 +185,8 @@ func (s *anonymiser) rewriteNumber(text string, level strictness) string {
 }
 
 // rewriteWord rewrites a word, after splitting off a leading segment name or a trailing
-// timestamp that adjoins it without a blank.
+// timestamp that adjoins it without a blank. For example, AMQA000008QMORDERS consists of
+// a receiver name and a library name.
 func (s *anonymiser) rewriteWord(word string, level strictness) string {
 	if length := segmentNameLength([]rune(strings.ToUpper(word))); length > 0 && length < len(word) && isWordRune(rune(word[length])) {
 		return word[:length] + s.rewriteWord(word[length:], level)
@@ -258,7 +266,7 @@ func mask(word string) string {
 
 var (
 	// ipv4 matches an IPv4 address. Leading zeros are excluded, because they indicate a
-	// time.
+	// time such as 14.05.35.123.
 	ipv4 = regexp.MustCompile(`^(0|[1-9][0-9]{0,2})(\.(0|[1-9][0-9]{0,2})){3}$`)
 	// numberRun matches text that may contain an IPv4 address.
 	numberRun = regexp.MustCompile(`[0-9][0-9.]*`)
@@ -268,8 +276,8 @@ var (
 	timeOfDay = regexp.MustCompile(`^[0-9]{1,2}[.:][0-9]{2}([.:][0-9]{2}([.,][0-9]+)?)?$`)
 	// dotted matches a word containing a dot, such as a host, queue or file name.
 	dotted = regexp.MustCompile(`[\pL\pN_-]\.[\pL\pN_-]`)
-	// dottedNonName matches dotted words that are not names: versions, amounts and
-	// abbreviations.
+	// dottedNonName matches dotted words that are not names: versions (9.1.0.0), amounts
+	// (1.5GiB, 0.3s) and abbreviations (e.g).
 	dottedNonName = regexp.MustCompile(`^(?i:[vmqr]{0,3}[0-9]+(\.[0-9]+)*[a-z]?|[0-9]+\.[0-9]+([kmgt]i?b|[mun]?s|h|d)|i\.e|e\.g|a\.m|p\.m)$`)
 	// emailAddress matches a word containing an e-mail address.
 	emailAddress = regexp.MustCompile(`[\pL\pN]@[\pL\pN]`)
@@ -339,7 +347,9 @@ func (s *anonymiser) rewriteIPv4Addresses(word string) string {
 	})
 }
 
-// isDottedName reports whether a word with dots is treated as a single name.
+// isDottedName reports whether a word with dots, such as APP.ORDERS or mq1.example.com,
+// is treated as a single name. Versions, standard file names and names that IBM supplies
+// are not.
 func isDottedName(word string) bool {
 	upper := strings.ToUpper(word)
 	first, _, _ := strings.Cut(upper, ".")

@@ -8,8 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Transcript is an ordered list of directives and of queries with their responses. It is
-// immutable and safe for concurrent use.
+// Transcript is a parsed transcript file: queries with their recorded responses, and
+// directives, which are lines such as ">>> CLOCK ..." that describe the systems. See
+// docs/transcript.md. It is immutable and safe for concurrent use.
 type Transcript struct {
 	entries  []entry
 	warnings []string
@@ -24,8 +25,7 @@ type block struct {
 	manager  string
 	text     string // the query; if empty, the block matches every query of the language
 	failed   bool   // the query failed; the header starts with ERROR
-	// the response
-	body []byte
+	body     []byte // the response
 }
 
 func (b *block) query() mq.Query {
@@ -77,8 +77,8 @@ func (t *Transcript) Members(group string) []Member {
 // Targets returns the declared targets in file order, with their members and time zones.
 // A group without a zone inherits the zone of its members if they all have the same zone.
 //
-// The library of an IBM i queue manager is taken from the query for its AMQJRNINF user
-// space, if there is one, so that a non-standard library works on replay.
+// An IBM i queue manager may have a library with a non-standard name. Its library is
+// therefore taken from the recorded queries; see [Transcript.library].
 func (t *Transcript) Targets() []mq.Target {
 	zones := t.zones()
 	var targets []mq.Target
@@ -119,6 +119,7 @@ func (t *Transcript) Clock(manager string) (time.Time, bool) {
 // managers.
 type clocks map[string]time.Time
 
+// of returns the time for a queue manager, or else the time for all queue managers.
 func (c clocks) of(manager string) time.Time {
 	if at, ok := c[manager]; ok {
 		return at
@@ -126,6 +127,7 @@ func (c clocks) of(manager string) time.Time {
 	return c[""]
 }
 
+// zones returns the declared time zones by the name of the queue manager or group.
 func (t *Transcript) zones() map[string]string {
 	zones := map[string]string{}
 	for _, e := range t.entries {

@@ -9,9 +9,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// FuzzReader reads a segment with arbitrary content. Reading must return increasing LSNs
-// and then report either the end of the log or damage within the file. Resuming at the
-// end must preserve the records.
+// FuzzReader reads a segment with arbitrary content. Reading must return records at
+// increasing log positions (LSNs), and then report either the end of the log or damage
+// within the file. Resuming to write at the end must preserve the records.
 //
 // The header, the first record and the [stateRecord] are built by buildSegment, because
 // random input would never pass their checksums; this also keeps the inputs short.
@@ -28,31 +28,32 @@ func FuzzReader(f *testing.F) {
 			b = append(b, sealedRecord(off, []byte(payload), 32, testID.seed().at(at))...)
 		}
 		records := b[prefixLen:]
-		// The seeds have intact, truncated and corrupt records. The arguments are those
-		// of the function passed to f.Fuzz.
+		// The seeds have intact, truncated and corrupt records. The arguments are the
+		// header's Start, Size and Grow, followed by the last three parameters of
+		// buildSegment.
 		f.Add(uint64(First), uint16(2048), uint16(0), firstLen, uint16(0), records)
 		f.Add(uint64(First), uint16(512), uint16(512), firstLen, uint16(700), records[:40])
 		records = bytes.Clone(records)
 		records[20] ^= 4
 		f.Add(uint64(First), uint16(0), uint16(512), firstLen, uint16(0), records)
 	}
-	f.Fuzz(func(t *testing.T, start uint64, size, grow, firstLen, erased uint16, records []byte) {
+	f.Fuzz(func(t *testing.T, start uint64, size, grow, firstLen, erasedLen uint16, records []byte) {
 		h := header{ID: testID, Start: LSN(start), Size: int64(size), Grow: int64(grow)}
-		checkArbitrarySegment(t, buildSegment(&h, firstLen, erased, records))
+		checkArbitrarySegment(t, buildSegment(&h, firstLen, erasedLen, records))
 	})
 }
 
 // buildSegment returns a segment file with the header h, one valid record with firstLen
-// payload bytes, and then the arbitrary bytes in records. If erased is not zero, the file
-// also has a state record saying that Resume was erasing a torn tail (incomplete records
-// left by a crash), up to that many bytes into the record area.
-func buildSegment(h *header, firstLen, erased uint16, records []byte) []byte {
+// payload bytes, and then the arbitrary bytes in records. If erasedLen is not zero, the
+// file also has a state record saying that Resume was erasing a torn tail (incomplete
+// records left by a crash), up to erasedLen bytes into the record area.
+func buildSegment(h *header, firstLen, erasedLen uint16, records []byte) []byte {
 	b := make([]byte, recordsOffset)
 	copy(b, h.encode())
 	b = append(b, sealedRecord(recordsOffset, make([]byte, firstLen), 0, h.ID.seed().at(h.Start))...)
-	if erased > 0 {
-		n := stateRecord{Kind: stateErasing, Value: uint64(h.lsn(int64(len(b)))), End: recordsOffset + uint64(erased), HeaderSum: h.Sum}
-		copy(b[stateOffset:], n.encode())
+	if erasedLen > 0 {
+		erasingState := stateRecord{Kind: stateErasing, Value: uint64(h.lsn(int64(len(b)))), End: recordsOffset + uint64(erasedLen), HeaderSum: h.Sum}
+		copy(b[stateOffset:], erasingState.encode())
 	}
 	return append(b, records...)
 }
@@ -132,6 +133,7 @@ func FuzzHeader(f *testing.F) {
 		}
 		if h, err := decodeHeader(b); err == nil {
 			sum := h.Sum
+			// recomputes h.Sum
 			h.encode()
 			if h.Sum != sum {
 				t.Error("the header does not round-trip")

@@ -18,13 +18,14 @@ import (
 // log files of IBM i. See crash_helpers_linux_test.go for crashTest and its triggers, and
 // fixture_linux_test.go for the policies "images", "saves" and "least".
 
-// An apply ("mqhk run --apply") is killed at random points, which the simulated system
-// treats as a power failure. No committed persistent message may be lost, no action may
-// be done twice, and no temporary files may accumulate. The next run either completes an
-// interrupted action or records it as unknown, with evidence. The three policies are
-// described at fixtureConfig.
+// An apply is killed at random points, which the simulated system treats as a power
+// failure. No committed persistent message may be lost, no action may be done twice, and
+// no temporary files may accumulate. The next run either completes an interrupted action
+// or records it as unknown, with evidence.
 func TestApplyKilled(t *testing.T) {
-	kills := testrun.Pick(9, 1000) // 9 is three kills per policy, one for each of the first three triggers in killApply
+	// A normal run makes three kills per policy, one for each of the first three triggers
+	// in killApply. The nightly run makes 1000 in all.
+	kills := testrun.Pick(9, 1000)
 	if testing.Short() {
 		kills = 6
 	}
@@ -34,6 +35,8 @@ func TestApplyKilled(t *testing.T) {
 			ct := newCrashTest(newFixture(t, policy, testrun.Pick(1, 3)))
 			ct.rand = testrun.Rand(i)
 			ct.calibrate()
+			// Divide the kills among the three policies; adding i distributes the
+			// remainder.
 			for n := range (kills + i) / 3 {
 				ct.killApply(n)
 				if t.Failed() {
@@ -68,8 +71,8 @@ func (ct *crashTest) calibrate() {
 	ct.checkLedger()
 }
 
-// killApply kills one apply and restarts the queue manager. n is the number of the kill;
-// it selects, in rotation, the event that triggers the kill.
+// killApply starts an apply, kills it a random delay after a trigger event, and restarts
+// the queue manager. n is the number of the kill; it selects the trigger in rotation.
 func (ct *crashTest) killApply(n int) {
 	ct.t.Helper()
 	ct.runWorkload()
@@ -78,7 +81,7 @@ func (ct *crashTest) killApply(n int) {
 		savingStarted = ct.receiverDeletedTrigger()
 	}
 	triggers := []struct {
-		fired    func() bool
+		fired    func() bool   // nil fires at once
 		maxDelay time.Duration // upper limit of the random delay
 	}{
 		{ct.ledgerGrowthTrigger(1 + ct.rand.Int64N(ct.rowsPerApply)), 3 * time.Millisecond},
@@ -103,10 +106,10 @@ func TestBrokenPipe(t *testing.T) {
 	ct := newCrashTest(newFixture(t, "images", 1))
 	plan := []string{"plan", "--policy", "images", "--policy", "saves", "--policy", "least", "--verbose"}
 	for _, test := range []struct {
-		name       string
-		args       []string
-		lines      int  // lines read before the pipe is closed
-		pipeStderr bool // standard error goes to the pipe too
+		name        string
+		args        []string
+		linesToRead int  // lines read before the pipe is closed
+		pipeStderr  bool // standard error goes to the pipe too
 	}{
 		{"plan, one line is read", plan, 1, false},
 		{"plan, nothing is read", plan, 0, false},
@@ -125,7 +128,7 @@ func TestBrokenPipe(t *testing.T) {
 		ct.must(p.Start())
 		ct.must(writer.Close())
 		lines := bufio.NewReaderSize(reader, 16)
-		for range test.lines {
+		for range test.linesToRead {
 			if _, err := lines.ReadString('\n'); err != nil {
 				t.Fatalf("%s: %v: %s", test.name, err, &p.out)
 			}

@@ -12,18 +12,23 @@ import (
 )
 
 // Each case changes ordersTranscript (see journal_test.go) or a setting, and lists the
-// expected findings as "code: substring of the text". In DISPLAY QMSTATUS, RECLOG names
-// the receiver with the startup recovery point and MEDIALOG the one with the media
-// recovery point. The "behind" setting is the number of receivers by which they may lag.
+// expected findings as "code: substring of the text".
+//
+// In the transcript, AMQA000006 is the attached receiver. DISPLAY QMSTATUS shows the
+// startup recovery point in AMQA000005 (RECLOG) and the media recovery point in
+// AMQA000003 (MEDIALOG). The settings are thresholds for findings:
+//   - behind: how many receivers a recovery point may lag behind the attached one;
+//   - not_moving: how old the journal entry of a recovery point may be;
+//   - long_chain: how many receivers the journal may have.
 func TestFindings(t *testing.T) {
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	messagesHeader := ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
 	historyHeader := ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n"
 	tests := []struct {
-		name     string
-		text     string
-		settings map[string]any
-		want     []string
+		name       string
+		transcript string
+		settings   map[string]any
+		want       []string
 	}{
 		{"healthy", ordersTranscript, nil, nil},
 		{"the system deletes receivers", edit(t, ordersTranscript, "QSYS,NO,", "QSYS,YES,"), nil, []string{"system-deletes-receivers: QM1: QMQM1/AMQAJRN has DLTRCV(*YES)"}},
@@ -52,15 +57,15 @@ func TestFindings(t *testing.T) {
 		{"the recovery point is exactly as old as not_moving", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13*time.Hour + 30*time.Minute}, nil},
 		{"an old recovery point is in the attached receiver", edit(t, edit(t, ordersTranscript, "AMQA000003QMQM1     20260527123000000", "AMQA000006QMQM1     20260527153000000"), "RECLOG(AMQA000005) MEDIALOG(AMQA000003)", ""), map[string]any{"not_moving": time.Hour}, nil},
 		{"the current time is unknown", strings.Replace(ordersTranscript, ">>> CLOCK 2026-05-28T02:00:00+02:00\n", "", 1), map[string]any{"not_moving": time.Hour}, nil},
-		{"with history of earlier runs", ordersTranscript + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7462,2026-05-27-16.00.00,AMQA000003QMQM1     20260527123000000\nAMQ7460,2026-05-27-16.00.00,AMQA000005QMQM1     20260527143000000\n" +
+		{"earlier runs show since when the recovery point has not moved", ordersTranscript + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7462,2026-05-27-16.00.00,AMQA000003QMQM1     20260527123000000\nAMQ7460,2026-05-27-16.00.00,AMQA000005QMQM1     20260527143000000\n" +
 			historyHeader + "2026-05-26T20:00:00Z,media,QMQM1,AMQA000002,\n2026-05-27T21:00:00Z,restart,QMQM1,AMQA000005,\n2026-05-27T20:00:00Z,media,QMQM1,AMQA000003,\n", map[string]any{"not_moving": 13 * time.Hour}, []string{
 			"media-point-not-moving: its journal entry is 13h30m old and it has not moved since 2026-05-27T20:00:00Z",
 			"pinned-by-queue: "}},
-		{"limit of one receiver", ordersTranscript, map[string]any{"behind": int64(1)}, []string{"media-point-not-moving: ", "pinned-by-queue: "}},
+		{"with a limit of one receiver, only the media recovery point lags", ordersTranscript, map[string]any{"behind": int64(1)}, []string{"media-point-not-moving: ", "pinned-by-queue: "}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			found := slices.DeleteFunc(planText(t, test.text, conservative, test.settings).Findings,
+			found := slices.DeleteFunc(planText(t, test.transcript, conservative, test.settings).Findings,
 				func(f finding.Finding) bool { return f.Code == finding.NotChecked }) // tested in core/observe
 			if len(found) != len(test.want) {
 				t.Fatalf("%d findings, want %d: %v", len(found), len(test.want), found)
@@ -106,6 +111,8 @@ func TestCheckSequenceNumber(t *testing.T) {
 		{"", 18446600000000000001, "journaling stops at 18446744073709551600"},
 	}
 	for _, test := range tests {
+		// Only the newest receiver counts, so the huge number of the older one must be
+		// ignored.
 		state := ibmi.JournalState{Journal: ibmi.Journal{SizeOption: test.option}, Receivers: []ibmi.Receiver{
 			{First: 18446744073709551600}, {ID: recovery.SegmentID{Library: "L", Name: "AMQA000002"}, First: 1, Last: test.number}}}
 		got := checkSequenceNumber(state)

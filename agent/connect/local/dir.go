@@ -38,8 +38,10 @@ func (d *logDir) Close() error { return d.root.Close() }
 
 func (d *logDir) Names(context.Context) ([]string, error) { return readDirNames(d.root) }
 
-// Verify looks for marker in the directory, in the parent of its path, and in the parent
-// of its resolved path. The two parents differ if the path is a symbolic link.
+// Verify checks that this is a log directory. The path must still name the directory that
+// was opened, and the file named marker must exist in the directory, in the parent of its
+// path, or in the parent of its resolved path. The two parents differ if the path is a
+// symbolic link.
 func (d *logDir) Verify(_ context.Context, marker string) error {
 	opened, err := d.root.Stat(".")
 	if err != nil {
@@ -64,8 +66,9 @@ func (d *logDir) Verify(_ context.Context, marker string) error {
 	return fmt.Errorf("%w: there is no %s in %s or its parent", connect.ErrNotLogDir, marker, d.path)
 }
 
-// Remove checks the file's type, link count and fingerprint, and then unlinks it. It does
-// not list the directory, so its cost does not depend on the number of extents.
+// Remove unlinks the named file if it is a regular file with one hard link and still has
+// the given fingerprint (see fingerprintOf). It does not list the directory, so its cost
+// does not depend on the number of extents.
 func (d *logDir) Remove(_ context.Context, name, fingerprint string) error {
 	info, err := d.root.Lstat(name)
 	if err != nil {
@@ -137,9 +140,8 @@ func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error)
 // unchangedReader reads a file. It returns [connect.ErrFileChanged] instead of io.EOF if
 // the file changed meanwhile.
 type unchangedReader struct {
-	file *os.File
-	// the file's state when it was opened
-	before    fs.FileInfo
+	file      *os.File
+	before    fs.FileInfo // the file's state when it was opened
 	root      *os.Root
 	name      string
 	bytesRead int64
@@ -163,19 +165,20 @@ func (r *unchangedReader) verify() error {
 	if err != nil {
 		return err
 	}
-	fileAtName, err := r.root.Lstat(r.name)
+	currentFile, err := r.root.Lstat(r.name)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: while it was read: %w", connect.ErrFileChanged, err)
-	case fingerprintOf(after) != fingerprintOf(r.before), !os.SameFile(fileAtName, after), r.bytesRead != r.before.Size():
+	case fingerprintOf(after) != fingerprintOf(r.before), !os.SameFile(currentFile, after), r.bytesRead != r.before.Size():
 		return fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %s; after: %s)", connect.ErrFileChanged, r.name, r.bytesRead, fingerprintOf(r.before), fingerprintOf(after))
 	}
 	return nil
 }
 
-// Restore writes the copy under a temporary name, and links it to its final name once it
-// is complete and durable. sibling names an existing extent, whose size, owner and mode
-// the restored file must have.
+// Restore recreates the log extent name from content, an archived copy. It writes the
+// file under a temporary name, and links it to its final name once it is complete and
+// durable. sibling names an existing extent, whose size, owner and mode the restored file
+// must have.
 func (d *logDir) Restore(ctx context.Context, name, sibling string, size int64, content io.Reader) error {
 	siblingInfo, err := d.root.Lstat(sibling)
 	switch {
@@ -221,6 +224,7 @@ func (d *logDir) writeFile(ctx context.Context, name string, sibling fs.FileInfo
 	return f.Sync()
 }
 
+// Discard removes the temporary file that Restore uses for name, if there is one.
 func (d *logDir) Discard(_ context.Context, name string) error {
 	info, err := d.root.Lstat(connect.TempName(name))
 	switch {

@@ -43,21 +43,21 @@ func (f *fixture) must(err error) {
 	}
 }
 
-func (f *fixture) openRead(queueManager string) connect.Host {
+func (f *fixture) openReadOnly(queueManager string) connect.Host {
 	f.Helper()
 	host, err := f.Transport(f.dir, queueManager).OpenHost(f.Context(), connect.Plan)
 	f.must(err)
 	return host
 }
 
-func (f *fixture) openWrite(queueManager string) connect.Host {
+func (f *fixture) openWritable(queueManager string) connect.Host {
 	f.Helper()
 	host, err := f.Transport(f.dir, queueManager).OpenHost(f.Context(), connect.Apply)
 	f.must(err)
 	return host
 }
 
-// run returns the output of a command that must succeed.
+// run runs a command that must succeed, and returns its standard output.
 func (f *fixture) run(host connect.Host, stdin string, argv ...string) string {
 	f.Helper()
 	result, err := host.Exec.Run(f.Context(), argv, strings.NewReader(stdin))
@@ -70,7 +70,7 @@ func (f *fixture) run(host connect.Host, stdin string, argv ...string) string {
 // A host opened read-only runs display commands, and refuses all others with ErrNotSent.
 func TestReadOnlyHost(t *testing.T) {
 	fx := newFixture(t)
-	host := fx.openRead("QM1")
+	host := fx.openReadOnly("QM1")
 	if out := fx.run(host, "DISPLAY QMSTATUS LOG\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "CURRLOG(S0000000.LOG)") {
 		t.Errorf("runmqsc did not print the current extent:\n%s", out)
 	}
@@ -107,8 +107,8 @@ func TestReadOnlyHost(t *testing.T) {
 // host that is open read-only at the same time sees the changes.
 func TestWritableHost(t *testing.T) {
 	fx := newFixture(t)
-	writable, other := fx.openWrite("QM1"), fx.openWrite("QM2")
-	readOnly := fx.openRead("QM1")
+	writable, other := fx.openWritable("QM1"), fx.openWritable("QM2")
+	readOnly := fx.openReadOnly("QM1")
 	before := writable.Now()
 	fx.run(writable, "DEFINE QLOCAL(A)\nend\n", "runmqsc", "QM1")
 	fx.run(writable, "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1")
@@ -131,7 +131,7 @@ func TestWritableHost(t *testing.T) {
 	for _, host := range []connect.Host{writable, other, readOnly} {
 		fx.must(host.Close())
 	}
-	if out := fx.run(fx.openRead("QM1"), "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
+	if out := fx.run(fx.openReadOnly("QM1"), "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
 		t.Errorf("the new queue is missing after the estate was reopened:\n%s", out)
 	}
 }
@@ -141,7 +141,7 @@ func TestWritableHost(t *testing.T) {
 func TestHostLocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fx := newFixture(t)
-		readOnly := fx.openRead("QM1")
+		readOnly := fx.openReadOnly("QM1")
 		if _, err := fx.Transport(fx.dir, "QM1").OpenHost(t.Context(), connect.Apply); !errors.Is(err, sim.ErrLocked) {
 			t.Errorf("opening for writing while a reader is open: got %v, want ErrLocked", err)
 		}
@@ -152,7 +152,7 @@ func TestHostLocking(t *testing.T) {
 		if _, err := fx.Transport(fx.dir, "QM9").OpenHost(t.Context(), connect.Plan); !errors.Is(err, sim.ErrNoManager) {
 			t.Errorf("opening an unknown queue manager read-only: got %v, want ErrNoManager", err)
 		}
-		fx.must(fx.openWrite("QM1").Close())
+		fx.must(fx.openWritable("QM1").Close())
 	})
 }
 

@@ -16,25 +16,25 @@ import (
 // images rely on. A check that fails for lack of authority suggests grants: commands that
 // give the user that authority. See check.go for the checker.
 func (c *checker) checkQueries() {
-	plan := []platform.Use{platform.ForPlan}
-	c.add(strings.TrimSuffix("user "+c.user.name, " "), optional, plan, c.checkUser)
-	c.add("queue manager status", mandatory, plan, c.checkStatus)
-	c.add("queue manager is running on this host", mandatory, plan, c.checkRunning)
-	c.add("recovery points", mandatory, plan, c.checkRecoveryPoints)
-	c.add("data directory from mqs.ini or dspmqinf", optional, plan, c.checkDataDir)
-	c.add("qm.ini "+c.qmIniPath(), mandatory, plan, func(result *platform.CheckResult) { c.checkReadFile(result, c.qmIniPath()) })
-	c.add("log type", mandatory, plan, c.checkLogType)
-	c.add("log directory "+c.logDir, mandatory, plan, c.checkLogDir)
-	c.add("log control file "+logControlFile, mandatory, plan, c.checkControlFile)
+	forPlan := []platform.Use{platform.ForPlan}
+	c.add(strings.TrimSuffix("user "+c.user.name, " "), optional, forPlan, c.checkUser)
+	c.add("queue manager status", mandatory, forPlan, c.checkStatus)
+	c.add("queue manager is running on this host", mandatory, forPlan, c.checkRunning)
+	c.add("recovery points", mandatory, forPlan, c.checkRecoveryPoints)
+	c.add("data directory from mqs.ini or dspmqinf", optional, forPlan, c.checkDataDir)
+	c.add("qm.ini "+c.qmIniPath(), mandatory, forPlan, func(result *platform.CheckResult) { c.checkReadFile(result, c.qmIniPath()) })
+	c.add("log type", mandatory, forPlan, c.checkLogType)
+	c.add("log directory "+c.logDir, mandatory, forPlan, c.checkLogDir)
+	c.add("log control file "+logControlFile, mandatory, forPlan, c.checkControlFile)
 	errorLogs := mq.JoinPath(c.dataDir, "errors")
-	c.add("error log "+errorLogs, optional, plan, func(result *platform.CheckResult) { c.checkReadFile(result, mq.JoinPath(errorLogs, "AMQERR01.LOG")) })
-	c.add("free space in the log file system", optional, plan, c.queryCheck(mq.Space, c.logDir))
-	c.add("units of work that hold the restart point", optional, plan, c.queryCheck(mq.MQSC, queryConnections))
-	c.add("queues that hold the media recovery point", optional, plan, c.queryCheck(mq.MQSC, queryQueueStatus))
-	images := []platform.Use{platform.ForImages}
-	c.add("queue depths", mandatory, images, c.queryCheck(mq.MQSC, queryQueueStatus))
-	c.add("maximum message lengths", optional, images, c.queryCheck(mq.MQSC, queryQueues))
-	c.add("free space in the log file system for media images", mandatory, images, c.queryCheck(mq.Space, c.logDir))
+	c.add("error log "+errorLogs, optional, forPlan, func(result *platform.CheckResult) { c.checkReadFile(result, mq.JoinPath(errorLogs, "AMQERR01.LOG")) })
+	c.add("free space in the log file system", optional, forPlan, c.queryCheck(mq.Space, c.logDir))
+	c.add("units of work that hold the restart point", optional, forPlan, c.queryCheck(mq.MQSC, queryConnections))
+	c.add("queues that hold the media recovery point", optional, forPlan, c.queryCheck(mq.MQSC, queryQueueStatus))
+	forImages := []platform.Use{platform.ForImages}
+	c.add("queue depths", mandatory, forImages, c.queryCheck(mq.MQSC, queryQueueStatus))
+	c.add("maximum message lengths", optional, forImages, c.queryCheck(mq.MQSC, queryQueues))
+	c.add("free space in the log file system for media images", mandatory, forImages, c.queryCheck(mq.Space, c.logDir))
 }
 
 func (c *checker) checkUser(result *platform.CheckResult) {
@@ -134,6 +134,7 @@ func (c *checker) checkReadFile(result *platform.CheckResult, path string) {
 }
 
 func (c *checker) checkLogType(result *platform.CheckResult) {
+	// Failures of these two queries show in the result of logType.
 	_, _ = c.readStatus(result)
 	_, _ = c.query(result, mq.File, c.qmIniPath())
 	kind, management, problem := c.logType()

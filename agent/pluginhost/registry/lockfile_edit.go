@@ -15,10 +15,10 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// The lock file lists the approved plugins and their checksums; despite its name it is
-// ordinary data. The edit lock is an operating system file lock that lets only one
-// process at a time change the lock file. It is held briefly, since an edit writes one
-// small file.
+// Two different things are called "lock" here. The lock file lists the approved plugins
+// and their checksums, as go.sum does for modules. The edit lock is an operating system
+// file lock that lets only one process at a time change the lock file. It is held
+// briefly, since an edit writes one small file.
 const (
 	editLockTimeout = 10 * time.Second
 	editLockRetry   = 20 * time.Millisecond

@@ -13,7 +13,7 @@ type Layout uint8
 const (
 	Text    Layout = iota + 1 // AMQERR01.LOG
 	JSON                      // AMQERR01.json, or a container's console in JSON
-	Console                   // a container's console, "basic"
+	Console                   // a container's console in the log format "basic"
 )
 
 // String returns the name of the layout.
@@ -88,8 +88,8 @@ type Record struct {
 // Is reports whether the record has the given ID, which has no severity letter.
 func (r Record) Is(id string) bool { return r.ID == id }
 
-// setID sets ID and Severity from the start of text and returns their length, or 0 if
-// there is no ID. IDs have four digits, or five in some components.
+// setID sets ID and Severity from the start of text, such as "AMQ7467I", and returns the
+// number of bytes used, or 0 if there is no ID.
 func (r *Record) setID(text string) int {
 	n := idLength(text)
 	if n == 0 {
@@ -103,7 +103,8 @@ func (r *Record) setID(text string) int {
 }
 
 // idLength returns the length of the message ID and severity letter at the start of text,
-// or 0.
+// or 0. An ID is "AMQ" and four digits, or five in some components, and so has 7 or 8
+// bytes.
 func idLength[T string | []byte](text T) int {
 	if len(text) < 7 || string(text[:3]) != "AMQ" {
 		return 0
@@ -123,16 +124,18 @@ func idLength[T string | []byte](text T) int {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
+// isLetter reports whether c is an ASCII letter. Setting bit 0x20 converts to lower case.
 func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 
 // setInsert stores an insert such as ArithInsert1 and reports whether key names one.
 func (r *Record) setInsert(key, value string) bool {
-	n := len(key) - 1
-	if n < 0 {
+	lastIndex := len(key) - 1
+	if lastIndex < 0 {
 		return false
 	}
-	i := int(key[n]) - '1'
-	switch key[:n] {
+	// the last character of key is the number of the insert, from 1
+	i := int(key[lastIndex]) - '1'
+	switch key[:lastIndex] {
 	case "ArithInsert", "arithInsert":
 		if i >= 0 && i < len(r.Arith) {
 			setOnce(&r.Arith[i], value)
@@ -163,12 +166,13 @@ func (r *Record) setTime(stamp string) {
 // 2026-05-01T12:34:56.789Z. Every record has such a timestamp, and time.Parse takes four
 // times as long.
 func parseMQTimestamp(stamp string) (time.Time, bool) {
-	const form = "0000-00-00T00:00:00.000Z"
-	if len(stamp) != len(form) {
+	// each 0 stands for a digit
+	const template = "0000-00-00T00:00:00.000Z"
+	if len(stamp) != len(template) {
 		return time.Time{}, false
 	}
-	for i := range len(form) {
-		if form[i] == '0' && !isDigit(stamp[i]) || form[i] != '0' && stamp[i] != form[i] {
+	for i := range len(template) {
+		if template[i] == '0' && !isDigit(stamp[i]) || template[i] != '0' && stamp[i] != template[i] {
 			return time.Time{}, false
 		}
 	}

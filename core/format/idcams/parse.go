@@ -40,16 +40,13 @@ func Parse(body []byte) (Listing, error) {
 type parser struct {
 	listing    Listing
 	clusters   []Cluster
-	lineNumber int // from 1
-	// a completion message followed the last entry
-	complete bool
+	lineNumber int  // from 1
+	complete   bool // a completion message followed the last entry
 
-	nonVSAM *NonVSAM // current entry, if it is non-VSAM
-	// current entry, if it is a VSAM cluster
-	cluster *Cluster
-	// volumes of the current entry
-	volumes  *[]Volume
-	inVolume bool // fields belong to the last element of volumes
+	nonVSAM  *NonVSAM  // current entry, if it is non-VSAM
+	cluster  *Cluster  // current entry, if it is a VSAM cluster
+	volumes  *[]Volume // volumes of the current entry
+	inVolume bool      // fields belong to the last element of volumes
 
 	pendingField string // field whose value is expected on the next line
 	pendingLine  int    // line number of pendingField
@@ -77,7 +74,9 @@ var entryKinds = map[string]bool{
 var (
 	messageID     = regexp.MustCompile(`^IDC[0-9]{4}[A-Z]\b`)
 	conditionCode = regexp.MustCompile(`CONDITION CODE WAS ([0-9]{1,4})`)
-	notFound      = regexp.MustCompile(`\bENTRY (\S+) NOT FOUND|\bENTRY (\S+) NOT$|\bENTRY (\S+)$`)
+	// notFound matches the text of IDC3012I, "ENTRY name NOT FOUND", even if the line
+	// ends before NOT or FOUND.
+	notFound = regexp.MustCompile(`\bENTRY (\S+) NOT FOUND|\bENTRY (\S+) NOT$|\bENTRY (\S+)$`)
 )
 
 // blankControlChar replaces a printer (ASA) control character in the first column by a
@@ -164,9 +163,10 @@ func (p *parser) endEntry() error {
 	return nil
 }
 
-// parseEntryStart parses the first line of an entry: its kind, a separate run of dashes,
-// and its name. The lines under ASSOCIATIONS, which list related entries, do not match,
-// because their names directly follow the dashes.
+// parseEntryStart parses the first line of an entry, such as "NONVSAM ------- NAME": its
+// kind, a separate run of dashes, and its name. The lines under ASSOCIATIONS, which list
+// related entries, do not match, because they have no blank before the name
+// ("DATA-----NAME").
 func parseEntryStart(words []string) (kind, name string, ok bool) {
 	if len(words) == 4 && words[0] == "GDG" && words[1] == "BASE" {
 		words = append([]string{"GDG"}, words[2:]...)
@@ -177,7 +177,8 @@ func parseEntryStart(words []string) (kind, name string, ok bool) {
 	return words[0], words[2], true
 }
 
-// startEntry starts an entry. A data component that follows a cluster is merged into it.
+// startEntry starts an entry. A VSAM data set is listed as a CLUSTER entry followed by a
+// DATA entry for its data component; the two are merged into one [Cluster].
 func (p *parser) startEntry(kind, name string) error {
 	isComponent := kind == "DATA" && p.cluster != nil && p.cluster.Data == ""
 	cluster := p.cluster
@@ -256,6 +257,8 @@ func (p *parser) parseFields(text string, words []string) error {
 	// that value.
 	if p.pendingField != "" {
 		rest := strings.TrimLeft(words[0], "-")
+		// The value is present if the line starts with dashes and more text, or without
+		// dashes with a digit, "(NULL)" or a hexadecimal literal.
 		if rest == "" || rest == words[0] && !strings.ContainsRune("0123456789(", rune(rest[0])) && !strings.HasPrefix(rest, "X'") {
 			return p.missingValueError()
 		}
@@ -303,8 +306,8 @@ func (p *parser) parseField(text, word string, endsLine bool) error {
 	return nil
 }
 
-// splitField returns the name and value of a field. A long value leaves only one dash
-// between them.
+// splitField returns the name and value of a field such as EXTENTS------250. If the value
+// is long, only one dash separates them.
 func splitField(word string) (name, value string) {
 	dashes := strings.Index(word, "--")
 	if dashes < 0 {
@@ -354,7 +357,9 @@ func parseShareOptions(word string) (regions, systems int, ok bool) {
 	return regions, systems, closed && comma && err == nil && systemsErr == nil
 }
 
-// creation, expiration and classes return where the current entry stores these values.
+// creation returns where the current entry stores its creation date. expiration and
+// classes do the same for the expiration date and the storage, management and data
+// classes.
 func (p *parser) creation() *time.Time {
 	if p.nonVSAM != nil {
 		return &p.nonVSAM.Creation
@@ -405,8 +410,8 @@ func (p *parser) currentVolume() *Volume {
 	return &(*p.volumes)[len(*p.volumes)-1]
 }
 
-// allocatedBytes returns the destination for HI-A-RBA: the current volume if there is one,
-// otherwise the cluster.
+// allocatedBytes returns where to store the field HI-A-RBA (bytes allocated): in the
+// current volume if there is one, otherwise in the cluster.
 func (p *parser) allocatedBytes() *Number {
 	if p.inVolume {
 		return &p.currentVolume().Allocated
@@ -414,7 +419,7 @@ func (p *parser) allocatedBytes() *Number {
 	return &p.currentCluster().Allocated
 }
 
-// usedBytes is like allocatedBytes, but for HI-U-RBA.
+// usedBytes is like allocatedBytes, but for HI-U-RBA (bytes used).
 func (p *parser) usedBytes() *Number {
 	if p.inVolume {
 		return &p.currentVolume().Used

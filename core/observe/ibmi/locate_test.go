@@ -14,15 +14,17 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// withPoints returns fullSystem with other recovery points. Each argument is one source,
-// and an empty argument omits it:
-//   - userSpace is AMQJRNINF, which holds the older of the two recovery points;
-//   - startup and media are the messages AMQ7460 and AMQ7462;
-//   - reclog and medialog are the restart and media attributes of DISPLAY QMSTATUS.
+// withPoints returns fullSystem with other recovery points. MQ reports these points in
+// several places, and each argument is one of them. An empty argument omits it:
+//   - userSpace is the object AMQJRNINF, which holds the older of the two recovery points
+//     (called "published" in the cases);
+//   - startup and media are the messages AMQ7460 and AMQ7462, which report the restart
+//     and the media recovery point;
+//   - reclog and medialog are the same two points as attributes of DISPLAY QMSTATUS.
 //
-// The first three are written as "003 050000": the last three digits of a receiver name
-// and a time of day. "***" stands for the asterisks that MQ reports for a deleted
-// receiver. The last two have only the digits.
+// The first three are written as "003 050000": the last three digits of a receiver name,
+// and the time of day of the point's journal entry. "***" stands for the asterisks that
+// MQ reports for a deleted receiver. The last two have only the digits.
 func withPoints(userSpace, startup, media, reclog, medialog string) *fakeSystem {
 	tokens := func(spec string) string {
 		name, clock, _ := strings.Cut(spec, " ")
@@ -46,9 +48,11 @@ func withPoints(userSpace, startup, media, reclog, medialog string) *fakeSystem 
 }
 
 // A recovery point may be in a receiver that is no longer on the system. Each such
-// receiver must appear once in the timeline (see formatTimeline), ordered by the time of
-// the journal entry or else by name. The oldest listed receiver is AMQA000006, which
-// links to AMQA000005.
+// receiver must appear once in the timeline, ordered by the time of the journal entry or
+// else by name. The timeline lists the receivers, oldest first; "[003]" is a missing one,
+// and "[***]" a missing one whose name is unknown. points gives the receiver of the point
+// from each source. The oldest receiver on the system is AMQA000006, which names
+// AMQA000005 as its predecessor.
 func TestMissingReceivers(t *testing.T) {
 	runCases(t, []journalCase{
 		{name: "two missing receivers, named by all sources", system: withPoints("003 050000", "005 090000", "003 050000", "005", "003"),
@@ -67,13 +71,13 @@ func TestMissingReceivers(t *testing.T) {
 			findings: "receiver-not-listed", timeline: "[003] 006 007 008 009 010", points: "published 003, restart 009, media 003, restart 009, media 003"},
 		{name: "names without times are ordered by number", system: withPoints("*** 050000", "", "", "004", "002"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[002] [004] 006 007 008 009 010", points: "published 002, restart 004, media 002"},
-		{name: "of two names without times, the linked predecessor is newer", system: withPoints("*** 050000", "", "", "005", "999"),
+		{name: "of two names without times, the predecessor of AMQA000006 is newer", system: withPoints("*** 050000", "", "", "005", "999"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[999] [005] 006 007 008 009 010", points: "published 999, restart 005, media 999"},
 		{name: "only RECLOG has a name", system: withPoints("*** 050000", "", "", "004", ""),
 			findings: "receiver-not-listed", timeline: "[***] [004] 006 007 008 009 010"},
 		{name: "QMSTATUS and the message name different receivers", system: withPoints("003 050000", "009 160000", "003 050000", "009", "004"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[003] [004] 006 007 008 009 010"},
-		{name: "a listed name with a time before all receivers", system: withPoints("008 010000", "009 160000", "008 010000", "009", "008"),
+		{name: "an existing receiver is named with a time before all receivers", system: withPoints("008 010000", "009 160000", "008 010000", "009", "008"),
 			findings: "recovery-points-disagree recovery-points-disagree", timeline: "[***] 006 007 008 009 010"},
 	})
 }
@@ -88,8 +92,8 @@ func TestNotListedNamesAllSources(t *testing.T) {
 }
 
 // For random recovery points in missing receivers, each receiver must appear once in the
-// timeline, each point must be assigned to a timeline slot, and points with entry times
-// must be in time order.
+// timeline, each point must be assigned to a slot (one element of the timeline), and
+// points whose journal entry has a time must be in time order.
 func TestMissingReceiversProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		jr := &journalReader{Observer: observe.Observer{Target: testTarget, Inventory: new(recovery.Inventory)}, state: JournalState{Journal: Journal{Library: "LIBA"}}, archive: newArchiveIndex(nil, nil)}
@@ -121,7 +125,7 @@ func TestMissingReceiversProperty(t *testing.T) {
 				t.Fatalf("%s is in slot %d of %+v", point, indexes[i], timeline)
 			}
 			for j, other := range jr.points {
-				isPredecessor := timeline[indexes[i]].segment.ID.Name == "AMQA000005" || timeline[indexes[j]].segment.ID.Name == "AMQA000005" // the link takes precedence over times
+				isPredecessor := timeline[indexes[i]].segment.ID.Name == "AMQA000005" || timeline[indexes[j]].segment.ID.Name == "AMQA000005" // AMQA000005 always directly precedes AMQA000006, whatever the times
 				if !point.entry.IsZero() && point.entry.Before(other.entry.Time) && indexes[i] > indexes[j] && !isPredecessor {
 					t.Fatalf("%s is in slot %d, %s in slot %d", point, indexes[i], other, indexes[j])
 				}
@@ -153,9 +157,9 @@ func TestTieKeepsReportedName(t *testing.T) {
 	}
 }
 
-// A journal entry written in the second in which the oldest listed receiver was attached
-// may be in the previous receiver, which was deleted. The recovery forecast (Outlook)
-// must then show a missing segment.
+// A journal entry written in the second in which the oldest receiver on the system was
+// attached may be in the previous receiver, which was deleted. The decision's Outlook,
+// its forecast of whether a recovery would succeed, must then show a missing segment.
 func TestTieWithDeletedReceiver(t *testing.T) {
 	s := fullSystem().with("user space", "          LIBA      20260527101500700\n").without("messages").without("history").with("status", "QMNAME(QM1) STATUS(RUNNING)\n").with("store", "")
 	state := s.read(t)

@@ -9,12 +9,14 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
+// poolRows is a response of ASP_INFO, with capacities in millions of bytes. ASP 2 is
+// full, and the rows of ASPs 3 to 5 are invalid.
 const poolRows = "ASP_NUMBER,ASP_TYPE,TOTAL_CAPACITY,TOTAL_CAPACITY_AVAILABLE\n1,SYSTEM,70564,21034\n2,USER,1000,0\n3,USER,0,0\n4,USER,10,11\n5,USER,ten,1\n"
 
 // ReadSpace reads the size and free space of an auxiliary storage pool (ASP), from a
-// SPACE query or else from the SQL service ASP_INFO.
+// SPACE query or else from the SQL service ASP_INFO. ASP 1 is the system pool, *SYSTEM.
 func TestReadSpace(t *testing.T) {
-	answering := func(key, body string) *fakeSystem { return &fakeSystem{responses: map[string]string{key: body}} }
+	systemWithResponse := func(key, body string) *fakeSystem { return &fakeSystem{responses: map[string]string{key: body}} }
 	const spaceKey, sqlKey = "SPACE QM1: *SYSTEM", "SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='1'"
 	tests := []struct {
 		name    string
@@ -23,27 +25,27 @@ func TestReadSpace(t *testing.T) {
 		want    observe.PoolSpace
 		wantErr string
 	}{
-		{"SPACE query", answering(spaceKey, "size 64000000\nfree 1000\n"), 1, observe.PoolSpace{Size: 64000000, Free: 1000}, ""},
-		{"SPACE response in another layout", answering(spaceKey, "\r\nFREE\t0 bytes\r\nSIZE 5 bytes\r\nused 5\r\n"), 1, observe.PoolSpace{Size: 5}, ""},
-		{"without a limit", answering(spaceKey, "size *NOMAX\nfree *NOMAX\n"), 1, observe.PoolSpace{Unlimited: true}, ""},
-		{"a user pool", answering("SPACE QM1: 2", "size 10\nfree 9\n"), 2, observe.PoolSpace{Size: 10, Free: 9}, ""},
-		{"fallback to ASP_INFO", answering(sqlKey, poolRows), 1, observe.PoolSpace{Size: 70564 * million, Free: 21034 * million}, ""},
-		{"a full pool", answering("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='2'", poolRows), 2, observe.PoolSpace{Size: 1000 * million}, ""},
+		{"SPACE query", systemWithResponse(spaceKey, "size 64000000\nfree 1000\n"), 1, observe.PoolSpace{Size: 64000000, Free: 1000}, ""},
+		{"SPACE response in another layout", systemWithResponse(spaceKey, "\r\nFREE\t0 bytes\r\nSIZE 5 bytes\r\nused 5\r\n"), 1, observe.PoolSpace{Size: 5}, ""},
+		{"without a limit", systemWithResponse(spaceKey, "size *NOMAX\nfree *NOMAX\n"), 1, observe.PoolSpace{Unlimited: true}, ""},
+		{"a user pool", systemWithResponse("SPACE QM1: 2", "size 10\nfree 9\n"), 2, observe.PoolSpace{Size: 10, Free: 9}, ""},
+		{"fallback to ASP_INFO", systemWithResponse(sqlKey, poolRows), 1, observe.PoolSpace{Size: 70564 * million, Free: 21034 * million}, ""},
+		{"a full pool", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='2'", poolRows), 2, observe.PoolSpace{Size: 1000 * million}, ""},
 
-		{"pool not known", answering(spaceKey, "size 5\nfree 5\n"), 0, observe.PoolSpace{}, "is not known"},
-		{"pool number too large", answering(spaceKey, "size 5\nfree 5\n"), 256, observe.PoolSpace{}, "is not known"},
+		{"pool number 0 means unknown", systemWithResponse(spaceKey, "size 5\nfree 5\n"), 0, observe.PoolSpace{}, "is not known"},
+		{"pool number too large", systemWithResponse(spaceKey, "size 5\nfree 5\n"), 256, observe.PoolSpace{}, "is not known"},
 		{"no response", &fakeSystem{}, 1, observe.PoolSpace{}, "no response: SPACE QM1: *SYSTEM; no response: SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='1'"},
-		{"no size", answering(spaceKey, "free 5\n"), 1, observe.PoolSpace{}, `size "" or free space "5"`},
-		{"no number", answering(spaceKey, "size 5 GiB\nfree 5\n"), 1, observe.PoolSpace{}, `"size 5 GiB" is not a number`},
-		{"duplicate line", answering(spaceKey, "size 5\nfree 5\nfree 6\n"), 1, observe.PoolSpace{}, "duplicate free"},
-		{"more free than there is", answering(spaceKey, "size 5\nfree 6\n"), 1, observe.PoolSpace{}, `free space "6"`},
-		{"unlimited size with limited free space", answering(spaceKey, "size *NOMAX\nfree 6\n"), 1, observe.PoolSpace{}, `size "*nomax"`},
-		{"no row", answering("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='9'", poolRows), 9, observe.PoolSpace{}, "no row for ASP 9"},
-		{"no capacity", answering("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='3'", poolRows), 3, observe.PoolSpace{}, "line 4: implausible capacity: 0 of 0"},
-		{"more available than the capacity", answering("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='4'", poolRows), 4, observe.PoolSpace{}, "line 5: implausible capacity: 11 of 10"},
-		{"capacity in words", answering("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='5'", poolRows), 5, observe.PoolSpace{}, "line 6: TOTAL_CAPACITY"},
-		{"a column is missing", answering(sqlKey, "ASP_NUMBER,TOTAL_CAPACITY\n1,5\n"), 1, observe.PoolSpace{}, "no column TOTAL_CAPACITY_AVAILABLE"},
-		{"truncated", answering(sqlKey, "ASP_NUMBER,\"TOTAL"), 1, observe.PoolSpace{}, "reading the header"},
+		{"no size", systemWithResponse(spaceKey, "free 5\n"), 1, observe.PoolSpace{}, `size "" or free space "5"`},
+		{"size in a unit other than bytes", systemWithResponse(spaceKey, "size 5 GiB\nfree 5\n"), 1, observe.PoolSpace{}, `"size 5 GiB" is not a number`},
+		{"duplicate line", systemWithResponse(spaceKey, "size 5\nfree 5\nfree 6\n"), 1, observe.PoolSpace{}, "duplicate free"},
+		{"free space exceeds the size", systemWithResponse(spaceKey, "size 5\nfree 6\n"), 1, observe.PoolSpace{}, `free space "6"`},
+		{"unlimited size with limited free space", systemWithResponse(spaceKey, "size *NOMAX\nfree 6\n"), 1, observe.PoolSpace{}, `size "*nomax"`},
+		{"no row", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='9'", poolRows), 9, observe.PoolSpace{}, "no row for ASP 9"},
+		{"no capacity", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='3'", poolRows), 3, observe.PoolSpace{}, "line 4: implausible capacity: 0 of 0"},
+		{"more available than the capacity", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='4'", poolRows), 4, observe.PoolSpace{}, "line 5: implausible capacity: 11 of 10"},
+		{"capacity is not a number", systemWithResponse("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='5'", poolRows), 5, observe.PoolSpace{}, "line 6: TOTAL_CAPACITY"},
+		{"a column is missing", systemWithResponse(sqlKey, "ASP_NUMBER,TOTAL_CAPACITY\n1,5\n"), 1, observe.PoolSpace{}, "no column TOTAL_CAPACITY_AVAILABLE"},
+		{"truncated", systemWithResponse(sqlKey, "ASP_NUMBER,\"TOTAL"), 1, observe.PoolSpace{}, "reading the header"},
 	}
 	for _, test := range tests {
 		got, err := ReadSpace(t.Context(), test.system, testTarget, test.asp)

@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// These are the kinds of note, a record that an operator makes with "mqhk note"
-// (docs/transcript.md). Only data-backup and replayed notes make extents required.
+// These are the kinds of note (docs/transcript.md). Each note names one extent. Only
+// data-backup and replayed notes prevent the deletion of extents.
 const (
 	dataBackupNote = "data-backup" // the data was backed up; recovery reads the log from the extent on
 	replayedNote   = "replayed"    // a backup queue manager has replayed the log up to the extent
@@ -35,7 +35,10 @@ func (n note) String() string {
 	return fmt.Sprintf("note %s %s %s", n.id, n.kind, n.at.Format(time.RFC3339))
 }
 
+// readNotes reads the notes from the agent.
 func (r *logReader) readNotes() {
+	// AgentTable sets the observation time to that of its response. Keep the previous
+	// time.
 	observed, now := r.Observed, r.Now
 	t := r.AgentTable(mq.Note, observe.NotesQuery, "ID", "AT", "KIND", "SEGMENT")
 	r.Observed, r.Now = observed, now
@@ -53,21 +56,21 @@ func (r *logReader) readNotes() {
 	}
 }
 
-// addNoteRanges adds the ranges that notes require. A data backup is rolled forward from
-// its extent. A queue manager that replays the log needs everything after the last extent
-// it replayed.
+// addNoteRanges adds the log ranges that notes require. Recovery from a data backup reads
+// the log from the note's extent on. A backup queue manager, which replays the log, needs
+// everything after the last extent that it replayed.
 func (r *logReader) addNoteRanges() {
 	for _, n := range r.notes {
 		switch n.kind {
 		case savedNote, shippedNote, replayedNote:
 		case dataBackupNote:
-			r.addNoteRange(n, recovery.DataBackup, 0)
+			r.addNoteRange(n, recovery.DataBackup, 0 /* skip */)
 		default:
 			r.holdForNote(n, "has an unknown kind")
 		}
 	}
 	for _, n := range r.lastReplays() {
-		r.addNoteRange(n, recovery.Replay, 1)
+		r.addNoteRange(n, recovery.Replay, 1 /* skip */)
 	}
 }
 
@@ -107,8 +110,9 @@ func (r *logReader) notedSaved() map[int]time.Time {
 	return saved
 }
 
-// addNoteRange adds a required range that begins skip extents after the note's extent.
-// The range is added even if its extents no longer exist, so that the loss is reported.
+// addNoteRange adds a required range that begins at the note's extent if skip is 0, or at
+// the next extent if skip is 1. The range is added even if its extents no longer exist,
+// so that the loss is reported.
 func (r *logReader) addNoteRange(n note, kind recovery.RangeKind, skip int) {
 	if len(r.listed) == 0 && !r.isCurrentKnown {
 		return // there is nothing to delete, and no current extent to measure offsets from
@@ -126,13 +130,13 @@ func (r *logReader) addNoteRange(n note, kind recovery.RangeKind, skip int) {
 	case offset < -maxOffsetBehind:
 		r.holdForNote(n, "names "+n.extent+", whose number is not clearly older than "+mq.ExtentName(r.origin))
 	default:
-		r.addRequired(kind, offset, n.String(), false)
+		r.addRequired(kind, offset, n.String(), false /* fromErrorLog */)
 	}
 }
 
 // holdForNote prevents deletion of the whole log, because it is unknown which extents a
-// note requires.
+// note requires. It adds a hold from position 1, which precedes every extent.
 func (r *logReader) holdForNote(n note, reason string) {
 	r.AddFinding(finding.NotePositionUnknown, "%s %s: the whole log is held", n, reason)
-	r.required = append(r.required, requiredExtents{0, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}})
+	r.required = append(r.required, requiredExtents{offset: 0, RequiredRange: recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}})
 }

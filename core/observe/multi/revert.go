@@ -13,9 +13,14 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file detects a revert: a cold start or a restored backup has returned the log to
-// an older state, so that the queue manager uses extent numbers again. Archived copies,
-// notes and observations from before a revert do not apply to the log after it.
+// This file detects a revert: a cold start (a start with a new, empty log) or a restored
+// backup has returned the log to an older state, so that the queue manager uses extent
+// numbers again. Archived copies, notes and observations from before a revert do not
+// apply to the log after it.
+//
+// The evidence comes from earlier runs and from the archived copies. The manifest of each
+// copy records the [identity] of its log: the queue manager's ID (QMID), the [logStart]
+// and the time of the last revert. A [copyGroup] holds the copies with the same identity.
 //
 // An offset is the distance of an extent from the current one, and is negative for older
 // extents (see offset.go).
@@ -24,8 +29,9 @@ import (
 // revert. It matches no existing copy.
 const revertJustDetected = "reset just detected"
 
-// maxOffsetAhead is the offset below which a copy of a not yet completed extent indicates
-// a revert. A copy with a larger offset was made before the extent numbers wrapped.
+// maxOffsetAhead limits how far ahead of the current extent a copy can be and still
+// indicate a revert. Extent numbers wrap around, so a copy with a larger offset is really
+// an old one, made before they wrapped.
 const maxOffsetAhead = 1_000_000
 
 // detectRevert determines when the log was last reverted, including a revert that no run
@@ -42,18 +48,21 @@ func (r *logReader) detectRevert() {
 		lastRevertAt = last.At
 	}
 	groups := groupCopies(r.Copies)
-	assumed := r.identity
-	assumed.qmid = cmp.Or(assumed.qmid, newestQMID(groups))
+	assumedIdentity := r.identity
+	assumedIdentity.qmid = cmp.Or(assumedIdentity.qmid, newestQMID(groups))
 	if !r.isRunning {
 		// A stopped queue manager cannot report its QMID, so the newest QMID in the
 		// manifests is assumed. Only a restore relies on this assumption, because
 		// deletion is blocked.
-		r.identity = assumed
+		r.identity = assumedIdentity
 	}
+	// Drop the copies of other queue managers. If it is uncertain whose copies they are,
+	// keep them only if they have a log start and no QMID is available at all.
 	groups = slices.DeleteFunc(groups, func(group copyGroup) bool {
-		same, known := assumed.sameManager(group.identity)
-		return !same || !known && (group.logStart == "" || assumed.qmid != "")
+		same, known := assumedIdentity.sameManager(group.identity)
+		return !same || !known && (group.logStart == "" || assumedIdentity.qmid != "")
 	})
+	// The last revert is the newest one in the ledger or in any manifest.
 	for _, group := range groups {
 		if revertAt, _ := observe.ParseTime(group.recordedRevert); revertAt.After(lastRevertAt) {
 			lastRevertAt = revertAt
@@ -62,23 +71,24 @@ func (r *logReader) detectRevert() {
 	if !lastRevertAt.IsZero() {
 		r.identity.recordedRevert = lastRevertAt.UTC().Format(time.RFC3339Nano)
 	}
+	// Only the copies that were made since that revert can reveal a further one.
 	groups = slices.DeleteFunc(groups, func(group copyGroup) bool { return group.recordedRevert != r.identity.recordedRevert })
 	r.inferUnrecordedRevert(groups)
-	r.setCreationTime(assumed.qmid)
+	r.setCreationTime(assumedIdentity.qmid)
 	switch {
 	case r.ReportPendingRevert():
 		r.facts.Reverted = true
-	case r.pointsWentBack() || r.copiesShowRevert(groups):
+	case r.reportPointsMovedBack() || r.reportRevertShownByCopies(groups):
 		r.facts.Reverted = true
 		r.identity.recordedRevert = revertJustDetected
 	}
 }
 
-// pointsWentBack reports whether a recovery point is older than in an earlier run, and
-// adds a finding if so. Points only move forward within a log, so the queue manager was
-// reverted or re-created. All runs since the last revert are compared; otherwise a single
-// new observation would clear the finding.
-func (r *logReader) pointsWentBack() bool {
+// reportPointsMovedBack reports whether a recovery point is older than in an earlier run,
+// and adds a finding if so. Points only move forward within a log, so the queue manager
+// was reverted or re-created. All runs since the last revert are compared; otherwise a
+// single new observation would clear the finding.
+func (r *logReader) reportPointsMovedBack() bool {
 	found := false
 	for _, p := range r.points() {
 		past, offset, ok := r.furthestSeen(p.kind)
@@ -133,7 +143,8 @@ type logStart struct {
 	lsn uint64
 }
 
-// parseLogStart parses "2025-05-12 04:05:21 <0:0:78:51575>".
+// parseLogStart parses "2025-05-12 04:05:21 <0:0:78:51575>". The four numbers are the
+// 16-bit parts of the LSN, most significant first.
 func parseLogStart(text string) logStart {
 	var s logStart
 	fields := strings.Fields(text)
@@ -151,12 +162,12 @@ func parseLogStart(text string) logStart {
 // contradicts reports whether s cannot follow earlier in the same log: its LSN
 // is lower, or the same LSN was written again later.
 func (s logStart) contradicts(earlier logStart) bool {
-	return s.lsn != 0 && (s.lsn < earlier.lsn || s.lsn == earlier.lsn && s.after(earlier))
+	return s.lsn != 0 && (s.lsn < earlier.lsn || s.lsn == earlier.lsn && s.isClearlyAfter(earlier))
 }
 
-// after reports whether s is later than earlier by more than the hour that a daylight
-// saving change could explain.
-func (s logStart) after(earlier logStart) bool {
+// isClearlyAfter reports whether s is later than earlier by more than the hour that a
+// daylight saving change could explain.
+func (s logStart) isClearlyAfter(earlier logStart) bool {
 	return !earlier.at.IsZero() && s.at.Sub(earlier.at.Time) > time.Hour
 }
 
@@ -167,11 +178,17 @@ const maxZoneDifference = 26 * time.Hour
 // inferUnrecordedRevert sets identity.inferredRevert if the manifests show a revert that
 // no run recorded. Earlier versions of mqhk recorded none, because they treated every
 // restart as a new log. Copies made after such a revert must remain usable.
+//
+// It visits the groups in the order of their log starts. The log was reverted between two
+// groups if any of these holds:
+//   - the later log start has an LSN that cannot follow the earlier one;
+//   - the earlier group has a copy of an extent that the present log has not completed;
+//   - the later group has a copy of an already archived extent, with different content.
 func (r *logReader) inferUnrecordedRevert(groups []copyGroup) {
 	slices.SortStableFunc(groups, func(a, b copyGroup) int { return a.start.at.Compare(b.start.at.Time) })
-	digests := make(map[string]string)
-	conflicts := func(c recovery.Copy) bool {
-		digest, ok := digests[c.Segment.Name]
+	digestByExtent := make(map[string]string)
+	differsFromEarlierCopy := func(c recovery.Copy) bool {
+		digest, ok := digestByExtent[c.Segment.Name]
 		return ok && digest != c.SHA256
 	}
 	for i, group := range groups {
@@ -179,13 +196,13 @@ func (r *logReader) inferUnrecordedRevert(groups []copyGroup) {
 		if i > 0 && group.start.at.After(groups[i-1].start.at.Time) {
 			previous := groups[i-1]
 			lsnWentBack := group.start.at.Sub(previous.start.at.Time) > maxZoneDifference && group.start.contradicts(previous.start)
-			if lsnWentBack || slices.ContainsFunc(previous.copies, r.isOfUncompletedExtent) || slices.ContainsFunc(group.copies, conflicts) {
+			if lsnWentBack || slices.ContainsFunc(previous.copies, r.isOfUncompletedExtent) || slices.ContainsFunc(group.copies, differsFromEarlierCopy) {
 				r.identity.inferredRevert = max(r.identity.inferredRevert, group.start.at.Format(inferredRevertLayout))
-				clear(digests)
+				clear(digestByExtent)
 			}
 		}
 		for _, c := range group.copies {
-			digests[c.Segment.Name] = c.SHA256
+			digestByExtent[c.Segment.Name] = c.SHA256
 		}
 	}
 }
@@ -198,9 +215,9 @@ func (r *logReader) isOfUncompletedExtent(c recovery.Copy) bool {
 	return r.isCurrentKnown && offset >= 0 && offset < maxOffsetAhead
 }
 
-// copiesShowRevert reports whether the log was reverted after one of its copies was made,
-// and adds a finding if so.
-func (r *logReader) copiesShowRevert(groups []copyGroup) bool {
+// reportRevertShownByCopies reports whether the log was reverted after one of its copies
+// was made, and adds a finding if so.
+func (r *logReader) reportRevertShownByCopies(groups []copyGroup) bool {
 	start := parseLogStart(r.identity.logStart)
 	for _, group := range groups {
 		if group.predates(r.identity.inferredRevert) {
@@ -220,8 +237,9 @@ func (r *logReader) copiesShowRevert(groups []copyGroup) bool {
 	return false
 }
 
-// setCreationTime sets r.created, the time before which history and notes belong to an
-// earlier log. A time in the future is ignored: it would hide all history.
+// setCreationTime sets r.created to the later of the creation time in the QMID and the
+// inferred revert. History and notes from before that time belong to an earlier log. A
+// time in the future is ignored: it would hide all history.
 func (r *logReader) setCreationTime(qmid string) {
 	for _, at := range []mq.Timestamp{observe.CreationTime(qmid), mq.TimestampOrZero(r.identity.inferredRevert)} {
 		if at.After(r.created.Time) && !r.Observed.IsZero() && !r.WallTime(r.Observed).Before(at.Time) {

@@ -16,9 +16,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Read observes the wanted kinds of data of a group. Commands are addressed to the group,
-// so that any running member can respond; a member is queried directly only if the
-// group's response lacks its data. A stand-alone queue manager is read as a group of one.
+// Read queries a z/OS queue-sharing group for the kinds of data in wanted. Commands are
+// addressed to the group, so that any running member (queue manager) can respond; a
+// member is queried directly only if the group's response lacks its data. A stand-alone
+// queue manager is read as a group of one.
 //
 // Read fails only if the target is not on z/OS or ctx is done. Other problems are
 // reported in Group.Findings.
@@ -30,6 +31,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 	readMembers := r.readMembers
 	if !target.Group {
 		readMembers = r.readStandalone
+		// the other kinds are not read outside a group
 		wanted &= Logs | Archives | Usage | BSDS | ArchiveCatalog | Messages | Notes | Holds | History
 	}
 	steps := []struct {
@@ -91,6 +93,8 @@ type reader struct {
 	interned      map[string]string         // see intern
 }
 
+// dataSetKey identifies a shared message data set by its coupling facility structure and
+// the member that owns it.
 type dataSetKey struct{ structure, owner string }
 
 type cachedResponse struct {
@@ -212,6 +216,7 @@ func (r *reader) reportUnanswered(code finding.Code, subject string, queries []m
 		names = append(names, truncateQuery(name))
 	}
 	reason := "no response to " + joinFirstFew(names)
+	// Show the error itself if it says more than that there was no response.
 	if !errors.As(err, new(*mq.NoResponseError)) && err != nil {
 		reason = err.Error()
 		if len(names) > 1 {

@@ -11,8 +11,11 @@ import (
 
 // These tests fuzz the decoders of log records and of each file format. A decoder must
 // either reject its input with ErrFormat or return a consistent value, which in most
-// tests means one that can be encoded again. The IDs and log positions in the seed inputs
-// are arbitrary.
+// tests means one that can be encoded again.
+//
+// The IDs and log positions (LSNs) in the seed inputs are arbitrary. The field hardened
+// is the LSN up to which the file of an object, such as a queue, has all committed
+// changes.
 
 func FuzzRecord(f *testing.F) {
 	for _, r := range sampleRecords() {
@@ -73,6 +76,7 @@ func FuzzBatch(f *testing.F) {
 	})
 }
 
+// FuzzControl fuzzes the control file, which records the last checkpoint.
 func FuzzControl(f *testing.F) {
 	c := control{id: testLogID, begin: LogPoint{LSN: 96, Time: testTime}, restart: LogPoint{LSN: 48, Time: testTime}, durable: 480}
 	f.Add(c.encode())
@@ -130,6 +134,8 @@ func sampleMemoryFiles() []*memoryFile {
 	}
 }
 
+// FuzzSuspension fuzzes the file that Engine.Suspend writes. The magic string and the
+// checksum are added to the input, so that it gets past these checks.
 func FuzzSuspension(f *testing.F) {
 	for _, s := range sampleSuspensions() {
 		f.Add(s.encode()[len(suspensionMagic):])
@@ -150,6 +156,8 @@ func FuzzSuspension(f *testing.F) {
 	})
 }
 
+// FuzzMemory fuzzes a memory file (see sampleMemoryFiles), and applies each accepted one
+// to a queue.
 func FuzzMemory(f *testing.F) {
 	for _, m := range sampleMemoryFiles() {
 		f.Add(m.encode()[len(memoryMagic):])

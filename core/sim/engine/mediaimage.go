@@ -6,24 +6,26 @@ import (
 	"fmt"
 )
 
-// RecordImages records media images of objects and advances their media recovery points.
-// An image is a complete copy of an object in the log. It includes uncommitted changes,
-// so media recovery needs no older log records. RecordImages blocks other calls. If it
-// fails for one object, the preceding objects keep their new images.
+// RecordImages records media images of objects, such as queues. An image is a complete
+// copy of an object in the log. It includes uncommitted changes, so media recovery needs
+// no older log records, and the object's media recovery point advances to the image.
+//
+// RecordImages blocks other calls. If it fails for one object, the preceding objects keep
+// their new images.
 func (e *Engine) RecordImages(ctx context.Context, objects ...Ref) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
 		return err
 	}
-	return e.recordImagesLocked(ctx, objects, false /* early */)
+	return e.recordImagesLocked(ctx, objects, false /* isEarly */)
 }
 
-// recordImagesLocked logs the images and syncs the log to disk. It requires e.mu. The
-// argument early is set for images taken before an Alter enables media recovery for the
-// objects; see [Engine.ImageBeforeAlter].
-func (e *Engine) recordImagesLocked(ctx context.Context, objects []Ref, early bool) error {
-	begins := make([]LogPoint, 0, len(objects))
+// recordImagesLocked logs the images and syncs the log to disk. The caller must hold
+// e.mu. isEarly marks images that are recorded in advance, for objects whose media
+// recovery is about to be enabled; see [Engine.ImageBeforeAlter].
+func (e *Engine) recordImagesLocked(ctx context.Context, objects []Ref, isEarly bool) error {
+	imageStarts := make([]LogPoint, 0, len(objects))
 	var imageErr error
 	for _, ref := range objects {
 		begin, err := e.writeImage(ctx, ref)
@@ -31,25 +33,26 @@ func (e *Engine) recordImagesLocked(ctx context.Context, objects []Ref, early bo
 			imageErr = fmt.Errorf("recording an image: %w", err)
 			break
 		}
-		begins = append(begins, begin)
+		imageStarts = append(imageStarts, begin)
 	}
-	if len(begins) == 0 {
+	if len(imageStarts) == 0 {
 		return imageErr
 	}
 	if err := e.force(ctx, e.lastLSN); err != nil {
 		return errors.Join(imageErr, err)
 	}
-	for i, begin := range begins {
+	for i, begin := range imageStarts {
 		o := e.objects[objects[i]]
-		o.mediaPoint, o.hasEarlyImage = begin, o.hasEarlyImage || early
+		o.mediaPoint, o.hasEarlyImage = begin, o.hasEarlyImage || isEarly
 	}
-	for _, ref := range objects[:len(begins)] {
+	for _, ref := range objects[:len(imageStarts)] {
 		e.platform.ImageRecorded(ref, e.recoveryPoints())
 	}
 	return imageErr
 }
 
-// writeImage logs one image and returns the position of its first record.
+// writeImage logs the image of one object, as a header record, any number of content
+// records and an end record. It returns the position of the header record.
 func (e *Engine) writeImage(ctx context.Context, ref Ref) (LogPoint, error) {
 	o, err := e.lookupUndamaged(ref)
 	if err != nil {
@@ -105,8 +108,9 @@ func (e *Engine) imageParts(o *object) func(yield func([]op) bool) {
 	}
 }
 
-// splitImageOps yields the ops of an image, splitting long messages if [Options.PartSize]
-// is set.
+// splitImageOps is like imageOps, but if [Options.PartSize] is set, it splits a message
+// that does not fit in one record. The first op then carries the total length and the
+// start of the body, and continuation ops carry the rest.
 func (e *Engine) splitImageOps(o *object) func(yield func(op) bool) {
 	limit := max(1, e.imagePartSize()-opOverheadBytes)
 	return func(yield func(op) bool) {

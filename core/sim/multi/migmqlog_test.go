@@ -13,6 +13,7 @@ import (
 // migmqlog changes the type or location of a log. See helpers_test.go for testHost. Each
 // test starts with a running queue manager QM1 whose queue Q holds the message "kept".
 
+// otherKind returns Linear for Circular, and Circular for Linear.
 func otherKind(kind extents.Kind) extents.Kind {
 	return map[extents.Kind]extents.Kind{extents.Circular: extents.Linear, extents.Linear: extents.Circular}[kind]
 }
@@ -53,8 +54,8 @@ func TestMigrateLog(t *testing.T) {
 		if after := host.mustRun("dmpmqlog", "-m", "QM1"); stripDumpHeader(after) != stripDumpHeader(before) {
 			t.Error("migration changed the log records")
 		}
-		if rest, err := os.ReadDir(filepath.Join(host.root, "var/mqm/log/QM1")); err != nil || len(rest) != 2 {
-			t.Errorf("log directory has %v, %v; want only active and the control file", rest, err)
+		if files, err := os.ReadDir(filepath.Join(host.root, "var/mqm/log/QM1")); err != nil || len(files) != 2 {
+			t.Errorf("log directory has %v, %v; want only active and the control file", files, err)
 		}
 		host.startAndVerify(otherKind(kind), want...)
 		host.mustRun("rsvmqtrn", "-m", "QM1", "-c", formatTransactionNumber(inDoubt))
@@ -89,6 +90,7 @@ func TestMigrateLogRefused(t *testing.T) {
 	host.mustRun("endmqm", "-i", "QM1")
 	host.editFile("var/mqm/qmgrs/QM1/qm.ini", "LogSecondaryFiles=2", "LogSecondaryFiles=40")
 	host.mustRun("strmqm", "QM1")
+	// The in-doubt unit of work makes restart need all the log that is written after it.
 	host.beginInDoubt("Q", "held")
 	host.put("Q", numberedMessages(0, 200)...) // restart needs 2 MB, which does not fit in five extents
 	host.mustRun("endmqm", "-i", "QM1")
@@ -123,7 +125,7 @@ func TestKilledWhileMigrating(t *testing.T) {
 			host.crash()
 			data, log := host.backup()
 			// n is the number of changes to the disk before the kill. It grows in ever
-			// larger steps.
+			// larger steps, until the command finishes before it is killed.
 			for n := 0; ; n += 1 + n/testrun.Pick(2, 8) {
 				argv := []string{"migmqlog", "-m", "QM1", logTypeFlag(otherKind(kind))}
 				if dirArgs != nil {

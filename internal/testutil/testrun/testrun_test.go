@@ -9,6 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
+// The property-testing library rapid generates the same inputs in each run, because this
+// package fixes its seed.
 func TestRapidRepeatsItsInputs(t *testing.T) {
 	var runs [2][]uint64
 	for i := range runs {

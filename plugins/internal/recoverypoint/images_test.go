@@ -9,9 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// drawInventory generates a random journal. Its segments are in any state except that the
-// newest is the current one, and it has random recovery points, holds and archived
-// copies.
+// drawInventory generates a random IBM i journal. Its segments are in any state, except
+// that the newest is the current one. It has random recovery points, holds and archived
+// copies. Some segments have a Pin: a reason why the platform itself still needs them.
 func drawInventory(t *rapid.T) recovery.Inventory {
 	states := []recovery.State{recovery.Online, recovery.Saved, recovery.Saved, recovery.Freed, recovery.Partial, recovery.Absent, recovery.StateUnknown}
 	inv := recovery.Inventory{QueueManager: "QM1", Ordered: true}
@@ -36,7 +36,8 @@ func drawInventory(t *rapid.T) recovery.Inventory {
 		inv.Segments = append(inv.Segments, recovery.Segment{ID: recovery.SegmentID{Name: "EMPTY"}, From: recovery.Position(n + 1), To: recovery.Position(n + 1), State: recovery.Empty})
 	}
 	kinds := []recovery.RangeKind{recovery.Restart, recovery.Media, recovery.Published, recovery.Restart, recovery.Media, recovery.UnitOfWork, recovery.Hold}
-	// Use a random part of kinds that always includes its third element.
+	// Use a random subslice of kinds that always includes Published, the one recovery
+	// point that MQ on IBM i reports in its object AMQJRNINF.
 	for _, kind := range kinds[rapid.IntRange(0, 2).Draw(t, "first kind"):rapid.IntRange(3, len(kinds)).Draw(t, "last kind")] {
 		inv.Required = append(inv.Required, recovery.RequiredRange{Kind: kind, From: recovery.Position(rapid.IntRange(1, n).Draw(t, kind.String()))})
 	}
@@ -57,11 +58,11 @@ func drawRule(t *rapid.T) recovery.RetentionRule {
 // However the recovery points then move, and whichever segments are added or deleted, no
 // plan may delete a segment that the prediction keeps.
 func TestDecideAfterImagesIsUpperBound(t *testing.T) {
-	casesWithGain := 0
+	casesWhereImagesHelp := 0
 	rapid.Check(t, func(t *rapid.T) {
 		inv, rule := drawInventory(t), drawRule(t)
-		bound := Deletable(DecideAfterImages(inv, rule))
-		now := Deletable(recovery.Decide([]recovery.Inventory{inv}, rule).Managers[0])
+		upperBound := Deletable(DecideAfterImages(inv, rule))
+		deletableNow := Deletable(recovery.Decide([]recovery.Inventory{inv}, rule).Managers[0])
 		// later is a possible inventory after the images: some eligible segments are
 		// deleted, new segments are added, and the recovery points have advanced.
 		later := inv
@@ -70,17 +71,17 @@ func TestDecideAfterImagesIsUpperBound(t *testing.T) {
 			switch {
 			case s.State == recovery.Current:
 				s.State = recovery.Online
-			case now[s.ID] && len(later.Segments) == 0 && rapid.Bool().Draw(t, "gone in the first round"):
+			case deletableNow[s.ID] && len(later.Segments) == 0 && rapid.Bool().Draw(t, "gone in the first round"):
 				continue
 			}
 			later.Segments = append(later.Segments, s)
 		}
 		last := inv.Segments[len(inv.Segments)-1].To
-		attached := rapid.IntRange(1, 3).Draw(t, "attached since")
-		for i := range attached {
+		addedCount := rapid.IntRange(1, 3).Draw(t, "attached since")
+		for i := range addedCount {
 			position := last + recovery.Position(i+1)
 			s := recovery.Segment{ID: recovery.SegmentID{Name: fmt.Sprint("NEW", i)}, From: position, To: position, State: recovery.Online}
-			if i == attached-1 {
+			if i == addedCount-1 {
 				s.State = recovery.Current
 			}
 			later.Segments = append(later.Segments, s)
@@ -93,15 +94,15 @@ func TestDecideAfterImagesIsUpperBound(t *testing.T) {
 		}
 		deletableLater := Deletable(recovery.Decide([]recovery.Inventory{later}, rule).Managers[0])
 		for _, s := range inv.Segments {
-			if (now[s.ID] || deletableLater[s.ID]) && !bound[s.ID] {
-				t.Fatalf("%s is deletable (now %v, later %v) but not in the upper bound", s.ID, now[s.ID], deletableLater[s.ID])
+			if (deletableNow[s.ID] || deletableLater[s.ID]) && !upperBound[s.ID] {
+				t.Fatalf("%s is deletable (now %v, later %v) but not in the upper bound", s.ID, deletableNow[s.ID], deletableLater[s.ID])
 			}
 		}
-		if len(bound) > len(now) {
-			casesWithGain++
+		if len(upperBound) > len(deletableNow) {
+			casesWhereImagesHelp++
 		}
 	})
-	if casesWithGain == 0 {
+	if casesWhereImagesHelp == 0 {
 		t.Error("insufficient coverage: images never freed a segment")
 	}
 }

@@ -24,6 +24,7 @@ func TestDecoderRejectsInvalidCharts(t *testing.T) {
 		{"too many charts", []*PlanPart{{Charts: emptyCharts(plugins.MaxCharts + 1), Last: true}}},
 		{"too many charts across two messages", []*PlanPart{{Charts: emptyCharts(plugins.MaxCharts)}, {Charts: emptyCharts(1), Last: true}}},
 		{"too many values", []*PlanPart{{Charts: []*Chart{{Values: make([]*ChartValue, plugins.MaxChartItems+1)}}, Last: true}}},
+		// The row counts as an item too, which exceeds the limit by one.
 		{"too many spans", []*PlanPart{{Charts: []*Chart{{Rows: []*ChartRow{{Spans: make([]*ChartSpan, plugins.MaxChartItems)}}}}, Last: true}}},
 		{"a value is NaN", []*PlanPart{{Charts: []*Chart{{Values: []*ChartValue{{Value: math.NaN()}}}}, Last: true}}},
 		{"infinite upper bound", []*PlanPart{{Charts: []*Chart{{Values: []*ChartValue{{High: math.Inf(1)}}}}, Last: true}}},

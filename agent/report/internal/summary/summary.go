@@ -33,8 +33,8 @@ func GroupTargets(targets []record.Target) []Group {
 	return result
 }
 
-// HasAlternatives reports whether the group has several plans, which are mutually
-// exclusive.
+// HasAlternatives reports whether the group has several plans. They are alternatives,
+// because each was made from the same snapshot without regard to the others.
 func (g Group) HasAlternatives() bool { return len(g.Plans) > 1 }
 
 // Label returns the name under which a plan is shown: its policy, followed by its task if
@@ -73,7 +73,8 @@ func HasNoLog(target record.Target) bool {
 	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(recovery.Needs) == 0 && recovery.Restart == nil
 }
 
-// ObservedAt formats the time at which the target was observed.
+// ObservedAt formats the time at which the target was observed, or says that it is
+// unknown.
 func ObservedAt(target record.Target) string {
 	if target.Observed == "" {
 		return "at an unknown time"
@@ -87,14 +88,17 @@ type NamedPoint struct {
 	Point *record.Point // nil if unknown
 }
 
-// RecoveryPoints returns the restart and media recovery points, even if unknown, followed
-// by the start of every other required range. z/OS has no media recovery point.
+// RecoveryPoints returns the log positions from which the recoveries of a target start
+// reading: the restart and media recovery points, even if unknown, followed by any
+// others, such as the start of a hold. The media recovery point is left out on z/OS,
+// which has none.
 func RecoveryPoints(target record.Target) []NamedPoint {
 	recovery := target.Recovery
 	points := []NamedPoint{{"restart", recovery.Restart}, {"media", recovery.Media}}
 	if !drivers.Info(target.Platform).MediaPoint && recovery.Media == nil {
 		points = points[:1]
 	}
+	// Needs may repeat the restart and media recovery points; list each only once.
 	for _, required := range recovery.Needs {
 		if (recovery.Restart == nil || *recovery.Restart != required) && (recovery.Media == nil || *recovery.Media != required) {
 			points = append(points, NamedPoint{required.Kind, &required})

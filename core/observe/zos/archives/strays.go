@@ -12,8 +12,9 @@ import (
 // sets with the same sequence number: the archive log, PREFIX.Annnnnnn, and a copy of the
 // BSDS, PREFIX.Bnnnnnnn. The BSDS lists only the former.
 
-// findStrays sets Log.Strays. Members may share a prefix, so it does nothing unless every
-// BSDS was read.
+// findStrays sets the field Strays of each of logs, which correspond to b.members.
+// Members may share a name prefix, so it does nothing unless the BSDS of every member was
+// read.
 func (b *builder) findStrays(logs []Log) {
 	known := map[string]bool{}
 	for _, l := range b.members {
@@ -32,6 +33,7 @@ func (b *builder) findStrays(logs []Log) {
 			if offloadKeys == nil {
 				offloadKeys = l.offloadKeys()
 			}
+			// the BSDS copy of a known archive log is not a stray
 			if isBSDSCopy(name) && offloadKeys[l.offloadKey(name)] {
 				continue
 			}
@@ -62,8 +64,9 @@ func (l *memberLog) offloadKeys() map[string]bool {
 }
 
 // offloadKey identifies the offload that created a data set. The key consists of the
-// prefix and the sequence number. It omits the optional date and time in the name
-// (parameter TSTAMP), which may differ between the archive log and its BSDS copy.
+// prefix and the sequence number, so PREFIX.A0000012 and PREFIX.B0000012 both have the
+// key PREFIX.0000012. It omits the optional date and time in the name (parameter TSTAMP),
+// which may differ between the archive log and its BSDS copy.
 func (l *memberLog) offloadKey(name string) string {
 	number := name[len(name)-sequenceDigits:]
 	for _, prefix := range l.member.Searched {
@@ -74,8 +77,8 @@ func (l *memberLog) offloadKey(name string) string {
 	return name[:len(name)-sequenceDigits-1] + number
 }
 
-// isUnderSearchedPrefix reports whether name is under an archive prefix that was fully
-// listed.
+// isUnderSearchedPrefix reports whether name starts with one of the archive name prefixes
+// for which the catalog was completely listed.
 func (l *memberLog) isUnderSearchedPrefix(name string) bool {
 	return slices.ContainsFunc(l.member.Searched, func(prefix string) bool { return isUnderPrefix(prefix, name) })
 }

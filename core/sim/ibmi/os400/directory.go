@@ -11,13 +11,16 @@ import (
 
 // The receiver directory of a journal lists its receivers from oldest to newest, by log
 // position. Names wrap around and sequence numbers are reset, so neither can be used for
-// ordering.
-//
-// A chain is a run of receivers in which each is linked to the next. A missing receiver
-// breaks the chain. A receiver is associated if it is part of a chain, so that its
-// entries can be read; a restored receiver is unassociated until it joins a chain. A
-// receiver is started once the journal's [Writer] has begun to write to it; until then
-// its Start position is zero.
+// ordering. This file keeps the directory in order when receivers are deleted and
+// restored. It uses these terms:
+//   - Two receivers are linked if they name each other as Next and Previous.
+//   - A chain is a run of receivers in which each is linked to the next. A missing
+//     receiver breaks the chain. A receiver's [Number] consists of its chain and its
+//     place in that chain.
+//   - A receiver is associated if it is part of a chain, so that its entries can be read.
+//     A restored receiver is unassociated until it joins a chain.
+//   - A receiver is started once the journal's [Writer] has begun to write to it. Until
+//     then its Start position is zero.
 
 // isLinked reports whether b directly follows a in the same chain.
 func isLinked(a, b *receiver) bool {
@@ -109,10 +112,10 @@ func (r *receiver) contains(pos wal.LSN) bool {
 	return r.Associated && r.Status != Freed && r.Start != 0 && r.Start <= pos && (r.End == 0 || pos < r.End)
 }
 
-// ReceiverAt returns the receiver that contains the journal entry at the given position.
-// Unassociated and freed receivers are ignored. It does not query the writer, so a writer
-// may call it while holding its own locks; as a result, Last is not up to date for the
-// attached receiver.
+// ReceiverAt returns the receiver that contains the entry at the given position of the
+// journal id. It ignores unassociated receivers and those whose storage was freed. It
+// does not query the writer, so a writer may call it while holding its own locks; as a
+// result, Receiver.Last is not up to date for the attached receiver.
 func (s *System) ReceiverAt(id ID, pos wal.LSN) (Receiver, bool) {
 	st := s.state()
 	j := st.journals[id]
@@ -144,8 +147,9 @@ func compareAge(a, b *receiver) int {
 	return cmp.Or(a.Attach.Compare(b.Attach), a.Number.compare(b.Number))
 }
 
-// end returns the end position of r and whether it is known. It is unknown for a partial
-// receiver and for a detached one whose successor has not been started.
+// end returns the end position of r and whether it is known. It is unknown for a receiver
+// with status Partial, and for a detached one whose successor has not been started. The
+// attached receiver ends after every position.
 func (r *receiver) end() (wal.LSN, bool) {
 	if r.Status == Attached {
 		return math.MaxUint64, true
@@ -171,6 +175,7 @@ func (st *state) insertionIndex(directory []ID, r *receiver) int {
 	if index < 0 {
 		index = st.indexByAge(directory, r)
 	}
+	// Move back until the index does not split a chain.
 	for index > 0 && index < len(directory) {
 		before, after := st.receivers.get(directory[index-1]), st.receivers.get(directory[index])
 		if !isLinked(&before, &after) {
@@ -220,7 +225,7 @@ func (st *state) joinChain(j *journal, id ID) bool {
 		if !st.joinNext(j, &r) {
 			return false
 		}
-	} else if !st.joinLast(j, &r) {
+	} else if !st.joinWithoutSuccessor(j, &r) {
 		return false
 	}
 	r.Associated = true
@@ -229,11 +234,11 @@ func (st *state) joinChain(j *journal, id ID) bool {
 	return true
 }
 
-// joinLast reports whether r, which has no successor, can be associated. That is the case
-// only if the journal itself was restored: r was then the last receiver of the saved
-// journal, and the log continues after r in a new chain. If r has no end position,
-// joinLast sets it.
-func (st *state) joinLast(j *journal, r *receiver) bool {
+// joinWithoutSuccessor reports whether r, which has no successor, can be associated. That
+// is the case only if the journal itself was restored: r was then the last receiver of
+// the saved journal, and the log continues after r in a new chain. If r has no end
+// position, joinWithoutSuccessor sets it.
+func (st *state) joinWithoutSuccessor(j *journal, r *receiver) bool {
 	if j.Restored && r.Start != 0 && r.End == 0 {
 		r.End, _ = st.nextStart(j, slices.Index(j.Directory, r.ID)+1)
 	}
@@ -262,7 +267,8 @@ func (st *state) joinNext(j *journal, r *receiver) bool {
 	}
 	if r.Start != 0 && r.End == 0 {
 		end, known := st.nextStart(j, index)
-		// Reject r if the log positions contradict its entry count. That happens if the
+		// Reject r if the log positions contradict its entry count: a receiver has
+		// entries exactly if it ends after its start. A contradiction means that the
 		// writer reused r's log positions while r was missing.
 		if !known || end != 0 && (end > r.Start) != (r.Count > 0) {
 			return false
@@ -298,6 +304,8 @@ func (st *state) nextStart(j *journal, index int) (wal.LSN, bool) {
 	var before receiver
 	for i, id := range j.Directory[index:] {
 		r := st.receivers.get(id)
+		// The last receiver of a restored journal has no successor, but the log continues
+		// after it (see joinWithoutSuccessor), so this does not count as a break.
 		isRestoreBoundary := j.Restored && before.Next == (ID{})
 		if i > 0 && !isLinked(&before, &r) && !isRestoreBoundary {
 			return 0, false
@@ -338,9 +346,9 @@ func (st *state) associate(id ID) ([]ID, error) {
 		return nil, notFound(id, "JRN")
 	}
 	var joined []ID
-	for _, member := range slices.Backward(j.Directory) {
-		if st.joinChain(&j, member) {
-			joined = append(joined, member)
+	for _, receiverID := range slices.Backward(j.Directory) {
+		if st.joinChain(&j, receiverID) {
+			joined = append(joined, receiverID)
 		}
 	}
 	st.renumber(&j)

@@ -19,17 +19,19 @@
 //
 // # Crash safety
 //
-// A receiver's file is written before the receiver is added to the directory and deleted
-// after it is removed from it. At worst, a crash leaves orphaned files. They are either
-// listed in the state for removal or removed when a receiver of the same name is created.
+// A receiver's file is written before the receiver is added to the receiver directory, and
+// is deleted only after the receiver has been removed from there. At worst, a crash leaves
+// orphaned files. Such a file is either recorded in the metadata as still to be deleted, or
+// is deleted when a receiver of the same name is created.
 //
 // Only deletions can be batched ([System.DeleteReceiverNoSync], [System.Sync]). A crash
 // undoes unsynced deletions completely, because their files are removed after the sync.
 // Changes are written in order, so a durable change never follows a lost one.
 //
-// The next receiver is reserved by [Log.NextSegment] and attached by [Log.RecordStart]. If a crash or
-// a full disk prevents the writer from starting it, the previous receiver stays attached
-// and cannot be deleted.
+// The journal's writer changes receivers in two steps. [Log.NextSegment] reserves the next
+// receiver, and [Log.RecordStart] attaches it once the writer has begun to write to it. If
+// a crash or a full disk prevents that, the previous receiver stays attached and cannot be
+// deleted.
 //
 // Message texts and their sources are in package msgtable.
 package os400

@@ -8,8 +8,10 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// crashBeforeRecordStart kills the writer after it has written to the next receiver but
-// before it reports this with Log.RecordStart, then reopens the system.
+// crashBeforeRecordStart simulates a crash in the middle of a receiver change. The
+// journal's writer reserves the next receiver (which is then "pending") and writes one
+// entry to it, but is killed before it reports this with Log.RecordStart. The system is
+// then reopened.
 func crashBeforeRecordStart(fx *fixture) {
 	fx.t.Helper()
 	w := fx.writer
@@ -27,7 +29,8 @@ func crashBeforeRecordStart(fx *fixture) {
 
 // A writer crashes after writing to the next receiver without telling the system.
 // Whichever operation runs first afterwards must detect this, so that no entry is lost
-// and the receiver is not attached twice. See fixture.directory for the notation of want.
+// and the receiver is not attached twice. An IPL is a system restart. want lists each
+// receiver's name, without the prefix AMQA, and its status.
 func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 	for name, c := range map[string]struct {
 		afterCrash func(*fixture)
@@ -47,6 +50,8 @@ func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 			fx.startWriter()
 			fx.must(fx.writer.put("on"))
 			fx.wantDirectory(c.want)
+			// Entries 1 to 3 are from writeReceivers, 4 is the unreported one, and 5 is
+			// "on".
 			if n, err := fx.writer.countReadable(); n != 5 || err != nil {
 				t.Errorf("read %d entries, error %v; want 5 entries", n, err)
 			}
@@ -64,6 +69,8 @@ func TestUnreportedStartOfAttachedReceiver(t *testing.T) {
 	fx.writeReceivers(1)
 	fx.stopWriter()
 	fx.must(fx.sys.IPL(t.Context()))
+	// Start the next writer by hand: read the log to its end, resume there, and write to
+	// the attached receiver without calling Log.RecordStart.
 	w := &fakeWriter{sys: fx.sys}
 	log, err := fx.sys.OpenJournal(testJournal, w)
 	fx.must(err)
@@ -96,6 +103,7 @@ func TestUnreportedStartOfAttachedReceiver(t *testing.T) {
 	}
 }
 
+// attachByName creates the receiver AMQA000009 and attaches it.
 func attachByName(fx *fixture) {
 	fx.must(fx.sys.CreateReceiver(receiverID("AMQA000009"), 64))
 	fx.must(fx.sys.ChangeJournal(fx.t.Context(), testJournal, Change{Receiver: "AMQA000009"}))
@@ -106,6 +114,7 @@ func attachByName(fx *fixture) {
 func deleteAndRestore(fx *fixture) {
 	fx.must(fx.sys.CreateSaveFile(testSaveFile))
 	fx.must(fx.sys.DeleteJournal(testJournal))
+	// there is no journal to save
 	fx.wantEscape(fx.saveJournal(testSaveFile), "CPF3770")
 	fx.must(fx.sys.CreateJournal(JournalSpec{ID: testJournal, First: receiverID("OTHER00000"), Threshold: 64}))
 	fx.must(fx.saveJournal(testSaveFile))
@@ -132,6 +141,7 @@ func TestPendingReceiverOnFullASP(t *testing.T) {
 		t.Fatalf("got %v, want ENOSPC", err)
 	}
 	fx.wantDirectory("000000:ONLINE 000001:ATTACHED")
+	// CPF7022: the receiver is attached and cannot be deleted
 	fx.wantEscape(fx.delete("AMQA000001", ignoreInquiry), "CPF7022")
 	fx.wantEscape(fx.delete("AMQA000002", ignoreInquiry), "CPF7022")
 	fx.wantEscape(fx.sys.Remove(receiverID("AMQA000002")), "CPF7022")

@@ -11,7 +11,8 @@ import (
 func sampleTime(ms int) time.Time { return time.Date(2003, 5, 27, 14, 5, 35, ms*1_000_000, time.UTC) }
 
 // encodeJournalInfo returns the content of AMQJRNINF, the IBM i user space in which MQ
-// stores its oldest recovery point.
+// stores its oldest recovery point. In the second case the receiver is missing, which is
+// written as ten asterisks (0x5C).
 func TestEncodeJournalInfo(t *testing.T) {
 	for _, c := range []struct {
 		point Point
@@ -44,9 +45,9 @@ func TestEBCDICSpecialCharacters(t *testing.T) {
 	}
 }
 
-// AMQ7460 and AMQ7462 report the startup and media recovery points. In the current format
-// they contain the receiver and the time; in the old format, only the time. Tokens holds
-// the same values as fixed-width data.
+// The messages AMQ7460 and AMQ7462 report the startup and media recovery points. In the
+// current format they contain the receiver and the time; in the old format, only the
+// time. The field Tokens of a message holds the same values as fixed-width data.
 func TestRecoveryPointMessageFormats(t *testing.T) {
 	f := Point{Receiver: "AMQA000008", Library: "QMMP1", Time: sampleTime(123)}.fields()
 	for _, id := range []string{"AMQ7460", "AMQ7462"} {

@@ -8,10 +8,11 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// A circular log overwrites a ring of files in turn. Its primary files, numbered from 0,
-// always exist. Secondary files have the numbers after them, and are added when restart
-// recovery needs all primary files. The extent list in the control file records the order
-// in which the files were written. A foreign file is one that this log did not create.
+// A circular log overwrites a ring of files in turn; an extent is one use of such a file.
+// The primary files, numbered from 0, always exist. Secondary files have the numbers
+// after them, and are added when restart recovery needs all primary files. The extent
+// list in the control file records the order in which the files were written. A foreign
+// file is one that this log did not create.
 
 // prepareNextCircular prepares the file for the next extent of a circular log and returns
 // its number. It chooses the next primary file that restart does not need, or else a
@@ -26,7 +27,7 @@ func (l *Log) prepareNextCircular() (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := l.unlistThrough(number); err != nil {
+	if err := l.dropExtentsThrough(number); err != nil {
 		return 0, err
 	}
 	existing, err := l.listNumbers(mq.LogExtent)
@@ -42,8 +43,9 @@ func (l *Log) prepareNextCircular() (int, error) {
 	return number, nil
 }
 
-// nextUsable is like nextFree, but also skips the numbers whose file names are occupied
-// by foreign files. It adds those numbers to required.
+// nextUsable returns the number of the next file that may be overwritten. It is like
+// nextFree, but also skips foreign files, by adding their numbers to required. It fails
+// if skipping them would exceed the configured number of files.
 func (l *Log) nextUsable(required map[int]bool) (int, error) {
 	var occupiedErr error
 	for {
@@ -84,9 +86,9 @@ func (l *Log) nextFree(required map[int]bool) int {
 	return n
 }
 
-// unlistThrough removes the extent with this number, and all older extents, from the
+// dropExtentsThrough removes the extent with this number, and all older extents, from the
 // extent list and saves the control file.
-func (l *Log) unlistThrough(number int) error {
+func (l *Log) dropExtentsThrough(number int) error {
 	i := slices.IndexFunc(l.state.extents, func(e entry) bool { return e.number == number })
 	if i < 0 {
 		return nil
@@ -101,9 +103,10 @@ func (l *Log) unlistThrough(number int) error {
 }
 
 // deleteSecondaries deletes the secondary files that restart does not need, highest
-// number first, until only keep secondary files remain. Files beyond the limit in qm.ini
-// are deleted regardless of keep. It returns the number of deleted files.
-func (l *Log) deleteSecondaries(keep int) (int, error) {
+// number first, until at most the given number of them remain. An unneeded file whose
+// number is beyond the limit in qm.ini is always deleted. It returns the number of
+// deleted files.
+func (l *Log) deleteSecondaries(maxRemaining int) (int, error) {
 	l.counts.valid = false
 	existing, err := l.listNumbers(mq.LogExtent)
 	if err != nil {
@@ -113,7 +116,7 @@ func (l *Log) deleteSecondaries(keep int) (int, error) {
 	required := l.state.extents[l.indexOf(l.state.restart):]
 	deleted := 0
 	for _, n := range slices.Backward(existing) {
-		if n < l.settings.maxActive() && len(existing)-deleted <= keep {
+		if n < l.settings.maxActive() && len(existing)-deleted <= maxRemaining {
 			break
 		}
 		if slices.ContainsFunc(required, func(e entry) bool { return e.number == n }) {
@@ -122,7 +125,7 @@ func (l *Log) deleteSecondaries(keep int) (int, error) {
 		if l.checkUsable(mq.ExtentName(n), mayHoldRecords) != nil {
 			continue // never delete a foreign file
 		}
-		if err := l.unlistThrough(n); err != nil {
+		if err := l.dropExtentsThrough(n); err != nil {
 			return deleted, err
 		}
 		if err := l.remove(mq.ExtentName(n)); err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // Any content of the state file, sim.json, that parseState accepts has the current format
-// and is suspended only if it is running.
+// version, and is marked as suspended (see Manager.Suspend) only if its state is Running.
 func FuzzState(f *testing.F) {
 	f.Add([]byte(`{"Format":1,"State":"Running","Suspended":true,"Owner":{"User":1,"Known":true},"Applications":{"3":"APP"}}`))
 	f.Add([]byte(`{"Format":1,"State":"Ended normally"}`))

@@ -121,6 +121,7 @@ func TestCrashDuringTwoPhaseCommit(t *testing.T) {
 	u, err := fx.transfer("one", 10)
 	fx.must(err)
 	fx.must(u.Commit(fx.ctx))
+	// "decided" is the step at which the decision to commit has been logged.
 	if want := []string{"prepared BANK", "prepared", "decided", "committed", "committed BANK"}; !slices.Equal(steps, want) {
 		t.Fatalf("steps of the two-phase commit = %q, want the five steps of commitGlobal", steps)
 	}
@@ -128,6 +129,7 @@ func TestCrashDuringTwoPhaseCommit(t *testing.T) {
 		for n, crashStep := range steps {
 			fx := newXAFixture(t, kind)
 			fx.manager.stepHook = func(step string) error {
+				// "undoing" starts a backout, which must not run after the crash either
 				if step == crashStep || step == "undoing" {
 					return errCrashed
 				}
@@ -153,6 +155,7 @@ func TestCrashDuringTwoPhaseCommit(t *testing.T) {
 func TestPowerFailureDuringTwoPhaseCommit(t *testing.T) {
 	completed := false
 	for n := 0; !completed; n++ {
+		// The loop ends when n disk operations are enough for the whole commit.
 		fx := newXAFixture(t, extents.Linear)
 		u, err := fx.transfer("one", 10)
 		fx.must(err)
@@ -210,7 +213,8 @@ func TestResourceManagerPrepareFails(t *testing.T) {
 	fx.wantTransfers(0)
 }
 
-// Global units of work survive a suspension.
+// An open global unit of work survives when the simulator suspends the queue manager
+// (saves it to disk between two commands) and resumes it.
 func TestGlobalUnitSuspended(t *testing.T) {
 	fx := newXAFixture(t, extents.Linear)
 	u, err := fx.transfer("one", 10)

@@ -1,4 +1,5 @@
-// Command prog is the executable behind the fake MQ commands.
+// Command prog is the executable behind the fake IBM MQ commands of package fakemq. Tests
+// run it through links that are named after those commands.
 package main
 
 import (

@@ -13,8 +13,8 @@ import (
 )
 
 // actions returns the archive, mark-archived and delete actions. If mqhk is responsible
-// for removing extents (recovery.ByHousekeeper), it deletes them. If the queue manager
-// removes them itself, mqhk only archives them, which requires a store.
+// for removing extents (recovery.ByHousekeeper), the actions delete them. If the queue
+// manager removes them itself, the actions only archive them, which requires a store.
 func (p planner) actions() []plugins.Action {
 	builder := recoverypoint.ActionBuilder{
 		Store:  p.request.Store,
@@ -46,6 +46,7 @@ func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []plugins.A
 		segment := p.manager.Inventory.Segments[i]
 		const reason = "the queue manager keeps the extent until it is marked as archived"
 		switch store, isCopied := storeOfCopy[segment.ID]; {
+		// the queue manager is not waiting for this extent to be marked
 		case !p.manager.ShouldNotify(i):
 			builder.Add(plugins.KindArchive, segment, verdict.Why)
 		case isCopied:
@@ -77,7 +78,9 @@ func (p planner) verifiedCopies() map[recovery.SegmentID]string {
 func (p planner) removerFindings() []finding.Finding {
 	name, log := p.request.Target.Name, p.facts.Log
 	if p.manager.Inventory.Remover == recovery.ByHousekeeper || log.Type != observemulti.Linear && log.Type != observemulti.Replicated || log.Type == observemulti.Linear && log.Management == "" {
-		return nil // mqhk removes them, or the log type is unknown, which is reported elsewhere
+		// mqhk removes the extents, the log is neither linear nor replicated, or the
+		// LogManagement setting of a linear log is unknown.
+		return nil
 	}
 	setting, condition := "LogManagement="+string(log.Management), ""
 	switch {
@@ -97,13 +100,14 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 	if p.request.Store != "" {
 		return nil
 	}
-	waiting := 0
+	// extents that the queue manager keeps until they are marked as archived
+	waitingCount := 0
 	var unprotected []recovery.SegmentID // needed by a backup or hold that the queue manager does not know of
 	reason := ""
 	for i, verdict := range p.manager.Verdicts {
 		switch {
 		case p.manager.ShouldNotify(i):
-			waiting++
+			waitingCount++
 		case verdict.Kind == recovery.Archive:
 			unprotected, reason = append(unprotected, p.manager.Inventory.Segments[i].ID), verdict.Why
 		}
@@ -116,10 +120,10 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 		}
 		found = append(found, finding.New(finding.BackupNotProtected, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason))
 	}
-	if waiting > 0 {
+	if waitingCount > 0 {
 		found = append(found, finding.New(finding.StoreNotConfigured,
 			"%s: the queue manager is waiting for %d of its extents to be archived, but the task "+
-				"has no store; they will not be archived or removed until one is configured", name, waiting))
+				"has no store; they will not be archived or removed until one is configured", name, waitingCount))
 	}
 	return found
 }

@@ -15,7 +15,7 @@ import (
 // most MAXARCH entries and then overwrites the oldest. Recovery cannot read an archive
 // log that has dropped out of the BSDS (IBM MQ topic q006070_).
 type bsdsLifetime struct {
-	logmap.ArchiveRate               // its PerHour includes manualSwitches
+	logmap.ArchiveRate               // the capacity of the BSDS and the archive logs per hour, including manualSwitches
 	manualSwitches     float64       // archive logs per hour caused by the operators' ARCHIVE LOG commands
 	lifetime           time.Duration // lifetime of a BSDS entry, if capacity and rate are known
 	// isUnlimited is true if the member writes no archive logs, so that no entry is
@@ -23,7 +23,8 @@ type bsdsLifetime struct {
 	isUnlimited  bool
 	oldestBackup string // description of the oldest backup needed for recovery
 	backupAge    time.Duration
-	hasBackup    bool
+	// false if oldestBackup and backupAge are unknown
+	hasBackup bool
 }
 
 func (l bsdsLifetime) isKnown() bool { return l.Capacity.Known && l.RateKnown }
@@ -45,8 +46,10 @@ func (p *planner) estimateBSDSLifetime(member string) bsdsLifetime {
 	return estimate
 }
 
-// oldestBackup returns the oldest backup that needs a member's log: a backup of its page
-// sets, or of any structure, since structures need the logs of all members.
+// oldestBackup describes the oldest backup that needs the log of a member, a queue
+// manager of the group. That is a backup of the member's page sets (its local queue
+// storage), or of any coupling facility structure, because the recovery of a structure
+// needs the logs of all members.
 func (p *planner) oldestBackup(member string) (name string, age time.Duration, known bool) {
 	consider := func(description string, backupAge time.Duration) {
 		if backupAge = max(backupAge, 0); !known || backupAge > age {

@@ -15,9 +15,11 @@ import (
 )
 
 // z/OS may delete an archive log data set by itself once its expiration date is reached.
-// This file warns of data sets that will expire while recovery still needs them. A
-// required range is the part of the log that one recovery needs, from a start position to
-// the end of the log. Its "end" in this file is the time at which it stops being needed.
+// This file warns of data sets that will expire while recovery still needs them.
+//
+// A required range is the part of the log that one recovery needs. For example, recovery
+// from a backup needs the log from that backup on. A range stops being needed when newer
+// backups replace its backup; this file calls that time the range's "end".
 
 // rangeEnd is an estimate of when a required range stops being needed.
 type rangeEnd struct {
@@ -34,10 +36,11 @@ type rangeEnds []rangeEnd
 // an operator's record of a backup.
 const noteSourcePrefix = "note "
 
-// estimateRangeEnds estimates when each required range of a log stops being needed. A
-// structure's range ends at its next backup. A page set backup's range ends once
-// operators have recorded enough newer backups. The ranges of units of work, holds and
-// recovery sets have no predictable end.
+// estimateRangeEnds estimates when each required range of a log stops being needed. The
+// range of a coupling facility structure ends at its next backup. The range of a page set
+// backup ends once operators have recorded so many newer backups that it is no longer
+// among those retained. The ranges of units of work, holds and recovery sets (backups
+// sent to a disaster recovery site) have no predictable end.
 func (p *planner) estimateRangeEnds(log *archives.Log) rangeEnds {
 	var ends rangeEnds
 	for _, required := range log.Inventory.Required {
@@ -49,9 +52,11 @@ func (p *planner) estimateRangeEnds(log *archives.Log) rangeEnds {
 	}
 	slices.SortStableFunc(ends, func(a, b rangeEnd) int { return cmp.Compare(a.required.From, b.required.From) })
 	maxBackups := backupRules(p.request).MaxBackups()
+	// the log is retained for all page set backups, so their ranges never end
 	if maxBackups == 0 {
 		return ends
 	}
+	// Visit the page set backups from newest to oldest, counting the newer ones.
 	newerBackups, previousFrom := 0, recovery.Position(0)
 	for i := range slices.Backward(ends) {
 		end := &ends[i]
@@ -69,21 +74,21 @@ func (p *planner) estimateRangeEnds(log *archives.Log) rangeEnds {
 	return ends
 }
 
-// lastCovering returns the estimate for the range that is needed longest among the ranges
-// that include a log position. An unknown end counts as the latest. It returns false if
-// no range includes the position.
-func (r rangeEnds) lastCovering(position recovery.Position) (rangeEnd, bool) {
-	var last rangeEnd
+// longestNeededAt returns the estimate for the range that is needed longest among the
+// ranges that include a log position. An unknown end counts as the latest. It returns
+// false if no range includes the position.
+func (r rangeEnds) longestNeededAt(position recovery.Position) (rangeEnd, bool) {
+	var longest rangeEnd
 	found := false
 	for _, end := range r {
 		switch {
 		case end.required.From > position:
-			return last, found
-		case !found, last.event != "" && (end.event == "" || end.remaining > last.remaining):
-			last, found = end, true
+			return longest, found
+		case !found, longest.event != "" && (end.event == "" || end.remaining > longest.remaining):
+			longest, found = end, true
 		}
 	}
-	return last, found
+	return longest, found
 }
 
 // defaultLookahead is how far ahead expirations are reported if it is unknown how long
@@ -99,8 +104,9 @@ type earlyExpiration struct {
 	isImminent  bool // expires before the next backup
 }
 
-// earlyExpirations returns the needed archive logs that expire early. With dual logging,
-// the later of the two expiration dates counts.
+// earlyExpirations returns the archive logs that expire while they are still needed. If
+// MQ writes two copies of each archive log (dual logging), the later of their expiration
+// dates counts.
 func (p *planner) earlyExpirations(log *archives.Log, ends rangeEnds) []earlyExpiration {
 	now := p.group.Now.Time
 	if now.IsZero() {
@@ -109,6 +115,7 @@ func (p *planner) earlyExpirations(log *archives.Log, ends rangeEnds) []earlyExp
 	var list []earlyExpiration
 	for i := range log.DataSets {
 		dataSet := &log.DataSets[i]
+		// Copy is 1 or 2 for an archive log. OtherCopy is the index of its other copy, or -1.
 		if !dataSet.Needed || dataSet.Copy < 1 || dataSet.OtherCopy > i {
 			continue // not needed, not an archive log, or handled with its other copy later
 		}
@@ -123,7 +130,7 @@ func (p *planner) earlyExpirations(log *archives.Log, ends rangeEnds) []earlyExp
 		if !expires {
 			continue
 		}
-		end, ok := ends.lastCovering(log.Inventory.Segments[i].To)
+		end, ok := ends.longestNeededAt(log.Inventory.Segments[i].To)
 		neededFor, untilNextBackup := defaultLookahead, p.request.Config.Duration(pageSetIntervalSetting)
 		if ok && end.event != "" {
 			neededFor = end.remaining

@@ -1,0 +1,109 @@
+package zos
+
+import (
+	"errors"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// This file reads each member's log status, its log, archive and system parameters, and
+// its inventory of logs.
+
+// readLogs reads DISPLAY LOG of every member.
+func (r *reader) readLogs() {
+	for name, response := range r.queryEach("log status", "DISPLAY LOG") {
+		log := &r.members[name].Log
+		log.Parameters = parseParameters(response.Response)
+		// the log status report
+		message, ok := response.Message("CSQJ370")
+		if !ok {
+			continue
+		}
+		status := message.LogStatus()
+		log.Known = true
+		log.ToOffload, log.Total = parseNumber(status.ToOffload), parseNumber(status.Total)
+		log.Offload = status.Offload
+		log.Latest, log.StartedRBA = parsePosition(status.LatestRBA), parsePosition(status.RestartRBA)
+		const dateLen = len("2026-01-10")
+		if len(status.Restarted) == len("2026-01-10 09:58:41") {
+			log.StartedAt = parseDateTime(status.Restarted[:dateLen], status.Restarted[dateLen+1:])
+		}
+		log.Suspended = No
+		if status.Suspended {
+			log.Suspended = Yes
+		}
+		for _, c := range status.Copies {
+			log.Copies = append(log.Copies, LogCopy{Copy: int(parseNumber(c.Copy).Value), Full: parseNumber(c.Full), DataSet: c.DataSet})
+		}
+	}
+}
+
+// readArchives reads DISPLAY ARCHIVE of every member.
+func (r *reader) readArchives() {
+	for name, response := range r.queryEach("archive parameters", "DISPLAY ARCHIVE") {
+		r.members[name].Archive = parseParameters(response.Response)
+	}
+}
+
+// readSystems reads DISPLAY SYSTEM of every member.
+func (r *reader) readSystems() {
+	for name, response := range r.queryEach("system parameters", "DISPLAY SYSTEM") {
+		r.members[name].System = parseParameters(response.Response)
+	}
+}
+
+// parseParameters parses the parameter report, CSQJ322I, of DISPLAY LOG, ARCHIVE or
+// SYSTEM.
+func parseParameters(response mqsc.Response) Parameters {
+	var parameters Parameters
+	for _, message := range response.Messages {
+		if !message.Is("CSQJ322") {
+			continue
+		}
+		if parameters == nil {
+			parameters = Parameters{}
+		}
+		for _, setting := range message.Settings() {
+			parameters[setting.Name] = setting.Value()
+		}
+	}
+	return parameters
+}
+
+// printLogMapUtility is the IBM utility that prints a bootstrap data set (BSDS), a
+// member's inventory of its logs.
+const printLogMapUtility = "CSQJU004"
+
+// readBSDS reads each member's bootstrap data set. Truncated output is rejected, because
+// a partial inventory could allow the deletion of required logs.
+func (r *reader) readBSDS() {
+	var missing []mq.Query
+	var errs error
+	for _, name := range r.memberNames() {
+		body, err := r.query(mq.Job, name, printLogMapUtility)
+		if err != nil {
+			errs = errors.Join(errs, err)
+			missing = append(missing, mq.Query{Language: mq.Job, QueueManager: name, Text: printLogMapUtility})
+			continue
+		}
+		report, err := bsds.Parse(body)
+		switch {
+		case err != nil:
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: %v", name, printLogMapUtility, err)
+		case report.Member != "" && report.Member != name:
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for queue manager %s", name, printLogMapUtility, report.Member)
+		case report.Group != "" && (report.Group != r.target.Name || r.group.Standalone):
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for a member of group %s", name, printLogMapUtility, report.Group)
+		default:
+			r.members[name].BSDS = &report
+		}
+	}
+	// With several failures, the finding lists only the queries and omits their errors.
+	if len(missing) > 1 {
+		errs = nil
+	}
+	r.reportUnanswered(finding.NotChecked, "log inventory (BSDS)", missing, errs)
+}
