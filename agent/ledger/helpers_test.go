@@ -33,7 +33,7 @@ func (c *fakeClock) Advance(d time.Duration) {
 	c.now = c.now.Add(d)
 }
 
-// stateDir returns the path of a directory that does not exist yet.
+// stateDir returns a path for a ledger directory, which does not exist yet.
 func stateDir(tb testing.TB) string {
 	tb.Helper()
 	return filepath.Join(tb.TempDir(), "ledger")
@@ -54,7 +54,8 @@ func mustOpen(tb testing.TB, dir string, options Options) *Ledger {
 }
 
 // scheduledRun returns a run of the task "receivers" on the target ORDERS with a
-// one-minute lease. key identifies the occurrence; an empty key means a manual run.
+// one-minute lease. key identifies the scheduled time that the run is for; an empty key
+// means a manual run.
 func scheduledRun(key string) ScheduledRun {
 	return ScheduledRun{Target: "ORDERS", Task: "receivers", Policy: "conservative", Key: key, Run: "run-" + key, Holder: "host1/4711", TTL: time.Minute}
 }

@@ -23,15 +23,16 @@ var (
 	historyColumns = []string{"AT", "KIND", "LIBRARY", "SEGMENT", "POSITION"}
 )
 
-// maxPoints is how many past positions of each recovery point (the place in the log at
+// maxPositions is how many past positions of each recovery point (the place in the log at
 // which a restart or a media recovery starts) a HISTORY response lists. It is enough for
 // over a year of nightly runs.
-const maxPoints = 500
+const maxPositions = 500
 
 // Query implements mq.Querier. Plugins read the ledger through the same interface as a
 // queue manager, using three query languages of mqhk's own: HOLD lists holds, NOTE lists
-// notes, and HISTORY lists earlier observations. The response is CSV with a header row.
-// Any other query returns an *mq.NoResponseError.
+// notes, and HISTORY lists earlier observations. A HISTORY query asks either for all of
+// them, or only for selected samples (measured values; see [mq.Query.Selections]). The
+// response is CSV with a header row. Any other query returns an *mq.NoResponseError.
 func (l *Ledger) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	var columns []string
 	var lines [][]string
@@ -102,8 +103,9 @@ func (l *Ledger) noteLines(ctx context.Context, target string) ([][]string, erro
 	return lines, err
 }
 
-// historyLines returns CSV rows, oldest first, for the segments that no recovery needs
-// and for the latest maxPoints positions of each recovery point.
+// historyLines returns CSV rows, oldest first, with two kinds of earlier observation: the
+// segments that runs found to be no longer needed for recovery (table "unneeded"), and
+// the latest maxPositions positions of each recovery point (table "point").
 func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, error) {
 	scan := func(rows *sql.Rows) ([]string, error) {
 		var at int64
@@ -117,7 +119,7 @@ func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, e
 			UNION ALL
 			SELECT at, kind, library, segment, position, id FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY id DESC) AS newest FROM point WHERE target = ?1)
 			WHERE newest <= ?2
-		) ORDER BY at, id, library, segment`, target, maxPoints)
+		) ORDER BY at, id, library, segment`, target, maxPositions)
 }
 
 // formatTime formats a time for a response. The zero time is an empty cell.

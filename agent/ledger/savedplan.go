@@ -16,8 +16,9 @@ var (
 	ErrPlanConsumed = errors.New("this plan has already been used; a saved plan can run only once")
 )
 
-// SavePlan stores a plan in the audit log, so that it can be reviewed and run later. It
-// returns ErrPlanExists if the ID has been used before.
+// SavePlan stores a plan in the audit log (SQL table "trail"), so that it can be reviewed
+// and run later. The plan's ID is stored in the column "run". SavePlan returns
+// ErrPlanExists if the ID has been used before.
 func (l *Ledger) SavePlan(ctx context.Context, id string, plan []byte) error {
 	op := "saving plan " + id
 	if err := validateField("plan ID", id, requiredField); err != nil {
@@ -42,9 +43,9 @@ func (l *Ledger) SavePlan(ctx context.Context, id string, plan []byte) error {
 	return l.updateHead(ctx)
 }
 
-// ConsumePlan returns a saved plan and marks it as used in the audit log (SQL table
-// "trail"). Every later call returns ErrPlanConsumed, even in another process or after a
-// crash. It returns ErrNoPlan for an unknown ID.
+// ConsumePlan returns a saved plan and marks it as used in the audit log; by names the
+// user who runs it. Every later call returns ErrPlanConsumed, even in another process or
+// after a crash. It returns ErrNoPlan for an unknown ID.
 func (l *Ledger) ConsumePlan(ctx context.Context, id, by string) ([]byte, error) {
 	op := "starting saved plan " + id
 	if err := validateField("by", by, requiredField); err != nil {
@@ -56,6 +57,8 @@ func (l *Ledger) ConsumePlan(ctx context.Context, id, by string) ([]byte, error)
 		if err != nil {
 			return err
 		}
+		// The column "about" is row.RefSeq: a row that marks a plan as used refers to the
+		// row that saved it.
 		uses, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM trail WHERE about = ? AND kind = ?", saved.Seq, kindConsumePlan)
 		if err != nil {
 			return err

@@ -33,9 +33,10 @@ func (e *IntegrityError) Error() string {
 // current end of the audit log. It returns an *IntegrityError for the first
 // inconsistency. It checks three things:
 //   - The hash chain: the hash of each audit log row covers the previous row's hash.
-//   - The head file, to which the latest hash is written after each run, hold, note and
-//     saved plan.
-//   - The index tables of runs and open intents, which are derived from the audit log.
+//   - The head file, a separate file that gets the latest hash after each run, hold,
+//     note and saved plan.
+//   - The index tables of runs and open intents (actions without a final outcome),
+//     which are derived from the audit log.
 //
 // Verify therefore detects modified, inserted and deleted rows, except the truncation of
 // rows that were added since the head file was last written.
@@ -74,7 +75,9 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 		}
 		return Head{}, fmt.Errorf("verifying the ledger in %s: %w", l.dir, err)
 	}
-	recorded, hasHeadFile, headErr := l.head.read()              // read first, because the log may grow
+	// Read the head file before the database, so that it cannot name a row that was added
+	// after the snapshot.
+	recordedHead, hasHeadFile, headErr := l.head.read()
 	tx, err := l.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true}) // a consistent snapshot
 	if err != nil {
 		return fail(sqlite.Classify(err), "")
@@ -96,7 +99,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	case !options.head:
 		headErr = nil
 	case headErr == nil:
-		headErr = checkHead(ctx, tx, tip, recorded, hasHeadFile)
+		headErr = checkHead(ctx, tx, tip, recordedHead, hasHeadFile)
 	}
 	if options.indexes {
 		if err := indexes.compare(ctx, tx); err != nil {
@@ -106,8 +109,8 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	if headErr != nil {
 		return fail(headErr, acceptAdvice)
 	}
-	// The tip is the last row actually in the audit log. The head file may name an earlier
-	// row, because it is not rewritten for every row. Return the tip, in the form of a Head.
+	// tip is the last row of the audit log. Return it instead of recordedHead, which may
+	// name an earlier row because the head file is not rewritten for every row.
 	return tip.head(), nil
 }
 
@@ -137,17 +140,17 @@ func walkChain(ctx context.Context, q querier, visit func(row) error) (chainTip,
 		}
 		switch {
 		case r.Seq != tip.Seq+1:
-			return chainTip{}, &IntegrityError{tip.Seq + 1, "the row is missing"}
+			return chainTip{}, &IntegrityError{Row: tip.Seq + 1, Detail: "the row is missing"}
 		case !bytes.Equal(r.Sum, r.digest(tip.Sum)):
-			return chainTip{}, &IntegrityError{r.Seq, fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
+			return chainTip{}, &IntegrityError{Row: r.Seq, Detail: fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
 		}
 		if err := visit(r); err != nil {
-			return chainTip{}, &IntegrityError{r.Seq, err.Error()}
+			return chainTip{}, &IntegrityError{Row: r.Seq, Detail: err.Error()}
 		}
 		tip = chainTip{r.Seq, r.Sum}
 	}
-	if tip.Seq == 0 && rows.Err() == nil {
-		return chainTip{}, &IntegrityError{1, "the row is missing"}
+	if tip.Seq == 0 && rows.Err() == nil { // a valid audit log is never empty
+		return chainTip{}, &IntegrityError{Row: 1, Detail: "the row is missing"}
 	}
 	return tip, sqlite.Classify(rows.Err())
 }
@@ -157,7 +160,7 @@ type indexBuilder struct {
 	runs    map[string]runRow
 	targets map[string][]targetRow // by run ID, in record order
 	intents map[int64]intentRow    // open intents by ID
-	cache   *sync.Map              // see Ledger.indexRowCache
+	cache   *sync.Map              // index rows by the hash of their audit log row; see cachedIndexRows
 }
 
 func newIndexBuilder(cache *sync.Map) *indexBuilder {
@@ -197,7 +200,7 @@ func (b *indexBuilder) add(r row) error {
 		if r.Kind == kindBegin {
 			run = run.unfinished(r.Seq)
 		} else {
-			run.beginSeq, run.finishSeq = r.RefSeq, r.Seq
+			run.beginSeq, run.finishSeq = r.RefSeq, r.Seq // a finish row refers to its begin row
 		}
 		b.runs[run.id], b.targets[run.id] = run, targets
 	case kindIntent:
@@ -206,7 +209,7 @@ func (b *indexBuilder) add(r row) error {
 			return fmt.Errorf("reading an intent: %w", err)
 		}
 		for i, action := range body.Actions {
-			b.intents[intentID(r.Seq, i)] = intentRow{r.Target, r.Task, body.Epoch, action.ID, ""}
+			b.intents[intentID(r.Seq, i)] = intentRow{target: r.Target, task: r.Task, epoch: body.Epoch, action: action.ID}
 		}
 	case kindOutcome:
 		var body outcomeBody

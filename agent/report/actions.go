@@ -51,8 +51,10 @@ func isGroupable(action record.Action) bool {
 	return state == plugins.Planned || state == plugins.Done || state == plugins.Skipped
 }
 
-// commandPattern returns the action's command with the object name replaced by "*", so
-// that commands with different options are not grouped.
+// commandPattern returns the action's command with the object's name and the save file's
+// name replaced by "*". Two commands have the same pattern if they differ only in those
+// names, and only such commands are grouped. For example, "DLTJRNRCV
+// JRNRCV(QMA/AMQA000007)" becomes "DLTJRNRCV JRNRCV(QMA/*)".
 func commandPattern(action record.Action) string {
 	name := action.Object[strings.LastIndexByte(action.Object, '/')+1:]
 	if name == "" {
@@ -90,10 +92,10 @@ func (g actionGroup) describe(platform string) string {
 	return strings.Join(parts, "; ")
 }
 
-// fileOperationNote returns a note for an action that mqhk performs directly on a log
-// file, without a command. For other actions it returns "". The rm command of a delete is
-// only the manual equivalent, so it is shown in a plan but replaced by the note after an
-// apply.
+// fileOperationNote returns the text to show in place of a command when mqhk copies or
+// deletes a log file itself. For other actions it returns "". A planned delete is an
+// exception: the report shows the rm command with which an operator could do the same by
+// hand, although mqhk never runs that command.
 func fileOperationNote(action record.Action, platform string) string {
 	if !drivers.Info(platform).LogFiles {
 		return ""
@@ -115,7 +117,7 @@ func commonDir(target record.Target) string {
 	for _, action := range target.Actions {
 		dir, _ := path.Split(action.Object)
 		switch {
-		case !path.IsAbs(action.Object) || dir == "/":
+		case !path.IsAbs(action.Object) || dir == "/": // no directory to omit
 		case directory == "":
 			directory = dir
 		case directory != dir:

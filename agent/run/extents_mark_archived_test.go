@@ -17,9 +17,11 @@ import (
 
 // This file tests LogManagement=Archive on Multiplatforms. In this mode mqhk deletes
 // nothing. It copies an extent and marks it as archived with SET LOG ARCHIVED, and the
-// queue manager then removes the extent once it is no longer needed. See
-// extents_fixture_test.go for the fixture, the policies that the tests run by name, and
-// the notation of forExtents.
+// queue manager then removes the extent once it is no longer needed.
+//
+// fixture.apply runs a policy by name, such as "saved" or "fast-startup"; see
+// extents_fixture_test.go. forExtents(100, 101, "archive N done") stands for the actions
+// "archive 100 done, archive 101 done".
 
 // newArchiveModeFixture returns a fixture with LogManagement=Archive. The log has extents
 // 100 to 110, one old extent (98) that is kept for reuse, and two preformatted extents
@@ -144,9 +146,10 @@ func TestMarkArchivedRequiresCopy(t *testing.T) {
 	}
 	target := fixture.apply("saved")
 	for _, a := range target.Actions {
-		// The extent number, taken from the path .../Snnnnnnn.LOG.
-		n := strings.TrimLeft(a.Object[len(a.Object)-11:len(a.Object)-4], "0")
+		// The extent number: "102" for the path .../S0000102.LOG.
+		n := strings.TrimLeft(a.Object[len(a.Object)-len("0000102.LOG"):len(a.Object)-len(".LOG")], "0")
 		switch {
+		// Extent 102 must not be marked, and all actions on older extents must succeed.
 		case a.Kind == "mark-archived" && n == "102" && a.Outcome == "done", n != "102" && n < "102" && a.Outcome != "done":
 			t.Errorf("%s %s is %s: %s", a.Kind, n, a.Outcome, a.Evidence)
 		}
@@ -179,12 +182,15 @@ func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
 	fixture := newArchiveModeFixture(t)
 	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.HoldUnsaved}
 	fixture.constraints = func(mq.Target) []Constraint { return []Constraint{{Policy: "nightly", Rule: rule}} }
+	// The other policy retains the newest three extents.
 	rule.KeepNewest = 3
 	target := fixture.apply("fast-startup")
 	if !hasFinding(target, finding.GuardRefused) || !strings.Contains(allMessages(target), "policy nightly") || len(fixture.markedExtents()) != 0 || len(fixture.copyChecksums()) != 0 {
 		t.Errorf("%s, marked extents %v", allMessages(target), fixture.markedExtents())
 	}
-	rule.KeepNewest = 0 // the other policy's Unsaved setting alone does not prevent marking
+	// Now the other policy only forbids deleting an extent that has no copy (HoldUnsaved).
+	// That does not prevent marking.
+	rule.KeepNewest = 0
 	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 109, "archive N done", "mark-archived N done"))
 }
 
@@ -199,8 +205,11 @@ func TestMarkArchivedAfterExtentIsRemoved(t *testing.T) {
 	fixture.must(os.Remove(fixture.extentPath(111)))
 	fixture.must(os.Remove(fixture.extentPath(112)))
 	fixture.must(fixture.host.Advance("QM1", 5))
+	// Hold both recovery points at extent 110 while the copies are made.
 	fixture.changeManager(func(m *fakemq.Manager) { m.Restart, m.Media = 110, 110 })
 	fixture.must(fixture.storeCopies(110, 114))
+	// Mark 111 to 113 as the crashed run did, and move both recovery points to the
+	// current extent.
 	fixture.changeManager(func(m *fakemq.Manager) {
 		m.Reported = append(m.Reported, 111, 112, 113)
 		m.Restart, m.Media = 115, 115

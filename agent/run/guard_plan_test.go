@@ -187,7 +187,8 @@ type badPlan struct {
 // only for another defect.
 var harmlessCommand = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}
 
-// prependAction returns a bad plan that has one extra action at the start.
+// prependAction returns a bad plan that has one extra action at the start. want is a part
+// of the expected finding's text.
 func prependAction(name, want string, a plugins.Action) badPlan {
 	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 		p.Actions = append([]plugins.Action{a}, p.Actions...)
@@ -203,7 +204,9 @@ func changeEachAction(name, want string, change func(a *plugins.Action)) badPlan
 	}}
 }
 
-// malformedPlans contain actions that are harmless but invalid.
+// malformedPlans contain actions that are harmless but invalid. The second string of each
+// case is a part of the expected finding's text. An action is "labelled" with the queue
+// manager in its QueueManager field.
 var malformedPlans = []badPlan{
 	prependAction("no ID", "has no ID", plugins.Action{Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand}),
 	{"duplicate ID", finding.ActionRefused, "another action has the same ID", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
@@ -233,7 +236,7 @@ var malformedPlans = []badPlan{
 	{"a delete that contradicts its verdict", finding.ActionRefused, "own verdict retains", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 		for m := range p.Decision.Managers {
 			for i := range p.Decision.Managers[m].Verdicts {
-				p.Decision.Managers[m].Verdicts[i].Kind = 0 // keep
+				p.Decision.Managers[m].Verdicts[i].Kind = recovery.Keep
 			}
 		}
 	}},

@@ -31,6 +31,10 @@ func mustParseTime(t *testing.T, text string) time.Time {
 
 // Next handles daylight saving changes. A gap is the hour that the clock skips in spring.
 // In autumn an hour is repeated, so the clock makes two passes through it.
+//
+// Occurrence.Key identifies a run. For a schedule with fixed hours it is the wall-clock
+// time that was asked for, even if the run happens later. For other schedules it includes
+// the UTC offset, which distinguishes the two passes.
 func TestNextAcrossClockChanges(t *testing.T) {
 	tests := []struct {
 		name, expression, zone, from string
@@ -104,8 +108,8 @@ func TestYearLimits(t *testing.T) {
 	}
 }
 
-// drawExpression generates a random five-field expression. The hour field is never * if
-// fixedHour is set.
+// drawExpression generates a random five-field cron expression, in which each field is
+// either * or a single value. The hour field is never * if fixedHour is set.
 func drawExpression(t *rapid.T, fixedHour bool) string {
 	parts := make([]string, len(fields))
 	for i, f := range fields {
@@ -161,7 +165,9 @@ func TestOnceADay(t *testing.T) {
 		for range 366 {
 			occurrence, _ := s.Next(at)
 			want := day.Add(time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute).Format(nominalKeyLayout)
-			if occurrence.Key != want || occurrence.At.Format(time.DateOnly) != want[:10] || occurrence.At.Format(nominalKeyLayout) < want {
+			// The run must be on the requested day. A clock change may delay it, but
+			// never make it earlier.
+			if occurrence.Key != want || occurrence.At.Format(time.DateOnly) != want[:len(time.DateOnly)] || occurrence.At.Format(nominalKeyLayout) < want {
 				t.Fatalf("%s: Next(%v) = %v, want %s", s, at, occurrence, want)
 			}
 			at, day = occurrence.At, day.AddDate(0, 0, 1)
@@ -191,8 +197,8 @@ func TestMissed(t *testing.T) {
 	})
 }
 
-// Missed handles a gap of 2,000 years without iterating over it.
-func TestMissedLongGap(t *testing.T) {
+// Missed handles a period of 2,000 years without iterating over it.
+func TestMissedOverLongPeriod(t *testing.T) {
 	for _, expression := range []string{"* * * * *", "0 2 * * *", "0 0 29 2 *", "@every 1m"} {
 		missed, more := mustParse(t, expression, "Europe/Berlin").Missed(time.Time{}, testStart, 3)
 		if len(missed) != 3 || !more || missed[2].At.After(testStart) {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -122,39 +121,8 @@ func (s *Service) useLedger(ctx context.Context, open func(context.Context) (*le
 	return classifyLedgerError(use(l, dir))
 }
 
-// updateAlarms records the result of an archive operation as alarms, the unresolved
-// failures that [Service.Status] shows. It clears the existing alarms for which rechecked
-// returns true, and adds those in raised. It never creates a ledger, and only logs its
-// own errors.
-func (s *Service) updateAlarms(ctx context.Context, rechecked func(ledger.Alarm) bool, raised []ledger.Alarm) {
-	ctx = context.WithoutCancel(ctx)
-	dir, err := s.ledgerDir()
-	if err == nil {
-		_, err = os.Stat(filepath.Join(dir, ledger.FileName))
-	}
-	if err == nil {
-		err = s.updateLedger(ctx, func(l *ledger.Ledger, _ string) error { return l.ReplaceAlarms(ctx, rechecked, raised) })
-	}
-	if err != nil && len(raised) > 0 {
-		s.Log.Warn("cannot record this failure; mqhk status will not show it", "err", err)
-	}
-}
-
-// recordCommandResult raises an alarm if a command failed on a target, and clears the
-// command's earlier alarms. failure is nil if the command succeeded. Alarms of the same
-// command with further arguments are cleared too: "archive restore" clears the alarm of
-// "archive restore --for media".
-func (s *Service) recordCommandResult(ctx context.Context, command, target string, failure error) {
-	var raised []ledger.Alarm
-	if failure != nil {
-		raised = append(raised, ledger.Alarm{Command: command, Target: target, Error: failure.Error()})
-	}
-	s.updateAlarms(ctx, func(old ledger.Alarm) bool {
-		return old.Target == target && strings.HasPrefix(old.Command+" ", command+" ")
-	}, raised)
-}
-
-// LedgerHead identifies the content of a ledger.
+// LedgerHead identifies the content of a ledger by the length and the last hash of its
+// audit log.
 type LedgerHead struct {
 	Rows int64  `json:"rows"`
 	Sum  string `json:"sum"` // hash over all rows
@@ -167,7 +135,7 @@ func (s *Service) VerifyLedger(ctx context.Context) (result LedgerHead, err erro
 			return noLedgerError(dir)
 		}
 		head, err := l.Verify(ctx)
-		result = LedgerHead{head.Rows, head.Sum}
+		result = LedgerHead{Rows: head.Rows, Sum: head.Sum}
 		return err
 	})
 	return result, err
@@ -176,7 +144,7 @@ func (s *Service) VerifyLedger(ctx context.Context) (result LedgerHead, err erro
 // Acceptance is the result of [Service.AcceptLedger].
 type Acceptance struct {
 	Accepted bool   `json:"accepted"` // false if there was nothing to accept
-	Ledger   string `json:"ledger"`   // directory
+	Ledger   string `json:"ledger"`   // the ledger's directory
 }
 
 // AcceptLedger records that the operator accepts the ledger in its current state,

@@ -9,12 +9,12 @@ import (
 
 // classifyCase is a command and its expected classification: Display (read-only), Change,
 // Release (deletes or frees a log segment), Never (only an operator may run it) or
-// Unknown (refused).
+// Unknown (refused). The tables list the fields in order, without their names.
 type classifyCase struct {
 	language mq.Language
 	text     string
 	class    Class
-	verb     Verb
+	verb     Verb // the normalized command name; not checked for Unknown
 	// substring of the error, for Unknown
 	wantErr string
 }
@@ -96,6 +96,8 @@ func TestClassifyMQSC(t *testing.T) {
 	}
 }
 
+// CL is the control language of IBM i. DLTJRNRCV is its command that deletes a journal
+// receiver, and many cases try to hide that command inside another.
 func TestClassifyCL(t *testing.T) {
 	for _, test := range []classifyCase{
 		{mq.CL, "DSPJRNRCVA JRNRCV(QMTEST/AMQA000007)", Display, "DSPJRNRCVA", ""},
@@ -233,8 +235,10 @@ func TestClassifySupportsEveryLanguage(t *testing.T) {
 	}
 }
 
-// An error goes with the class Unknown and no other, no display mentions the delete
-// command DLTJRNRCV, and normalizing twice gives the same result as normalizing once.
+// For any text, Classify returns an error if and only if the class is Unknown, and a
+// command that contains the delete command DLTJRNRCV outside quotes is never classified
+// as Display. For the normalizing functions VerbObject and Fold, a second call changes
+// nothing.
 func FuzzClassify(f *testing.F) {
 	for _, seed := range []string{
 		"DISPLAY QMSTATUS ALL", "SET LOG ARCHIVED(S0000001.LOG)", "WRKJRNA JRN(A/B) OUTPUT(*PRINT)", "DSPLIB A /* ' */ DLTJRNRCV",
@@ -265,7 +269,9 @@ func FuzzClassify(f *testing.F) {
 	})
 }
 
-func TestClassifyControl(t *testing.T) {
+// This test covers the control commands of Multiplatforms: MQ's command-line programs,
+// such as dspmq and rcdmqimg.
+func TestClassifyControlCommands(t *testing.T) {
 	for _, test := range []classifyCase{
 		{mq.CTL, "dspmq -m QM1 -o status", Display, "DSPMQ", ""},
 		{mq.CTL, "dspmqver", Display, "DSPMQVER", ""},

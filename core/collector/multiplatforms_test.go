@@ -70,6 +70,8 @@ func (h *fakeHost) checkObservation(p *transcript.Player) {
 	if l.Directory != h.log || l.Type != multi.Linear || l.Management != multi.Automatic || l.Current != "S0000130.LOG" || l.Restart != "S0000112.LOG" || l.Media != "S0000104.LOG" || l.Size == 0 || l.Owner == "" {
 		h.t.Errorf("the observed log does not match the fake host: %+v", l)
 	}
+	// The fake host's log directory has two extents, one extent kept for reuse, and
+	// foreign files with awkward names.
 	namesOf := func(all []multi.Extent) (names []string) {
 		for _, e := range all {
 			names = append(names, e.Name)
@@ -96,14 +98,14 @@ func (h *fakeHost) checkOtherQueries(p *transcript.Player) {
 		text, contains string
 		fails          bool
 	}{
-		{mq.CTL, "dspmq -m " + h.manager + " -o status -x", "STATUS(Running)", false},
-		{mq.CTL, "dspmqinf " + h.manager, "AMQ7272E: no", true},
-		{mq.CTL, "id", "uid=", false},
-		{mq.MQSC, "DISPLAY QMGR QMID", "QMID(" + h.manager, false},
-		{mq.MQSC, "DISPLAY CONN(*) ALL", "CONN(6F4A1568220E0021)", false},
-		{mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8147E", false},
-		{mq.MQSC, "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "AMQ8405I", true},
-		{mq.Space, h.log, "free ", false},
+		{language: mq.CTL, text: "dspmq -m " + h.manager + " -o status -x", contains: "STATUS(Running)"},
+		{language: mq.CTL, text: "dspmqinf " + h.manager, contains: "AMQ7272E: no", fails: true},
+		{language: mq.CTL, text: "id", contains: "uid="},
+		{language: mq.MQSC, text: "DISPLAY QMGR QMID", contains: "QMID(" + h.manager},
+		{language: mq.MQSC, text: "DISPLAY CONN(*) ALL", contains: "CONN(6F4A1568220E0021)"},
+		{language: mq.MQSC, text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", contains: "AMQ8147E"},
+		{language: mq.MQSC, text: "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", contains: "AMQ8405I", fails: true},
+		{language: mq.Space, text: h.log, contains: "free "},
 	} {
 		body, err := h.query(p, want.language, want.text)
 		if !strings.Contains(body, want.contains) || (err != nil) != want.fails {
@@ -135,21 +137,22 @@ func (h *fakeHost) snapshot() map[string]string {
 }
 
 // If stat is not installed, the script lists the directory with perl. If perl is missing
-// too, it uses ls, which supplies no times. The output is the same without timeout, iconv
-// or base64.
+// too, it uses ls, which supplies no times. The absence of the tools timeout, iconv or
+// base64 does not change the output. Each case lists the optional tools that are
+// installed.
 func TestShellScriptWithoutOptionalTools(t *testing.T) {
-	for name, extra := range map[string][]string{"perl": {"perl"}, "POSIX tools only": {}, "no iconv": {"stat", "timeout", "base64"}} {
+	for name, installedTools := range map[string][]string{"perl": {"perl"}, "POSIX tools only": {}, "no iconv": {"stat", "timeout", "base64"}} {
 		for shellName, shell := range installedShells(t) {
 			t.Run(name+" in "+shellName, func(t *testing.T) {
 				t.Parallel()
 				host := newFakeHost(t, "QM1")
-				host.path = host.pathWith(extra...)
+				host.path = host.pathWith(installedTools...)
 				player := host.collect(shell...)
 				body, err := host.query(player, mq.LogDir, host.log)
 				host.must(err)
 				want, got := host.wantLogDir(host.log), parseLogDir(t, body)
-				for file, rest := range want {
-					fields := strings.Fields(rest)
+				for file, attributes := range want {
+					fields := strings.Fields(attributes) // fields[1] is the modification time
 					switch name {
 					case "perl": // reports whole seconds
 						fields[1] = fields[1][:len("2006-01-02T15:04:05")] + "Z"
@@ -180,12 +183,13 @@ var trickyContents = map[string]string{
 // the script copies the error logs, which also name them. Their contents must be
 // preserved, apart from an added final newline.
 func TestShellScriptCopiesErrorLogs(t *testing.T) {
-	for name, extra := range map[string][]string{"all tools": optionalTools, "POSIX tools only": nil} {
+	for name, installedTools := range map[string][]string{"all tools": optionalTools, "POSIX tools only": nil} {
 		t.Run(name, func(t *testing.T) {
 			names := []string{"AMQERR01.LOG", "AMQERR02.LOG", "AMQERR03.LOG", "AMQERR01.json", "AMQERR02.json", "AMQERR03.json"}
+			// Each host has only six error logs, so test the contents six at a time.
 			for cases := range slices.Chunk(slices.Sorted(maps.Keys(trickyContents)), len(names)) {
 				host := newFakeHost(t, "QM1")
-				host.path = host.pathWith(extra...)
+				host.path = host.pathWith(installedTools...)
 				host.setResponse("DISPLAY QMSTATUS ALL", strings.Replace(qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )", 1), 0)
 				for i, name := range cases {
 					host.writeFile(filepath.Join(host.data, "errors", names[i]), trickyContents[name])
@@ -210,12 +214,12 @@ func TestShellScriptCopiesErrorLogs(t *testing.T) {
 // Output in another language or character set is preserved. A command that hangs is
 // killed, and its partial output is kept.
 func TestShellScriptEncodingAndTimeout(t *testing.T) {
-	for name, extra := range map[string][]string{"with the timeout command": optionalTools, "without the timeout command": {"stat"}} {
+	for name, installedTools := range map[string][]string{"with the timeout command": optionalTools, "without the timeout command": {"stat"}} {
 		for shellName, shell := range installedShells(t) {
 			t.Run(name+" in "+shellName, func(t *testing.T) {
 				t.Parallel()
 				host := newFakeHost(t, "QM1")
-				host.path = host.pathWith(extra...)
+				host.path = host.pathWith(installedTools...)
 				german := "AMQ8147E: IBM MQ-Objekt * nicht gefunden: \xfc\n>>> QMGR X ibmi\n"
 				host.setResponse("DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", german, 10)
 				host.fakeCommand("dspmq", "echo 'QMNAME(QM1) STATUS(Aktiv)'\nexec sleep 300\n")
@@ -300,8 +304,9 @@ func TestShellScriptNeverOverwritesOutput(t *testing.T) {
 }
 
 // The script reports the file system's size as used plus available space, without the
-// space reserved for root. The usage is then 52%, as df shows it; based on the total size
-// it would be 82%.
+// space reserved for root. In these lines of df output, 52% of that size is used, as df
+// itself shows. Computing the usage from the total size and the available space would
+// give 82%.
 func TestShellScriptDiskSpace(t *testing.T) {
 	for name, line := range map[string]string{
 		"space reserved for root": "/dev/vda 264212084 49372500 46128764 52% /",
@@ -381,7 +386,10 @@ func TestShellScriptGolden(t *testing.T) {
 func TestShellScriptReportsFailures(t *testing.T) {
 	const runmqsc = "runmqsc"
 	for name, test := range map[string]struct {
-		remove []string // files to remove first, relative to the fake host's directory
+		// remove lists the files to remove first, relative to the fake host's directory.
+		// "var mqm", "data of q'm" and "log $HOME `x`" are MQ's directories, which have
+		// deliberately awkward names.
+		remove []string
 		code   int      // the expected exit status
 		want   []string // parts of the script's messages
 	}{

@@ -13,8 +13,9 @@ type PoolSpace struct {
 	Unlimited  bool // if set, Size and Free are 0
 }
 
-// ParseSpace parses a SPACE response: the lines "size BYTES" and "free BYTES", with
-// *NOMAX for no limit. Other lines are ignored. A duplicate line, or more free space than
+// ParseSpace parses the response to a SPACE query, such as the two lines "size 1000" and
+// "free 400". A number may be followed by the word "bytes". If both values are *NOMAX,
+// there is no limit. Other lines are ignored. A duplicate line, or more free space than
 // the size, is an error.
 func ParseSpace(body []byte) (PoolSpace, error) {
 	values := make(map[string]string)
@@ -34,6 +35,7 @@ func ParseSpace(body []byte) (PoolSpace, error) {
 	if values["size"] == "*nomax" && values["free"] == "*nomax" {
 		return PoolSpace{Unlimited: true}, nil
 	}
+	// 63 bits, so that the values fit in an int64.
 	size, errSize := strconv.ParseUint(values["size"], 10, 63)
 	free, errFree := strconv.ParseUint(values["free"], 10, 63)
 	if errSize != nil || errFree != nil || free > size {

@@ -40,14 +40,22 @@ func listSegments(d fsys.FS) ([]Segment, error) {
 		if err != nil {
 			return nil, err
 		}
-		if s.Start != 0 {
+		if s.Start != 0 { // 0 means that the file has no header
 			segments = append(segments, s)
 		}
 	}
 	return segments, err
 }
 
-// commitForever appends numbered records and prints each number once it is durable.
+// segmentBytes is the fixed size of the writer's segments, and recordFormat makes a
+// record's payload: its number, padded to 300 bytes.
+const (
+	segmentBytes = 16 << 10
+	recordFormat = "%0300d"
+)
+
+// commitForever creates or continues the log in d. It appends numbered records and prints
+// each number once the record is durable.
 func commitForever(d fsys.FS) error {
 	if err := d.MkdirAll("log"); err != nil {
 		return err
@@ -59,7 +67,7 @@ func commitForever(d fsys.FS) error {
 	var w *Writer
 	number := 0
 	if len(segments) == 0 {
-		w, err = Create(d, segmentLayout(0, 16<<10, 0), testID, 0, Options{})
+		w, err = Create(d, segmentLayout(0, segmentBytes, 0), testID, 0, Options{})
 	} else {
 		var got []entry
 		var tail Tail
@@ -69,10 +77,10 @@ func commitForever(d fsys.FS) error {
 		}
 	}
 	for segmentCount := len(segments); err == nil; {
-		_, err = w.Commit(context.Background(), fmt.Appendf(nil, "%0300d", number))
+		_, err = w.Commit(context.Background(), fmt.Appendf(nil, recordFormat, number))
 		if errors.Is(err, ErrFull) {
 			segmentCount++
-			err = w.Rotate(context.Background(), segmentLayout(segmentCount+10, 16<<10, 0))
+			err = w.Rotate(context.Background(), segmentLayout(segmentCount+10, segmentBytes, 0))
 			continue
 		}
 		fmt.Println(number)
@@ -89,19 +97,19 @@ func TestKilledWriter(t *testing.T) {
 	if testing.Short() {
 		rounds = 2
 	}
-	lastAcked := -1
+	lastDurable := -1
 	for round := range rounds {
-		lastAcked = max(lastAcked, runAndKill(t, root, 20+37*round)) // kill at a different point in each round
+		lastDurable = max(lastDurable, runAndKill(t, root, 20+37*round)) // kill at a different point in each round
 		d := fsys.Dir(root)
 		segments, err := listSegments(d)
 		must(t, err)
 		got, _, err := readLog(d, segments, ReadOptions{ID: testID})
 		must(t, err)
-		if len(got) <= lastAcked {
-			t.Fatalf("the log has %d records, but the writer reported record %d as durable", len(got), lastAcked)
+		if len(got) <= lastDurable {
+			t.Fatalf("the log has %d records, but the writer reported record %d as durable", len(got), lastDurable)
 		}
 		for i, e := range got {
-			if want := fmt.Sprintf("%0300d", i); string(e.payload) != want {
+			if want := fmt.Sprintf(recordFormat, i); string(e.payload) != want {
 				t.Fatalf("record %d has payload %s, want its own number", i, e.payload)
 			}
 		}
@@ -119,7 +127,7 @@ func runAndKill(t *testing.T, root string, killAfterLines int) int {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	must(t, cmd.Start())
-	lastAcked := -1
+	lastDurable := -1
 	stdout := bufio.NewReader(out)
 	for n := 0; ; n++ {
 		line, err := stdout.ReadString('\n')
@@ -129,7 +137,7 @@ func runAndKill(t *testing.T, root string, killAfterLines int) int {
 			}
 			break
 		}
-		lastAcked, err = strconv.Atoi(strings.TrimSpace(line))
+		lastDurable, err = strconv.Atoi(strings.TrimSpace(line))
 		must(t, err)
 		if n == killAfterLines {
 			must(t, cmd.Process.Kill())
@@ -138,5 +146,5 @@ func runAndKill(t *testing.T, root string, killAfterLines int) int {
 	if err := cmd.Wait(); err == nil || stderr.Len() > 0 {
 		t.Fatalf("the writer process failed or ended before it was killed: %v %s", err, stderr.String())
 	}
-	return lastAcked
+	return lastDurable
 }

@@ -13,33 +13,36 @@ import (
 // Each transcript describes its scenario in its comments, and is planned under the three
 // bundled policies: conservative, fast-startup and aggressive, in that order. In the
 // verdicts, "000-004 delete" means that the extents whose numbers end in 000 to 004 are
-// deleted (see [plantest.Verdicts]). "hold" means that an extent is not needed but its
-// deletion is withheld; the aggressive policy only reports.
+// deleted (see [plantest.Verdicts]). "hold" means that the policy's strategy does not
+// need an extent but its deletion is withheld, for example because the aggressive policy
+// only reports.
 func TestScenarios(t *testing.T) {
-	const managerRemoves, lagging = "queue-manager-removes", "media-point-not-moving pinned-by-queue"
+	// Frequent finding codes: the queue manager removes extents itself; a queue keeps the
+	// media recovery point from advancing.
+	const managerRemovesCode, mediaLagCodes = "queue-manager-removes", "media-point-not-moving pinned-by-queue"
 	tests := []struct {
 		file string
 		// verdicts, one entry per policy; an empty entry is not checked
 		wantVerdicts [3]string
-		wantCodes    [3]string // finding codes, one entry per policy; an empty entry repeats the first
+		wantCodes    [3]string // space-separated finding codes, one entry per policy; if the second or third is empty, the first applies
 	}{
 		{"media_lag.mqt", [3]string{"000-065 keep", "000-055 archive+delete, 056-065 keep", "000-056 hold, 057-065 keep"},
-			[3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
-		{"media_lag_seen_earlier.mqt", [3]string{"000-065 keep"}, [3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
+			[3]string{mediaLagCodes + " never-imaged", "", "report-only " + mediaLagCodes + " never-imaged"}},
+		{"media_lag_seen_earlier.mqt", [3]string{"000-065 keep"}, [3]string{mediaLagCodes + " never-imaged", "", "report-only " + mediaLagCodes + " never-imaged"}},
 		{"media_lag_new_log.mqt", [3]string{"000-065 keep"}, [3]string{"", "", "report-only"}},
-		{"media_lag_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managerRemoves + " " + lagging + " never-imaged"}},
+		{"media_lag_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managerRemovesCode + " " + mediaLagCodes + " never-imaged"}},
 		{"other_files.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-008 hold, 009 keep"}, [3]string{"not-checked", "not-checked", "report-only not-checked"}},
-		{"native_ha.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managerRemoves}},
+		{"native_ha.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managerRemovesCode}},
 		{"number_wrap.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-002 hold, 003 keep"}, [3]string{"", "", "report-only"}},
 		{"long_unit_of_work.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-129 hold, 130 keep"},
 			[3]string{"pinned-by-unit-of-work", "", "report-only pinned-by-unit-of-work"}},
 		{"file_times_out_of_order.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"},
-			[3]string{lagging, "", "report-only " + lagging}},
-		{"log_type_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"}, [3]string{lagging, "", "report-only " + lagging}},
-		{"log_type_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managerRemoves + " " + lagging}},
-		{"log_type_missing.mqt", [3]string{"100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep"}, [3]string{"log-kind-unknown " + lagging}},
+			[3]string{mediaLagCodes, "", "report-only " + mediaLagCodes}},
+		{"log_type_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"}, [3]string{mediaLagCodes, "", "report-only " + mediaLagCodes}},
+		{"log_type_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managerRemovesCode + " " + mediaLagCodes}},
+		{"log_type_missing.mqt", [3]string{"100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep"}, [3]string{"log-kind-unknown " + mediaLagCodes}},
 		{"awaiting_archive.mqt", [3]string{"125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep"},
-			[3]string{managerRemoves + " store-not-configured", managerRemoves, managerRemoves}},
+			[3]string{managerRemovesCode + " store-not-configured", managerRemovesCode, managerRemovesCode}},
 	}
 	for _, test := range tests {
 		for i, request := range plantest.Bundled {
@@ -101,7 +104,7 @@ func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
 // extent. "delete-2 996 after delete-1" is the action with ID delete-2, on the extent
 // whose number ends in 996, which waits for delete-1.
 func TestScenarioActions(t *testing.T) {
-	fastStartup := plantest.Bundled[1]
+	conservative, fastStartup, aggressive := plantest.Bundled[0], plantest.Bundled[1], plantest.Bundled[2]
 	conservativeWithStore := fastStartup
 	conservativeWithStore.Retention.Strategy = recovery.Conservative
 	tests := []struct {
@@ -109,17 +112,17 @@ func TestScenarioActions(t *testing.T) {
 		request plugins.Request
 		want    string
 	}{
-		{"number_wrap.mqt", plantest.Bundled[0], "delete-1 995; delete-2 996 after delete-1; delete-3 997 after delete-2"},
+		{"number_wrap.mqt", conservative, "delete-1 995; delete-2 996 after delete-1; delete-3 997 after delete-2"},
 		{"number_wrap.mqt", conservativeWithStore, "archive-1 995; delete-2 995 after archive-1; archive-3 996; delete-4 996 after archive-3 delete-2; archive-5 997; delete-6 997 after archive-5 delete-4"},
-		{"number_wrap.mqt", plantest.Bundled[2], ""},
+		{"number_wrap.mqt", aggressive, ""},
 		{"media_lag_automatic.mqt", fastStartup, ""},
 		{"native_ha.mqt", fastStartup, ""},
 		{"log_type_missing.mqt", fastStartup, ""},
 		{"log_type_replicated.mqt", fastStartup, ""},
-		{"awaiting_archive.mqt", plantest.Bundled[0], ""},
+		{"awaiting_archive.mqt", conservative, ""},
 		{"awaiting_archive.mqt", fastStartup, "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
 		{"awaiting_archive_copied.mqt", fastStartup, "mark-archived-1 127; archive-2 128; mark-archived-3 128 after archive-2; archive-4 129; mark-archived-5 129 after archive-4"},
-		{"awaiting_archive.mqt", plantest.Bundled[2], "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
+		{"awaiting_archive.mqt", aggressive, "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
 	}
 	for _, test := range tests {
 		t.Run(test.file+"/"+test.request.Retention.Strategy.String(), func(t *testing.T) {
@@ -133,7 +136,7 @@ func TestScenarioActions(t *testing.T) {
 // min_age counts from when an extent stopped being needed, not from its modification
 // time.
 func TestMinAgeIgnoresFileTime(t *testing.T) {
-	request := plantest.Bundled[0]
+	request := plantest.Bundled[0] // conservative
 	request.Retention.MinAge = 7 * day
 	plan := planTranscript(t, openTestdata(t, "file_times_out_of_order.mqt"), request, nil)
 	if got, want := plantest.Verdicts(plan), "100-101 delete, 102-103 hold, 104-130 keep"; got != want {

@@ -10,18 +10,22 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// Each case changes a healthy group (see newGroup) and names the finding that must
-// result. The healthy group itself must give only the routine findings. Structures[0] is
-// APP1, and Members[2] is QMBK, which takes the backups.
+// Each case changes a healthy queue-sharing group (see newGroup) and names the finding
+// that must result. The healthy group itself must give only the two findings in
+// alwaysReported.
+//
+// Structures[0] is APP1. Members[0] to Members[2] are QMA1, QMA2 and QMBK; QMBK takes the
+// backups. The BSDS is a member's list of its log data sets. Message CSQE120I reports the
+// start of a backup, and CSQE106E its failure.
 func TestFindings(t *testing.T) {
 	addEvent := func(g *zos.Group, id string, age time.Duration, values map[string]string) {
 		g.Events = append(g.Events, zos.Event{Member: "QMBK", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}, Values: values})
 	}
 	tests := map[string]struct {
-		settings map[string]any
+		settings map[string]any // task settings
 		change   func(*zos.Group)
-		code     finding.Code
-		want     string // substring of the finding's text
+		code     finding.Code // the expected finding; empty for the healthy group
+		want     string       // substring of the finding's text
 	}{
 		"healthy":                            {nil, func(*zos.Group) {}, "", ""},
 		"never backed up":                    {nil, func(g *zos.Group) { g.Structures[0].Backup = zos.Backup{Known: true, Status: zos.None} }, finding.NeverBackedUp, "APP1"},
@@ -37,7 +41,7 @@ func TestFindings(t *testing.T) {
 		"backup not archived":                {nil, func(g *zos.Group) { setBackupAge(g, 0, 3*time.Hour) }, finding.ImageNotArchived, "APP1 are only in the active logs of QMBK"},
 		"MAXARCH keeps too few archive logs": {nil, func(g *zos.Group) { setBackupAge(g, 0, 50*time.Minute); g.Members[1].Log.Parameters["MAXARCH"] = "1" }, finding.NeededLogsExpire, "holds 1 archive logs"},
 	}
-	routine := map[finding.Code]bool{finding.NotRecoverable: true, finding.BackupMemberHasTraffic: true}
+	alwaysReported := map[finding.Code]bool{finding.NotRecoverable: true, finding.BackupMemberHasTraffic: true}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			g := newGroup()
@@ -48,7 +52,7 @@ func TestFindings(t *testing.T) {
 				if f.Code == test.code {
 					texts = append(texts, f.Text)
 				}
-				if test.code == "" && !routine[f.Code] {
+				if test.code == "" && !alwaysReported[f.Code] {
 					t.Errorf("unexpected finding: %+v", f)
 				}
 			}
@@ -85,6 +89,8 @@ func TestExplainReason(t *testing.T) {
 // to be archived, must give a critical finding.
 func TestMemberFailureIsReported(t *testing.T) {
 	const header = ">>> SYSLOG QMA2\n"
+	// Add the message to the system log of QMA2 in the example transcript, and change the
+	// number of full active logs from 0 to 1.
 	plan := planText(t, exampleText(t, header, header+"CSQJ111A !QMA2 OUT OF SPACE\n", "0 of 4", "1 of 4"), withBackupMember(nil))
 	for _, f := range plan.Findings {
 		if f.Code == finding.LoggingError && f.Severity == finding.Critical {

@@ -13,8 +13,9 @@ import (
 )
 
 // This file determines whether RECOVER CFSTRUCT would succeed. A recovery looks up the
-// last backup in a Db2 table, reads the backup image from one member's log, and replays
-// the logs of all members that have used the structure since.
+// last backup in a Db2 table, reads the backup's data (the "image") from the log of the
+// member that took it, and replays the logs of all members that have used the structure
+// since.
 //
 // Each member lists its log data sets in its bootstrap data set (BSDS). An RBA is a byte
 // position in one member's log. An LRSN is a position based on time, which is valid in
@@ -40,11 +41,11 @@ type readiness struct {
 	stuckReason string   // why the structure seems permanently in use, or ""; see stuckInUse
 
 	age    time.Duration // age of the last backup
-	hasAge bool
+	hasAge bool          // whether age is known
 
-	from         bsds.LRSN     // where recovery starts in every member's log; zero if unknown
-	requiredLogs []requiredLog // the log that is required from each member, sorted by member
-	image        []bsds.Entry  // the log data sets that hold the backup image
+	from/*rename:from:startLRSN*/ bsds.LRSN      // where recovery starts in every member's log; zero if unknown
+	requiredLogs                                 []requiredLog // the log that is required from each member, sorted by member
+	image/*rename:image:imageLogs*/ []bsds.Entry // the log data sets that hold the backup image
 
 	bytes    int64         // amount of log to read
 	duration time.Duration // time to read it, estimated from the recovery_rate setting
@@ -56,9 +57,9 @@ type readiness struct {
 
 // checkOptions holds the task settings used by a readinessChecker.
 type checkOptions struct {
-	interval   time.Duration // time until the next backup
-	stuckAfter time.Duration // see stuckInUse
-	rate       int64         // bytes of log that a recovery reads per second
+	interval                               time.Duration // time until the next backup
+	stuckAfter                             time.Duration // how long MQ must have refused commands before the structure counts as stuck; see stuckInUse
+	rate/*rename:rate:recoveryRate*/ int64 // bytes of log that a recovery reads per second
 }
 
 // problemList collects the reasons why an answer is no or unknown.
@@ -94,7 +95,7 @@ type readinessChecker struct {
 	options       checkOptions
 	logs          *logmap.Group
 	logCache      map[requiredLogKey]requiredLog
-	lifetimes     map[string][]lifetime      // by member
+	lifetimes     map[string][]lifetime      // limits on how long archive logs remain usable, by member
 	backupRows    map[string][]zos.BackupRow // rows of the Db2 backup table, by structure
 	groupProblems []finding.Finding          // findings that make the data about the whole group unreliable
 }
@@ -166,14 +167,15 @@ func (rc *readinessChecker) checkState(problems *problemList, s zos.Structure) {
 // checkDB2 checks that some active member is connected to Db2, where backups are
 // recorded. Otherwise RECOVER fails with reason 00C50006.
 func (rc *readinessChecker) checkDB2(problems *problemList) {
-	isReported := false
+	anyConnectionKnown := false
 	for _, m := range rc.group.Members {
 		if m.Status == zos.MemberActive && m.DB2Connection == db2Active {
 			return
 		}
-		isReported = isReported || m.Status != zos.MemberUnknown && m.DB2Connection != ""
+		// A member's Db2 connection is known only if the member's own status is.
+		anyConnectionKnown = anyConnectionKnown || m.Status != zos.MemberUnknown && m.DB2Connection != ""
 	}
-	if isReported {
+	if anyConnectionKnown {
 		problems.add(no, "no active member is connected to Db2, which RECOVER needs to find the backup (00C50006)")
 		return
 	}
@@ -303,11 +305,11 @@ func (pl planner) hasDefinitions() bool {
 	return slices.ContainsFunc(pl.group.Structures, func(s zos.Structure) bool { return s.Defined.Known })
 }
 
-// checkFailedRecover looks for a RECOVER that failed since the last successful backup or
-// recovery. RECOVER can fail although all logs appear to be present. For example, the log
-// and BSDS of a queue manager that was not correctly added to the group cannot be read
-// (CSQJ077E, APAR PH63327). The plugin cannot observe whether the cause has been fixed,
-// so the answer is notKnown.
+// checkFailedRecover looks for a RECOVER that failed (CSQE158, CSQE112) since the last
+// successful backup or recovery. RECOVER can fail although all logs appear to be present.
+// For example, the log and BSDS of a queue manager that was not correctly added to the
+// group cannot be read (CSQJ077E; IBM problem report APAR PH63327). The plugin cannot
+// observe whether the cause has been fixed, so the answer is notKnown.
 func (rc *readinessChecker) checkFailedRecover(problems *problemList, s zos.Structure) {
 	failures := eventsSinceLastSuccess(rc.group, s, "CSQE158", "CSQE112")
 	if len(failures) == 0 {
@@ -326,8 +328,8 @@ func (rc *readinessChecker) checkFailedRecover(problems *problemList, s zos.Stru
 func (rc *readinessChecker) logReadError(failed zos.Event) string {
 	var last zos.Event
 	for _, e := range rc.group.EventsOf("CSQJ077") {
-		since := failed.At.Sub(e.At.Time)
-		if e.Member == failed.Member && !e.At.IsZero() && since >= 0 && since <= time.Minute && (last.ID == "" || !e.At.Before(last.At.Time)) {
+		beforeFailure := failed.At.Sub(e.At.Time)
+		if e.Member == failed.Member && !e.At.IsZero() && beforeFailure >= 0 && beforeFailure <= time.Minute && (last.ID == "" || !e.At.Before(last.At.Time)) {
 			last = e
 		}
 	}
@@ -343,7 +345,7 @@ func (rc *readinessChecker) logReadError(failed zos.Event) string {
 // recovery (CSQE131I). A message that was truncated before the structure name counts for
 // every structure.
 func eventsSinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.Event {
-	var candidates, successes []int // indexes in g.Log
+	var candidates, successes []int // indexes in g.Events
 	for i := range g.Events {
 		switch e := &g.Events[i]; {
 		case e.Structure == s.Name && e.Is("CSQE121", "CSQE131"):
@@ -368,6 +370,7 @@ func eventsSinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.
 // PH63327). Restarting the member that holds the lock releases it, so refusals before the
 // latest restart of any member are ignored.
 func stuckInUse(g *zos.Group, s zos.Structure, period time.Duration) string {
+	// Ignore refusals that have no time or no structure name, or that precede a restart.
 	refusals := slices.DeleteFunc(eventsSinceLastSuccess(g, s, "CSQE101"), func(e zos.Event) bool {
 		return e.At.IsZero() || e.Structure == "" ||
 			slices.ContainsFunc(g.Members, func(m zos.Member) bool { return m.Log.StartedAt.After(e.At.Time) })

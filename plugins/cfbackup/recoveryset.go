@@ -19,7 +19,9 @@ import (
 // site and records this with "mqhk note shipped".
 //
 // This file checks whether a run can create a set, and whether the last shipped set is
-// still valid. readiness.go explains BSDS, RBA and LRSN.
+// still valid. The BSDS is a member's list of its log data sets. An RBA is a byte
+// position in one member's log, and an LRSN is a time-based position that is valid in the
+// logs of all members.
 
 // backsUpAll reports whether the run backs up every recoverable structure. A recovery set
 // requires this (IBM's "Alternative site recovery", step 3).
@@ -29,7 +31,7 @@ func (pl planner) backsUpAll(sched schedule) bool {
 		switch plan.disposition {
 		case backUp:
 			hasBackup = true
-		case notRecoverable:
+		case notRecoverable: // needs no backup
 		default:
 			return false
 		}
@@ -64,12 +66,12 @@ func whyNotArchivable(m zos.Member) string {
 // recoverySet describes the page sets, archive logs and Db2 backup table that were
 // shipped to another site, according to the notes.
 type recoverySet struct {
-	valid  answer // whether the logs that the shipped backups need are still available
-	reason string
+	valid/*rename:valid:logsAvailable*/ answer // whether the logs that the shipped backups need are still available
+	reason                                     string // why logsAvailable is not yes
 
-	shipped  map[string]zos.Note // the newest "shipped" note of each member
-	copied   time.Time           // when the backup table was copied: the time of the oldest of those notes
-	fromLRSN bsds.LRSN           // the position from which the shipped backups need the members' logs
+	shipped/*rename:shipped:shippedNotes*/ map[string]zos.Note // the newest "shipped" note of each member
+	copied/*rename:copied:tableCopiedAt*/ time.Time            // when the backup table was copied: the time of the oldest of those notes
+	fromLRSN                                                   bsds.LRSN // the position from which the shipped backups need the members' logs
 }
 
 // shippedSet checks the last shipped recovery set. It returns false if no note records a
@@ -77,16 +79,18 @@ type recoverySet struct {
 // shipped backups still need. The operator must then ship a new set.
 func (pl planner) shippedSet() (recoverySet, bool) {
 	set := recoverySet{shipped: map[string]zos.Note{}}
-	pageSets := map[string][]zos.Note{}
+	pageSetNotes := map[string][]zos.Note{}
+	// n.On is the name of the member or group that a note is about.
 	for _, n := range pl.group.Notes {
 		switch {
 		case n.Kind == zos.NotePageSets:
-			pageSets[n.On] = append(pageSets[n.On], n)
+			pageSetNotes[n.On] = append(pageSetNotes[n.On], n)
 		case n.Kind == zos.NoteShipped && n.Position != "" && n.At.After(set.shipped[n.On].At):
 			set.shipped[n.On] = n
 		}
 	}
 	var problems problemList
+	// Find the oldest time and the oldest LRSN among the shipped notes.
 	for _, member := range slices.Sorted(maps.Keys(set.shipped)) {
 		n := set.shipped[member]
 		if set.copied.IsZero() || n.At.Before(set.copied) {
@@ -106,21 +110,22 @@ func (pl planner) shippedSet() (recoverySet, bool) {
 		problems.add(notKnown, "the notes do not give the LRSN from which logs are needed (lrsn=)")
 	}
 	for i := range pl.group.Members {
-		set.checkMember(&pl.group.Members[i], pageSets, &problems)
+		set.checkMember(&pl.group.Members[i], pageSetNotes, &problems)
 	}
 	set.valid, set.reason = problems.answer(), strings.Join(append(problems.failures, problems.unknowns...), "; ")
 	return set, true
 }
 
-// checkMember checks that a member's part of the set is available. pageSets holds, by
-// member, the notes that record page set backups.
-func (s *recoverySet) checkMember(m *zos.Member, pageSets map[string][]zos.Note, problems *problemList) {
+// checkMember checks that a member's part of the set is available: a page set backup from
+// before the shipment, and the log from both the RBA in the member's note and the set's
+// LRSN onwards. pageSetNotes holds, by member, the notes that record page set backups.
+func (s *recoverySet) checkMember(m *zos.Member, pageSetNotes map[string][]zos.Note, problems *problemList) {
 	note, ok := s.shipped[m.Name]
 	if !ok {
 		problems.add(notKnown, "there is no shipped note for %s", m.Name)
 		return
 	}
-	if !slices.ContainsFunc(pageSets[m.Name], func(n zos.Note) bool { return !n.At.After(note.At) }) {
+	if !slices.ContainsFunc(pageSetNotes[m.Name], func(n zos.Note) bool { return !n.At.After(note.At) }) {
 		problems.add(notKnown, "no earlier page set backup of %s is noted", m.Name)
 	}
 	if m.BSDS == nil {

@@ -30,13 +30,13 @@ func (Driver) CheckScope(target mq.Target, library string, c plugins.Command) er
 	}
 	check := scopeCheck{command, target.Name, library}
 	switch command.Name {
-	case "RCDMQMIMG":
+	case "RCDMQMIMG": // record media images
 		return check.checkQueueManager("MQMNAME")
-	case "CHGJRN":
+	case "CHGJRN": // change the journal, for example to attach a new receiver
 		return check.checkJournal()
-	case "SAVOBJ":
+	case "SAVOBJ": // save objects
 		return check.checkSave()
-	case "CRTSAVF":
+	case "CRTSAVF": // create a save file, which holds saved objects on disk
 		return check.checkSaveFile("FILE")
 	default:
 		return fmt.Errorf("cannot determine which objects %s acts on", command.Name)
@@ -91,6 +91,7 @@ func (s scopeCheck) checkJournal() error {
 	if len(journals) == 0 || !allMatch(journals, s.inLibrary) {
 		return fmt.Errorf("%s is not a journal in library %s of queue manager %s", s.describe("JRN"), s.library, s.queueManager)
 	}
+	// *GEN generates the next receiver, and *SAME keeps the current one.
 	isInScope := func(v cl.Value) bool { return v.Is("*GEN") || v.Is("*SAME") || s.inLibrary(v) }
 	if !allMatch(s.values("JRNRCV"), isInScope) {
 		return fmt.Errorf("%s is not a receiver in library %s of queue manager %s", s.describe("JRNRCV"), s.library, s.queueManager)

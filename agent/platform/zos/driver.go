@@ -24,7 +24,7 @@ type Driver struct{ platform.OpaqueIdentity }
 
 var _ platform.Tracker = Driver{}
 
-// Info describes z/OS.
+// Info describes z/OS. See [platform.Info] for the meaning of each field.
 func (Driver) Info() platform.Info {
 	return platform.Info{
 		Migrates: true, ObserveOnDemand: true, StablePositions: true, SharingGroups: true, TranscriptsOnly: true,
@@ -40,14 +40,14 @@ func (Driver) Info() platform.Info {
 
 // Observe reads the archive logs of all members of a queue-sharing group, or of a
 // stand-alone queue manager.
-func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, task platform.Retention) (platform.Snapshot, error) {
+func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, retention platform.Retention) (platform.Snapshot, error) {
 	group, err := zos.Read(ctx, querier, target, archives.RequiredData|zos.FailureData)
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
 	logs := &groupLogs{group: &group, cache: map[archives.Rules]archives.Facts{}}
 	snapshot := platform.Snapshot{Segments: map[recovery.SegmentID]platform.SegmentInfo{}, Decider: logs.decide}
-	for _, log := range logs.facts(task).Logs {
+	for _, log := range logs.facts(retention).Logs {
 		snapshot.Inventories = append(snapshot.Inventories, log.Inventory)
 		for i := range log.DataSets {
 			d := &log.DataSets[i]
@@ -57,16 +57,17 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	return snapshot, nil
 }
 
-// groupLogs evaluates one observation for several tasks. The log ranges that a task
-// requires depend on its strategy and on the number of page set backups that it keeps, so
-// the results are cached for each combination.
+// groupLogs holds one observation of a group and evaluates it for several tasks. The log
+// ranges that a task requires depend on its strategy and on the number of page set
+// backups that it keeps, so the results are cached for each combination.
 type groupLogs struct {
 	group *zos.Group
 	cache map[archives.Rules]archives.Facts
 }
 
-func (g *groupLogs) facts(task platform.Retention) archives.Facts {
-	rules := archives.RulesFor(task.Rule.Strategy, task.Generations)
+// facts returns each member's archive logs, with the log ranges that the task requires.
+func (g *groupLogs) facts(retention platform.Retention) archives.Facts {
+	rules := archives.RulesFor(retention.Rule.Strategy, retention.Generations)
 	facts, ok := g.cache[rules]
 	if !ok {
 		facts = archives.Build(g.group, rules)
@@ -75,14 +76,16 @@ func (g *groupLogs) facts(task platform.Retention) archives.Facts {
 	return facts
 }
 
-// decide returns a verdict for each archive log under a task's retention. If the task's
-// strategy only migrates archive logs, no verdict permits a deletion.
-func (g *groupLogs) decide(task platform.Retention) recovery.Decision {
-	if task.Migrate {
-		return g.facts(task).Decide(g.group, task.Rule, archives.Migrate, nil)
+// decide returns a verdict for each archive log under a task's retention. If task.Migrate
+// is set, the verdicts say which logs may be migrated (moved to secondary storage);
+// otherwise, which may be deleted. In the second case, a strategy that only migrates
+// archive logs permits no deletion.
+func (g *groupLogs) decide(retention platform.Retention) recovery.Decision {
+	if retention.Migrate {
+		return g.facts(retention).Decide(g.group, retention.Rule, archives.Migrate, nil)
 	}
-	decision := g.facts(task).Decide(g.group, task.Rule, archives.Delete, nil)
-	if archives.OperationFor(task.Rule.Strategy) == archives.Delete {
+	decision := g.facts(retention).Decide(g.group, retention.Rule, archives.Delete, nil)
+	if archives.OperationFor(retention.Rule.Strategy) == archives.Delete {
 		return decision
 	}
 	for _, m := range decision.Managers {
@@ -114,7 +117,8 @@ func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugin
 	return []plugins.Command{c}, nil
 }
 
-// RestoreCommands fails, because no store holds archive logs.
+// RestoreCommands always fails, because mqhk does not copy z/OS archive logs to its
+// stores.
 func (Driver) RestoreCommands(id recovery.SegmentID, _ connect.Store) ([]plugins.Command, error) {
 	return nil, fmt.Errorf("restoring %s: %w", id, connect.ErrNoStores)
 }
@@ -138,10 +142,10 @@ func (Driver) InProgress(ctx context.Context, querier mq.Querier, target mq.Targ
 	return s.Status == zos.InBackup || s.Backup.Status == zos.InBackup, true
 }
 
-// CheckScope returns an error unless the command is MQSC that runs on c.QueueManager; its
-// CMDSCOPE parameter could forward it to another member. A command that writes to a
-// member's log must name that member, because a connection to the group can reach any
-// member.
+// CheckScope returns an error unless the command is an MQSC command that will run only on
+// c.QueueManager. A CMDSCOPE parameter forwards a command to the members that it names,
+// so it must not name any other. A command that writes to a member's log must name that
+// member, because a connection to the group can reach any member.
 func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 	if c.Language != mq.MQSC {
 		return fmt.Errorf("only MQSC commands can be sent to z/OS, not %s", c.Language)

@@ -12,8 +12,8 @@ import (
 
 var genManagerName = rapid.StringMatching(`[A-Za-z0-9._/%]{1,48}`)
 
-// genWords generates words that resemble the start or end of a record, but never form a
-// real one.
+// genWords generates the words of a message text. Some are not ASCII or not valid UTF-8.
+// Others resemble the start or end of a record, but never form a real one.
 var genWords = rapid.SliceOfN(rapid.OneOf(
 	rapid.StringMatching(`[a-zäöüßéñ0-9]{1,14}`),
 	rapid.StringMatching(`[日志文件队列管理器のです]{1,10}`),
@@ -30,6 +30,8 @@ func drawMessage(t *rapid.T) testMessage {
 		text:        strings.Join(genWords.Draw(t, "words"), " "),
 		explanation: strings.Join(genWords.Draw(t, "explanation"), " "),
 	}
+	// arith and comment are the message's numeric and text inserts: the values that MQ
+	// substitutes into the text and also lists separately.
 	for i := range m.arith {
 		m.arith[i] = rapid.SampledFrom([]string{"", "7", "-1", "14.49", "276849014"}).Draw(t, "arith")
 	}
@@ -39,20 +41,26 @@ func drawMessage(t *rapid.T) testMessage {
 	return m
 }
 
+// These are the numbers of blanks before the continuation lines of a text record's header.
+const (
+	unixIndent    = 20
+	windowsIndent = 22
+)
+
 // Scan returns exactly the complete records, for any mix of layouts, line widths and torn
 // (partly written) records.
 func TestScanReturnsCompleteRecords(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var log strings.Builder
 		var want []Record
-		afterTorn := make(map[int]bool) // records that directly follow a torn one
+		sharesLineWithTorn := make(map[int]bool) // indexes in want of the records that start on the last line of a torn record
 		for range rapid.IntRange(0, 12).Draw(t, "records") {
 			m := drawMessage(t)
 			style := textStyle{
 				width:   rapid.IntRange(20, 120).Draw(t, "width"),
-				indent:  rapid.SampledFrom([]int{20, 22}).Draw(t, "indent"),
+				indent:  rapid.SampledFrom([]int{unixIndent, windowsIndent}).Draw(t, "indent"),
 				date:    rapid.SampledFrom([]string{"01/02/06 15:04:05", "02.01.2006 15:04:05", "1/2/2006 03:04:05 PM", "2006年01月02日 15時04分05秒"}).Draw(t, "date"),
-				release: rapid.SampledFrom([]int{70, 75, 91}).Draw(t, "release"),
+				release: rapid.SampledFrom([]int{70, 75, 91}).Draw(t, "release"), // MQ 7.0, 7.5 or 9.1
 				eol:     rapid.SampledFrom([]string{"\n", "\r\n"}).Draw(t, "eol"),
 			}
 			layout := rapid.SampledFrom([]Layout{Text, JSON, Console}).Draw(t, "layout")
@@ -61,14 +69,19 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 			}
 			text := m.format(layout, style)
 			if rapid.IntRange(0, 3).Draw(t, "tear") == 0 {
-				// A torn record is followed by one of the same layout, on the same or the
-				// next line.
-				maxLength := len(text) - 3
-				if layout == Text { // a trailer (the final line of dashes) of minTrailerWidth would complete the record
+				// In one case out of four, write only the beginning of this record, and
+				// then a complete record of the same layout, on the same or the next
+				// line.
+				maxLength := len(text) - 3 // cut off more than the line end
+				if layout == Text {
+					// A text record ends with a line of dashes. Keep fewer than
+					// minTrailerWidth of them, or the record would be complete.
 					maxLength = strings.LastIndex(text, "\n-----") + minTrailerWidth - 1
 				}
 				tornLength := rapid.IntRange(1, maxLength).Draw(t, "where")
-				if layout == Console { // a console message that is cut before its list of inserts looks complete
+				if layout == Console {
+					// Cut before the message ID. A console message that is cut later,
+					// but before its list of inserts, looks complete.
 					tornLength = min(tornLength, strings.Index(text, "AMQ"))
 				}
 				log.WriteString(text[:tornLength])
@@ -81,7 +94,7 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 				if rapid.Bool().Draw(t, "line") && layout != Console {
 					log.WriteString("\n")
 				} else {
-					afterTorn[len(want)] = true
+					sharesLineWithTorn[len(want)] = true
 				}
 			}
 			log.WriteString(text)
@@ -93,7 +106,9 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 		}
 		for i, r := range got.records {
 			r = withoutPosition(r)
-			if r.Layout == Text && afterTorn[i] { // its local date may merge with the preceding text
+			if r.Layout == Text && sharesLineWithTorn[i] {
+				// The record starts with its local date, which may have merged with
+				// the torn text. Compare its time only if the record also has it in UTC.
 				r.Date = want[i].Date
 				if want[i].Clock != UTC {
 					r.Time, r.Clock = want[i].Time, want[i].Clock
@@ -106,37 +121,40 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 	})
 }
 
-// format formats the message in the given layout. If style.indent is 22, as on Windows,
-// it uses the alternative JSON and console forms too, so that random styles cover them.
+// format formats the message in the given layout. The JSON and console layouts each have
+// two variants. They do not use style.indent, so its random value serves to choose the
+// variant.
 func (m testMessage) format(layout Layout, style textStyle) string {
 	switch layout {
 	case JSON:
-		return m.asJSON(style.indent == 22)
+		return m.asJSON(style.indent == windowsIndent)
 	case Console:
-		return m.asConsole(style.indent == 22)
+		return m.asConsole(style.indent == windowsIndent)
 	default:
 		return m.asText(style)
 	}
 }
 
-// Across rotated files, the newest message of each kind wins, regardless of extent
-// numbers and file order. formatMark is in marks_test.go.
+// Watermarks returns the extents named by the newest restart recovery message and by the
+// newest media recovery message. The messages are spread over three rotated error logs,
+// and neither the extent numbers nor the order in which the files are passed may matter.
+// formatMark is in marks_test.go.
 func TestWatermarksReturnsNewest(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		manager := genManagerName.Draw(t, "manager")
 		at := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
-		// expected extents of the restart and media recovery points
+		// The expected extents: index 0 for restart recovery, 1 for media recovery.
 		var wantExtents [2]string
 		var logs [3]strings.Builder
-		// index into logs; starts at the oldest file
+		// logs[0] is AMQERR01.LOG, the newest file. Writing starts in the oldest.
 		file := 2
 		for range rapid.IntRange(1, 30).Draw(t, "messages") {
 			at = at.Add(time.Duration(rapid.IntRange(1, 1e7).Draw(t, "ms")) * time.Millisecond)
 			extent := fmt.Sprintf("S%07d.LOG", rapid.IntRange(0, 9999999).Draw(t, "extent"))
-			stamp := at.Format(time.DateTime)
-			m, kind := restartMessage(manager, stamp, extent), 0
+			localTime := at.Format(time.DateTime)
+			m, kind := restartMessage(manager, localTime, extent), 0
 			if rapid.Bool().Draw(t, "media") {
-				m, kind = mediaMessage(manager, stamp, extent), 1
+				m, kind = mediaMessage(manager, localTime, extent), 1
 			}
 			m.at = at
 			style := modernStyle
@@ -146,6 +164,7 @@ func TestWatermarksReturnsNewest(t *testing.T) {
 				return // TestExtent covers names that look like extents
 			}
 			wantExtents[kind] = extent
+			// In one case out of four, continue in the next newer file.
 			file = max(0, file-rapid.SampledFrom([]int{0, 0, 0, 1}).Draw(t, "rotate"))
 		}
 		var files []File

@@ -50,7 +50,7 @@ func lifetimesFrom(starts ...string) []lifetime {
 // differ only in the repeated hour.
 func TestBounds(t *testing.T) {
 	utc := func(text string) time.Time { return localTime(text).Time }
-	tests := []struct{ stamp, earliest, latest string }{
+	tests := []struct{ local, earliest, latest string }{
 		{"01:59:59", "23:59:59", "23:59:59"}, // these UTC times are on 24 October
 		{"02:00:00", "00:00:00", "01:00:00"},
 		{"02:59:59", "00:59:59", "01:59:59"},
@@ -59,15 +59,15 @@ func TestBounds(t *testing.T) {
 	}
 	for _, test := range tests {
 		want := [2]time.Time{utc(test.earliest), utc(test.latest)}
-		if test.stamp == "01:59:59" {
+		if test.local == "01:59:59" {
 			want[0], want[1] = want[0].AddDate(0, 0, -1), want[1].AddDate(0, 0, -1)
 		}
-		earliest, latest := berlinClock(t).bounds(localTime(test.stamp))
+		earliest, latest := berlinClock(t).bounds(localTime(test.local))
 		if !earliest.Equal(want[0]) || !latest.Equal(want[1]) {
-			t.Errorf("bounds(%s) = %v, %v; want %v, %v", test.stamp, earliest.UTC(), latest.UTC(), want[0], want[1])
+			t.Errorf("bounds(%s) = %v, %v; want %v, %v", test.local, earliest.UTC(), latest.UTC(), want[0], want[1])
 		}
-		if earliest, latest = (wallClock{}).bounds(localTime(test.stamp)); !earliest.Equal(utc(test.stamp)) || !latest.Equal(utc(test.stamp)) {
-			t.Errorf("bounds(%s) without a zone = %v, %v; want the time unchanged", test.stamp, earliest, latest)
+		if earliest, latest = (wallClock{}).bounds(localTime(test.local)); !earliest.Equal(utc(test.local)) || !latest.Equal(utc(test.local)) {
+			t.Errorf("bounds(%s) without a zone = %v, %v; want the time unchanged", test.local, earliest, latest)
 		}
 	}
 }
@@ -187,9 +187,9 @@ func TestClockSetBackBeforeMissingReceivers(t *testing.T) {
 }
 
 // If the time zone is unknown, any journal entry written between 22:00 and 04:00 may be
-// in a repeated hour. earlierSearchTime must then return a time two hours earlier to
-// search for as well, unless the receivers' attach times already show when the clock went
-// back.
+// in a repeated hour. The search for the entry's receiver must then also try the time two
+// hours earlier, which earlierSearchTime returns. This is unnecessary if the receivers'
+// attach times already show when the clock went back.
 func TestEarlierSearchTime(t *testing.T) {
 	increasingTimes := lifetimesFrom("00:10:00", "01:10:00", "02:10:00", "03:10:00")
 	timesGoBack := lifetimesFrom("00:30:00", "01:30:00", "02:50:00", "02:10:00", "05:00:00")

@@ -8,8 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Put puts a message outside a unit of work and returns its sequence number. m.Sequence
-// and m.PutTime are ignored.
+// Put puts a message outside a unit of work and returns its sequence number. A persistent
+// message is durable when Put returns. m.Sequence and m.PutTime are ignored.
 func (e *Engine) Put(ctx context.Context, queue string, m Message) (uint64, error) {
 	sequence, lsn, err := e.put(ctx, nil, queue, m)
 	if err == nil && lsn != 0 {
@@ -33,8 +33,8 @@ func (u *Unit) Put(ctx context.Context, queue string, m Message) (uint64, error)
 	return sequence, err
 }
 
-// Get returns the first available message, which may be one that u put. The message is
-// hidden until u ends.
+// Get returns the first available message, which may be one that u put. The message stays
+// on the queue, hidden from other gets, until u is committed or backed out.
 func (u *Unit) Get(ctx context.Context, queue string) (Message, error) {
 	m, _, err := u.engine.get(ctx, u, queue)
 	return m, err
@@ -87,7 +87,7 @@ func (e *Engine) put(ctx context.Context, u *Unit, queue string, m Message) (uin
 			return nil, nil // non-persistent messages are not logged
 		}
 		return &record{kind: recPut, unit: u.idOrZero(), object: o.id, message: m}, nil
-	}, func(LogPoint) {
+	}, func(LogPoint) { // once the record is logged, change the in-memory state
 		o.add(&message{Message: m, putBy: u})
 		o.dirty = o.dirty || m.Persistent
 		u.addOp(op{object: o.id, nonPersistent: !m.Persistent, message: Message{Sequence: m.Sequence}})
@@ -117,7 +117,7 @@ func (e *Engine) get(ctx context.Context, u *Unit, queue string) (Message, wal.L
 			return nil, nil // non-persistent messages are not logged
 		}
 		return &record{kind: recGet, unit: u.idOrZero(), object: o.id, message: Message{Sequence: m.Sequence, Priority: m.Priority}}, nil
-	}, func(LogPoint) {
+	}, func(LogPoint) { // once the record is logged, change the in-memory state
 		o.dirty = o.dirty || m.Persistent
 		if u == nil {
 			o.remove(m)
@@ -227,7 +227,8 @@ func (r *Rules) checkMaxChanges(u *Unit) error {
 	return nil
 }
 
-// IsPersistent reports whether m would be persistent on a queue.
+// IsPersistent reports whether m would be persistent if it were put on the named queue.
+// If m.PersistenceAsQueue is set, the queue's default decides.
 func (e *Engine) IsPersistent(queue string, m Message) bool {
 	if !m.PersistenceAsQueue {
 		return m.Persistent

@@ -13,8 +13,11 @@ import (
 // Suspend saves the running state and stops the engine so that [Resume] can continue in
 // another process. Each simulator command is a separate process, and suspending between
 // them makes the queue manager appear to keep running. Suspend syncs the log to disk but
-// writes no record and takes no checkpoint. Message bodies are saved in a memory file
-// (see [memoryFile]) next to each queue file, everything else in the file "suspended".
+// writes no record and takes no checkpoint.
+//
+// The saved state is called a suspension. Each queue's messages are normally stored in
+// its queue file; changes that are not in that file yet are saved next to it in a
+// [memoryFile]. Everything else is saved in the file "suspended".
 //
 // After an error that wraps [ErrStopped] the engine has stopped as in a crash, and Resume
 // may or may not work. After any other error, such as syscall.ENOSPC, it keeps running.
@@ -31,7 +34,8 @@ func (e *Engine) Suspend(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("suspending the queue manager: %w", err)
 	}
-	// The suspension file may exist from here on, so the state must not change.
+	// The file "suspended" now exists, so the engine must not change the state that it
+	// describes.
 	e.stopped = ErrStopped
 	if err := errors.Join(e.store.syncDirs(), e.log.Close()); err != nil {
 		return fmt.Errorf("suspending the queue manager: %w: %w", ErrStopped, err)
@@ -72,8 +76,8 @@ func (e *Engine) newSuspension() *suspension {
 func (e *Engine) saveObjects(s *suspension) error {
 	for _, o := range e.orderedObjects() {
 		if o.damaged {
-			// The last attributes of a damaged object are not saved, so record now whether
-			// they allow media recovery.
+			// A damaged object loses its attributes on Resume, so record now whether they
+			// allow media recovery.
 			o.noImage = !e.isRecoverable(o)
 		}
 		diff := o.diffFromFile(s.end)
@@ -106,13 +110,13 @@ type suspension struct {
 	control    control           // log positions of the last checkpoint
 	records    uint64            // log records written since that checkpoint
 	end        wal.LSN           // end of the log; all of it is durable
-	lastLSN    wal.LSN           // LSN of the last record
+	lastLSN    wal.LSN           // position (log sequence number) of the last record
 	segment    wal.Segment       // the current segment
 	nextUnitID uint64            // next unit of work ID
 	values     map[string][]byte // see Engine.SetValue
 	deleted    []Ref             // deleted objects whose files may still exist
 	objects    []savedObject
-	units      []*Unit // active, or backed out by the queue manager
+	units      []*Unit // units of work that are active, or that the queue manager has backed out
 }
 
 // savedObject is a suspended object without its messages.
@@ -124,7 +128,7 @@ type savedObject struct {
 
 const (
 	suspensionFileName = "suspended"
-	suspensionMagic    = "mqhksus\x03"
+	suspensionMagic    = "mqhksus\x03" // the first bytes of the file
 )
 
 func (s *suspension) encode() []byte {
@@ -153,6 +157,7 @@ func (u *Unit) encode(b []byte) []byte {
 	b = appendNumbers(appendText(b, u.xid), uint64(len(u.ops)))
 	for i := range u.ops {
 		change := &u.ops[i]
+		// In the flags byte, bit 0 marks a get and bit 1 a non-persistent message.
 		b = appendNumbers(append(b, boolByte(change.isGet)|boolByte(change.nonPersistent)<<1), change.object, change.message.Sequence)
 	}
 	return b
@@ -274,8 +279,8 @@ const (
 )
 
 // diffFromFile returns the differences between o and its file, or nil if there are none.
-func (o *object) diffFromFile(end wal.LSN) *memoryFile {
-	m := &memoryFile{end: end, object: o.id, removed: o.removedFromFile}
+func (o *object) diffFromFile(logEnd wal.LSN) *memoryFile {
+	m := &memoryFile{end: logEnd, object: o.id, removed: o.removedFromFile}
 	for msg := range o.all {
 		switch {
 		case !msg.inFile:
@@ -325,9 +330,10 @@ func decodeMemoryFile(b []byte) (*memoryFile, error) {
 	return m, d.finish()
 }
 
-// loadMemoryFile reads the memory file of an object. It checks that the file belongs to
-// the suspension at which the log ended at end.
-func (s *store) loadMemoryFile(o *object, end wal.LSN) (*memoryFile, error) {
+// loadMemoryFile reads the memory file of an object. logEnd is the end of the log
+// according to the file "suspended". A memory file that records a different end is left
+// over from another suspension and is rejected.
+func (s *store) loadMemoryFile(o *object, logEnd wal.LSN) (*memoryFile, error) {
 	b, err := fsys.ReadAll(s.disk, s.path(s.memoryFileName(o.ref)))
 	if err != nil {
 		return nil, err
@@ -336,7 +342,7 @@ func (s *store) loadMemoryFile(o *object, end wal.LSN) (*memoryFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("messages of %s: %w", o.ref, err)
 	}
-	if m.object != o.id || m.end != end {
+	if m.object != o.id || m.end != logEnd {
 		return nil, fmt.Errorf("%w: file belongs to a different suspension", ErrFormat)
 	}
 	return m, nil

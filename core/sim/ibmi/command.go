@@ -60,7 +60,8 @@ func (c *call) sendDiagnostic(e *os400.Error) {
 	c.result.Messages = append(c.result.Messages, JobMessage{ID: e.ID, Text: e.Text, Kind: Diagnostic})
 }
 
-// commandLibraries are the valid library qualifiers of a command name.
+// commandLibraries are the libraries that may precede a command name, as in QSYS/DSPLIB.
+// *LIBL means the job's library list, which is also the default.
 var commandLibraries = map[string]bool{"": true, "QSYS": true, "QMQM": true, "*LIBL": true}
 
 // Run runs one CL command in job. The command CHGJOB modifies job.
@@ -109,8 +110,9 @@ func (m *Machine) RunUnsynced(ctx context.Context, job *os400.Job, text string) 
 	return result, nil
 }
 
-// parse looks up the command and parses its parameters. Errors are sent as diagnostic
-// messages, followed by escape message CPF0006.
+// parse looks up the command and parses its parameters into c.args. Errors are sent as
+// diagnostic messages, followed by escape message CPF0006. In IBM i messages, *N stands
+// for a name that is not available.
 func (c *call) parse(text string) (*command, error) {
 	parsed, err := cl.Parse(text)
 	if err != nil {
@@ -179,6 +181,8 @@ func findCommand(name string) (*command, bool) {
 
 // Parameters shared by many commands.
 var (
+	// MQMNAME is a queue manager name of at most 48 characters, or *DFT for the default
+	// queue manager.
 	managerParam = parameter{keyword: "MQMNAME", kind: kindText, high: 48, specials: []string{"*DFT"}, defaultValue: "*DFT"}
 	// A batch job has no screen, so OUTPUT(*) prints too.
 	outputParam = parameter{keyword: "OUTPUT", kind: kindSpecial, specials: []string{"*", "*PRINT"}, defaultValue: "*"}
@@ -243,9 +247,9 @@ func (r Result) String() string {
 	return b.String()
 }
 
-// escape returns the escape message with the given ID, for errors of CL or MQ. The
-// message text is filled with args only. Errors of the operating system use
-// [os400.Escape] instead.
+// escape returns the escape message with the given ID, for errors of CL or MQ. Only args
+// are substituted into the message text. Errors of the operating system use
+// [os400.Escape] instead, which also substitutes the object's name and library.
 func escape(id string, object os400.ID, args ...any) *os400.Error {
 	return &os400.Error{ID: id, Text: msgtable.Lookup(id).Fill(args...), Object: object}
 }
@@ -258,20 +262,20 @@ var mqErrors = []struct {
 	id           string
 	namesManager bool
 }{
-	{qmgr.ErrNotRunning, "AMQ8146", true},
-	{qmgr.ErrRunning, "AMQ8010", true},
-	{qmgr.ErrExists, "AMQ8110", true},
-	{qmgr.ErrName, "AMQ7048", true},
-	{qmgr.ErrOpenUnits, "SIM0009", true},
-	{qmgr.ErrNotInDoubt, "SIM0010", false},
-	{engine.ErrStopped, "AMQ8146", true},
-	{engine.ErrNoObject, "AMQ8147", false},
-	{engine.ErrExists, "AMQ8150", false},
-	{engine.ErrInvalidName, "AMQ8147", false},
-	{engine.ErrDamaged, "AMQ8149", false},
-	{engine.ErrInUse, "AMQ8148", false},
-	{engine.ErrNotEmpty, "AMQ8143", false},
-	{engine.ErrNotQueue, "AMQ8147", false},
+	{err: qmgr.ErrNotRunning, id: "AMQ8146", namesManager: true},
+	{err: qmgr.ErrRunning, id: "AMQ8010", namesManager: true},
+	{err: qmgr.ErrExists, id: "AMQ8110", namesManager: true},
+	{err: qmgr.ErrName, id: "AMQ7048", namesManager: true},
+	{err: qmgr.ErrOpenUnits, id: "SIM0009", namesManager: true},
+	{err: qmgr.ErrNotInDoubt, id: "SIM0010"},
+	{err: engine.ErrStopped, id: "AMQ8146", namesManager: true},
+	{err: engine.ErrNoObject, id: "AMQ8147"},
+	{err: engine.ErrExists, id: "AMQ8150"},
+	{err: engine.ErrInvalidName, id: "AMQ8147"},
+	{err: engine.ErrDamaged, id: "AMQ8149"},
+	{err: engine.ErrInUse, id: "AMQ8148"},
+	{err: engine.ErrNotEmpty, id: "AMQ8143"},
+	{err: engine.ErrNotQueue, id: "AMQ8147"},
 }
 
 // mqEscape converts a queue manager error to an escape message. Escape messages and
@@ -284,11 +288,11 @@ func mqEscape(err error, manager, objectName string) error {
 		if !errors.Is(err, row.err) {
 			continue
 		}
-		data := objectName
+		name := objectName
 		if row.namesManager {
-			data = manager
+			name = manager
 		}
-		return escape(row.id, os400.ID{Name: data}, data)
+		return escape(row.id, os400.ID{Name: name}, name)
 	}
 	return err
 }

@@ -22,14 +22,14 @@ import (
 // member's shared message data set (SMDS). RECOVER CFSTRUCT rebuilds a failed structure
 // from its backup and the members' logs.
 
-// The queue-sharing group of the demo, the member that backs up its structures, and its
-// workload profile.
+// The demo's queue-sharing group, the member that takes its backups, the structure that
+// the demo fails, the workload profile, and the command that recovers the structure.
 const (
 	demoGroup        = "QSG1"
 	demoBackupMember = "QMBK"
 	demoStructure    = simzos.DefaultStructure
 	demoGroupProfile = "documents"
-	recoverStructure = "RECOVER CFSTRUCT(" + demoStructure + ")"
+	recoverStructure = /*rename:recoverStructure:recoverStructureCommand*/ "RECOVER CFSTRUCT(" + demoStructure + ")"
 )
 
 // initGroupArgs returns the mqhk arguments that create the queue-sharing group.
@@ -37,7 +37,8 @@ func (s *session) initGroupArgs(flags ...string) []string {
 	return append(s.simArgs("init", demoGroup, "--platform", "zos", "--members", "QM01,QM02", "--backup-member", demoBackupMember), flags...)
 }
 
-// readGroup reads the messages on the shared queues of the demo's workload.
+// readGroup adds the messages on the shared queues of the demo's workload to the
+// snapshot. It connects to the group under the given name.
 func (snap *snapshot) readGroup(group *simzos.Group, name string) error {
 	profile, err := workload.BundledProfile(demoGroupProfile)
 	if err != nil {
@@ -63,12 +64,12 @@ func startGroupWorkload(e *sim.Estate, seed uint64) error {
 	if err != nil {
 		return err
 	}
-	profile.Messages.Persistent = 100
+	profile.Messages.Persistent = 100 // per day
 	// Send three quarters of the messages to the first queue. Those on the second queue
 	// wait for days and form the backlog.
 	profile.Queues[0].Share, profile.Queues[1].Share = 3, 1
 	profile.Queues[1].MeanWait = workload.Duration(120 * time.Hour)
-	profile.Sizes.Max, profile.UnitSize.Max = 90_000, 1
+	profile.Sizes.Max, profile.UnitSize.Max = 90_000, 1 // bytes per message; messages per unit of work
 	return e.SetWorkload(demoGroup, profile, seed)
 }
 
@@ -91,20 +92,22 @@ func describeBackups(t record.Target) string {
 // the fullest SMDS or, if the run changed any, the fullest of the changed ones.
 func describeDataSets(t record.Target) string {
 	text, highestPercent := "no shared message data sets", -1
-	changed := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(plugins.KindCommand) })
+	hasCommands := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(plugins.KindCommand) })
 	for _, o := range t.Objects {
 		usedPercent, err := strconv.Atoi(o.Attributes["used_percent"])
 		actionIndex := slices.IndexFunc(t.Actions, func(a record.Action) bool {
 			return a.Kind == string(plugins.KindCommand) && a.Object == o.Name+"/"+o.Owner
 		})
-		if err != nil || usedPercent <= highestPercent || changed && actionIndex < 0 {
+		// Skip a data set that is not the fullest so far, or that the run left unchanged
+		// while it changed others.
+		if err != nil || usedPercent <= highestPercent || hasCommands && actionIndex < 0 {
 			continue
 		}
 		highestPercent, text = usedPercent, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, usedPercent)
 		if extents, _ := strconv.Atoi(o.Attributes["extents"]); extents > 1 {
 			text += fmt.Sprintf(" and has grown to %d extents", extents)
 		}
-		if changed {
+		if hasCommands {
 			command := t.Actions[actionIndex].Command
 			text += "; set " + command[strings.LastIndex(command, " ")+1:] // the last word is the new setting, such as DSEXPAND(YES)
 		}

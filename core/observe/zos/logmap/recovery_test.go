@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
-// AddDuration must move a log timestamp (LRSN) back by 600 seconds in its 6-byte form and
-// in both 8-byte forms. An LRSN that would become negative stays unchanged.
+// AddDuration must move a log timestamp (LRSN) back by MaxExclint, which is 600 seconds.
+// The cases are the 6-byte form, the 8-byte forms with leading and with trailing zeros,
+// and an LRSN that would become negative and therefore stays unchanged.
 func TestAddDuration(t *testing.T) {
 	for text, want := range map[string]string{
 		"E2BE5A33AE40": "E2BE57F779E0", "0000E2BE5A33AE40": "0000E2BE57F779E0", "E2BE5A33AE400000": "E2BE57F779E00000", "000000000001": "000000000001",
@@ -51,21 +52,23 @@ func idleGroup() *zos.Group {
 	g := &zos.Group{Observed: timeAt(71), Members: []zos.Member{{Name: "QMBK", BSDS: report}}}
 	g.Members[0].Usage.Structures = zos.OldestLRSN{From: lrsnAt(50), Printed: true}
 	for name, hour := range map[string]float64{"OLD": 50, "NEW": 70} {
-		start, stamp := rba(0x1000+uint64(hour)), mq.LocalTimestamp(timeAt(hour))
-		backup := zos.Backup{Known: true, Status: zos.Active, QueueManager: "QMBK", Start: start, End: start, EndedAt: stamp}
+		start, backupTime := rba(0x1000+uint64(hour)), mq.LocalTimestamp(timeAt(hour))
+		backup := zos.Backup{Known: true, Status: zos.Active, QueueManager: "QMBK", Start: start, End: start, EndedAt: backupTime}
 		g.Structures = append(g.Structures, zos.Structure{Name: name, Backup: backup})
-		g.Events = append(g.Events, zos.Event{Member: "QMBK", ID: "CSQE120I", At: stamp, Structure: name, Values: map[string]string{"RBA": start.String()}})
+		g.Events = append(g.Events, zos.Event{Member: "QMBK", ID: "CSQE120I", At: backupTime, Structure: name, Values: map[string]string{"RBA": start.String()}})
 	}
 	return g
 }
 
-// The log inventory (BSDS) of an idle member says little about when a backup was taken.
-// RecoveryStart must narrow the time down with the oldest backup that DISPLAY USAGE
-// reports and with the messages about the start of each backup (CSQE120I).
+// RecoveryStart returns the earliest time from which a recovery may read the log:
+// MaxExclint before the backup started. The log inventory (BSDS) of an idle member shows
+// only that the backup started after its active log was opened. RecoveryStart must narrow
+// the time down with the oldest backup that DISPLAY USAGE reports and with the messages
+// about the start of each backup (CSQE120I).
 func TestRecoveryStartOnIdleMember(t *testing.T) {
 	for name, test := range map[string]struct {
-		change   func(*zos.Group)
-		old, new float64 // earliest hour at which the backups of OLD and NEW can have started, given the data
+		change                   func(*zos.Group)
+		wantOldHour, wantNewHour float64 // earliest hour at which the backups of OLD and NEW can have started, given the data
 	}{
 		"all data is available":                       {func(*zos.Group) {}, 50, 70},
 		"no start messages":                           {func(g *zos.Group) { g.Events = nil }, 50, 50},
@@ -75,19 +78,21 @@ func TestRecoveryStartOnIdleMember(t *testing.T) {
 	} {
 		g := idleGroup()
 		test.change(g)
-		for structure, hour := range map[string]float64{"OLD": test.old, "NEW": test.new} {
+		for structure, hour := range map[string]float64{"OLD": test.wantOldHour, "NEW": test.wantNewHour} {
 			s, _ := g.Structure(structure)
 			start, ok := logmap.NewGroup(g).RecoveryStart(s)
 			got, _ := start.Earliest.Time()
-			if early := timeAt(hour).Add(-logmap.MaxExclint).Sub(got); !ok || early < 0 || early > 2*time.Second {
+			// The result may be up to two seconds too early, but never too late.
+			if tooEarlyBy := timeAt(hour).Add(-logmap.MaxExclint).Sub(got); !ok || tooEarlyBy < 0 || tooEarlyBy > 2*time.Second {
 				t.Errorf("%s: %s starts at %s, want 600 s before %s", name, structure, got, timeAt(hour))
 			}
 		}
 	}
 }
 
-// FirstRBA must map a time to the byte address (RBA) of the first log data set, or gap,
-// that may hold records from that time on.
+// FirstRBA must map a time to the byte address (RBA) at which to start reading: the start
+// of the first log data set that may hold records from that time on or, if such records
+// may be in a gap between two data sets, the start of the gap.
 func TestFirstRBA(t *testing.T) {
 	newLog := func(start uint64, fromHour, toHour float64) bsds.Log {
 		return bsds.Log{DataSet: "A", Start: rba(start), End: rba(start + 0xFFF), StartLRSN: lrsnAt(fromHour), EndLRSN: lrsnAt(toHour)}

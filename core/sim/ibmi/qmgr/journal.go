@@ -40,7 +40,8 @@ var (
 	_ os400.Writer    = (*journalWriter)(nil)
 )
 
-// openJournal registers the queue manager as the journal's writer.
+// openJournal registers the queue manager as the journal's writer, and counts the entries
+// that the attached receiver already has.
 func (m *Manager) openJournal() (*journalWriter, error) {
 	writer := &journalWriter{sys: m.sys, journal: m.Journal()}
 	attached, entries, err := writer.attachedReceiver()
@@ -97,16 +98,16 @@ func (w *journalWriter) NextSegment(ctx context.Context) (wal.Layout, error) {
 	return layout, err
 }
 
-// SegmentStarted records the log position at which a receiver starts; records is the
-// engine's record count at that moment. After an automatic receiver change, a checkpoint
-// becomes due.
+// SegmentStarted is called by the engine when it begins to write to a receiver. It
+// records the log position at which the receiver starts; records is the engine's record
+// count at that moment. After an automatic receiver change, a checkpoint becomes due.
 func (w *journalWriter) SegmentStarted(s wal.Segment, records uint64) error {
 	if err := w.log.RecordStart(s, records); err != nil {
 		return err
 	}
 	if s.Name == w.initialFile && records == 0 {
-		// The receiver was already in use, and a crash lost only its start position.
-		// openJournal has counted its entries.
+		// This is not a receiver change. The receiver was already in use, but a crash
+		// lost its recorded start position. openJournal has counted its entries.
 		return nil
 	}
 	w.recordsAtAttach.Store(int64(records))
@@ -116,10 +117,11 @@ func (w *journalWriter) SegmentStarted(s wal.Segment, records uint64) error {
 	return nil
 }
 
-// CheckpointCompleted does nothing: the recovery points are read when they are published.
+// CheckpointCompleted does nothing, because [Manager.publish] gets the recovery points
+// from the engine when it reports them.
 func (w *journalWriter) CheckpointCompleted(engine.RecoveryPoints) {}
 
-// ImageRecorded does nothing: the recovery points are read when they are published.
+// ImageRecorded does nothing, for the same reason as CheckpointCompleted.
 func (w *journalWriter) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
 
 // manualChangeKey is the context key that marks a receiver change requested by CHGJRN.
@@ -139,21 +141,21 @@ func (w *journalWriter) Change(ctx context.Context) error {
 func (w *journalWriter) Entries() uint64 {
 	// Retry if a receiver change happens between reading the two counters.
 	for {
-		base, e := w.recordsAtAttach.Load(), w.engine.Load()
+		atAttach, e := w.recordsAtAttach.Load(), w.engine.Load()
 		if e == nil {
-			return uint64(max(0, -base))
+			return uint64(max(0, -atAttach))
 		}
 		_, written := e.RecordCounts()
 		records := int64(written)
-		if base == w.recordsAtAttach.Load() && records >= base {
-			return uint64(records - base)
+		if atAttach == w.recordsAtAttach.Load() && records >= atAttach {
+			return uint64(records - atAttach)
 		}
 	}
 }
 
-// checkWritable returns an error if the journal's sequence numbers are exhausted. A newly
-// attached, empty receiver may reset them, so in that case the check is postponed until
-// writing to that receiver begins.
+// checkWritable returns an error if the journal has used up the sequence numbers for its
+// entries. A newly attached receiver may restart the numbering, so the check is skipped
+// while the newest receiver is still empty (its Start is 0).
 func (w *journalWriter) checkWritable() error {
 	segments := w.log.Segments()
 	if n := len(segments); n > 0 && segments[n-1].Start == 0 {

@@ -17,7 +17,7 @@ import (
 type controlState struct {
 	id      wal.ID
 	kind    Kind
-	pages   int
+	pages   int       // size of an extent, in pages
 	first   int       // number of the first extent of a linear log
 	created time.Time // when logging started
 
@@ -40,8 +40,8 @@ func (e entry) name() string { return mq.ExtentName(e.number) }
 
 const (
 	controlMagic      = "mqhklfh\x01"
-	entrySize         = 13
-	controlHeaderSize = 8 + 16 + 1 + 4 + 4 + 8 + 8 + 8 + 4 + 4
+	entrySize         = 13                                     // bytes per entry; see encode
+	controlHeaderSize = 8 + 16 + 1 + 4 + 4 + 8 + 8 + 8 + 4 + 4 // the fields before the entries
 )
 
 var littleEndian = binary.LittleEndian
@@ -94,7 +94,8 @@ func appendEntries(b []byte, list []entry) []byte {
 	return b
 }
 
-// decodeControl is the inverse of encode. Its errors wrap [ErrTorn].
+// decodeControl is the inverse of [controlState.encode], which documents the offsets. Its
+// errors wrap [ErrTorn].
 func decodeControl(b []byte) (*controlState, error) {
 	if len(b) < controlHeaderSize || string(b[:8]) != controlMagic {
 		return nil, fmt.Errorf("%w: invalid header", ErrTorn)
@@ -121,13 +122,15 @@ func decodeControl(b []byte) (*controlState, error) {
 	return c, c.validate()
 }
 
+// readEntries is the inverse of appendEntries. Each entry has the extent number at offset
+// 0, the start LSN at 4 and the archived flag at 12.
 func readEntries(b []byte) ([]entry, error) {
 	list := make([]entry, 0, len(b)/entrySize)
 	for ; len(b) > 0; b = b[entrySize:] {
 		if b[12] > 1 {
 			return nil, fmt.Errorf("%w: invalid archived flag", ErrTorn)
 		}
-		list = append(list, entry{int(littleEndian.Uint32(b)), wal.LSN(littleEndian.Uint64(b[4:])), b[12] == 1})
+		list = append(list, entry{number: int(littleEndian.Uint32(b)), start: wal.LSN(littleEndian.Uint64(b[4:])), archived: b[12] == 1})
 	}
 	return list, nil
 }
@@ -137,10 +140,10 @@ func readEntries(b []byte) ([]entry, error) {
 func (c *controlState) validate() error {
 	for i, e := range c.extents {
 		switch {
-		case e.number != mq.WrapExtentNumber(e.number),
-			e.start == 0 && i < len(c.extents)-1,
-			i > 0 && e.start != 0 && e.start < c.extents[i-1].start,
-			i > 0 && c.kind == Linear && e.number != mq.WrapExtentNumber(c.extents[i-1].number+1):
+		case e.number != mq.WrapExtentNumber(e.number), // the number is out of range
+			e.start == 0 && i < len(c.extents)-1,                                                  // an empty extent is not the last
+			i > 0 && e.start != 0 && e.start < c.extents[i-1].start,                               // the positions decrease
+			i > 0 && c.kind == Linear && e.number != mq.WrapExtentNumber(c.extents[i-1].number+1): // the numbers are not consecutive
 			return fmt.Errorf("%w: extent %d is invalid at list position %d", ErrTorn, e.number, i+1)
 		}
 	}
@@ -178,11 +181,11 @@ const (
 
 // controlFile reads and writes the log control file.
 type controlFile struct {
-	disk       fsys.FS
-	name       string
-	slotSize   int64
-	newest     int // index of the slot with the newest durable state
-	generation uint64
+	disk                                   fsys.FS
+	name                                   string
+	slotSize                               int64 // 0 if the next write must create the file
+	newest/*rename:newest:newestSlot*/ int // index of the slot with the newest durable state
+	generation                             uint64 // generation of that slot
 }
 
 // create replaces the file with one whose slots have space for twice the state.
@@ -254,7 +257,8 @@ func readControl(d fsys.FS, name string) (*controlFile, *controlState, error) {
 	return f, state, nil
 }
 
-// decode returns the newest valid state in content.
+// decode returns the newest valid state in content, and records the slot size and that
+// state's slot and generation in f.
 func (f *controlFile) decode(content []byte) (*controlState, error) {
 	f.slotSize = int64(len(content) / 2)
 	if f.slotSize < minSlotSize {
@@ -281,6 +285,8 @@ func (f *controlFile) decode(content []byte) (*controlState, error) {
 	return newest, nil
 }
 
+// decodeSlot returns the generation and the encoded state in a slot; see slotHeaderSize
+// for the layout.
 func decodeSlot(b []byte) (uint64, []byte, error) {
 	n := int64(littleEndian.Uint32(b[8:]))
 	if slotHeaderSize+n > int64(len(b)) || slotChecksum(b[:12], b[slotHeaderSize:slotHeaderSize+n]) != littleEndian.Uint32(b[12:]) {

@@ -16,8 +16,8 @@
 // A linear log starts a file with the next number each time, wrapping from 9999999 to
 // 0000000. What happens to old extents depends on its management:
 //
-//   - Manual: the administrator deletes them. The log only drops from its list the
-//     missing extents that neither restart nor media recovery needs.
+//   - Manual: the administrator deletes them. The log deletes no files; it drops an
+//     extent from its list once the file is missing and no recovery needs it.
 //   - Automatic: unneeded extents are renamed for reuse (prefix R) or deleted.
 //   - Archive: like Automatic, but only once they are marked as archived, and oldest
 //     first so that no gap appears.
@@ -32,10 +32,11 @@
 // before its file is removed, and its file is prepared before it is listed. A crash
 // therefore never leaves a listed extent without its file.
 //
-// [Open] adds extents in active/ that precede or follow the list if their headers
-// continue it. It stops at a gap, a mismatched header or another log's extent. If the
-// control file of a circular log is out of date, its files are also found by their
-// headers. A newer extent that does not continue the list causes [ErrGap].
+// [Open] compares the list with the files in active/. If an extent is not in the list but
+// its header shows that it directly precedes or follows the list, Open adds it. It stops
+// adding at a gap, a mismatched header or another log's extent. If the control file of a
+// circular log is out of date, Open also uses the headers to find the log's files. A
+// newer extent that does not directly follow the list causes [ErrGap].
 //
 // The log writes, renames and removes only files that it created. A foreign file with the
 // name of the next extent causes [ErrOccupied].

@@ -12,9 +12,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// See fixture_test.go for the helpers. The numbers passed to linearSettings are those of
-// the primary and secondary files. Each extent written by fillExtents holds one record,
-// and recordsBack places a recovery point that many records before the last one.
+// See fixture_test.go for the helpers. linearSettings(Manual, 3, 2) is a log with 3
+// primary and 2 secondary files. fillExtents(t, n) starts n new extents with one record
+// each. fx.checkpoint moves the restart and media recovery points: recordsBack{restart:
+// 1, media: 3} places them 1 and 3 records before the last one, and wholeLog leaves a
+// point where it is. wantFiles checks the files on disk, and wantExtentList the list of
+// extents in the log's control file.
 
 // With Manual management the log deletes no files. It drops an extent from its extent list
 // only after the administrator has deleted that extent and all older ones, and only if no
@@ -57,8 +60,8 @@ func TestDeletedExtentRestored(t *testing.T) {
 	fx.removeExtent(t, "S0000001")
 	_, err = fx.checkpoint(recordsBack{media: wholeLog})
 	must(t, err)
-	must(t, fx.reopen()) // restart does not need it
-	from := fx.acked[1].lsn
+	must(t, fx.reopen())    // restart does not need it
+	from := fx.acked[1].lsn // the position of the record in S0000001
 	if _, err := fx.read(from); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("reading the missing extent returned %v, want fs.ErrNotExist", err)
 	}
@@ -111,10 +114,12 @@ func TestRequiredExtentRemovedWhileRunning(t *testing.T) {
 // deleted.
 func TestAutomaticManagementReusesExtents(t *testing.T) {
 	fx := newFixture(t, linearSettings(Automatic, 3, 2))
-	fx.wantFiles(t, "R0000001", "R0000002", "S0000000")
+	fx.wantFiles(t, "R0000001", "R0000002", "S0000000") // the R files are the unused primary files
 	fx.fillExtents(t, 4)
 	fx.wantFiles(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004")
-	fx.media = fx.restart // media recovery still needs all extents
+	fx.media = fx.restart // still the start of the log
+	// Move only the restart point to the last record. Media recovery still needs all
+	// extents.
 	stats, err := fx.log.RecordCheckpoint(fx.lsnFromEnd(0), fx.restart)
 	must(t, err)
 	if want := (FileStats{Created: 2, Reused: 2}); stats != want {
@@ -208,11 +213,13 @@ func TestFileCountsLimitOnlyRestartExtents(t *testing.T) {
 func TestFileSystemFull(t *testing.T) {
 	fileSize := linearSettings(Automatic, 3, 4).fileSize()
 	base := crashtest.New()
-	// There is space for the control file and four extents, but not for a fifth.
+	// There is space for the control file (two slots) and four extents, but not for a
+	// fifth.
 	d := quota.New(base, logDir, 2*minSlotSize+4*fileSize+100)
 	fx, err := createFixture(d, linearSettings(Automatic, 3, 4))
 	must(t, err)
 	fx.fillExtents(t, 3)
+	// An extent has 4096 bytes, and Segments()[3] is the current one.
 	if free := fx.log.FreeSpace(fx.restart, fx.writer.End()); free != 4096-int64(fx.writer.End()-fx.log.Segments()[3].Start) {
 		t.Errorf("FreeSpace = %d, want only the rest of the current extent", free)
 	}
@@ -220,7 +227,7 @@ func TestFileSystemFull(t *testing.T) {
 	if !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFull) {
 		t.Fatalf("fifth extent, want ENOSPC: %v", err)
 	}
-	must(t, fx.writeRecord(500))
+	must(t, fx.writeRecord(500)) // a small record still fits in the current extent
 	if s := fx.log.Status(fx.writer.End()); s.SystemSize != d.Size() || s.SystemUsed != d.Used() {
 		t.Errorf("status shows %d of %d bytes used, want the figures of the file system", s.SystemUsed, s.SystemSize)
 	}

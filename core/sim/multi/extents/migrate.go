@@ -13,27 +13,28 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// markerName is a file that exists in the target directory for the duration of a
-// migration. It contains the log ID and identifies the leftovers of an interrupted
-// attempt.
+// markerName is the name of a file that exists in the target directory for the duration
+// of a migration. It contains the log's ID. If a migration finds this file with the ID of
+// its own log, the other files in the directory are leftovers of an interrupted attempt
+// and may be replaced.
 const markerName = "migmqlog.part"
 
-// Migrate implements migmqlog: it copies the log of a stopped queue manager to another
-// directory with a new type or management, keeping the records and their positions
-// (LSNs). A new linear log gets all records. A new circular log gets the records that
-// restart needs; if they do not fit, Migrate fails with [ErrFull].
+// Migrate implements the command migmqlog: it copies the log of a stopped queue manager
+// from fromDir to toDir, and changes its type (circular or linear) or its management from
+// the settings current to the settings target. The records and their positions (LSNs)
+// stay the same. A new linear log gets all records. A new circular log gets the records
+// that restart needs; if they do not fit, Migrate fails with [ErrFull].
 //
 // The control file is written last, so that an incomplete log cannot be opened. Then
-// commit is called to update the configuration. The old log is unchanged. If the
-// directory holds files other than leftovers of an earlier attempt, the error wraps
-// fs.ErrExist.
-func Migrate(d fsys.FS, from, to string, current, target Settings, commit func() error) error {
-	marker := path.Join(to, markerName)
-	newLog, err := migrate(d, from, to, current, target, func(l *Log) error {
+// commit is called to update the configuration. The old log is unchanged. If toDir holds
+// files other than leftovers of an earlier attempt, the error wraps fs.ErrExist.
+func Migrate(d fsys.FS, fromDir, toDir string, current, target Settings, commit func() error) error {
+	marker := path.Join(toDir, markerName)
+	newLog, err := migrate(d, fromDir, toDir, current, target, func(l *Log) error {
 		if err := l.checkTargetEmpty(); err != nil {
 			return err
 		}
-		if err := d.MkdirAll(to); err != nil {
+		if err := d.MkdirAll(toDir); err != nil {
 			return err
 		}
 		return fsys.Replace(d, marker, l.state.id[:])
@@ -45,7 +46,7 @@ func Migrate(d fsys.FS, from, to string, current, target Settings, commit func()
 		err = errors.Join(d.Remove(marker), d.SyncDir(newLog.dir))
 	}
 	if err != nil {
-		return fmt.Errorf("migrating the log in %s to %s: %w", from, to, err)
+		return fmt.Errorf("migrating the log in %s to %s: %w", fromDir, toDir, err)
 	}
 	return nil
 }
@@ -65,6 +66,8 @@ func (l *Log) checkTargetEmpty() error {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
+		// An attempt that was interrupted before it wrote the marker can leave only these
+		// two names.
 		if i := slices.IndexFunc(names, func(n string) bool { return n != ActiveName && n != markerName+fsys.TempSuffix }); i >= 0 {
 			return fmt.Errorf("%w: %s", fs.ErrExist, path.Join(dir, names[i]))
 		}
@@ -75,12 +78,12 @@ func (l *Log) checkTargetEmpty() error {
 // migrate builds the new log in the target directory. Before it changes anything there,
 // it calls claimTarget, which checks that the directory may be used and marks it as in
 // use.
-func migrate(d fsys.FS, from, to string, current, target Settings, claimTarget func(*Log) error) (*Log, error) {
-	old, err := Open(d, from, current)
+func migrate(d fsys.FS, fromDir, toDir string, current, target Settings, claimTarget func(*Log) error) (*Log, error) {
+	old, err := Open(d, fromDir, current)
 	if err != nil {
 		return nil, err
 	}
-	newLog, list, err := old.planMigration(to, target)
+	newLog, toCopy, err := old.planMigration(toDir, target)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +93,7 @@ func migrate(d fsys.FS, from, to string, current, target Settings, claimTarget f
 	if err := newLog.clearTarget(); err != nil {
 		return nil, err
 	}
-	for i, e := range list {
+	for i, e := range toCopy {
 		if err := copyExtent(d, old.path(e.name()), newLog.path(newLog.state.extents[i].name())); err != nil {
 			return nil, err
 		}
@@ -108,38 +111,41 @@ func migrate(d fsys.FS, from, to string, current, target Settings, claimTarget f
 
 // planMigration returns the new log and the old extents to copy into it. Extent numbers
 // are kept if the log type stays the same.
-func (l *Log) planMigration(to string, target Settings) (*Log, []entry, error) {
-	list := l.state.extents
-	if n := len(list); n > 0 && list[n-1].start == 0 {
-		list = list[:n-1] // the last extent holds no records yet
+func (l *Log) planMigration(toDir string, target Settings) (*Log, []entry, error) {
+	toCopy := l.state.extents
+	if n := len(toCopy); n > 0 && toCopy[n-1].start == 0 {
+		toCopy = toCopy[:n-1] // the last extent holds no records yet
 	}
+	// The new log keeps the old log's extent size, first extent number and creation time.
 	target.FilePages, target.First, target.Began = l.state.pages, l.state.first, l.state.created
 	settings, err := target.normalize()
 	if err != nil {
 		return nil, nil, err
 	}
-	if settings.Kind == Circular && len(list) > 0 {
-		list = list[min(l.indexOf(l.state.restart), len(list)-1):]
+	// A circular log needs only the extents from the restart point on.
+	if settings.Kind == Circular && len(toCopy) > 0 {
+		toCopy = toCopy[min(l.indexOf(l.state.restart), len(toCopy)-1):]
 	}
-	if settings.Kind == Circular && len(list) > settings.maxActive() {
-		return nil, nil, fmt.Errorf("%w: restart needs %d extents, but the limit is %d primary and %d secondary", ErrFull, len(list), settings.Primary, settings.Secondary)
+	if settings.Kind == Circular && len(toCopy) > settings.maxActive() {
+		return nil, nil, fmt.Errorf("%w: restart needs %d extents, but the limit is %d primary and %d secondary", ErrFull, len(toCopy), settings.Primary, settings.Secondary)
 	}
-	newLog := &Log{disk: l.disk, dir: to, settings: settings, state: l.state, file: &controlFile{disk: l.disk, name: path.Join(to, ControlName)}}
+	newLog := &Log{disk: l.disk, dir: toDir, settings: settings, state: l.state, file: &controlFile{disk: l.disk, name: path.Join(toDir, ControlName)}}
 	newLog.state.kind, newLog.state.first, newLog.state.extents, newLog.state.released = settings.Kind, settings.First, nil, nil
-	for i, e := range list {
+	for i, e := range toCopy {
 		if settings.Kind != l.state.kind {
 			e = entry{number: mq.WrapExtentNumber(settings.First + i), start: e.start}
 		}
 		newLog.state.extents = append(newLog.state.extents, e)
 	}
-	if settings.Kind != l.state.kind && len(list) > 0 {
-		newLog.state.media = list[0].start // the new log holds no earlier media image
+	if settings.Kind != l.state.kind && len(toCopy) > 0 {
+		newLog.state.media = toCopy[0].start // the new log holds no earlier media image
 	}
-	return newLog, list, nil
+	return newLog, toCopy, nil
 }
 
 // clearTarget creates the new log's directory and removes leftovers of an earlier
-// attempt.
+// attempt. It removes the control file first, so that a partly cleared log cannot be
+// opened.
 func (l *Log) clearTarget() error {
 	switch err := l.disk.Remove(l.file.name); {
 	case err == nil:
@@ -206,6 +212,7 @@ const (
 // after an interruption, repeat the call.
 func MigrateInPlace(d fsys.FS, dir string, current, target Settings, commit func() error) error {
 	staging := path.Join(dir, stagingName)
+	// Remove the marker that an interrupted Migrate into this directory may have left.
 	if err := d.Remove(path.Join(dir, markerName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("migrating the log in %s: %w", dir, err)
 	}
@@ -228,8 +235,9 @@ func MigrateInPlace(d fsys.FS, dir string, current, target Settings, commit func
 	return nil
 }
 
-// checkInterrupted checks that the control file is missing because a migration to this
-// log type was interrupted.
+// checkInterrupted is called when dir has no control file. It returns nil if that is
+// because an in-place migration to the log type kind was interrupted after it retired the
+// old log.
 func checkInterrupted(d fsys.FS, dir, staging string, kind Kind) error {
 	_, retired, err := readControl(d, path.Join(staging, retiredName))
 	if err != nil {

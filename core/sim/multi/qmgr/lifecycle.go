@@ -14,24 +14,25 @@ import (
 
 // Start starts the queue manager as the command strmqm does. It replays the log from the
 // restart point (the oldest record that restart needs), recreates essential damaged
-// objects if the log allows, backs out open units of work, takes a checkpoint and
-// publishes the recovery points.
+// objects if the log allows, backs out open units of work and takes a checkpoint. It then
+// writes to the error log which extents restart and media recovery need.
 //
 // If the log cannot be opened or does not reach back to the restart point, Start returns
 // an [*Error] with ID AMQ7017; a new call succeeds once the extents are restored. Start
 // returns an [*engine.FileError] for a missing file or directory, [ErrAccess] for a wrong
-// owner or mode, and [ErrRunning] if the queue manager is running or suspended.
+// owner or mode, and [ErrRunning] if the queue manager is running or suspended (saved to
+// disk between two simulator commands).
 func (m *Manager) Start(ctx context.Context) (engine.RestartReport, error) {
 	m.lifecycleMu.Lock()
 	defer m.lifecycleMu.Unlock()
 	if m.engine != nil || m.currentState().Suspended {
 		return engine.RestartReport{}, fmt.Errorf("starting queue manager %s: %w", m.name, ErrRunning)
 	}
-	restarted, err := m.start(ctx)
+	restartReport, err := m.start(ctx)
 	if err != nil {
-		return restarted, fmt.Errorf("starting queue manager %s: %w", m.name, err)
+		return restartReport, fmt.Errorf("starting queue manager %s: %w", m.name, err)
 	}
-	return restarted, nil
+	return restartReport, nil
 }
 
 func (m *Manager) start(ctx context.Context) (engine.RestartReport, error) {
@@ -41,22 +42,23 @@ func (m *Manager) start(ctx context.Context) (engine.RestartReport, error) {
 	if err := m.checkAccess(); err != nil {
 		return engine.RestartReport{}, err
 	}
-	owner, e, restarted, err := m.startEngine(ctx)
+	owner, e, restartReport, err := m.startEngine(ctx)
 	if err != nil {
-		return restarted, m.reportStartFailure(err)
+		return restartReport, m.reportStartFailure(err)
 	}
-	if err := m.finishStart(ctx, owner, e, restarted); err != nil {
-		return restarted, errors.Join(err, e.Crash(), m.saveEndState(EndedUnexpectedly))
+	if err := m.finishStart(ctx, owner, e, restartReport); err != nil {
+		return restartReport, errors.Join(err, e.Crash(), m.saveEndState(EndedUnexpectedly))
 	}
-	return restarted, nil
+	return restartReport, nil
 }
 
 // maxExtraExtents is the number of extents that a start may use beyond the limit in
 // qm.ini.
 const maxExtraExtents = 16
 
-// startEngine opens the log and starts the engine. It returns the restart report of the
-// first attempt.
+// startEngine opens the log and starts the engine, the platform-independent part of the
+// queue manager. It returns the [logOwner], which gives the engine access to the extents,
+// and the restart report of the first attempt.
 //
 // An in-doubt unit of work can keep the log full, and only a running queue manager can
 // resolve that unit. Yet every start and end writes a little more to the log. So while
@@ -72,18 +74,21 @@ func (m *Manager) startEngine(ctx context.Context) (owner *logOwner, e *engine.E
 		if err != nil {
 			return nil, nil, firstAttempt, err
 		}
-		owner.quiet = true
-		var restarted engine.RestartReport
-		e, restarted, err = engine.Start(ctx, owner, m.engineOptions())
+		owner.quiet = true // keep the recovery points out of the error log until finishStart
+		var restartReport engine.RestartReport
+		e, restartReport, err = engine.Start(ctx, owner, m.engineOptions())
 		if extra == 0 || e == nil {
-			firstAttempt = restarted // later attempts have nothing left to recover
+			firstAttempt = restartReport // later attempts have nothing left to recover
 		}
 		switch {
 		case extra >= maxExtra, err != nil && !errors.Is(err, extents.ErrFull):
+			// No more extents are allowed, or the error is not a full log.
 			return owner, e, firstAttempt, err
 		case err == nil && owner.freeSpace(e) >= m.minFreeSpace(e), err == nil && owner.isDiskLimited():
+			// There is enough free space, or the disk has no room for another extent.
 			return owner, e, firstAttempt, nil
 		case err == nil:
+			// The engine started with too little free space. Stop it and try again.
 			if err := e.Crash(); err != nil {
 				return nil, nil, firstAttempt, err
 			}
@@ -142,22 +147,25 @@ func extentNameOf(segment string) string {
 	return path.Base(segment)
 }
 
-// finishStart completes a start once the engine is running.
-func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.Engine, restarted engine.RestartReport) error {
+// finishStart completes a start once the engine is running. It resets the manager's
+// in-memory state, saves the state Running, resolves the in-doubt transactions that this
+// queue manager coordinates, and writes the startup messages to the error log. After an
+// error, m has no engine.
+func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.Engine, restartReport engine.RestartReport) error {
 	m.engine, m.logOwner = e, owner
 	m.mustEnd.Store(false)
 	m.operations.Store(0)
 	m.logSpace.reset()
-	m.resetUnits(restarted.InDoubt)
+	m.resetUnits(restartReport.InDoubt)
 	m.cacheAttributes(e)
-	err := m.logReplay(owner, restarted)
-	// Other errors, such as a full log, are ignored: the next change to a channel updates
-	// the table.
+	err := m.logReplay(owner, restartReport)
+	// Only a stopped engine fails the start. Other errors, such as a full log, are
+	// ignored, because the next change to a channel updates the channel table again.
 	if tableErr := m.updateChannelTable(ctx, e); errors.Is(tableErr, engine.ErrStopped) {
 		err = errors.Join(err, tableErr)
 	}
 	if err == nil {
-		err = m.reportStartupDamage(e, restarted)
+		err = m.reportStartupDamage(e, restartReport)
 	}
 	if err == nil {
 		err = e.LogNote(ctx, noteStarted, nil)
@@ -165,7 +173,7 @@ func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.En
 	if err == nil {
 		err = m.updateState(func(state *savedState) {
 			state.State, state.Started = Running, m.site.Now()
-			state.LogStart, state.LogStartTime = uint64(restarted.From.LSN), restarted.From.Time
+			state.LogStart, state.LogStartTime = uint64(restartReport.From.LSN), restartReport.From.Time
 		})
 	}
 	if err == nil {
@@ -192,17 +200,18 @@ const (
 	noteStopped = logformat.Stopped
 )
 
-// logReplay writes the messages that describe restart recovery.
-func (m *Manager) logReplay(owner *logOwner, restarted engine.RestartReport) error {
-	from := owner.pointAt(restarted.From)
-	units := len(restarted.BackedOut) + len(restarted.InDoubt)
+// logReplay writes the messages that describe restart recovery to the error log. In
+// [Inserts], A1 and A2 are a message's numbers, and C1 to C3 its texts.
+func (m *Manager) logReplay(owner *logOwner, restartReport engine.RestartReport) error {
+	from := owner.pointAt(restartReport.From)
+	units := len(restartReport.BackedOut) + len(restartReport.InDoubt)
 	return errors.Join(
 		m.logMessage("AMQ7374", Inserts{A2: int64(from.LSN), C1: LSN(from.LSN), C2: formatTime(m.localTime(from.Time)), C3: from.Extent}),
-		m.logMessage("AMQ7229", Inserts{A1: int64(restarted.Records), C1: m.name}),
+		m.logMessage("AMQ7229", Inserts{A1: int64(restartReport.Records), C1: m.name}),
 		m.logMessage("AMQ7230", Inserts{C1: m.name}),
-		m.logMessage("AMQ7231", Inserts{A1: int64(restarted.UnfinishedRecords), C1: m.name}),
+		m.logMessage("AMQ7231", Inserts{A1: int64(restartReport.UnfinishedRecords), C1: m.name}),
 		m.logMessage("AMQ7232", Inserts{C1: m.name}),
-		m.logMessage("AMQ7233", Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.name}),
+		m.logMessage("AMQ7233", Inserts{A1: int64(len(restartReport.BackedOut)), A2: int64(units), C1: m.name}),
 	)
 }
 
@@ -296,7 +305,8 @@ func (m *Manager) Crash() error {
 	return nil
 }
 
-// saveEndState saves how the queue manager ended.
+// saveEndState saves how the queue manager ended. If the disk is full, it deletes the
+// reserve file, which exists only to hold space for this purpose, and tries again.
 func (m *Manager) saveEndState(state State) error {
 	m.suspendedSnapshot = nil
 	ended := func(s *savedState) { s.State, s.Suspended = state, false }

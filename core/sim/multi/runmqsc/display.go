@@ -36,7 +36,7 @@ func (e *executor) display(command mqsc.Command) (string, error) {
 	default:
 		class, ok := classByKeyword(object)
 		if !ok {
-			return "", &syntaxError{0}
+			return "", &syntaxError{index: 0}
 		}
 		return e.displayObjects(command, []*objects.Class{class})
 	}
@@ -124,7 +124,7 @@ func formatMatching[T any](exec *executor, q query, messageID string, attributes
 
 // query is a parsed DISPLAY command.
 type query struct {
-	name    string
+	name    string            // the object name or pattern, such as Q1 in DISPLAY QUEUE(Q1)
 	all     bool              // show all attributes
 	wanted  map[string]bool   // the attributes to show, unless all is set
 	options map[string]string // keywords with a value, such as TYPE(QLOCAL)
@@ -133,23 +133,25 @@ type query struct {
 
 // displaySyntax describes the parameters that a DISPLAY command accepts.
 type displaySyntax struct {
-	takesName   bool
+	takesName   bool // the object keyword needs a name, as in QUEUE(Q1)
 	isAttribute func(string) bool
 	groups      map[string][]string // keywords that select several attributes
 	options     []string            // keywords with one value
-	noWhere     bool
+	noWhere     bool                // WHERE is not accepted
 }
 
 // parse parses a DISPLAY command. If the command lists no attributes, it selects all of
 // them, unless the name is generic (ends in *). See the IBM topic "DISPLAY QUEUE".
 func (s displaySyntax) parse(command mqsc.Command) (query, error) {
 	q := query{name: command.Name(), wanted: map[string]bool{}, options: map[string]string{}}
+	// The first parameter is the object keyword. It must have exactly one non-empty value
+	// if the command takes a name, and no value otherwise.
 	if values := command.Params[0].Values; s.takesName != (len(values) == 1 && values[0] != "") || !s.takesName && values != nil {
-		return q, &syntaxError{0}
+		return q, &syntaxError{index: 0}
 	}
 	for i, param := range command.Params[1:] {
 		if !s.parseParam(&q, param) {
-			return q, &syntaxError{i + 1}
+			return q, &syntaxError{index: i + 1}
 		}
 	}
 	if len(q.wanted) == 0 && !strings.HasSuffix(q.name, "*") {
@@ -201,7 +203,7 @@ func (q query) matchesWhere(cells []cell) bool {
 type cell struct {
 	name, value string
 	bare        bool // print only the value
-	list        bool // print each element on its own line
+	list        bool // value is a comma-separated list; print each element on its own line
 }
 
 func (c cell) text() string {
@@ -217,14 +219,15 @@ func (c cell) text() string {
 }
 
 // columnWidth is the width of a column. A line has three spaces, the first column, three
-// more spaces, and the second column from position 44. A wider cell gets its own line, as
-// does the cell it would have been paired with. This matches the output of MQ 7.1 to 9.4.
+// more spaces, and the second column from position 44. A cell that is wider gets its own
+// line; if the preceding cell is in the first column, the second column stays empty
+// there. This matches the output of MQ 7.1 to 9.4.
 const columnWidth = 37
 
 // formatColumns lays out cells in two columns.
 func formatColumns(cells []cell) string {
 	var b strings.Builder
-	left := ""
+	left := "" // a cell for the first column that has not been written yet
 	flush := func() {
 		if left != "" {
 			b.WriteString(singleCellLine(left))

@@ -13,10 +13,14 @@ import (
 )
 
 // This file dispatches DISPLAY commands and formats those that list objects; reports.go
-// formats the others. An object is a list of alternating attribute names and values (see
-// objects.go). The methods of request are named after the MQSC keyword that they handle:
-// CFSTRUCT and CFSTATUS show coupling facility structures, SMDS and SMDSCONN show shared
-// message data sets, and CONN shows application connections.
+// formats the others. An object is a list of alternating attribute names and values, such
+// as {"CFSTRUCT", "APP1", "CFLEVEL", "5"}. A [schema] describes the keywords of one
+// command, and its format method selects and prints the objects (see objects.go). To get
+// the attribute names for a schema, the code builds an object from zero values.
+//
+// The methods of request are named after the MQSC keyword that they handle: CFSTRUCT and
+// CFSTATUS show coupling facility structures, SMDS and SMDSCONN show shared message data
+// sets, and CONN shows application connections.
 
 // request is a DISPLAY command on one member.
 type request struct {
@@ -32,16 +36,16 @@ var displays = map[string]struct {
 	needsGroup bool   // the command is rejected on a stand-alone queue manager
 	format     func(request) ([]string, *rejection)
 }{
-	"GROUP":    {"CSQ5DISP", false, request.groupReport},
-	"CFSTRUCT": {objectCsect, true, request.cfstruct},
-	"CFSTATUS": {objectCsect, true, request.cfstatus},
-	"SMDS":     {objectCsect, true, request.smds},
-	"SMDSCONN": {objectCsect, true, request.smdsconn},
-	"CONN":     {objectCsect, false, request.conn},
-	"USAGE":    {"CSQIDUSE", false, request.usageReport},
-	"LOG":      {"CSQJC001", false, request.logReport},
-	"ARCHIVE":  {"CSQJC001", false, func(r request) ([]string, *rejection) { return r.parameterReport(r.member.Archive) }},
-	"SYSTEM":   {"CSQJC001", false, func(r request) ([]string, *rejection) { return r.parameterReport(r.member.System) }},
+	"GROUP":    {csect: "CSQ5DISP", format: request.groupReport},
+	"CFSTRUCT": {csect: objectCsect, needsGroup: true, format: request.cfstruct},
+	"CFSTATUS": {csect: objectCsect, needsGroup: true, format: request.cfstatus},
+	"SMDS":     {csect: objectCsect, needsGroup: true, format: request.smds},
+	"SMDSCONN": {csect: objectCsect, needsGroup: true, format: request.smdsconn},
+	"CONN":     {csect: objectCsect, format: request.conn},
+	"USAGE":    {csect: "CSQIDUSE", format: request.usageReport},
+	"LOG":      {csect: "CSQJC001", format: request.logReport},
+	"ARCHIVE":  {csect: "CSQJC001", format: func(r request) ([]string, *rejection) { return r.parameterReport(r.member.Archive) }},
+	"SYSTEM":   {csect: "CSQJC001", format: func(r request) ([]string, *rejection) { return r.parameterReport(r.member.System) }},
 }
 
 // Display formats member m's reply to a DISPLAY command. The command must not have
@@ -121,7 +125,7 @@ func (r request) cfstatus() ([]string, *rejection) {
 			objects = append(objects, smdsStatus(d))
 		}
 	}
-	s.always = s.attributes
+	s.always = s.attributes // show every attribute, even if it is not requested
 	return s.format(r.member.Prefix, r.cmd, objects)
 }
 
@@ -161,7 +165,7 @@ func smdsStatus(d zos.DataSet) []string {
 }
 
 func (r request) smds() ([]string, *rejection) {
-	return r.dataSetObjects([]string{"DSBUFS", "DSEXPAND"}, func(d *zos.DataSet) []string {
+	return r.formatDataSets([]string{"DSBUFS", "DSEXPAND"}, func(d *zos.DataSet) []string {
 		buffers, expand := "DEFAULT", "DEFAULT"
 		if d.DSBufs.Known {
 			buffers = number(d.DSBufs)
@@ -174,7 +178,7 @@ func (r request) smds() ([]string, *rejection) {
 }
 
 func (r request) smdsconn() ([]string, *rejection) {
-	return r.dataSetObjects([]string{"OPENMODE", "STATUS", "AVAIL", "EXPANDST"}, func(d *zos.DataSet) []string {
+	return r.formatDataSets([]string{"OPENMODE", "STATUS", "AVAIL", "EXPANDST"}, func(d *zos.DataSet) []string {
 		i := slices.IndexFunc(d.Connections, func(c zos.DataSetConnection) bool { return c.Member == r.member.Name })
 		if i < 0 {
 			return nil
@@ -184,10 +188,10 @@ func (r request) smdsconn() ([]string, *rejection) {
 	})
 }
 
-// dataSetObjects formats the shared message data sets of the structure that the required
+// formatDataSets formats the shared message data sets of the structure that the required
 // CFSTRUCT keyword names. describe returns the attributes of a data set, or nil to skip
 // it.
-func (r request) dataSetObjects(attributes []string, describe func(*zos.DataSet) []string) ([]string, *rejection) {
+func (r request) formatDataSets(attributes []string, describe func(*zos.DataSet) []string) ([]string, *rejection) {
 	values, given := r.cmd.Get("CFSTRUCT")
 	if !given {
 		return nil, &rejection{"CSQ9009E", parserCsect, "'CFSTRUCT' not specified"}

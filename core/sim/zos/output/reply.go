@@ -8,17 +8,17 @@ package output
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// Reply is one member's reply to a command.
+// Reply is the reply of one member (a queue manager of a queue-sharing group) to a
+// command.
 type Reply struct {
 	Member, Prefix string // the member's name and its command prefix, such as +QM01
 	Lines          []string
-	OK             bool
+	OK             bool // the command succeeded
 }
 
 // The command server starts each set of reply lines with message CSQN205I, which has
@@ -74,6 +74,8 @@ func (r Reply) codes(successCodes string) string {
 	return codesFailed
 }
 
+// replySet returns one set of reply lines, preceded by the CSQN205I line with the given
+// codes unless the reply is for the console.
 func replySet(lines []string, codes string, console bool) []string {
 	if console {
 		return lines
@@ -87,6 +89,7 @@ func commandName(cmd mqsc.Command) string { return strings.TrimSpace(cmd.Verb + 
 // CSQ9023E. csect is the name of the IBM MQ module that handled the command.
 func Completion(prefix, csect string, cmd mqsc.Command, ok bool) string {
 	name := commandName(cmd)
+	// Modules other than the parser print a blank after the opening quote.
 	if csect != parserCsect {
 		name = " " + name
 	}
@@ -94,74 +97,4 @@ func Completion(prefix, csect string, cmd mqsc.Command, ok bool) string {
 		return fmt.Sprintf("CSQ9022I %s %s '%s' NORMAL COMPLETION", prefix, csect, name)
 	}
 	return fmt.Sprintf("CSQ9023E %s %s '%s' ABNORMAL COMPLETION", prefix, csect, name)
-}
-
-// CheckKeywords returns nil if every keyword after the first is allowed and
-// appears once. Otherwise it returns the whole error reply, ending in CSQ9023E.
-func CheckKeywords(prefix string, cmd mqsc.Command, allowed ...string) []string {
-	if err := checkKeywords(cmd, allowed...); err != nil {
-		return err.reply(prefix, cmd)
-	}
-	return nil
-}
-
-func checkKeywords(cmd mqsc.Command, allowed ...string) *rejection {
-	var seen []string
-	for _, p := range cmd.Params[min(1, len(cmd.Params)):] {
-		switch {
-		case !slices.Contains(allowed, p.Keyword):
-			return invalidKeyword(p.Keyword)
-		case slices.Contains(seen, p.Keyword):
-			return &rejection{"CSQ9000E", parserCsect, fmt.Sprintf("'%s' appears more than once", p.Keyword)}
-		}
-		seen = append(seen, p.Keyword)
-	}
-	return nil
-}
-
-// rejection is the message that explains why a command failed.
-type rejection struct{ id, csect, text string }
-
-func (r *rejection) reply(prefix string, cmd mqsc.Command) []string {
-	return []string{r.id + " " + prefix + " " + r.text, Completion(prefix, r.csect, cmd, false)}
-}
-
-func invalidKeyword(keyword string) *rejection {
-	return &rejection{"CSQ9001E", parserCsect, fmt.Sprintf("'%s' is invalid", keyword)}
-}
-
-func unexpectedValue(keyword string) *rejection {
-	return &rejection{"CSQ9011E", parserCsect, fmt.Sprintf("Parameter(s) not allowed for '%s'", keyword)}
-}
-
-func invalidValue(keyword, value string) *rejection {
-	return &rejection{"CSQ9015E", parserCsect, fmt.Sprintf("Parameter '%s' is unacceptable for '%s'", value, keyword)}
-}
-
-// singleValue returns the value of a keyword that takes exactly one value. The value may
-// contain an asterisk only as its last character.
-func singleValue(keyword string, values []string) (string, *rejection) {
-	switch {
-	case len(values) == 0 || values[0] == "":
-		return "", &rejection{"CSQ9010E", parserCsect, fmt.Sprintf("Required parameter for '%s' not specified", keyword)}
-	case len(values) > 1:
-		return "", &rejection{"CSQ9014E", parserCsect, fmt.Sprintf("More than 1 parameter(s) for '%s'", keyword)}
-	case strings.Contains(strings.TrimSuffix(values[0], "*"), "*"):
-		return "", &rejection{"CSQ9006E", parserCsect, fmt.Sprintf("'%s' parameter uses asterisk (*) incorrectly", keyword)}
-	}
-	return values[0], nil
-}
-
-// choice returns the value of a keyword, which must be one of choices. The first
-// choice is the default.
-func choice(cmd mqsc.Command, keyword string, choices ...string) (string, *rejection) {
-	values, given := cmd.Get(keyword)
-	if !given {
-		return choices[0], nil
-	}
-	value, err := singleValue(keyword, values)
-	if err == nil && !slices.Contains(choices, value) {
-		err = invalidValue(keyword, value)
-	}
-	return value, err
 }
