@@ -44,6 +44,7 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 		return Hold{}, fmt.Errorf("%s: %w", op, err)
 	}
 	var err error
+	// A non-zero ID means that the hold was recorded, even if there is an error.
 	if h.ID, err = l.appendAndUpdateHead(ctx, op, row{Kind: kindHold, Target: h.Target}, h); h.ID == 0 {
 		return Hold{}, err
 	}
@@ -89,8 +90,9 @@ func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
 	return l.updateHead(ctx)
 }
 
-// LiftHoldsAfterStart lifts the target's UntilStart holds that predate started, the queue
-// manager's start time by the target's clock. It returns them, oldest first.
+// LiftHoldsAfterStart lifts the target's UntilStart holds that were added before the
+// queue manager started. started is that start time, by the target's clock. It returns
+// the lifted holds, oldest first.
 //
 // The caller must be sure that startup has completed: lifting a hold too early allows the
 // deletion of segments that recovery is still reading.

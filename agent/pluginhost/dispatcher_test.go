@@ -21,7 +21,8 @@ func (*refusalRecorder) Query(context.Context, mq.Query) (mq.Response, error) {
 func (rr *refusalRecorder) RecordRefusal(r *mq.RefusedError) { rr.refused = append(rr.refused, r) }
 
 // A plugin may send a command only during Perform, and only the exact command of the
-// action being performed. Any other command is refused and reported to the querier.
+// action being performed. The dispatcher, which serves a plugin's requests, refuses any
+// other command and reports it to the querier.
 func TestDispatcherRefusesOtherCommands(t *testing.T) {
 	planned := plugins.Command{Language: mq.CL, QueueManager: "Q", Text: "CHGJRN JRN(A/B)"}
 	for name, test := range map[string]struct {

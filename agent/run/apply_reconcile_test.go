@@ -27,8 +27,9 @@ import (
 
 // After a crash, a delete can have an intent in the ledger but no result. Its outcome
 // then comes from the current list of segments, provided that the list is complete. A
-// receiver counts as deleted if its name now belongs to a receiver with another
-// fingerprint.
+// receiver also counts as deleted if its name now belongs to a receiver with another
+// fingerprint, such as "attached 2 detached 3", which tells receivers of the same name
+// apart.
 func TestOutcomeOfOpenDelete(t *testing.T) {
 	log := logtest.Journal{From: 3, To: 9, Restart: 8, Media: 7} // receivers 3 to 9 exist
 	incomplete := log.Inventory()
@@ -155,8 +156,8 @@ func TestPendingCommandOfCrashedRun(t *testing.T) {
 	}
 }
 
-// leaveOpenIntents records the intents of a process that then crashed, and advances the
-// clock past its lease.
+// leaveOpenIntents records intents as if a process had announced the actions and then
+// crashed. It advances the clock past the end of that process's lease.
 func (s *extentFixture) leaveOpenIntents(actions ...plugins.Action) {
 	s.t.Helper()
 	lease, err := s.ledger.Claim(s.t.Context(), ledger.ScheduledRun{Target: "QM1", Task: operation.ApplyTask, Policy: "saved", Run: "died", Holder: "a test", TTL: time.Minute})
@@ -281,7 +282,7 @@ func TestCrashDuringMarkArchived(t *testing.T) {
 	fixture.leaveOpenIntents(fixture.actionOnExtent(plugins.KindArchive, 100), fixture.actionOnExtent(plugins.KindMarkArchived, 100), // copied and marked
 		fixture.actionOnExtent(plugins.KindArchive, 101), fixture.actionOnExtent(plugins.KindMarkArchived, 101), // copied, not marked
 		fixture.actionOnExtent(plugins.KindArchive, 102)) // neither
-	// Reported lists the extents that are marked as archived
+	// Mark only extent 100 as archived.
 	fixture.changeManager(func(m *fakemq.Manager) { m.Reported = []int{100} })
 	want := "mark-archived 101 done, " + forExtents(102, 105, "archive N done", "mark-archived N done")
 	fixture.checkActions(fixture.run(connect.Apply, "saved").Targets[0], want)
@@ -300,6 +301,8 @@ func TestLedgerFailsWhileRecordingDeletes(t *testing.T) {
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	fixture.run(connect.Plan, "conservative")
 	fixture.hook.after = func(op string, _ recovery.SegmentID, _ bool) {
+		// Close the ledger once the deletes are synced, before their results are
+		// recorded.
 		if op == opSync {
 			fixture.must(fixture.ledger.Close())
 		}

@@ -15,7 +15,8 @@ import (
 // This file builds the report for "mqhk plan --need SIZE", which is stored as a
 // record.Reclaim. The report is a list of steps. Each step relaxes the policy further,
 // names the segments that could then be deleted, and states its cost: the protection that
-// is given up.
+// is given up. For example, one step deletes what the policy already allows, and a later
+// one sets min_age to zero.
 
 // reportFreeSpace records how the requested space could be freed, in steps that give up
 // as little recoverability as possible. It produces no actions, and lists no steps if a
@@ -45,7 +46,7 @@ func blockingReason(j job, planned *jobPlan) string {
 	switch {
 	case planned.blocked:
 		return planned.record.Findings[0].Text
-	case j.info().Migrates:
+	case j.info().Migrates: // z/OS, where the system's storage manager archives the logs
 		return fmt.Sprintf("on %s the log alone does not show what can be deleted", j.target.Platform)
 	}
 	return ""
@@ -89,14 +90,16 @@ func reusableExtents(snap snapshot.Snapshot) []record.RetainedGroup {
 	for _, e := range snap.Reusable {
 		group.Bytes += e.Bytes
 	}
+	// The hint applies only if the queue manager, not mqhk, removes extents.
 	if snap.Inventories[0].Remover != recovery.ByHousekeeper {
 		group.Hint = "run RESET QMGR TYPE(REDUCELOG) to have the queue manager delete them; mqhk never sends this command"
 	}
 	return []record.RetainedGroup{group}
 }
 
-// freeSpaceStep returns the record of one step. The record's Missing field lists the
-// preconditions of the step that are not met.
+// freeSpaceStep returns the record of one step. If other policies retain some of the
+// step's segments, it says so in the record's Missing field, which lists unmet
+// preconditions.
 func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) record.ReclaimStep {
 	entry := record.ReclaimStep{
 		Cost: step.Cost.String(), Explanation: describeCost(step.Cost),
@@ -119,6 +122,7 @@ func worstOutlook(all []recovery.Outlook) recovery.Outlook {
 	worstOf := func(get func(recovery.Outlook) recovery.Recovery) recovery.Recovery {
 		worst := get(all[0])
 		for _, o := range all[1:] {
+			// Among known values, a higher Readiness is worse.
 			if other := get(o); other.Readiness == recovery.ReadinessUnknown || worst.Readiness != recovery.ReadinessUnknown && other.Readiness > worst.Readiness {
 				worst = other
 			}
@@ -151,9 +155,10 @@ type otherPolicy struct {
 	deletable map[recovery.SegmentID]bool
 }
 
+// otherPolicies returns the verdicts of the other tasks that delete on the job's target.
 func (r *runner) otherPolicies(j job, planned *jobPlan) []otherPolicy {
 	var list []otherPolicy
-	for _, c := range r.constraintsFor(j)[1:] {
+	for _, c := range r.constraintsFor(j)[1:] { // the first constraint is the job's own
 		other := otherPolicy{c.Policy, make(map[recovery.SegmentID]bool)}
 		for _, manager := range recovery.Decide(planned.snapshot.Inventories, c.Rule).Managers {
 			for i, v := range manager.Verdicts {
@@ -165,6 +170,7 @@ func (r *runner) otherPolicies(j job, planned *jobPlan) []otherPolicy {
 	return list
 }
 
+// countRetained returns how many of the segments the policy does not allow to be deleted.
 func (o otherPolicy) countRetained(segments []recovery.SegmentID) int {
 	count := 0
 	for _, id := range segments {

@@ -22,7 +22,8 @@ import (
 // by name, and the notation of countOutcomes.
 
 // All tasks of a run share the responses of a queue-sharing group. A query is sent again
-// only if a task has changed the group in between.
+// only if a task has changed the group in between. The policies "report" and "backup" run
+// in the given order; only "backup" has actions.
 func TestGroupIsObservedOncePerRun(t *testing.T) {
 	fixture := newGroupFixture(t, 0)
 	// runAndCount runs policies. It returns how often the most frequent query was sent,
@@ -45,10 +46,10 @@ func TestGroupIsObservedOncePerRun(t *testing.T) {
 		t.Errorf("apply without actions: a query was sent %d times, CSQJU004 ran %d times; want 1 and 1", maxRepeats, printLogMapRuns)
 	}
 	if _, printLogMapRuns := runAndCount(connect.Apply, "report", "backup"); printLogMapRuns != 1 {
-		t.Errorf("backups last: CSQJU004 ran %d times, want 1", printLogMapRuns)
+		t.Errorf("backup policy after report policy: CSQJU004 ran %d times, want 1", printLogMapRuns)
 	}
 	if _, printLogMapRuns := runAndCount(connect.Apply, "backup", "report"); printLogMapRuns != 2 {
-		t.Errorf("backups first: CSQJU004 ran %d times, want once before and once after them", printLogMapRuns)
+		t.Errorf("backup policy before report policy: CSQJU004 ran %d times, want once before and once after them", printLogMapRuns)
 	}
 }
 
@@ -66,8 +67,8 @@ func TestStuckBackupIsNotRepeated(t *testing.T) {
 	if waited := fixture.readGroup().Observed.Sub(start); waited < time.Hour || waited > time.Hour+3*time.Minute {
 		t.Errorf("two timeouts of 30 minutes took %s of simulated time", waited)
 	}
-	// The tasks of the policy "report" may not send backup commands, so they leave these
-	// intents alone.
+	// The hanging commands have left open intents in the ledger. The policy "report" may
+	// not send backup commands, so its plugin smdsexpand is not asked to confirm them.
 	if text := findingText(fixture.run(connect.Apply, "report").Targets[0], finding.OutcomeUnknown); text != "" {
 		t.Errorf("smdsexpand was asked to confirm a backup: %s", text)
 	}
@@ -93,8 +94,9 @@ func TestStuckBackupIsNotRepeated(t *testing.T) {
 	}
 }
 
-// A saved plan contains a BACKUP CFSTRUCT command that hangs. Another backup, taken
-// between planning and applying, must not be mistaken for its result.
+// A saved plan contains two BACKUP CFSTRUCT commands that hang. Another backup, taken
+// between planning and applying, must not be mistaken for their result. A second saved
+// plan with the same commands is rejected while they hang.
 func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
 	skipSequentialIfShort(t)
 	fixture := newGroupFixture(t, 0)

@@ -93,6 +93,7 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	if request.Apply {
 		mode = connect.Apply
 		callHook(s.Hooks.BeforeApply)
+		// If a target is a recorded transcript, no task may be applied to it.
 		for _, t := range sess.targets.list {
 			if sess.targets.isTranscript(t) && sess.hasTaskFor(t) {
 				return record.Record{}, invalidErrorf("%s is a recorded transcript and cannot be changed", t)

@@ -166,6 +166,7 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 	}
 }
 
+// errorOf returns only the error of a call such as readCopy.
 func errorOf(_ []byte, err error) error { return err }
 
 // When a bit is flipped in the third of four frames, the error gives the number and
@@ -183,9 +184,11 @@ func TestDamageErrorLocatesFrame(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	offset := table[0].compressed + table[1].compressed
-	files.Put(m.contentPath(), append(append(bytes.Clone(intact[:offset+9]), intact[offset+9]^1), intact[offset+10:]...))
-	want := fmt.Sprintf("frame 3 of 4 (%d bytes at file offset %d, content offset 2048)", table[2].compressed, offset)
+	frameOffset := table[0].compressed + table[1].compressed
+	damaged := bytes.Clone(intact)
+	damaged[frameOffset+9] ^= 1 // a byte inside the third frame
+	files.Put(m.contentPath(), damaged)
+	want := fmt.Sprintf("frame 3 of 4 (%d bytes at file offset %d, content offset 2048)", table[2].compressed, frameOffset)
 	for _, err := range []error{repo.Verify(t.Context(), c), errorOf(readCopy(repo, c))} {
 		if assertErrorIs(t, err, ErrDamaged); !strings.Contains(err.Error(), want) {
 			t.Errorf("%v does not contain %q", err, want)
@@ -224,7 +227,7 @@ func TestFrameReadErrorIsNotDamage(t *testing.T) {
 func FuzzParseSeekTable(f *testing.F) {
 	f.Add(seekTable{}.encode())
 	f.Add(seekTable{{1, 2}, {3, 4}}.encode())
-	f.Add([]byte("^*M\x18"))
+	f.Add([]byte("^*M\x18")) // only the magic number of the zstd frame that holds the table
 	f.Fuzz(func(t *testing.T, text []byte) {
 		table, err := parseSeekTable(text)
 		if err == nil && (!bytes.Equal(table.encode(), text) || seekTableSize(int64(len(table))) != int64(len(text))) {
@@ -261,7 +264,7 @@ func FuzzFrames(f *testing.F) {
 			}
 			err = errors.Join(err, opened.Close())
 		}
-		verifyErr := fileBackend{files: files}.verifyFramedFile(t.Context(), m, "file", false)
+		verifyErr := fileBackend{files: files}.verifyFramedFile(t.Context(), m, "file", false /* lowPriority */)
 		if (err == nil) != (verifyErr == nil) || err != nil && !errors.Is(err, ErrDamaged) {
 			t.Errorf("reading returned %v and verifying returned %v; want both to succeed or both to report damage", err, verifyErr)
 		}

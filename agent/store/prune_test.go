@@ -38,7 +38,7 @@ func extentPosition(current, number int) recovery.Position {
 	return recovery.Position(10_000_000 - (current-number+10_000_000)%10_000_000)
 }
 
-// extentEntries returns an entry with a verified copy for each extent number.
+// extentEntries returns a store entry with a verified copy for each extent number.
 func extentEntries(incarnation string, numbers ...int) []Entry {
 	var entries []Entry
 	for _, n := range numbers {
@@ -60,6 +60,8 @@ func eligibleNumbers(decisions []PruneDecision) []int {
 	return numbers
 }
 
+// PlanPrune makes exactly those verified copies eligible that precede every required
+// range. The current incarnation of the log is "1".
 func TestPlanPrune(t *testing.T) {
 	// rangeFrom returns a required range that starts at the extent with the given number.
 	rangeFrom := func(kind recovery.RangeKind, current, number int) recovery.RequiredRange {
@@ -104,11 +106,13 @@ func TestPlanPrune(t *testing.T) {
 	}
 }
 
+// Each decision has a reason. Decisions are sorted by log position, unknown positions
+// last. Here a copy's position is simply the number in its From field.
 func TestPlanPruneReasons(t *testing.T) {
 	required := []recovery.RequiredRange{
 		{Kind: recovery.Restart, From: 20, Name: "S0000020.LOG", Source: "RECLOG"}, {Kind: recovery.DataBackup, From: 12, Name: "S0000012.LOG", Source: "note 17"},
 	}
-	end := func(c recovery.Copy) (recovery.Position, bool) {
+	positionOf := func(c recovery.Copy) (recovery.Position, bool) {
 		n, err := strconv.Atoi(c.From)
 		return recovery.Position(n), err == nil
 	}
@@ -122,7 +126,7 @@ func TestPlanPruneReasons(t *testing.T) {
 		"it is required for data-backup from S0000012.LOG (note 17)",
 		"its position in the log is unknown",
 	}
-	for i, decision := range PlanPrune(entries, end, required...) {
+	for i, decision := range PlanPrune(entries, positionOf, required...) {
 		if decision.Reason != want[i] {
 			t.Errorf("decision %d has the reason %q, want %q", i, decision.Reason, want[i])
 		}
@@ -150,19 +154,19 @@ func TestPlanPruneProperties(t *testing.T) {
 			required = append(required, recovery.RequiredRange{Kind: recovery.RangeKind(rapid.IntRange(0, int(recovery.Hold)).Draw(t, "kind")), From: extentPosition(current, (current-distance+10_000_000)%10_000_000)}) //nolint:gosec // small
 		}
 		decisions := PlanPrune(entries, extentEnds(current, "1"), required...)
-		last := recovery.Position(0)
+		previous := recovery.Position(0)
 		for _, decision := range decisions {
 			position, _ := extentEnds(current, "1")(decision.Entry.Copy)
 			covered := slices.ContainsFunc(required, func(n recovery.RequiredRange) bool { return position >= n.From })
 			if want := len(required) > 0 && !covered && decision.Entry.Problem == nil; decision.Eligible != want {
 				t.Fatalf("%+v: eligible is %t, want %t", decision.Entry.Copy, decision.Eligible, want)
 			}
-			if position < last {
+			if position < previous {
 				t.Fatal("decisions are not sorted oldest first")
 			}
-			last = position
+			previous = position
 		}
-		if len(required) > 0 && len(eligibleNumbers(PlanPrune(entries, extentEnds(current, "1"), required[1:]...))) < len(eligibleNumbers(decisions)) && len(required) > 1 {
+		if len(required) > 1 && len(eligibleNumbers(PlanPrune(entries, extentEnds(current, "1"), required[1:]...))) < len(eligibleNumbers(decisions)) {
 			t.Fatal("removing a range made fewer copies eligible")
 		}
 	})

@@ -18,8 +18,9 @@ type Entry struct {
 // Links returns the individual links in [Entry.Docs].
 func (e Entry) Links() []string { return strings.Fields(e.Docs) }
 
-// General and IBM i codes, in catalog order. The strings appear in reports and ledgers, so some
-// differ from the names of their constants.
+// Finding codes that are general or specific to IBM i, in the order of generalCatalog.
+// The strings appear in reports and ledgers; some are older than the names of their
+// constants and differ from them.
 const (
 	NoResponse              Code = "no-response"
 	NotChecked              Code = "not-checked"
@@ -144,6 +145,8 @@ const (
 const recordImagesCommands = "CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN), then " +
 	"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(name) DSPJRNDTA(*YES); docs/ibmi.md explains the cost and the order."
 
+// generalCatalog documents the codes above. Each entry has the code, its severity, its
+// meaning, the remedy and the documentation links.
 var generalCatalog = []Entry{
 	{NoResponse, Critical, "A query that the plan requires got no response.",
 		"Add the response to the transcript (mqhk collector prints the script), or grant " +

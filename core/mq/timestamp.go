@@ -34,18 +34,21 @@ func ParseTimestamp(text string) (Timestamp, error) {
 	allDigits := strings.Trim(text, "0123456789") == ""
 	switch {
 	case allDigits && (len(text) == 13 || len(text) == 16) && text[0] <= '1':
+		// CYYMMDDHHMMSS[mmm]: replace the century digit C with 19 or 20.
 		text = [...]string{"19", "20"}[text[0]-'0'] + text[1:]
 		fallthrough
-	case allDigits && (len(text) == 14 || len(text) == 17):
+	case allDigits && (len(text) == 14 || len(text) == 17): // YYYYMMDDHHMMSS[mmm]
 		return parseSecondsAndFraction(text[:14], text[14:])
-	case !allDigits && len(text) == 19:
+	case !allDigits && len(text) == 19: // 2026-05-27-13.59.00
 		return parseSecondsAndFraction(text, "")
-	case !allDigits && len(text) > 20 && (text[19] == '.' || text[19] == ','):
+	case !allDigits && len(text) > 20 && (text[19] == '.' || text[19] == ','): // the same with a fraction
 		return parseSecondsAndFraction(text[:19], text[20:])
 	}
 	return Timestamp{}, fmt.Errorf("%q is not a timestamp in a known format", text)
 }
 
+// parseSecondsAndFraction parses a date and time in whole seconds, such as
+// "20260527135900", and adds a fraction given by its digits, such as "250".
 func parseSecondsAndFraction(seconds, fraction string) (Timestamp, error) {
 	if len(fraction) > 9 || strings.Trim(fraction, "0123456789") != "" {
 		return Timestamp{}, fmt.Errorf("%q is not a valid fraction of a second", fraction)

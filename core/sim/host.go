@@ -103,6 +103,7 @@ func queueManagerArg(argv []string) string {
 		}
 		return last
 	}
+	// Other commands name it as -mQM1 or -m QM1. Here arg is argv[i+1].
 	for i, arg := range argv[1:] {
 		if value, ok := strings.CutPrefix(arg, "-m"); ok && value != "" {
 			return value

@@ -19,14 +19,15 @@ import (
 // not journaled), CPF7010 (object exists), CPF7021 (receiver is not the oldest), CPF7023
 // (exit program veto), CPF9803 (receiver locked) and CPI70E3 (receiver change failed).
 
-// ibmiFaultCase holds a fault's arguments and a check of its effect.
+// ibmiFaultCase holds the arguments of a fault and a check of its effect.
 type ibmiFaultCase struct {
 	args  []string
 	check func(*ibmiFixture)
 }
 
-// ibmiFixture wraps an estate with the queue manager ORDERS. After prepareFault,
-// AMQA000000 is detached, AMQA000001 is attached and the queue APP.ORDERS exists.
+// ibmiFixture wraps an estate with the queue manager ORDERS. After prepareFault, the
+// journal receiver AMQA000000 is detached, AMQA000001 is attached (being written) and the
+// queue APP.ORDERS exists.
 type ibmiFixture struct {
 	*testing.T
 	estate *sim.Estate
@@ -108,7 +109,7 @@ func TestIBMiFaults(t *testing.T) {
 			}
 			f.expectCL("AMQ7432", startManager)
 		}}},
-		"flip-byte": {{[]string{"AMQA000000", "8200"}, func(f *ibmiFixture) {
+		"flip-byte": {{[]string{"AMQA000000", "8200"}, func(f *ibmiFixture) { // 8200 is an offset in the receiver
 			for offset := 9000; offset < 40000; offset += 100 { // restart reads at least one of these bytes
 				if _, err := f.estate.InjectFault(f.Context(), "ORDERS", "flip-byte", "AMQA000000", strconv.Itoa(offset)); err != nil {
 					f.Error(err)
@@ -142,6 +143,8 @@ func TestIBMiFaults(t *testing.T) {
 		"exit-veto": {
 			{[]string{"on"}, func(f *ibmiFixture) { f.expectCL("CPF7023", deleteFirstReceiver) }},
 		},
+		// "name-clash" takes the name of the next receiver, so the journal cannot switch
+		// to it.
 		"name-clash": {{nil, func(f *ibmiFixture) {
 			f.expectCL("CPF7010", changeReceiver)
 			for range 3 {
@@ -162,6 +165,7 @@ func TestIBMiFaults(t *testing.T) {
 				f.Errorf("put after the last sequence number: %v, want CPA7090", err)
 			}
 		}}},
+		// "asp" limits the size of the auxiliary storage pool, IBM i's disk space.
 		"asp": {
 			{[]string{"128"}, func(f *ibmiFixture) {
 				var escape *os400.Error
@@ -196,6 +200,7 @@ func TestIBMiFaults(t *testing.T) {
 				}
 			}},
 		},
+		// "end-unit" ends unit of work 1, which prepareFault has opened with one put.
 		"end-unit": {{[]string{"1", "commit"}, func(f *ibmiFixture) {
 			if got := f.estate.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 1 {
 				f.Errorf("work status after the commit: %+v", got)
@@ -225,6 +230,7 @@ func TestIBMiFaults(t *testing.T) {
 	}
 }
 
+// InjectFault rejects an unknown fault and an unknown queue manager.
 func TestUnknownFaultOrManager(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
@@ -246,7 +252,7 @@ func prepareFault(t *testing.T, e *sim.Estate, name string) {
 	case "remote":
 		commands = append(commands, "ADDMQMJRN MQMNAME(ORDERS) JRN(*DFT) RMTJRNRDB(OTHER) RMTJRNSTS(*ACTIVE)")
 	case "end-unit":
-		defer func() {
+		defer func() { // runs after the commands below have created the queue
 			if _, err := e.InjectFault(t.Context(), "ORDERS", "open-unit", "APP.ORDERS"); err != nil {
 				t.Fatal(err)
 			}

@@ -19,20 +19,20 @@ func (i iniQuerier) Query(context.Context, mq.Query) (mq.Response, error) {
 // missing or ambiguous one. The format is described in the IBM topics "QueueManager
 // stanza of the mqs.ini file" and "AllQueueManagers stanza".
 func TestReportDirs(t *testing.T) {
-	const machine, qm1 = "AllQueueManagers:\n   DefaultPrefix=/var/mqm\n", "QueueManager:\n   Name=QM1\n   Prefix=/var/mqm\n   Directory=QM!1\n"
+	const machineStanza, qm1Stanza = "AllQueueManagers:\n   DefaultPrefix=/var/mqm\n", "QueueManager:\n   Name=QM1\n   Prefix=/var/mqm\n   Directory=QM!1\n"
 	for _, test := range []struct {
 		name string
 		text iniQuerier
 		want []string // nil means an error
 	}{
-		{"as crtmqm writes it", machine + qm1, []string{"/var/mqm/errors", "/var/mqm/qmgrs/QM!1/errors", "/var/mqm/trace"}},
-		{"queue manager with its own DataPath", machine + "QueueManager:\n   Name=QM1\n   DataPath=/MQHA/QM1\n", []string{"/MQHA/QM1/errors", "/var/mqm/errors", "/var/mqm/trace"}},
-		{"machine directories only", machine + "QueueManager:\n   Name=QM1\n", []string{"/var/mqm/errors", "/var/mqm/trace"}},
-		{"queue manager directory only", qm1, []string{"/var/mqm/qmgrs/QM!1/errors"}},
-		{"DefaultPrefix is given twice", machine + machine + qm1, []string{"/var/mqm/qmgrs/QM!1/errors"}},
+		{"as crtmqm writes it", machineStanza + qm1Stanza, []string{"/var/mqm/errors", "/var/mqm/qmgrs/QM!1/errors", "/var/mqm/trace"}},
+		{"queue manager with its own DataPath", machineStanza + "QueueManager:\n   Name=QM1\n   DataPath=/MQHA/QM1\n", []string{"/MQHA/QM1/errors", "/var/mqm/errors", "/var/mqm/trace"}},
+		{"machine directories only", machineStanza + "QueueManager:\n   Name=QM1\n", []string{"/var/mqm/errors", "/var/mqm/trace"}},
+		{"queue manager directory only", qm1Stanza, []string{"/var/mqm/qmgrs/QM!1/errors"}},
+		{"DefaultPrefix is given twice", machineStanza + machineStanza + qm1Stanza, []string{"/var/mqm/qmgrs/QM!1/errors"}},
 		{"relative paths", "AllQueueManagers:\n   DefaultPrefix=mqm\nQueueManager:\n   Name=QM1\n   DataPath=QM1\n", nil},
-		{"another queue manager", machine + "QueueManager:\n   Name=qm1\n   DataPath=/MQHA/QM1\n", nil},
-		{"duplicate queue manager", machine + qm1 + qm1, nil},
+		{"another queue manager", machineStanza + "QueueManager:\n   Name=qm1\n   DataPath=/MQHA/QM1\n", nil},
+		{"duplicate queue manager", machineStanza + qm1Stanza + qm1Stanza, nil},
 		{"empty file", "", nil},
 	} {
 		got, err := reportDirs(t.Context(), test.text, "QM1")

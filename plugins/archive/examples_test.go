@@ -14,9 +14,10 @@ const examplePath = "../../examples/qm1.mqt"
 
 // Under each of the three bundled policies (conservative, fast-startup and aggressive),
 // the example must give the results that its comments and the README describe. Verdicts
-// name extents by the last three digits of their number, which wraps from 9999999 to 0.
-// The verdict "hold" means that an extent is not needed but its deletion is withheld.
-// codes lists the codes of the expected findings.
+// name extents by the last three digits of their number, which wraps from 9999999 to 0:
+// "997-008 keep" means S9999997.LOG to S0000008.LOG. The verdict "hold" means that an
+// extent is not needed but its deletion is withheld. codes lists the codes of the
+// expected findings.
 func TestExample(t *testing.T) {
 	tr, err := transcript.Open(examplePath)
 	if err != nil {
@@ -56,8 +57,12 @@ func TestExampleVariations(t *testing.T) {
 		t.Fatal(err)
 	}
 	original := string(text)
+	// The transcript has the queue manager's status twice: before and after the listing
+	// of the log directory, which includes the file amqhlctl.lfh.
 	_, afterListing, _ := strings.Cut(original, "amqhlctl.lfh")
+	conservative := plantest.Bundled[0]
 	for name, test := range map[string]struct{ text, verdicts, code string }{
+		// The trailing "A", of ARCHLOG, limits this edit to the queue manager's status.
 		"media recovery point advances":     {strings.ReplaceAll(original, "MEDIALOG(S9999997.LOG)                  A", "MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
 		"an extent is missing":              {removeLine(original, "S9999998.LOG 16785408"), "992-996 hold, 997 keep, 998 lost, 999-008 keep", "extent-missing"},
 		"LogManagement is Archive":          {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "queue-manager-removes"},
@@ -69,7 +74,7 @@ func TestExampleVariations(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		plan := planTranscript(t, tr, plantest.Bundled[0], nil)
+		plan := planTranscript(t, tr, conservative, nil)
 		if got := plantest.Verdicts(plan); got != test.verdicts || !strings.Contains(plantest.Codes(plan), test.code) {
 			t.Errorf("%s: %s (%s), want %s (%s)", name, got, plantest.Codes(plan), test.verdicts, test.code)
 		}

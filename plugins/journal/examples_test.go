@@ -9,10 +9,14 @@ import (
 )
 
 // Under each of the three bundled policies, the transcripts in examples/ must give the
-// results that their comments and README describe. In the verdicts, "**********" stands
-// for receivers that are missing from the chain and whose names are unknown.
+// results that their comments and README describe.
+//
+// In the verdicts, "AMQA000031-AMQA000035 delete" means that those five receivers are to
+// be deleted. "hold" means that a receiver is not needed but its deletion is withheld,
+// and "**********" stands for receivers that are missing from the chain and whose names
+// are unknown.
 func TestExamples(t *testing.T) {
-	bundled := []recovery.RetentionRule{
+	bundledRules := []recovery.RetentionRule{
 		{Strategy: recovery.Conservative, MaxDeletes: 500, MaxPercent: 90},
 		{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500, MaxPercent: 90},
 		{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500},
@@ -20,7 +24,7 @@ func TestExamples(t *testing.T) {
 	tests := []struct {
 		file         string
 		wantCritical bool // whether a finding is critical, which makes mqhk exit with code 3
-		// verdicts and finding codes under each bundled policy
+		// The verdicts and finding codes under each of bundledRules, in the same order.
 		wantVerdicts [3]string
 		wantCodes    [3]string
 	}{
@@ -74,7 +78,7 @@ func TestExamples(t *testing.T) {
 		},
 	}
 	for _, test := range tests {
-		for i, rule := range bundled {
+		for i, rule := range bundledRules {
 			t.Run(test.file+"/"+rule.Strategy.String(), func(t *testing.T) {
 				plan := planFile(t, "../../../examples/"+test.file, rule)
 				if got := plantest.VerdictsByName(plan); got != test.wantVerdicts[i] {

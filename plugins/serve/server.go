@@ -19,7 +19,7 @@ import (
 
 // server implements the gRPC service of the plugin protocol by calling a plugin. Plan,
 // Confirm and Perform are streaming calls, during which the plugin sends queries to the
-// host through a [session].
+// host (the mqhk process that started it) through a [session].
 type server struct {
 	wire.UnimplementedPluginServer
 	plugin        plugins.Plugin
@@ -193,7 +193,7 @@ func (s *server) wait() {
 // callStart holds the messages that the host sends at the start of a call.
 type callStart struct {
 	message         *wire.Start
-	previousResults []plugins.Result
+	previousResults []plugins.Result // results of the actions from earlier rounds of planning
 }
 
 func (s *callStart) level() slog.Level { return slog.Level(s.message.GetLogLevel()) }

@@ -88,6 +88,7 @@ func (s submitter) Submit(ctx context.Context, c plugins.Command) (mq.Response, 
 	defer s.unlock()
 	response, err := s.estate.Submit(ctx, mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text})
 	switch {
+	// These errors mean that no queue manager received the command.
 	case errors.Is(err, sim.ErrNoManager), errors.As(err, new(*mq.NoResponseError)), errors.Is(err, engine.ErrStopped):
 		return response, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	case err != nil:

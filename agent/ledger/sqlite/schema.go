@@ -13,8 +13,11 @@ const applicationID = 0x4d51484b
 // migrations[i] upgrades the schema from version i (PRAGMA user_version) to i+1. Never
 // change a released migration; append a new one.
 //
-// Some table names are older than the terms that the Go code uses. The tables are:
-//   - trail: the append-only audit log, which is authoritative.
+// Some table and column names are older than the terms that the Go code uses. The tables
+// are:
+//   - trail: the append-only audit log, which is authoritative. Among its kinds of row,
+//     'begin' and 'finish' start and end a run, 'keep' records a saved plan, 'take'
+//     records its use, and 'lift' ends a hold, note or alarm.
 //   - run, run_target: a summary of each run and of its result on each target, derived
 //     from the audit log.
 //   - open_intent: actions that were about to be performed and have no final outcome yet,
@@ -150,6 +153,8 @@ func migrate(ctx context.Context, db *sql.DB) error {
 		return fmt.Errorf("migrating the schema: %w", Classify(err))
 	}
 	defer func() { _ = tx.Rollback() }()
+	// Read the version again in the transaction: another process may have migrated
+	// meanwhile.
 	if current, err = schemaVersion(ctx, tx); err != nil {
 		return err
 	}

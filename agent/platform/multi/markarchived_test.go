@@ -44,15 +44,15 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 	}
 	waitsFor120, waitsFor121, waitsForNone := status("ARCHLOG(S0000120.LOG)"), status("ARCHLOG(S0000121.LOG)"), status("ARCHLOG( )")
 	tests := map[string]struct {
-		reply string
+		reply string // runmqsc's output for SET LOG
 		// runmqsc's exit code for SET LOG
-		code int
+		exitCode int
 		// the queue manager's status before and after SET LOG
 		before, after string
-		state         plugins.State
+		wantState     plugins.State
 		wantErr       string
 		// whether SET LOG must have been sent
-		sent bool
+		wantSent bool
 	}{
 		"accepted":                              {"AMQ8005I: IBM MQ queue manager changed.", 0, waitsFor120, waitsFor121, plugins.Done, "", true},
 		"accepted, translated message":          {"AMQ7999I: Das Protokoll wurde archiviert.", 0, waitsFor120, waitsForNone, plugins.Done, "", true},
@@ -78,20 +78,20 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 			bin := filepath.Join(t.TempDir(), "with blanks")
 			program := filepath.Join(bin, "runmqsc")
 			must(t, os.Mkdir(bin, 0o700))
-			for suffix, text := range map[string]string{"": scriptedRunmqsc, ".reply": test.reply + "\n", ".code": fmt.Sprint(test.code), ".before": test.before, ".after": test.after} {
+			for suffix, text := range map[string]string{"": scriptedRunmqsc, ".reply": test.reply + "\n", ".code": fmt.Sprint(test.exitCode), ".before": test.before, ".after": test.after} {
 				must(t, os.WriteFile(program+suffix, []byte(text), 0o700))
 			}
 			fx.dialer = Dial(local.New(local.Settings{Bin: bin, DataRoot: fx.host.Root}))
 			response, state, err := fx.gatedWriter().MarkArchived(t.Context(), fx.extentID(120))
-			if state != test.state || (err == nil) != (state == plugins.Done) || test.wantErr != "" && !errorContains(err, test.wantErr) {
-				t.Errorf("MarkArchived: got %s, %v; want %s, error %q", state, err, test.state, test.wantErr)
+			if state != test.wantState || (err == nil) != (state == plugins.Done) || test.wantErr != "" && !errorContains(err, test.wantErr) {
+				t.Errorf("MarkArchived: got %s, %v; want %s, error %q", state, err, test.wantState, test.wantErr)
 			}
-			if _, statErr := os.Stat(program + ".sent"); (statErr == nil) != test.sent || errors.Is(err, connect.ErrNotSent) == test.sent {
-				t.Errorf("SET LOG sent: %t (error %v), want %t", statErr == nil, err, test.sent)
+			if _, statErr := os.Stat(program + ".sent"); (statErr == nil) != test.wantSent || errors.Is(err, connect.ErrNotSent) == test.wantSent {
+				t.Errorf("SET LOG sent: %t (error %v), want %t", statErr == nil, err, test.wantSent)
 			}
 			// For a rejected command, the response holds the queue manager's messages
 			// without runmqsc's banner and summary.
-			if body := string(response.Body); state == plugins.Failed && test.state == plugins.Failed && strings.Contains(test.wantErr, "AMQ") && body != test.reply+"\n" {
+			if body := string(response.Body); state == plugins.Failed && test.wantState == plugins.Failed && strings.Contains(test.wantErr, "AMQ") && body != test.reply+"\n" {
 				t.Errorf("reply %q was returned as %q", test.reply, body)
 			}
 		})
@@ -124,14 +124,15 @@ func TestMarkArchived(t *testing.T) {
 	if !slices.Equal(m.Reported, []int{127, 120}) || fx.exists(120) || !fx.exists(127) {
 		t.Errorf("extents marked as archived: %v, remaining files: %q; want 127 and 120 marked, and only 120 gone", m.Reported, fx.listLogDir())
 	}
-	sent := slices.DeleteFunc(fx.calls(), func(c string) bool { return c != "runmqsc QM1" })
-	if len(sent) == 0 {
+	runmqscCalls := slices.DeleteFunc(fx.calls(), func(c string) bool { return c != "runmqsc QM1" })
+	if len(runmqscCalls) == 0 {
 		t.Error("runmqsc was never run")
 	}
 }
 
-// SET LOG is not sent under LogManagement=Manual, and never through Do.
-func TestMarkArchivedFails(t *testing.T) {
+// MarkArchived does not send SET LOG under LogManagement=Manual. The writer's general
+// method Do refuses SET LOG too.
+func TestMarkArchivedNotSent(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	if _, state, err := fx.writer().MarkArchived(t.Context(), fx.extentID(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "Manual") {
 		t.Errorf("under LogManagement=Manual: got %s, %v; want failed with ErrNotSent", state, err)

@@ -14,9 +14,11 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// In this file, a foreign file or directory is one that belongs to neither root nor the
-// current user. The lock file lists the approved plugins, and "fdc" is the arbitrary name of
-// a third-party plugin. The fixture is defined in fixture_test.go.
+// These tests check that a plugin is trusted only if no other user could have replaced
+// it. A foreign file or directory is one that belongs to neither root nor the current
+// user. The lock file lists the approved plugins, and to lock a plugin is to add it to
+// that list. "fdc" is the arbitrary name of a third-party plugin. The fixture is defined
+// in fixture_test.go.
 
 // otherUID is a user ID that does not exist.
 const otherUID = 1234567
@@ -76,7 +78,7 @@ func TestLockInForeignDirectory(t *testing.T) {
 // world-writable. Owners and modes are faked, so this test does not need root. The
 // directory "tmp" in the test directory plays the role of /tmp.
 func TestPathChecker(t *testing.T) {
-	const self = 4711
+	const selfUID = 4711
 	base, err := filepath.EvalSymlinks(t.TempDir())
 	must := func(err error) {
 		t.Helper()
@@ -94,7 +96,7 @@ func TestPathChecker(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		path   string                 // relative to "tmp"
-		owners map[string]int         // by path relative to the test directory; the default is self
+		owners map[string]int         // by path relative to the test directory; the default is selfUID
 		modes  map[string]fs.FileMode // by path relative to the test directory
 		want   State                  // empty if the path is accepted
 		reason string
@@ -121,7 +123,7 @@ func TestPathChecker(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			owners := make(map[fs.FileInfo]int)
-			c := pathChecker{self: self, linksLeft: maxLinks, lstat: func(path string) (fs.FileInfo, error) {
+			c := pathChecker{self: selfUID, linksLeft: maxLinks, lstat: func(path string) (fs.FileInfo, error) {
 				info, err := os.Lstat(path)
 				if err != nil {
 					return nil, err
@@ -134,14 +136,14 @@ func TestPathChecker(t *testing.T) {
 				if strings.HasPrefix(name, "..") || name == "." { // ignore the parents of the test directory
 					fake.mode = fs.ModeDir | 0o755
 				} else {
-					owners[fake] = self
+					owners[fake] = selfUID
 				}
 				if owner, ok := test.owners[name]; ok {
 					owners[fake] = owner
 				}
 				return fake, nil
 			}, owner: func(info fs.FileInfo) (int, bool) { return owners[info], true }}
-			state, reason := c.check(join("tmp", test.path), 0)
+			state, reason := c.check(join("tmp", test.path), 0 /* depth */)
 			if state != test.want || !strings.Contains(reason, test.reason) || (state == "") != (reason == "") {
 				t.Errorf("got state %q and reason %q, want %q and a reason containing %q", state, reason, test.want, test.reason)
 			}

@@ -16,10 +16,10 @@ import (
 )
 
 // shellEnv is a temporary directory in which tests run the generated shell scripts. It
-// has log extents in log, and a fake runmqsc in bin.
+// has a directory of log extents, and one with a fake runmqsc.
 type shellEnv struct {
-	t             *testing.T
-	dir, log, bin string
+	t                   *testing.T
+	dir, logDir, binDir string
 }
 
 // newShellEnv creates the five extents S0000100.LOG to S0000104.LOG in a directory whose
@@ -27,8 +27,8 @@ type shellEnv struct {
 func newShellEnv(t *testing.T) shellEnv {
 	t.Helper()
 	root := filepath.Join(t.TempDir(), "with blanks")
-	e := shellEnv{t, root, filepath.Join(root, "log", "active"), filepath.Join(root, "bin")}
-	for _, dir := range []string{e.log, e.bin} {
+	e := shellEnv{t: t, dir: root, logDir: filepath.Join(root, "log", "active"), binDir: filepath.Join(root, "bin")}
+	for _, dir := range []string{e.logDir, e.binDir} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -39,8 +39,8 @@ func newShellEnv(t *testing.T) shellEnv {
 		}
 	}
 	// The fake records its input and fails for unexpected queue managers and commands.
-	fake := "#!/bin/sh\ncat > '" + e.bin + "/input'\ntest \"$1\" = QM1 || exit 20\ngrep -q 'ALTER QMGR DESCR(x)' '" + e.bin + "/input' || exit 10\n"
-	if err := os.WriteFile(filepath.Join(e.bin, "runmqsc"), []byte(fake), 0o700); err != nil {
+	fake := "#!/bin/sh\ncat > '" + e.binDir + "/input'\ntest \"$1\" = QM1 || exit 20\ngrep -q 'ALTER QMGR DESCR(x)' '" + e.binDir + "/input' || exit 10\n"
+	if err := os.WriteFile(filepath.Join(e.binDir, "runmqsc"), []byte(fake), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	return e
@@ -48,7 +48,7 @@ func newShellEnv(t *testing.T) shellEnv {
 
 // path returns the path of the extent with the given number.
 func (e shellEnv) path(number int) string {
-	return filepath.Join(e.log, fmt.Sprintf("S%07d.LOG", number))
+	return filepath.Join(e.logDir, fmt.Sprintf("S%07d.LOG", number))
 }
 
 // addAction adds to a plan an action on the extent with the given number. A delete
@@ -90,7 +90,7 @@ func (e shellEnv) run(target record.Target) (string, error) {
 		e.t.Fatalf("sh -n: %v: %s", err, output)
 	}
 	cmd := exec.CommandContext(e.t.Context(), "sh", file)
-	cmd.Env = []string{"PATH=" + e.bin + ":" + os.Getenv("PATH")}
+	cmd.Env = []string{"PATH=" + e.binDir + ":" + os.Getenv("PATH")}
 	output, err := cmd.CombinedOutput()
 	return string(output), err
 }
@@ -114,10 +114,10 @@ func TestShellScriptRuns(t *testing.T) {
 	if output, err := e.run(e.plan()); err != nil {
 		t.Fatalf("the script failed: %v: %s", err, output)
 	}
-	if names := e.listDir(e.log); !slices.Equal(names, []string{"S0000103.LOG", "S0000104.LOG"}) {
+	if names := e.listDir(e.logDir); !slices.Equal(names, []string{"S0000103.LOG", "S0000104.LOG"}) {
 		t.Errorf("remaining extents are %q, want 103 and 104", names)
 	}
-	if input, err := os.ReadFile(filepath.Join(e.bin, "input")); err != nil || string(input) != "ALTER QMGR DESCR(x)\n" {
+	if input, err := os.ReadFile(filepath.Join(e.binDir, "input")); err != nil || string(input) != "ALTER QMGR DESCR(x)\n" {
 		t.Errorf("reading the runmqsc input: error %v, content %q; want the ALTER QMGR command", err, input)
 	}
 	if output, err := e.run(e.plan()); err == nil || !strings.Contains(output, "S0000100.LOG is missing") {
@@ -125,10 +125,11 @@ func TestShellScriptRuns(t *testing.T) {
 	}
 }
 
-// mqhk can restore only copies that it made itself. The script must therefore comment out
-// archive actions, the actions that depend on them and all later deletes, in any plan
-// order. It must also comment out SET LOG ARCHIVED and deletes that rely on a copy in the
-// store.
+// mqhk can restore only copies that it made itself, so the script must not archive.
+// Whatever the order of the plan, it must comment out:
+//   - archive actions, the actions that depend on them, and all later deletes;
+//   - SET LOG ARCHIVED;
+//   - deletes that rely on a copy in the store.
 func TestShellScriptDoesNotArchive(t *testing.T) {
 	for name, test := range map[string]struct {
 		plan func(shellEnv, *record.Target)
@@ -174,10 +175,10 @@ func TestShellScriptDoesNotArchive(t *testing.T) {
 			if want == nil {
 				want = []string{"S0000100.LOG", "S0000101.LOG", "S0000102.LOG", "S0000103.LOG", "S0000104.LOG"}
 			}
-			if names := e.listDir(e.log); err != nil || !slices.Equal(names, want) {
+			if names := e.listDir(e.logDir); err != nil || !slices.Equal(names, want) {
 				t.Errorf("error %v, output %s; remaining extents %q, want %q", err, output, names, want)
 			}
-			if input, err := os.ReadFile(filepath.Join(e.bin, "input")); err == nil {
+			if input, err := os.ReadFile(filepath.Join(e.binDir, "input")); err == nil {
 				t.Errorf("unexpected runmqsc input %s", input)
 			}
 			if text := Render(fixture.NewRecord(target), testBanner); !strings.Contains(strings.ReplaceAll(text, "\n# ", " "), "mqhk run --apply") {
@@ -198,9 +199,9 @@ func TestShellScriptStopsAtFirstFailure(t *testing.T) {
 		}, 5},
 		"third extent missing": {func(e shellEnv) error { return os.Remove(e.path(102)) }, 2},
 		"runmqsc fails": {func(e shellEnv) error {
-			return os.WriteFile(filepath.Join(e.bin, "runmqsc"), []byte("#!/bin/sh\nexit 10\n"), 0o600)
+			return os.WriteFile(filepath.Join(e.binDir, "runmqsc"), []byte("#!/bin/sh\nexit 10\n"), 0o600)
 		}, 2},
-		"runmqsc missing": {func(e shellEnv) error { return os.Remove(filepath.Join(e.bin, "runmqsc")) }, 2},
+		"runmqsc missing": {func(e shellEnv) error { return os.Remove(filepath.Join(e.binDir, "runmqsc")) }, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newShellEnv(t)
@@ -208,7 +209,7 @@ func TestShellScriptStopsAtFirstFailure(t *testing.T) {
 				t.Fatal(err)
 			}
 			output, err := e.run(e.plan())
-			if names := e.listDir(e.log); err == nil || len(names) != test.remaining {
+			if names := e.listDir(e.logDir); err == nil || len(names) != test.remaining {
 				t.Errorf("error %v, output %s; remaining extents %q; want a failure that leaves %d", err, output, names, test.remaining)
 			}
 		})
@@ -241,14 +242,14 @@ func TestShellScriptBlocksUnsafeActions(t *testing.T) {
 		target := e.plan()
 		modify(&target)
 		output, err := e.run(target)
-		if names := e.listDir(e.log); err != nil || len(names) != 5 {
+		if names := e.listDir(e.logDir); err != nil || len(names) != 5 {
 			t.Errorf("%s: error %v, output %s; remaining extents %q, want all five", name, err, output, names)
 		}
 	}
 }
 
-// injectIntoPaths inserts word into the path of every action, in place of the "with" in
-// the temporary directory's name.
+// injectIntoPaths puts word into the path of every action. It replaces the "with" in the
+// name of newShellEnv's directory, "with blanks".
 func injectIntoPaths(target *record.Target, word string) {
 	for i := range target.Actions {
 		a := &target.Actions[i]

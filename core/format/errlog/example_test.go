@@ -7,7 +7,8 @@ import (
 	"github.com/mqhk/mqhk/core/format/errlog"
 )
 
-// This log reports the media recovery point but not the restart point.
+// Watermarks reads a queue manager's recovery points from its error log. This log reports
+// the media recovery point (AMQ7468) but not the restart point (AMQ7467).
 func ExampleWatermarks() {
 	log := `05/01/26 10:00:00 - Process(2272.1) User(mqm) Program(amqzmuc0)
                     Host(h1) Installation(Installation1)

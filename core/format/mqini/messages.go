@@ -14,7 +14,7 @@ type MessageService struct {
 	Stanza           string // QMErrorLog or DiagnosticMessages
 	Name             string // empty for QMErrorLog
 	Kind             string // the Service attribute in upper case: FILE or SYSLOG; FILE for QMErrorLog
-	JSON             bool
+	JSON             bool   // messages are written as JSON instead of text
 	FilePath         string // may contain placeholders such as +MQ_Q_MGR_DATA_PATH+; empty means the error log directory
 	FilePrefix       string // empty means AMQERR
 	FileSize         Setting[int64]
@@ -25,8 +25,8 @@ type MessageService struct {
 	Line             int      // first line of the stanza; 0 if there is no QMErrorLog stanza
 	Problems         []Problem
 
-	invalidList bool // Exclude or Suppress has an entry that is not a message number
-	unclearFile bool // the destination or format is invalid or has conflicting values
+	hasInvalidList       bool // Exclude or Suppress has an entry that is not a message number
+	isDestinationUnclear bool // the destination or format is invalid or has conflicting values
 }
 
 // Limits of ErrorLogSize and FileSize ("QMErrorLog stanza").
@@ -35,6 +35,8 @@ const (
 	maxLogSize = 2147483648
 )
 
+// messageNumber matches a message ID such as AMQ7467I, AMQ7467 or 7467, and captures the
+// four digits.
 var messageNumber = regexp.MustCompile(`^(?:AMQ)?([0-9]{4})[A-Z]?$`)
 
 // MessageServices returns the message services in qm.ini. The first is always the error
@@ -63,7 +65,7 @@ func (m *MessageService) readDiagnosticAttributes(s *stanzaSet) {
 	path, prefix := readSetting(s, "FilePath", nonEmpty), readSetting(s, "FilePrefix", nonEmpty)
 	m.Kind, m.JSON = strings.ToUpper(kind.Value), format.Value == "json"
 	m.FilePath, m.FilePrefix = path.Value, prefix.Value
-	m.unclearFile = kind.State != Known || format.State == Unclear || path.State == Unclear || prefix.State == Unclear
+	m.isDestinationUnclear = kind.State != Known || format.State == Unclear || path.State == Unclear || prefix.State == Unclear
 }
 
 // readService reads the attributes common to both kinds of stanza.
@@ -90,7 +92,7 @@ func (m *MessageService) readMessageNumbers(s *stanzaSet, name string) []string 
 				match := messageNumber.FindStringSubmatch(entry)
 				if match == nil {
 					s.addProblem(attribute.Line, "%s: %s is not a message number", attribute.Name, entry)
-					m.invalidList = true
+					m.hasInvalidList = true
 					continue
 				}
 				found = append(found, match[1])
@@ -119,7 +121,7 @@ func (m MessageService) Hides(id string) (reason string, hides bool) {
 		return m.Stanza + ": ExcludeMessage lists " + match[1], true
 	case slices.Contains(m.Suppress, match[1]):
 		return m.Stanza + ": SuppressMessage lists " + match[1] + ", which is written only once per interval", true
-	case m.invalidList:
+	case m.hasInvalidList:
 		return m.Stanza + ": ExcludeMessage or SuppressMessage is invalid", true
 	case len(m.Severities) > 0 && !m.writesSeverity(severity):
 		return m.Stanza + ": Severities=" + strings.Join(m.Severities, ",") + " excludes it", true
@@ -133,9 +135,9 @@ var severityRanks = []struct{ letter, word string }{
 	{"I", "INFORMATION"}, {"W", "WARNING"}, {"E", "ERROR"}, {"S", "SEVERE"}, {"T", "STOP"},
 }
 
-// writesSeverity reports whether Severities includes a severity. A missing severity
-// counts as informational, the most likely to be filtered. A trailing + includes all
-// higher severities.
+// writesSeverity reports whether Severities includes a severity letter. A missing letter
+// counts as informational, the most likely to be filtered. An entry with a trailing +,
+// such as W+, includes all higher severities.
 func (m MessageService) writesSeverity(severity string) bool {
 	rank := max(0, rankOf(severity))
 	for _, entry := range m.Severities {
@@ -164,7 +166,7 @@ func rankOf(text string) int {
 // returns false if the destination is unclear or uses an unknown placeholder.
 func (m MessageService) Files(qmData, mqData string) ([]string, bool) {
 	switch {
-	case m.unclearFile:
+	case m.isDestinationUnclear:
 		return nil, false
 	case m.Kind != "FILE":
 		return nil, true
@@ -184,6 +186,7 @@ func (m MessageService) Files(qmData, mqData string) ([]string, bool) {
 		extension = "json"
 	}
 	var files []string
+	// MQ rotates three files, such as AMQERR01.LOG to AMQERR03.LOG.
 	for i := 1; i <= 3; i++ {
 		files = append(files, joinPath(dir, fmt.Sprintf("%s%02d.%s", prefix, i, extension)))
 	}

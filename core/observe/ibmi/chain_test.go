@@ -73,6 +73,9 @@ func formatChain(c receiverChain) string {
 	return strings.Join(list, " ")
 }
 
+// orderChain sorts receivers by their links. A fragment is a run of receivers that links
+// join; fragments are sorted by time. See parseReceiverSpec and formatChain for the
+// notation.
 func TestOrderChain(t *testing.T) {
 	tests := []struct{ name, receivers, want string }{
 		{"by links", "c@3<b b@2<a>c a@1>b", "a b c"},
@@ -83,17 +86,17 @@ func TestOrderChain(t *testing.T) {
 		{"the oldest links to a deleted receiver", "b@2<a>c c@3<b", "b c"},
 		{"the newest links to an unlisted receiver", "b@2>c c@3<b>d", "b c"},
 		{"a break", "a@1>b b@2<a>c d@4<c>e e@5<d", "a b | d e"},
-		{"a break without links at it", "d@4>e e@5<d a@1>b b@2<a", "a b | d e"},
+		{"a break where neither side links to the missing receiver", "d@4>e e@5<d a@1>b b@2<a", "a b | d e"},
 		{"two breaks", "e@5<d c@3<b>d a@1>b", "a | c | e"},
 		{"no links, increasing times", "a@1 b@2 c@3", "a b c"},
 		{"one receiver", "a@1", "a"},
 		{"no receivers", "", ""},
 		{"empty receivers are outside the chain", "a@1>b x b@2<a y", "a b (x) (y)"},
-		{"empty ones need no links", "a@1 x b@2", "a b (x)"},
+		{"no links, with an empty receiver in between", "a@1 x b@2", "a b (x)"},
 		{"several libraries with the same names", "LIBB/a@3<LIBA/b LIBA/b@2<LIBA/a>LIBB/a LIBA/a@1>LIBA/b", "a b LIBB/a"},
-		{"a detach time that the next attach does not reach", "a@1-2>b b@5<a", "a b"},
+		{"linked although attached long after the previous one was detached", "a@1-2>b b@5<a", "a b"},
 		{"two fragments, and the clock went back in the gap", "a@1>b b@2-9<a d@4<c>e e@5<d", "a b | d e"},
-		{"adjacent fragments", "a@1-2>x c@2<b>d d@3<c", "a | c d"},
+		{"two fragments with no time between them", "a@1-2>x c@2<b>d d@3<c", "a | c d"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -134,7 +137,7 @@ func TestOrderChainInvalid(t *testing.T) {
 func TestOrderChainIgnoresRowOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 15).Draw(t, "receivers")
-		linked := rapid.SampledFrom([]string{"both", "next", "previous"}).Draw(t, "links")
+		linkDirections := rapid.SampledFrom([]string{"both", "next", "previous"}).Draw(t, "links")
 		var spec []string
 		minute := 0
 		for i := range n {
@@ -143,10 +146,10 @@ func TestOrderChainIgnoresRowOrder(t *testing.T) {
 				continue
 			}
 			word := fmt.Sprintf("%c@%d", 'a'+i, minute)
-			if linked != "next" && i > 0 {
+			if linkDirections != "next" && i > 0 {
 				word += fmt.Sprintf("<%c", 'a'+i-1)
 			}
-			if linked != "previous" {
+			if linkDirections != "previous" {
 				word += fmt.Sprintf(">%c", 'a'+i+1)
 			}
 			spec = append(spec, word)
@@ -169,9 +172,10 @@ func TestOrderChainIgnoresRowOrder(t *testing.T) {
 	})
 }
 
-// A receiver name is AMQ, the journal's letter, a digit that a restore increments, and a
-// five-digit number. isNeighbour must accept exactly the names that can follow each
-// other.
+// A receiver name such as AMQA100052 consists of AMQ, the journal's letter (A), a digit
+// that a restore increments (1), and a five-digit number (00052). isNeighbour(a, b, 1)
+// must report whether b can directly follow a. With direction -1, it reports whether b
+// can directly precede a.
 func TestIsNeighbour(t *testing.T) {
 	tests := []struct {
 		name, next string
@@ -210,13 +214,13 @@ func TestIsAhead(t *testing.T) {
 		{"AMQA000009", "AMQA000008", true, true},
 		{"AMQA000008", "AMQA000008", false, true},
 		{"AMQA000008", "AMQA000009", false, true},
-		{"AMQA000003", "AMQA099998", true, true},
+		{"AMQA000003", "AMQA099998", true, true}, // the number wrapped
 		{"AMQA099998", "AMQA000003", false, true},
 		{"AMQA000003", "AMQA999998", true, true},
-		{"AMQA100044", "AMQA000099", true, true},
+		{"AMQA100044", "AMQA000099", true, true}, // the restore digit is compared first
 		{"AMQA000099", "AMQA100044", false, true},
 		{"AMQB000009", "AMQA000008", false, false},
-		{deletedName, "AMQA000008", false, false},
+		{deletedName, "AMQA000008", false, false}, // MQ's placeholder for a deleted receiver
 	}
 	for _, test := range tests {
 		if ahead, known := isAhead(test.name, test.other); ahead != test.ahead || known != test.known {
@@ -231,12 +235,12 @@ func TestIsAheadProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := rapid.StringMatching("AMQ[AB][0-9]{6}")
 		a, b := draw.Draw(t, "a"), draw.Draw(t, "b")
-		aheadOf, _ := isAhead(a, b)
-		behind, _ := isAhead(b, a)
-		if aheadOf && behind {
+		aIsAhead, _ := isAhead(a, b)
+		bIsAhead, _ := isAhead(b, a)
+		if aIsAhead && bIsAhead {
 			t.Fatalf("%s and %s: each is ahead", a, b)
 		}
-		if isNeighbour(a, b, 1) && !behind {
+		if isNeighbour(a, b, 1) && !bIsAhead {
 			t.Fatalf("%s comes right after %s and is not ahead", b, a)
 		}
 	})

@@ -16,12 +16,15 @@ type extentStates struct {
 	current          *Extent           // reference for size and owner; nil if not on disk
 	isCurrentKnown   bool              // offset 0 is known to be the extent being written
 	isArchiveManaged bool              // LogManagement=Archive
-	oldestUnarchived int               // offset of the oldest extent waiting to be archived
-	savedAt          map[int]time.Time // by extent number, when "mqhk note saved" last recorded a save
+	oldestUnarchived int               // offset of the oldest extent waiting to be archived (ARCHLOG); 1 if none is reported
+	savedAt          map[int]time.Time // by extent number, when an operator last recorded a save with "mqhk note saved"
 }
 
+// newExtentStates collects the data for stateOf. It adds findings if the owners or sizes
+// of the extents, or ARCHLOG, are inconsistent.
 func (r *logReader) newExtentStates(extents []extentAtOffset) extentStates {
 	states := extentStates{isCurrentKnown: r.isCurrentKnown, isArchiveManaged: r.Inventory.Remover == recovery.ByManagerOnceArchived, oldestUnarchived: 1, savedAt: r.notedSaved()}
+	// r.origin is the number of the extent at offset 0.
 	if i, ok := r.indexByNumber[r.origin]; ok {
 		states.current = &r.listed[i]
 	}
@@ -75,6 +78,7 @@ func (s extentStates) hasOtherOwner(extent extentAtOffset) bool {
 	return userOf(extent.Owner) != userOf(s.current.Owner)
 }
 
+// userOf returns the user in an owner of the form "user:group".
 func userOf(owner string) string {
 	user, _, _ := strings.Cut(owner, ":")
 	return user
@@ -97,9 +101,9 @@ func (r *logReader) checkOwners(states extentStates, extents []extentAtOffset) {
 	}
 }
 
-// checkSize blocks deletion if no other extent has the size of the current one, which is
-// the reference for all others. A single extent is normal after media images on an idle
-// queue manager.
+// checkSize blocks deletion if no other extent has the size of the current one, because
+// that size is the reference for all others. It accepts a non-empty current extent that
+// is the only extent, which is normal after media images on an idle queue manager.
 func (r *logReader) checkSize(states extentStates, extents []extentAtOffset) {
 	if states.current == nil || !states.isCurrentKnown {
 		return

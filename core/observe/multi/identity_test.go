@@ -27,17 +27,18 @@ func restartedLog(t *testing.T) fakeHost {
 }
 
 // Archived copies stay valid across restarts, but not across a cold start, which begins a
-// new log. The present log started on day 27 at LSN 90, and its current extent is 130.
-// The arguments of copyRow are the extent number, and the day and LSN of the log start
-// when the copy was made.
+// new log. The present log last started on 27 May at LSN 90, and its current extent is
+// 130.
 func TestCopiesAcrossLogStarts(t *testing.T) {
+	// copyRow returns the manifest row of a copy of an extent. day and lsn give the log
+	// start at the time when the copy was made. The row has the checksum 6f1e.
 	copyRow := func(number int, day, lsn string) string {
-		return manifestWith(number, 16785408, "YES", incarnationStartedAt(day, lsn))
+		return manifestWith(number, 16785408 /* bytes */, "YES" /* verified */, incarnationStartedAt(day, lsn))
 	}
 	for _, c := range []struct{ name, rows, validExtents, findings string }{
 		{"the log was only restarted and moved", copyRow(105, "01", "9") + copyRow(105, "02", "40") + copyRow(106, "03", "50"), "105 105 106", ""},
 		{"the LSN is now lower than the copy's", copyRow(105, "01", "100"), "", "recovery-point-went-back"},
-		{"the copy's LSN was written again later", copyRow(105, "01", "90"), "", "recovery-point-went-back"},
+		{"the copy has the same start LSN but an earlier start time", copyRow(105, "01", "90"), "", "recovery-point-went-back"},
 		{"the clock was set back after the copy was made", copyRow(105, "28", "40"), "105", ""},
 		{"a falling LSN shows a cold start between copies", copyRow(105, "01", "100") + copyRow(106, "03", "2") + copyRow(107, "04", "40"), "106 107", ""},
 		{"a time zone change swapped two start times", copyRow(105, "02", "9") + copyRow(106, "01", "40"), "105 106", ""},
@@ -59,6 +60,8 @@ func TestCopiesAcrossLogStarts(t *testing.T) {
 // Recovery points that earlier runs observed, and operators' notes, still apply after a
 // restart.
 func TestHistoryAndNotesSurviveRestart(t *testing.T) {
+	// An earlier run saw the restart point in extent 120. It is now in an older extent,
+	// so the log counts as reverted.
 	facts := restartedLog(t).with(historyQuery, historyColumns+"2026-05-20T02:00:00Z,restart,,S0000120.LOG,\n").read(t)
 	if !facts.Reverted {
 		t.Error("a recovery point seen before the restart was ignored")
@@ -93,7 +96,8 @@ func TestContinuesLog(t *testing.T) {
 	}
 }
 
-// SameLog compares the QMIDs, or else the log directories. If nothing proves the result,
+// SameLog compares the QMIDs (unique queue manager IDs) of two incarnations, or else
+// their log directories. If they neither prove nor disprove that the log is the same,
 // same is true and known is false.
 func TestSameLog(t *testing.T) {
 	for _, c := range []struct {

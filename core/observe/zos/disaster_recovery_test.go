@@ -26,7 +26,8 @@ func openTranscript(t *testing.T, file string) *transcript.Transcript {
 	return parsed
 }
 
-// The newest log in this BSDS is listed only as an active log. Newest must still find it.
+// The transcript has a copy of the BSDS that was saved together with an archive log. Such
+// a copy lists that log, the newest, only as an active log. Newest must still find it.
 func TestNewestLogInArchivedBSDS(t *testing.T) {
 	player := openTranscript(t, "truncation_rba.mqt").Player()
 	response, err := player.Query(t.Context(), mq.Query{Language: mq.Job, QueueManager: "QM01", Text: "CSQJU004"})
@@ -43,8 +44,8 @@ func TestNewestLogInArchivedBSDS(t *testing.T) {
 	}
 }
 
-// Read must return the BSDS of every stopped member, so that the point at which the first
-// member's log ends can be found.
+// Read must return the BSDS of every stopped member, so that the earliest of the members'
+// log ends can be found. The transcript has two groups.
 func TestLowestEndLRSNOfGroup(t *testing.T) {
 	parsed, got := openTranscript(t, "recovery_lrsn.mqt"), map[string]string{}
 	for _, target := range parsed.Targets() {

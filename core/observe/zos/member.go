@@ -18,8 +18,10 @@ const (
 	MemberUnknown  MemberStatus = "UNKNOWN"
 )
 
-// Member is a queue manager of the group. See the package documentation for IBM's terms,
-// such as BSDS, RBA and LRSN.
+// Member is a queue manager of the group. Its bootstrap data set (BSDS) lists its log
+// data sets. An RBA is a byte position in one member's log, and an LRSN is a time stamp
+// that orders the log records of all members. See the package documentation for more of
+// IBM's terms.
 type Member struct {
 	Name          string
 	Number        Number // member number in the group
@@ -44,9 +46,9 @@ type Member struct {
 	// under the prefixes in Searched, and any others that the BSDS names.
 	Archives    idcams.Listing
 	Searched    []string // archive name prefixes under which the catalog was completely listed
-	HasArchives bool     // every data set in the BSDS was looked up
+	HasArchives bool     // every archive data set in the BSDS was looked up in the catalog
 
-	Connections []StructureConnection // to structures (CFSTATUS TYPE(CONNECT))
+	Connections []StructureConnection // its connections to structures, from DISPLAY CFSTATUS TYPE(CONNECT)
 
 	// Applications lists the connected applications if HasApplications is true. Only the
 	// member that is configured to take the structure backups is queried.
@@ -84,10 +86,11 @@ type Log struct {
 	StartedRBA Position     // RBA from which the last restart read the log
 }
 
-// LogCopy is one copy of the current active log.
+// LogCopy is one copy of the current active log. With dual logging, a member writes every
+// record to two copies.
 type LogCopy struct {
-	Copy    int
-	Full    Number // percent
+	Copy    int    // 1 or 2
+	Full    Number // how full the data set is, in percent
 	DataSet string // empty if the copy is inactive
 }
 
@@ -108,7 +111,7 @@ type LogUsage struct {
 type OldestRBA struct {
 	From    Position
 	DataSet string
-	Printed bool // the row was present; a zero From means that no log is needed
+	Printed bool // the report has a row for this purpose; if so, a zero From means that no log is needed
 }
 
 // OldestLRSN is like OldestRBA for an LRSN, which applies to the logs of all members.

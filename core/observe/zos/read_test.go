@@ -53,7 +53,8 @@ var compareOptions = []cmp.Option{
 	cmpopts.EquateEmpty(),
 }
 
-// A group written as a transcript must read back unchanged in every layout.
+// A group written as a transcript must read back unchanged in every layout, that is, in
+// every form of output that package zostest can write.
 func TestRoundTrip(t *testing.T) {
 	for _, layout := range zostest.Layouts() {
 		t.Run(string(layout), func(t *testing.T) {
@@ -91,7 +92,8 @@ func rba(t *testing.T, text string) bsds.RBA {
 
 // A DISPLAY CFSTATUS TYPE(BACKUP) response published by IBM must parse in every layout:
 // with one or many attributes per line, with log positions (RBAs) of 12 or 16 digits, and
-// with the columns and message numbers (284) that the console or the system log adds.
+// with the columns that the console or the system log adds. The number 284 ties the lines
+// of one multi-line message together.
 func TestBackupStatusLayouts(t *testing.T) {
 	attributes := []string{
 		"CFSTATUS(APLC4)", "TYPE(BACKUP)", "STATUS(ACTIVE)", "QMNAME(M60A)", "BKUPTIME(15.56.15)", "BKUPDATE(2005-06-01)", "BKUPSIZE(3)",
@@ -125,15 +127,15 @@ func TestBackupStatusLayouts(t *testing.T) {
 			if !ok {
 				t.Fatalf("no structure; %v", g.Findings)
 			}
-			end, err := mq.ParseTimestamp("2005-06-01 15.56.15")
+			endedAt, err := mq.ParseTimestamp("2005-06-01 15.56.15")
 			if err != nil {
 				t.Fatal(err)
 			}
-			start, endRBA := rba(t, "000000529193"), rba(t, "00000089C1E1")
+			startRBA, endRBA := rba(t, "000000529193"), rba(t, "00000089C1E1")
 			if name == "16-digit RBAs" {
-				start, endRBA = start.Wide(), endRBA.Wide()
+				startRBA, endRBA = startRBA.Wide(), endRBA.Wide()
 			}
-			want := zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", EndedAt: end, SizeMB: zos.KnownNumber(3), Start: start, End: endRBA, Logs: []string{"M60A"}}
+			want := zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", EndedAt: endedAt, SizeMB: zos.KnownNumber(3), Start: startRBA, End: endRBA, Logs: []string{"M60A"}}
 			if diff := cmp.Diff(want, s.Backup, compareOptions...); diff != "" {
 				t.Error(diff)
 			}
@@ -182,8 +184,9 @@ END CFSTRUCT DETAILS
 	}
 }
 
-// A negative value in the "Lowest free" column of the buffer report must parse both in
-// the manual's layout and with compressed spacing.
+// In the SMDS buffer usage report (CSQE285I), the column "Lowest free" can be negative.
+// Such a value must parse both in the layout of IBM's manual and with fewer spaces
+// between the columns.
 func TestNegativeLowestFree(t *testing.T) {
 	head := "CSQE285I !QMA1 SMDS buffer usage ...\nApplication  Block  --------- Buffers ---------  Reads  Lowest  Wait\n" +
 		"structure     size  Total In use  Saved   Empty  saved    free  rate\n"
@@ -236,9 +239,9 @@ func TestDataSetsAreDeduplicated(t *testing.T) {
 	}
 }
 
-// A reply is used only if it can be attributed to a member: CSQN121I names the member,
-// the reply has the member's command prefix, or the query was sent directly to the
-// member.
+// A reply is used only if it can be attributed to a member: message CSQN121I names the
+// member, the reply has the member's command prefix (such as +QMBK), or the query was
+// sent directly to the member.
 func TestReplyAttribution(t *testing.T) {
 	report := func(prefix string) string {
 		return "CSQE280I " + prefix + "SMDS usage ...\nApplication  Offloaded  Total  Total data  Used data  Used\n" +

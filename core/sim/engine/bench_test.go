@@ -47,7 +47,8 @@ func median(values []float64) float64 {
 }
 
 // BenchmarkRestart replays 1 GiB of log (64 MiB with -short), written by fillLog. It
-// reports the speed, also as a fraction of the speed of only reading the segments.
+// reports the speed in MB/s, and as a fraction of the speed at which the segment files
+// can merely be read ("of-read-speed").
 func BenchmarkRestart(b *testing.B) {
 	total := uint64(1 << 30)
 	if testing.Short() {
@@ -118,8 +119,8 @@ func fillLog(b *testing.B, e *Engine, total uint64) {
 	}
 }
 
-// BenchmarkGroupCommit compares the commit rate of 64 concurrent goroutines with that of
-// one goroutine, and measures the commits per sync.
+// BenchmarkGroupCommit measures the commit rate of 64 concurrent goroutines, also as a
+// multiple of the rate of one goroutine ("times-one"), and the commits per sync.
 func BenchmarkGroupCommit(b *testing.B) {
 	_, _, e := newDiskEngine(b, 64<<20)
 	var ratios, speeds, perSync []float64
@@ -160,8 +161,9 @@ func commitRate(b *testing.B, e *Engine, goroutines, commitsEach int) float64 {
 	return float64(goroutines*commitsEach) / time.Since(start).Seconds()
 }
 
-// BenchmarkResume resumes a queue manager that has 20000 messages in a queue file. The
-// amount of log after the restart point should not affect the result.
+// BenchmarkResume measures Suspend and Resume, which save a running queue manager to disk
+// and continue it, with 20000 messages in a queue file. The amount of log after the
+// restart point should not affect the result.
 func BenchmarkResume(b *testing.B) {
 	for _, logBytes := range []uint64{16 << 20, 256 << 20} {
 		b.Run(fmt.Sprintf("log=%dMiB", logBytes>>20), func(b *testing.B) {
@@ -229,6 +231,7 @@ func BenchmarkRestartMulti(b *testing.B) {
 	for b.Loop() {
 		for range 5 {
 			speeds = append(speeds, replayed/timeRestart(b, platform, opts).Seconds()/1e6)
+			// As in BenchmarkRestart, restore the first checkpoint.
 			must(b, files.writeFile(controlFileName, control))
 			must(b, files.remove(files.objectFileName(Ref{Queue, "A"})))
 		}

@@ -12,27 +12,29 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// examplePlatform is a minimal platform with numbered segments and an in-memory list.
+// examplePlatform is a minimal [engine.Platform]. It numbers the log's segments and keeps
+// the list of them in memory.
 type examplePlatform struct {
-	disk *crashtest.Disk
-	list []wal.Segment
+	disk     *crashtest.Disk
+	segments []wal.Segment
 }
 
 func (p *examplePlatform) Now() time.Time { return time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC) }
 
-func (p *examplePlatform) Segments() []wal.Segment { return p.list }
+func (p *examplePlatform) Segments() []wal.Segment { return p.segments }
 
 func (p *examplePlatform) Open(name string) (wal.Source, error) { return p.disk.Open(name) }
 
 func (p *examplePlatform) NextSegment(context.Context) (wal.Layout, error) {
-	if n := len(p.list); n == 0 || p.list[n-1].Start != 0 {
-		p.list = append(p.list, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", n)})
+	// Add a segment, unless the last one was added but never started (Start is still 0).
+	if n := len(p.segments); n == 0 || p.segments[n-1].Start != 0 {
+		p.segments = append(p.segments, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", n)})
 	}
-	return wal.Layout{Name: p.list[len(p.list)-1].Name, Size: 64 << 10}, nil
+	return wal.Layout{Name: p.segments[len(p.segments)-1].Name, Size: 64 << 10}, nil
 }
 
 func (p *examplePlatform) SegmentStarted(s wal.Segment, _ uint64) error {
-	p.list[len(p.list)-1] = s
+	p.segments[len(p.segments)-1] = s
 	return nil
 }
 

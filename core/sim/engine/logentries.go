@@ -15,8 +15,8 @@ import (
 type EntryKind string
 
 // Entry kinds. The comment after each kind names the fields of [Entry] that it sets.
-// Entries of a unit of work also set Unit and, if the log was written with
-// [Options.Detail], Prev and Ref.
+// "With Detail" means only if the log was written with [Options.Detail]. Entries of a
+// unit of work also set Unit and, with Detail, Prev and Ref.
 const (
 	EntryPut             EntryKind = "put"              // Object, Sequence, Priority, Body
 	EntryPutPart         EntryKind = "put part"         // Object, Sequence, Body
@@ -45,7 +45,7 @@ const (
 // Entry is a decoded log record. Its slices are valid only during one iteration of
 // [Entries].
 type Entry struct {
-	LSN wal.LSN
+	LSN wal.LSN // log sequence number: the position of the record in the log
 	// Prev is the previous record of the same unit of work, or 0 if there is none or it
 	// was not logged.
 	Prev wal.LSN
@@ -57,7 +57,7 @@ type Entry struct {
 	Unit       uint64 // ID of the unit of work, or 0 outside one
 	XID        []byte // ID of the global transaction, if this record logs it
 	Object     uint64 // ID of the object, which is the LSN of its definition
-	Ref        Ref
+	Ref        Ref    // kind and name of the object
 	Sequence   uint64 // sequence number of the message on its queue
 	Priority   int
 	Body       []byte
@@ -85,10 +85,11 @@ var entryKinds = [numKinds]EntryKind{
 	recNote: EntryNote, recSetValue: EntrySetValue, recDeleteValue: EntryDeleteValue,
 }
 
-// Entries iterates over the records in the LSN range [from, to), for printing a log dump.
-// The argument from must be the LSN of a record, or zero for the start of the first
-// segment. If to is zero, the range extends to the end of the log. Entries reads from
-// disk, so for a running engine the range must not extend past [Status.Durable].
+// Entries iterates over the log records, for printing a log dump. It starts at the
+// position "from", which must be the LSN of a record, or zero for the start of the first
+// segment. It stops before the position "to", or at the end of the log if that is zero.
+// Entries reads from disk, so for a running engine the range must not extend past
+// [Status.Durable].
 func Entries(ctx context.Context, open wal.Opener, segments []wal.Segment, from, to wal.LSN) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		r, err := wal.NewReader(open, segments, wal.ReadOptions{Until: to})

@@ -9,14 +9,20 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// replay is the state of a restart while it reads the log. It has two phases. Up to the
-// end of the checkpoint named in the control file, it only tracks units of work, because
-// earlier commits are already in the object files. It then loads the objects from their
-// files and redoes the changes in the later records.
+// replay is the state of a restart while it reads the log. It reads from the restart
+// point, which is before the last complete checkpoint if a unit of work was open then.
+// That checkpoint is named in the control file, which a restart reads first.
+//
+// Replay has two phases. Up to the end of the checkpoint, it only tracks units of work,
+// because earlier commits are already in the object files. It then loads the objects from
+// their files and redoes the changes in the later records.
+//
+// A position in the log is a log sequence number (LSN). An object's file is "hardened" up
+// to an LSN if it has all changes that were committed before that LSN.
 type replay struct {
 	store       *store
-	control     control
-	objects     map[uint64]*object
+	control     control            // content of the control file; control.begin is the start of the checkpoint
+	objects     map[uint64]*object // by object ID; empty in the first phase
 	tracker     unitTracker
 	recordCount uint64
 	decoder     decoder
@@ -27,8 +33,8 @@ type replay struct {
 	table         checkpointTable // the objects and units of work listed in that checkpoint
 	objectsLoaded bool            // the second phase has begun
 
-	imageObjectID uint64 // the object whose media image is being read, or 0
-	imageStart    LogPoint
+	imageObjectID uint64   // the object whose media image is being read, or 0
+	imageStart    LogPoint // the first record of that image
 }
 
 func newReplay(s *store, c control) *replay {
@@ -56,6 +62,7 @@ func (re *replay) process(at wal.LSN, payload []byte) error {
 	case recImage:
 		re.imageObjectID, re.imageStart = r.object, point
 	case recImageEnd:
+		// A complete media image becomes the object's media recovery point.
 		if o := re.objects[re.imageObjectID]; o != nil && re.imageStart.LSN == r.begin {
 			o.mediaPoint, o.noImage = re.imageStart, false
 		}
@@ -130,7 +137,7 @@ func (re *replay) loadObjects() error {
 			o = newObject(entry.id, entry.ref, nil, entry.mediaPoint)
 			o.markDamaged()
 		} else if o.file.hardened != entry.hardened {
-			o.markForRewrite()
+			o.markForRewrite() // the file is newer than the checkpoint, so it may not be durable
 		}
 		o.mediaPoint, o.noImage = entry.mediaPoint, entry.noImage
 		re.objects[o.id] = o
@@ -154,7 +161,7 @@ func (re *replay) checkUnits() error {
 // define adds an object that was defined after the checkpoint. The object has a file only
 // if a later checkpoint or media recovery wrote one.
 func (re *replay) define(at LogPoint, r *record) error {
-	id := uint64(at.LSN)
+	id := uint64(at.LSN) // an object's ID is the LSN of its definition
 	o, err := re.store.load(r.ref)
 	switch {
 	case err != nil && !isFileDamage(err):
@@ -164,7 +171,7 @@ func (re *replay) define(at LogPoint, r *record) error {
 		// the complete history.
 		o = newObject(id, r.ref, r.attrs, at)
 	default:
-		o.markForRewrite()
+		o.markForRewrite() // the file is newer than the checkpoint, so it may not be durable
 	}
 	o.mediaPoint = at
 	re.objects[id] = o
@@ -174,9 +181,11 @@ func (re *replay) define(at LogPoint, r *record) error {
 // applyObjectChange redoes an alter, clear or damage record.
 func (re *replay) applyObjectChange(at wal.LSN, r *record) {
 	o := re.objects[r.object]
+	// A damaged object is not altered, but its last known attributes are kept up to date.
 	if o != nil && o.damaged && r.kind == recAlter {
 		o.lastAttrs = r.attrs
 	}
+	// Skip the change if the object is unknown or damaged, or its file already has it.
 	if o == nil || o.damaged || at < o.file.hardened {
 		return
 	}
@@ -204,8 +213,9 @@ func (re *replay) redo(at wal.LSN, change *op) error {
 	return nil
 }
 
-// readLog calls process for each record from errInfo.From on. The payload is valid only
-// during the call. Read failures are returned as a *LogError based on errInfo.
+// readLog calls process for each record from the position errInfo.From on. The payload is
+// valid only during the call. A failure to read is returned as a *LogError with the
+// Purpose, Object and From of errInfo.
 func (e *Engine) readLog(ctx context.Context, errInfo LogError, opts wal.ReadOptions, process func(wal.LSN, []byte) error) (wal.Tail, error) {
 	opts.ID = e.logID
 	r, err := wal.NewReader(e.platform.Open, e.platform.Segments(), opts)

@@ -14,7 +14,8 @@ import (
 )
 
 // The changes of a unit of work are hidden from others until its commit, and a backout
-// undoes them.
+// undoes them. In these tests, wantMessages takes a queue name and the message bodies
+// that must be visible on it; the number passed to newFixture is the segment size.
 func TestUnitOfWork(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A", "B")
@@ -115,8 +116,9 @@ func TestNonPersistentNotLogged(t *testing.T) {
 	f.wantMessages("A", "1")
 }
 
-// A backout by the queue manager restores the messages. The application gets
-// ErrBackedOut, even after a suspension, until it commits or backs out.
+// The queue manager can back out a unit of work itself, which restores the messages. The
+// application then gets ErrBackedOut until it commits or backs out. This also holds after
+// the engine was saved to disk with Suspend and resumed.
 func TestBackoutByManager(t *testing.T) {
 	ctx := t.Context()
 	for _, suspended := range []bool{false, true} {
@@ -190,6 +192,8 @@ func TestBackoutByManagerRefused(t *testing.T) {
 	f.wantMessages("A", "1")
 }
 
+// An open unit of work holds the restart point, where a restart begins to read the log,
+// at its first record. Once the queue manager has backed it out, the point can advance.
 func TestBackoutByManagerAdvancesRestartPoint(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A")
@@ -211,7 +215,7 @@ func TestBackoutByManagerAdvancesRestartPoint(t *testing.T) {
 // either fully committed or fully backed out, and the application learns which.
 func TestBackoutByManagerRacesWithCommit(t *testing.T) {
 	ctx := t.Context()
-	f := newFixtureWith(t, 1<<20, func(o *Options) { o.Detail, o.PartSize = true, 1000 })
+	f := newFixtureWith(t, 1<<20, func(o *Options) { o.Detail, o.PartSize = true, 1000 }) // so that each put takes several log records
 	f.define("A")
 	const puts = 10
 	commits := 0
@@ -331,7 +335,7 @@ func TestConcurrentUnits(t *testing.T) {
 }
 
 // moveMessage moves one message from queue IN to queue OUT in u, and then commits or, if
-// backoutByManager is set, backs out.
+// backOut is set, backs out.
 func moveMessage(t *testing.T, u *Unit, backOut bool) error {
 	t.Helper()
 	m, err := u.Get(t.Context(), "IN")
@@ -368,15 +372,16 @@ type blockingFile struct {
 }
 
 func (f blockingFile) Sync() error {
-	if hold := f.disk.release.Swap(nil); hold != nil {
+	if release := f.disk.release.Swap(nil); release != nil {
 		f.disk.arrived <- struct{}{}
-		<-*hold
+		<-*release
 	}
 	return f.File.Sync()
 }
 
 // A commit made with CommitAsync is visible at once, but survives a crash only after
-// Force has synced it to disk.
+// Force has synced it to disk. CommitAsync returns the log position (LSN) of the commit.
+// Force syncs up to such a position, or the whole log if it is 0.
 func TestCommitAsync(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A")
@@ -385,20 +390,20 @@ func TestCommitAsync(t *testing.T) {
 	commitAsync := func(body string) wal.LSN {
 		u := f.begin()
 		f.putInUnit(u, "A", body)
-		at, err := u.CommitAsync(t.Context())
+		lsn, err := u.CommitAsync(t.Context())
 		f.must(err)
 		if _, err := u.CommitAsync(t.Context()); !errors.Is(err, ErrUnitEnded) {
 			t.Errorf("second commit: got %v, want ErrUnitEnded", err)
 		}
-		return at
+		return lsn
 	}
 	commitAsync("1")
-	second := commitAsync("2")
+	secondLSN := commitAsync("2")
 	f.wantMessages("A", "1", "2")
-	if now := f.engine.Status(); now.Log.Syncs != syncs || now.Durable > second {
+	if now := f.engine.Status(); now.Log.Syncs != syncs || now.Durable > secondLSN {
 		t.Errorf("CommitAsync caused %d syncs and the log is durable up to %s, want no sync", now.Log.Syncs-syncs, now.Durable)
 	}
-	f.must(f.engine.Force(t.Context(), second))
+	f.must(f.engine.Force(t.Context(), secondLSN))
 	commitAsync("3")
 	f.restart()
 	f.wantMessages("A", "1", "2")

@@ -23,12 +23,12 @@ type attribute[T any] struct {
 	value func(T) string
 }
 
-// display defines an MQSC DISPLAY command.
-type display struct {
-	attributes  []string
+// displayCommand defines one MQSC DISPLAY command, such as DISPLAY QLOCAL.
+type display /*rename:display:displayCommand*/ struct {
+	attributes  []string            // names of all attributes, in output order
 	alwaysShown int                 // number of leading attributes that are always shown
 	takesName   bool                // the command takes an object name
-	types       []string            // values of TYPE
+	types       []string            // accepted values of the TYPE parameter
 	groups      map[string][]string // keywords that stand for several attributes
 	headline    string              // message printed before each object
 	notFound    string              // message printed when no object matches; &1 stands for the name
@@ -36,8 +36,9 @@ type display struct {
 	values func(manager *qmgr.Manager, name string) [][]string
 }
 
-// newDisplay returns d with its attributes and values fields set. The function list
-// returns the objects that match a name, and attributes says how to show each object.
+// newDisplay returns d with its attributes and values fields set. list returns the
+// objects that match a name, and attributes are the attributes that can be shown for each
+// object.
 func newDisplay[T any](d display, list func(*qmgr.Manager, string) []T, attributes ...attribute[T]) display {
 	for _, a := range attributes {
 		d.attributes = append(d.attributes, a.name)
@@ -89,6 +90,7 @@ func (v userView) queryMQSC(q mq.Query) ([]byte, error) {
 // runDisplay returns the output of a DISPLAY command, or errSyntax.
 func runDisplay(command mqsc.Command, manager *qmgr.Manager) (string, error) {
 	d, known := findDisplay(command.Object())
+	// The command must have an object name if, and only if, it takes one.
 	if !known || d.takesName == (command.Name() == "") {
 		return "", errSyntax
 	}
@@ -121,7 +123,7 @@ func (d display) selectAttributes(command mqsc.Command) ([]bool, error) {
 	explicit := false
 	for _, param := range command.Params[1:] {
 		switch names, isGroup := d.groups[param.Keyword]; {
-		case param.Keyword == "WHERE":
+		case param.Keyword == "WHERE": // handled by filter
 		case param.Keyword == "TYPE" && param.Values != nil:
 			if len(param.Values) != 1 || !slices.Contains(d.types, param.Values[0]) {
 				return nil, errSyntax
@@ -156,11 +158,11 @@ const columnWidth = 40
 // gets its own line.
 func (d display) layout(values []string, selected []bool) string {
 	var b strings.Builder
-	pending := ""
+	pendingLine := ""
 	flush := func() {
-		if pending != "" {
-			b.WriteString("   " + pending + "\n")
-			pending = ""
+		if pendingLine != "" {
+			b.WriteString("   " + pendingLine + "\n")
+			pendingLine = ""
 		}
 	}
 	for i, name := range d.attributes {
@@ -168,14 +170,14 @@ func (d display) layout(values []string, selected []bool) string {
 			continue
 		}
 		text := name + "(" + ifElse(values[i] == "", " ", values[i]) + ")"
-		gap := columnWidth - utf8.RuneCountInString(pending)
-		if pending != "" && gap > 0 {
-			pending += strings.Repeat(" ", gap) + text
+		gap := columnWidth - utf8.RuneCountInString(pendingLine)
+		if pendingLine != "" && gap > 0 {
+			pendingLine += strings.Repeat(" ", gap) + text
 			flush()
 			continue
 		}
 		flush()
-		pending = text
+		pendingLine = text
 	}
 	flush()
 	return b.String()
@@ -227,9 +229,9 @@ func formatMQSCTime(t time.Time, layout string) string {
 	return t.Format(layout)
 }
 
-// displayStatus defines DISPLAY QMSTATUS. RECLOG and MEDIALOG are the receivers of the
-// recovery points that the queue manager last published (see package qmgr), or asterisks
-// for a receiver that is not on the system.
+// displayStatus defines DISPLAY QMSTATUS. RECLOG and MEDIALOG name the journal receivers
+// at which a restart and a media recovery begin, as the queue manager last reported them
+// (see package qmgr). Asterisks stand for a receiver that is not on the system.
 func displayStatus() display {
 	type row struct {
 		qmgr.Status
@@ -269,7 +271,8 @@ func displayManager() display {
 	)
 }
 
-// matchingQueues returns the local queues that match a name, which may be generic.
+// matchingQueues returns the local queues that match a name, which may be generic, such
+// as APP.*.
 func matchingQueues(m *qmgr.Manager, name string) []qmgr.Queue {
 	var found []qmgr.Queue
 	for _, q := range m.Queues() {

@@ -8,8 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// The filled log extents of a primary queue manager are copied to a backup queue manager.
-// Once activated, the backup has every message logged in those extents.
+// The filled log extents of a primary queue manager are copied to a backup queue manager,
+// which replays them (strmqm -r). Once activated (strmqm -a), the backup starts normally
+// and has every message logged in those extents.
 func TestBackupQueueManager(t *testing.T) {
 	primary, backup := newRunningHost(t, extents.Linear), newRunningHost(t, extents.Linear)
 	primary.mustRun("endmqm", "-w", "QM1")

@@ -65,6 +65,8 @@ func (h *Host) Reopen(name string) error {
 
 var errNoManager = errors.New("no such queue manager on this host")
 
+// reportUnreadable prints why a queue manager cannot be read, and returns the command's
+// exit code.
 func (inv *invocation) reportUnreadable(unreadable *unreadableManager) int {
 	code := inv.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: inv.absPath(unreadable.dir)})
 	fmt.Fprintf(&inv.stderr, "   %v\n", unreadable.err)

@@ -13,9 +13,10 @@ import (
 )
 
 // This file holds the bootstrap data set (BSDS), which lists a member's checkpoints and
-// log data sets: the active logs, which are reused in rotation, and their archived
-// copies. The BSDS and every log exist in two copies. An RBA is a byte position in one
-// member's log. An LRSN is a time stamp that orders the log records of all members.
+// log data sets: the active logs, which are reused in rotation, and the archive logs, to
+// which full active logs are copied ("offloaded"). The BSDS and every log are written
+// twice, as copy 1 and copy 2. An RBA is a byte position in one member's log. An LRSN is
+// a time stamp that orders the log records of all members.
 
 const maxCheckpoints = 100
 
@@ -116,9 +117,9 @@ func (l *memberLog) ranges() []locatedRange {
 			all = append(all, locatedRange{a.logRange, []string{l.activeName(1, i), l.activeName(2, i)}})
 		}
 	}
-	active := len(all)
+	activeCount := len(all)
 	for _, a := range l.bsds.Archives {
-		i := slices.IndexFunc(all[:active], func(r locatedRange) bool { return r.Start == a.Start })
+		i := slices.IndexFunc(all[:activeCount], func(r locatedRange) bool { return r.Start == a.Start })
 		if i < 0 {
 			i, all = len(all), append(all, locatedRange{logRange: a.logRange})
 		}
@@ -130,7 +131,8 @@ func (l *memberLog) ranges() []locatedRange {
 
 var errNotInBSDS = errors.New("is older than every log data set in the BSDS")
 
-// rangesFromRBA returns the range that contains rba and all later ranges.
+// rangesFromRBA returns the range that contains rba and all later ranges. The last range,
+// that of the current active log, has no End yet.
 func (l *memberLog) rangesFromRBA(rba uint64) ([]locatedRange, error) {
 	if l.bsdsErr != nil {
 		return nil, l.bsdsErr
@@ -148,6 +150,8 @@ func (l *memberLog) rangesFromLRSN(lrsn uint64) ([]locatedRange, error) {
 		return nil, l.bsdsErr
 	}
 	all := l.ranges()
+	// A first range that starts at RBA 0 is the beginning of the log, so nothing older is
+	// missing.
 	if all[0].Start != 0 && lrsn < all[0].StartLRSN {
 		return nil, fmt.Errorf("LRSN %012X %w", lrsn, errNotInBSDS)
 	}
@@ -168,6 +172,7 @@ func (l *memberLog) logMap() bsds.Report {
 		for i, a := range l.bsds.Active {
 			entry := l.logMapEntry(l.activeName(c+1, i), a.logRange)
 			entry.Created, entry.Status = g.wallClock(g.Created).Time, bsds.NotReusable
+			// The log was switched before it was full.
 			entry.Truncated = a.End != 0 && a.End-a.Start < uint64(g.Spec.LogSize)
 			switch {
 			case !a.used():
@@ -191,6 +196,8 @@ func (l *memberLog) logMap() bsds.Report {
 	return report
 }
 
+// logMapEntry describes one log data set as CSQJU004 does: its end RBA is inclusive, the
+// current active log ends at its capacity, and an unused log has zero RBAs.
 func (l *memberLog) logMapEntry(dataSet string, r logRange) bsds.Log {
 	if r.StartLRSN == 0 {
 		return bsds.Log{DataSet: dataSet, Start: rbaOf(0), End: rbaOf(0)}

@@ -76,6 +76,7 @@ func (d *Definition) raiseToLevel5(offload string) {
 	d.DSBlock, d.DSBufs, d.DSExpand = defaultBlockSize, 100, true
 }
 
+// dataSetName returns the name of the SMDS that the given member owns.
 func (d *Definition) dataSetName(owner string) string {
 	return strings.Replace(d.DSGroup, "*", owner, 1)
 }
@@ -150,6 +151,7 @@ func (s *structure) percentUsed() int64 {
 	return max(s.entries*100/s.maxEntries(), s.elements*100/(s.maxEntries()*elementsPerEntry))
 }
 
+// elementsOf returns the number of elements that a message takes in the structure.
 func elementsOf(msg *message) int64 {
 	if msg.Offload != notOffloaded {
 		return 2
@@ -157,8 +159,8 @@ func elementsOf(msg *message) int64 {
 	return int64(messageHeaderSize+msg.Length+elementSize-1) / elementSize
 }
 
-// account counts the space of a message as used if delta is 1, or releases it if delta is
-// -1.
+// account counts the space of a message as used if delta is 1, or releases it if
+// delta is -1.
 func (s *structure) account(msg *message, delta int) {
 	s.entries += int64(delta)
 	s.elements += int64(delta) * elementsOf(msg)
@@ -204,6 +206,8 @@ func (s *structure) offloadRuleApplies(length int) bool {
 	return false
 }
 
+// chooseOffload records in msg where its body is offloaded: to Db2 or to the SMDS of
+// member m. It fails if that storage is unavailable or full.
 func (s *structure) chooseOffload(m *member, q *queue, msg *message) error {
 	if s.Offload != "SMDS" {
 		if m.DB2Down {
@@ -220,8 +224,8 @@ func (s *structure) chooseOffload(m *member, q *queue, msg *message) error {
 }
 
 // fail simulates a failure of the structure, which discards its content. Open units of
-// work that used the structure are backed out, unless they are in doubt (prepared);
-// recovery restores the messages of those.
+// work that used the structure are backed out, unless they are in doubt (prepared). A
+// later recovery restores the messages of the in-doubt units.
 func (s *structure) fail() error {
 	g := s.group
 	if err := g.forceAll(); err != nil {
@@ -229,7 +233,7 @@ func (s *structure) fail() error {
 	}
 	for _, u := range g.unitsUsing(s) {
 		if !u.InDoubt {
-			g.finish(u, false)
+			g.finish(u, false /* committed */)
 		}
 	}
 	g.discard(s.Queues)

@@ -32,6 +32,7 @@ func (h *Host) Create(m Manager) (Manager, error) {
 	if err := os.WriteFile(filepath.Join(m.Log, "amqhlctl.lfh"), []byte("LFH"), 0o660); err != nil {
 		return m, err
 	}
+	// Extent numbers may wrap around, so they are compared with ExtentDistance.
 	for number := m.First; ; number++ {
 		if err := m.writeExtent(mq.ExtentName(number)); err != nil {
 			return m, err
@@ -109,9 +110,9 @@ func (m *Manager) reuseExtents() error {
 	}
 	for _, name := range names {
 		kind, number, err := mq.ParseExtent(name)
-		needed := err != nil || kind != mq.LogExtent ||
+		mustKeep := err != nil || kind != mq.LogExtent ||
 			mq.ExtentDistance(number, m.Restart) <= 0 || mq.ExtentDistance(number, m.Media) <= 0
-		if needed || m.Management == "Archive" && !slices.Contains(m.Reported, number) {
+		if mustKeep || m.Management == "Archive" && !slices.Contains(m.Reported, number) {
 			continue
 		}
 		if err := os.Rename(filepath.Join(m.ActiveDir(), name), filepath.Join(m.ActiveDir(), reuseName(number))); err != nil {

@@ -21,10 +21,12 @@ func hasRecords(s recovery.Segment) bool {
 	return s.State != recovery.Empty && s.State != recovery.Reuse
 }
 
-// Oldest returns the oldest required range of the given kind, which starts at that kind's
-// recovery point. behind is the number of newer segments.
+// Oldest returns the oldest required range of the given kind. A required range is the
+// part of the log that a recovery needs, and starts at that recovery's recovery point.
+// behind is the number of segments after that point. known is false if the inventory has
+// no such range.
 //
-// Some queue managers publish only the older of their two recovery points, without saying
+// Some queue managers report only the older of their two recovery points, without saying
 // which it is ([recovery.Published]). Oldest takes that as the media recovery point,
 // since the restart recovery point is rarely older.
 func Oldest(inventory recovery.Inventory, kind recovery.RangeKind) (required recovery.RequiredRange, behind int, known bool) {
@@ -49,7 +51,9 @@ func Oldest(inventory recovery.Inventory, kind recovery.RangeKind) (required rec
 }
 
 // UnchangedSince returns the time since which earlier runs have seen a recovery point in
-// its current segment. seen lists their observations, oldest first.
+// its current segment, the one named by required. seen lists their observations, oldest
+// first. It returns false if there is no observation, or the latest one is of another
+// segment.
 func UnchangedSince(seen []observe.PastPoint, required recovery.RequiredRange) (time.Time, bool) {
 	var since time.Time
 	for i := len(seen) - 1; i >= 0; i-- {
@@ -79,9 +83,11 @@ func FormatAge(d time.Duration) string {
 // maxListed is the number of queues or units of work named in a message.
 const maxListed = 5
 
-// PinFindings reports what holds a lagging recovery point back. These causes are called
-// pins: units of work for restart recovery, and queues for media recovery. pointName is
-// the platform's term, such as "startup recovery point".
+// PinFindings returns a finding that names the pins of a recovery point, if it has any. A
+// pin keeps a recovery point from advancing: an open unit of work for restart recovery,
+// or a queue with an old media image for media recovery. Only pins in the segment where
+// required starts are named. pointName is the platform's term, such as "startup recovery
+// point".
 func PinFindings(target, pointName string, kind recovery.RangeKind, required recovery.RequiredRange, pins []observe.Pin) []finding.Finding {
 	matching := slices.DeleteFunc(slices.Clone(pins), func(p observe.Pin) bool { return p.Kind != kind || p.Segment != required.Name })
 	if len(matching) == 0 {
@@ -111,7 +117,8 @@ func listQueues(pins []observe.Pin) []string {
 	return append(names, countItem(len(pins)-len(nonEmpty), noun, " without messages")...)
 }
 
-// listPins lists up to maxListed pins and counts the rest, as in "2 more units of work".
+// listPins lists up to maxListed pins and counts the rest. For example, the noun "more
+// unit" and the suffix " of work" give "2 more units of work".
 func listPins(pins []observe.Pin, noun, suffix string) []string {
 	var names []string
 	for _, p := range pins[:min(len(pins), maxListed)] {

@@ -12,11 +12,13 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// crashScenario is a sequence of operations that a disk fault can interrupt at any point.
+// crashScenario is a sequence of journal operations that a disk fault can interrupt at
+// any point. It writes journal entries to receivers, and saves, deletes and restores
+// receivers.
 type crashScenario struct {
 	*fixture
-	entries int // number of entries written successfully
-	deleted int // number of entries in receivers that were, or may have been, deleted
+	writtenEntries int // number of entries written successfully
+	deletedEntries int // number of entries in receivers that were, or may have been, deleted
 	// whether the steps include saving and restoring receivers
 	withSave bool
 }
@@ -24,7 +26,7 @@ type crashScenario struct {
 func (sc *crashScenario) putEntry() error {
 	err := sc.writer.put("entry")
 	if err == nil {
-		sc.entries++
+		sc.writtenEntries++
 	}
 	return err
 }
@@ -47,6 +49,8 @@ func (sc *crashScenario) save() error {
 	return err
 }
 
+// saveAndFree saves the second receiver and frees its storage: the receiver stays in the
+// chain, but its entries cannot be read until it is restored.
 func (sc *crashScenario) saveAndFree() error {
 	_, err := sc.sys.SaveReceivers(library, []string{"AMQA000001"}, ID{"QGPL", "FREED"}, SaveOptions{Free: true})
 	return err
@@ -59,14 +63,14 @@ func (sc *crashScenario) restoreFreed() error {
 
 // deleteOldest deletes the oldest receiver, which holds two entries.
 func (sc *crashScenario) deleteOldest() error {
-	sc.deleted += 2
+	sc.deletedEntries += 2
 	return sc.delete("AMQA000000", DeleteOptions{IgnoreInquiry: true})
 }
 
 func (sc *crashScenario) restoreOldest() error {
 	err := sc.restore("AMQA000000")
 	if err == nil {
-		sc.deleted -= 2
+		sc.deletedEntries -= 2
 	}
 	return err
 }
@@ -79,7 +83,7 @@ func (sc *crashScenario) deleteWithInquiry() error {
 	if !errors.As(err, &waitErr) {
 		return err
 	}
-	sc.deleted += 2
+	sc.deletedEntries += 2
 	return sc.sys.Reply(context.Background(), waitErr.Key, "I")
 }
 
@@ -103,15 +107,16 @@ func (sc *crashScenario) run() error {
 
 var errPowerFailure = errors.New("power failure")
 
-// newCrashScenario returns a scenario in which the disk fails after n operations.
-func newCrashScenario(t *testing.T, withSave bool, n int) *crashScenario {
+// newCrashScenario returns a scenario in which every disk operation after the first
+// opsBeforeFailure fails.
+func newCrashScenario(t *testing.T, withSave bool, opsBeforeFailure int) *crashScenario {
 	t.Helper()
 	sc := &crashScenario{fixture: newFixture(t, JournalSpec{}, Settings{}), withSave: withSave}
 	sc.must(sc.sys.CreateSaveFile(testSaveFile))
 	sc.must(sc.sys.CreateSaveFile(ID{"QGPL", "FREED"}))
 	sc.startWriter()
 	sc.disk.Fault(func(crashtest.Op) error {
-		if n--; n < 0 {
+		if opsBeforeFailure--; opsBeforeFailure < 0 {
 			return errPowerFailure
 		}
 		return nil
@@ -172,8 +177,8 @@ func (sc *crashScenario) checkRecovery(n int) {
 		sc.t.Fatalf("crash at %d: %v in %s", n, err, sc.directory())
 	}
 	read, err := sc.writer.countReadable()
-	if err != nil || read < sc.entries-sc.deleted {
-		sc.t.Fatalf("crash at %d: read %d of %d entries (%d deleted), error %v, directory %s", n, read, sc.entries, sc.deleted, err, sc.directory())
+	if err != nil || read < sc.writtenEntries-sc.deletedEntries {
+		sc.t.Fatalf("crash at %d: read %d of %d entries (%d deleted), error %v, directory %s", n, read, sc.writtenEntries, sc.deletedEntries, err, sc.directory())
 	}
 	for range 2 {
 		if err := sc.fillAndSwitch(); err != nil {
@@ -216,7 +221,7 @@ func TestCrashInCreate(t *testing.T) {
 // crash.
 func TestTransientDiskFailure(t *testing.T) {
 	for n := 0; ; n++ {
-		sc := newCrashScenario(t, false, 0)
+		sc := newCrashScenario(t, false /* withSave */, 0) // the fault is replaced below
 		remaining, failed := n, false
 		sc.disk.Fault(func(op crashtest.Op) error {
 			if remaining--; remaining == -1 && (op.Kind == crashtest.Create || op.Kind == crashtest.Rename || op.Kind == crashtest.Remove) {
@@ -228,7 +233,7 @@ func TestTransientDiskFailure(t *testing.T) {
 		err := sc.run()
 		sc.disk.Fault(nil)
 		if err == nil && !failed && remaining > 0 {
-			return
+			return // n is past the last disk operation of the scenario
 		}
 		if sc.writer.wal.Err() == nil {
 			if err := sc.fillAndSwitch(); err != nil {

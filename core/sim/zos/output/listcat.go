@@ -23,7 +23,10 @@ const (
 )
 
 var (
-	continuation     = regexp.MustCompile(`[-+] *\r?\n`)
+	// continuation matches the "-" or "+" that continues a command on the next line.
+	continuation = regexp.MustCompile(`[-+] *\r?\n`)
+	// listcatParameter matches a keyword with optional values, such as ALL or
+	// LEVEL(MQ.QM01).
 	listcatParameter = regexp.MustCompile(`([^\s(]+)\s*(?:\(([^)]*)\))?`)
 )
 
@@ -39,7 +42,7 @@ func parseListcat(command string) (req listcatRequest, invalid string) {
 	for i, p := range listcatParameter.FindAllStringSubmatch(continuation.ReplaceAllString(strings.ToUpper(command), " "), -1) {
 		keyword, values := p[1], strings.Fields(strings.NewReplacer("'", "", ",", " ").Replace(p[2]))
 		switch {
-		case i == 0 && (keyword == "LISTCAT" || keyword == "LISTC"), keyword == "NAME", keyword == "CATALOG", keyword == "CAT":
+		case i == 0 && (keyword == "LISTCAT" || keyword == "LISTC"), keyword == "NAME", keyword == "CATALOG", keyword == "CAT": // accepted and ignored
 		case slices.Contains([]string{"ENTRIES", "ENTRY", "ENT"}, keyword) && len(values) > 0 && req.patterns == nil:
 			req.patterns = values
 		case (keyword == "LEVEL" || keyword == "LVL") && len(values) == 1 && req.patterns == nil:
@@ -65,7 +68,7 @@ func parseListcat(command string) (req listcatRequest, invalid string) {
 
 // matchDataSet matches a data set name against a pattern of a listcatRequest. An asterisk
 // in the pattern stands for one qualifier, that is, one period-separated part of the
-// name.
+// name. For example, MQ.QM01.ARC1 matches both "MQ.*.ARC1" and the prefix "MQ.".
 func matchDataSet(pattern, name string) bool {
 	for pattern != "" {
 		want, patternRest, patternMore := strings.Cut(pattern, ".")
@@ -130,14 +133,15 @@ func numberField(name string, n idcams.Number) string {
 
 func fieldRow(fields ...string) string { return "        " + strings.Join(fields, "     ") }
 
-func inCatalog(name string) string { return "      IN-CAT --- " + cmp.Or(name, "(NULL)") }
+// inCatalogLine returns the line that names the catalog in which an entry was found.
+func inCatalogLine(name string) string { return "      IN-CAT --- " + cmp.Or(name, "(NULL)") }
 
-// julianDate formats a date as year and day of the year.
-func julianDate(day time.Time) string {
-	if day.IsZero() {
+// julianDate formats a date as year and day of the year, such as 2026.148.
+func julianDate(date time.Time) string {
+	if date.IsZero() {
 		return "0000.000"
 	}
-	return day.Format("2006.002")
+	return date.Format("2006.002")
 }
 
 func appendHistory(lines []string, created time.Time, expiration idcams.Expiration, classes idcams.Classes) []string {
@@ -157,7 +161,7 @@ func appendHistory(lines []string, created time.Time, expiration idcams.Expirati
 }
 
 func appendNonVSAM(lines []string, e *idcams.NonVSAM, details bool) []string {
-	lines = append(lines, "NONVSAM ------- "+e.Name, inCatalog(e.Catalog))
+	lines = append(lines, "NONVSAM ------- "+e.Name, inCatalogLine(e.Catalog))
 	if !details {
 		return lines
 	}
@@ -170,9 +174,9 @@ func appendNonVSAM(lines []string, e *idcams.NonVSAM, details bool) []string {
 
 func appendCluster(lines []string, c *idcams.Cluster, details bool) []string {
 	data := cmp.Or(c.Data, c.Name+".DATA")
-	lines = append(lines, "CLUSTER ------- "+c.Name, inCatalog(c.Catalog))
+	lines = append(lines, "CLUSTER ------- "+c.Name, inCatalogLine(c.Catalog))
 	if !details {
-		return append(lines, "   DATA ------- "+data, inCatalog(c.Catalog))
+		return append(lines, "   DATA ------- "+data, inCatalogLine(c.Catalog))
 	}
 	format := []string{"NONSPANNED"}
 	if c.Extended == idcams.Yes {
@@ -183,7 +187,7 @@ func appendCluster(lines []string, c *idcams.Cluster, details bool) []string {
 	}
 	lines = append(appendHistory(lines, c.Creation, c.Expiration, c.Classes),
 		"      ASSOCIATIONS", "        DATA-----"+data,
-		"   DATA ------- "+data, inCatalog(c.Catalog),
+		"   DATA ------- "+data, inCatalogLine(c.Catalog),
 		"      ASSOCIATIONS", "        CLUSTER--"+c.Name,
 		"      ATTRIBUTES",
 		fieldRow(field("KEYLEN", "0"), field("AVGLRECL", "0"), field("BUFSPACE", "8192"), numberField("CISIZE", c.CISize)),

@@ -15,8 +15,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// newLog (see fixture_test.go) takes the extent of the media recovery point, followed by
-// the states of extents 100, 101 and so on.
+// These tests check the findings about recovery points that lag, that is, do not advance.
+// newLog (see fixture_test.go) takes the number of the extent that holds the media
+// recovery point, followed by the states of extents 100, 101 and so on.
 
 // cannedQuerier maps prefixes of query text to responses.
 type cannedQuerier map[string]string
@@ -30,8 +31,8 @@ func (c cannedQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error)
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
-// If the time zone is unknown, the message must show that the creation time is
-// approximate.
+// If the time zone is unknown, the message must show that the creation time of the queue
+// manager is approximate.
 func TestFormatCreated(t *testing.T) {
 	created := time.Date(2026, 1, 5, 5, 0, 0, 0, time.UTC)
 	for zone, want := range map[string]string{
@@ -63,12 +64,12 @@ func TestCheckLag(t *testing.T) {
 	tests := []struct {
 		name string
 		kind recovery.RangeKind
-		// number of extents behind the current extent
-		behind int
-		seen   []observe.PastPoint
-		qmid   string
-		lags   bool
-		want   string
+		// how many extents the recovery point is behind the current extent
+		behind      int
+		seen        []observe.PastPoint
+		qmid        string // the response to DISPLAY QMGR QMID
+		wantLagging bool
+		wantText    string
 	}{
 		{"distance at the limit", media, 20, nil, "", false, "the media recovery point is 20 extents behind the current extent (S0000100.LOG, MEDIALOG)"},
 		{"distance over the limit", media, 21, nil, "", true, "the media recovery point is 21 extents behind"},
@@ -94,17 +95,24 @@ func TestCheckLag(t *testing.T) {
 			p.request.Target.Zone = "UTC"
 			p.host = plantest.NewHost(cannedQuerier{"DISPLAY QMGR QMID": test.qmid})
 			text, isLagging := p.checkLag(t.Context(), recovery.RequiredRange{Kind: test.kind, Name: "S0000100.LOG", Source: "MEDIALOG"}, test.behind)
-			if isLagging != test.lags || !strings.Contains(text, test.want) {
-				t.Errorf("%v: %s\nwant %v: %s", isLagging, text, test.lags, test.want)
+			if isLagging != test.wantLagging || !strings.Contains(text, test.wantText) {
+				t.Errorf("%v: %s\nwant %v: %s", isLagging, text, test.wantLagging, test.wantText)
 			}
 		})
 	}
 }
 
-// Queues that cannot have a media image (temporary dynamic queues, here AMQ.65A0...) or
-// need none (IMGRCOVQ(NO)) are not listed. Nor are the queues NOT.TOLD, whose status has
-// no MEDIALOG, and NOT.ASKED, whose definition was not returned. Queues whose image is in
-// the oldest extent, 100, or before it are listed only if the media recovery point lags.
+// queuesWithoutImage lists the queues that lack a recent media image:
+//   - NEVER has no image (a blank MEDIALOG), and is always listed.
+//   - DEEP and OLDER have their images in or before the oldest extent, 100. They are
+//     listed only if the media recovery point lags.
+//
+// The other queues are never listed:
+//   - NEWER has a later image.
+//   - PLAIN needs no image (IMGRCOVQ(NO)).
+//   - AMQ.65A0... is a temporary dynamic queue, which cannot have an image.
+//   - NOT.TOLD has no MEDIALOG in its status.
+//   - NOT.ASKED has no definition in the response.
 func TestQueuesWithoutImage(t *testing.T) {
 	const queueStatus = "QUEUE(DEEP) CURDEPTH(9) MEDIALOG(S0000100.LOG)\n" +
 		"QUEUE(OLDER) CURDEPTH(1) MEDIALOG(S0000099.LOG)\n" +
@@ -131,6 +139,7 @@ func TestQueuesWithoutImage(t *testing.T) {
 	if got := p.queuesWithoutImage(t.Context(), true); len(got) > 0 {
 		t.Errorf("without a response: %v", got)
 	}
+	// Only five queues are named; the rest are counted.
 	var many strings.Builder
 	for _, name := range []string{"A", "B", "C", "D", "E", "F", "G"} {
 		many.WriteString("QUEUE(" + name + ") CURDEPTH(0) MEDIALOG(S0000100.LOG)\n")
@@ -146,6 +155,7 @@ func TestQueuesWithoutImage(t *testing.T) {
 // media images would free no extents.
 func TestRestartOlderThanMedia(t *testing.T) {
 	facts := newLog(103, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
+	// Move the restart point (Required[0]) back to extent 101, which has log position 2.
 	facts.Inventory.Required[0].From, facts.Inventory.Required[0].Name = 2, "S0000101.LOG"
 	p := newTestPlanner(facts, newRequest(t, nil))
 	p.host = plantest.NewHost(cannedQuerier{"DISPLAY CONN": "CONN(A1) APPLTAG(batch) UOWLOG(S0000101.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(21.14.03)\n"})
