@@ -85,6 +85,7 @@ func TestParseSize(t *testing.T) {
 
 func TestDurationRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
+		// Whole milliseconds below 2^43, which fit in a time.Duration.
 		d := time.Duration(rapid.Int64Range(0, 1<<53).Draw(t, "ms") % (1 << 43) * int64(time.Millisecond))
 		if got, err := ParseDuration(formatDuration(d)); err != nil || got != d {
 			t.Fatalf("%v is written %q and read %v, %v", d, formatDuration(d), got, err)

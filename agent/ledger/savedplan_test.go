@@ -24,7 +24,8 @@ func TestSavedPlanIsConsumedOnce(t *testing.T) {
 		t.Errorf("consuming an unknown plan: got %v, want ErrNoPlan", err)
 	}
 	var successes atomic.Int32
-	if err := b.SavePlan(ctx, "friday", []byte(plan)); !errors.Is(err, ErrPlanExists) { // A run saves its plan again before consuming it, and relies on this error.
+	// A run saves its plan again before consuming it, and relies on this error.
+	if err := b.SavePlan(ctx, "friday", []byte(plan)); !errors.Is(err, ErrPlanExists) {
 		t.Errorf("saving the same plan again: got %v, want ErrPlanExists", err)
 	}
 	var wg sync.WaitGroup

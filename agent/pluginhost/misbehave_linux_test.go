@@ -32,6 +32,9 @@ var buildMisbehave = sync.OnceValues(func() (string, error) {
 	return program, nil
 })
 
+// misbehaveSource returns the Source that starts the plugin with the given behaviour.
+// sleepArg is the unique duration of any sleep process that the plugin starts, by which
+// checkLeaks finds such processes.
 func misbehaveSource(t *testing.T, behaviour string) Source {
 	t.Helper()
 	program, err := buildMisbehave()
@@ -41,8 +44,8 @@ func misbehaveSource(t *testing.T, behaviour string) Source {
 	return Source{Name: "misbehave", Path: program, Args: []string{behaviour, sleepArg, program}}
 }
 
-// shortTimeout is the timeout for operations that hang on purpose. These include the
-// behaviours "stop itself", in which the plugin suspends itself with SIGSTOP.
+// shortTimeout is the timeout for operations that hang on purpose. That includes the
+// behaviours named "stop itself", in which the plugin suspends itself with SIGSTOP.
 const shortTimeout = 300 * time.Millisecond
 
 // startMisbehave starts the misbehave plugin. At the end of the test it must stop without
@@ -191,10 +194,10 @@ func TestCrashReportsExitStatus(t *testing.T) {
 	}
 }
 
-// Stop leaves no process behind; the leak check in startMisbehave verifies that. The
-// behaviours name how the plugin's child tries to escape: a new session ("setsid") or
-// process group ("own group"), an empty environment ("clean") and closed descriptors
-// ("closed").
+// Stop leaves no process behind; the leak check in startMisbehave verifies that. Most of
+// the behaviours name how the plugin's child tries to avoid being found: by a new session
+// ("setsid") or process group ("own group"), an empty environment ("clean") or closed
+// file descriptors ("closed"). In the last two, the plugin resists being stopped.
 func TestStopKillsDescendants(t *testing.T) {
 	for _, behaviour := range []string{
 		"a child", "setsid", "setsid, clean", "setsid, clean, closed", "own group, clean", "hang in stop", "ignore SIGTERM",
@@ -211,6 +214,8 @@ func TestStopKillsDescendants(t *testing.T) {
 	}
 }
 
+// A plugin that panics in a call or breaks the protocol fails that call, but its process
+// survives. In the behaviours, a "change" is a command that modifies the queue manager.
 func TestProtocolViolationsFailOnlyTheCall(t *testing.T) {
 	for _, test := range []struct{ behaviour, call, want string }{
 		{"panic in a handler", "Plan", "panic in Plan: out of receivers"},

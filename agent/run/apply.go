@@ -17,9 +17,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// This file drives the apply stage of one job. It takes the lease on the target and then
-// runs one or more rounds. In each round the plugin makes a plan, the deletion guard
-// (guard.go) checks the plan, and its actions are performed (apply_actions.go).
+// This file drives the apply stage of one job, which is one task on one target. It takes
+// the lease on the target, a lock in the ledger, and then runs one or more rounds. In
+// each round the plugin makes a plan, the deletion guard (guard.go) checks the plan, and
+// its actions are performed (apply_actions.go).
 
 // maxRounds limits how often a task is planned in one run. A plugin asks for another
 // round when its commands make more segments eligible: recording media images, for
@@ -34,25 +35,27 @@ type applier struct {
 	lease      *operation.Lease // the lease that gives this job the sole right to change the target
 	writer     connect.Writer
 	clock      connect.Clock // the clock of a simulated target while its writer is open; otherwise nil
-	shared     *targetState
+	shared     *targetState  // shared by all tasks of this run on the target
 	guard      *deletionGuard
 	round      int // the current round, counted from 1
 	record     *record.Target
 	// results holds the results so far, by action ID.
 	results map[string]plugins.Result
 	// unresolved holds the commands and custom actions of earlier runs whose outcome is
-	// still unknown, and which must not be sent again. It maps each idempotencyKey to the
-	// evidence, the text that explains the outcome.
+	// still unknown, and which must not be sent again. The key is the action's
+	// idempotencyKey, which identifies it across runs. The value is the text that
+	// explains what is known about the outcome.
 	unresolved       map[string]string
 	actionIndex      map[string]int                   // index in record.Actions, by action ID
 	unrecorded       []plugins.Result                 // delete results not yet written to the ledger
 	deleteStopReason string                           // why this run deletes no more segments; empty if it continues
 	verifiedAt       map[recovery.SegmentID]time.Time // when this run made and verified a segment's copy
 	// deletedBytes and deletedFingerprints hold the size and the fingerprint of each
-	// segment that this run deleted.
+	// segment that this run deleted. The fingerprint distinguishes segments with the same
+	// name.
 	deletedBytes        map[recovery.SegmentID]int64
 	deletedFingerprints map[recovery.SegmentID]string
-	reconcileFindings   []finding.Finding // reported along with the plan's findings
+	reconcileFindings   []finding.Finding // from checking the unfinished actions of earlier runs; reported with the plan's findings
 }
 
 func (r *runner) newApplier(j job) *applier {
@@ -114,6 +117,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 		return record.Target{}, err
 	}
 	defer func() { err = errors.Join(err, a.closeWriter()) }()
+	// Determine the outcome of actions that earlier runs left unfinished.
 	if err := a.reconcile(ctx); err != nil {
 		return record.Target{}, err
 	}
@@ -181,7 +185,8 @@ func (a *applier) plan(ctx context.Context) (jobPlan, error) {
 	return planned, errors.Join(err, planErr)
 }
 
-// runRounds executes the plan, and plans again as long as the plugin asks for it.
+// runRounds executes the plan, and plans again as long as the plugin asks for it, up to
+// maxRounds. A saved plan has only one round.
 func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target, error) {
 	var err error
 	for a.round = 1; !planned.blocked && len(planned.plan.Actions) > 0; a.round++ {
@@ -192,23 +197,25 @@ func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target
 			break
 		}
 	}
+	// If the guard has a snapshot of the log, take a final one to verify the result.
 	if a.guard != nil && len(a.guard.snapshot.Inventories) > 0 {
 		if readErr := a.readBack(context.WithoutCancel(ctx)); err == nil {
 			err = readErr
 		}
 	}
 	if err == nil && !planned.blocked {
-		a.reassess(ctx)
+		a.reassess(ctx) // replans a task that does not manage the log, to update its critical findings
 	}
 	return *a.record, err
 }
 
 // executePlan checks one plan with the deletion guard and performs its actions.
 func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
+	// Leave out the actions that need an opt-in that the task's allow list lacks.
 	if planned.plan.Actions = a.withholdWithoutOptIn(planned.plan.Actions); len(planned.plan.Actions) == 0 {
 		return nil
 	}
-	a.shared.invalidate()
+	a.shared.invalidate() // the target is about to change, so cached responses become stale
 	if err := a.openWriter(ctx); err != nil {
 		a.skipRemaining(planned.plan.Actions, err.Error())
 		return err
@@ -219,7 +226,7 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 	start := time.Now()
 	err := a.recheckPlan(ctx, planned.plan.Actions)
 	if err == nil && a.round == 1 {
-		err = a.checkLogContent(ctx)
+		err = a.checkLogContent(ctx) // compares extents with their archived copies
 	}
 	if err == nil {
 		err = a.consumeSavedPlan(ctx)
@@ -259,7 +266,8 @@ func (a *applier) nextRound() {
 	}
 }
 
-// replan plans the next round. Its action IDs are prefixed with the round number.
+// replan plans the next round. To keep action IDs unique in the run, it prefixes them
+// with the round number, as in "2:ID".
 func (a *applier) replan(ctx context.Context) (jobPlan, error) {
 	a.nextRound()
 	planned, err := a.plan(ctx)

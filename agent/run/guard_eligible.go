@@ -24,11 +24,13 @@ type Eligibility struct {
 	Observed time.Time `json:"observed"` // by the target's clock; zero if unknown
 }
 
-// Eligible takes a fresh snapshot and checks whether one segment, given as NAME or (on
-// IBM i) LIBRARY/NAME, may be deleted under all constraints. It calls no plugin.
+// Eligible takes a fresh snapshot of the target's log and checks whether one segment,
+// given as NAME or (on IBM i) LIBRARY/NAME, may be deleted. Each constraint is the
+// retention rule of one task, and all of them must permit the deletion. It calls no
+// plugin.
 //
-// Missing or contradictory data makes the segment ineligible, with a reason. An error
-// comes from the connection or the context.
+// Missing or contradictory data makes the segment ineligible, with a reason. An error is
+// returned only if the connection fails or the context ends.
 func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constraints []Constraint, segment string) (Eligibility, error) {
 	result := Eligibility{Target: target.Name, Segment: segment}
 	reader, err := gate.Reader(ctx, target)

@@ -20,9 +20,10 @@ func flipBit(b []byte) []byte {
 	return b
 }
 
-// Verify and Open detect a flipped bit in a content file, and the copy is listed as
-// unverified until it verifies again. The case names are the file name extensions of
-// uncompressed and compressed content.
+// Verify and Open detect a flipped bit in a content file, the file that holds the data of
+// an archived segment (a "copy"). The copy is listed as unverified until it verifies
+// again. The case names are the file name extensions of uncompressed and compressed
+// content. See helpers_test.go for put, globStore and the other helpers.
 func TestVerifyDetectsFlippedBit(t *testing.T) {
 	for name, configure := range map[string]func(*Config){"segment": func(*Config) {}, "zst": withCompression} {
 		t.Run(name, func(t *testing.T) {
@@ -66,7 +67,7 @@ func TestDamagedContent(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				repo := newStore(t, configure)
 				content := randomBytes(4, 100_000)
-				copy(content, "lower case")
+				copy(content, "lower case") // so that the case "not zstd" changes the content
 				c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 				damage(t, globStore(t, repo, "*.segment*")[0])
 				assertErrorIs(t, repo.Verify(t.Context(), c), ErrDamaged)
@@ -98,6 +99,7 @@ func removeFile(t *testing.T, path string) {
 // List reports a copy with missing or truncated content as unverified, even if Verify has
 // not been called.
 func TestLostContentIsNotVerified(t *testing.T) {
+	// Each key completes the phrase "a copy without ...".
 	for name, damage := range map[string]func(path string){
 		"its content file": func(path string) { removeFile(t, path) },
 		"its last byte":    func(path string) { editFile(t, path, func(b []byte) []byte { return b[:len(b)-1] }) },
@@ -236,9 +238,10 @@ func TestReadOnlyStore(t *testing.T) {
 }
 
 // newStoreWithTwoExtents stores the extents S0000007.LOG and S0000008.LOG, which have
-// equal size, in the named format (see encodings in helpers_test.go). It returns the path
-// of each extent's file whose name ends in pattern, and a function that verifies an
-// extent by name.
+// equal size, in the named encoding (see encodings in helpers_test.go). pattern selects
+// one file of each extent by the end of its name, such as ".json" for the manifest; first
+// and second are the paths of these files. verify verifies the extent with the given
+// name.
 func newStoreWithTwoExtents(t *testing.T, encoding string, pattern string) (repo *Repository, first, second string, verify func(name string) error) {
 	t.Helper()
 	format := encodings[encoding]

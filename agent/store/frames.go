@@ -14,10 +14,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// This file writes and reads compressed content files. The content is split into frames of
-// equal size, which are compressed independently with zstd so that they can be processed in
-// parallel (see pool.go). The file ends with a seek table, which lists the size of each
-// frame. In names, "plain" means uncompressed.
+// This file writes and reads compressed content files. The content is split into frames
+// of equal size, which are compressed independently with zstd so that they can be
+// processed in parallel (see pool.go). The file ends with a seek table, which lists the
+// size of each frame. A [Manifest] records the sizes and checksums of one such file. In
+// names, "plain" means uncompressed.
 
 // crcTable is the table for the CRC-32C of a compressed file. The SHA-256 covers only the
 // uncompressed content, and different files can decode to the same content. The CRC detects
@@ -87,7 +88,7 @@ func (w *frameWriter) fillFrame(ctx context.Context, f *frame, frameSize int64, 
 }
 
 func (w *frameWriter) writeFrame(f *frame) error {
-	w.table = append(w.table, seekTableEntry{uint32(len(f.compressed)), uint32(len(f.plain))}) //nolint:gosec // a frame is small
+	w.table = append(w.table, seekTableEntry{compressed: uint32(len(f.compressed)), plain: uint32(len(f.plain))}) //nolint:gosec // a frame is small
 	return w.write(f.compressed)
 }
 
@@ -100,7 +101,7 @@ func (w *frameWriter) write(b []byte) error {
 // frameFile is an open compressed file and its seek table.
 type frameFile struct {
 	fsys.File
-	want  Manifest
+	want  Manifest // the sizes and checksums that the file must have
 	table seekTable
 	next  int      // index of the next frame
 	off   int64    // file offset of the next frame
@@ -110,7 +111,10 @@ type frameFile struct {
 // openFrames reads the seek table of f. It returns ErrDamaged if the table does not match
 // m.
 func openFrames(f fsys.File, m Manifest) (*frameFile, error) {
+	// Divide and round up.
 	frames := (m.Bytes-1)/m.FrameBytes + 1
+	// A frame takes at least one byte. Limiting the count to the file size keeps a wrong
+	// manifest from overflowing the table size.
 	tableOffset := m.StoredBytes - seekTableSize(min(frames, m.StoredBytes))
 	damageError := func(err error) error {
 		return fmt.Errorf("%w: seek table of %d frames at file offset %d: %w", ErrDamaged, frames, tableOffset, err)
@@ -186,6 +190,7 @@ func (f *frameFile) checkAtEOF() error {
 
 // decode decompresses frame i.
 func (f *frameFile) decode(c *codec, i int, compressed, plain []byte) ([]byte, error) {
+	// The slice expression limits the buffer's capacity to the frame's expected size.
 	plain, err := c.decode(compressed, plain[:0:f.table[i].plain])
 	if err == nil && len(plain) != int(f.table[i].plain) {
 		err = fmt.Errorf("decompressed to %d bytes instead of %d", len(plain), f.table[i].plain)
@@ -317,7 +322,7 @@ func parseSeekTable(buf []byte) (seekTable, error) {
 	table := make(seekTable, frames)
 	for i := range table {
 		entry := buf[seekHeaderSize+i*seekEntrySize:]
-		table[i] = seekTableEntry{binary.LittleEndian.Uint32(entry), binary.LittleEndian.Uint32(entry[4:])}
+		table[i] = seekTableEntry{compressed: binary.LittleEndian.Uint32(entry), plain: binary.LittleEndian.Uint32(entry[4:])}
 	}
 	if !bytes.Equal(table.encode(), buf) {
 		return nil, errSeekTable

@@ -8,8 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// ChangeVerb accepts any letter case, spacing and MQSC abbreviation of a command that a
-// task can allow.
+// A task's allow list names the modifying commands that the task may send. ChangeVerb
+// turns such a name into its verb, the canonical form of the command's name. It accepts
+// any letter case, spacing and MQSC abbreviation.
 func TestChangeVerb(t *testing.T) {
 	for name, want := range map[string]Verb{
 		"BACKUP CFSTRUCT": "BACKUP CFSTRUCT", "backup cfstruct": "BACKUP CFSTRUCT", "  Backup\tCfstruct ": "BACKUP CFSTRUCT",
@@ -25,6 +26,7 @@ func TestChangeVerb(t *testing.T) {
 }
 
 // ChangeVerb refuses every name that a task cannot allow, and the error gives the reason.
+// A command that "releases" log segments deletes them or lets MQ delete them.
 func TestChangeVerbRefuses(t *testing.T) {
 	for name, wantErr := range map[string]string{
 		"DLTJRNRCV":                      "releases log segments",

@@ -14,8 +14,10 @@ type segment struct {
 	capacity int64 // allocated bytes for records
 }
 
-// startSegment turns a file made by [Prepare] into a segment by writing its header. prev
-// is the header of the previous segment, or nil for the first segment.
+// startSegment turns a file made by [Prepare] into a segment by writing its header. id
+// identifies the log, and start is the log sequence number (LSN) of the segment's first
+// record: its byte position counted across all segments. prev is the header of the
+// previous segment, or nil for the first segment.
 func startSegment(f fsys.File, l Layout, id ID, start LSN, prev *header) (*segment, error) {
 	s := &segment{name: l.Name, file: f, capacity: l.Size, head: header{ID: id, Start: start, Size: l.Size, Grow: l.Grow}}
 	if prev != nil {
@@ -37,17 +39,21 @@ func (s *segment) reserve(lsn LSN, n int) (int64, error) {
 	}
 	off := s.head.offset(lsn)
 	size := recordSize(off, n)
+	// missing is the number of bytes by which the record exceeds the allocated space.
+	// Records begin at recordsOffset, after the header area of the file.
 	missing := off - recordsOffset + size - s.capacity
 	switch {
 	case missing <= 0:
 		return size, nil
 	case s.head.Grow > 0:
+		// Round up to a multiple of the growth increment.
 		growth := (missing + s.head.Grow - 1) / s.head.Grow * s.head.Grow
 		if err := writeZeros(s.file, recordsOffset+s.capacity, recordsOffset+s.capacity+growth); err != nil {
 			return 0, fmt.Errorf("extending segment %s: %w", s.name, err)
 		}
 		s.capacity += growth
 		return size, nil
+	// The record would not even fit in an empty segment.
 	case recordSize(recordsOffset, n) > s.head.Size:
 		return 0, fmt.Errorf("%w: %d bytes in a segment for %d", ErrTooLong, n, s.head.Size)
 	default:
@@ -55,8 +61,9 @@ func (s *segment) reserve(lsn LSN, n int) (int64, error) {
 	}
 }
 
-// batch is a sequence of records that are written together. The records are not sealed
-// yet: write adds their marker bytes and checksums (see [seal]).
+// batch is a sequence of records that are written together. The records are still
+// incomplete: write "seals" each one by filling in its checksums and the other fields
+// that let a reader detect damage (see [seal] and the record format in doc.go).
 type batch struct {
 	seg     *segment
 	start   LSN
@@ -69,18 +76,18 @@ func (b *batch) end() LSN { return b.start + LSN(len(b.records)) }
 
 // write seals the records, writes them with one call and syncs if b.force is set.
 func (b *batch) write() error {
-	base := b.seg.head.offset(b.start)
+	fileOffset := b.seg.head.offset(b.start)
 	seed := b.seg.head.ID.seed()
-	for done := 0; done < len(b.records); {
-		rest := b.records[done:]
-		lsn := b.start + LSN(done)
-		size := int(recordSize(base+int64(done), payloadLen(rest)))
-		seal(rest[:size], base+int64(done), durableLag(lsn, b.durable), seed.at(lsn))
-		done += size
+	for sealedBytes := 0; sealedBytes < len(b.records); {
+		rest := b.records[sealedBytes:]
+		lsn := b.start + LSN(sealedBytes)
+		size := int(recordSize(fileOffset+int64(sealedBytes), payloadLen(rest)))
+		seal(rest[:size], fileOffset+int64(sealedBytes), durableLag(lsn, b.durable), seed.at(lsn))
+		sealedBytes += size
 	}
 	if len(b.records) > 0 {
-		if _, err := b.seg.file.WriteAt(b.records, base); err != nil {
-			return fmt.Errorf("writing records to segment %s at byte %d: %w", b.seg.name, base, err)
+		if _, err := b.seg.file.WriteAt(b.records, fileOffset); err != nil {
+			return fmt.Errorf("writing records to segment %s at byte %d: %w", b.seg.name, fileOffset, err)
 		}
 	}
 	if b.force {

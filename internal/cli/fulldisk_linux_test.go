@@ -17,8 +17,12 @@ import (
 
 // These tests fill up one of mqhk's file systems: "state" holds the ledger, "vault" and
 // "files" are stores for copies of journal receivers, and "estate" is the simulated IBM i
-// system. An apply is "mqhk run --apply". See fixture_linux_test.go for the fixture and
-// its policies "saves" and "least".
+// system. An apply is "mqhk run --apply".
+//
+// Both policies that are used here copy receivers before deleting them: "saves" to the
+// store "files", and "least", which keeps the fewest receivers, to "vault". See
+// fixture_linux_test.go. ct.expect(status, text, args...) runs mqhk and checks its exit
+// status and that its output contains the text.
 
 // A file system fills up during an apply. The apply stops and names the cause, deletes
 // nothing that has no copy, and records no outcome that did not happen. Once space is
@@ -41,7 +45,7 @@ func TestApplyOnFullDisk(t *testing.T) {
 			t.Parallel()
 			ct := newCrashTest(&fixture{t: t, home: t.TempDir(), policy: test.policy})
 			ct.mountTmpfs(test.dir)
-			ct.populate(1)
+			ct.populate(1 /* hours */)
 			ct.runWorkload()
 			ct.fillDisk(test.dir, test.free)
 			p := ct.start(ct.applyArgs()...)
@@ -142,7 +146,7 @@ func newFixtureWithTmpfs(t *testing.T, dir string) *crashTest {
 	t.Helper()
 	ct := newCrashTest(&fixture{t: t, home: t.TempDir(), policy: "least"})
 	ct.mountTmpfs(dir)
-	ct.populate(1)
+	ct.populate(1 /* hours */)
 	return ct
 }
 
@@ -163,15 +167,15 @@ func (ct *crashTest) mountTmpfs(dir string) {
 	})
 }
 
-// fillDisk writes the file "filler" to dir until only free bytes remain on its file
-// system.
-func (ct *crashTest) fillDisk(dir string, free int64) {
+// fillDisk writes the file "filler" to dir, so that only freeBytes remain free on its
+// file system.
+func (ct *crashTest) fillDisk(dir string, freeBytes int64) {
 	ct.t.Helper()
 	var stat syscall.Statfs_t
 	ct.must(syscall.Statfs(ct.path(dir), &stat))
 	filler, err := os.Create(ct.path(dir, "filler"))
 	ct.must(err)
-	ct.must(syscall.Fallocate(int(filler.Fd()), 0, 0, int64(stat.Bavail)*stat.Bsize-free))
+	ct.must(syscall.Fallocate(int(filler.Fd()), 0, 0, int64(stat.Bavail)*stat.Bsize-freeBytes))
 	ct.must(filler.Close())
 }
 

@@ -64,7 +64,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	}
 	host.Progress(0, 0, "reading the group "+request.Target.Name)
 	target := request.Target
-	target.Backup = backupMember(request) // zos.Read also lists the applications that are connected to the backup member.
+	target.Backup = backupMember(request) // zos.Read also lists the applications that are connected to the backup member, the member on which the backups are to run.
 	group, err := zos.Read(ctx, host, target, requiredData)
 	if err != nil {
 		return plugins.Plan{}, err

@@ -20,7 +20,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// simGroup is the simulated group QSG1 with the members QM01, QM02 and QMBK.
+// simGroup is the simulated queue-sharing group QSG1. Its members QM01 and QM02 run the
+// applications, and QMBK is reserved for structure backups.
 type simGroup struct {
 	*sim.Estate
 	t   *testing.T
@@ -100,6 +101,7 @@ func (g simGroup) apply(plan plugins.Plan) {
 
 // A structure that holds more messages than fit in the active logs is not backed up.
 // Backups must resume once its queue is drained, although its last backup was too large.
+// The queue BACKLOG is in the structure APP1.
 func TestBackupsResumeAfterBacklog(t *testing.T) {
 	g := newSimGroup(t, simzos.Spec{LogSize: 1 << 20})
 	g.must(g.Group("QSG1").Connect("QSG1").Define(t.Context(), "BACKLOG"))
@@ -121,10 +123,11 @@ func TestBackupsResumeAfterBacklog(t *testing.T) {
 var simStructures = []string{"APP1", "CSQSYSAPPL"}
 
 // runRandomHistory runs traffic, backups, log switches and member failures for about a
-// day. An application member fills a log data set in 15 to 60 minutes.
+// day. QM01 and QM02 each fill a log data set in 15 to 60 minutes.
 func (g simGroup) runRandomHistory(r *rand.Rand) {
 	profile, err := workload.BundledProfile("quiet")
 	g.must(err)
+	// Use the same message rate at all hours and on weekends.
 	profile.Messages.Persistent, profile.Weekend = 6000, 1
 	for hour := range profile.Hours {
 		profile.Hours[hour] = 1
@@ -135,10 +138,13 @@ func (g simGroup) runRandomHistory(r *rand.Rand) {
 	members := g.Targets()[0].Members
 	for range 4 + r.IntN(12) {
 		g.advance(time.Duration(1+r.IntN(240)) * time.Minute)
+		// Perform a random operation or, for 6 and 7, none.
 		switch member := members[r.IntN(len(members))]; r.IntN(8) {
 		case 0, 1:
 			g.runMQSC("QMBK", "BACKUP CFSTRUCT(*)")
 		case 2, 3:
+			// EXCLINT is the number of seconds of recent activity that the backup leaves
+			// out.
 			g.runMQSC(member, "BACKUP CFSTRUCT(%s) EXCLINT(%d)", simStructures[r.IntN(2)], 30+r.IntN(571))
 		case 4:
 			g.runMQSC(member, "ARCHIVE LOG")
@@ -164,6 +170,7 @@ func (g simGroup) removeArchives(r *rand.Rand) {
 			copies[c], err = filepath.Glob(filepath.Join(g.dir, "*", "*", "dasd", fmt.Sprintf("MQ.%s.ARC%d.*.A*", member, c+1)))
 			g.must(err)
 		}
+		// The number of oldest archive logs to delete. It is 0 at least half of the time.
 		expired := r.IntN(len(copies[0])+1) * r.IntN(2)
 		for i := range copies[0] {
 			inBothCopies := i < expired || r.IntN(40) == 0
@@ -184,14 +191,15 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 		t.Skip("long and sequential")
 	}
 	type outcome struct {
-		verdict   string
-		recovered bool
+		verdict   string // the plugin's prediction: yes, no or notKnown
+		recovered bool   // RECOVER CFSTRUCT succeeded
 	}
 	count := map[outcome]int{}
 	histories := testrun.Pick(8, 200)
 	for history := range histories {
 		t.Run(fmt.Sprint(history), func(t *testing.T) {
 			r := testrun.Rand(history)
+			// The log data sets have 32, 64 or 128 KiB.
 			g := newSimGroup(t, simzos.Spec{LogSize: 32 << 10 << r.IntN(3), ActiveLogs: 3 + r.IntN(2), MaxArchives: []int{10, 500, 500}[r.IntN(3)]})
 			g.runRandomHistory(r)
 			g.removeArchives(r)
@@ -211,14 +219,14 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 		})
 	}
 	t.Logf("%d histories: %v", histories, count)
-	predicted, missed := count[outcome{yes.String(), true}], count[outcome{notKnown.String(), true}]
-	if predicted == 0 || count[outcome{no.String(), false}] == 0 {
+	recoveredAsPredicted, recoveredButNotKnown := count[outcome{yes.String(), true}], count[outcome{notKnown.String(), true}]
+	if recoveredAsPredicted == 0 || count[outcome{no.String(), false}] == 0 {
 		t.Error("the histories do not include both outcomes")
 	}
 	// At most 5% of the successful recoveries may be reported as not known. One is always
 	// allowed, because the default sample is small.
-	if missed > max(1, (predicted+missed)/20) {
-		t.Errorf("%d of %d successful recoveries were reported as not known; the limit is 5%%", missed, predicted+missed)
+	if recoveredButNotKnown > max(1, (recoveredAsPredicted+recoveredButNotKnown)/20) {
+		t.Errorf("%d of %d successful recoveries were reported as not known; the limit is 5%%", recoveredButNotKnown, recoveredAsPredicted+recoveredButNotKnown)
 	}
 }
 

@@ -32,16 +32,17 @@ func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
-// The response to CHKOBJ (Check Object) determines the verdict of an authority check, and
-// the commands that it suggests as a remedy (grants).
+// An authority check tests whether the user may use an object. The response to CHKOBJ
+// (Check Object) determines the check's verdict, and its grants: the commands that it
+// suggests as a remedy.
 func TestCheckObjects(t *testing.T) {
 	check := objectCheck{description: "library", object: object{"QSYS", "MQVAULT", "*LIB"}, required: map[platform.Use][]string{platform.ForSave: {"*READ", "*ADD"}}, grant: "CRTLIB LIB(MQVAULT)"}
 	grant := "GRTOBJAUT OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) USER(MQHK) AUT(*READ *ADD)"
 	for _, test := range []struct {
-		name, response string
-		want           platform.Verdict
-		grants         []string
-		detail         string
+		name, chkobjResponse string
+		want                 platform.Verdict
+		grants               []string
+		detail               string
 	}{
 		{"authorized", "", platform.Yes, nil, ""},
 		{"not authorized", "CPF9802: Not authorized to object MQVAULT.\nmore", platform.No, []string{grant}, "CPF9802: Not authorized to object MQVAULT."},
@@ -51,7 +52,7 @@ func TestCheckObjects(t *testing.T) {
 		{"unrecognized message", "CPF9999: Function check.", platform.Unknown, nil, "CPF9999: Function check."},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": test.response}, user: profile{name: "MQHK"}}
+			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": test.chkobjResponse}, user: profile{name: "MQHK"}}
 			got, ok := c.checkObjects(check, managerObjects{})
 			if !ok || got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
 				t.Errorf("ran: %t, result: %+v; want verdict %s, grants %q, detail %q", ok, got, test.want, test.grants, test.detail)
@@ -68,7 +69,8 @@ func TestCheckObjects(t *testing.T) {
 }
 
 // The authority to use DLTJRNRCV is read from QSYS2.OBJECT_PRIVILEGES. The user's private
-// authority takes precedence over the public one.
+// authority takes precedence over the public one. If a row says USER DEFINED, the
+// individual authorities in its last three columns decide.
 func TestCheckDeleteCommand(t *testing.T) {
 	const header = "SYSTEM_OBJECT_NAME,AUTHORIZATION_NAME,OBJECT_AUTHORITY,OBJECT_OPERATIONAL,DATA_READ,DATA_EXECUTE\n"
 	check := objectCheck{description: "command", object: object{"QSYS", deleteCommand, "*CMD"}, required: map[platform.Use][]string{platform.ForDelete: {"*USE"}}}
@@ -174,16 +176,19 @@ func TestRequiredAuthorities(t *testing.T) {
 		}
 		return nil
 	}
-	plain, withSavsys := objects.objectChecks(nil, profile{}), objects.objectChecks(nil, profile{specialAuthorities: []string{"*SAVSYS"}})
-	if len(required(plain, "AMQA*")[platform.ForSave]) == 0 || len(required(withSavsys, "AMQA*")[platform.ForSave]) > 0 || required(plain, "QMQM") == nil || required(withSavsys, "QMQM") != nil {
-		t.Errorf("checks without *SAVSYS: %v\nwith *SAVSYS: %v", plain, withSavsys)
+	withoutSavsys, withSavsys := objects.objectChecks(nil, profile{}), objects.objectChecks(nil, profile{specialAuthorities: []string{"*SAVSYS"}})
+	// Saving needs authority on the receivers (AMQA*) and a check of the object QMQM only
+	// if the user lacks *SAVSYS.
+	if len(required(withoutSavsys, "AMQA*")[platform.ForSave]) == 0 || len(required(withSavsys, "AMQA*")[platform.ForSave]) > 0 || required(withoutSavsys, "QMQM") == nil || required(withSavsys, "QMQM") != nil {
+		t.Errorf("checks without *SAVSYS: %v\nwith *SAVSYS: %v", withoutSavsys, withSavsys)
 	}
 	if got := required(objects.objectChecks([]connect.Store{{Kind: "savf", Library: "QMX"}}, profile{}), "QMX")[platform.ForSave]; !slices.Equal(got, []string{"*READ", "*ADD", "*EXECUTE"}) {
 		t.Errorf("authorities required to save into the library: got %v, want *READ *ADD *EXECUTE", got)
 	}
 }
 
-// The union is commutative, idempotent and contains exactly the given authorities.
+// The union is commutative, idempotent and contains exactly the given authorities. *USE
+// is a shorthand for several authorities, which expandUse lists.
 func TestUnionAuthorities(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		authorityLists := rapid.SliceOf(rapid.SampledFrom(append([]string{"*USE"}, authorityOrder...)))

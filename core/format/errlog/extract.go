@@ -10,9 +10,10 @@ import (
 )
 
 // This file extracts values from a message: the name of a log extent, the queue manager,
-// and statistics. The text may be in any language, so values are found by their form. They
-// may also be in the inserts (Record.Comment and Record.Arith), the values that MQ
-// substituted into the text.
+// and statistics. The text may be in any language, so values are recognized by their
+// form, such as S0000104.LOG, and not by the words around them. Values may also be in the
+// inserts, which MQ substituted into the text: Record.Comment holds the string inserts
+// and Record.Arith the numeric ones.
 
 const extentLength = len("S0000104.LOG")
 
@@ -33,8 +34,9 @@ func (r Record) Extent() (string, error) {
 	return "", fmt.Errorf("%s is ambiguous: it names %s", r.ID, strings.Join(names, " and "))
 }
 
-// appendExtents appends the extent names in text that are not yet in names. Names that
-// start with R are ignored, because those extents are empty and waiting to be reused.
+// appendExtents appends the extent names in text, such as S0000104.LOG, that are not yet
+// in names. Names such as R0000104.LOG are ignored, because those extents are empty and
+// waiting to be reused.
 func appendExtents(names []string, text string) []string {
 	for i := 0; i+extentLength <= len(text); i++ {
 		// OR with 0x20 converts a letter to lower case.
@@ -52,6 +54,8 @@ func appendExtents(names []string, text string) []string {
 	return names
 }
 
+// isExtentName reports whether the first letter of name is followed by seven digits and
+// ".LOG". The caller has checked that letter and the length.
 func isExtentName(name string) bool {
 	for _, c := range []byte(name[1:8]) {
 		if !isDigit(c) {
@@ -65,11 +69,13 @@ func isExtentName(name string) bool {
 func isNameByte(c byte) bool { return isLetter(c) || isDigit(c) || strings.IndexByte("._/%", c) >= 0 }
 
 // isWholeWord reports whether text[at:at+n] is a complete name rather than part of a
-// longer one. A following period belongs to the name only if the name continues after it.
+// longer one. A period may be part of a name or end a sentence: QM1 is a whole word in
+// "for QM1. Next", but not in "QM1.TEST".
 func isWholeWord(text string, at, n int) bool {
 	if at > 0 && isNameByte(text[at-1]) {
-		// In a double-byte encoding, the second byte of a character can look like a
-		// letter.
+		// The preceding byte looks like part of a name. Ignore it if it may be the second
+		// byte of a double-byte character, as in Shift JIS: the byte before it is not
+		// ASCII, and the text is not UTF-8.
 		if at < 2 || text[at-2] < 0x80 || utf8.ValidString(text) {
 			return false
 		}
@@ -131,7 +137,7 @@ var numberPattern = regexp.MustCompile(`\d+`)
 // statistics parses the numbers of created, reused and deleted extents from AMQ7490. They
 // are in this order in every language that has been checked.
 func (r Record) statistics() (numbers [3]int64, found bool) {
-	_, text, _ := strings.Cut(r.Text, ":")
+	_, text, _ := strings.Cut(r.Text, ":") // skip the message ID, which contains digits
 	digits := numberPattern.FindAllString(text, -1)
 	if len(digits) != len(numbers) {
 		return numbers, false
@@ -146,6 +152,8 @@ func (r Record) statistics() (numbers [3]int64, found bool) {
 	return numbers, true
 }
 
+// percentPattern matches a percentage such as "85%", "85.5%" or "85,5 %". The blank may
+// be a no-break space.
 var percentPattern = regexp.MustCompile(`(\d+(?:[.,]\d+)?)[ \x{a0}]?%`)
 
 // percent parses the file system usage in AMQ5782: from its insert, or else from the last

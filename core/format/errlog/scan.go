@@ -8,15 +8,18 @@ import (
 )
 
 // This file has the main loop of [Scan], which passes each line to the parser for its
-// layout: text.go, json.go or console.go. A text record spans several lines, from a header
-// to a trailer (a line of dashes), and is "pending" until its trailer has been read. A
-// record is "torn" if it was only partly written; see [DamageKind] for all kinds of damage.
+// layout: text.go, json.go or console.go. A JSON record (an "object") and a console
+// record each take one line. A text record spans several lines, from a header ("DATE TIME
+// - Process(...) ...") to a trailer (a line of dashes), and is "pending" until its
+// trailer has been read. A record is "torn" if it was only partly written; see
+// [DamageKind] for all kinds of damage.
 
 // Scan iterates over the records of one log in file order. A [*Damage] error describes
 // one unreadable part, and iteration continues after it. Any other error is a read error
 // and ends the iteration. The log is read once, in bounded memory.
 func Scan(log io.Reader) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
+		// skipped is the length of the byte order mark, if there is one.
 		src, skipped := decodeBOM(log)
 		s := &scanner{lineReader: newLineReader(src), yield: yield}
 		s.offset = skipped
@@ -30,12 +33,12 @@ type scanner struct {
 	yield func(Record, error) bool
 	done  bool // the consumer stopped iterating
 
-	pending    *pendingRecord // the text record being read, or nil
-	pendingBuf pendingRecord  // reused storage for pending
-	inDamage   bool           // the text being skipped has already been reported
-	layout     Layout         // layout of the previous record
+	pending                                         *pendingRecord // the text record being read, or nil
+	pendingBuf                                      pendingRecord  // reused storage for pending
+	inDamage/*rename:inDamage:damageReported*/ bool // the unreadable text that is being skipped has already been reported
+	layout                                          Layout // layout of the previous record
 	// reused storage for scanConsole
-	starts []messageStart
+	starts/*rename:starts:messageStarts*/ []messageStart
 }
 
 func (s *scanner) run() {
@@ -61,7 +64,7 @@ func (s *scanner) finish(err error) {
 
 func (s *scanner) scanLine(l line) {
 	switch {
-	case l.isHole:
+	case l.isHole: // a run of zero bytes
 		s.reportHole(l)
 		return
 	case l.tooLong:
@@ -71,7 +74,7 @@ func (s *scanner) scanLine(l line) {
 	}
 	// After a torn record, the next record can start in the middle of a line. That record
 	// can itself be torn, so a line may have several headers.
-	from := 0
+	from := 0 // offset in the line at which the search for a header continues
 	for !s.done {
 		at, end, found := findHeader(l.text[from:])
 		if !found {
@@ -83,7 +86,7 @@ func (s *scanner) scanLine(l line) {
 	}
 	switch {
 	case s.done:
-	case from > 0:
+	case from > 0: // the line has a header; the rest of the line belongs to it
 		s.pending.appendHeader(l.text[from:])
 	case s.pending != nil && !startsRecord(l.text):
 		s.feed(l)
@@ -93,8 +96,9 @@ func (s *scanner) scanLine(l line) {
 	}
 }
 
-// skipBeforeHeader reports the text before a header on the same line: the end of a torn
-// record, or stray text.
+// skipBeforeHeader handles l.text[from:at], the text before a header on the same line. It
+// reports it as the end of a torn record or as stray text, unless it is blank or a
+// trailer outside any record.
 func (s *scanner) skipBeforeHeader(l line, from, at int) {
 	if s.pending != nil {
 		s.dropPending(Torn)
@@ -115,7 +119,7 @@ func (s *scanner) feed(l line) {
 		s.inDamage = true
 	case recordTorn:
 		s.dropPending(Torn)
-	case messageEnded:
+	case messageEnded: // only the explanation and the suggested action remain
 		s.skipBody()
 	case needMore:
 	}
@@ -138,6 +142,8 @@ func (s *scanner) scanStandalone(l line) {
 	case len(appendMessageStarts(nil, l.text)) > 0: // a console record after one that was torn inside its timestamp
 		s.reportStray(l, 0)
 		s.scanConsole(l)
+	// Other text is damage, except on a container's console, to which other programs
+	// write too.
 	case s.layout != Console:
 		s.reportStray(l, 0)
 	}
@@ -146,6 +152,8 @@ func (s *scanner) scanStandalone(l line) {
 // startsRecord reports whether a line inside a text record starts a JSON or console
 // record. Only the start of the line counts, because a message may quote such a record.
 func startsRecord(text []byte) bool {
+	// A console record starts with a UTC timestamp and a message ID, as in
+	// "2025-10-27T19:19:41.943Z AMQ6287I: ...".
 	return len(text) > 2 && (text[0] == '{' && nextObject(text, 0) == 0 ||
 		isDigit(text[0]) && startsWithTimestamp(text) && bytes.Contains(text, []byte("Z AMQ")))
 }
@@ -175,7 +183,7 @@ func (s *scanner) dropPending(kind DamageKind) {
 	if s.pending == nil {
 		return
 	}
-	s.report(&Damage{kind, s.pending.id(), s.pending.line, s.pending.offset})
+	s.report(&Damage{Kind: kind, ID: s.pending.id(), Line: s.pending.line, Offset: s.pending.offset})
 	s.pending, s.inDamage = nil, false
 }
 

@@ -13,7 +13,8 @@ import (
 )
 
 // Every layout yields the same record. The message builders are in helpers_test.go. The
-// numbers in the case names are MQ releases.
+// numbers in the case names are MQ releases. A "collector" is a container's log
+// collector, which puts its own timestamp before each line.
 func TestScanLayouts(t *testing.T) {
 	m := newMessage("AMQ9202", "QM1", "2021-03-17 06:40:30", "Remote host 'gua (10.1.1.36) (1480)' not available, retry later.",
 		"gua (10.1.1.36) (1480)", "TCP/IP", "TO.GUA, [x]")
@@ -90,15 +91,14 @@ func TestScanMixed(t *testing.T) {
 
 // Scan reports a torn (partly written) record as damage and still finds the next record,
 // which starts on the same line. The input is modelled on real logs: a text log with 61
-// headers, 59 messages and 2 torn records, and a JSON log with 58 lines, 2 of which start
-// with a torn object.
+// records, of which 2 are torn, and a JSON log with 60 records, of which 2 are torn.
 func TestScanTorn(t *testing.T) {
 	var textLog, jsonLog strings.Builder
 	at := time.Date(2023, 3, 20, 18, 53, 38, 0, time.UTC)
 	for i := range 61 {
 		m := newMessage("AMQ6206", "", at.Add(time.Duration(i)*time.Hour).Format(time.DateTime), "Command strmqm was issued.", "strmqm", "strmqm -x QM1")
 		complete := m.asText(modernStyle)
-		if i == 13 || i == 40 { // torn inside the header, after 18 blanks
+		if i == 13 || i == 40 { // torn just before the end of the header
 			header := strings.Join(m.header(modernStyle), "\n")
 			textLog.WriteString(header[:len(header)-1])
 			continue
@@ -154,38 +154,38 @@ func TestScanDamage(t *testing.T) {
 		// descriptions of the reported damage
 		damage string
 	}{
-		"empty log":                       {"", "", ""},
-		"only blank lines":                {"\n\r\n   \n", "", ""},
-		"zeros alone":                     {strings.Repeat("\x00", 300_000), "", "zero bytes"},
-		"trailing zeros":                  {restart + strings.Repeat("\x00", 3_000_000), "AMQ7467", "zero bytes"},
-		"a lost block":                    {restart[:len(restart)/2] + strings.Repeat("\x00", 4096) + restart[len(restart)/2:] + media, "AMQ7468", "a torn record, zero bytes"},
-		"a lost block within a message":   {restart + mediaUpToMessage[:len(mediaUpToMessage)-6] + "\x00\x00\x00" + media + restart, "AMQ7467 AMQ7468 AMQ7467", "a torn record (AMQ7468), zero bytes"},
-		"zeros between records":           {restart + "\x00\x00" + media, "AMQ7467 AMQ7468", "zero bytes"},
-		"zeros in an object":              {jsonRecord[:50] + "\x00" + jsonRecord[50:], "", "a torn record (AMQ7468), zero bytes"},
-		"stray text":                      {"hello\nworld\n" + restart, "AMQ7467", "text that belongs to no record"},
-		"log starts inside a record":      {restart[len(restart)/2:] + media, "AMQ7468", "text that belongs to no record"},
-		"record torn at a line end":       {restart[:strings.Index(restart, "EXPLANATION")] + media, "AMQ7468", "a torn record (AMQ7467)"},
-		"record torn in its trailer":      {strings.TrimSuffix(restart, "--\n") + media, "AMQ7468", "a torn record (AMQ7467)"},
-		"record torn in its first line":   {"04/30/26 10:00:00 - Process(2272.1) Us" + media, "AMQ7468", "a torn record"},
-		"two torn records on one line":    {"04/30/26 10:00:00 - Process(2272.1) Us04/30/26 10:00:00 - Process(1.1) P" + media, "AMQ7468", "a torn record, a torn record"},
-		"record torn in its date":         {"04/30/26 10:0" + media, "AMQ7468", "text that belongs to no record"},
-		"message being written":           {restart + mediaUpToMessage, "AMQ7467", "an unfinished record (AMQ7468)"},
-		"header being written":            {restart + media[:100], "AMQ7467", "an unfinished record"},
-		"trailer being written":           {restart + media[:len(media)-10], "AMQ7467", "an unfinished record (AMQ7468)"},
-		"object being written":            {jsonRecord + jsonRecord[:200], "AMQ7468", "an unfinished record (AMQ7468)"},
-		"console being written":           {console + console[:len(console)-2], "AMQ7468", "a torn record (AMQ7468)"},
-		"record without a message":        {"05/01/26 10:00:00 - Process(1.1) User(mqm) Program(x)\n" + strings.Repeat("-", 79) + "\n" + restart, "AMQ7467", "a torn record"},
-		"an object within a text record":  {restart[:len(restart)-90] + "\n" + jsonRecord, "AMQ7468", "a torn record (AMQ7467)"},
-		"a console line in a text record": {restart[:len(restart)-90] + "\n" + console, "AMQ7468", "a torn record (AMQ7467)"},
-		"two objects on one line":         {strings.TrimSuffix(jsonRecord, "\n") + jsonRecord, "AMQ7468 AMQ7468", ""},
-		"object torn after a colon":       {`{"ibm_messageId":"AMQ7467I","ibm_arithInsert1":` + jsonRecord, "AMQ7468", "a torn record (AMQ7467)"},
-		"object torn after a quote":       {`{"ibm_messageId":"AMQ7467I","message":"` + jsonRecord, "AMQ7468", "a torn record (AMQ7467)"},
-		"another id in the message":       {strings.Replace(jsonRecord, "AMQ7468I: ", "AMQ7467I: ", 1), "", "a record that contradicts itself (AMQ7468)"},
-		"object with two message IDs":     {`{"ibm_messageId":"AMQ7467I",` + jsonRecord[1:], "", "a record that contradicts itself (AMQ7468)"},
-		"console torn":                    {console[:60] + console, "AMQ7468", "a torn record (AMQ7468)"},
-		"console torn in its inserts":     {console[:len(console)-5] + "\n" + console, "AMQ7468", "a torn record (AMQ7468)"},
-		"line too long":                   {strings.Repeat("x", 3<<20) + "\n" + restart, "AMQ7467", "a record that is too long"},
-		"record too long":                 {mediaUpToMessage + strings.Repeat("\nmore of it", 100_000) + "\n" + restart, "AMQ7467", "a record that is too long (AMQ7468)"},
+		"empty log":                          {"", "", ""},
+		"only blank lines":                   {"\n\r\n   \n", "", ""},
+		"only zero bytes":                    {strings.Repeat("\x00", 300_000), "", "zero bytes"},
+		"trailing zeros":                     {restart + strings.Repeat("\x00", 3_000_000), "AMQ7467", "zero bytes"},
+		"a block of zeros inside a record":   {restart[:len(restart)/2] + strings.Repeat("\x00", 4096) + restart[len(restart)/2:] + media, "AMQ7468", "a torn record, zero bytes"},
+		"zeros inside the message text":      {restart + mediaUpToMessage[:len(mediaUpToMessage)-6] + "\x00\x00\x00" + media + restart, "AMQ7467 AMQ7468 AMQ7467", "a torn record (AMQ7468), zero bytes"},
+		"zeros between records":              {restart + "\x00\x00" + media, "AMQ7467 AMQ7468", "zero bytes"},
+		"zeros in an object":                 {jsonRecord[:50] + "\x00" + jsonRecord[50:], "", "a torn record (AMQ7468), zero bytes"},
+		"stray text":                         {"hello\nworld\n" + restart, "AMQ7467", "text that belongs to no record"},
+		"log starts inside a record":         {restart[len(restart)/2:] + media, "AMQ7468", "text that belongs to no record"},
+		"record torn at a line end":          {restart[:strings.Index(restart, "EXPLANATION")] + media, "AMQ7468", "a torn record (AMQ7467)"},
+		"record torn in its trailer":         {strings.TrimSuffix(restart, "--\n") + media, "AMQ7468", "a torn record (AMQ7467)"},
+		"record torn in its first line":      {"04/30/26 10:00:00 - Process(2272.1) Us" + media, "AMQ7468", "a torn record"},
+		"two torn records on one line":       {"04/30/26 10:00:00 - Process(2272.1) Us04/30/26 10:00:00 - Process(1.1) P" + media, "AMQ7468", "a torn record, a torn record"},
+		"record torn in its date":            {"04/30/26 10:0" + media, "AMQ7468", "text that belongs to no record"},
+		"message being written":              {restart + mediaUpToMessage, "AMQ7467", "an unfinished record (AMQ7468)"},
+		"header being written":               {restart + media[:100], "AMQ7467", "an unfinished record"},
+		"trailer being written":              {restart + media[:len(media)-10], "AMQ7467", "an unfinished record (AMQ7468)"},
+		"object being written":               {jsonRecord + jsonRecord[:200], "AMQ7468", "an unfinished record (AMQ7468)"},
+		"console record being written":       {console + console[:len(console)-2], "AMQ7468", "a torn record (AMQ7468)"},
+		"record without a message":           {"05/01/26 10:00:00 - Process(1.1) User(mqm) Program(x)\n" + strings.Repeat("-", 79) + "\n" + restart, "AMQ7467", "a torn record"},
+		"an object within a text record":     {restart[:len(restart)-90] + "\n" + jsonRecord, "AMQ7468", "a torn record (AMQ7467)"},
+		"a console line in a text record":    {restart[:len(restart)-90] + "\n" + console, "AMQ7468", "a torn record (AMQ7467)"},
+		"two objects on one line":            {strings.TrimSuffix(jsonRecord, "\n") + jsonRecord, "AMQ7468 AMQ7468", ""},
+		"object torn after a colon":          {`{"ibm_messageId":"AMQ7467I","ibm_arithInsert1":` + jsonRecord, "AMQ7468", "a torn record (AMQ7467)"},
+		"object torn after a quote":          {`{"ibm_messageId":"AMQ7467I","message":"` + jsonRecord, "AMQ7468", "a torn record (AMQ7467)"},
+		"object whose text has another ID":   {strings.Replace(jsonRecord, "AMQ7468I: ", "AMQ7467I: ", 1), "", "a record that contradicts itself (AMQ7468)"},
+		"object with two message IDs":        {`{"ibm_messageId":"AMQ7467I",` + jsonRecord[1:], "", "a record that contradicts itself (AMQ7468)"},
+		"console record torn":                {console[:60] + console, "AMQ7468", "a torn record (AMQ7468)"},
+		"console record torn in its inserts": {console[:len(console)-5] + "\n" + console, "AMQ7468", "a torn record (AMQ7468)"},
+		"line too long":                      {strings.Repeat("x", 3<<20) + "\n" + restart, "AMQ7467", "a record that is too long"},
+		"record too long":                    {mediaUpToMessage + strings.Repeat("\nmore of it", 100_000) + "\n" + restart, "AMQ7467", "a record that is too long (AMQ7468)"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

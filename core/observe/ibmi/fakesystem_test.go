@@ -13,9 +13,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// fakeSystem is an [mq.Querier] with canned responses, keyed by queryKey.
+// fakeSystem is an [mq.Querier] that imitates an IBM i system with canned responses. Its
+// maps are keyed by the short names that queryKey returns.
 type fakeSystem struct {
-	at             time.Time
+	at             time.Time // the time of every response
 	responses      map[string]string
 	errors         map[string]string // bodies of failed queries
 	err            error             // if set, returned for every query
@@ -46,8 +47,9 @@ func queryKey(q mq.Query) string {
 	return q.String()
 }
 
-// Query uses the key "user space, second reading", if present, for the second reading of
-// AMQJRNINF.
+// Query returns the canned response. AMQJRNINF is read twice, before and after the
+// receivers are listed. To change it in between, a test adds the key "user space, second
+// reading".
 func (s *fakeSystem) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, err
@@ -67,6 +69,8 @@ func (s *fakeSystem) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(body)}
 	}
 	body, ok := s.responses[key]
+	// A missing response for the agent's own data (store, holds, history) counts as
+	// empty.
 	if !ok && !q.Language.ServedByAgent() {
 		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
@@ -108,6 +112,7 @@ func (s *fakeSystem) edited(t *testing.T, key, old, replacement string) *fakeSys
 
 var testTarget = mq.Target{Name: "QM1", Platform: mq.IBMi}
 
+// read runs ReadJournal on s.
 func (s *fakeSystem) read(t *testing.T) JournalState { return s.readAs(t, testTarget) }
 
 func (s *fakeSystem) readAs(t *testing.T, target mq.Target) JournalState {
@@ -146,9 +151,11 @@ func formatTimeline(state JournalState) string {
 	return strings.Join(list, " ")
 }
 
-// formatPoints lists the kind and first receiver of each required range, as in "published
-// 008, restart 009". "published" is the recovery point that MQ writes to the user space
-// AMQJRNINF. A kind appears once for each source that reports it.
+// formatPoints lists the recovery points and holds, each with its kind and the last three
+// digits of the oldest receiver that it needs, as in "published 008, restart 009".
+// "published" is the recovery point that MQ writes to the user space AMQJRNINF. A kind
+// appears once for each source that reports it, so "restart" and "media" appear twice if
+// both the messages and DISPLAY QMSTATUS have them.
 func formatPoints(state JournalState) string {
 	var list []string
 	for _, required := range state.Inventory.Required {
@@ -190,10 +197,10 @@ func hasCode(state JournalState, code finding.Code) bool {
 	return slices.ContainsFunc(state.Inventory.Findings, func(f finding.Finding) bool { return f.Code == code })
 }
 
-// fullSystem returns a system that reports everything. It lists the receivers AMQA000006
-// to 000010, of which 000010 is attached, and the store has 000004 to 000006. The restart
-// point is in 000009 and the media recovery point in 000008. The journal also has a
-// remote journal.
+// fullSystem returns a system that responds to every query. It has the receivers
+// AMQA000006 to 000010, of which 000010 is attached, and the store has copies of 000004
+// to 000006. The restart point is in 000009 and the media recovery point in 000008. The
+// journal is replicated to a remote journal.
 func fullSystem() *fakeSystem {
 	return &fakeSystem{
 		at: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200)),
@@ -229,8 +236,9 @@ func fullSystem() *fakeSystem {
 	}
 }
 
-// minimalSystem returns the journal of fullSystem with as little data as is still usable:
-// numeric status codes, no links between receivers, and a recovery point without a
+// minimalSystem returns the journal of fullSystem with the least data that still allows
+// deletion. The receivers have numeric status codes (1 attached, 2 online, 3 saved) and
+// do not name their previous and next receiver. The only recovery point has a time but no
 // receiver name.
 func minimalSystem() *fakeSystem {
 	return &fakeSystem{responses: map[string]string{
@@ -246,8 +254,9 @@ func minimalSystem() *fakeSystem {
 	}}
 }
 
-// archivedSystem returns a journal that has long been pruned with fast-startup: the media
-// recovery point is in a receiver that is only in the store. One receiver is on hold.
+// archivedSystem returns a journal that has long been pruned with the fast-startup
+// strategy: the media recovery point is in receiver 000005, which is only in the store,
+// so MQ reports its name as asterisks. Receiver 000007 is on hold.
 func archivedSystem() *fakeSystem {
 	s := fullSystem()
 	s.responses["user space"] = "**********LIBA      20260527090000000\n"
@@ -259,17 +268,17 @@ func archivedSystem() *fakeSystem {
 	return s
 }
 
-// TestHealthySystems checks the plans for the unmodified fixtures, which are the baseline
-// for the tests in corruption_test.go.
+// TestHealthySystems checks the inventories and deletions for the unmodified fixtures.
+// The tests in corruption_test.go damage these fixtures.
 func TestHealthySystems(t *testing.T) {
 	tests := []struct {
 		name     string
 		system   *fakeSystem
 		strategy recovery.Strategy
-		deletes  string
-		findings string
-		timeline string
-		points   string
+		deletes  string // see formatDeletions
+		findings string // see findingCodes
+		timeline string // see formatTimeline
+		points   string // see formatPoints
 	}{
 		{"full", fullSystem(), recovery.Conservative, "006 delete, 007 delete", "", "006 007 008 009 010",
 			"published 008, restart 009, media 008, restart 009, media 008"},

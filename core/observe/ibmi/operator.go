@@ -12,9 +12,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// readOperatorMessages checks the system operator's message queue (QSYSOPR) and the
-// journal's own for damage, a failure to attach a new receiver, stopped journaling and
-// jobs that wait for a reply. The message IDs are explained in messages.go.
+// readOperatorMessages looks for signs of trouble on the system operator's message queue
+// (QSYSOPR) and on the journal's own message queue: damage, a failure to attach a new
+// receiver, stopped journaling, and jobs that wait for the reply to an inquiry (a message
+// that asks the operator a question). The message IDs are explained in messages.go.
 func (jr *journalReader) readOperatorMessages() {
 	var attachedAt mq.Timestamp
 	for _, r := range jr.chain.receivers {
@@ -22,6 +23,7 @@ func (jr *journalReader) readOperatorMessages() {
 			attachedAt = r.Attach
 		}
 	}
+	// A SegmentID is used here only as a pair of library and object name.
 	queues := []recovery.SegmentID{{Library: "QSYS", Name: "QSYSOPR"}}
 	if queue := jr.state.Journal.MessageQueue; queue.Library != "" && queue.Name != "" && queue.Name != "QSYSOPR" {
 		queues = append(queues, queue)
@@ -60,7 +62,8 @@ func (jr *journalReader) recordNameClash(messages []message, attachedAt mq.Times
 }
 
 // mentionsJournal reports whether a message may be about this journal. The text is
-// undocumented, so a message that names no journal counts too.
+// undocumented, so a message that names no journal (it does not contain "JRN") counts
+// too.
 func (jr *journalReader) mentionsJournal(m message) bool {
 	text := m.row.Raw("MESSAGE_TEXT") + m.row.Raw("MESSAGE_TOKENS")
 	// Every queue manager's journal may be named AMQAJRN, so the library must match too
@@ -71,7 +74,8 @@ func (jr *journalReader) mentionsJournal(m message) bool {
 	return strings.Contains(text, jr.state.Journal.Name) || !strings.Contains(text, "JRN")
 }
 
-// qualifiedJournal matches the name of an MQ journal together with a library.
+// qualifiedJournal matches the name of an MQ journal together with a library, as in
+// "QMA/AMQAJRN" or "AMQAJRN in library QMA".
 var qualifiedJournal = regexp.MustCompile(`/AMQ[A-Z]JRN|AMQ[A-Z]JRN in (?:library )?[A-Z$#@][A-Z0-9$#@_.]`)
 
 // reportDamage reports the newest damage message that still applies.
@@ -84,8 +88,12 @@ func (jr *journalReader) reportDamage(messages []message, queue recovery.Segment
 	}
 }
 
-// damageApplies reports whether m is about damage to this journal with no
-// entry written since, or to a receiver that may still be in the chain.
+// damageApplies reports whether m is a damage message that still matters. Damage to this
+// journal matters unless a journal entry was written after the message. Damage to a
+// receiver matters if the receiver is still in the journal's chain of receivers, unless
+// it was attached after the message and so only reuses the name.
+//
+// mayFollow(a, b) reports whether the local time a may be at or after b.
 func (jr *journalReader) damageApplies(m message) bool {
 	journal := jr.state.Journal
 	switch m.id {
@@ -93,7 +101,8 @@ func (jr *journalReader) damageApplies(m message) bool {
 		return m.mentions(journal.Library, journal.Name) && jr.clock.mayFollow(m.sent, jr.lastWritten())
 	case receiverDamageMessage, partialDamageMessage:
 		if len(jr.chain.receivers) == 0 {
-			return m.mentions(journal.Library, journal.Library) // no list: any receiver in the library
+			// The receiver names are unknown, so accept any message that names the library.
+			return m.mentions(journal.Library, journal.Library)
 		}
 		return slices.ContainsFunc(jr.chain.receivers, func(r Receiver) bool {
 			return m.mentions(r.ID.Library, r.ID.Name) && jr.clock.mayFollow(m.sent, r.Attach)
@@ -102,19 +111,22 @@ func (jr *journalReader) damageApplies(m message) bool {
 	return false
 }
 
-// inquiry is a message that is waiting for an operator's reply.
+// inquiry is a message that is waiting for an operator's reply, or a message about a
+// failed journal write, which matters even if it needs no reply or already has one.
 type inquiry struct {
 	message
 	queue          recovery.SegmentID
-	repliesVisible bool   // the response has the columns that link replies to inquiries
+	repliesVisible bool   // the query returned the key columns that match replies to inquiries
 	reply          string // reply to a failed journal write (CPA7090), unless it was R (retry)
 }
 
-// openInquiries returns the inquiries that have no reply message with their key. It also
-// returns failed journal writes that were not retried, since the system may cancel them
-// with an automatic reply.
+// openInquiries returns the inquiries that have no reply. A reply is a separate message
+// whose ASSOCIATED_MESSAGE_KEY is the MESSAGE_KEY of the inquiry.
+//
+// It also returns failed journal writes that were not retried, because the system may
+// cancel them with an automatic reply.
 func openInquiries(table *mq.Table, messages []message, queue recovery.SegmentID) []inquiry {
-	replied := make(map[string]string)
+	replied := make(map[string]string) // reply text, by the key of the inquiry
 	for _, row := range table.Rows() {
 		key := strings.ToUpper(row.Text("ASSOCIATED_MESSAGE_KEY"))
 		if key != "" && row.Is("MESSAGE_QUEUE_LIBRARY", queue.Library) && row.Is("MESSAGE_QUEUE_NAME", queue.Name) {
@@ -128,10 +140,11 @@ func openInquiries(table *mq.Table, messages []message, queue recovery.SegmentID
 		reply, answered := replied[strings.ToUpper(m.row.Text("MESSAGE_KEY"))]
 		switch {
 		case m.id == writeFailedMessage:
-			waiting = append(waiting, inquiry{m, queue, true, ""})
+			waiting = append(waiting, inquiry{message: m, queue: queue, repliesVisible: true})
 		case m.id == attachFailedMessage || kind != "" && kind != "INQUIRY":
-		case !answered || m.id == writeFailedInquiry && reply != "R":
-			waiting = append(waiting, inquiry{m, queue, repliesVisible, reply})
+			// not an inquiry
+		case !answered || m.id == writeFailedInquiry && reply != "R": // R means retry
+			waiting = append(waiting, inquiry{message: m, queue: queue, repliesVisible: repliesVisible, reply: reply})
 		}
 	}
 	return waiting
@@ -144,6 +157,8 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 	var newest inquiry
 	count := 0
 	for _, inq := range waiting {
+		// Skip messages that are not about a failed write, that name another journal, or
+		// that are older than the last successful write.
 		if inq.id != writeFailedInquiry && inq.id != writeFailedMessage || !inq.mentions(jr.state.Journal.Library, jr.state.Journal.Name) || !jr.clock.mayFollow(inq.sent, jr.lastWritten()) {
 			continue
 		}
@@ -159,7 +174,8 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 }
 
 // lastWritten returns the latest time at which the journal is known to have accepted
-// entries.
+// entries: when MQ last sent a message with a recovery point, or when the newest recovery
+// point was written, whichever is later.
 func (jr *journalReader) lastWritten() mq.Timestamp {
 	newest := jr.pointsSentAt
 	for _, point := range jr.points {
@@ -193,13 +209,14 @@ func (jr *journalReader) reportWaitingJobs(waiting []inquiry) {
 }
 
 // deleteInquiries maps the inquiries that deleting a receiver can raise to their cause.
+// Each cause completes the phrase "RECEIVER, which ...".
 var deleteInquiries = map[string]string{
 	deleteUnsavedInquiry:      "was never saved",
 	deleteUnreplicatedInquiry: "an inactive remote journal may lack",
 }
 
-// receiverOfInquiry returns the receiver that a delete inquiry is about. A receiver with
-// the same name that was attached later does not match.
+// receiverOfInquiry returns the receiver that a delete inquiry is about. A receiver that
+// was attached after the inquiry only reuses the name and does not match.
 func (jr *journalReader) receiverOfInquiry(inq inquiry) (recovery.SegmentID, bool) {
 	if deleteInquiries[inq.id] == "" {
 		return recovery.SegmentID{}, false
@@ -212,6 +229,8 @@ func (jr *journalReader) receiverOfInquiry(inq inquiry) (recovery.SegmentID, boo
 	return recovery.SegmentID{}, false
 }
 
+// moreSuffix returns the text that follows the description of one of count similar
+// messages, such as "; 2 more like it".
 func moreSuffix(count int) string {
 	if count == 1 {
 		return ""
@@ -242,9 +261,11 @@ func (i inquiry) describe() string {
 	return text
 }
 
-// mentions reports whether the message names an object and its library, as words of its
-// text or as 10-character fields of its substitution data.
+// mentions reports whether the message names both an object and its library. It looks for
+// them among the words of the message text, and in MESSAGE_TOKENS: the values that were
+// substituted into the text, in which each name is padded to 10 characters.
 func (m message) mentions(library, name string) bool {
+	// Split at every character that cannot occur in an IBM i object name.
 	words := strings.FieldsFunc(m.row.Raw("MESSAGE_TEXT")+" "+m.row.Raw("MESSAGE_SECOND_LEVEL_TEXT"), func(c rune) bool {
 		return c != '.' && c != '_' && !strings.ContainsRune("$#@", c) && (c < '0' || c > '9') && (c < 'A' || c > 'Z')
 	})
@@ -259,8 +280,8 @@ func (m message) mentions(library, name string) bool {
 	return slices.Contains(words, name) && slices.Contains(words, library)
 }
 
-// reasonPattern finds the reason code in an English message. Other languages are not
-// supported.
+// reasonPattern finds the reason code in an English message, as in "Reason code 1" or
+// "reason is 12". Other languages are not supported.
 var reasonPattern = regexp.MustCompile(`(?i)\breason(?: code)?(?: is)?:? (\d{1,2})\b`)
 
 // stopReasons describes the reason codes of CPA7090.

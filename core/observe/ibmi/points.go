@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,15 +16,16 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file reads the recovery points from three sources:
-//   - AMQJRNINF, a user space (a data object) in which MQ publishes the older of the
-//     restart and media recovery points;
+// This file reads the recovery points: the oldest journal entry that a restart needs, and
+// the oldest that media recovery needs. There are three sources:
+//   - AMQJRNINF, a user space (a data object) in which MQ publishes the older of the two
+//     points, without saying which it is (kind recovery.Published);
 //   - the messages AMQ7460 (restart) and AMQ7462 (media recovery) on QMQMMSG, the queue
 //     manager's message queue;
 //   - RECLOG (restart) and MEDIALOG (media recovery) of DISPLAY QMSTATUS.
 //
-// A recovery point is a journal entry, reported by receiver name, by time or by both.
-// "Listed" receivers are those on the system.
+// A source identifies the entry by the name of its receiver, by the time at which it was
+// written, or by both. "Listed" receivers are those that the system reports as existing.
 
 // RecoveryPointSources describes the sources of recovery points on IBM i, most trusted
 // first. All available sources are read and the oldest position is used; the order
@@ -43,7 +43,7 @@ func (jr *journalReader) userSpaceName() string { return jr.state.Journal.Librar
 // readPoints reads the recovery points from all sources, most trusted first.
 func (jr *journalReader) readPoints() {
 	if point, ok := jr.readUserSpace(); ok && jr.checkNotFuture(point) {
-		jr.firstReading = point
+		jr.firstReading = point // for recheckUserSpace and compareSources
 		jr.points = append(jr.points, point)
 		if point.name == "" && !point.deleted {
 			jr.AddFinding(finding.RecoveryPointByTime, "%s has a time but no receiver, so the recovery point is located by time alone", point.source)
@@ -80,6 +80,7 @@ func (jr *journalReader) checkNotFuture(point recoveryPoint) bool {
 	return false
 }
 
+// readMessages reads the newest AMQ7460 and AMQ7462 from QMQMMSG.
 func (jr *journalReader) readMessages() {
 	library := jr.state.Journal.Library
 	t, ok := jr.queryTable("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='"+library+"' MESSAGE_QUEUE_NAME='QMQMMSG'", optionalQuery)
@@ -100,13 +101,14 @@ func (jr *journalReader) readMessages() {
 			jr.points = append(jr.points, point)
 		}
 	}
-	jr.readNotices(messages)
+	jr.readFailureMessages(messages)
 }
 
-// readNotices handles the other messages on QMQMMSG. A missing entry (AMQ7432) blocks
-// deletion until the queue manager publishes newer recovery points, which shows that it
-// is running again.
-func (jr *journalReader) readNotices(messages []message) {
+// readFailureMessages handles the messages on QMQMMSG that report a damaged object
+// (AMQ7472) or a missing journal entry (AMQ7432). A missing entry blocks deletion. Both
+// kinds are ignored if they are older than the latest AMQ7460 or AMQ7462, which shows
+// that the queue manager is running again.
+func (jr *journalReader) readFailureMessages(messages []message) {
 	for _, id := range []string{startupMessage, mediaMessage} {
 		if m := lastMessage(messages, id); m != nil && m.sent.After(jr.pointsSentAt.Time) {
 			jr.pointsSentAt = m.sent
@@ -122,8 +124,8 @@ func (jr *journalReader) readNotices(messages []message) {
 	}
 }
 
-// readStatus reads RECLOG and MEDIALOG, which are receiver names on IBM i. Other values
-// are ignored.
+// readStatus runs DISPLAY QMSTATUS. It checks that the queue manager is running, and
+// reads RECLOG and MEDIALOG.
 func (jr *journalReader) readStatus() {
 	q := mq.Query{Language: mq.MQSC, QueueManager: jr.Target.Name, Text: "DISPLAY QMSTATUS ALL"}
 	response, err := jr.Querier.Query(jr.Context, q)
@@ -148,12 +150,12 @@ func (jr *journalReader) readStatus() {
 		jr.statusMissing = true // this version has no DISPLAY QMSTATUS
 		return
 	}
-	shown := 0
+	matches := 0
 	for _, object := range output.Objects {
 		if name, ok := object.Get("QMNAME"); ok && name != jr.Target.Name {
 			continue
 		}
-		shown++
+		matches++
 		status, hasStatus := object.Get("STATUS")
 		switch {
 		case !hasStatus:
@@ -164,11 +166,13 @@ func (jr *journalReader) readStatus() {
 		jr.addStatusPoint(object, "RECLOG", recovery.Restart)
 		jr.addStatusPoint(object, "MEDIALOG", recovery.Media)
 	}
-	if shown == 0 {
+	if matches == 0 {
 		jr.AddFinding(finding.ResponseInvalid, "DISPLAY QMSTATUS does not show the queue manager: %s", mq.FirstLine(body))
 	}
 }
 
+// addStatusPoint adds the recovery point in an attribute of DISPLAY QMSTATUS. A value
+// that is not a receiver name is ignored.
 func (jr *journalReader) addStatusPoint(object mqsc.Object, attribute string, kind recovery.RangeKind) {
 	value, _ := object.Get(attribute)
 	value = strings.TrimSpace(value)
@@ -183,22 +187,23 @@ func (jr *journalReader) addStatusPoint(object mqsc.Object, attribute string, ki
 // recovery point. It is then also added as a restart point, so that the fast-startup
 // strategy keeps its receiver.
 func (jr *journalReader) compareSources() {
-	var older mq.Timestamp
+	var olderMessageTime mq.Timestamp
 	kinds := make(map[recovery.RangeKind]bool)
 	for _, point := range jr.points {
+		// The prefix selects the points from AMQ7460 and AMQ7462.
 		if strings.HasPrefix(point.source, "AMQ746") && !point.entry.IsZero() {
 			kinds[point.kind] = true
-			if older.IsZero() || point.entry.Before(older.Time) {
-				older = point.entry
+			if olderMessageTime.IsZero() || point.entry.Before(olderMessageTime.Time) {
+				olderMessageTime = point.entry
 			}
 		}
 	}
-	first := jr.firstReading.entry
-	if len(kinds) < 2 || first.IsZero() || first.WholeSeconds().Equal(older.WholeSeconds().Time) {
+	userSpaceTime := jr.firstReading.entry
+	if len(kinds) < 2 || userSpaceTime.IsZero() || userSpaceTime.WholeSeconds().Equal(olderMessageTime.WholeSeconds().Time) {
 		return
 	}
-	jr.AddFinding(finding.RecoveryPointsDisagree, "AMQJRNINF reports %s, but the older of AMQ7460 and AMQ7462 is %s; the older time is used", first, older)
-	if first.Before(older.Time) {
+	jr.AddFinding(finding.RecoveryPointsDisagree, "AMQJRNINF reports %s, but the older of AMQ7460 and AMQ7462 is %s; the older time is used", userSpaceTime, olderMessageTime)
+	if userSpaceTime.Before(olderMessageTime.Time) {
 		restart := jr.firstReading
 		restart.kind = recovery.Restart
 		restart.source += ", older than both messages"
@@ -214,6 +219,7 @@ func (jr *journalReader) recheckUserSpace() {
 	if jr.firstReading.source == "" {
 		return
 	}
+	// Restore the observation time afterwards, so that this query does not change it.
 	observed, now := jr.Observed, jr.Now
 	second, ok := jr.readUserSpace()
 	jr.Observed, jr.Now = observed, now
@@ -233,27 +239,30 @@ func (jr *journalReader) recheckUserSpace() {
 // recoveryPoint is a recovery point as one source reports it: by receiver name, entry
 // time, or both.
 type recoveryPoint struct {
-	kind    recovery.RangeKind
-	library string       // empty if not reported
-	name    string       // receiver name; empty if not reported
-	deleted bool         // the name was all asterisks: the receiver is not on the system
-	entry   mq.Timestamp // zero if not reported
-	source  string       // where an operator can verify it
+	kind                                         recovery.RangeKind
+	library                                      string // empty if not reported
+	name                                         string // receiver name; empty if not reported
+	deleted                                      bool   // the name was all asterisks: the receiver is not on the system
+	entry/*rename:entry:entryTime*/ mq.Timestamp // when the journal entry was written; zero if not reported
+	source                                       string // where an operator can verify it
 }
 
 // deletedName is the name that MQ reports for a receiver that is no longer on the system.
 const deletedName = "**********"
 
-// parseUserSpace parses the 37 characters of AMQJRNINF: receiver, library and
-// YYYYMMDDHHMMSSmmm, in ASCII or EBCDIC. Trailing data is an error, since it could be a
-// second entry.
+// parseUserSpace parses the 37 characters of AMQJRNINF, in ASCII or EBCDIC: a receiver
+// name and a library of 10 characters each, and a time as YYYYMMDDHHMMSSmmm. For example:
+//
+//	AMQA000008LIBA      20260527140535123
+//
+// Trailing data is an error, since it could be a second recovery point.
 func parseUserSpace(body []byte) (recoveryPoint, error) {
 	text := decodeUserSpace(body)
 	if len(text) != userSpaceLength {
 		return recoveryPoint{}, fmt.Errorf("it has %d characters instead of %d", len(text), userSpaceLength)
 	}
 	point := recoveryPoint{kind: recovery.Published}
-	name, library, entry := strings.TrimSpace(text[:10]), strings.TrimSpace(text[10:20]), text[20:]
+	name, library, timeText := strings.TrimSpace(text[:userSpaceLibraryOffset]), strings.TrimSpace(text[userSpaceLibraryOffset:userSpaceTimeOffset]), text[userSpaceTimeOffset:]
 	switch {
 	case name == deletedName:
 		point.deleted = true
@@ -266,20 +275,25 @@ func parseUserSpace(body []byte) (recoveryPoint, error) {
 		return recoveryPoint{}, fmt.Errorf("invalid library name %q", library)
 	}
 	point.library = library
-	stamp, err := mq.ParseTimestamp(entry)
-	if err != nil || stamp.IsZero() {
-		return recoveryPoint{}, fmt.Errorf("invalid entry time %q", entry)
+	entryTime, err := mq.ParseTimestamp(timeText)
+	if err != nil || entryTime.IsZero() {
+		return recoveryPoint{}, fmt.Errorf("invalid entry time %q", timeText)
 	}
-	point.entry = stamp
+	point.entry = entryTime
 	return point, nil
 }
 
-const userSpaceLength = 37
+// The layout of AMQJRNINF, which starts with the receiver name.
+const (
+	userSpaceLibraryOffset = 10
+	userSpaceTimeOffset    = 20
+	userSpaceLength        = 37
+)
 
 // decodeUserSpace converts an EBCDIC or ASCII user space to a string and trims trailing
-// blanks, NULs and line ends.
+// blanks, NULs and line ends. The digits of the time show which encoding it has.
 func decodeUserSpace(body []byte) string {
-	if len(body) < userSpaceLength || !isEBCDICDigits(body[20:userSpaceLength]) {
+	if len(body) < userSpaceLength || !isEBCDICDigits(body[userSpaceTimeOffset:userSpaceLength]) {
 		return strings.TrimRight(string(body), " \r\n\x00")
 	}
 	// EBCDIC blank, LF, NL and CR, and ASCII LF and NUL
@@ -327,93 +341,4 @@ func (p recoveryPoint) String() string {
 		parts = append(parts, p.entry.String())
 	}
 	return strings.Join(parts, " ")
-}
-
-// compareWithEarlierRuns checks that no recovery point has moved back since the last run,
-// which would indicate a failover or restore. It compares the receivers that MQ named,
-// not the older ones that are kept when an entry's time fits several receivers. A point
-// has not moved if its entry time is the same and only its receiver name has turned into
-// asterisks (see [deletedName]).
-func (jr *journalReader) compareWithEarlierRuns() {
-	inv := &jr.state.Inventory
-	if jr.ReportPendingRevert() {
-		jr.state.Reverted = true
-		return
-	}
-	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
-		var last observe.PastPoint
-		for _, past := range jr.state.PastPoints {
-			if past.Kind == kind {
-				last = past
-			}
-		}
-		index := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.ID.Name == last.Segment })
-		if last.Segment == "" {
-			continue
-		}
-		if index < 0 {
-			jr.compareUnlisted(kind, last)
-			continue
-		}
-		jr.compareListed(kind, last, inv.Segments[index].From)
-	}
-}
-
-// compareListed reports a recovery point that is now before the position where an earlier
-// run saw it. DISPLAY QMSTATUS is preferred if available, because after a clock change an
-// old message can appear to be the newest.
-func (jr *journalReader) compareListed(kind recovery.RangeKind, last observe.PastPoint, previousStart recovery.Position) {
-	inv := &jr.state.Inventory
-	fromStatus := func(r recovery.RequiredRange) bool {
-		return r.Kind == kind && strings.HasSuffix(r.Source, mq.QMStatusSuffix)
-	}
-	hasStatus := slices.ContainsFunc(inv.Required, fromStatus)
-	for i, required := range inv.Required {
-		if required.Kind != kind || hasStatus && !fromStatus(required) || i < len(jr.points) && jr.points[i].name == "" && jr.earlierRunSawEntry(last, required.Entry) {
-			continue
-		}
-		if max(required.From, segmentStart(inv.Segments, required.Name)) < previousStart {
-			jr.state.Reverted = true
-			jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s and is now in %s (%s)", kind, last.Segment, last.At.Format(time.RFC3339), required.Name, required.Source)
-			return
-		}
-	}
-}
-
-// compareUnlisted handles an earlier recovery point whose receiver is not listed. That is
-// normal if the receiver was deleted. If it has not been attached yet, the queue manager
-// was restored to an older state or re-created. Names decide; times are used only if the
-// names are not comparable.
-func (jr *journalReader) compareUnlisted(kind recovery.RangeKind, last observe.PastPoint) {
-	if len(jr.chain.receivers) == 0 {
-		return // already reported
-	}
-	newest := jr.chain.receivers[len(jr.chain.receivers)-1]
-	ahead, known := isAhead(last.Segment, newest.ID.Name)
-	switch {
-	case known && !ahead:
-		return
-	case known:
-		jr.state.Reverted = true
-		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, but the newest receiver is now %s", kind, last.Segment, last.At.Format(time.RFC3339), newest.ID.Name)
-	case !jr.Observed.IsZero() && jr.Observed.Before(last.At):
-		jr.state.Reverted = true
-		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, which is in the future: the clock of %s shows %s", kind, last.Segment, last.At.Format(time.RFC3339), jr.Target.Name, jr.Observed.Format(time.RFC3339))
-	}
-}
-
-// earlierRunSawEntry reports whether the run that observed last also saw a recovery point
-// of that kind with this entry time.
-func (jr *journalReader) earlierRunSawEntry(last observe.PastPoint, entry string) bool {
-	return entry != "" && slices.ContainsFunc(jr.state.PastPoints, func(past observe.PastPoint) bool {
-		return past.Kind == last.Kind && past.At.Equal(last.At) && past.Position == entry
-	})
-}
-
-// segmentStart returns the first position of the named segment, or 0 if there is none.
-func segmentStart(segments []recovery.Segment, name string) recovery.Position {
-	if i := slices.IndexFunc(segments, func(s recovery.Segment) bool { return s.ID.Name == name }); i >= 0 {
-		return segments[i].From
-	}
-	return 0
 }

@@ -12,8 +12,10 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// STATUS values of a queue manager that is running on this host. They must match exactly:
-// dspmq has other values that begin with "Running".
+// These are the STATUS values of a queue manager that is running on this host, as printed
+// by the MQSC command DISPLAY QMSTATUS and by dspmq, the control command that lists a
+// host's queue managers. They must match exactly: dspmq has other values that begin with
+// "Running".
 const (
 	qmstatusRunning = "RUNNING"
 	dspmqRunning    = "Running"
@@ -22,7 +24,7 @@ const (
 // HostState describes where a queue manager runs, as seen from the queried host.
 type HostState uint8
 
-// Host states. A host may modify the log only in HostRunning and HostEnded.
+// Host states. mqhk may modify the log only if the state is HostRunning or HostEnded.
 const (
 	HostUnknown   HostState = iota // no information, or contradictory information
 	HostRunning                    // running on this host
@@ -39,8 +41,8 @@ var (
 )
 
 // notRunningPrefixes are the lower-case prefixes of the dspmq states of a queue manager
-// that is not running on this host. Translated states are not recognized and prove
-// nothing.
+// that is not running on this host. A state in another language matches none of them, so
+// a failure to match does not prove that the queue manager is running.
 var notRunningPrefixes = []string{
 	"running ", "replica", "starting", "quiescing", "ending", "ended", "recover", "disaster", "not available", "status not available", "being deleted",
 }
@@ -52,36 +54,38 @@ var notRunningPrefixes = []string{
 // queue manager runs here even if the dspmq state is not recognized. The STANDBY
 // attribute is not used: it only says whether standby instances are permitted.
 func (r *logReader) checkRunning() {
-	state, queried, reason := r.readDspmq()
-	dspmqText := "dspmq reports STATUS(" + state + ")"
-	value, reported := r.status.attribute("STATUS")
+	dspmqState, dspmqRan, reason := r.readDspmq()
+	dspmqText := "dspmq reports STATUS(" + dspmqState + ")"
+	qmstatusState, hasQMStatusState := r.status.attribute("STATUS")
+	// Each case sets reason, unless the queue manager counts as running here. r.status is
+	// the result of DISPLAY QMSTATUS.
 	switch {
-	case reason != "":
-	case hasAnyPrefix(state, notRunningPrefixes):
-		reason = dspmqText + endedHint(state)
+	case reason != "": // the output of dspmq is invalid
+	case hasAnyPrefix(dspmqState, notRunningPrefixes):
+		reason = dspmqText + endedHint(dspmqState)
 		if r.status.kind == statusDown {
 			reason += " (" + r.status.message + ")"
 		}
-	case r.status.kind == statusDown:
+	case r.status.kind == statusDown: // DISPLAY QMSTATUS could not reach the queue manager
 		reason = "the queue manager is not available: " + r.status.message
-		if state != "" {
+		if dspmqState != "" {
 			reason += ", and " + dspmqText
 		}
-	case reported && value != qmstatusRunning:
-		reason = "DISPLAY QMSTATUS reports STATUS(" + value + ")"
-	case r.status.kind == statusOK && !reported && !queried:
+	case hasQMStatusState && qmstatusState != qmstatusRunning:
+		reason = "DISPLAY QMSTATUS reports STATUS(" + qmstatusState + ")"
+	case r.status.kind == statusOK && !hasQMStatusState && !dspmqRan: // it responded, so it counts as running
 		r.notChecked("whether the queue manager is running on this host: DISPLAY " +
 			"QMSTATUS reported no STATUS, and dspmq did not respond")
-	case r.status.kind == statusOK && !reported && state != dspmqRunning:
+	case r.status.kind == statusOK && !hasQMStatusState && dspmqState != dspmqRunning:
 		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(r.FailureReasons(r.dspmqCommand()), dspmqText)
-	case r.status.kind == statusOK || state == dspmqRunning:
-	case state != "":
+	case r.status.kind == statusOK || dspmqState == dspmqRunning: // running
+	case dspmqState != "":
 		reason = "DISPLAY QMSTATUS reports no state (" + r.noPointsReason() + "), and " + dspmqText + ", which is not recognized"
 	default:
 		reason = "neither DISPLAY QMSTATUS nor dspmq reports it as running" + colonSuffix(r.FailureReasons(statusQuery, logStatusQuery, r.dspmqCommand()))
 	}
-	r.isRunning, r.dspmqState = reason == "", state
-	r.facts.Log.Host, r.facts.Log.NotRunningReason = r.hostState(state), reason
+	r.isRunning, r.dspmqState = reason == "", dspmqState
+	r.facts.Log.Host, r.facts.Log.NotRunningReason = r.hostState(dspmqState), reason
 	if !r.isRunning {
 		r.AddFinding(finding.NotRunningOnThisHost, "the queue manager is not running on this host: %s", reason)
 	}
@@ -106,10 +110,10 @@ func colonSuffix(text string) string {
 
 func (r *logReader) dspmqCommand() string { return "dspmq -m " + r.Target.Name + " -o status -x" }
 
-// readDspmq returns the STATUS that dspmq prints and whether dspmq was run, even
-// unsuccessfully. The reason is set if the output is invalid or describes another queue
+// readDspmq returns the STATUS that dspmq prints. ran reports whether dspmq was run, even
+// unsuccessfully. reason is set if the output is invalid or describes another queue
 // manager.
-func (r *logReader) readDspmq() (state string, queried bool, reason string) {
+func (r *logReader) readDspmq() (state string, ran bool, reason string) {
 	q := mq.Query{Language: mq.CTL, QueueManager: r.Target.Name, Text: r.dspmqCommand()}
 	output, err := r.Querier.Query(r.Context, q)
 	if r.RecordFailure(q, err); err != nil {
@@ -130,16 +134,16 @@ func (r *logReader) readDspmq() (state string, queried bool, reason string) {
 	return "", true, "dspmq reports a different queue manager: " + observe.Attribute(response.Objects[0], "QMNAME")
 }
 
-// hostState combines dspmq and DISPLAY QMSTATUS. The state is unknown if the queue
-// manager responds although dspmq reports it as ended.
-func (r *logReader) hostState(state string) HostState {
+// hostState combines the state that dspmq printed with the result of DISPLAY QMSTATUS. It
+// returns HostUnknown if the queue manager responds although dspmq reports it as ended.
+func (r *logReader) hostState(dspmqState string) HostState {
 	noResponse := r.status.kind == statusNone || r.status.kind == statusDown || r.status.kind == statusFailed
 	switch {
 	case r.isRunning:
 		return HostRunning
-	case hasAnyPrefix(state, otherHostPrefixes):
+	case hasAnyPrefix(dspmqState, otherHostPrefixes):
 		return HostElsewhere
-	case noResponse && hasAnyPrefix(state, endedPrefixes):
+	case noResponse && hasAnyPrefix(dspmqState, endedPrefixes):
 		return HostEnded
 	}
 	return HostUnknown

@@ -8,9 +8,11 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// This file reads the shared message data sets (SMDS). A structure moves ("offloads")
-// messages to them to save space in the coupling facility. Each member owns one such data
-// set per structure and connects to those of the other members.
+// This file reads the shared message data sets (SMDS) of a queue-sharing group. A
+// structure, which holds shared queues in the coupling facility's memory, moves
+// ("offloads") messages to these data sets on disk to save space. Each member (queue
+// manager) of the group owns one such data set per structure and connects to those of the
+// other members.
 
 // ensureDataSet returns the data set for a structure and owner, creating it if necessary.
 // It returns nil if a name is empty or has a wildcard, as in a command echoed on the
@@ -28,7 +30,8 @@ func (r *reader) ensureDataSet(structure, owner string) *DataSet {
 }
 
 // offloadingStructures returns the sorted names of the structures that have shared
-// message data sets, or may have them because their definition is unknown.
+// message data sets. It includes those that may have them, because neither their
+// definition (DISPLAY CFSTRUCT) nor their status (OffloadUse) is known.
 func (r *reader) offloadingStructures() []string {
 	var names []string
 	for name, s := range r.structures {
@@ -63,8 +66,8 @@ func (r *reader) readDataSets() {
 	}
 }
 
-// belongsTo reports whether an object belongs to a structure. Responses may include
-// objects of other structures.
+// belongsTo reports whether an object in a response belongs to a structure. A response
+// may include objects of other structures. An object that names no structure is accepted.
 func belongsTo(o mqsc.Object, structure string) bool {
 	name, ok := o.Get("CFSTRUCT")
 	return !ok || strings.EqualFold(name, structure)
@@ -130,6 +133,7 @@ func (r *reader) parseSpaceUsage(owner string, message mqsc.Message) {
 		if d == nil {
 			continue
 		}
+		// cell returns the number in the column whose heading has the given words.
 		cell := func(heading ...string) Number { return parseNumber(table.Get(row, heading...)) }
 		d.Usage = SpaceUsage{
 			Known:       true,

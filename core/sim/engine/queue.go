@@ -11,10 +11,11 @@ import (
 type queue struct {
 	byPriority   [MaxPriority + 1]priorityList
 	nextSequence uint64 // sequence number of the next put, starting at 1
-	depth        int    // number of messages whose put is committed
+	depth        int    // number of messages whose put is committed, even if they have an uncommitted get
 	// nonPersistent is the part of depth that is non-persistent.
 	nonPersistent int
-	// currentDepth includes uncommitted puts and excludes uncommitted gets.
+	// currentDepth is the depth that MQ displays (CURDEPTH). Unlike depth, it includes
+	// uncommitted puts and excludes messages with an uncommitted get.
 	currentDepth int
 	// uncommitted is the number of uncommitted puts and gets.
 	uncommitted int
@@ -30,6 +31,8 @@ func (q *queue) add(m *message) {
 	q.countAdded(m)
 }
 
+// countAdded updates the counters for a new message. m.putBy and m.gotBy are the units of
+// work with an uncommitted put or get of the message, or nil.
 func (q *queue) countAdded(m *message) {
 	q.currentDepth++
 	if m.putBy == nil {
@@ -142,7 +145,7 @@ func (q *queue) remove(m *message) {
 		q.removedFromFile = append(q.removedFromFile, m.Sequence)
 	}
 	m.putBy, m.gotBy, m.removed, m.Body = nil, nil, true, nil
-	q.byPriority[m.Priority].countRemoved()
+	q.byPriority[m.Priority].recordRemoval()
 }
 
 // clear removes all messages. The queue must have no uncommitted changes.
@@ -195,13 +198,15 @@ func (l *priorityList) merge(messages []*message) {
 
 // head returns the first message available to u, or nil.
 func (l *priorityList) head(u *Unit) *message {
-	allTaken := true // every earlier message is removed or hidden by an uncommitted get
+	allEarlierUnavailable := true // every earlier message is removed or hidden by an uncommitted get
 	for i := l.searchStart; i < len(l.messages); i++ {
 		m := l.messages[i]
 		if m.availableTo(u) {
 			return m
 		}
-		if allTaken = allTaken && (m.removed || m.gotBy != nil); allTaken {
+		// Later calls can skip a leading run of such messages. They cannot skip an
+		// uncommitted put, because it becomes available without a call of rewind.
+		if allEarlierUnavailable = allEarlierUnavailable && (m.removed || m.gotBy != nil); allEarlierUnavailable {
 			l.searchStart = i + 1
 		}
 	}
@@ -215,8 +220,9 @@ func (l *priorityList) rewind(m *message) {
 	}
 }
 
-// countRemoved counts a removed message and compacts the list when there are many.
-func (l *priorityList) countRemoved() {
+// recordRemoval notes that one more message is marked as removed. It compacts the list
+// once more than 64 messages, and more than half of all, are marked.
+func (l *priorityList) recordRemoval() {
 	l.removedCount++
 	if l.removedCount > 64 && l.removedCount > len(l.messages)/2 {
 		l.messages = slices.DeleteFunc(l.messages, func(m *message) bool { return m.removed })

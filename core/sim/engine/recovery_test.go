@@ -13,7 +13,9 @@ import (
 
 // These tests check which log segments a restart and a media recovery need. A restart
 // reads from the restart point, which a checkpoint sets. Media recovery of an object
-// reads from its last media image. See fixture_test.go for the helpers.
+// reads from its last media image, a copy of the object in the log. An LSN is a position
+// in the log. See fixture_test.go for the helpers; the number passed to newFixture is the
+// segment size in bytes.
 
 // A restart opens exactly the segments from the restart point on.
 func TestRestartOpensOnlyRequiredSegments(t *testing.T) {
@@ -197,7 +199,7 @@ func TestImageSegmentMissing(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	a := Ref{Queue, "A"}
 	f.must(f.engine.RecordImages(t.Context(), a))
-	image, err := f.engine.Object(a)
+	queue, err := f.engine.Object(a)
 	f.must(err)
 	for range 4 {
 		f.put("B", strings.Repeat("e", 9000))
@@ -205,7 +207,7 @@ func TestImageSegmentMissing(t *testing.T) {
 	_, err = f.engine.Checkpoint(t.Context())
 	f.must(err)
 	f.must(f.engine.Damage(t.Context(), a))
-	required := f.segmentAt(image.Media.LSN)
+	required := f.segmentAt(queue.Media.LSN)
 	restore := f.removeFile(required)
 	report := f.restart()
 	if !slices.Equal(report.Damaged, []Ref{a}) {
@@ -213,7 +215,7 @@ func TestImageSegmentMissing(t *testing.T) {
 	}
 	_, err = f.engine.RecoverObject(t.Context(), a)
 	var missing *LogError
-	if !errors.As(err, &missing) || missing.Purpose != ForMediaRecovery || missing.Object != a || missing.Segment != required || missing.From != image.Media {
+	if !errors.As(err, &missing) || missing.Purpose != ForMediaRecovery || missing.Object != a || missing.Segment != required || missing.From != queue.Media {
 		t.Fatalf("media recovery without the image's segment: got %v, want a LogError that names the segment", err)
 	}
 	restore()
@@ -262,8 +264,9 @@ func TestUnneededSegmentsDeleted(t *testing.T) {
 	}
 }
 
-// A start must recover a damaged queue with uncommitted persistent work, and a damaged
-// queue manager object. It therefore fails while the log for that recovery is missing.
+// Two kinds of damaged object must be recovered during a start: a queue with uncommitted
+// persistent work, and the queue manager object. The start therefore fails while the log
+// for that recovery is missing.
 func TestStartRecoversRequiredObjects(t *testing.T) {
 	for _, ref := range []Ref{{Queue, "A"}, {"queue-manager", "QM"}} {
 		f := newFixture(t, 16<<10)
@@ -314,6 +317,7 @@ func TestLogShorterThanObjectFile(t *testing.T) {
 	_, err = f.engine.Checkpoint(t.Context())
 	f.must(err)
 	f.crash()
+	// Put back the older log and control file, but keep the queue's newer file.
 	f.disk.Put(f.platform.segments[0].Name, oldLog)
 	f.disk.Put("qm/control", oldControl)
 	_, err = f.start()

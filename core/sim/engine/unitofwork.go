@@ -10,6 +10,10 @@ import (
 
 // Unit is a unit of work: puts and gets that are committed or backed out together. It is
 // valid only for the engine that returned it.
+//
+// Its methods make their changes through Engine.update or Engine.updateDurably, which
+// take two functions. The first returns the log record to write, or nil. The second then
+// changes the state in memory.
 type Unit struct {
 	engine *Engine
 	id     uint64
@@ -140,9 +144,9 @@ func (u *Unit) commitRecord() (*record, error) {
 	return u.endRecord(recCommit), nil
 }
 
-// CommitAsync commits without waiting for the disk. The commit is durable once
-// [Engine.Force] has returned for the returned LSN, which is zero if nothing was logged.
-// Until then it survives a crash completely or not at all.
+// CommitAsync commits without waiting for the disk. It returns the LSN (log position) of
+// the commit, or zero if nothing was logged. The commit is durable once [Engine.Force]
+// has returned for that LSN. Until then it survives a crash completely or not at all.
 func (u *Unit) CommitAsync(ctx context.Context) (wal.LSN, error) {
 	return u.engine.update(ctx, u.commitRecord, func(LogPoint) { u.finish(true /* commit */) })
 }
@@ -181,6 +185,7 @@ func (u *Unit) endRecord(kind recordKind) *record {
 		return nil
 	}
 	r := &record{kind: kind, unit: u.id}
+	// Count the persistent changes, which determine the size of a backout record.
 	for i := range u.ops {
 		if !u.ops[i].nonPersistent {
 			r.undone++
@@ -209,11 +214,11 @@ func (o *object) resolveOp(u *Unit, change *op, commit bool) {
 		return
 	}
 	switch {
-	case change.isGet && m.gotBy == u && commit, !change.isGet && m.putBy == u && !commit:
+	case change.isGet && m.gotBy == u && commit, !change.isGet && m.putBy == u && !commit: // a committed get or a backed-out put
 		o.remove(m)
-	case change.isGet && m.gotBy == u:
+	case change.isGet && m.gotBy == u: // a backed-out get
 		o.unhide(m)
-	case !change.isGet && m.putBy == u:
+	case !change.isGet && m.putBy == u: // a committed put
 		o.commitPut(m)
 	}
 	o.dirty = true
@@ -293,9 +298,10 @@ func (e *Engine) QueueUsers() map[string]QueueUsers {
 	return all
 }
 
+// addUsers adds delta to the counts in all for the queue with the given object ID.
 func (e *Engine) addUsers(all map[string]QueueUsers, id uint64, delta QueueUsers) {
 	if o := e.objectsByID[id]; o != nil {
 		prev := all[o.ref.Name]
-		all[o.ref.Name] = QueueUsers{prev.Putting + delta.Putting, prev.Getting + delta.Getting}
+		all[o.ref.Name] = QueueUsers{Putting: prev.Putting + delta.Putting, Getting: prev.Getting + delta.Getting}
 	}
 }

@@ -51,7 +51,8 @@ func (m *Machine) Managers() []*qmgr.Manager {
 	return slices.Clone(m.managers)
 }
 
-// Manager returns the named queue manager, or AMQ8118 if it does not exist.
+// Manager returns the named queue manager. If it does not exist, the error is the escape
+// message (IBM i's form of an exception) AMQ8118.
 func (m *Machine) Manager(name string) (*qmgr.Manager, error) {
 	for _, manager := range m.Managers() {
 		if manager.Name() == name {
@@ -79,7 +80,7 @@ func (m *Machine) Create(ctx context.Context, spec qmgr.Spec) (*qmgr.Manager, er
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if slices.ContainsFunc(m.managers, func(other *qmgr.Manager) bool { return other.Name() == spec.Name }) || m.NameInUse != nil && m.NameInUse(spec.Name) {
-		return nil, escape("AMQ8110", os400.ID{Name: spec.Name}, spec.Name)
+		return nil, escape("AMQ8110", os400.ID{Name: spec.Name}, spec.Name) // the queue manager already exists
 	}
 	manager, err := qmgr.Create(ctx, m.sys, spec)
 	if err != nil {

@@ -9,8 +9,10 @@ import (
 )
 
 // This file simulates the disk space of a shared message data set (SMDS) and its
-// automatic expansion. z/OS allocates space in tracks. Each expansion adds one extent,
-// which here means a contiguous range of tracks on a disk volume, not a log file.
+// automatic expansion. An SMDS belongs to one queue manager, its owner, and holds
+// messages for one coupling facility structure. z/OS allocates space in tracks. Each
+// expansion adds one extent, which here means a contiguous range of tracks on a disk
+// volume, not a log file.
 
 const (
 	trackSize  = 12 * pageSize // bytes per track of a linear data set on an IBM 3390 disk
@@ -41,9 +43,10 @@ var (
 
 func tracksFor(bytes int64) int64 { return (bytes + trackSize - 1) / trackSize }
 
-func newAllocation(primary int64, spec SMDSSpec) Allocation {
+// newAllocation returns an allocation with one extent of at least primaryBytes.
+func newAllocation(primaryBytes int64, spec SMDSSpec) Allocation {
 	a := Allocation{
-		Primary: tracksFor(primary), Secondary: tracksFor(spec.Secondary), Tracks: tracksFor(primary),
+		Primary: tracksFor(primaryBytes), Secondary: tracksFor(spec.Secondary), Tracks: tracksFor(primaryBytes),
 		Extents: make([]int, spec.Volumes), ConstraintRemoval: spec.ConstraintRemoval,
 	}
 	a.Extents[0] = 1
@@ -85,8 +88,8 @@ func (a *Allocation) extend() error {
 	return nil
 }
 
-// expansionEnabled reports whether DSEXPAND is YES, either on the data set or by default
-// from its structure.
+// expansionEnabled reports whether the attribute DSEXPAND, which allows automatic
+// expansion, is YES on the data set or, if it is not set there, on its structure.
 func (s *smds) expansionEnabled() bool {
 	return s.DSExpand == "YES" || s.DSExpand == "" && s.structure.DSExpand
 }
@@ -118,6 +121,7 @@ func (s *smds) tick() error {
 		}
 	}
 	if s.percentUsed() < expansionPercent {
+		// Below the threshold again: allow new "almost full" and "full" warnings.
 		s.WarnedAlmost, s.WarnedFull = false, false
 	}
 	s.startExpansion()
@@ -142,6 +146,7 @@ func (s *smds) expand() error {
 		s.report("CSQE244I", "%s now has DSEXPAND(NO)", s.id())
 		return g.save()
 	}
+	// refCounts has one element per block of the data set. Add those for the new blocks.
 	s.refCounts = append(s.refCounts, make([]int32, int(s.Tracks*trackSize/s.structure.DSBlock)-len(s.refCounts))...)
 	// Save the new allocation first, because a recovery after a power failure needs space
 	// for every committed message.

@@ -18,7 +18,7 @@ const sectorSize = 512
 func (d *Disk) Kill() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.generation++
+	d.generation++ // invalidates open files
 }
 
 // Crash simulates a power failure that loses all unsynced changes.
@@ -39,7 +39,7 @@ func (d *Disk) Unsynced() int64 {
 
 // CrashAfter simulates a power failure that preserves the first keep unsynced bytes,
 // counted in write order across all files. The last preserved write may be incomplete.
-// Directory changes that were made before that write are preserved too.
+// Truncations and directory changes that were made before that write are preserved too.
 func (d *Disk) CrashAfter(keep int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -57,6 +57,7 @@ func (d *Disk) CrashAfter(keep int64) {
 	lastKept := 0 // sequence number of the last preserved change
 	for _, u := range all {
 		part := u.change
+		// A change without data is a truncation, which uses up none of the bytes to keep.
 		if part.data != nil {
 			part.data = part.data[:min(keep, int64(len(part.data)))]
 			keep -= int64(len(part.data))
@@ -68,7 +69,7 @@ func (d *Disk) CrashAfter(keep int64) {
 			lastKept = u.seq
 		}
 		if len(part.data) < len(u.data) {
-			break
+			break // this write was cut short, so all later changes are lost
 		}
 	}
 	d.restart(func(op dirOp) bool { return op.seq < lastKept })
@@ -91,18 +92,20 @@ func (d *Disk) CrashScattered(r *rand.Rand) {
 func (n *node) persistRandomChanges(r *rand.Rand) {
 	left := map[int64]int{} // bytes still to preserve, by sector
 	for _, c := range n.changes {
-		if c.data == nil {
+		if c.data == nil { // a truncation
 			if r.IntN(2) == 0 {
 				n.durable = c.apply(n.durable)
 			}
 			continue
 		}
+		// Process the write one sector at a time.
 		for off := c.off; off < c.off+int64(len(c.data)); {
 			end := min((off/sectorSize+1)*sectorSize, c.off+int64(len(c.data)))
 			keep, seen := left[off/sectorSize]
 			if !seen {
-				// keep none, some or all of the bytes written to this sector
-				keep = [...]int{0, r.IntN(sectorSize), 1 << 30}[r.IntN(3)]
+				// Keep none, some or all of the bytes written to this sector.
+				const unlimited = 1 << 30
+				keep = [...]int{0, r.IntN(sectorSize), unlimited}[r.IntN(3)]
 			}
 			part := c.data[off-c.off : end-c.off]
 			part = part[:min(keep, len(part))]
@@ -115,7 +118,8 @@ func (n *node) persistRandomChanges(r *rand.Rand) {
 	}
 }
 
-// nodes yields every current or durable file once, in a deterministic order.
+// nodes yields every file once, in a deterministic order. That includes deleted files
+// whose deletion is not yet durable.
 func (d *Disk) nodes() func(yield func(*node) bool) {
 	return func(yield func(*node) bool) {
 		seen := map[*node]bool{}

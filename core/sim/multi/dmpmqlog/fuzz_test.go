@@ -10,16 +10,16 @@ import (
 )
 
 // FuzzKeyedRecord checks that a log entry that holds a key and a value (engine.EntryNote
-// or engine.EntrySetValue) is printed with a valid record header, whatever the key and value
-// are.
+// or engine.EntrySetValue) is printed with a valid record header, whatever the key and
+// value are.
 func FuzzKeyedRecord(f *testing.F) {
 	f.Add("participant 1", []byte(`{"Name":"DB2"}`), "", true)
 	f.Add("prepared cafe", []byte(`[0,1]`), "", true)
 	f.Add("prepared xyz", []byte(`[`), "QL.A", false)
 	f.Add("started", []byte(nil), "", false)
-	f.Fuzz(func(t *testing.T, key string, value []byte, queue string, isKeepEntry bool) {
+	f.Fuzz(func(t *testing.T, key string, value []byte, queue string, isSetValue bool) {
 		kind := engine.EntryNote
-		if isKeepEntry {
+		if isSetValue {
 			kind = engine.EntrySetValue
 		}
 		var b bytes.Buffer

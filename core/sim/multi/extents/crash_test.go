@@ -10,9 +10,10 @@ import (
 )
 
 // See fixture_test.go for the helpers. The numbers passed to linearSettings and
-// circularSettings are those of the primary and secondary files.
+// circularSettings are the counts of primary and secondary log files.
 
-// runWorkload exercises a log with writes, archiving, checkpoints and a call of Reduce.
+// runWorkload exercises a log with writes, archiving, checkpoints and a call of Reduce,
+// which deletes unused files.
 func runWorkload(fx *fixture) error {
 	for step := range 8 {
 		if err := fx.writeRecord(largeRecordSize); err != nil {
@@ -44,9 +45,10 @@ func runWorkload(fx *fixture) error {
 func checkListedExtents(t *testing.T, l *Log) {
 	t.Helper()
 	for _, s := range l.Segments() {
-		if s.Start == 0 {
+		if s.Start == 0 { // not written to yet
 			continue
 		}
+		// The slice expression strips the directory and the slash from the name.
 		header, err := l.readHeader(s.Name[len(l.ActiveDir())+1:])
 		if err != nil || header.Start != s.Start || header.ID != l.state.id {
 			t.Fatalf("extent %s is listed with start LSN %s, but its header is %+v (error %v)", s.Name, s.Start, header, err)
@@ -68,6 +70,8 @@ func TestCrashAtEveryStep(t *testing.T) {
 	tests["archive with wraparound"] = wrapped
 	for name, settings := range tests {
 		t.Run(name, func(t *testing.T) {
+			// failAt is the number of disk operations that succeed before the power
+			// fails.
 			for failAt := 0; ; failAt++ {
 				d := crashtest.New()
 				d.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
@@ -105,7 +109,7 @@ func crash(d *crashtest.Disk, n int) {
 // recoverAndContinue reopens a log after a crash, runs the workload and reopens it again.
 func recoverAndContinue(t *testing.T, fx *fixture, failAt int) {
 	t.Helper()
-	if len(fx.acked) == 0 { // creation did not finish, so repeat it
+	if len(fx.acked) == 0 { // no record was acknowledged: creating the log did not finish, so repeat it
 		recreated, err := createFixture(resetDisk(t, fx), fx.settings)
 		if err != nil {
 			t.Fatalf("operation %d: re-creating: %v", failAt, err)

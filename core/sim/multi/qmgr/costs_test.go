@@ -7,10 +7,10 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Each operation advances the log by the size of its data plus the overhead that IBM
-// documents. The overheads in bytes are 750 for a put, 300 for each part of a message
-// that is split, 260 for a get, 750 for a commit, and 1000 plus 12 per message for a
-// backout.
+// Each operation advances the log by its cost: the size of its data plus the overhead
+// that IBM documents. The overheads in bytes are 750 for a put, 300 for each part of a
+// message that is split, 260 for a get, 750 for a commit, and 1000 plus 12 per message
+// for a backout. Creating, altering and deleting an object cost 1500, 1024 and 300 bytes.
 func TestOperationCosts(t *testing.T) {
 	// partSize is the maximum number of message bytes in one log record at that release.
 	for release, partSize := range map[string]int{"7.5.0.0": 15_700, "9.4.0.0": 261_844} {
@@ -29,6 +29,8 @@ func TestOperationCosts(t *testing.T) {
 			t.Helper()
 			before := logEnd()
 			fn()
+			// Records are padded to a multiple of wal.Align, so allow a few such
+			// multiples more.
 			if got := int(logEnd() - before); got < want || got >= want+5*wal.Align {
 				t.Errorf("%s: %s takes %d bytes, want %d", release, step, got, want)
 			}

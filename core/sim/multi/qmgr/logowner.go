@@ -14,15 +14,16 @@ import (
 )
 
 // logOwner connects the engine to the log by implementing [engine.Platform]. It gives the
-// engine access to the extents. It also publishes the recovery points, the oldest log
-// positions that restart and media recovery need: after each checkpoint it stores them
-// for status queries and writes them to the error log.
+// engine access to the extents, the files of the log. It also publishes the recovery
+// points, the oldest log positions that restart and media recovery need: after each
+// checkpoint it stores them for status queries and writes them to the error log. A log
+// position is an LSN (log sequence number).
 //
 // Its methods may be called with the engine locked, so they must not call the engine.
 type logOwner struct {
 	manager *Manager
 	log     *extents.Log
-	linear  bool
+	linear  bool // the log is linear rather than circular
 	// quiet stops the recovery points from being written to the error log. It is set
 	// during startup, which takes a checkpoint before the queue manager is running.
 	quiet        bool
@@ -33,7 +34,8 @@ type logOwner struct {
 	// extentStarted is set when a new extent starts. It makes isCheckpointDue check the
 	// free space.
 	extentStarted atomic.Bool
-	// eventPending is set when a logger event is due.
+	// eventPending is set when a logger event is due: the message with which MQ tells
+	// applications that the log's extents have changed.
 	eventPending atomic.Bool
 
 	mu          sync.Mutex
@@ -45,20 +47,22 @@ type logOwner struct {
 
 var _ engine.Platform = (*logOwner)(nil)
 
-// openLog opens the log with the settings in qm.ini plus extra secondary extents. The log
-// type and extent size are fixed at creation, whatever qm.ini says now.
-func (m *Manager) openLog(extra int) (*logOwner, error) {
+// openLog opens the log with the settings in qm.ini, but allows extraExtents more
+// secondary extents than qm.ini does. The log type and extent size are fixed at creation,
+// whatever qm.ini says now.
+func (m *Manager) openLog(extraExtents int) (*logOwner, error) {
 	settings := m.currentConfig().log
-	settings.Secondary += extra
+	settings.Secondary += extraExtents
 	log, err := extents.Open(m.disk(), m.currentConfig().logDir, settings)
 	if err != nil {
 		return nil, err
 	}
+	// Replace the values from qm.ini with those that the log was created with.
 	c := *m.currentConfig()
 	c.log.Kind, c.log.FilePages = log.Settings().Kind, log.Settings().FilePages
 	m.config.Store(&c)
 	owner := m.newLogOwner(log)
-	owner.extraExtents = extra
+	owner.extraExtents = extraExtents
 	return owner, nil
 }
 
@@ -97,7 +101,7 @@ func (owner *logOwner) CheckpointCompleted(enginePoints engine.RecoveryPoints) {
 	owner.points, owner.extentStats = points, stats
 	owner.checkpoints++
 	owner.mu.Unlock()
-	owner.manager.operations.Store(0)
+	owner.manager.operations.Store(0) // restart the count of puts and gets since the last checkpoint
 	if !owner.quiet {
 		err = errors.Join(err, owner.publish())
 	}
@@ -124,6 +128,8 @@ func (owner *logOwner) publish() error {
 		m.logMessage("AMQ7468", Inserts{C1: m.name, C2: points.Media.Extent}),
 	)
 	if m.currentConfig().log.Management != extents.Manual {
+		// The inserts are the variable parts of a message: A1 and A2 are numbers, C1 is
+		// text.
 		err = errors.Join(err, m.logMessage("AMQ7490", Inserts{A1: int64(stats.Created), A2: int64(stats.Reused), C1: fmt.Sprint(stats.Deleted)}))
 	}
 	return err

@@ -16,8 +16,8 @@ import (
 // SET LOG and RESET QMGR call the right method and map its errors to messages.
 func TestLogCommands(t *testing.T) {
 	fake := newFakeManager("9.4")
-	// The fake records each call as text. The reductions -1 and -2 are extents.ReduceAuto
-	// and extents.ReduceMax.
+	// The fake records each call as text. "reduce -1" and "reduce -2" stand for the
+	// special amounts extents.ReduceAuto and extents.ReduceMax.
 	for command, wantCall := range map[string]string{
 		"SET LOG ARCHIVED(S0000100.LOG)":                  "archived S0000100.LOG",
 		"RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)": "up to S0000100.LOG",
@@ -33,6 +33,7 @@ func TestLogCommands(t *testing.T) {
 			t.Errorf("%s: got calls %q, want %q; output:\n%s", command, fake.calls, wantCall, got.text)
 		}
 	}
+	// Each error of the queue manager is reported with its own message ID.
 	for err, id := range map[error]string{
 		qmgr.ErrLogType: "AMQ3175E", extents.ErrCurrent: "AMQ3378E", extents.ErrNotFound: "AMQ3379E", extents.ErrNotReduced: "AMQ3380E", extents.ErrReuse: "AMQ3381E",
 		errors.New("no such thing"): "AMQ8404E", &qmgr.Error{Reason: qmgr.ResourceProblem, Err: extents.ErrFull}: "AMQ8101S",
@@ -56,11 +57,13 @@ func TestLogCommands(t *testing.T) {
 			t.Errorf("%s: want it rejected as not simulated, got calls %q and:\n%s", command, fake.calls, got.text)
 		}
 	}
+	// Invalid types and parameters that do not fit the type are syntax errors.
 	for _, command := range []string{"RESET QMGR TYPE(STATISTICS) CHILD(A)", "RESET QMGR TYPE(PUBSUB) ARCHIVED(A)", "RESET QMGR TYPE(NONSENSE)"} {
 		if got := run(t, fake, command); !got.response.SyntaxError() {
 			t.Errorf("%s: want a syntax error, got:\n%s", command, got.text)
 		}
 	}
+	// MQ 9.0.0 does not have these commands yet.
 	old := newFakeManager("9.0.0")
 	for _, command := range []string{"SET LOG ARCHIVED(S0000100.LOG)", "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)", "RESET QMGR TYPE(REDUCELOG)"} {
 		if got := run(t, old, command); !got.response.SyntaxError() || len(old.calls) > 0 {

@@ -17,9 +17,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// Any missing or unhealthy data about the group blocks deletion on all members, and a
-// critical finding names it. The cases about backups and status change one recoverable
-// coupling facility structure. See fixture_test.go for healthyGroup and the other helpers.
+// If any data about the queue-sharing group is missing or shows a problem, deletion is
+// blocked on all members, and a critical finding names the cause. The cases about backups
+// and status change one recoverable coupling facility structure. See fixture_test.go for
+// healthyGroup and the other helpers. dataSetName(c, n) is the name of copy c (1 or 2) of
+// the first member's archive log number n.
 func TestDeletionBlocked(t *testing.T) {
 	recoverableStructure := func(g *observezos.Group) *observezos.Structure {
 		for i := range g.Structures {
@@ -57,7 +59,7 @@ func TestDeletionBlocked(t *testing.T) {
 		"a response is unreadable": {func(g *observezos.Group) {
 			g.Findings = append(g.Findings, finding.ForTarget("QSG1", finding.ResponseInvalid, "unreadable response"))
 		}, finding.ResponseInvalid},
-		"a needed range is lost": {func(g *observezos.Group) {
+		"both copies of needed archive logs are missing from the catalog": {func(g *observezos.Group) {
 			uncatalogue(g, map[string]bool{dataSetName(1, 24): true, dataSetName(2, 24): true, dataSetName(1, 20): true, dataSetName(2, 20): true})
 		}, finding.ArchiveNotCatalogued},
 	} {
@@ -98,21 +100,22 @@ func TestUnrecoverableStructureIsIgnored(t *testing.T) {
 	}
 }
 
-// Conservative and fast-startup keep the log for one more page set backup than the
-// generations setting asks for. Aggressive does not, so it deletes more.
+// The setting "generations" is the number of page set backups for which the log is kept.
+// The conservative and fast-startup strategies keep it for one spare backup more.
+// Aggressive does not, so it deletes more.
 func TestSparePageSetBackup(t *testing.T) {
 	generations := map[string]any{generationsSetting: int64(1)}
 	g := healthyGroup(t)
 	zostest.NotePageSets(g, 2) // adds a newer page set backup of each member
-	count := func(s recovery.Strategy) int {
+	countActions := func(s recovery.Strategy) int {
 		return len(planGroup(t, g, newGroupRequest(t, s, generations)).Actions)
 	}
-	if conservative, aggressive, fastStartup := count(recovery.Conservative), count(recovery.Aggressive), count(recovery.FastStartup); conservative >= aggressive || fastStartup != conservative {
+	if conservative, aggressive, fastStartup := countActions(recovery.Conservative), countActions(recovery.Aggressive), countActions(recovery.FastStartup); conservative >= aggressive || fastStartup != conservative {
 		t.Errorf("got %d actions for conservative, %d for fast-startup and %d for "+
 			"aggressive; want the first two equal and less than the third", conservative, fastStartup, aggressive)
 	}
-	if all := len(planGroup(t, g, newGroupRequest(t, recovery.Aggressive, nil)).Actions); all != count(recovery.Conservative) {
-		t.Errorf("aggressive without a generations limit: got %d actions, want as many as conservative", all)
+	if withoutLimit := len(planGroup(t, g, newGroupRequest(t, recovery.Aggressive, nil)).Actions); withoutLimit != countActions(recovery.Conservative) {
+		t.Errorf("aggressive without a generations limit: got %d actions, want as many as conservative", withoutLimit)
 	}
 }
 
@@ -162,11 +165,13 @@ func TestDataSetNotInBSDS(t *testing.T) {
 	}
 }
 
-// newRequiredLog returns a log with one archive log, which covers positions 100 to 199
-// and is needed for recovery. expires holds the expiration dates of its two copies.
+// newRequiredLog returns a member's log that consists of one archive log, which covers
+// positions 100 to 199 and is needed for recovery. expires holds the expiration dates of
+// its two copies, and required the log ranges that recoveries need.
 func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredRange) archives.Log {
 	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Required: required}}
 	for logCopy, e := range expires {
+		// Copy counts from 1, while OtherCopy is an index in log.DataSets.
 		d := archives.DataSet{Copy: logCopy + 1, OtherCopy: 1 - logCopy, Entry: &idcams.NonVSAM{Expiration: e}, Expires: e, Needed: true}
 		d.DataSet = dataSetName(logCopy+1, 1)
 		log.DataSets = append(log.DataSets, d)
@@ -177,17 +182,21 @@ func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredR
 
 // An archive log is reported if it expires while recovery still needs it. The later
 // expiration date of its two copies counts. The current time is 02:00 on 28 May; page
-// sets are backed up daily and structures hourly. With generations = 1, a page set backup
-// is needed until two newer backups exist. With generations = 0, it is needed for an
-// unknown time, and expirations within the next 7 days are reported.
+// sets are backed up daily and structures hourly.
+//
+// The generations setting determines how long the log for a page set backup is needed.
+// With 1, it is needed until two newer backups exist, because the conservative strategy
+// keeps a spare one. With 0, it is needed for an unknown time, and expirations within the
+// next 7 days are reported.
 func TestEarlyExpiration(t *testing.T) {
-	// pageSetBackup returns the range needed by the page set backup recorded in note n.
-	pageSetBackup := func(n string) recovery.RequiredRange {
-		return recovery.RequiredRange{Kind: recovery.PageSet, From: 100, Source: "note " + n}
+	// pageSetBackup returns the log range needed by a page set backup. An operator
+	// records each such backup in a note; noteID identifies the note.
+	pageSetBackup := func(noteID string) recovery.RequiredRange {
+		return recovery.RequiredRange{Kind: recovery.PageSet, From: 100, Source: "note " + noteID}
 	}
 	structure := recovery.RequiredRange{Kind: recovery.Structure, From: 100, Source: "CFSTATUS(APPL1) TYPE(BACKUP)"}
 	restart := recovery.RequiredRange{Kind: recovery.Restart, From: 100, Source: "CSQI024I"}
-	newer := recovery.RequiredRange{Kind: recovery.PageSet, From: 150, Source: "note 8"}
+	newerBackup := recovery.RequiredRange{Kind: recovery.PageSet, From: 150, Source: "note 8"}
 	inDays := func(days int) idcams.Expiration {
 		return idcams.Expiration{Known: true, Day: time.Date(2026, time.May, 28+days, 0, 0, 0, 0, time.UTC)}
 	}
@@ -197,8 +206,8 @@ func TestEarlyExpiration(t *testing.T) {
 		expires     [2]idcams.Expiration
 		required    []recovery.RequiredRange
 		generations int64
-		severity    string
-		text        string
+		severity    string // of the expected finding; empty if none is expected
+		text        string // part of the finding's text
 	}{
 		"one copy never expires":                  {[2]idcams.Expiration{never, inDays(-1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
 		"one copy has no expiration date":         {[2]idcams.Expiration{inDays(-1), none}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
@@ -209,7 +218,7 @@ func TestEarlyExpiration(t *testing.T) {
 		"expires before the next page set backup": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
 		"expires before the backup after next":    {[2]idcams.Expiration{inDays(2), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "warning", "expires on 2026-05-30;"},
 		"expires after the backup after next":     {[2]idcams.Expiration{inDays(3), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
-		"one newer backup exists":                 {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{pageSetBackup("7"), newer}, 1, "warning", "note 8"},
+		"one newer backup exists":                 {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{pageSetBackup("7"), newerBackup}, 1, "warning", "note 8"},
 		"the range that is needed longer counts":  {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, pageSetBackup("7")}, 1, "critical", "page set backup (note 7)"},
 		"needed indefinitely, expires in 7 days":  {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "warning", "for an unknown time"},
 		"needed indefinitely, expires in 8 days":  {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "", ""},
@@ -226,14 +235,16 @@ func TestEarlyExpiration(t *testing.T) {
 	}
 }
 
-// The BSDS lists at most MAXARCH archive logs and then overwrites the oldest entry. A
-// finding must name each member whose entries are overwritten too soon for its oldest
-// backup. Each case changes the member that writes the fewest archive logs.
+// A member's bootstrap data set (BSDS) lists at most MAXARCH archive logs and then
+// overwrites the oldest entry. A finding must name each member whose entries would be
+// overwritten while its oldest backup still needs those archive logs. Each case changes
+// the member that writes the fewest archive logs.
 func TestBSDSLifetimeTooShort(t *testing.T) {
 	quietest := func(g *observezos.Group) *observezos.Member {
 		quiet := &g.Members[0]
 		for i := range g.Members {
-			if rate, _ := g.Members[i].BSDS.ArchivesPerHour(1, day); rate < ignoreOK(quiet.BSDS.ArchivesPerHour(1, day)) {
+			// Compare the rates of log copy 1 over one day.
+			if rate, _ := g.Members[i].BSDS.ArchivesPerHour(1, day); rate < rateOnly(quiet.BSDS.ArchivesPerHour(1, day)) {
 				quiet = &g.Members[i]
 			}
 		}
@@ -241,10 +252,10 @@ func TestBSDSLifetimeTooShort(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		change func(m *observezos.Member, g *observezos.Group)
-		// own_switches_per_day: the number of ARCHIVE LOG commands per day, each of which
-		// creates an archive log
-		switches int64
-		severity string
+		// The setting own_switches_per_day. A switch is an ARCHIVE LOG command, which
+		// creates an archive log even on an idle member.
+		switchesPerDay int64
+		severity       string
 	}{
 		"MAXARCH(1000)":              {func(*observezos.Member, *observezos.Group) {}, 1, ""},
 		"MAXARCH(10)":                {func(m *observezos.Member, _ *observezos.Group) { m.Log.Parameters["MAXARCH"] = "10" }, 1, "warning"},
@@ -276,12 +287,14 @@ func TestBSDSLifetimeTooShort(t *testing.T) {
 		g := healthyGroup(t)
 		quiet := quietest(g)
 		c.change(quiet, g)
-		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, map[string]any{switchesPerDaySetting: c.switches}))
+		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, map[string]any{switchesPerDaySetting: c.switchesPerDay}))
 		var plan plugins.Plan
 		for _, m := range g.Members {
 			plan.Findings = append(plan.Findings, p.bsdsLifetimeFindings(m.Name, p.estimateBSDSLifetime(m.Name))...)
 		}
 		got, text := plantest.Severity(plan, finding.BSDSCapacityLow), plantest.Text(plan, finding.BSDSCapacityLow)
+		// If a finding is expected, there must be exactly one, and it must name the
+		// changed member.
 		if got != c.severity || strings.Count(text, "the BSDS holds") != min(len(got), 1) || got != "" && !strings.Contains(text, "QSG1: "+quiet.Name+": the BSDS holds ") {
 			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, text)
 		}
@@ -294,8 +307,8 @@ func TestBSDSLifetimeTooShort(t *testing.T) {
 	}
 }
 
-// ignoreOK drops the second result of ArchivesPerHour.
-func ignoreOK(rate float64, _ bool) float64 { return rate }
+// rateOnly drops the second result of ArchivesPerHour.
+func rateOnly(rate float64, _ bool) float64 { return rate }
 
 // noteOldBackup records that member's page sets were backed up the given time ago.
 func noteOldBackup(g *observezos.Group, member string, ago time.Duration) {

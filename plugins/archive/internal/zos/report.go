@@ -15,9 +15,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// This file builds the objects that a report shows: a summary of the group and one object
-// for each member's log. A member's bootstrap data set (BSDS) lists its archive logs, and
-// a relative byte address (RBA) is a position in its log.
+// This file builds the objects that a report shows: a summary of the queue-sharing group
+// and one object for the log of each member (queue manager). A member's bootstrap data
+// set (BSDS) lists its archive logs, and a relative byte address (RBA) is a position in
+// its log. An archive log may exist twice, as copy 1 and copy 2, each in its own data
+// set.
 
 // Kinds of report object.
 const (
@@ -55,6 +57,7 @@ func (p *planner) countDataSets(logIndex int) (pruned, unneeded dataSetCount) {
 		switch {
 		case verdict.Kind == recovery.Delete || verdict.Kind == recovery.Archive:
 			pruned.add(s.Bytes)
+		// Copy is 0 for an entry that stands for the active logs or for a gap in the log.
 		case s.State != recovery.Absent && p.facts.Logs[logIndex].DataSets[i].Copy > 0 && !p.facts.Logs[logIndex].DataSets[i].Needed:
 			unneeded.add(s.Bytes)
 		}
@@ -89,8 +92,9 @@ func (p *planner) objects() []plugins.Object {
 	return all
 }
 
-// verdict returns the verdict of a report object. The values appear in JSON reports and
-// must not change.
+// verdict returns the verdict of a report object: nothing is pruned ("nothing goes"), or
+// data sets are eligible for migration ("may be moved") or for deletion ("may go"). The
+// values appear in JSON reports and must not change.
 func (p *planner) verdict(pruned dataSetCount) string {
 	switch {
 	case pruned.count == 0:
@@ -117,6 +121,8 @@ func (p *planner) logObject(logIndex int, pruned, unneeded dataSetCount) plugins
 	object := plugins.Object{Kind: kindLog, Name: log.Member, Attributes: attrs, Verdict: p.verdict(pruned)}
 	attrs.add("in_this_run", pruned.String())
 	attrs.add("not_needed_and_stays", unneeded.String())
+	// The BSDS has room for a limited number of archive logs and then overwrites the
+	// oldest entry. lifetime estimates how long an entry lasts.
 	lifetime := p.bsdsLifetimes[logIndex]
 	if lifetime.Capacity.Known {
 		attrs.add("room", strconv.FormatInt(lifetime.Capacity.Value, 10))
@@ -138,6 +144,8 @@ func (p *planner) logObject(logIndex int, pruned, unneeded dataSetCount) plugins
 			rbaWidth = addInventoryAttributes(attrs, m.BSDS)
 		}
 	}
+	// rangeEnds has an element for each range of the log that a recovery requires, oldest
+	// first.
 	if len(p.rangeEnds[logIndex]) > 0 {
 		oldest := p.rangeEnds[logIndex][0].required
 		attrs.add("needed_from", formatRBA(oldest.From, rbaWidth))
@@ -156,6 +164,7 @@ func addInventoryAttributes(attrs attributeMap, report *bsds.Report) bsds.Width 
 	for logCopy := 1; logCopy <= bsds.Copies; logCopy++ {
 		inventory := report.Inventory(logCopy)
 		attrs.add(fmt.Sprintf("archives_copy_%d", logCopy), strconv.Itoa(inventory.Entries))
+		// The oldest and newest archive logs are shown for copy 1 only.
 		if inventory.Entries == 0 || logCopy > 1 {
 			continue
 		}

@@ -1,0 +1,112 @@
+package ibmi
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// This file compares the recovery points (see points.go) with those that earlier runs
+// recorded, to detect a log that has been reverted to an older state.
+
+// compareWithEarlierRuns checks that neither the restart point nor the media recovery
+// point has moved back since the last run, which would indicate a failover or restore. If
+// one has, it marks the log as reverted and adds a finding.
+func (jr *journalReader) compareWithEarlierRuns() {
+	inv := &jr.state.Inventory
+	// A reversion that so far only a dry run has seen is reported again.
+	if jr.ReportPendingRevert() {
+		jr.state.Reverted = true
+		return
+	}
+	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
+		var previous observe.PastPoint
+		for _, past := range jr.state.PastPoints {
+			if past.Kind == kind {
+				previous = past
+			}
+		}
+		index := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.ID.Name == previous.Segment })
+		if previous.Segment == "" {
+			continue
+		}
+		if index < 0 {
+			jr.compareUnlisted(kind, previous)
+			continue
+		}
+		jr.compareListed(kind, previous, inv.Segments[index].From)
+	}
+}
+
+// compareListed handles a previous recovery point whose receiver is still in the
+// inventory, where it begins at previousStart. It reports a current recovery point that
+// is before that position. If DISPLAY QMSTATUS reported a point, the other sources are
+// ignored, because after a clock change an old message can appear to be the newest.
+func (jr *journalReader) compareListed(kind recovery.RangeKind, previous observe.PastPoint, previousStart recovery.Position) {
+	inv := &jr.state.Inventory
+	fromStatus := func(r recovery.RequiredRange) bool {
+		return r.Kind == kind && strings.HasSuffix(r.Source, mq.QMStatusSuffix)
+	}
+	hasStatus := slices.ContainsFunc(inv.Required, fromStatus)
+	for i, required := range inv.Required {
+		// Skip the other kind of point and the ignored sources. Also skip a point that
+		// has the same entry time as before but no receiver name any more (see
+		// deletedName): it has not moved. The first elements of inv.Required correspond
+		// to jr.points.
+		if required.Kind != kind || hasStatus && !fromStatus(required) || i < len(jr.points) && jr.points[i].name == "" && jr.earlierRunSawEntryTime(previous, required.Entry) {
+			continue
+		}
+		// If the entry time fits several receivers, required.From is in an older one, to
+		// be safe. That is not a move back, so use the receiver that MQ named if it is
+		// later.
+		if max(required.From, segmentStart(inv.Segments, required.Name)) < previousStart {
+			jr.state.Reverted = true
+			jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s and is now in %s (%s)", kind, previous.Segment, previous.At.Format(time.RFC3339), required.Name, required.Source)
+			return
+		}
+	}
+}
+
+// compareUnlisted handles a previous recovery point whose receiver is not in the
+// inventory. That is normal if the receiver was deleted. But if its name comes after that
+// of the newest receiver, such as AMQA000012 after AMQA000010, the queue manager was
+// restored to an older state or re-created. If the names cannot be compared, it checks
+// instead whether the system's clock is earlier than at the previous run.
+func (jr *journalReader) compareUnlisted(kind recovery.RangeKind, previous observe.PastPoint) {
+	if len(jr.chain.receivers) == 0 {
+		return // the lack of receivers already has a finding
+	}
+	newest := jr.chain.receivers[len(jr.chain.receivers)-1]
+	ahead, known := isAhead(previous.Segment, newest.ID.Name)
+	switch {
+	case known && !ahead:
+		return
+	case known:
+		jr.state.Reverted = true
+		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, but the newest receiver is now %s", kind, previous.Segment, previous.At.Format(time.RFC3339), newest.ID.Name)
+	case !jr.Observed.IsZero() && jr.Observed.Before(previous.At):
+		jr.state.Reverted = true
+		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, which is in the future: the clock of %s shows %s", kind, previous.Segment, previous.At.Format(time.RFC3339), jr.Target.Name, jr.Observed.Format(time.RFC3339))
+	}
+}
+
+// earlierRunSawEntryTime reports whether the run that observed previous saw a recovery
+// point of the same kind with this entry time.
+func (jr *journalReader) earlierRunSawEntryTime(previous observe.PastPoint, entryTime string) bool {
+	return entryTime != "" && slices.ContainsFunc(jr.state.PastPoints, func(past observe.PastPoint) bool {
+		return past.Kind == previous.Kind && past.At.Equal(previous.At) && past.Position == entryTime
+	})
+}
+
+// segmentStart returns the first position of the named segment, or 0 if there is none.
+func segmentStart(segments []recovery.Segment, name string) recovery.Position {
+	if i := slices.IndexFunc(segments, func(s recovery.Segment) bool { return s.ID.Name == name }); i >= 0 {
+		return segments[i].From
+	}
+	return 0
+}
