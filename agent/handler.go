@@ -68,8 +68,9 @@ func (h *handler) trackRun(scheduled ScheduledRun) (untrack func()) {
 	}
 }
 
-// Fire executes a scheduled run. A target may be locked by a lease in the ledger that a
-// dead process left behind; Fire then waits for the lease to expire and retries once.
+// Fire executes a scheduled run; due.Entry is the name of its task. A target may be
+// locked by a lease in the ledger that a dead process left behind; Fire then waits for
+// the lease to expire and retries once.
 func (h *handler) Fire(ctx context.Context, due schedule.Due) {
 	scheduled := h.tasks[due.Entry].newScheduledRun(due, h.Clock.Now())
 	defer h.trackRun(scheduled)()
@@ -137,7 +138,7 @@ func (h *handler) runOnce(ctx context.Context, scheduled ScheduledRun) record.Re
 	if runCtx.Err() != nil && errors.Is(err, runCtx.Err()) {
 		err = fmt.Errorf("%w: %w", err, context.Cause(runCtx))
 	}
-	h.logResult(ctx, scheduled, runResult{rec, err, elapsed, ctx.Err() != nil})
+	h.logResult(ctx, scheduled, runResult{record: rec, err: err, elapsed: elapsed, stopped: ctx.Err() != nil})
 	return rec
 }
 
@@ -145,8 +146,10 @@ func (h *handler) runOnce(ctx context.Context, scheduled ScheduledRun) record.Re
 // leases have had time to expire. Without the retry, a lease left by a dead process would
 // make the task miss this run entirely.
 //
-// An on-time run that has appeared in the ledger since startup is not retried: another
-// agent is executing it or has recorded it as missed.
+// A run that started late, or that was unfinished when this agent started, is always
+// retried. Any other run is retried only if the ledger has no row for it on a locked
+// target. Such a row means that another agent is executing the run or has recorded it as
+// missed.
 func (h *handler) shouldRetry(ctx context.Context, scheduled ScheduledRun, rec record.Record) bool {
 	lateOrResumed := scheduled.Late > 0 || slices.Contains(h.unfinished[scheduled.Task.Name()], scheduled.Key)
 	return ctx.Err() == nil && slices.ContainsFunc(lockedTargets(rec), func(s record.Skipped) bool {

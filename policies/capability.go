@@ -87,12 +87,14 @@ func Actions(kinds ...string) Capabilities {
 	return list
 }
 
-// Has reports whether c is allowed, either explicitly or because its whole kind is.
+// Has reports whether c is allowed, either explicitly or because its whole kind is:
+// "command" also allows "command:CHGJRN".
 func (cs Capabilities) Has(c Capability) bool {
 	return slices.Contains(cs, c) || slices.Contains(cs, Capability{Kind: c.Kind})
 }
 
-// With returns the union of cs and others in canonical order, without redundant entries.
+// With returns the union of cs and others in canonical order, without redundant entries:
+// "command" makes "command:CHGJRN" redundant. Without arguments, it just normalizes cs.
 func (cs Capabilities) With(others ...Capability) Capabilities {
 	var all Capabilities
 	for _, c := range slices.Concat(cs, others) {

@@ -74,8 +74,8 @@ func ParseSize(text string) (int64, error) {
 	return n * sizeUnits[i].factor, nil
 }
 
-// cutQuantity splits a leading integer and its unit suffix from text. example shows the
-// correct syntax in errors.
+// cutQuantity splits a leading integer and its unit suffix from text: "1d12h" gives 1,
+// "d" and the rest "12h". example shows the correct syntax in errors.
 func cutQuantity(text, example string) (n int64, suffix, rest string, err error) {
 	switch {
 	case text == "":
@@ -83,16 +83,18 @@ func cutQuantity(text, example string) (n int64, suffix, rest string, err error)
 	case strings.HasPrefix(text, "-"):
 		return 0, "", "", errors.New("must not be negative")
 	}
-	digits := len(text) - len(strings.TrimLeft(text, "0123456789"))
-	letters := strings.IndexAny(text[digits:]+"0", "0123456789")
-	suffix, rest = text[digits:digits+letters], text[digits+letters:]
+	digitCount := len(text) - len(strings.TrimLeft(text, "0123456789"))
+	// The suffix ends at the next digit. The appended "0" makes it end with the text if
+	// there is none.
+	suffixLength := strings.IndexAny(text[digitCount:]+"0", "0123456789")
+	suffix, rest = text[digitCount:digitCount+suffixLength], text[digitCount+suffixLength:]
 	switch {
-	case digits == 0:
+	case digitCount == 0:
 		return 0, "", "", fmt.Errorf("not a number with a unit: %s", example)
 	case suffix == "":
 		return 0, "", "", fmt.Errorf("%w: %s", errMissingUnit, example)
 	}
-	if n, err = strconv.ParseInt(text[:digits], 10, 64); err != nil {
+	if n, err = strconv.ParseInt(text[:digitCount], 10, 64); err != nil {
 		return 0, "", "", errors.New("too large")
 	}
 	return n, suffix, rest, nil
@@ -176,14 +178,14 @@ const durationHint = `a duration must be a string with a unit: write "30s", "30m
 const sizeHint = `a size must be a string with a unit: write "16MiB" or "16MB"`
 
 // asDuration converts v to a duration. On failure it returns the summary and detail of a
-// diagnostic, unless v was already reported as invalid.
-func (v value) asDuration() (d time.Duration, problem, detail string) {
+// diagnostic. Both are empty if v has the kind invalidValue, which was already reported.
+func (v value) asDuration() (d time.Duration, summary, detail string) {
 	d, err := parseQuantity(v, "duration", ParseDuration, durationHint)
 	return d, err.summary, err.detail
 }
 
 // asSize is like asDuration for a number of bytes.
-func (v value) asSize() (n int64, problem, detail string) {
+func (v value) asSize() (n int64, summary, detail string) {
 	n, err := parseQuantity(v, "size", ParseSize, sizeHint)
 	return n, err.summary, err.detail
 }

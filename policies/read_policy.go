@@ -109,6 +109,7 @@ func (r *reader) readTaskBlocks(b *block, t *Task) {
 			c.finish()
 		}
 	}
+	// Check the config block against the plugin's settings schema, if that is known.
 	if schema, ok := r.checks.Plugins[t.Plugin]; ok {
 		_, problems := decodeSettings(t.Config, schema)
 		*r.diags = append(*r.diags, problems...)

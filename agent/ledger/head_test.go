@@ -52,6 +52,8 @@ func TestHeadAfterCrash(t *testing.T) {
 		for failAt := 0; !done; failAt++ {
 			disk := crashtest.New()
 			l.head = headFile{disk, headFileName}
+			// Accept writes the current end of the audit log to the head file, which
+			// creates that file on the new disk.
 			must(t, l.Accept(ctx, "operator", "a new disk"))
 			before := readHead(failAt, seed)
 			disk.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
@@ -72,7 +74,8 @@ func TestHeadAfterCrash(t *testing.T) {
 }
 
 // A power failure at any step of writing a new ledger's first head file is repaired when
-// the ledger is next opened. failAt is the number of disk operations that succeed.
+// the ledger is next opened. failAt is the number of disk operations that succeed before
+// the power fails.
 func TestFirstHeadAfterCrash(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -94,8 +97,9 @@ func TestFirstHeadAfterCrash(t *testing.T) {
 }
 
 // A head file that is missing, partly written or does not match the audit log is
-// reported, but does not block writes, and Accept repairs it. A head file that names an
-// earlier row of the log is valid.
+// reported, but does not block writes. [Ledger.Accept], by which an operator accepts the
+// audit log as it is, repairs the file. A head file that names an earlier row of the log
+// is valid.
 func TestDamagedHeadFile(t *testing.T) {
 	ctx := context.Background()
 	for name, test := range map[string]struct {
@@ -140,6 +144,7 @@ func TestDamagedHeadFile(t *testing.T) {
 	t.Run("names an earlier row", func(t *testing.T) {
 		l, dir := populatedLedger(t)
 		var sum []byte
+		// The table "trail" is the audit log. Read the hash of its row 7.
 		must(t, l.db.QueryRow("SELECT sum FROM trail WHERE seq = 7").Scan(&sum))
 		must(t, os.WriteFile(filepath.Join(dir, headFileName), fmt.Appendf(nil, "%s\n7 %x\n", headMagic, sum), 0o600))
 		if _, err := l.Verify(ctx); err != nil {

@@ -59,6 +59,7 @@ func (lease *Lease) Remaining() time.Duration {
 // set back but stops while the system sleeps, and other processes judge expiry by the
 // wall clock.
 func timeUntil(now, until time.Time) time.Duration {
+	// Round(0) removes the monotonic reading, which leaves the wall clock.
 	return min(until.Sub(now), until.Round(0).Sub(now.Round(0)))
 }
 
@@ -129,13 +130,13 @@ func (lease *Lease) Renew(ctx context.Context) error {
 // expired lease can still be released. If another process has taken the lease over,
 // Release returns ErrLeaseLost.
 func (lease *Lease) Release(ctx context.Context, outcome string) error {
-	return lease.end(ctx, outcome, true)
+	return lease.end(ctx, outcome, true /* completed */)
 }
 
 // Abandon releases the lease without completing the scheduled run, which can be claimed
 // again immediately. outcome is the reason.
 func (lease *Lease) Abandon(ctx context.Context, outcome string) error {
-	return lease.end(ctx, outcome, false)
+	return lease.end(ctx, outcome, false /* completed */)
 }
 
 // end implements Release (completed is true) and Abandon (completed is false). The

@@ -33,6 +33,7 @@ func (a *applier) sendCommand(ctx context.Context, action plugins.Action) plugin
 		if err := a.lease.Check(ctx); err != nil {
 			return plugins.Result{State: plugins.Failed, Evidence: "not sent: " + err.Error()}
 		}
+		// Canceling the run must not interrupt a command that is being sent.
 		actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 		response, state, err := a.writer.Do(actionCtx, action.Command)
 		cancel()
@@ -195,8 +196,9 @@ func (a *applier) commandSender(action plugins.Action, view *querycache.View) fu
 	}
 }
 
-// runmqscBoilerplate matches the copyright line of runmqsc and its echo of the command,
-// which are the same in every language. messageLine matches a queue manager message; its
+// runmqscBoilerplate matches the copyright line of runmqsc ("5724-H72 ...") and its echo
+// of the command ("1 : ALTER ..."), which are the same in every language. messageLine
+// matches a queue manager message, such as "AMQ8005I: IBM MQ queue manager changed."; its
 // submatches are the whole message and the message ID.
 var (
 	runmqscBoilerplate = regexp.MustCompile(`(?m)^(?:5724-H72\b.*|[ \t]*[0-9]+ : .*)$`)
@@ -209,6 +211,7 @@ func formatEvidence(response mq.Response, err error) string {
 	output := string(response.Body)
 	if messages := messageLine.FindAllStringSubmatch(output, -1); len(messages) > 0 && runmqscBoilerplate.MatchString(output) {
 		output = ""
+		// msgErr keeps its empty ID if err is not a MessageError.
 		msgErr := new(connect.MessageError)
 		errors.As(err, &msgErr)
 		for _, m := range messages {

@@ -333,7 +333,7 @@ func newStoreOnlyFixture(t *testing.T) (fixture *journalFixture, deleted []strin
 	var err error
 	fixture.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: storeDir, SameFilesystem: true, Form: store.SaveFile})
 	fixture.must(err)
-	fixture.runCommands(changeReceiver) // a manual change takes no checkpoint, so the startup point stays in the previous receiver
+	fixture.runCommands(changeReceiver) // a manual change takes no checkpoint, so the restart point stays in the previous receiver
 	fixture.run(connect.Plan, "aggressive")
 	before := fixture.receivers()
 	rec := fixture.run(connect.Apply, "aggressive")
@@ -374,6 +374,8 @@ func (s *journalFixture) countOpenIntents() int {
 // that are still held and, for the given actions, an intent without a result.
 func (s *journalFixture) leaveCrashedRun(actions ...plugins.Action) {
 	s.t.Helper()
+	// A run holds two leases: one for its own task, and one that all applies on the
+	// target share.
 	for _, task := range []string{"unsaved/receivers", operation.ApplyTask} {
 		lease, err := s.ledger.Claim(s.t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Policy: "unsaved", Run: "died", Holder: "a test", TTL: operation.DefaultLeaseDuration})
 		s.must(err)

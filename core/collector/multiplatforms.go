@@ -77,6 +77,8 @@ func multiplatformsScript(o Options) (string, error) {
 		return "", fmt.Errorf("collector for multiplatforms: %w", err)
 	}
 	var out strings.Builder
+	// File is the transcript that the script writes, and Dir the name of the queue
+	// manager's directory.
 	err = t.Execute(&out, struct {
 		Options
 		Script, File, Dir string
@@ -111,6 +113,7 @@ func mqscScript(o Options) string {
 	line("* All are DISPLAY commands. Run:  runmqsc %s < FILE", o.QueueManager)
 	line("* In the transcript, put each response below its header, which is the")
 	line("* comment above the command without its asterisk (docs/transcript.md).")
+	// The first command is repeated at the end; see displayCommands.
 	for _, text := range append(displayCommands[:len(displayCommands):len(displayCommands)], displayCommands[0]) {
 		line("*\n* >>> MQSC %s: %s\n%s", o.QueueManager, text, text)
 	}

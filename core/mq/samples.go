@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// Selector chooses which samples of a kind a [Selection] returns. A sample is a
-// measurement that an earlier run recorded, such as the usage of a coupling facility
-// structure. A [History] query returns samples as rows with the columns KIND (what was
-// measured), and LIBRARY and SEGMENT (which together name the measured object).
+// Selector chooses which samples a [Selection] returns. A sample is a measurement that an
+// earlier run recorded, such as the usage of a coupling facility structure. A [History]
+// query returns samples as rows with the columns KIND (what was measured), LIBRARY and
+// SEGMENT. The last two name the measured object, even if it is not a log segment.
 type Selector string
 
 // Selectors. A series is the set of samples with the same KIND, LIBRARY and SEGMENT.
@@ -29,7 +29,8 @@ type Selection struct {
 	Before           time.Time // for SelectBefore
 }
 
-// String formats the selection as one word of a query: kind:selector[:argument].
+// String formats the selection as one word of a query: kind:selector[:argument]. Examples
+// are "extents:largest" and "extents:before:2026-05-28T02:00:00Z".
 func (s Selection) String() string {
 	word := s.Kind + ":" + string(s.Selector)
 	switch s.Selector {
@@ -56,8 +57,8 @@ func SamplesQuery(selections ...Selection) string {
 	return strings.Join(words, " ")
 }
 
-// Selections parses a [SamplesQuery], with kinds in lower case and names in upper case.
-// It returns nil for any other or malformed query.
+// Selections parses a [SamplesQuery]. It converts kinds to lower case, and library and
+// segment names to upper case. It returns nil for any other or malformed query.
 func (q Query) Selections() []Selection {
 	if q.Language != History {
 		return nil

@@ -12,9 +12,12 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Queries that the agent answers from its own records instead of sending them to the
-// queue manager. The trailing comments give their [mq.Language]. docs/transcript.md lists
-// their columns. An empty response means no rows.
+// This file reads the agent's own state for a target: the manifests of archived copies,
+// the operators' holds and the history of earlier runs. That state is queried like the
+// target, so that it can also come from a transcript.
+//
+// These constants are the texts of those queries. The trailing comments give their
+// [mq.Language]. docs/transcript.md lists their columns. An empty response means no rows.
 const (
 	ManifestsQuery = "manifests" // STORE
 	HoldsQuery     = "holds"     // HOLD
@@ -25,22 +28,25 @@ const (
 // HoldRow is an active hold: an operator's request to keep log segments.
 type HoldRow struct {
 	id, reason    string
-	Library, Name string // empty for a hold on the whole target
-	until         time.Time
+	Library, Name string    // the first held segment; empty for a hold on the whole target
+	until         time.Time // expiry; zero if the hold does not expire
 }
 
-// HistoryRow is one observation that an earlier run recorded.
+// HistoryRow is one observation that an earlier run recorded about the segment with the
+// given Library and Name. Kind says what was observed: that the segment was "unneeded",
+// that it held the "restart" or "media" recovery point, or that the log was reverted (see
+// [RevertHandledKind]).
 type HistoryRow struct {
 	At       time.Time
-	Kind     string // unneeded, restart, media, RevertHandledKind or RevertPendingKind
+	Kind     string
 	Library  string
 	Name     string
 	position string
 }
 
 // AgentTable queries the agent and checks that the response has the given columns. An
-// empty response yields an empty table. So does an invalid one, which also adds a
-// critical finding.
+// empty response yields an empty table. A failed query or an invalid response also yields
+// an empty table, and adds a critical finding.
 func (o *Observer) AgentTable(language mq.Language, text string, columns ...string) *mq.Table {
 	body, ok := o.Require(language, text)
 	if !ok || strings.TrimSpace(string(body)) == "" {
@@ -62,6 +68,8 @@ func (o *Observer) AgentTable(language mq.Language, text string, columns ...stri
 // ReadAgentState reads what the agent knows about the target: the manifests, which
 // describe archived copies, the holds, and the history of earlier runs.
 func (o *Observer) ReadAgentState(rules CopyRules) {
+	// Each response overwrites the time of the observation. Restore it afterwards,
+	// because it must remain the time at which the segments were listed.
 	observed, now := o.Observed, o.Now
 	o.readManifests(rules)
 	o.readHolds()
@@ -75,6 +83,8 @@ type CopyRules struct {
 	Noun      string // what a segment is called in error messages, such as "a receiver"
 }
 
+// readManifests fills o.Copies. Invalid rows are skipped with a finding, and rows of
+// other queue managers are ignored.
 func (o *Observer) readManifests(rules CopyRules) {
 	t := o.AgentTable(mq.Store, ManifestsQuery, "STORE", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "VERIFIED")
 	for _, row := range t.Rows() {
@@ -111,7 +121,7 @@ func (o *Observer) readManifests(rules CopyRules) {
 			Closed:   row.Text("CLOSED"),
 			From:     row.Text("FIRST"),
 			To:       row.Text("LAST"),
-			Bytes:    int64(min(size, 1<<62)),
+			Bytes:    int64(min(size, 1<<62)), // capped so that it fits in an int64
 			SHA256:   row.Text("SHA256"),
 			Verified: isYes(row.Text("VERIFIED")),
 
@@ -120,10 +130,12 @@ func (o *Observer) readManifests(rules CopyRules) {
 	}
 }
 
+// readHolds fills o.Holds with the holds that have not expired. If the time of the
+// observation is unknown, no hold counts as expired.
 func (o *Observer) readHolds() {
 	t := o.AgentTable(mq.Hold, HoldsQuery, "ID", "UNTIL", "SEGMENT", "REASON")
 	for _, row := range t.Rows() {
-		h := newHold(row)
+		h := parseHold(row)
 		if text, ok := row.Get("UNTIL"); ok {
 			until, err := ParseTime(text)
 			if err != nil {
@@ -137,9 +149,9 @@ func (o *Observer) readHolds() {
 	}
 }
 
-// newHold parses a hold. Its segment is NAME or LIBRARY/NAME in any case, or empty for
-// the whole target.
-func newHold(row mq.Row) HoldRow {
+// parseHold parses a row of the holds query, except for its expiry. The column SEGMENT is
+// NAME or LIBRARY/NAME, in upper or lower case, or empty for a hold on the whole target.
+func parseHold(row mq.Row) HoldRow {
 	library, name := strings.ToUpper(row.Text("LIBRARY")), strings.ToUpper(row.Text("SEGMENT"))
 	if before, after, qualified := strings.Cut(name, "/"); qualified {
 		library, name = before, after
@@ -147,8 +159,9 @@ func newHold(row mq.Row) HoldRow {
 	return HoldRow{id: row.Text("ID"), reason: row.Text("REASON"), Library: library, Name: name}
 }
 
-// AddHolds adds a required range for each hold, starting at the oldest segment with the
-// held name or covering the whole log.
+// AddHolds adds a required range to the inventory for each hold. A hold on a segment
+// keeps the log from the oldest segment with that name on. Any other hold keeps the log
+// from its first position, 1.
 func (o *Observer) AddHolds() {
 	inv := o.Inventory
 	for _, h := range o.Holds {
@@ -158,8 +171,8 @@ func (o *Observer) AddHolds() {
 				return s.ID.Name == h.Name && (h.Library == "" || s.ID.Library == h.Library)
 			})
 			if i < 0 {
-				// Held segments are never deleted, so an unlisted name is a mistake. Hold
-				// everything to be safe.
+				// Held segments are never deleted, so a name that is not in the inventory
+				// is a mistake. Hold everything to be safe.
 				o.AddFinding(finding.OnHold, "hold %s is on %s, which is not listed, so all segments are held", h.id, h.Name)
 			} else {
 				required.From, required.Name = inv.Segments[i].From, h.Name
@@ -169,6 +182,7 @@ func (o *Observer) AddHolds() {
 	}
 }
 
+// readHistory fills o.History, and derives o.lastRevert and o.PastPoints from it.
 func (o *Observer) readHistory() {
 	t := o.AgentTable(mq.History, SegmentsQuery, "AT", "KIND", "SEGMENT")
 	for _, row := range t.Rows() {
@@ -177,7 +191,7 @@ func (o *Observer) readHistory() {
 			o.AddFinding(finding.ResponseInvalid, "history in line %d: %v", row.Line, err)
 			continue
 		}
-		h := HistoryRow{at, strings.ToLower(row.Text("KIND")), row.Text("LIBRARY"), row.Text("SEGMENT"), row.Text("POSITION")}
+		h := HistoryRow{At: at, Kind: strings.ToLower(row.Text("KIND")), Library: row.Text("LIBRARY"), Name: row.Text("SEGMENT"), position: row.Text("POSITION")}
 		o.History = append(o.History, h)
 		if (h.Kind == RevertHandledKind || h.Kind == RevertPendingKind) && h.At.After(o.lastRevert.At) {
 			o.lastRevert = h
@@ -244,10 +258,14 @@ func (o *Observer) ReportPendingRevert() bool {
 	return pending
 }
 
-// CopyKey identifies a segment in a store. Names are reused, and after a queue manager is
-// restored to an older state so are attach times. A receiver is therefore identified by
-// both its times, to the second, and both its sequence numbers. An extent is identified
-// by its number and the incarnation, a string that identifies its log.
+// CopyKey identifies a segment in a store. The name alone is not enough, because names
+// are reused. After a queue manager is restored to an older state, two different
+// receivers can even have the same name and opening time.
+//
+// A receiver is therefore also identified by the times at which it was opened and closed,
+// to the second, and by the sequence numbers of its first and last journal entries. An
+// extent is identified by its name and its Incarnation, a string that identifies the log
+// and changes when the log is recreated.
 type CopyKey struct {
 	Segment        recovery.SegmentID
 	Opened, Closed int64  // wall-clock time in Unix seconds, as if it were UTC; 0 if unknown
@@ -261,6 +279,6 @@ func KeyOf(c recovery.Copy) CopyKey {
 }
 
 func sequenceOrZero(text string) uint64 {
-	n, _ := strconv.ParseUint(text, 10, 64) // 0 if invalid, which matches no neighbouring receiver
+	n, _ := strconv.ParseUint(text, 10, 64) // the result is 0, meaning unknown, for text that is not a number
 	return n
 }

@@ -163,6 +163,7 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 	}
 	fullHistory, partialHistory := &historyCounter{Querier: source.Player(), history: l, returnsFullHistory: true}, &historyCounter{Querier: source.Player(), history: l}
 	want := plan(fullHistory, 100)
+	// A chart without a forecast has one value per earlier run, plus the current value.
 	lacksForecast := func(p plugins.Chart) bool {
 		return strings.HasSuffix(p.Title, "blocks in use") && len(p.Values) == runs+1
 	}
@@ -176,9 +177,12 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 	if total := runs * (5*len(g.DataSets) + 3*len(g.Structures)); fullHistory.rows != total || partialHistory.rows > total/2 {
 		t.Errorf("of %d rows, the full queries read %d and the partial ones %d", total, fullHistory.rows, partialHistory.rows)
 	}
+	// Without the time of the responses, the two plans must also be equal.
 	if diff := cmp.Diff(plan(clocklessQuerier{fullHistory}, 100), plan(clocklessQuerier{partialHistory}, 100)); diff != "" {
 		t.Errorf("without a clock: %s", diff)
 	}
+	// Record a transcript while planning with one chart. It must be enough for a plan
+	// with 100 charts.
 	recorder := transcript.NewRecorder(partialHistory, source.Targets())
 	plan(recorder, 1)
 	var written bytes.Buffer

@@ -70,15 +70,15 @@ func (d dirFS) open(name string, flag int) (File, error) {
 }
 
 func (d dirFS) Rename(from, to string) error {
-	old, err := d.path(from)
+	fromPath, err := d.path(from)
 	if err != nil {
 		return err
 	}
-	path, err := d.path(to)
+	toPath, err := d.path(to)
 	if err != nil {
 		return err
 	}
-	return os.Rename(old, path)
+	return os.Rename(fromPath, toPath)
 }
 
 func (d dirFS) Remove(name string) error {
@@ -138,6 +138,7 @@ func (d dirFS) mkdirAllNoSync(dir string) (created []string, err error) {
 	if d.modes.Dir == 0 {
 		return created, nil
 	}
+	// Set the mode only on directories below the root, not on the root or its parents.
 	for _, p := range created {
 		if rel, err := filepath.Rel(d.root, p); err == nil && filepath.IsLocal(rel) && rel != "." {
 			if err := os.Chmod(p, d.modes.Dir); err != nil {

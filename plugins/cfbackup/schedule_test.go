@@ -65,7 +65,7 @@ func TestSchedule(t *testing.T) {
 		},
 			"APP1 back up, APP2 wait, CSQSYSAPPL wait"},
 		"inside the window, nearly empty structures are backed up": {window("22:00-05:00"), func(g *zos.Group) {
-			used := []int64{5, 60, 10}
+			used := []int64{5, 60, 10} // percent in use of APP1, APP2 and CSQSYSAPPL
 			for i := range g.Structures {
 				setBackupAge(g, i, time.Duration(30-i)*time.Minute)
 				g.Structures[i].SizeUsed = zos.KnownNumber(used[i])
@@ -81,12 +81,12 @@ func TestSchedule(t *testing.T) {
 			setBackupAge(g, 2, time.Minute)
 		},
 			"APP1 back up, APP2 back up, CSQSYSAPPL back up"},
-		"failed or busy": {nil, func(g *zos.Group) {
+		"structures are failed or busy": {nil, func(g *zos.Group) {
 			g.Structures[0].Status = zos.Failed
 			g.Structures[1].Status = zos.InRecover
 			g.Structures[2].Backup.Status = zos.InBackup
 		}, "CSQSYSAPPL busy, APP2 busy, APP1 can't now"},
-		"unknown or not recoverable": {nil, func(g *zos.Group) {
+		"structures are unknown or not recoverable": {nil, func(g *zos.Group) {
 			g.Structures[0].Defined.Recover = zos.FlagUnknown
 			g.Structures[1].Backup = zos.Backup{}
 			g.Structures[2].Defined.Level = zos.KnownNumber(2)
@@ -97,7 +97,7 @@ func TestSchedule(t *testing.T) {
 			g := newGroup()
 			test.change(&g)
 			got := formatSchedule(plannerFor(t, &g, withBackupMember(test.settings)).buildSchedule())
-			if name == "failed or busy" || name == "unknown or not recoverable" { // order is irrelevant
+			if name == "structures are failed or busy" || name == "structures are unknown or not recoverable" { // order is irrelevant
 				got, test.want = sortList(got), sortList(test.want)
 			}
 			if got != test.want {
@@ -108,7 +108,8 @@ func TestSchedule(t *testing.T) {
 }
 
 // If MQ reports the last backup only in part, a new backup could not be confirmed and is
-// therefore not planned. RBAs are the log positions where the backup starts and ends.
+// therefore not planned. A backup with neither a member nor log positions counts as never
+// taken. The positions where a backup starts and ends are relative byte addresses (RBAs).
 func TestIncompleteBackupData(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(*zos.Backup)
@@ -140,7 +141,9 @@ func sortList(list string) string {
 
 // The member and start time of a running backup come from console messages: CSQE105I
 // (backup task started), CSQE120I (backup started) and CSQE121I (backup completed). A
-// backup that runs for longer than the stuck_after setting counts as stuck.
+// backup that runs for longer than the stuck_after setting, here one hour, counts as
+// stuck. The reason then cites PH63327, IBM's problem report on a lock that is never
+// released.
 func TestBusyOrStuck(t *testing.T) {
 	logEvent := func(g *zos.Group, age time.Duration, id string) {
 		g.Events = append(g.Events, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}})
@@ -169,92 +172,15 @@ func TestBusyOrStuck(t *testing.T) {
 	}
 }
 
-// The backup member QMBK is not used if any of its health checks fails or has an unknown
-// result. Backups then run on the fallback member QMA2 (the stand_in setting).
-func TestMemberSelection(t *testing.T) {
-	tests := map[string]struct {
-		change  func(*zos.Member)
-		problem string
-	}{
-		"healthy":                    {func(*zos.Member) {}, ""},
-		"member has ended":           {func(m *zos.Member) { m.Status = zos.MemberInactive }, "state: INACTIVE"},
-		"member state unknown":       {func(m *zos.Member) { m.Status = zos.MemberUnknown }, "state: UNKNOWN"},
-		"no command server":          {func(m *zos.Member) { m.CommandServer = zos.No }, "command server: not responding"},
-		"queried individually":       {func(m *zos.Member) { m.CommandServer = zos.FlagUnknown }, ""},
-		"Db2 disconnected":           {func(m *zos.Member) { m.DB2Connection = "PENDING" }, "Db2: PENDING"},
-		"Db2 is not known":           {func(m *zos.Member) { m.DB2Connection = "" }, "Db2: not known"},
-		"logging is suspended":       {func(m *zos.Member) { m.Log.Suspended = zos.Yes }, "SUSPEND QMGR LOG"},
-		"log status unknown":         {func(m *zos.Member) { m.Log.Known = false }, "log: not known"},
-		"no BSDS":                    {func(m *zos.Member) { m.BSDS = nil }, "free active log space is unknown"},
-		"full logs await offloading": {func(m *zos.Member) { m.Log.ToOffload = zos.KnownNumber(3) }, "3 of 8 active logs"},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			g := newGroup()
-			m, _ := g.Member("QMBK")
-			test.change(m)
-			pl := plannerFor(t, &g, withBackupMember(map[string]any{"stand_in": []string{"qma2", "QMBK"}}))
-			member := pl.evaluateMember("QMBK")
-			if member.isEligible() != (test.problem == "") || !strings.Contains(member.problems(), test.problem) {
-				t.Errorf("eligible %v, problems %q", member.isEligible(), member.problems())
-			}
-			want := map[bool]string{true: "QMBK", false: "QMA2"}[test.problem == ""]
-			for _, a := range pl.actions(pl.buildSchedule()) {
-				if a.QueueManager != want || a.Command.QueueManager != want || !strings.Contains(a.Command.Text, "CMDSCOPE("+want+")") {
-					t.Errorf("%s is for %s, want %s", a.Command.Text, a.QueueManager, want)
-				}
-			}
-		})
-	}
-	g := newGroup()
-	if member := plannerFor(t, &g, nil).evaluateMember("QMZ9"); member.isEligible() || !strings.Contains(member.problems(), "does not list QMZ9") {
-		t.Errorf("unknown member: %+v", member)
-	}
-}
-
-// Each member owns one shared message data set per structure. A member can back up a
-// structure only if it can read all of them. Each case changes QMA1's data set or a
-// connection to it, and gives the reason why QMBK cannot read it, or "" if it can.
-func TestUnreadableDataSet(t *testing.T) {
-	for name, test := range map[string]struct {
-		change     func(*zos.DataSet)
-		wantReason string
-	}{
-		"the connection is open":             {func(*zos.DataSet) {}, ""},
-		"the connection is closed":           {func(ds *zos.DataSet) { connection(ds, "QMBK").Status = "CLOSED" }, ""},
-		"no connection is reported":          {func(ds *zos.DataSet) { ds.Connections = nil }, ""},
-		"the connection failed":              {func(ds *zos.DataSet) { connection(ds, "QMBK").Status = "OPENFAIL" }, "START SMDSCONN(QMA1) CFSTRUCT(APP1) CMDSCOPE(QMBK)"},
-		"the connection is stopped":          {func(ds *zos.DataSet) { connection(ds, "QMBK").Available = "STOPPED" }, "AVAIL(STOPPED)"},
-		"another member's connection failed": {func(ds *zos.DataSet) { connection(ds, "QMA2").Status = "OPENFAIL" }, ""},
-		"the data set is suspended":          {func(ds *zos.DataSet) { ds.Access = "SUSPENDED" }, "ACCESS(SUSPENDED)"},
-		"the data set is being recovered":    {func(ds *zos.DataSet) { ds.Status = zos.InRecover }, "STATUS(INRECOVER)"},
-	} {
-		g := newGroup()
-		ds, _ := g.DataSet("APP1", "QMA1")
-		test.change(ds)
-		if got := plannerFor(t, &g, nil).evaluateMember("QMBK").whyUnreadable["APP1"]; (got == "") != (test.wantReason == "") || !strings.Contains(got, test.wantReason) {
-			t.Errorf("%s: reason %q, want %q", name, got, test.wantReason)
-		}
-	}
-}
-
-// connection returns a member's connection to ds, or nil.
-func connection(ds *zos.DataSet, member string) *zos.DataSetConnection {
-	for i := range ds.Connections {
-		if ds.Connections[i].Member == member {
-			return &ds.Connections[i]
-		}
-	}
-	return nil
-}
-
-// A backup writes an image of the structure to the log. The images of one run must fit in
-// both the image_bytes setting and the free active log space; the rest wait for a later
-// run. An image larger than the free space is blocked ("can't now"). The first image that
-// fits in the free space is planned even if it exceeds image_bytes.
+// A backup writes a copy of the structure, called its image, to the log. The images of
+// one run must fit in both the image_bytes setting (0 means no limit) and the free active
+// log space; the rest wait for a later run. An image that is larger than the free space,
+// or of unknown size, is blocked ("can't now"). The first image that fits in the free
+// space is planned even if it exceeds image_bytes.
 func TestBudget(t *testing.T) {
 	// setImageSizes returns a change that sets each structure's estimated image size in
-	// MB. The estimate is one more than the size that MQ reports for the last backup.
+	// MB. MQ rounds the size of the last backup down, so the estimate is 1 MB more than
+	// that size.
 	setImageSizes := func(mb ...int64) func(*zos.Group) {
 		return func(g *zos.Group) {
 			for i := range g.Structures {
@@ -284,12 +210,14 @@ func TestBudget(t *testing.T) {
 			g.Structures[0].Backup.SizeMB = zos.Number{}
 			g.Structures[0].SizeMaxKB = zos.Number{}
 		}, "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
-		"estimated from usage": {0, func(g *zos.Group) {
+		"size estimated from usage is too large": {0, func(g *zos.Group) {
 			setImageSizes(1, 1, 1)(g)
 			g.Structures[0].Backup.SizeMB = zos.Number{}
 			g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(1<<30), zos.KnownNumber(1)
 		}, "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
 	}
+	// With the exceed_active_logs setting, an image that is larger than the free space is
+	// planned, and the others wait.
 	g = newGroup()
 	setImageSizes(freeSpaceMB+1, 2, 1)(&g)
 	if got := formatSchedule(plannerFor(t, &g, withBackupMember(map[string]any{"exceed_active_logs": true})).buildSchedule()); got != "APP1 back up, APP2 wait, CSQSYSAPPL wait" {
@@ -304,10 +232,12 @@ func TestBudget(t *testing.T) {
 	}
 }
 
-// The estimate is the last backup's size or, without a backup, the used space plus 10%.
+// The estimated size of a backup is the size of the last backup, rounded up to the next
+// MB. Without an earlier backup, it is the used space plus 10%.
 func TestEstimateImage(t *testing.T) {
 	s := zos.Structure{Name: "A", SizeMaxKB: zos.KnownNumber(1000), SizeUsed: zos.KnownNumber(50), Defined: zos.Definition{DSBlock: zos.KnownNumber(1 << 18)}}
 	g := zos.Group{DataSets: []zos.DataSet{{Structure: "A", Usage: zos.SpaceUsage{Used: zos.KnownNumber(4)}}, {Structure: "B", Usage: zos.SpaceUsage{Used: zos.KnownNumber(400)}}}}
+	// Half of the structure's 1000 KB, plus 4 blocks of 256 KB in its data set.
 	const used = 1000<<10/100*50 + 4<<18
 	if got := estimateImage(&g, s); got.bytes != used+used/10 || !got.known {
 		t.Errorf("without a backup: %+v", got)
@@ -327,7 +257,8 @@ func TestEstimateImage(t *testing.T) {
 	}
 }
 
-// With the recovery_set setting, ARCHIVE LOG is issued on each active member after all
+// A recovery set is a set of backups and archive logs for recovery at another site. With
+// the recovery_set setting, ARCHIVE LOG is issued on each active member after all
 // backups, and only if every structure is backed up.
 func TestRecoverySet(t *testing.T) {
 	settings := withBackupMember(map[string]any{"recovery_set": true})

@@ -56,6 +56,7 @@ func growthOf(c *idcams.Cluster) (growth, bool) {
 		g.secondary = roundUp(c.Secondary.Value<<20, track)
 	case strings.HasPrefix(kind, "KILO"):
 		g.secondary = roundUp(c.Secondary.Value<<10, track)
+	// The unit is unknown, which does not matter if the quantity is 0.
 	default:
 		return g, c.Secondary.Value == 0
 	}
@@ -107,8 +108,9 @@ func (g growth) sizeAfter(size, expansions, limit int64) int64 {
 	return size
 }
 
-// sizeToHold returns the smallest data set size in which the given bytes stay below
-// expandPercent.
+// sizeToHold returns the smallest data set size of which the given bytes are less than
+// expandPercent. That is bytes*100/expandPercent + 1, calculated so that it cannot
+// overflow.
 func sizeToHold(bytes int64) int64 {
 	return bytes/expandPercent*100 + bytes%expandPercent*100/expandPercent + 1
 }
@@ -160,19 +162,19 @@ type allocationOptions struct {
 // headroomOf returns a data set's headroom. Where data is missing it assumes the lower
 // limit: no extent constraint removal, no additional volumes and no extended
 // addressability.
-func (l limits) headroomOf(c *idcams.Cluster, p allocationOptions) headroom {
+func (l limits) headroomOf(c *idcams.Cluster, opts allocationOptions) headroom {
 	if c == nil || !c.Extents.Known {
 		return headroom{}
 	}
 	h := headroom{known: true, extents: c.Extents.Value, maxExtents: l.maxExtents, extentLimitText: fmt.Sprintf("%d in total without extent constraint removal", l.maxExtents)}
-	if p.constraintRemoved || c.ConstraintRemoval == idcams.Yes {
+	if opts.constraintRemoved || c.ConstraintRemoval == idcams.Yes {
 		h.maxExtents = l.maxExtentsPerVolume * l.maxVolumes
 		h.extentLimitText = fmt.Sprintf("%d on each of %d volumes with extent constraint removal", l.maxExtentsPerVolume, l.maxVolumes)
 	}
 	h.left = max(0, h.maxExtents-h.extents)
-	if onVolumes, count := l.extentsLeftOnVolumes(c, p); onVolumes < h.left {
-		h.left, h.maxExtents = onVolumes, h.extents+onVolumes
-		h.extentLimitText = fmt.Sprintf("%d per volume, and it has %s", l.maxExtentsPerVolume, humanize.Count(count, "volume"))
+	if leftOnVolumes, volumeCount := l.extentsLeftOnVolumes(c, opts); leftOnVolumes < h.left {
+		h.left, h.maxExtents = leftOnVolumes, h.extents+leftOnVolumes
+		h.extentLimitText = fmt.Sprintf("%d per volume, and it has %s", l.maxExtentsPerVolume, humanize.Count(volumeCount, "volume"))
 	}
 	h.isExhausted = h.maxExpansions(l) == 0
 	h.maxBytes, h.sizeLimitText = l.maxBytes, "its catalog entry does not show EXT-ADDR"
@@ -185,10 +187,10 @@ func (l limits) headroomOf(c *idcams.Cluster, p allocationOptions) headroom {
 // extentsLeftOnVolumes returns the extents still available on a data set's volumes, and
 // the number of volumes. Only the last used volume and the unused ones count, because a
 // data set never returns to an earlier volume.
-func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, p allocationOptions) (left, count int64) {
+func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, opts allocationOptions) (left, volumeCount int64) {
 	usedVolumes, extentsOnLast := int64(0), int64(0)
 	for _, v := range c.Volumes {
-		count++
+		volumeCount++
 		if v.Extents.Known && v.Extents.Value > 0 {
 			usedVolumes, extentsOnLast = usedVolumes+1, v.Extents.Value
 		}
@@ -197,8 +199,10 @@ func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, p allocationOptions) (le
 		usedVolumes = (c.Extents.Value + l.maxExtentsPerVolume - 1) / l.maxExtentsPerVolume
 		extentsOnLast = c.Extents.Value - (usedVolumes-1)*l.maxExtentsPerVolume
 	}
-	count = min(max(count, usedVolumes, p.volumes), max(usedVolumes, l.maxVolumes))
-	return max(0, l.maxExtentsPerVolume-extentsOnLast) + (count-usedVolumes)*l.maxExtentsPerVolume, count
+	// The settings may allow more volumes than the catalog lists, up to the system's
+	// limit.
+	volumeCount = min(max(volumeCount, usedVolumes, opts.volumes), max(usedVolumes, l.maxVolumes))
+	return max(0, l.maxExtentsPerVolume-extentsOnLast) + (volumeCount-usedVolumes)*l.maxExtentsPerVolume, volumeCount
 }
 
 // guaranteedSize returns the size that a data set can reach even if every expansion takes
@@ -216,14 +220,14 @@ func (h headroom) firstLimit(l limits, g growth, size int64) string {
 	return h.sizeLimitText
 }
 
-// allocatedBytes returns a data set's size from the catalog, or else from its block
-// count.
-func allocatedBytes(d zos.DataSet, block zos.Number) zos.Number {
+// allocatedBytes returns a data set's size from the catalog, or else from its block count
+// and block size.
+func allocatedBytes(d zos.DataSet, blockSize zos.Number) zos.Number {
 	if d.Catalog != nil && d.Catalog.Allocated.Known {
 		return totalSize(d.Catalog.Allocated.Value, 1)
 	}
-	if d.Usage.Total.Known && block.Known {
-		return totalSize(d.Usage.Total.Value, block.Value)
+	if d.Usage.Total.Known && blockSize.Known {
+		return totalSize(d.Usage.Total.Value, blockSize.Value)
 	}
 	return zos.Number{}
 }
@@ -248,6 +252,8 @@ type demand struct {
 // expectedDemand returns the demand on a data set. It returns false if the data set need
 // not grow or the data is missing.
 func (s *dataSetState) expectedDemand(c config) (demand, bool) {
+	// The demand is the larger of the forecast peak (s.outlook holds the forecast, in
+	// blocks) and the "expect" setting.
 	d := demand{bytes: totalSize(s.outlook.upperBound(), s.blockSize.Value).Value, source: "the forecast peaks at " + humanize.Count(s.outlook.upperBound(), "block")}
 	if !s.outlook.hasForecast || !s.blockSize.Known {
 		d = demand{}

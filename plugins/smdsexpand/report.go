@@ -101,24 +101,25 @@ func (s *dataSetState) describeConnections() string {
 // verdict returns the verdict and reason of a data set's report object. The cases are
 // ordered from most to least severe.
 func (s *dataSetState) verdict(c config) (verdict, reason string) {
-	blocker := s.expansionBlocker()
-	switch d, grows := s.expectedDemand(c); {
+	whyCannotExpand := s.expansionBlocker()
+	switch expected, mustGrow := s.expectedDemand(c); {
 	case s.hasFailed():
 		return "failed", "its messages cannot be read"
 	case !s.percentUsed.Known:
 		return "not-known", "usage is unknown"
-	case s.percentUsed.Value >= expandPercent && blocker != "":
-		return "full", blocker
+	case s.percentUsed.Value >= expandPercent && whyCannotExpand != "":
+		return "full", whyCannotExpand
+	// The last expansion failed, or the data set has reached its maximum size.
 	case s.expandStatus() == "FAILED" || s.expandStatus() == "MAXIMUM":
-		return "stuck", blocker
-	case grows && s.headroom.known && !d.fits:
-		return "runs-out", d.String()
+		return "stuck", whyCannotExpand
+	case mustGrow && s.headroom.known && !expected.fits:
+		return "runs-out", expected.String()
 	case s.percentUsed.Value >= expandPercent:
 		return "expands", s.describeNextExpansion()
 	case s.percentUsed.Value >= c.fullPercent:
 		return "filling", s.describeNextExpansion()
-	case grows && s.headroom.known:
-		return "grows", d.String()
+	case mustGrow && s.headroom.known:
+		return "grows", expected.String()
 	case s.headroom.known && s.headroom.left <= c.fewExtents:
 		return "few-extents", s.describeExtentLimit(c.limits)
 	case !s.headroom.known:
@@ -134,14 +135,14 @@ func structureObject(s structureState) plugins.Object {
 			attrs[name] = strconv.FormatInt(n.Value, 10)
 		}
 	}
-	o := offloadStateOf(*s.Structure)
+	offload := offloadStateOf(*s.Structure)
 	addNumber("size_used", s.SizeUsed)
 	addNumber("entries_used", s.EntriesUsed)
 	addNumber("entries_max", s.EntriesMax)
 	addNumber("size_max_kb", s.SizeMaxKB)
-	addNumber("fill_percent", o.percentUsed)
-	attrs["offloaded_now"], attrs["offload_next"] = o.describeActive(), o.describeNext()
-	if when := s.describeNextRuleForecast(o); when != "" {
+	addNumber("fill_percent", offload.percentUsed)
+	attrs["offloaded_now"], attrs["offload_next"] = offload.describeActive(), offload.describeNext()
+	if when := s.describeNextRuleForecast(offload); when != "" {
 		attrs["offload_next_when"] = when
 	}
 	attrs["in_data_sets"] = recoverypoint.BytesRoundedUp(s.usedBytes)
@@ -152,7 +153,7 @@ func structureObject(s structureState) plugins.Object {
 		attrs["status"] = string(s.Status)
 	}
 	verdict := "offloads"
-	if o.active != nil {
+	if offload.active != nil { // an offload rule is in effect
 		verdict = "offloads-more"
 	}
 	return plugins.Object{Kind: structureKind, Name: s.Name, Attributes: attrs, Verdict: verdict}
@@ -209,6 +210,8 @@ func (s *dataSetState) usageChart(history seriesMap, now time.Time) plugins.Char
 func (s *dataSetState) extentsChart(history seriesMap, now time.Time, l limits) plugins.Chart {
 	chart := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": extents", Unit: "extents"}
 	chart.Values = chartValues(history.forDataSet(zos.ExtentCount, s.DataSet), zos.Number{Value: s.headroom.extents, Known: s.headroom.known}, now)
+	// The forecast is in blocks. Its middle and low values assume one extent per
+	// expansion, and its high value the maximum number.
 	for _, step := range s.outlook.forecast.Steps {
 		if s.headroom.known && s.hasGrowth && s.size.Known && s.blockSize.Known {
 			chart.Values = append(chart.Values, plugins.ChartValue{

@@ -21,8 +21,8 @@ func sortedCodes(plan plugins.Plan) string {
 	return strings.Join(slices.Compact(codes), " ")
 }
 
-// The example transcript (see exampleText) must give the results that its comments
-// describe.
+// The example transcript (see exampleText) must give the results that the comments in
+// that transcript describe. Findings name a data set as STRUCTURE/OWNER.
 func TestExample(t *testing.T) {
 	plan := planText(t, exampleText(t), nil)
 	if got, want := sortedCodes(plan), "buffers-short data-set-expanded data-set-filling expansion-ahead extents-refreshed too-little-history"; got != want {
@@ -68,9 +68,10 @@ func TestExample(t *testing.T) {
 	}
 }
 
-// Fragments of the catalog listing (LISTCAT) for QMA1's data set of APPSTR1. oneVolume is
-// its only volume as shown in the example. manyExtents is a replacement statistics line
-// with 250 extents.
+// Fragments of the catalog listing (LISTCAT) for the data set that member QMA1 owns for
+// structure APPSTR1. oneVolume is the section on its only volume, as in the example
+// transcript. manyExtents is a statistics line with 250 extents instead of the example's
+// 11. An extent is one contiguous area of a data set on disk; see growth.go.
 const (
 	oneVolume = `      VOLUME
         VOLSER------------MQV000     PHYREC-SIZE---------4096     HI-A-RBA------1911767040     EXTENT-NUMBER---------11
@@ -86,7 +87,7 @@ const (
 func exampleWith250Extents(t *testing.T) string {
 	t.Helper()
 	volumes := ""
-	for i, n := range []int{123, 123, 4} {
+	for i, n := range []int{123, 123, 4} { // a volume holds at most 123 extents
 		volumes += strings.NewReplacer("MQV000", fmt.Sprintf("MQV%03d", i), "EXTENT-NUMBER---------11", fmt.Sprintf("EXTENT-NUMBER--------%3d", n)).Replace(oneVolume)
 	}
 	return edit(t, exampleText(t), oneVolume, volumes,
@@ -103,6 +104,8 @@ func TestFewExtentsLeft(t *testing.T) {
 	if len(got) != 1 || !strings.HasPrefix(got[0], "APPSTR1/QMA1: 5 extents left: it has 250 of at most 255 (255 in total without extent constraint removal), enough for 1 expansion;") {
 		t.Errorf("DataSetExtentsLow findings: %q", got)
 	}
+	// DCSMDS is the data class of the data set. With the option, 59 volumes of 123
+	// extents each allow 7257 extents.
 	plan = planText(t, text, map[string]any{"constraint_removed": []string{"DCSMDS"}, "volumes": int64(59)})
 	if got := findingTexts(plan, finding.DataSetExtentsLow); got != nil {
 		t.Errorf("DataSetExtentsLow findings: %q", got)
@@ -119,7 +122,8 @@ func TestFewExtentsLeft(t *testing.T) {
 
 // The "expect" setting gives the size of the messages that each data set must be able to
 // hold. A data set expands at 90% usage, so 4500 cylinders of messages need over 5000
-// cylinders. From 1000 cylinders without a secondary quantity, that takes 17 expansions.
+// cylinders. QMA2's data set has 1000 cylinders and grows by a tenth each time, so that
+// takes 17 expansions.
 func TestExpectSetting(t *testing.T) {
 	plan := planText(t, exampleText(t), map[string]any{"expect": int64(4500 * cylinder)})
 	var texts []string
@@ -149,6 +153,8 @@ func TestAlterBuffers(t *testing.T) {
 	if len(plan.Actions) != 0 || !strings.Contains(findingTexts(plan, finding.TooFewBuffers)[0], "100 x 256.0 KiB = 25.0 MiB of storage, and more would exceed buffer_storage") {
 		t.Errorf("at the storage limit: actions %+v, findings %q", plan.Actions, findingTexts(plan, finding.TooFewBuffers))
 	}
+	// In QMBK's row of DISPLAY USAGE, set the lowest free buffer count and the wait rate
+	// to 0.
 	plan = planText(t, edit(t, exampleText(t), "12%     -12    3%", "12%       0    0%"), map[string]any{"alter_buffers": true})
 	if len(plan.Actions) != 0 || findingTexts(plan, finding.TooFewBuffers) != nil {
 		t.Error("advice although no request waited")
@@ -170,8 +176,8 @@ func TestAlterBuffers(t *testing.T) {
 // are not counted as an expansion.
 func TestExtentsRefreshedIsNotExpansion(t *testing.T) {
 	const line = "0 pages added, total pages 466740\n"
-	again := line + "N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I !QMA2 CSQEDSS4 Extents refreshed for SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS, -180 pages added, total pages 466740\n"
-	plan := planText(t, edit(t, exampleText(t), line, again), nil)
+	withSecondMessage := line + "N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I !QMA2 CSQEDSS4 Extents refreshed for SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS, -180 pages added, total pages 466740\n"
+	plan := planText(t, edit(t, exampleText(t), line, withSecondMessage), nil)
 	if got := findingTexts(plan, finding.DataSetExtentsRefreshed); len(got) != 1 || !strings.Contains(got[0], "pages were added (and 1 more like it); this is not an expansion") {
 		t.Errorf("DataSetExtentsRefreshed findings: %q", got)
 	}
@@ -207,9 +213,10 @@ func TestOneObjectPerDataSet(t *testing.T) {
 	}
 }
 
-// The data set has no secondary quantity, so it expands by a tenth of its size when 90%
-// is in use. It is 91% full and has 250 extents. That leaves 5 of 255 extents, or 7007 of
-// 7257 (123 on each of 59 volumes) with extent constraint removal.
+// The data set has no secondary quantity (a fixed amount by which it expands), so it
+// expands by a tenth of its size when 90% is in use. It is 91% full and has 250 extents.
+// That leaves 5 of 255 extents, or 7007 of 7257 (123 on each of 59 volumes) with extent
+// constraint removal.
 func TestGrowthWithoutSecondaryQuantity(t *testing.T) {
 	text := edit(t, exampleWith250Extents(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(YES)")
 	plan := planText(t, text, nil)
@@ -241,8 +248,8 @@ func TestBufferRowWithCompressedWhitespace(t *testing.T) {
 	if got := findingTexts(plan, finding.TooFewBuffers); len(got) != 1 || !strings.Contains(got[0], "ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)") {
 		t.Errorf("TooFewBuffers findings: %q", got)
 	}
-	none := planText(t, edit(t, squeezed, "0%   -12   3%", "0%   0   0%"), nil)
-	if got := findingTexts(none, finding.TooFewBuffers); got != nil {
+	planWithoutWaits := planText(t, edit(t, squeezed, "0%   -12   3%", "0%   0   0%"), nil)
+	if got := findingTexts(planWithoutWaits, finding.TooFewBuffers); got != nil {
 		t.Errorf("TooFewBuffers findings: %q", got)
 	}
 }
@@ -271,8 +278,9 @@ func TestPagesAddedInUpperCase(t *testing.T) {
 	}
 }
 
-// The advice to add buffers needs only the output of DISPLAY USAGE. Once the number of
-// buffers (DSBUFS) has been raised, the old statistics must not cause the advice again.
+// The advice to add buffers needs only the output of DISPLAY USAGE. That output may still
+// show the old statistics after the number of buffers (DSBUFS) has been raised; the
+// advice must then not be repeated.
 func TestBufferAdviceFromUsageOnly(t *testing.T) {
 	const usageOnly = `>>> QSG QSG1 zos
 >>> MEMBER QMA1 QSG1 active

@@ -41,6 +41,8 @@ func (f fileSystem) output(ctx context.Context, argv ...string) ([]byte, error) 
 }
 
 func (f fileSystem) ReadFile(ctx context.Context, path string) ([]byte, error) {
+	// Print the file only if it is a regular file. Otherwise fail with "not a regular
+	// file" if the path exists, or with the error message of ls if it does not.
 	return f.output(ctx, "sh", "-c", `test -f "$1" && exec cat -- "$1" || { test -e "$1" && echo "$1: not a regular file" >&2 || ls -- "$1"; exit 1; }`, "sh", path)
 }
 
@@ -62,9 +64,12 @@ func (f fileSystem) List(ctx context.Context, path string) ([]byte, error) {
 	return out, nil
 }
 
-// parseLsLine parses a line of ls -l with C-style quoting and times in seconds. It
-// returns false for the "total" line, and for block and character devices, which have no
-// size.
+// parseLsLine parses a line of ls -l with C-style quoting and times in seconds:
+//
+//	-rw-rw---- 1 mqm mqm 16785408 1779926400.000000000 "S0000001.LOG"
+//
+// It returns false for the "total" line, and for block and character devices, which have
+// no size.
 func parseLsLine(line string) (connect.DirEntry, bool, error) {
 	if strings.HasPrefix(line, "total ") || strings.HasPrefix(line, "b") || strings.HasPrefix(line, "c") {
 		return connect.DirEntry{}, false, nil
@@ -109,6 +114,7 @@ func parseTimestamp(text string) (time.Time, error) {
 }
 
 func (f fileSystem) Space(ctx context.Context, path string) ([]byte, error) {
+	// The format prints the block size and the total, free and available blocks.
 	output, err := f.output(ctx, "stat", "-f", "-c", "%S %b %f %a", "--", path)
 	if err != nil {
 		return nil, err

@@ -92,9 +92,9 @@ func (f *userFixture) grantAll(needs platform.Needs) {
 	f.t.Fatal("checks still suggest grants after four rounds")
 }
 
-// revoke takes one authority on o away from MQHK, and leaves it the others in
-// authorities. MQ commands (library QMQM) are authorized through a group, so for these
-// revoke removes MQHK from its group.
+// revoke takes one authority on o away from MQHK. authorities lists all the authorities
+// that MQHK had on o; it keeps the rest of them. MQ commands (library QMQM) are
+// authorized through a group, so for these revoke removes MQHK from its group.
 func (f *userFixture) revoke(o object, authorities []string, authority string) {
 	f.t.Helper()
 	if o.kind == "*CMD" && o.library == "QMQM" {
@@ -126,8 +126,9 @@ func expandUse(authorities []string) []string {
 	return expanded
 }
 
-// needsFor selects the checks for a run that plans and then performs use, with vault as
-// its store.
+// needsFor selects the preflight checks for a run that plans and then performs one
+// operation. The argument use names that operation, such as [platform.ForDelete]. The
+// run's store is the test store vault.
 func needsFor(use platform.Use) platform.Needs {
 	return platform.Needs{Uses: []platform.Use{platform.ForPlan, use}, Stores: []connect.Store{vault}}
 }
@@ -172,12 +173,14 @@ func TestEachAuthorityIsNecessary(t *testing.T) {
 
 // testWithout revokes one authority on the object of check and verifies that the
 // operation fails. It then runs the suggested grant and verifies that the operation
-// succeeds.
+// succeeds. authorities lists all the authorities that the run needs on that object.
 func (f *userFixture) testWithout(use platform.Use, check objectCheck, authorities []string, authority string) {
 	f.t.Helper()
 	needs := needsFor(use)
 	name := fmt.Sprintf("%s: %s without %s", use, check.object, authority)
 	f.revoke(check.object, authorities, authority)
+	// Most checks suggest a GRTOBJAUT command. check.grant is an alternative command; for
+	// a library, it applies only if the library is missing.
 	want := check.grant
 	if want == "" || check.object.kind == "*LIB" {
 		var err error
@@ -201,8 +204,8 @@ func (f *userFixture) testWithout(use platform.Use, check objectCheck, authoriti
 	f.grantAll(needs)
 }
 
-// perform runs, as MQHK, a typical operation for use, such as deleting or saving a
-// receiver.
+// perform runs a typical operation of the given kind as MQHK, such as deleting or saving
+// a receiver.
 func (f *userFixture) perform(use platform.Use) error {
 	f.t.Helper()
 	switch use {

@@ -120,7 +120,8 @@ func checkMQSCReply(command string, reply []byte) error {
 		}
 		return failure
 	}
-	// CSQ9022I reports normal completion.
+	// The command was accepted if the command server replied, or if the console shows
+	// CSQ9022I (normal completion). More means that part of the reply is missing.
 	accepted := len(parsed.Sets) > 0 || slices.ContainsFunc(messages, func(m mqsc.Message) bool { return m.Is("CSQ9022") })
 	if !accepted || parsed.More {
 		return fmt.Errorf("%s: the reply is incomplete", command)

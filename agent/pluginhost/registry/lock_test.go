@@ -46,6 +46,7 @@ func TestLockReplaces(t *testing.T) {
 		t.Errorf("locking the same file again = %+v, want no change", second)
 	}
 
+	// A rebuilt file has the same version but another hash.
 	fx.installScript("fdc", "1.0", "# built anew")
 	conflict := fx.lockConflict(LockOptions{Plugin: "fdc"})
 	if want := "mqhk plugin lock --replace fdc"; conflict.ReplaceCommand != want {
@@ -59,6 +60,7 @@ func TestLockReplaces(t *testing.T) {
 		t.Errorf("locking the rebuilt file = %+v, want a new hash and no dropped platforms", rebuilt)
 	}
 
+	// A new version invalidates the hash for AIX.
 	fx.installScript("fdc", "1.1")
 	fx.lockConflict(LockOptions{Plugin: "fdc"})
 	next := fx.mustLock(LockOptions{Plugin: "fdc", Replace: true})
@@ -66,6 +68,7 @@ func TestLockReplaces(t *testing.T) {
 		t.Errorf("locking the next version = %+v, want the AIX hash dropped", next)
 	}
 	fx.must(fx.startAndStop("fdc"))
+	// The file for another platform also needs Replace once it has changed.
 	fx.writeScript(aix, "fdc", "1.1", "# for aix")
 	fx.mustLock(onAIX)
 	fx.writeScript(aix, "fdc", "1.1", "# for aix, built anew")
@@ -146,6 +149,8 @@ func TestReplacedBetweenHashAndStart(t *testing.T) {
 	fx.must(err)
 	ranFile := filepath.Join(t.TempDir(), "ran")
 	fx.installScript("fdc", "1.0", "touch "+ranFile)
+	// readVersion is the step of Lock that runs the plugin. c holds the hash of the old
+	// file.
 	c := Change{Name: "fdc", SHA256: hash, File: path}
 	fx.assertRefused(fx.readVersion(t.Context(), &c, nil), Mismatch)
 	if _, err := os.Stat(ranFile); err == nil {
@@ -223,6 +228,7 @@ func TestConcurrentLock(t *testing.T) {
 	for i := range 6 {
 		name := fmt.Sprintf("plugin%d", i)
 		fx.installScript(name, "1.0")
+		// With the argument "lock", the test binary locks one plugin and exits.
 		cmd := exec.Command(self, "lock", fx.Config, name)
 		cmd.Stderr = os.Stderr
 		commands, names = append(commands, cmd), append(names, name)

@@ -70,7 +70,7 @@ func (r *Registry) isBuiltin(name string) bool {
 	return slices.ContainsFunc(r.Builtins, func(b string) bool { return strings.EqualFold(b, name) })
 }
 
-// Source returns the source of a built-in or locked plugin. The error is a
+// Source returns the program to run for a built-in or locked plugin. The error is a
 // [*RefusedError] or comes from [ReadLock].
 func (r *Registry) Source(name string) (pluginhost.Source, error) {
 	if slices.Contains(r.Builtins, name) {

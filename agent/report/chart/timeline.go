@@ -46,6 +46,8 @@ func buildSlots(ch record.Chart, segments []record.Segment) []slot {
 		if i > 0 {
 			previous, current := ch.Points[i-1], point
 			previousIndex, currentIndex := index[previous.Name], index[current.Name]
+			// ch.Hidden is the total number of segments that the chart omits, so no gap
+			// can be larger.
 			if missing := currentIndex - previousIndex - 1; previousIndex >= 0 && currentIndex >= 0 && missing > 0 && missing <= ch.Hidden {
 				gap := slot{point: record.TimelinePoint{Verdict: commonVerdict(segments[previousIndex+1 : currentIndex])}, index: i, omitted: missing}
 				result = append(result, gap)
@@ -76,6 +78,7 @@ func collapse(all []slot, ch record.Chart, limit int) []slot {
 	if len(all) <= limit {
 		return all
 	}
+	// ch.Cut is the index of the first point after the cutoff.
 	mustKeep := map[int]bool{0: true, len(ch.Points) - 1: true, ch.Cut: true, ch.Cut - 1: true}
 	for _, mark := range ch.Marks {
 		mustKeep[mark.Point] = true
@@ -114,6 +117,7 @@ func mergeRuns(all []slot, keep func(int) bool) []slot {
 			i = j
 		}
 	}
+	// A gap shows no time, so the slot before it has no known end.
 	for i := range result {
 		if i+1 < len(result) && result[i+1].omitted > 0 {
 			result[i].nextOpened = ""
@@ -187,15 +191,16 @@ func legend(drawn []slot) string {
 // isCurrent reports whether the slot shows the segment that is being written.
 func isCurrent(s slot) bool { return s.point.State == recovery.Current.String() }
 
-// splitTimestamp splits a timestamp into date and time of day. The separator is "-" in
-// Db2 for i (2026-05-27-13.59.00.000000) and a space or T elsewhere. Any other text is
-// returned as the time.
+// splitTimestamp splits a timestamp into date and time of day, without the fraction of a
+// second. The separator is "-" in Db2 for i (2026-05-27-13.59.00.000000) and a space or T
+// elsewhere. Any other text is returned as the time, shortened if necessary.
 func splitTimestamp(at string) (date, clock string) {
 	at = plaintext.ASCII(at)
-	if len(at) >= 19 && at[4] == '-' && at[7] == '-' && strings.ContainsRune(" T-", rune(at[10])) {
-		return at[:10], at[11:19]
+	const dateLength, fullLength = len(time.DateOnly), len(time.DateTime)
+	if len(at) >= fullLength && at[4] == '-' && at[7] == '-' && strings.ContainsRune(" T-", rune(at[dateLength])) {
+		return at[:dateLength], at[dateLength+1 : fullLength]
 	}
-	return "", cmp.Or(plaintext.TruncateLeft(at, 19), "-")
+	return "", cmp.Or(plaintext.TruncateLeft(at, fullLength), "-")
 }
 
 // maxTimelineRows is the number of rows above which long runs are collapsed.
@@ -209,13 +214,13 @@ func Timeline(ch record.Chart, segments []record.Segment, width int) []string {
 	perRow := max((width-1)/slotWidth, 1)
 	drawn := collapse(all, ch, maxTimelineRows*perRow)
 	var lines []string
-	date := ""
+	lastDate := ""
 	for from := 0; from < len(drawn); from += perRow {
 		row := drawn[from:min(from+perRow, len(drawn))]
 		if from > 0 {
 			lines = append(lines, "")
 		}
-		lines = append(lines, drawLabels(row, slotWidth, &date)...)
+		lines = append(lines, drawLabels(row, slotWidth, &lastDate)...)
 		lines = append(lines, drawAxis(row, ch, slotWidth))
 		lines = append(lines, drawMarks(row, ch, slotWidth, width)...)
 	}
@@ -248,10 +253,10 @@ func drawLabels(row []slot, slotWidth int, lastDate *string) []string {
 			fmt.Fprintf(&clocks, "%-*s", slotWidth, "")
 			continue
 		}
-		day, clock := splitTimestamp(s.point.At)
+		date, clock := splitTimestamp(s.point.At)
 		shown := ""
-		if i == 0 || day != *lastDate {
-			shown, *lastDate = day, day
+		if i == 0 || date != *lastDate {
+			shown, *lastDate = date, date
 		}
 		fmt.Fprintf(&dates, "%-*s", slotWidth, shown)
 		fmt.Fprintf(&clocks, "%-*s", slotWidth, clock)
@@ -269,7 +274,7 @@ func drawLabels(row []slot, slotWidth int, lastDate *string) []string {
 func drawAxis(row []slot, ch record.Chart, slotWidth int) string {
 	var axis strings.Builder
 	for _, s := range row {
-		axis.WriteString(boundary(s, ch))
+		axis.WriteString(slotStartChar(s, ch))
 		body := strings.Repeat(styleFor(s.point.Verdict).char, slotWidth-1)
 		if s.omitted > 0 {
 			middle := (slotWidth - 1) / 2
@@ -286,8 +291,9 @@ func drawAxis(row []slot, ch record.Chart, slotWidth int) string {
 	return axis.String()
 }
 
-// boundary returns the character that starts a slot on the axis.
-func boundary(s slot, ch record.Chart) string {
+// slotStartChar returns the character that starts a slot on the axis: # at the cutoff and
+// | elsewhere.
+func slotStartChar(s slot, ch record.Chart) string {
 	if ch.Cut > 0 && s.index == ch.Cut && s.omitted == 0 {
 		return "#"
 	}
@@ -302,7 +308,7 @@ func drawMarks(row []slot, ch record.Chart, slotWidth, width int) []string {
 		if s.omitted > 0 {
 			continue
 		}
-		if boundary(s, ch) == "#" {
+		if slotStartChar(s, ch) == "#" {
 			lines = append(lines, markerLine(i*slotWidth, "#", "cutoff: newer segments are kept", width))
 		}
 		for _, mark := range ch.Marks {
@@ -316,8 +322,8 @@ func drawMarks(row []slot, ch record.Chart, slotWidth, width int) []string {
 }
 
 func markText(mark record.Mark) string {
-	day, clock := splitTimestamp(mark.At)
-	return plaintext.TruncateLeft(strings.TrimSpace(plaintext.ASCII(mark.Kind)+" "+day), 40) + " " + clock
+	date, clock := splitTimestamp(mark.At)
+	return plaintext.TruncateLeft(strings.TrimSpace(plaintext.ASCII(mark.Kind)+" "+date), 40) + " " + clock
 }
 
 // relativePosition returns the position of a time within a slot, from 0 to 1, or 0.5 if
@@ -350,6 +356,8 @@ func parseTime(at string) (layout string, t time.Time, ok bool) {
 // outside the chain. all holds the slots before [collapse], and drawn those after it.
 func timelineNotes(ch record.Chart, all, drawn []slot) []string {
 	result := []string{legend(drawn)}
+	// ch.Hidden already includes the gaps in all, so add only the segments that collapse
+	// omitted.
 	if omitted := ch.Hidden - countOmitted(all) + countOmitted(drawn); omitted > 0 {
 		result = append(result, fmt.Sprintf("%d of %d segments are omitted from the middle of long runs.", omitted, len(ch.Points)+ch.Hidden))
 	}

@@ -19,6 +19,7 @@ func busyLog(layout Layout) string {
 		stamp := at.Format(time.DateTime)
 		var m testMessage
 		switch {
+		// The recovery points advance with i, the media recovery point half as fast.
 		case i%100 == 50:
 			m = restartMessage("PROD.PAYMENTS.QM01", stamp, fmt.Sprintf("S%07d.LOG", i/100))
 		case i%100 == 51:
@@ -56,6 +57,8 @@ func BenchmarkScan(b *testing.B) {
 	}
 }
 
+// BenchmarkWatermarks measures finding the latest restart and media recovery points in an
+// error log.
 func BenchmarkWatermarks(b *testing.B) {
 	for _, layout := range []Layout{Text, JSON} {
 		b.Run(layout.String(), func(b *testing.B) {

@@ -81,8 +81,9 @@ func (r Record) Meaning() Meaning { return catalogueByID[r.ID].meaning }
 
 func subjectText(r Record) string { return r.Text }
 
-// subjectPath returns the path that a message is about: its first CommentInsert value, or
-// else the first quoted part of its text.
+// subjectPath returns the path that a message is about. That is the first text value that
+// MQ inserted into the message (CommentInsert1), or else the first quoted part of its
+// text.
 func subjectPath(r Record) string {
 	if r.Comment[0] != "" {
 		return r.Comment[0]

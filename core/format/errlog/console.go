@@ -28,33 +28,38 @@ func startsWithTimestamp(text []byte) bool {
 		return false
 	}
 	for i, c := range []byte(timestampShape) {
-		switch {
-		case c == '0' && !isDigit(text[i]), c != '0' && c != 'T' && text[i] != c, c == 'T' && text[i] != 'T' && text[i] != ' ':
+		isMismatch := c == '0' && !isDigit(text[i]) ||
+			c == 'T' && text[i] != 'T' && text[i] != ' ' ||
+			c != '0' && c != 'T' && text[i] != c
+		if isMismatch {
 			return false
 		}
 	}
 	return true
 }
 
-// trailingTimestamp returns the start of the timestamp that text ends with (without its
-// Z), or -1.
+// trailingTimestamp returns the offset of the message timestamp at the end of text, or
+// -1. The caller has removed the final Z, so text ends like "2025-10-27T19:19:42.003".
+// The fraction is optional and may follow a comma.
 func trailingTimestamp(text []byte) int {
 	i := len(text)
 	for i > 0 && isDigit(text[i-1]) {
 		i--
 	}
 	start := len(text) - timestampLength
-	if n := len(text) - i; i > 0 && (text[i-1] == '.' || text[i-1] == ',') && n > 0 && n < maxFractionLength {
+	if fractionDigits := len(text) - i; i > 0 && (text[i-1] == '.' || text[i-1] == ',') && fractionDigits > 0 && fractionDigits < maxFractionLength {
 		start = i - 1 - timestampLength
 	}
+	// Require the T: a timestamp with a blank is the log collector's.
 	if start < 0 || !startsWithTimestamp(text[start:]) || text[start+len("0000-00-00")] != 'T' {
 		return -1
 	}
 	return start
 }
 
-// scanConsole reports the messages in a console line and returns whether there were any.
-// If the line has several messages, all but the last are torn (only partly written).
+// scanConsole emits a record, or reports damage, for each message in a console line. It
+// returns whether the line has any message. If it has several, all but the last are torn
+// (only partly written).
 func (s *scanner) scanConsole(l line) bool {
 	s.starts = appendMessageStarts(s.starts[:0], l.text)
 	starts := s.starts
@@ -64,13 +69,18 @@ func (s *scanner) scanConsole(l line) bool {
 			r.Offset = l.offset
 		}
 		text := string(l.text[start.timestamp:])
+		// The timestamp ends at the blank before the text. Its fraction may follow a
+		// comma.
 		r.setTime(strings.Replace(text[:start.text-start.timestamp-1], ",", ".", 1))
 		r.Text = text[start.text-start.timestamp:]
 		r.setID(r.Text)
+		// If s.start == s.end, no unread input is buffered.
 		atEndOfInput := !l.hasLineEnding && s.start == s.end
 		switch {
+		// Another message follows, the inserts are incomplete, or the line was cut short.
 		case i < len(starts)-1, !r.cutInserts(), !l.hasLineEnding && !atEndOfInput:
 			s.report(&Damage{Torn, r.ID, r.Line, r.Offset})
+		// The input ends before any insert, so the message may still be being written.
 		case atEndOfInput && r.Arith == [2]string{} && r.Comment == [3]string{}:
 			s.report(&Damage{Unfinished, r.ID, r.Line, r.Offset})
 		default:
@@ -83,17 +93,19 @@ func (s *scanner) scanConsole(l line) bool {
 // messageStart holds the offsets within a line of a message's timestamp and text.
 type messageStart struct{ timestamp, text int }
 
-// appendMessageStarts appends the start of each message in a console line to found.
+// appendMessageStarts appends the start of each message in a console line to found. A
+// message is a timestamp that ends in Z, a blank, and a message ID with a colon:
+// "2025-10-27T19:19:42.003Z AMQ7229I:".
 func appendMessageStarts(found []messageStart, line []byte) []messageStart {
 	for from := 0; ; {
 		n := bytes.Index(line[from:], []byte("Z AMQ"))
 		if n < 0 {
 			return found
 		}
-		text := line[from+n+2:]
-		if id := idLength(text); id > 0 && id < len(text) && text[id] == ':' {
+		text := line[from+n+len("Z "):]
+		if idEnd := idLength(text); idEnd > 0 && idEnd < len(text) && text[idEnd] == ':' {
 			if at := trailingTimestamp(line[from : from+n]); at >= 0 {
-				found = append(found, messageStart{from + at, from + n + 2})
+				found = append(found, messageStart{from + at, from + n + len("Z ")})
 			}
 		}
 		from += n + 1
@@ -115,9 +127,10 @@ func insertsStart(text string) int {
 	}
 }
 
-// cutInserts moves the inserts from r.Text into their fields. It returns false if the
-// list is unterminated, which means the line is torn. Inserts may contain commas and
-// parentheses, so each ends at its matching parenthesis.
+// cutInserts removes the insert list from r.Text and stores its values in r.Arith and
+// r.Comment. It returns false if the list is unterminated or malformed, which means that
+// the line is torn. Inserts may contain commas and parentheses, so each ends at its
+// matching parenthesis.
 func (r *Record) cutInserts() bool {
 	r.Text = strings.TrimRight(r.Text, " \t\r")
 	at := insertsStart(r.Text)

@@ -22,29 +22,42 @@ var (
 	// hardcopyFirst matches the first line of a message in the hardcopy log, which is the
 	// z/OS system log (SYSLOG or OPERLOG). The fields are record type, request type,
 	// routing codes, system, date, time, job and flags (z/OS MVS Planning: Operations,
-	// "Format of the hardcopy log").
+	// "Format of the hardcopy log"):
+	//
+	//	N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I ...
+	//
+	// The submatches are the system, the date and time, the job and the text.
 	hardcopyFirst = regexp.MustCompile(`^[ ]?[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
 
-	// hardcopyContinuation matches a data or end line of a multiline message, with its
-	// connect ID, or the rest of a wrapped line.
+	// hardcopyContinuation matches a later line of a message in the hardcopy log. That is
+	// either a line of a multiline message (record type D, E or L, then the connect ID,
+	// here 123) or the rest of a wrapped line (record type S):
+	//
+	//	D                                           123 00000090  text
+	//	S                                                         text
+	//
+	// The submatches are the connect ID and the text.
 	hardcopyContinuation = regexp.MustCompile(`^[ ]?(?:[DELS][A-Z]? +([0-9]{3}) +(?:[0-9A-F]{8})? ?|S[A-Z]? {20,})(.*)$`)
 
-	// terminalLine matches a line as a console or automation product shows it: an
-	// optional date, a time and an optional job.
+	// terminalLine matches a line as a console or automation product shows it, such as
+	// "02.00.01 STC00123 CSQE219I ...". The submatches are the time with its optional
+	// date, the optional job and the text.
 	terminalLine = regexp.MustCompile(`^[ ]*((?:[0-9]{4}-[0-9]{2}-[0-9]{2}[ T]|[0-9]{5,7} )?[0-9]{2}[.:][0-9]{2}[.:][0-9]{2}(?:\.[0-9]{1,6})?)(?: +((?:STC|JOB|TSU|[SJT])[0-9]{5,7}))? +(\S.*)$`)
 
-	// jobLogContinuation matches a continuation line in a job log. The line has the
-	// connect ID and a margin of blanks in place of the time and job ID. Blanks beyond
-	// that margin are kept, because they align the columns of a report.
+	// jobLogContinuation matches a continuation line in a job log, such as " 123 text".
+	// The line has the connect ID and a margin of blanks in place of the time and job ID.
+	// The submatches are the connect ID, the margin and the text. Blanks beyond the
+	// margin are part of the text, because they align the columns of a report.
 	jobLogContinuation = regexp.MustCompile(`^ {0,4}([0-9]{3})(?:( {1,13})(.*))?$`)
 
 	// sdsfResponse matches the prefix that SDSF (the z/OS tool for viewing logs and
-	// entering commands) adds to a command response. The system name is omitted where
-	// SDSF wraps a line.
+	// entering commands) adds to a command response, such as "RESPONSE=SYSA ". The system
+	// name is omitted where SDSF wraps a line.
 	sdsfResponse = regexp.MustCompile(`^ ?RESPONSE=(?:[A-Z0-9@#$][A-Z0-9@#$ ]{7}  )?`)
 
 	// actionMarker matches the asterisk or reply number before a message that needs
-	// operator action.
+	// operator action, such as "*12 " in "*12 CSQJ008E". The submatch is the start of the
+	// message ID.
 	actionMarker = regexp.MustCompile(`^[ ]*(?:[*@][0-9]{0,4}[ ]*)(CSQ|IX[CL]|IE[CFE])`)
 )
 
@@ -99,6 +112,8 @@ func (c *consoleReader) next(line *ConsoleLine) bool {
 			continue
 		}
 		line.Line = c.line
+		// A hardcopy message starts at a line with a system name and lasts as long as
+		// continuation lines follow.
 		c.inHardcopy = c.inHardcopy && line.Continuation || line.System != ""
 		if strings.IndexByte(line.Text, '*') >= 0 || strings.IndexByte(line.Text, '@') >= 0 {
 			line.Text = actionMarker.ReplaceAllString(line.Text, "$1")
@@ -108,11 +123,12 @@ func (c *consoleReader) next(line *ConsoleLine) bool {
 	return false
 }
 
-// stripJobLogMargin moves the number in front of a job log continuation line to
-// line.Connect. Message text can also start with three digits, so the number must
-// either end the first line of the message or be followed by the full margin.
+// stripJobLogMargin moves the connect ID in front of a job log continuation line to
+// line.Connect. Message text can also start with three digits. The digits therefore count
+// as a connect ID only if the first line of the message ended with the same digits, or if
+// the full margin follows them.
 func (c *consoleReader) stripJobLogMargin(line *ConsoleLine) {
-	const margin = 13
+	const margin = 13 // number of blanks after the connect ID
 	parts := jobLogContinuation.FindStringSubmatch(line.Text)
 	if len(parts) > 2 && (len(parts[2]) == margin || strings.HasSuffix(c.lastStampedText, " "+parts[1])) {
 		line.Connect, line.Text = parts[1], parts[3]
@@ -149,6 +165,7 @@ func mayHaveLogPrefix(text string) bool {
 	case len(trimmed) > 9 && trimmed[9] == ' ' && strings.IndexByte("NMWXO", trimmed[0]) >= 0:
 		return true // for example MR0000000, with no blank between the request type and the routing codes
 	default:
+		// A record type of one or two letters, followed by a blank: "N 4000000 ...".
 		return len(trimmed) > 2 && (trimmed[1] == ' ' || trimmed[2] == ' ')
 	}
 }

@@ -13,19 +13,22 @@ import (
 // This package uses offsets instead. An offset is the distance of an extent from the
 // origin (logReader.origin), which is the number of the current extent or an estimate of
 // it. Older extents have negative offsets, and extents not yet written have positive
-// ones.
+// ones. For example, if the current extent is S0000001.LOG, then S9999999.LOG has the
+// offset -2.
 
 // offsetOf returns the offset of an extent number from the current extent.
 func (r *logReader) offsetOf(number int) int { return mq.ExtentDistance(r.origin, number) }
 
 // maxOffsetBehind is the largest distance at which an extent is still clearly older than
 // the current one. Numbers wrap at 10,000,000, so an extent about 5,000,000 away could be
-// either older or newer. At 3000 extents a day, this limit is years away (IBM:
-// "Determining superfluous log files").
+// either older or newer. Even at 3000 extents a day, a log takes years to reach this
+// limit (IBM: "Determining superfluous log files").
 const maxOffsetBehind = 4_000_000
 
-// positionAt converts an offset to a log position. Positions are relative to the current
-// extent, so wrapping extent numbers do not affect them.
+// positionAt converts an offset to a log position. A position cannot be negative, and 0
+// means "older than all known segments", so the offset is shifted to be at least 1.
+// Positions are relative to the current extent, so wrapping extent numbers do not affect
+// them.
 func positionAt(offset int) recovery.Position {
 	return recovery.Position(mq.ExtentHalfRange + offset + 1)
 }
@@ -41,11 +44,14 @@ type extentAtOffset struct {
 
 // findOrigin sets r.origin, the number of the extent at offset 0. It uses the first of
 // these that is known:
-//   - the current extent (CURRLOG);
-//   - the last of the consecutive extents that begin at the restart point, all of which
-//     are kept in any case;
+//   - the current extent, as the queue manager reports it (CURRLOG);
+//   - the end of the unbroken sequence of extents on disk that begins at the restart
+//     point. For the restart point 7 and the extents 7, 8, 9 and 12, that is 9. A restart
+//     needs this whole sequence, so it is kept even if the estimate is wrong;
 //   - the extent before the widest gap in the numbers on disk;
 //   - a recovery point that an earlier run observed.
+//
+// In the first two cases it also sets r.isCurrentKnown.
 func (r *logReader) findOrigin() {
 	switch {
 	case r.current.known:
@@ -70,7 +76,9 @@ func (r *logReader) findOrigin() {
 	}
 }
 
-// beforeWidestGap returns the extent number that precedes the widest gap.
+// beforeWidestGap guesses the newest extent on disk. Extent numbers form a circle, and
+// the widest gap in that circle lies between the newest extent and the oldest. For the
+// extents 9999998, 9999999, 0 and 1, it returns 1.
 func (r *logReader) beforeWidestGap() int {
 	numbers := make([]int, len(r.listed))
 	for i, e := range r.listed {
@@ -78,6 +86,7 @@ func (r *logReader) beforeWidestGap() int {
 	}
 	slices.Sort(numbers)
 	last := len(numbers) - 1
+	// Start with the gap that wraps around from the highest number to the lowest.
 	newest, widest := numbers[last], numbers[0]+mq.ExtentNumberCount-numbers[last]
 	for i := range last {
 		if gap := numbers[i+1] - numbers[i]; gap > widest {

@@ -10,7 +10,7 @@ import (
 )
 
 // BenchmarkRead reads the largest supported group: 32 members, 63 structures and 90 days
-// of history.
+// of history. Each sub-benchmark requests different kinds of data.
 func BenchmarkRead(b *testing.B) {
 	text := zostest.Transcript(zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90, Archives: 500, LogSize: 32 << 10}), zostest.CommandServer)
 	parsed, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)

@@ -39,7 +39,7 @@ type Engine struct {
 	control             control // log positions of the last checkpoint
 	recordsAtCheckpoint uint64  // the log writer's record count at the last checkpoint
 	recordsBeforeResume uint64  // records written between the last checkpoint and Resume
-	rotationPending     bool    // the last listed segment was never started; the next record goes there
+	rotationPending     bool    // the newest segment in the platform's list has no header yet; the next record starts it
 	lastLSN             wal.LSN // position of the last record written
 	encodeBuf           []byte  // reused for encoding records
 }

@@ -81,7 +81,7 @@ type LogError struct {
 	// point. A resume reports [ForRestart] and the restart point.
 	From LogPoint
 	// Segment and Offset locate the failure. If the log no longer reaches back to From,
-	// Segment is the oldest listed segment.
+	// Segment is the oldest segment that the platform still has.
 	Segment string
 	Offset  int64
 	// At is the LSN of the unreadable record, or 0 if unknown.

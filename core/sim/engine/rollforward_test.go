@@ -14,24 +14,24 @@ func (f *fixture) takeDataBackup() dataBackup {
 	f.t.Helper()
 	names, err := f.disk.List("qm")
 	f.must(err)
-	all := dataBackup{}
+	backup := dataBackup{}
 	for _, name := range names {
 		b, err := f.disk.Contents("qm/" + name)
 		f.must(err)
-		all["qm/"+name] = b
+		backup["qm/"+name] = b
 	}
-	return all
+	return backup
 }
 
 // restoreBackup replaces the queue manager's files with a backup.
-func (f *fixture) restoreBackup(all dataBackup) {
+func (f *fixture) restoreBackup(backup dataBackup) {
 	f.t.Helper()
 	names, err := f.disk.List("qm")
 	f.must(err)
 	for _, name := range names {
 		f.must(f.disk.Remove("qm/" + name))
 	}
-	for name, b := range all {
+	for name, b := range backup {
 		f.disk.Put(name, b)
 	}
 }
@@ -44,6 +44,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 	ctx := t.Context()
 	for _, configure := range []func(*Options){
 		func(*Options) {},
+		// Repeat with the log overhead of Multiplatforms and with split messages.
 		func(o *Options) { o.Costs, o.PartSize, o.Detail = &multiCosts, 3000, true },
 	} {
 		f := newFixtureWith(t, 16<<10, configure)
@@ -62,12 +63,14 @@ func TestRollForwardFromBackup(t *testing.T) {
 			f.must(err)
 		}
 		takeBackup()
+		// Changes between the first and the second backup.
 		f.put("A", "1", strings.Repeat("2", 9000))
 		f.must(f.engine.Delete(ctx, Ref{Queue, "OLD"}, true /* purge */))
 		f.must(f.engine.Delete(ctx, Ref{Queue, "AGAIN"}, true /* purge */))
 		f.define("AGAIN", "NEW")
 		f.put("AGAIN", "after")
 		takeBackup()
+		// Changes between the second and the third backup.
 		f.must(f.engine.RecordImages(ctx, Ref{Queue, "A"}))
 		f.put("NEW", strings.Repeat("3", 9000), "4")
 		_, err := f.engine.Get(ctx, "A")
@@ -76,6 +79,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 		f.must(f.engine.DeleteValue(ctx, "first"))
 		f.must(f.engine.SetValue(ctx, "second", []byte("2")))
 		takeBackup()
+		// Changes after the last backup. The uncommitted put is backed out by End.
 		prepared, err = f.engine.Unit(prepared.ID())
 		f.must(err)
 		f.must(prepared.Commit(ctx))

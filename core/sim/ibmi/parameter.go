@@ -55,12 +55,14 @@ func (p parameter) accepts(v cl.Value) bool {
 	case kindAny:
 		return true
 	case kindName:
+		// The name may be unquoted or quoted.
 		q, ok := v.Qualified()
 		return ok && q.Library == "" && cl.CheckName(q.Name) == nil || v.Kind == cl.Text && cl.CheckName(v.Text) == nil
 	case kindObject:
 		return isObjectName(v, cl.CheckName)
 	case kindGeneric:
 		return isObjectName(v, checkGeneric)
+	// A word that starts with & is a CL variable.
 	case kindText:
 		return (v.Kind == cl.Word || v.Kind == cl.Text) && v.Text != "" && int64(len(v.Text)) <= p.high && !strings.HasPrefix(v.Text, "&")
 	case kindNumber:
@@ -162,7 +164,7 @@ func (c *command) parseArgs(parsed cl.Command) (arguments, []paramError) {
 			continue
 		}
 		if _, duplicate := args[def.keyword]; duplicate {
-			errs = append(errs, paramError{id: "CPD0041", args: []any{def.keyword}})
+			errs = append(errs, paramError{id: "CPD0041", args: []any{def.keyword}}) // given more than once
 			continue
 		}
 		values, paramErr := def.validate(param.Values)
@@ -179,7 +181,7 @@ func (c *command) parseArgs(parsed cl.Command) (arguments, []paramError) {
 func (c *command) findParameter(position int, param cl.Param) (*parameter, *paramError) {
 	if param.Keyword == "" {
 		if position >= c.positional {
-			return nil, &paramError{id: "CPD0031", args: []any{c.name, humanize.Count(c.positional, "positional parameter")}}
+			return nil, &paramError{id: "CPD0031", args: []any{c.name, humanize.Count(c.positional, "positional parameter")}} // too many positional parameters
 		}
 		return &c.params[position], nil
 	}
@@ -188,14 +190,14 @@ func (c *command) findParameter(position int, param cl.Param) (*parameter, *para
 			return &c.params[i], nil
 		}
 	}
-	return nil, &paramError{id: "CPD0043", args: []any{param.Keyword}}
+	return nil, &paramError{id: "CPD0043", args: []any{param.Keyword}} // unknown keyword
 }
 
 // validate checks the input values and returns them with special values converted to
 // upper case.
 func (p *parameter) validate(input []cl.Value) ([]cl.Value, *paramError) {
 	if len(input) == 0 || len(input) > max(p.maxValues, 1) && p.kind != kindAny {
-		return input, &paramError{id: "CPD0038", args: []any{p.keyword, p.describeCount(), len(input)}, silent: p.silent}
+		return input, &paramError{id: "CPD0038", args: []any{p.keyword, p.describeCount(), len(input)}, silent: p.silent} // wrong number of values
 	}
 	var values []cl.Value
 	for _, v := range input {
@@ -203,7 +205,7 @@ func (p *parameter) validate(input []cl.Value) ([]cl.Value, *paramError) {
 		case p.isSpecial(v):
 			v = cl.Value{Text: strings.ToUpper(v.Text)}
 		case !p.accepts(v):
-			return input, &paramError{id: "CPD0084", args: []any{p.keyword, v.String(), p.describeValues()}, silent: p.silent}
+			return input, &paramError{id: "CPD0084", args: []any{p.keyword, v.String(), p.describeValues()}, silent: p.silent} // invalid value
 		}
 		values = append(values, v)
 	}
@@ -219,7 +221,7 @@ func (c *command) applyDefaults(args arguments) []paramError {
 		}
 		switch {
 		case p.required:
-			errs = append(errs, paramError{id: "CPD0071", args: []any{p.keyword}})
+			errs = append(errs, paramError{id: "CPD0071", args: []any{p.keyword}}) // required parameter is missing
 		case p.defaultValue != "":
 			args[p.keyword] = []cl.Value{{Text: p.defaultValue}}
 		}

@@ -18,7 +18,7 @@ import (
 var dumpLogCommands = map[string]command{
 	"dmpmqlog": {
 		usage:     "dmpmqlog [-b | -s StartLSN | -n ExtentNumber] [-e EndLSN] [-f LogFilePath] [-m QMgrName]",
-		supported: []string{"b", "s=", "n=", "e=", "f=", "m="},
+		supported: []string{"b", "s=", "n=", "e=", "f=", "m="}, // "=" marks a flag that takes a value
 		usageCode: exitBadArguments, run: dumpLog,
 	},
 }
@@ -49,7 +49,7 @@ func dumpLog(inv *invocation) int {
 	log, err := extents.Open(fsys.ReadOnly(inv.disk), dir, settings)
 	if err != nil {
 		fmt.Fprintln(&inv.stderr, err)
-		return inv.failDump(exitLogNotAvailable, "AMQ7017")
+		return inv.failDump(exitLogNotAvailable, "AMQ7017") // "Log not available."
 	}
 	actual := log.Settings()
 	restart, _ := log.RecoveryPoints()
@@ -63,13 +63,13 @@ func dumpLog(inv *invocation) int {
 // findLog returns the log to dump: the directory given with -f, or the log of a stopped
 // queue manager.
 func (inv *invocation) findLog() (dir string, settings extents.Settings, code int) {
-	m, code := inv.queueManager(inv.flags.value("m"), "AMQ7048", exitNameError)
+	m, code := inv.queueManager(inv.flags.value("m"), "AMQ7048", exitNameError) // AMQ7048: the name is not valid or not known
 	if m == nil {
 		return "", settings, inv.failDump(code, "")
 	}
 	if !inv.flags.has("f") {
 		if m.State() == qmgr.Running {
-			return "", settings, inv.failDump(exitRunning, "AMQ7005")
+			return "", settings, inv.failDump(exitRunning, "AMQ7005") // "The queue manager is running."
 		}
 		return m.LogDir(), m.LogSettings(), exitOK
 	}
@@ -81,8 +81,9 @@ func (inv *invocation) findLog() (dir string, settings extents.Settings, code in
 	return strings.TrimSuffix(dir, "/"+extents.ActiveName), m.LogSettings(), exitOK
 }
 
-// failDump prints the messages of a failed dump and returns code. Between the start and
-// failure messages it prints the message id, unless id is empty.
+// failDump prints the messages of a failed dump and returns code. These are the start
+// message (AMQ7701), the message with the given ID unless id is empty, and the failure
+// message (AMQ7716).
 func (inv *invocation) failDump(code int, id string) int {
 	inv.printLine("%s", amqerr.Format(inv.level, "AMQ7701", amqerr.Inserts{}))
 	if id != "" {

@@ -81,6 +81,8 @@ func listDir(dir string) ([]byte, error) {
 // type, log management, log directory, status and oldest required extents. In this file,
 // multi is the agent's observer package, not the package under test.
 func TestReadExtents(t *testing.T) {
+	// The flags of crtmqm select a linear log with manual, automatic or archive log
+	// management.
 	for flag, want := range map[string]multi.LogManagement{"-ll": multi.Manual, "-lla": multi.Automatic, "-lln": multi.Archiving} {
 		host := newTestHost(t, Settings{})
 		host.mustRun("crtmqm", flag, "-lf", "64", "-lp", "8", "QM1")

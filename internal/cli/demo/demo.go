@@ -36,7 +36,7 @@ var demoSize = struct {
 	pages     string // size of a Linux log extent, in pages
 }{profile: "deep", queue: "ARCHIVE", threshold: "1MiB", pages: "256"}
 
-// options holds the flags of mqhk demo.
+// options holds the flags of mqhk demo, and the version of mqhk.
 type options struct {
 	dir     string
 	seed    uint64
@@ -49,6 +49,8 @@ type options struct {
 // ExecuteFunc runs an mqhk command line in this process and returns its exit code.
 type ExecuteFunc func(ctx context.Context, args []string, stdout, stderr io.Writer) int
 
+// app is the state shared by all commands, plus the function that runs the demo's command
+// lines.
 type app struct {
 	*cliutil.App
 	execute ExecuteFunc
@@ -96,14 +98,14 @@ func (a *app) runDemo(ctx context.Context, opts options) error {
 	}
 	a.ExtendGrace(extraShutdownGrace)
 	opts.version = cliutil.Version(a.Release)
-	workDir, replaced, err := acquireDirectory(opts)
+	workDir, earlierDemo, err := acquireDirectory(opts)
 	if err != nil {
 		return err
 	}
 	defer workDir.release()
 	s := &session{app: a, workDir: workDir, options: opts, started: time.Now()}
-	if replaced != "" {
-		if err := s.Print(fmt.Sprintf("Replacing %s: %s.\n", opts.dir, replaced)); err != nil {
+	if earlierDemo != "" {
+		if err := s.Print(fmt.Sprintf("Replacing %s: %s.\n", opts.dir, earlierDemo)); err != nil {
 			return err
 		}
 	}

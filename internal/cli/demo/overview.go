@@ -193,7 +193,7 @@ func describeRun(record record.Record) string {
 	totals := agent.Summarize(record)
 	noun := mq.Platform(t.Platform).SegmentNoun()
 	kept := t.Totals.Segments
-	// ReadBack holds what was observed after the actions
+	// ReadBack holds the totals that were observed after the actions.
 	if t.ReadBack != nil {
 		kept = t.ReadBack.Segments
 	}
@@ -252,6 +252,7 @@ func (s *session) recoverSystems(ctx context.Context) error {
 		return err
 	}
 	for i, d := range s.drills() {
+		// A blank line separates the drills.
 		if err := s.Print(strings.Repeat("\n", min(i, 1)) + "  " + d.target + " " + d.failure + "\n"); err != nil {
 			return err
 		}

@@ -164,6 +164,7 @@ func updateState(bin string, do func(*state) error) (err error) {
 	}
 	defer func() { err = errors.Join(err, lock.Unlock()) }()
 	file := filepath.Join(bin, "state.json")
+	// The state is empty until [New] writes the file.
 	var s state
 	body, err := os.ReadFile(file)
 	switch {

@@ -22,9 +22,10 @@ import (
 	"testing"
 )
 
-// This package does not import rapid, whose initialization would slow down every helper
-// process of a test. Either package may therefore be initialized first. The environment
-// variable seeds rapid if rapid comes later, and the flag seeds it if it came earlier.
+// init seeds rapid. This package does not import rapid, whose initialization would slow
+// down every helper process of a test, so either package may be initialized first. If
+// rapid is initialized later, it reads the environment variable. If it was initialized
+// earlier, its flag exists and is set here.
 func init() {
 	value := strconv.FormatUint(seed(), 10)
 	_ = os.Setenv("RAPID_SEED", value)

@@ -27,11 +27,13 @@ type Observation struct {
 // effect in the log, and returns done, pending or unknown with its evidence. It is not
 // called if a critical finding makes the observation unreliable.
 func (o Observation) Result(check func() (plugins.State, string)) plugins.Result {
-	stopped := ""
+	// stoppedText is the text of the finding that the queue manager is not running, if
+	// any.
+	stoppedText := ""
 	for _, f := range o.Findings {
 		switch {
 		case f.Code == o.Stopped:
-			stopped = f.Text
+			stoppedText = f.Text
 		case f.Severity == finding.Critical && !slices.Contains(o.Ignorable, f.Code):
 			return plugins.Result{State: plugins.Unknown, Evidence: f.Text}
 		}
@@ -40,15 +42,16 @@ func (o Observation) Result(check func() (plugins.State, string)) plugins.Result
 	switch {
 	case state != plugins.Pending:
 		return plugins.Result{State: state, Evidence: evidence}
-	case stopped != "":
-		return plugins.Result{State: plugins.Failed, Evidence: evidence + "; " + stopped}
+	case stoppedText != "":
+		return plugins.Result{State: plugins.Failed, Evidence: evidence + "; " + stoppedText}
 	}
 	return plugins.Result{State: plugins.Pending, PollAfter: PollInterval, Evidence: evidence}
 }
 
-// EncodeItems encodes key-value pairs as action items of the form "key value", omitting
-// empty values. Plugins store in the items whatever Confirm needs, because only the
-// action is still available after a crash.
+// EncodeItems encodes key-value pairs for the Items field of a [plugins.Action]. Each
+// item has the form "key value", and pairs with an empty value are omitted. A plugin
+// stores there what its Confirm method needs, because after a crash only the action is
+// still available.
 func EncodeItems(keysAndValues ...string) []string {
 	var items []string
 	for pair := range slices.Chunk(keysAndValues, 2) {

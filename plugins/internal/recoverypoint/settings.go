@@ -7,11 +7,12 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// Defaults of the settings behind, not_moving and images_leave_free.
+// Default values of plugin settings.
 const (
-	defaultBehind    = 20 // segments
+	defaultBehind = 20 // setting "behind", in segments
+	// setting "not_moving"
 	defaultNotMoving = 7 * day
-	defaultLeaveFree = 10 // percent
+	defaultLeaveFree = 10 // setting "images_leave_free", in percent
 )
 
 // Terms holds a platform's terminology for messages and setting descriptions. The
@@ -24,8 +25,8 @@ type Terms struct {
 }
 
 // LagFields returns the settings that control when a lagging recovery point is reported.
-// Each platform measures the age for the not_moving setting differently, so the caller
-// passes that setting's description.
+// The setting "not_moving" limits the age of a recovery point. Each platform measures
+// that age differently, so the caller passes the setting's description.
 func (t Terms) LagFields(notMovingDoc string) []schema.Field {
 	return []schema.Field{
 		{Name: "behind", Kind: schema.Int, Default: int64(defaultBehind), Min: 1, Max: 1000000,

@@ -51,8 +51,8 @@ func escapeRunes(text string, isAllowed func(rune) bool) string {
 	return out.String()
 }
 
-// TruncateLeft shortens a name to width columns. It keeps the end, which is the part that
-// distinguishes neighbouring segments.
+// TruncateLeft shortens a name to width columns by replacing its start with "..". It
+// keeps the end, which is the part that distinguishes consecutive segments.
 func TruncateLeft(name string, width int) string {
 	if len(name) <= width {
 		return name

@@ -17,8 +17,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// After a crash, each deletion that was not yet synced is either complete or undone, and
-// no synced deletion is undone. The receivers that remain are always the newest ones.
+// These tests cover how the simulated system stores its state: as a snapshot and a change
+// log with one line per later change (see statestore.go).
+//
+// In this test, the system crashes while it deletes receivers. Each deletion that was not
+// yet synced is then either complete or undone, and no synced deletion is undone. The
+// receivers that remain are always the newest ones.
 func TestCrashAmongDeletions(t *testing.T) {
 	// The modes differ in how much unsynced data survives: all of it (killed), none
 	// (crashed), a prefix (torn) or a random part (scattered). n is the number of disk
@@ -26,7 +30,7 @@ func TestCrashAmongDeletions(t *testing.T) {
 	crashModes := map[string]func(*crashtest.Disk, int){
 		"killed":    func(d *crashtest.Disk, _ int) { d.Kill() },
 		"crashed":   func(d *crashtest.Disk, _ int) { d.Crash() },
-		"torn":      func(d *crashtest.Disk, n int) { d.CrashAfter(int64(n*37) % (d.Unsynced() + 1)) },
+		"torn":      func(d *crashtest.Disk, n int) { d.CrashAfter(int64(n*37) % (d.Unsynced() + 1)) }, // 37 is an arbitrary factor that spreads the prefix lengths
 		"scattered": func(d *crashtest.Disk, n int) { d.CrashScattered(rand.New(rand.NewPCG(3, uint64(n)))) },
 	}
 	for name, crash := range crashModes {
@@ -122,7 +126,8 @@ func TestChangeLogIsCompacted(t *testing.T) {
 	}
 	want := fx.sys.state()
 	fx.reopen()
-	// reopen stops the writer, which updates the entry count of the attached receiver.
+	// The entry count of the attached receiver may differ (field IsCountExact), because
+	// reopen stops the writer, which updates that count.
 	if diff := cmp.Diff(slices.Collect(want.receivers.all()), slices.Collect(fx.sys.state().receivers.all()), cmp.AllowUnexported(receiver{})); diff != "" && !strings.Contains(diff, "IsCountExact") {
 		t.Error(diff)
 	}
@@ -137,6 +142,7 @@ func TestReplayStopsAtInvalidLine(t *testing.T) {
 	fx.must(fx.sys.CreateReceiver(receiverID("X2"), 64))
 	complete := fx.readFile(changesFileName)
 	lines := bytes.SplitAfter(complete[len(initial):], []byte("\n"))
+	// Two lines, and the empty string after the last newline.
 	if len(lines) != 3 {
 		t.Fatalf("%d changes in %s", len(lines)-1, complete)
 	}
@@ -215,11 +221,13 @@ func TestFailedWriteIsRolledBack(t *testing.T) {
 	}
 }
 
-// Replaying any line that has a valid checksum either fails or consumes exactly that
-// line. The initial checksum, 7, is arbitrary.
+// Replaying any change log line that has a valid checksum either fails or consumes
+// exactly that line, but not the incomplete line after it. Each checksum continues from
+// the previous one; the first one here, 7, is arbitrary. The seeds use the JSON field
+// names of the change log, such as "Gone" for deleted receivers.
 func FuzzChanges(f *testing.F) {
 	st := stateWithReceivers(3)
-	head, err := st.encode()
+	snapshot, err := st.encode()
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -235,7 +243,7 @@ func FuzzChanges(f *testing.F) {
 			t.Skip("more than one line")
 		}
 		line, _ := addChecksum(7, text)
-		st, err := decodeState(head)
+		st, err := decodeState(snapshot)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -246,6 +254,7 @@ func FuzzChanges(f *testing.F) {
 		if size != int64(len(line)) {
 			t.Fatalf("%d of %d bytes were replayed", size, len(line))
 		}
+		// JSON cannot encode every time value that it can decode.
 		if _, err := st.encode(); err != nil && !strings.Contains(err.Error(), "Time") {
 			t.Fatal(err)
 		}
@@ -261,6 +270,7 @@ func BenchmarkDeleteNoSync(b *testing.B) {
 		b.Fatal(err)
 	}
 	for remaining := 0; b.Loop(); remaining-- {
+		// Refill the system when only the attached receiver is left.
 		if remaining <= 1 {
 			b.StopTimer()
 			st := stateWithReceivers(n)

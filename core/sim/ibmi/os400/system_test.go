@@ -11,7 +11,9 @@ import (
 )
 
 // Creating a system, library or journal twice fails, and so does creating a receiver in a
-// missing library. Receivers, user spaces and stream files survive reopening the system.
+// missing library. Receivers, user spaces (IBM i objects that hold arbitrary bytes) and
+// stream files (ordinary files) survive reopening the system. wantEscape checks that an
+// error is the IBM i escape message with the given ID.
 func TestCreateAndOpen(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{Capacity: 0})
 	if _, err := Create(fx.opts, Settings{Name: "SYS1"}); err == nil {
@@ -79,6 +81,7 @@ func TestFullASP(t *testing.T) {
 	if !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("attaching a receiver: got %v, want ENOSPC", err)
 	}
+	// wantDirectory checks the number and status of each of the journal's receivers.
 	fx.wantDirectory("000000:ONLINE 000001:ATTACHED")
 	fx.must(fx.writer.put("it goes on"))
 	if err := fx.sys.WriteFile("/tmp/file", make([]byte, 40_000)); !errors.Is(err, syscall.ENOSPC) {

@@ -34,11 +34,11 @@ func TestDefault(t *testing.T) {
 func TestParseIni(t *testing.T) {
 	const content = "# a comment\r\nAllQueueManagers:\n   DefaultPrefix=/QIBM/UserData/mqm\r\n\n" +
 		"  QueueManager:\n Name = saturn.queue.manager\n\tPrefix=/QIBM/UserData/mqm\nlibrary=QMSATURN.Q\n   Directory=saturn!queue!manager\n"
-	all, err := parseIni([]byte(content))
-	if err != nil || len(all) != 2 {
-		t.Fatalf("parseIni = %v, %v; want 2 stanzas", all, err)
+	stanzas, err := parseIni([]byte(content))
+	if err != nil || len(stanzas) != 2 {
+		t.Fatalf("parseIni = %v, %v; want 2 stanzas", stanzas, err)
 	}
-	qm := &all[1]
+	qm := &stanzas[1]
 	for key, want := range map[string]string{
 		"Name": "saturn.queue.manager", "Library": "QMSATURN.Q", "Directory": "saturn!queue!manager", "DataPath": "",
 	} {
@@ -67,17 +67,17 @@ func FuzzParseIni(f *testing.F) {
 	f.Add([]byte("# x\r\n  Log :\r\n LogReceiverSize = 100000\r\n"))
 	f.Add([]byte("A:\nx=y=z\n"))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		all, err := parseIni(content)
+		stanzas, err := parseIni(content)
 		if err != nil {
 			return
 		}
-		written := formatIni(all)
+		written := formatIni(stanzas)
 		again, err := parseIni(written)
-		if err != nil || !bytes.Equal(formatIni(again), written) || len(again) != len(all) {
+		if err != nil || !bytes.Equal(formatIni(again), written) || len(again) != len(stanzas) {
 			t.Fatalf("%q was formatted as %q, which parses as %v, %v", content, written, again, err)
 		}
-		if len(all) > 0 && !reflect.DeepEqual(all, again) {
-			t.Fatalf("%#v became %#v", all, again)
+		if len(stanzas) > 0 && !reflect.DeepEqual(stanzas, again) {
+			t.Fatalf("%#v became %#v", stanzas, again)
 		}
 	})
 }

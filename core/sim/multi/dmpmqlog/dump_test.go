@@ -37,7 +37,9 @@ func newFixtureWithAllRecords(t *testing.T) *fixture {
 	_, err = u.Get(ctx, "QL.A")
 	fx.must(err)
 	fx.must(u.Commit(ctx))
-	// Package logformat defines the keys "participant ..." and "prepared ...".
+	// The simulator logs the participants and the outcome of global (XA) transactions as
+	// stored values. Package logformat defines their keys, "participant ..." and
+	// "prepared ...".
 	fx.must(fx.engine.SetValue(ctx, "participant 1", []byte(`{"Name":"DB2","SwitchFile":"db2swit","OpenString":"SAMPLE","CloseString":"NONE"}`)))
 	global, err := fx.engine.BeginGlobal([]byte{0xCA, 0xFE})
 	fx.must(err)
@@ -162,13 +164,17 @@ func TestHeader(t *testing.T) {
 		header, records := parseDump(t, text)
 		end := fx.engine.Status().End
 		var base wal.LSN
-		head := ""
+		headExtent := ""
+		// Find the extent that contains the head. An extent with Start 0 holds no
+		// records.
 		for _, s := range log.Segments {
 			if s.Start != 0 && s.Start <= log.Head {
-				base, head = s.Start, path.Base(s.Name)
+				base, headExtent = s.Start, path.Base(s.Name)
 			}
 		}
-		number := strings.TrimLeft(head[1:8], "0")
+		// The header shows the extent's number without leading zeros: "3" for
+		// S0000003.LOG.
+		number := strings.TrimLeft(headExtent[1:8], "0")
 		if number == "" {
 			number = "0"
 		}
@@ -202,9 +208,9 @@ func TestRanges(t *testing.T) {
 	if all[0].lsn != log.Segments[0].Start || len(log.Segments) < 4 {
 		t.Fatalf("dump begins at %s in a log of %d extents, want the first record and at least 4 extents", all[0].lsn, len(log.Segments))
 	}
-	index := map[wal.LSN]int{next: len(all)}
+	indexByLSN := map[wal.LSN]int{next: len(all)}
 	for i, record := range all {
-		index[record.lsn] = i
+		indexByLSN[record.lsn] = i
 	}
 	for _, tc := range []struct {
 		name     string
@@ -226,7 +232,7 @@ func TestRanges(t *testing.T) {
 		for _, record := range got {
 			sum += record.bytes
 		}
-		if sum != int64(tc.to-tc.from) || len(got) != index[tc.to]-index[tc.from] {
+		if sum != int64(tc.to-tc.from) || len(got) != indexByLSN[tc.to]-indexByLSN[tc.from] {
 			t.Errorf("%s: %d records with %d bytes, want from %s to %s", tc.name, len(got), sum, tc.from, tc.to)
 		}
 		if len(got) > 0 && got[0].lsn != tc.from {
@@ -240,7 +246,7 @@ func TestRanges(t *testing.T) {
 func TestIncrementalDumps(t *testing.T) {
 	fx := newFixture(t, extents.Linear)
 	var from wal.LSN
-	var all, parts []wal.LSN
+	var fromFullDump, fromIncrementalDumps []wal.LSN
 	for round := range 6 {
 		for range 5 * round {
 			fx.put(20_000)
@@ -253,7 +259,7 @@ func TestIncrementalDumps(t *testing.T) {
 		}
 		header, records := parseDump(t, mustDump(t, fx.source(), opts))
 		for _, record := range records {
-			parts = append(parts, record.lsn)
+			fromIncrementalDumps = append(fromIncrementalDumps, record.lsn)
 		}
 		from = headerLSN(t, header, "nextlsn")
 		if _, records = parseDump(t, mustDump(t, fx.source(), Options{Start: from})); len(records) != 0 {
@@ -262,10 +268,10 @@ func TestIncrementalDumps(t *testing.T) {
 	}
 	_, records := parseDump(t, mustDump(t, fx.source(), Options{Extent: "0"}))
 	for _, record := range records {
-		all = append(all, record.lsn)
+		fromFullDump = append(fromFullDump, record.lsn)
 	}
-	if fmt.Sprint(all) != fmt.Sprint(parts) {
-		t.Errorf("%d records in parts, %d in one dump", len(parts), len(all))
+	if fmt.Sprint(fromFullDump) != fmt.Sprint(fromIncrementalDumps) {
+		t.Errorf("%d records in parts, %d in one dump", len(fromIncrementalDumps), len(fromFullDump))
 	}
 }
 
@@ -281,19 +287,19 @@ func TestDumpErrors(t *testing.T) {
 		}
 	}
 	linearLog, circularLog := linear.end(), circular.end()
-	record := linearLog.Segments[1].Start
+	recordLSN := linearLog.Segments[1].Start
 	for name, tc := range map[string]struct {
 		log  Source
 		opts Options
 		want error
 	}{
-		"two start options":        {linearLog, Options{Base: true, Start: record}, ErrOptions},
+		"two start options":        {linearLog, Options{Base: true, Start: recordLSN}, ErrOptions},
 		"extent is not a number":   {linearLog, Options{Extent: "S0000001"}, ErrOptions},
 		"extent of a circular log": {circularLog, Options{Extent: "1"}, ErrCircular},
 		"before the base":          {circularLog, Options{Start: circularLog.Segments[0].Start}, ErrCircular},
 		"unknown extent":           {linearLog, Options{Extent: "77"}, ErrExtent},
-		"no record at the LSN":     {linearLog, Options{Start: record + 16}, ErrStart},
-		"unaligned LSN":            {linearLog, Options{Start: record + 1}, ErrStart},
+		"no record at the LSN":     {linearLog, Options{Start: recordLSN + 16}, ErrStart},
+		"unaligned LSN":            {linearLog, Options{Start: recordLSN + 1}, ErrStart},
 		"after the end":            {linearLog, Options{Start: linear.engine.Status().End + 16}, ErrStart},
 		"before the first extent":  {Source{Segments: linearLog.Segments[1:], Open: linearLog.Open, Head: linearLog.Head}, Options{Start: linearLog.Segments[0].Start}, ErrStart},
 	} {

@@ -52,6 +52,8 @@ func (l *Log) markRange(first, last int) error {
 		l.state.extents = before
 		return err
 	}
+	// The recovery points, and thus the extents that are still needed, are unknown until
+	// the first checkpoint after Open.
 	if !l.hasCheckpoint {
 		return nil
 	}

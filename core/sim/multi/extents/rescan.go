@@ -10,9 +10,12 @@ import (
 )
 
 // When a log is opened, the extent list in its control file may not match the files in
-// active/: older extents may have been restored, or the control file may be out of date.
-// This file corrects the list by reading the headers of the files. A header with Start ==
-// 0 belongs to a file that holds no records.
+// the directory active/: older extents may have been restored, or the control file may be
+// out of date. This file corrects the list by reading the headers of the files.
+//
+// "The list" is l.state.extents, oldest extent first. Both a list entry and a header have
+// a start, which is the log position of the extent's first record. A start of 0 means
+// that the extent holds no records, or none that the control file knows of.
 
 // checkLogID checks that the newest extent belongs to the same log as the control file. A
 // missing or unreadable extent is not an error here, because restart reports it.
@@ -30,11 +33,12 @@ func (l *Log) checkLogID() error {
 	return nil
 }
 
-// rescan extends the list with extents in active/ whose headers continue it: older ones
-// that were restored, and newer ones if the control file is out of date.
+// rescan adds to the list the extents in active/ that directly precede or follow it,
+// according to their headers. Older extents exist if they were restored, and newer ones
+// if the control file is out of date.
 func (l *Log) rescan() error {
 	if l.state.kind == Circular {
-		return l.rescanRing()
+		return l.rescanCircular()
 	}
 	if err := l.rescanOlder(); err != nil {
 		return err
@@ -49,6 +53,7 @@ func (l *Log) rescan() error {
 // the list. The records of such an extent were confirmed to applications, so starting
 // without it would silently lose messages.
 func (l *Log) checkNoNewerExtents() error {
+	// next is the first extent number that must not hold records of this log.
 	next := l.state.first
 	if n := len(l.state.extents); n > 0 {
 		next = l.state.extents[n-1].number
@@ -87,29 +92,31 @@ func (l *Log) gapError(format string, args ...any) error {
 	return &ControlError{Name: l.file.name, Err: fmt.Errorf("%w: the file is older than the log: "+format, append([]any{ErrGap}, args...)...)}
 }
 
-// rescanOlder prepends the extents that precede the list.
+// rescanOlder walks back from the oldest extent in the list, and prepends each extent on
+// disk that is the direct predecessor of the one after it.
 func (l *Log) rescanOlder() error {
 	if len(l.state.extents) == 0 {
 		return nil
 	}
-	next, err := l.headerOrZero(l.state.extents[0].number)
+	successor, err := l.headerOrZero(l.state.extents[0].number)
 	var older []entry
-	for err == nil && next.Start != 0 && next.ID == l.state.id {
+	for err == nil && successor.Start != 0 && successor.ID == l.state.id {
 		number := mq.WrapExtentNumber(l.state.extents[0].number - 1 - len(older))
 		header, headErr := l.headerOrZero(number)
-		if headErr != nil || !next.Follows(header) {
+		if headErr != nil || !successor.Follows(header) {
 			err = headErr
 			break
 		}
 		older = append(older, entry{number: number, start: header.Start, archived: l.wasArchived(number, header.Start)})
-		next = header
+		successor = header
 	}
 	slices.Reverse(older)
 	l.state.extents = append(older, l.state.extents...)
 	return err
 }
 
-// rescanNewer appends the extents that follow the list.
+// rescanNewer walks on from the newest extent in the list, and appends each extent on
+// disk that is the direct successor of the one before it.
 func (l *Log) rescanNewer() error {
 	for {
 		n := len(l.state.extents)
@@ -143,8 +150,9 @@ func (l *Log) headerOrZero(number int) (wal.SegmentInfo, error) {
 	return header, err
 }
 
-// wasArchived reports whether an extent released by the last checkpoint had been
-// archived.
+// wasArchived reports whether an extent was marked as archived before it was removed from
+// the list. The control file remembers this for the extents in l.state.released, because
+// a crash may have left their files in place.
 func (l *Log) wasArchived(number int, start wal.LSN) bool {
 	for _, e := range l.state.released {
 		if e.number == number && e.start == start {
@@ -154,20 +162,24 @@ func (l *Log) wasArchived(number int, start wal.LSN) bool {
 	return false
 }
 
-// rescanRing updates the extent list of a circular log whose control file is out of date.
-// It appends the newer extents. If a newer extent has overwritten the file of a listed
-// extent, that entry and all older entries are removed.
-//
-// If even the last listed extent was overwritten, the list is replaced by the result of
-// newestChain, and restart checks that this reaches back far enough. If the last listed
-// extent is intact but the newer extents do not follow it, rescanRing returns an error:
-// an extent is missing, or the log was restored to an older state.
-func (l *Log) rescanRing() error {
+// rescanCircular updates the list of a circular log whose control file is out of date. A
+// circular log reuses its files, so newer extents may have overwritten extents in the
+// list. The function compares the last extent in the list with the newest consecutive
+// extents on disk (see newestChain):
+//   - If it is one of them, the extents after it are appended. Entries whose files they
+//     have overwritten are removed, along with all older entries.
+//   - If it was overwritten itself, the extents on disk replace the list. The restart
+//     then checks that they reach back far enough.
+//   - If it is intact but the newer extents do not follow it, the result is an error: an
+//     extent is missing, or the log was restored to an older state.
+func (l *Log) rescanCircular() error {
 	chain, err := l.newestChain()
 	if err != nil || len(chain) == 0 {
 		return err
 	}
 	list := l.state.extents
+	// startedCount is the length of the list without the final entries that have no
+	// records.
 	startedCount := len(list)
 	for startedCount > 0 && list[startedCount-1].start == 0 {
 		startedCount--
@@ -231,6 +243,7 @@ func (l *Log) newestChain() ([]entry, error) {
 	var chain []entry
 	for seq := newest; ; seq-- {
 		header, ok := headers[seq]
+		// Stop at a missing extent, or at one that is not the predecessor of the next.
 		if !ok || seq < newest && !headers[seq+1].Follows(header) {
 			break
 		}

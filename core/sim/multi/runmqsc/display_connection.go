@@ -67,9 +67,11 @@ func (e *executor) displayConnections(command mqsc.Command) (string, error) {
 		return "", &syntaxError{index}
 	}
 	matches := func(c connection) bool { return objects.MatchName(q.name, c.ID) }
+	// AMQ8276 introduces each connection. The last three attributes are shown even if
+	// they were not requested.
 	shown := formatMatching(e, q, "AMQ8276", attributes, e.connections(), matches, "CONN", "EXTCONN", "TYPE")
 	if shown == "" {
-		return "", &commandError{e.formatMessage("AMQ8461", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{e.formatMessage("AMQ8461", amqerr.Inserts{C1: q.name})} // "not found"
 	}
 	return shown, nil
 }
