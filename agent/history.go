@@ -11,13 +11,15 @@ import (
 )
 
 // This file reads and writes the run history in the ledger, which has one row for each
-// scheduled run and target. A run is identified by its key, which is derived from its
-// scheduled time. A process claims a run by writing its row before executing it. A run that
-// is skipped gets a row in the state "missed".
+// scheduled run and target. A run is identified by its key, its scheduled time as text,
+// such as "2026-03-29T02:30". A process claims a run by writing its row before executing
+// it, so that no other agent executes it too. A run that the scheduler skips, because it
+// is too late or the previous run is still going, gets a row in the state "missed".
 
 const (
-	// historyRows is the number of ledger rows searched for the latest run. Rows written
-	// while the clock was ahead are ignored.
+	// historyRows is how many of a task's newest ledger rows are read to find its latest
+	// run on a target. One is not enough, because rows dated in the future, written while
+	// the clock was wrong, are passed over.
 	historyRows = 100
 	// keySearchLimit is the number of recent scheduled times or ledger rows that are
 	// searched for a run's key. A few are enough, because a run is normally claimed
@@ -27,10 +29,11 @@ const (
 
 // taskHistory is the state of a task in the ledger at startup.
 type taskHistory struct {
-	// last is the scheduled time up to which runs were executed or recorded as missed on
-	// all targets, ignoring targets that have no rows in the ledger. It is zero if no
-	// target has a row, in which case no run counts as missed.
-	last time.Time
+	// handledUntil is the time up to which every scheduled run was executed or recorded as
+	// missed. For example, if the latest run was at 02:00 on one target and at 03:00 on
+	// another, it is 02:00. Targets without ledger rows are ignored. If no target has a
+	// row, it is zero and no run counts as missed.
+	last/*rename:last:handledUntil*/ time.Time
 	// unfinished holds the keys of runs that were started but did not end. Another agent
 	// is executing them, or their process died.
 	unfinished []string
@@ -55,21 +58,22 @@ func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHi
 			if row.State == ledger.StateRunning {
 				history.unfinished = append(history.unfinished, row.Key)
 			}
-			break
+			break // the rows are newest first, and only the latest run matters
 		}
 	}
 	return history, nil
 }
 
-// handledUntil returns the time up to which a ledger row covers the schedule. That is the
-// run's scheduled time or, if the run never ended, one nanosecond earlier, so that a run
-// whose process died is due again.
+// handledUntil returns the time up to which the schedule needs no more runs, given the
+// ledger row of the latest run. That is the run's scheduled time or, if the run never
+// ended, one nanosecond earlier, so that a run whose process died is due again.
 //
 // The row holds only the run's key and the time at which it was claimed, so the scheduled
 // time is found by searching the schedule for the key. If the schedule has changed and no
 // longer has the key, the time of the claim is used.
 func handledUntil(sched schedule.Schedule, row ledger.ScheduledRunStatus) time.Time {
 	at := row.At
+	// With a zero start time, Missed simply lists the latest scheduled times.
 	candidates, _ := sched.Missed(time.Time{}, row.At.Add(lateTolerance), keySearchLimit)
 	for _, candidate := range candidates {
 		if candidate.Key == row.Key {
@@ -82,8 +86,8 @@ func handledUntil(sched schedule.Schedule, row ledger.ScheduledRunStatus) time.T
 	return at
 }
 
-// maxRecordedSkips limits how many runs of a series of skipped runs are recorded; the
-// newest are chosen. Each run costs a durable ledger write per target.
+// maxRecordedSkips limits how many runs of a series of skipped runs are recorded. The
+// newest runs are recorded. Each costs a durable ledger write per target.
 const maxRecordedSkips = 100
 
 // OnSkip records skipped runs in the ledger, in order and in the background, since
@@ -95,6 +99,8 @@ func (h *handler) OnSkip(skipped schedule.Skipped) {
 	h.Log.Warn("scheduled runs skipped", append(t.logAttrs(), "why", string(skipped.Reason), "firings", len(skipped.Occurrences), "and_before", skipped.Truncated, "first", first.Key, "last", last.Key)...)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	// skipsRecorded holds, for each task, a channel that is closed when its latest write
+	// has finished. Each write waits for the one before it.
 	previous, done := h.skipsRecorded[skipped.Entry], make(chan struct{})
 	h.skipsRecorded[skipped.Entry] = done
 	h.pendingWrites.Go(func() {
@@ -106,6 +112,8 @@ func (h *handler) OnSkip(skipped schedule.Skipped) {
 	})
 }
 
+// recordSkipped records the skipped runs as missed on every target of the task. If older
+// runs are left out, the reason of the oldest recorded run says so.
 func (h *handler) recordSkipped(t Task, skipped schedule.Skipped) {
 	occurrences, suffix := skipped.Occurrences, ""
 	if excess := len(skipped.Occurrences) - maxRecordedSkips; excess > 0 || skipped.Truncated {
@@ -132,11 +140,11 @@ func (h *handler) recordMissed(ctx context.Context, t Task, target, key, reason 
 	}
 }
 
-// waitForSkips waits until the task's skipped runs are recorded. It returns false if ctx
-// is cancelled first.
-func (h *handler) waitForSkips(ctx context.Context, entry string) bool {
+// waitForSkips waits until the skipped runs of a task, given by the name of its
+// [schedule.Entry], are recorded. It returns false if ctx is cancelled first.
+func (h *handler) waitForSkips(ctx context.Context, entryName string) bool {
 	h.mu.Lock()
-	done := h.skipsRecorded[entry]
+	done := h.skipsRecorded[entryName]
 	h.mu.Unlock()
 	if done == nil {
 		return true
@@ -149,12 +157,13 @@ func (h *handler) waitForSkips(ctx context.Context, entry string) bool {
 	}
 }
 
-// recordMissedOnLockedTargets records the run as missed on the targets that another
-// process kept locked. If that process executed the same scheduled run, the ledger
-// already has a row for the run and is not changed.
+// recordMissedOnLockedTargets records the run as missed on the targets that it skipped
+// because another process had locked them. If that process executed the same scheduled
+// run, the ledger already has a row for the run and is not changed.
 //
 // A run that failed before claiming any target is not recorded as missed. An agent that
-// starts within the schedule's catch_up_within setting therefore retries that run.
+// starts soon enough (see the schedule setting catch_up_within) therefore retries that
+// run.
 func (h *handler) recordMissedOnLockedTargets(ctx context.Context, scheduled ScheduledRun, rec record.Record) {
 	for _, s := range lockedTargets(rec) {
 		h.recordMissed(ctx, scheduled.Task, s.Target, scheduled.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Reason))

@@ -14,8 +14,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// Checks holds the validators and schemas supplied by other packages. A nil field
-// disables its check.
+// Checks holds the validators and schemas that other packages supply for checking a
+// configuration. A nil field disables its check.
 type Checks struct {
 	// Cron validates a cron expression in a time zone. It may return a warning for a
 	// valid expression.
@@ -28,8 +28,8 @@ type Checks struct {
 	// Locked names the third-party plugins in the lock file. Their schemas are unknown
 	// until they are started.
 	Locked []string
-	// Allow holds the default capabilities of the built-in plugins. Other plugins may
-	// only alert by default.
+	// Allow holds, for each built-in plugin, the allow list of a task that does not set
+	// one. Tasks of other plugins may only raise alerts by default.
 	Allow map[string]Capabilities
 	// Store runs the checks that a schema cannot express, such as whether a command is
 	// executable.
@@ -167,6 +167,8 @@ func (r *reader) readFile(s *source) bool {
 	}{{"policy", r.readPolicy}, {"queue_manager", r.readManager}, {"sharing_group", r.readGroup}, {"store", r.readStore}, {"plugins", r.readPlugins}}
 	for _, blockType := range readers {
 		for _, raw := range top.blocks(blockType.kind) {
+			// A block is valid if reading it adds no error. Remember where its
+			// diagnostics, targets and stores will start.
 			firstDiagnostic, firstTarget, firstStore := len(*r.diags), len(r.config.Targets), len(r.config.Stores)
 			blockType.read(raw)
 			if !s.hasSyntaxError && (*r.diags)[firstDiagnostic:].err() == nil {

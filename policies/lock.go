@@ -18,8 +18,17 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// LockName is the name of the file in a configuration directory that lists the
-// third-party plugins that may be started. [Load] skips it.
+// LockName is the name of the lock file in a configuration directory. Like go.sum, the
+// lock file pins hashes: it lists the third-party plugins that may be started, and a
+// plugin listed in it is "locked". [Load] skips the file. An entry looks like this:
+//
+//	plugin "example" {
+//	  version  = "1.0.0"
+//	  protocol = 1
+//	  file "linux/amd64" {
+//	    sha256 = "..."
+//	  }
+//	}
 const LockName = "plugins.lock.hcl"
 
 // maxProtocol is the highest protocol version accepted in a lock file. It only catches
@@ -41,7 +50,7 @@ type LockedPlugin struct {
 	Version  string
 	Protocol int
 	SHA256   map[string]string // lower-case hex, by GOOS/GOARCH
-	At       Position
+	At       Position          // where the entry is in the lock file
 }
 
 // ReadLock reads a lock file. A missing file yields an empty Lock. The error is a
@@ -245,8 +254,8 @@ func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
 	}
 }
 
-// equalsUpdated reports whether l has exactly the entries of original, except that the
-// entry updated was added or replaced.
+// equalsUpdated reports whether l equals the lock original after the plugin entry named
+// by the parameter updated has been added to it or replaced in it.
 func (l Lock) equalsUpdated(original Lock, updated LockedPlugin) bool {
 	want := make(map[string]LockedPlugin)
 	for _, p := range original.Plugins {

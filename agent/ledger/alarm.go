@@ -27,17 +27,19 @@ func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
 	return alarms, nil
 }
 
-// activeAlarms returns the alarms that have not been cleared. An alarm is cleared by a
-// later row of kind kindLift in the audit log (SQL table "trail"), whose "about" column
-// refers to it.
+// activeAlarms returns the alarms that have not been cleared. Each alarm is a row of the
+// audit log (SQL table "trail"), whose rows are never changed. To clear ("lift") an
+// alarm, a row of kind kindLift is appended whose "about" column holds the alarm's row
+// number.
 func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
 	const notCleared = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT about FROM trail WHERE kind = '" + kindLift + "')"
 	return readBodies(ctx, q, "", notCleared, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
 }
 
 // ReplaceAlarms updates the alarms after an archive command has run, in one transaction.
-// It clears the existing alarms for which rechecked returns true, meaning that the
-// command has repeated their check, and then adds the alarms in raised.
+// First it clears each active alarm whose check the command has repeated; the function
+// rechecked identifies them. Then it adds the command's new alarms, which are given in
+// raised.
 func (l *Ledger) ReplaceAlarms(ctx context.Context, rechecked func(Alarm) bool, raised []Alarm) error {
 	return l.update(ctx, "recording alarms", func(w *writeTx) error {
 		active, err := activeAlarms(w.ctx, w.tx)

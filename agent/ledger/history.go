@@ -13,8 +13,13 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// Summary describes a run without its full record. It is read from the run and run_target
-// tables (see runRow and targetRow), which index the audit log.
+// Summary describes a run without its full record. It is read from the SQL tables run and
+// run_target, which index the audit log; see runRow and targetRow.
+//
+// In the queries in this file, run.begun and run.ended are not times but the numbers of
+// the audit log rows that record the run's start and finish; ended is 0 for an unfinished
+// run. In run_target, "good" means succeeded, and "place" is the target's index in the
+// record.
 type Summary struct {
 	ID, Mode          string
 	DryRun            bool

@@ -43,7 +43,7 @@ const (
 	Unknown Verdict = "unknown" // could not be determined
 )
 
-// Needs selects the checks to run.
+// Needs describes how a target will be used, and so selects the checks to run.
 type Needs struct {
 	Uses   []Use           // empty means all
 	Stores []connect.Store // the stores that the target's tasks use
@@ -77,8 +77,9 @@ type CheckResult struct {
 	Grant []string `json:"grant,omitempty"`
 }
 
-// Check tests, with read-only queries, what a target needs for some uses. It fails
-// only if ctx ends.
+// Check runs the driver's preflight checks on a target, for the uses that needs selects.
+// It sends only read-only queries. A failed check is a result, not an error; Check
+// returns an error only if ctx ends.
 func Check(ctx context.Context, driver Driver, target mq.Target, querier mq.Querier, needs Needs) ([]CheckResult, error) {
 	results := driver.Preflight(ctx, querier, target, needs)
 	if err := ctx.Err(); err != nil {

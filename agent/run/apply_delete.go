@@ -15,13 +15,15 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// This file deletes and migrates segments. Deletes run in batches. Each batch is
-// announced by one intent in the ledger, and the deletion guard (guard.go) checks every
-// segment again just before it is deleted.
+// This file deletes and migrates segments. A delete is "ready" when the actions that it
+// depends on have succeeded. Ready deletes run in batches. Each batch is announced by one
+// intent in the ledger, and the deletion guard (guard.go) checks every segment again just
+// before it is deleted.
 
-// performDeletes runs the ready deletes in batches that share an intent, and returns the
-// remaining actions. After the first delete that does not succeed, the run deletes
-// nothing more, whatever the plan's dependencies are.
+// performDeletes runs the ready deletes among the pending actions and returns the
+// remaining actions. progressed reports whether any action got a result. After the first
+// delete that does not succeed, the run deletes nothing more, whatever the plan's
+// dependencies are.
 func (a *applier) performDeletes(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
 	remaining, progressed, err = a.deleteBatches(ctx, pending)
 	return remaining, progressed, errors.Join(err, a.syncDeletes(ctx))
@@ -56,6 +58,7 @@ func (a *applier) deleteBatches(ctx context.Context, pending []plugins.Action) (
 // ledger.MaxBatch ready deletes, all for the same queue manager.
 func (a *applier) nextBatch(pending []plugins.Action) (batch, rest []plugins.Action) {
 	inBatch := make(map[string]bool, ledger.MaxBatch)
+	// First take the ready deletes at the start of the list, which needs no copying.
 	n := 0
 	for n < len(pending) && n < ledger.MaxBatch && a.isReadyDelete(pending[n], inBatch) && pending[n].QueueManager == pending[0].QueueManager {
 		inBatch[pending[n].ID] = true
@@ -65,6 +68,7 @@ func (a *applier) nextBatch(pending []plugins.Action) (batch, rest []plugins.Act
 	if n == ledger.MaxBatch || n == len(pending) {
 		return batch, rest // avoids copying a long list for each batch
 	}
+	// The batch is not full, so search the rest of the list too.
 	rest = nil
 	for i, action := range pending[n:] {
 		if len(batch) == ledger.MaxBatch {
@@ -178,8 +182,8 @@ func (a *applier) verifyCopies(ctx context.Context, batch []plugins.Action) erro
 
 // deleteSegment deletes one segment. An error ends the run.
 func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plugins.Result, error) {
-	if limit, err := a.checkBeforeRemoval(ctx, action, a.guard.refresh); limit != "" || err != nil {
-		return rejectedResult(limit, err), err
+	if postponeReason, err := a.checkBeforeRemoval(ctx, action, a.guard.refresh); postponeReason != "" || err != nil {
+		return rejectedResult(postponeReason, err), err
 	}
 	segment, _ := a.guard.snapshot.Segment(action.Segment)
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Remaining(), cmp.Or(action.Timeout, deleteTimeout)))
@@ -199,8 +203,8 @@ func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plu
 func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.Result, error) {
 	// Migrating one archive log does not change whether another may be migrated, so a
 	// recent snapshot can be used again.
-	if limit, err := a.checkBeforeRemoval(ctx, action, a.guard.refreshIfOld); limit != "" || err != nil {
-		return rejectedResult(limit, err), err
+	if postponeReason, err := a.checkBeforeRemoval(ctx, action, a.guard.refreshIfOld); postponeReason != "" || err != nil {
+		return rejectedResult(postponeReason, err), err
 	}
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
@@ -211,10 +215,11 @@ func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.R
 	return plugins.Result{State: state, Evidence: formatEvidence(response, err)}, nil
 }
 
-// checkBeforeRemoval is the last check before a segment is deleted or migrated. If a
-// limit postpones the action to a later run, the result limit describes it. An error ends
-// this run. If both results are empty, the action may proceed.
-func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action, refresh func(context.Context) error) (limit string, err error) {
+// checkBeforeRemoval is the last check before a segment is deleted or migrated. It calls
+// refresh to bring the guard's snapshot up to date. If a limit postpones the action to a
+// later run, postponeReason describes the limit. An error ends this run. If both results
+// are empty, the action may proceed.
+func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action, refresh func(context.Context) error) (postponeReason string, err error) {
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
@@ -240,11 +245,12 @@ func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action,
 }
 
 // rejectedResult returns the result of an action that checkBeforeRemoval rejected.
-func rejectedResult(limit string, err error) plugins.Result {
+func rejectedResult(postponeReason string, err error) plugins.Result {
+	evidence := postponeReason
 	if err != nil {
-		limit = "not attempted: " + err.Error()
+		evidence = "not attempted: " + err.Error()
 	}
-	return plugins.Result{State: plugins.Skipped, Evidence: limit}
+	return plugins.Result{State: plugins.Skipped, Evidence: evidence}
 }
 
 // isUnsaved reports whether the system has no record that the segment was saved. IBM i

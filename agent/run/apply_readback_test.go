@@ -18,8 +18,10 @@ import (
 // The tests use the IBM i fixture; see journal_fixture_test.go for it and for the
 // policies that they run by name, such as "unsaved".
 
-// For each kind of recovery, the readiness found after a run is compared with the one
-// that the policy guarantees. A better or unknown readiness is not a violation.
+// Readiness says whether a kind of recovery can start immediately ("at once"), needs
+// archived segments to be restored first, or is impossible. For each kind of recovery,
+// the readiness found after a run is compared with the one that the policy guarantees. A
+// better or unknown readiness is not a violation.
 func TestGuaranteeViolation(t *testing.T) {
 	const atOnce, restoreFirst, impossible = "at once", "restore first", "impossible"
 	tests := []struct {
@@ -92,7 +94,9 @@ func dropLines(body []byte, prefix string) []byte {
 // A delete that the system confirmed does not count if the segment is still listed.
 func TestReadBackFindsUndeletedSegment(t *testing.T) {
 	fixture := newDeletableFixture(t)
-	lastDelete := len(fixture.receivers()) - 1 // the number of the last delete, which is only pretended; no later delete would reveal that
+	// The last delete is only pretended: it reports success but does nothing. No later
+	// delete can reveal that, so only the read-back can. lastDelete is its number.
+	lastDelete := len(fixture.receivers()) - 1
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
 		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
@@ -126,6 +130,9 @@ func TestReadBackIgnoresReusedName(t *testing.T) {
 	snap, err := a.takeSnapshot(t.Context())
 	fixture.must(err)
 	first := snap.Inventories[0].Segments[0]
+	// The applier is told that it deleted the first receiver, which still exists. With that
+	// receiver's own fingerprint the delete does not count and there is a finding. With
+	// another fingerprint it counts, and there is no finding.
 	for fingerprint, wantDeleted := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {
 		a.record = &record.Target{}
 		a.deletedBytes = map[recovery.SegmentID]int64{first.ID: 100}

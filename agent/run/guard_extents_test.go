@@ -16,10 +16,14 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// This file tests changes that happen on Multiplatforms while a run is in progress. The
-// fixture, managerWithOlderRestartPoint, has extents 100 to 130, and an undisturbed run
-// deletes 100 to 111. See extents_fixture_test.go for the fixture, the policies that the
-// tests run by name, and the notation of forExtents.
+// This file tests that the deletion guard notices changes that happen on Multiplatforms
+// while a run is in progress. The queue manager, managerWithOlderRestartPoint, has
+// extents 100 to 130, and an undisturbed run deletes 100 to 111. See
+// extents_fixture_test.go for the fixture, the policies that the tests run by name, and
+// the notation of forExtents.
+//
+// fixture.hook.before and fixture.hook.after are called around each operation of the
+// writer: opOpen once before the first change, and opRemove for each delete.
 
 // A change to the queue manager between planning and the first delete, or during the
 // deletes, stops the run as soon as the agent observes the queue manager again.
@@ -69,7 +73,7 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 			t.Run(test.name+" "+when, func(t *testing.T) {
 				t.Parallel()
 				m := managerWithOlderRestartPoint()
-				m.Media = 118
+				m.Media = 118 // the extent with the media recovery point
 				fixture := newExtentFixture(t, m)
 				fixture.run(connect.Plan, "conservative")
 				var deleted []string

@@ -134,8 +134,8 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	} else if err := r.refreshCommandItems(ctx, j, plan.Actions, cache); err != nil {
 		return jobPlan{}, err
 	}
-	if j.info().Migrates {
-		restrictVerdicts(plan)
+	if j.info().Migrates { // z/OS
+		alignVerdictsWithActions(plan)
 	}
 	planned := jobPlan{plan: plan, record: r.planRecord(j, plan, nil)}
 	if err := r.checkPlan(ctx, j, &planned, cache, validatePlan(j, plugin.Describe(), plan, nil)); err != nil {
@@ -145,10 +145,11 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 }
 
 // refreshCommandItems replaces the Items of each saved command with those from a fresh
-// plan. Items describes the target's state before the command; the plugin confirms the
-// command by comparing the later state with it. With the saved values, any backup taken
-// since planning would be mistaken for this command's result. The saved plan is refused
-// if the plugin no longer plans one of its commands.
+// plan. Items describes the target's state before the command, and the plugin confirms
+// the command by comparing the later state with it. Take a command that backs up a
+// structure: with the saved Items, any backup made since planning would be mistaken for
+// its result. The saved plan is refused if the plugin no longer plans one of its
+// commands.
 func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []plugins.Action, cache *querycache.Cache) error {
 	var fresh plugins.Plan
 	_, err := r.callPlugin(ctx, j, func(p *runningPlugin) (err error) {
@@ -174,10 +175,10 @@ func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []plugins
 	return nil
 }
 
-// restrictVerdicts makes the freshly computed verdicts agree with the actions of a saved
-// plan. On z/OS they can differ: both copies of an archive log may be eligible for
-// deletion, but one run removes only one copy.
-func restrictVerdicts(plan plugins.Plan) {
+// alignVerdictsWithActions makes the freshly computed verdicts agree with the actions of
+// a saved plan. On z/OS they can differ: both copies of an archive log may be eligible
+// for deletion, but one run removes only one copy.
+func alignVerdictsWithActions(plan plugins.Plan) {
 	kinds := make(map[recovery.SegmentID]plugins.Kind, len(plan.Actions))
 	for _, a := range plan.Actions {
 		kinds[a.Segment] = a.Kind

@@ -29,8 +29,13 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// groupPolicies are the policies that tests on a groupFixture run by name. The policy
-// "report" does not opt in to deleting archive logs, so it only reports them.
+// groupPolicies are the policies that tests on a groupFixture run by name:
+//
+//   - "backup" backs up the coupling facility structures.
+//   - "delete" deletes archive logs, and "migrate" migrates them.
+//   - "newest-backup" deletes archive logs that the newest page set backup does not need.
+//   - "one-each" is like "delete", with max_deletes = 1.
+//   - "report" does not allow deleting archive logs, so it only reports them.
 const groupPolicies = `
 policy "backup" {
   task "cfbackup" "structures" {
@@ -179,7 +184,7 @@ func (g *groupFixture) cataloguedLogs() (names []string) {
 	g.t.Helper()
 	for _, m := range g.readGroup().Members {
 		for _, entry := range m.Archives.NonVSAM {
-			if !entry.Migrated() && strings.Contains(entry.Name, ".A000") {
+			if !entry.Migrated() && strings.Contains(entry.Name, ".A000") { // archive log names end in A and a number, as in .A0000001
 				names = append(names, entry.Name)
 			}
 		}
@@ -188,6 +193,7 @@ func (g *groupFixture) cataloguedLogs() (names []string) {
 	return slices.Compact(names)
 }
 
+// options returns the options for a new run of the named policies on the group.
 func (g *groupFixture) options(mode connect.Mode, policyNames ...string) Options {
 	g.t.Helper()
 	file := filepath.Join(g.t.TempDir(), "site.hcl")

@@ -220,7 +220,8 @@ func TestLoopSurvivesPanic(t *testing.T) {
 }
 
 // After the clock is set back by two hours, a schedule with fixed hours does not repeat
-// its runs. An interval schedule does repeat them, with "#2" appended to the key.
+// its runs. An interval schedule ("@every 1h") does repeat them, with "#2" appended to
+// the key.
 func TestLoopClockSetBack(t *testing.T) {
 	entries := []Entry{newEntry(t, "30 1,2 * * *"), {Name: "watch", Schedule: mustParse(t, "@every 1h", "UTC")}}
 	got := runLoop(t, &recorder{}, entries, func(clock *adjustableClock) {
@@ -283,6 +284,8 @@ func TestLoopLongGap(t *testing.T) {
 	e.Last = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
 	e.CatchUp = time.Hour
 	got := runLoop(t, &recorder{}, []Entry{e}, func(*adjustableClock) { advance(time.Second) })
+	// Each listed key contains one "Z". The started run replaces the other 999
+	// (maxListed-1).
 	if len(got) != 2 || strings.Count(got[0], "Z") != maxListed-1 || !strings.HasSuffix(got[0], " more") || !strings.HasSuffix(got[1], "for 999 more") {
 		t.Errorf("want %d listed skips and one catch-up run, got %.200q", maxListed-1, got)
 	}

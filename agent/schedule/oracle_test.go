@@ -20,8 +20,8 @@ var oracleZones = []string{"Europe/Berlin", "America/New_York", "Australia/Lord_
 	"America/Sao_Paulo", "Pacific/Apia", "Asia/Kathmandu", "Africa/Casablanca", "Asia/Tehran", "UTC"}
 
 // refSchedule is a reference schedule that is defined by bit sets, independently of the
-// parser: bit n is set if the value n matches. For days and weekdays, an empty set means
-// *. expression is the same schedule in cron syntax.
+// parser: bit n is set if the value n matches, so hours = 1<<2 means 02:xx. For days and
+// weekdays, an empty set means *. expression is the same schedule in cron syntax.
 type refSchedule struct {
 	minutes, hours, days, weekdays uint64
 	wildcardHours                  bool // the hour field is * or */n, so the schedule runs in both passes of a repeated hour
@@ -49,13 +49,15 @@ func (s refSchedule) matchesMinute(minute int) bool {
 }
 
 func randomRefSchedule(r *rand.Rand) refSchedule {
+	// randomSet returns up to maxCount values between low and high, both as a bit set and
+	// as a cron list such as "1,4".
 	randomSet := func(low, high, maxCount int) (uint64, string) {
 		var set uint64
 		for range 1 + r.IntN(maxCount) {
 			set |= 1 << (low + r.IntN(high-low+1))
 		}
 		var list []string
-		for rest := set; rest != 0; rest &= rest - 1 {
+		for rest := set; rest != 0; rest &= rest - 1 { // clears the lowest set bit
 			list = append(list, strconv.Itoa(bits.TrailingZeros64(rest)))
 		}
 		return set, strings.Join(list, ",")
@@ -100,7 +102,10 @@ var commonRefSchedules = []refSchedule{
 func findByMinute(zone *time.Location, from, to time.Time, refs []refSchedule, found func(schedule int, occurrence Occurrence)) {
 	var day time.Time // the day that runsToday was computed for
 	var runsToday []bool
-	runsOnDayOf := func(wall int64) []bool { // wall is in wall-clock minutes since 1970
+	// Wall-clock times are counted in minutes since 1970, as the local clock shows them.
+	// runsOnDayOf reports for each schedule whether it runs on the day of such a time. It
+	// caches the result for one day.
+	runsOnDayOf := func(wall int64) []bool {
 		if d := time.Unix(wall*60, 0).UTC().Truncate(24 * time.Hour); !d.Equal(day) || runsToday == nil {
 			day, runsToday = d, make([]bool, len(refs))
 			for i, ref := range refs {
@@ -115,6 +120,8 @@ func findByMinute(zone *time.Location, from, to time.Time, refs []refSchedule, f
 	}
 	// latest is the latest wall-clock minute reached so far.
 	latest := int64(-1)
+	// The search starts four hours early so that latest is correct even if from is in a
+	// repeated hour.
 	for t := from.Add(-4 * time.Hour).In(zone); !t.After(to); t = t.Add(time.Minute) {
 		wall := wallMinute(t)
 		if latest < 0 {
@@ -132,7 +139,8 @@ func findByMinute(zone *time.Location, from, to time.Time, refs []refSchedule, f
 			}
 		}
 		// A schedule with fixed hours runs when the clock first reaches or passes a
-		// matching minute.
+		// matching minute. If a clock jump passes several, it runs once, with the key of
+		// the last. keys is indexed like refs.
 		keys := make(map[int]string)
 		for ; latest < wall; latest++ {
 			for i, ok := range runsOnDayOf(latest + 1) {
@@ -189,6 +197,7 @@ func checkOracle(t *testing.T, name string, randomCount int, from, to time.Time)
 	for range randomCount {
 		refs = append(refs, randomRefSchedule(r))
 	}
+	// cursors[i] is the last occurrence found for schedule i, from which Next continues.
 	schedules, cursors := make([]Schedule, len(refs)), make([]time.Time, len(refs))
 	for i, ref := range refs {
 		if schedules[i], err = Parse(ref.expression, name); err != nil {
@@ -203,8 +212,8 @@ func checkOracle(t *testing.T, name string, randomCount int, from, to time.Time)
 		if !ok || !got.At.Equal(want.At) || got.Key != want.Key {
 			t.Fatalf("%s: Next(%v) = %v, want %v", schedules[i], cursors[i].In(zone), got, want)
 		}
-		// Any earlier time gives the same result, also in the second pass of a repeated
-		// hour.
+		// Every time between the previous occurrence and this one gives the same result,
+		// also in the second pass of a repeated hour.
 		between := cursors[i].Add(time.Duration(r.Int64N(int64(got.At.Sub(cursors[i])))))
 		if again, _ := schedules[i].Next(between); again != got {
 			t.Fatalf("%s: Next(%v) = %v, but Next(%v) = %v", schedules[i], cursors[i].In(zone), got, between.In(zone), again)

@@ -13,7 +13,7 @@ import (
 type PruneRequest struct {
 	Source
 	Target string
-	Store  string // default all
+	Store  string // the store to prune; empty means all stores
 	Apply  bool   // without it, nothing is removed
 }
 
@@ -69,12 +69,12 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 	if request.Apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
 		s.recordCommandResult(ctx, "archive prune", target.Name, err)
 	}
-	if errors.Is(err, prune.ErrRangesUnknown) {
+	if errors.Is(err, prune.ErrRangesUnknown) { // it is not known which segments a recovery requires
 		return nil, &Error{Critical, err}
 	}
 	decisions := []PruneDecision{}
 	for _, r := range results {
-		d := PruneDecision{r.Entry.Copy.Store, r.Entry.Copy.Segment.String(), r.Entry.Copy.Bytes, PruneKept, r.Reason}
+		d := PruneDecision{Store: r.Entry.Copy.Store, Segment: r.Entry.Copy.Segment.String(), Bytes: r.Entry.Copy.Bytes, Outcome: PruneKept, Why: r.Reason}
 		switch {
 		case r.Removed:
 			d.Outcome = PruneRemoved

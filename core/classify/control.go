@@ -18,6 +18,7 @@ func classifyControl(text string) (classification, error) {
 	}
 	name := asciiUpper(controlName(words[0]))
 	result := classification{verb: Verb(name)}
+	// The command was given with a directory or an extension, as in /tmp/dspmq.
 	isPath := name != asciiUpper(words[0])
 	switch {
 	case isPath && (slices.Contains(controlDisplays, name) || slices.Contains(controlChanges, name)):
@@ -109,7 +110,8 @@ var (
 	genericObjectName = regexp.MustCompile(`^[A-Za-z0-9._/%]{0,48}\*?$`)
 )
 
-// checkIDArgs allows id with no flags and at most a user name.
+// checkIDArgs checks the arguments of the Unix command "id". It allows no flags and at
+// most a user name. args[0] is the command name.
 func checkIDArgs(args []string) error {
 	if len(args) > 2 || len(args) == 2 && !userName.MatchString(args[1]) {
 		return errors.New("id accepts only a user name")
@@ -118,8 +120,9 @@ func checkIDArgs(args []string) error {
 }
 
 // checkImageArgs allows only the documented arguments of rcdmqimg, which records media
-// images: -m, -z, -l, and -t with a type and name. -m is required so that the default
-// queue manager is never used.
+// images: -m with a queue manager, the flags -z and -l, and finally -t with an object
+// type and, for most types, a name. An example is "rcdmqimg -m QM1 -t all *". -m is
+// required so that the default queue manager is never used.
 func checkImageArgs(args []string) error {
 	rest, hasManager := args[1:], false
 	for len(rest) > 0 && rest[0] != "-t" {

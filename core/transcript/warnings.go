@@ -16,11 +16,13 @@ import (
 // file:line. A transcript made by a [Recorder] has no warnings.
 func (t *Transcript) Warnings() []string { return slices.Clone(t.warnings) }
 
-// malformedHeader matches a header prefix that is indented, contains blanks or lacks one
-// ">".
+// malformedHeader matches a line that resembles a header such as ">>> MQSC", but whose
+// prefix is indented, contains blanks or lacks one ">", as in ">> MQSC" or "> >> MQSC".
+// It captures the keyword.
 var malformedHeader = regexp.MustCompile(`^[ \t]*>[ \t]*>[ \t]*>?[ \t]*([A-Za-z][A-Za-z0-9]*)`)
 
-// directives lists the header keywords other than languages.
+// directives lists the header keywords other than the names of query languages, such as
+// MQSC.
 var directives = []string{"CLOCK", "QMGR", "QSG", "ZONE", "MEMBER", "ERROR"}
 
 // warnMalformedHeader warns of a line that resembles a header. The line is still treated
@@ -42,8 +44,9 @@ func (p *parser) warnMalformedHeader(line int, text []byte) {
 	}
 }
 
-// warnUndeclared warns once of each undeclared name in a block or clock. Names are
-// case-sensitive (IBM Docs "Rules for naming IBM MQ objects").
+// warnUndeclared warns once of each queue manager name that a query block or a CLOCK line
+// uses, but that is not among the declared names. Names are case-sensitive (IBM Docs
+// "Rules for naming IBM MQ objects").
 func (p *parser) warnUndeclared(declared []string) {
 	seen := map[string]bool{}
 	for i, e := range p.entries {
@@ -62,8 +65,9 @@ func (p *parser) warnUndeclared(declared []string) {
 	}
 }
 
-// structureDisplay matches a display of a group's structures or log usage, as normalised
-// by [classify.Canonical], and captures the object name.
+// structureDisplay matches a command that displays a group's structures or log usage, as
+// normalised by [classify.Canonical], and captures the object name. In "DISPLAY
+// CFSTATUS(APP1)" it captures APP1.
 var structureDisplay = regexp.MustCompile(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
 
 // warnIgnoredGroupBlocks warns of blocks (queries with their responses) that a plan for a
@@ -80,7 +84,7 @@ func (p *parser) warnIgnoredGroupBlocks() {
 		key := b.key()
 		switch found := structureDisplay.FindStringSubmatch(key.text); {
 		case found == nil && b.language == mq.MQSC: // other MQSC queries are not checked
-		case len(found) > 1 && strings.Trim(found[1], "'*") != "":
+		case len(found) > 1 && strings.Trim(found[1], "'*") != "": // the query names a structure instead of *
 			p.warn(p.headerLines[i], fmt.Sprintf("the bundled plugins query (*) and ignore this block; change the header to %s", classify.VerbObject(b.language, b.text)))
 		case first[key] == nil:
 			first[key] = b

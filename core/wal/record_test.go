@@ -9,8 +9,18 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// These tests cover the encoding of a single record; see record.go for the terms marker,
-// displaced and seal. recordsOffset is the file offset of a segment's first record.
+// These tests cover the encoding of a single log record; see record.go. They use these
+// terms:
+//
+//   - The marker is a fixed non-zero byte that ends every record and every 512-byte disk
+//     sector within a record. A payload byte whose place a marker takes is "displaced":
+//     it is stored after the payload.
+//   - To seal a record is to add its markers and checksums.
+//   - An LSN (log sequence number) is a position in the log. LSNs and record sizes are
+//     multiples of Align, 16 bytes.
+//   - The seed is the initial value of a record's checksums. It depends on the log's ID
+//     and on the record's LSN.
+//   - recordsOffset is the file offset of a segment's first record.
 
 // payloads generates random payloads of up to longest bytes, including difficult ones
 // such as runs of zeros or of the marker byte that ends every record and sector.
@@ -34,7 +44,7 @@ func payloads(longest int) *rapid.Generator[[]byte] {
 		default: // pseudo-random bytes
 			seed := rapid.Uint32().Draw(t, "seed")
 			for i := range b {
-				seed = seed*1664525 + 1013904223
+				seed = seed*1664525 + 1013904223 // a linear congruential generator
 				b[i] = byte(seed >> 24)
 			}
 		}
@@ -43,8 +53,8 @@ func payloads(longest int) *rapid.Generator[[]byte] {
 }
 
 // sealedRecord returns a record as it is stored at file offset off, with markers and
-// checksums. lag is its distance from the durable position and seed the initial checksum
-// value; most tests pass arbitrary values for both.
+// checksums. lag is a header field (see TestDurableLag). Most tests pass arbitrary values
+// for lag and seed.
 func sealedRecord(off int64, payload []byte, lag, seed uint32) []byte {
 	rec := make([]byte, recordSize(off, len(payload)))
 	putPayload(rec, payload, len(payload))
@@ -83,22 +93,25 @@ func TestRecordRoundTrip(t *testing.T) {
 
 func TestChecksumDetectsEveryFlippedBit(t *testing.T) {
 	// The record starts 16 bytes before the end of a sector, so it spans three sectors.
-	rec := sealedRecord(recordsOffset+496, bytes.Repeat([]byte{0}, 700), 32, 7)
+	const lag, seed = 32, 7
+	rec := sealedRecord(recordsOffset+496, bytes.Repeat([]byte{0}, 700), lag, seed)
 	for bit := range 8 * len(rec) {
 		rec[bit/8] ^= 1 << (bit % 8)
-		if sumValid(rec, 7) {
+		if sumValid(rec, seed) {
 			t.Errorf("flipping bit %d of byte %d was not detected", bit%8, bit/8)
 		}
 		rec[bit/8] ^= 1 << (bit % 8)
 	}
 }
 
+// Buffers are reused, so a sealed record must not depend on what its buffer held before.
 func TestSealOverwritesTheBuffer(t *testing.T) {
+	const lag, seed = 16, 3
 	payload := bytes.Repeat([]byte("ORDERS"), 250)
-	want := sealedRecord(recordsOffset+32, payload, 16, 3)
+	want := sealedRecord(recordsOffset+32, payload, lag, seed)
 	rec := bytes.Repeat([]byte{0x77}, len(want))
 	putPayload(rec, payload, len(payload))
-	seal(rec, recordsOffset+32, 16, 3)
+	seal(rec, recordsOffset+32, lag, seed)
 	if !bytes.Equal(rec, want) {
 		t.Error("the record contains stale buffer bytes")
 	}
@@ -110,8 +123,8 @@ func TestRecordSize(t *testing.T) {
 		n    int   // payload length
 		want int64
 	}{
-		{recordsOffset, 0, 32},          // header and one marker
-		{recordsOffset, 15, 32},         // 16+15+1
+		{recordsOffset, 0, 32},          // the 16-byte header and a marker, rounded up
+		{recordsOffset, 15, 32},         // header, payload and marker fit exactly
 		{recordsOffset, 16, 48},         // the marker needs another 16 bytes
 		{recordsOffset, 300, 320},       // within a sector
 		{recordsOffset, 495, 512},       // the record and the sector share their marker
@@ -126,38 +139,40 @@ func TestRecordSize(t *testing.T) {
 	}
 }
 
-// A record header stores how far the log was durable as a four-byte distance, the lag.
-// durableBefore must recover the position from the lag, or return 0 if the distance was
-// too large.
+// A record's header stores the lag: the number of bytes between the record and the
+// position up to which the log was on disk (durable) when the record was written.
+// durableBefore must recover that position from the lag, or return 0 if the lag did not
+// fit in its four bytes.
 func TestDurableLag(t *testing.T) {
 	head := make([]byte, recordHeaderSize)
-	cases := []struct{ at, durable, want LSN }{
+	cases := []struct{ recordLSN, durable, want LSN }{
 		{0x1000, 0x1000, 0x1000},
 		{0x1000, 0x10, 0x10},
 		{1 << 40, 16, 0}, // too far for four bytes
 		{1 << 40, 1<<40 - unknownLag + 15, 1<<40 - unknownLag + 15}, // the largest aligned distance that fits
 	}
 	for _, c := range cases {
-		byteOrder.PutUint32(head[lagOffset:], durableLag(c.at, c.durable))
-		if got := durableBefore(head, c.at); got != c.want {
-			t.Errorf("record at %s, log durable up to %s: got %s, want %s", c.at, c.durable, got, c.want)
+		byteOrder.PutUint32(head[lagOffset:], durableLag(c.recordLSN, c.durable))
+		if got := durableBefore(head, c.recordLSN); got != c.want {
+			t.Errorf("record at %s, log durable up to %s: got %s, want %s", c.recordLSN, c.durable, got, c.want)
 		}
 	}
 }
 
-// Records that are less than 32 GiB apart get different initial checksum values.
+// Records of one log that are less than 32 GiB apart get different seeds.
 func TestSeedsDiffer(t *testing.T) {
-	s := ID{1}.seed()
+	logSeed := ID{1}.seed()
 	rapid.Check(t, func(t *rapid.T) {
 		at := LSN(rapid.Uint64Range(0, 1<<60).Draw(t, "at")) * Align
 		distance := LSN(rapid.Uint64Range(1, 1<<31-1).Draw(t, "distance")) * Align
-		if s.at(at) == s.at(at+distance) {
+		if logSeed.at(at) == logSeed.at(at+distance) {
 			t.Fatalf("%s and %s have the same seed", at, at+distance)
 		}
 	})
 }
 
-// A padded record has exactly the requested size at every offset.
+// paddedPayloadLen returns a payload length with which a record has exactly the requested
+// size, rounded up to Align, at every file offset.
 func TestPaddedPayloadLen(t *testing.T) {
 	for off := int64(recordsOffset); off < recordsOffset+3*sectorSize; off += Align {
 		for _, want := range []int64{32, 48, 272, 512, 752, 1024, 1504, 5 * sectorSize, 16 << 10, 260_000} {

@@ -40,7 +40,7 @@ func TestConcurrentApplies(t *testing.T) {
 	rounds := testrun.Pick(2, 200)
 	t.Parallel()
 	ct := newConcurrentTest(t)
-	refused, worked := 0, 0
+	refusedCount, workedCount := 0, 0
 	for n := range rounds {
 		ct.runWorkload()
 		secondArgs := ct.applyArgs("--format", "json")
@@ -52,10 +52,10 @@ func TestConcurrentApplies(t *testing.T) {
 		for _, p := range applies {
 			switch outcome, reason := ct.waitOutcome(p); outcome {
 			case "worked":
-				worked++
+				workedCount++
 			case "refused":
 				refusedThisRound++
-				if refused++; !leaseHeldPattern.MatchString(reason) {
+				if refusedCount++; !leaseHeldPattern.MatchString(reason) {
 					t.Errorf("the refusal does not name the lease holder: %s", reason)
 				}
 			}
@@ -69,10 +69,10 @@ func TestConcurrentApplies(t *testing.T) {
 		t.Errorf("%d leases were acquired while another was held", n)
 	}
 	ct.checkNoOrphans()
-	if worked < rounds/2 {
-		t.Errorf("too few applies did any work: in %d rounds, %d worked and %d were refused", rounds, worked, refused)
+	if workedCount < rounds/2 {
+		t.Errorf("too few applies did any work: in %d rounds, %d worked and %d were refused", rounds, workedCount, refusedCount)
 	}
-	t.Logf("of %d applies, %d worked and %d were refused", 2*rounds, worked, refused)
+	t.Logf("of %d applies, %d worked and %d were refused", 2*rounds, workedCount, refusedCount)
 
 	// The applies above may never overlap, so also test against a lease that is held.
 	l, err := ledger.Open(t.Context(), ct.path("state", service.LedgerDirName), ledger.Options{})
@@ -154,16 +154,16 @@ func TestConcurrentAgentAndApply(t *testing.T) {
 	ct.runWorkload()
 	agent := ct.startAgent("--policy", "nightly")
 	manual := ct.start(ct.applyArgs("--format", "json")...)
-	record := agent.waitForLog(t, "run completed", "run failed", "run skipped: locked by another agent")
+	logRecord := agent.waitForLog(t, "run completed", "run failed", "run skipped: locked by another agent")
 	outcome, reason := ct.waitOutcome(manual)
-	t.Logf("agent: %v, manual apply: %s %s", record, outcome, reason)
+	t.Logf("agent: %v, manual apply: %s %s", logRecord, outcome, reason)
 	agent.stop(t)
 	ct.checkLedger()
 	if n := checkAuditLog(t, ct.auditLog()).overlaps; n > 0 {
 		t.Errorf("%d leases were acquired while another was held", n)
 	}
-	if record["outcome"] != "done" && outcome != "worked" {
-		t.Errorf("neither the agent nor the manual apply did any work: %v, %s", record, manual.out.String())
+	if logRecord["outcome"] != "done" && outcome != "worked" {
+		t.Errorf("neither the agent nor the manual apply did any work: %v, %s", logRecord, manual.out.String())
 	}
 	ct.checkNoOrphans()
 }
@@ -184,6 +184,8 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 			before := countDeletes(t, logPath)
 			// Wait until the lease of the suspended apply has expired.
 			eventually(t, time.Minute, ct.describeActiveLease)
+			// startSeq is the number of the newest audit log row. The second apply counts
+			// as having acquired the lease once it has added two more rows.
 			ct.startSeq = ct.lastAuditSeq()
 			second := ct.start(ct.applyArgs("--lease", "1m")...)
 			eventually(t, time.Minute, func() string {

@@ -13,7 +13,7 @@ import (
 // toward zero, so that free or freed space is never overstated.
 func Bytes(n int64) string {
 	if n < 0 {
-		return "-" + Bytes(-max(n, -1<<62))
+		return "-" + Bytes(-max(n, -1<<62)) // the limit avoids an overflow when math.MinInt64 is negated
 	}
 	if n < 1<<10 {
 		return strconv.FormatInt(n, 10) + " B"

@@ -10,6 +10,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file holds the checks on actions: those that a plugin plans, and those that it is
+// asked to confirm or perform. The host is the mqhk process that runs the plugin.
+
 // checkActions implements the check "actions": every planned action must be one that the
 // host would accept. See [Checks] for the requirements of all checks.
 func checkActions(run *checkRun) {
@@ -33,7 +36,7 @@ func checkActions(run *checkRun) {
 // actionProblems returns the reasons why the host would reject the actions of a plan, or
 // why an operator could not review them.
 func actionProblems(d plugins.Description, request plugins.Request, actions []plugins.Action) (problems []string) {
-	earlier := make(map[string]bool, len(actions))
+	earlierIDs := make(map[string]bool, len(actions))
 	for _, a := range actions {
 		reportIf := func(invalid bool, format string, args ...any) {
 			if invalid {
@@ -41,18 +44,18 @@ func actionProblems(d plugins.Description, request plugins.Request, actions []pl
 			}
 		}
 		reportIf(a.ID == "", "it has no ID")
-		reportIf(earlier[a.ID], "duplicate ID")
+		reportIf(earlierIDs[a.ID], "duplicate ID")
 		reportIf(!slices.Contains(d.Actions, a.Kind), "the description does not declare this kind of action")
 		reportIf(a.Timeout < 0, "its timeout %s is negative", a.Timeout)
 		reportIf(a.Timeout > plugins.MaxTimeout, "its timeout %s exceeds the maximum of %s", a.Timeout, plugins.MaxTimeout)
 		reportIf(a.QueueManager != "" && !inTarget(request.Target, a.QueueManager), "its queue manager %q is not the target", a.QueueManager)
 		reportIf(a.Reason == "", "it has no reason to show to the operator")
 		for _, id := range a.DependsOn {
-			reportIf(!earlier[id], "it depends on %q, which is not an earlier action", id)
+			reportIf(!earlierIDs[id], "it depends on %q, which is not an earlier action", id)
 		}
 		reason := scopeProblem(request, a)
 		reportIf(reason != "", "%s", reason)
-		earlier[a.ID] = true
+		earlierIDs[a.ID] = true
 	}
 	return problems
 }

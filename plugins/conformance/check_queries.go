@@ -144,7 +144,7 @@ func checkOneQueryFails(run *checkRun) {
 			recorder := &queryRecorder{querier: run.querier()}
 			_, _ = run.plan(instance, request, recorder) // other checks cover the result
 			queries, _ := recorder.recorded()
-			for _, q := range distinct(queries) {
+			for _, q := range firstDistinct(queries) {
 				count++
 				_, err := run.plan(instance, request, failOne(run.querier(), q))
 				if reason := crashReason(instance, err); reason != "" {
@@ -161,8 +161,8 @@ func checkOneQueryFails(run *checkRun) {
 	run.skipWithoutTranscript()
 }
 
-// distinct returns the first maxFailedQueries distinct queries.
-func distinct(queries []mq.Query) (list []mq.Query) {
+// firstDistinct returns the first maxFailedQueries distinct queries.
+func firstDistinct(queries []mq.Query) (list []mq.Query) {
 	for _, q := range queries {
 		if !slices.Contains(list, q) && len(list) < maxFailedQueries {
 			list = append(list, q)

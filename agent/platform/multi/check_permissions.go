@@ -14,10 +14,15 @@ import (
 // This file holds the preflight checks of file permissions and MQ authorities. A failed
 // check suggests grants: shell commands that give the user the missing permission.
 //
-// Some checks repeat a query and ignore its cached response. This lists the query in the
-// result, as the evidence for its verdict.
+// Each check fills in a result whose verdict starts as Unknown, so a check that sets only
+// the detail leaves it Unknown. The checker has already read the user (c.user, from the
+// command "id"), the extents (c.extents) and the log directory's own name, owner and mode
+// (c.logDirEntry, from the listing of its parent). A check that uses them repeats the
+// query and ignores the cached response. This lists the query in the result, as the
+// evidence for its verdict.
 
-// checkPermissions checks the permissions needed to make changes.
+// checkPermissions runs the checks for the permissions that mqhk needs to delete, save
+// and restore extents and to record media images.
 func (c *checker) checkPermissions() {
 	if !c.mayNeedDelete() {
 		kind, management, _ := c.logType()
@@ -73,8 +78,8 @@ func (c *checker) checkDelete(result *platform.CheckResult) {
 // missing, the check fails even for root.
 func (c *checker) checkWrite(result *platform.CheckResult) {
 	_, idErr := c.query(result, mq.CTL, "id")
-	_, listErr := c.query(result, mq.LogDir, parentDir(c.logDir))
-	if !c.checkLogDirExists(result, listErr) {
+	_, parentErr := c.query(result, mq.LogDir, parentDir(c.logDir))
+	if !c.checkLogDirUsable(result, parentErr) {
 		return
 	}
 	result.Verdict = c.logDirEntry.allows(c.user, "wx")
@@ -82,29 +87,30 @@ func (c *checker) checkWrite(result *platform.CheckResult) {
 	case result.Verdict == platform.No:
 		result.Detail = fmt.Sprintf("mode %s, owner %s:%s", c.logDirEntry.mode, c.logDirEntry.owner, c.logDirEntry.group)
 		result.Grant = c.writeGrants()
-	case result.Verdict == platform.Unknown && cmp.Or(idErr, listErr) != nil:
-		_, result.Detail = classifyFailure(cmp.Or(idErr, listErr))
+	case result.Verdict == platform.Unknown && cmp.Or(idErr, parentErr) != nil:
+		_, result.Detail = classifyFailure(cmp.Or(idErr, parentErr))
 	case result.Verdict == platform.Unknown:
 		result.Detail = "cannot be determined from owner and mode"
 	}
 }
 
-// checkLogDirExists reports whether the log directory exists and its owner and mode can
+// checkLogDirUsable reports whether the log directory exists and its owner and mode can
 // be evaluated; otherwise it records the reason in result. For root it is enough that the
-// directory exists. listErr is the error from listing the parent directory.
-func (c *checker) checkLogDirExists(result *platform.CheckResult, listErr error) bool {
-	_, err := c.query(result, mq.LogDir, c.logDir)
+// directory exists. parentErr is the error from listing the parent directory.
+func (c *checker) checkLogDirUsable(result *platform.CheckResult, parentErr error) bool {
+	_, dirErr := c.query(result, mq.LogDir, c.logDir)
+	// entry.name is empty if no listing of the parent has shown the log directory.
 	switch entry := c.logDirEntry; {
-	case entry.name == "" && err != nil && listErr == nil:
+	case entry.name == "" && dirErr != nil && parentErr == nil:
 		result.Verdict, result.Detail = platform.No, "the directory does not exist in "+parentDir(c.logDir)
-	case entry.name == "" && err != nil:
-		c.recordFailure(result, err, nil)
-	case entry.name == "" && listErr == nil:
+	case entry.name == "" && dirErr != nil:
+		c.recordFailure(result, dirErr, nil)
+	case entry.name == "" && parentErr == nil:
 		result.Detail = "the directory is not listed in " + parentDir(c.logDir)
 		return c.user.isRoot()
-	case strings.HasPrefix(entry.mode, "l"):
+	case strings.HasPrefix(entry.mode, "l"): // the mode is as ls prints it, such as "drwxrwx---"
 		result.Detail = "it is a symbolic link, so its permissions are unknown"
-		return c.user.isRoot() && err == nil
+		return c.user.isRoot() && dirErr == nil
 	case entry.mode != "" && entry.mode[0] != 'd':
 		result.Verdict, result.Detail = platform.No, "not a directory: "+entry.mode
 	default:
@@ -152,7 +158,7 @@ func (c *checker) checkSetLog(result *platform.CheckResult) {
 		result.Detail = "the user is unknown"
 		return
 	}
-	if c.failIfAbsent(result) {
+	if c.failIfNoQueueManager(result) {
 		return
 	}
 	if c.isAdministrator() {
@@ -178,7 +184,7 @@ func (c *checker) checkSetLog(result *platform.CheckResult) {
 func (c *checker) checkRestoredOwner(result *platform.CheckResult) {
 	_, _ = c.query(result, mq.CTL, "id")
 	_, err := c.query(result, mq.LogDir, c.logDir)
-	i := slices.IndexFunc(c.extents, func(f dirEntry) bool { return f.owner != "" })
+	firstWithOwner := slices.IndexFunc(c.extents, func(f dirEntry) bool { return f.owner != "" })
 	switch {
 	case err != nil:
 		c.recordFailure(result, err, nil)
@@ -186,20 +192,20 @@ func (c *checker) checkRestoredOwner(result *platform.CheckResult) {
 		result.Verdict, result.Detail = platform.No, "there is no extent to take the owner from"
 	case c.user.isRoot():
 		result.Verdict = platform.Yes
-	case i < 0 || !c.user.isKnown:
+	case firstWithOwner < 0 || !c.user.isKnown:
 		result.Detail = "the user or the owner of the extents is unknown"
-	case c.user.matches(c.extents[i].owner):
+	case c.user.matches(c.extents[firstWithOwner].owner):
 		result.Verdict = platform.Yes
 	default:
 		result.Verdict = platform.No
-		result.Detail = fmt.Sprintf("the extents belong to %s, and only that user or root can create such files: run mqhk archive restore as %[1]s", c.extents[i].owner)
+		result.Detail = fmt.Sprintf("the extents belong to %s, and only that user or root can create such files: run mqhk archive restore as %[1]s", c.extents[firstWithOwner].owner)
 	}
 }
 
-// failIfAbsent fails the check and returns true if both runmqsc and dspmq report that the
-// queue manager does not exist. A queue manager that has merely ended is still listed by
-// dspmq.
-func (c *checker) failIfAbsent(result *platform.CheckResult) bool {
+// failIfNoQueueManager fails the check and returns true if both runmqsc and dspmq report
+// that the queue manager does not exist. A queue manager that has merely ended is still
+// listed by dspmq.
+func (c *checker) failIfNoQueueManager(result *platform.CheckResult) bool {
 	_, statusErr := c.readStatus(result)
 	_, err := c.query(result, mq.CTL, c.dspmqCommand())
 	if statusErr == nil || err == nil {
@@ -214,7 +220,8 @@ func (c *checker) failIfAbsent(result *platform.CheckResult) bool {
 	return true
 }
 
-// checkAdministrator checks membership of mqm, which rcdmqimg requires.
+// checkAdministrator checks that the user is in the MQ administrators' group, mqm. The
+// command rcdmqimg, which records media images, requires that.
 func (c *checker) checkAdministrator(result *platform.CheckResult) {
 	_, err := c.query(result, mq.CTL, "id")
 	switch {
@@ -222,7 +229,7 @@ func (c *checker) checkAdministrator(result *platform.CheckResult) {
 		_, result.Detail = classifyFailure(err)
 	case !c.user.isKnown:
 		result.Detail = "the user is unknown"
-	case c.failIfAbsent(result):
+	case c.failIfNoQueueManager(result): // it has set the verdict
 	case c.isAdministrator():
 		result.Verdict = platform.Yes
 	case c.hasContainerLayout():
@@ -245,8 +252,9 @@ func (c *checker) readGrants(f dirEntry, path string) []string {
 	return grants
 }
 
-// grantClass returns the permission class to change for the user, as an offset and as
-// chmod's letter.
+// grantClass returns which permissions of f a grant must change: the owner's if the user
+// owns f, otherwise the group's. class is their offset in the mode string (ownerOffset or
+// groupOffset), and letter is their name for chmod, "u" or "g".
 func (c *checker) grantClass(f dirEntry) (class int, letter string) {
 	if c.user.matches(f.owner) {
 		return ownerOffset, "u"
@@ -256,13 +264,17 @@ func (c *checker) grantClass(f dirEntry) (class int, letter string) {
 
 // writeGrants returns the commands that let the user create and delete files in the log
 // directory. Apart from the user, only members of mqm gain that right. Running the
-// commands therefore never causes the finding others-may-delete.
+// commands therefore never makes mqhk report that other users can delete extents (the
+// finding "others-may-delete").
 func (c *checker) writeGrants() []string {
 	dir := c.logDirEntry
 	var grants, modes []string
 	class, letter := c.grantClass(dir)
 	if class == groupOffset {
 		group := dir.group
+		// The directory keeps its group if that is mqm, root in the MQ container image,
+		// or a group that is named after the owner and that the user is already in. Any
+		// other group may have other members, so it is changed to mqm.
 		if group != adminGroup && !c.hasContainerLayout() && (group != dir.owner || !c.user.inGroup(group)) {
 			group = adminGroup
 			grants = append(grants, shellLine("chgrp", adminGroup, c.logDir))
@@ -280,6 +292,9 @@ func (c *checker) writeGrants() []string {
 	if missingPerms != "" {
 		modes = append(modes, letter+"+"+missingPerms)
 	}
+	// The sticky bit (t) stops the user from deleting the owner's files, so it is
+	// removed. All other users must then lose write permission, or they could delete
+	// files too.
 	if dir.isSticky() && class == groupOffset {
 		if dir.hasPermission(otherOffset, 'w') {
 			modes = append(modes, "o-w")

@@ -8,13 +8,15 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Consecutive missing extents are reported as one range, also where the extent numbers
-// wrap around. Receivers are reported individually.
+// appendMissing groups the required segments that are missing. Consecutive extents
+// (S0000100.LOG and so on) are reported as one range, also where the extent numbers wrap
+// around. Receivers (AMQA000002 and so on) are reported individually.
 func TestMissingRanges(t *testing.T) {
-	// absent returns the inventory entry for the missing segments in a range of
-	// positions. For extents, name is that of the first.
-	absent := func(name string, from, to int) recovery.Segment {
-		return recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: name}, From: recovery.Position(from), To: recovery.Position(to), State: recovery.Absent}
+	// absent returns an inventory entry for missing segments that cover the log positions
+	// from to to, inclusive. An extent takes one position, so absent("S0000100.LOG", 1,
+	// 10) stands for the ten extents from S0000100.LOG on.
+	absent := func(name string, first, last int) recovery.Segment {
+		return recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: name}, From: recovery.Position(first), To: recovery.Position(last), State: recovery.Absent}
 	}
 	for name, test := range map[string]struct {
 		newestFirst []recovery.Segment

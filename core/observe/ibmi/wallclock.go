@@ -6,10 +6,14 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// wallClock interprets the local times of a system whose clock may have gone back,
-// through daylight saving, a manual change or a move to another zone. A local time can
-// then denote several instants, and a journal entry could be in several receivers. The
-// "repeated hour" is the hour that occurs twice when daylight saving time ends.
+// wallClock compares the local times of an IBM i system, in order to find the journal
+// receiver that holds a journal entry from the time at which the entry was written.
+//
+// The system's clock may have gone back, through daylight saving, a manual change or a
+// move to another zone. One local time can then denote several instants: 02:30 occurs
+// twice on the night on which daylight saving time ends in Europe. This file calls such
+// an hour the "repeated hour". An entry can then be in several receivers, so the methods
+// named "may..." return true if any interpretation of the times makes the statement true.
 type wallClock struct {
 	zone *time.Location // nil if unknown
 }
@@ -18,43 +22,48 @@ type wallClock struct {
 // almost everywhere, two at Antarctica/Troll.
 const maxDSTShift = 2 * time.Hour
 
-// mayRepeat reports whether s could be in a repeated hour of an unknown zone. Clocks go
-// back between 22:00 and 04:00 (24:00 to 23:00 in Chile and Egypt, 03:00 to 02:00 in
-// Europe).
+// mayRepeat reports whether the local time s is in the repeated hour of some zone. It is
+// used if the system's zone is unknown. Clocks go back between 22:00 and 04:00 (24:00 to
+// 23:00 in Chile and Egypt, 03:00 to 02:00 in Europe).
 func mayRepeat(s mq.Timestamp) bool { return s.Hour() < 4 || s.Hour() >= 22 }
 
 // bounds returns the earliest and latest instants that the local time s can denote.
 func (c wallClock) bounds(s mq.Timestamp) (earliest, latest time.Time) { return s.Bounds(c.zone) }
 
-// lifetime is the wall-clock interval during which a receiver was attached. A zero end
-// means that the receiver is still attached.
+// lifetime is the interval, in local time, during which a receiver was attached to the
+// journal and so received its entries. A zero end means that the receiver is still
+// attached.
 type lifetime struct {
 	start, end mq.Timestamp
-	// setBack is true if the receiver's own attach and detach times show that the clock
-	// was set back. start and end may not show that, because end can be extended to the
-	// attach time of a later receiver.
+	// setBack is true if the receiver was detached at an earlier time than it was
+	// attached, by more than daylight saving explains. This needs its own field because
+	// end may since have been extended to the attach time of the next receiver.
 	setBack bool
 }
 
-// wentBack reports whether the clock visibly went back during l.
-func (l lifetime) wentBack() bool {
+// showsClockGoingBack reports whether the clock went back during l for any reason,
+// including daylight saving: l ends before it starts, or setBack is set. Compare
+// [wallClock.wasSetBack], which excludes daylight saving.
+func (l lifetime) wentBack /*rename:wentBack:showsClockGoingBack*/ () bool {
 	return l.setBack || !l.end.IsZero() && l.end.WholeSeconds().Before(l.start.WholeSeconds().Time)
 }
 
-// mayEndAfter reports whether the entry may have been written before l ended, so that it
-// is in this receiver or an older one. An entry in the same second as the end counts as
-// before it.
-func (c wallClock) mayEndAfter(l lifetime, entry mq.Timestamp) bool {
+// mayEndAfter reports whether l may have ended after entryTime, so that a journal entry
+// written at that time is in this receiver or an older one. An entry in the same second
+// as the end counts as before the end.
+func (c wallClock) mayEndAfter(l lifetime, entryTime mq.Timestamp) bool {
 	if l.end.IsZero() {
 		return true
 	}
-	earliest, _ := c.bounds(entry.WholeSeconds())
-	_, latest := c.bounds(l.end.WholeSeconds())
-	if !earliest.After(latest) {
+	earliestEntry, _ := c.bounds(entryTime.WholeSeconds())
+	_, latestEnd := c.bounds(l.end.WholeSeconds())
+	if !earliestEntry.After(latestEnd) {
 		return true
 	}
-	// It is unknown how far the clock ran before it went back.
-	return c.wasSetBack(l) && !entry.Before(l.start.WholeSeconds().Time)
+	// If the clock was set back during l, it is unknown what time it had reached before.
+	// For example, a receiver attached at 10:00 and detached at 09:00 may hold an entry
+	// from 15:00. Any entry from the start of l on may therefore be in it.
+	return c.wasSetBack(l) && !entryTime.Before(l.start.WholeSeconds().Time)
 }
 
 // wasSetBack reports whether the clock went back during l by more than a daylight saving
@@ -63,33 +72,35 @@ func (c wallClock) wasSetBack(l lifetime) bool {
 	if l.setBack || l.end.IsZero() {
 		return l.setBack
 	}
-	earliest, _ := c.bounds(l.start.WholeSeconds())
-	_, latest := c.bounds(l.end.WholeSeconds())
-	return latest.Before(earliest)
+	earliestStart, _ := c.bounds(l.start.WholeSeconds())
+	_, latestEnd := c.bounds(l.end.WholeSeconds())
+	return latestEnd.Before(earliestStart)
 }
 
-// mayContain reports whether the entry may have been written during l.
-func (c wallClock) mayContain(l lifetime, entry mq.Timestamp) bool {
-	earliest, _ := c.bounds(l.start.WholeSeconds())
-	_, latest := c.bounds(entry.WholeSeconds())
-	started := !earliest.After(latest) || c.wasSetBack(l)
-	return started && c.mayEndAfter(l, entry)
+// mayContain reports whether a journal entry with the given time may have been written
+// during l.
+func (c wallClock) mayContain(l lifetime, entryTime mq.Timestamp) bool {
+	earliestStart, _ := c.bounds(l.start.WholeSeconds())
+	_, latestEntry := c.bounds(entryTime.WholeSeconds())
+	mayHaveStarted := !earliestStart.After(latestEntry) || c.wasSetBack(l)
+	return mayHaveStarted && c.mayEndAfter(l, entryTime)
 }
 
-// oldestMatch returns the index of the oldest lifetime that may contain the entry, or -1
-// if the entry may be older than all of them. The lifetimes are ordered oldest first, and
-// the last has no end.
+// oldestMatch returns the index of the oldest lifetime that may contain a journal entry
+// with the given time, or -1 if the entry may be older than all of them. The lifetimes
+// are ordered oldest first, and the last has no end.
 //
-// While attach times increase, this is the rule of jrnmaint, a published journal
-// maintenance program: the newest receiver attached strictly before the entry.
-func (c wallClock) oldestMatch(lifetimes []lifetime, entry mq.Timestamp) int {
+// If the clock never went back, the result is the newest receiver that was attached
+// strictly before the entry. jrnmaint, a published journal maintenance program, uses the
+// same rule.
+func (c wallClock) oldestMatch(lifetimes []lifetime, entryTime mq.Timestamp) int {
 	for i, l := range lifetimes {
-		if !c.mayEndAfter(l, entry) {
+		if !c.mayEndAfter(l, entryTime) {
 			continue
 		}
-		earliest, _ := c.bounds(entry.WholeSeconds())
-		_, started := c.bounds(l.start.WholeSeconds())
-		if i == 0 && earliest.Before(started) {
+		earliestEntry, _ := c.bounds(entryTime.WholeSeconds())
+		_, latestStart := c.bounds(l.start.WholeSeconds())
+		if i == 0 && earliestEntry.Before(latestStart) {
 			return -1
 		}
 		return i
@@ -97,24 +108,28 @@ func (c wallClock) oldestMatch(lifetimes []lifetime, entry mq.Timestamp) int {
 	return len(lifetimes) - 1
 }
 
-// earlierSearchTime returns an additional, earlier time at which to search for an entry.
-// If the zone is unknown, an entry written at night may be from a repeated hour that no
-// attach time reveals. It returns false if the zone is known, or if the lifetimes already
-// show that the clock went back within a day of the entry.
-func (c wallClock) earlierSearchTime(lifetimes []lifetime, entry mq.Timestamp) (mq.Timestamp, bool) {
-	if c.zone != nil || !mayRepeat(entry) {
-		return entry, false
+// earlierSearchTime returns a second time to pass to oldestMatch, maxDSTShift before
+// entryTime, and true if that second search is needed.
+//
+// It is needed if the zone is unknown and the entry was written at night. An entry from
+// 02:40 may then be from the first pass of a repeated hour, and so be older than a
+// receiver attached at 02:10 in the second pass. It is not needed if a lifetime within a
+// day of the entry already shows that the clock went back.
+func (c wallClock) earlierSearchTime(lifetimes []lifetime, entryTime mq.Timestamp) (mq.Timestamp, bool) {
+	if c.zone != nil || !mayRepeat(entryTime) {
+		return entryTime, false
 	}
 	for _, l := range lifetimes {
-		if l.wentBack() && entry.Sub(l.start.Time).Abs() < 24*time.Hour {
-			return entry, false
+		if l.wentBack() && entryTime.Sub(l.start.Time).Abs() < 24*time.Hour {
+			return entryTime, false
 		}
 	}
-	return mq.Timestamp{Time: entry.Add(-maxDSTShift)}, true
+	return mq.Timestamp{Time: entryTime.Add(-maxDSTShift)}, true
 }
 
-// mayFollow reports whether second may be at or after first. If the zone is unknown, the
-// hours in which daylight saving ends are assumed to repeat.
+// mayFollow reports whether the local time second may be at or after the local time
+// first. If the zone is unknown and first may be in a repeated hour, second may be up to
+// maxDSTShift earlier on the clock.
 func (c wallClock) mayFollow(second, first mq.Timestamp) bool {
 	earliest, _ := c.bounds(first)
 	_, latest := c.bounds(second)

@@ -13,8 +13,10 @@ import (
 // data that a group shares in Db2, which IBM calls the repository.
 const BackupTable = "CSQ.ADMIN_B_STRBACKUP"
 
-// Candidate column names, in order of preference. IBM does not document the table; these
-// names come from installations and programs that read it.
+// The possible names of each column of BackupTable, in order of preference. IBM does not
+// document the table; these names come from installations and programs that read it. The
+// start and end of a backup are RBAs (relative byte addresses): positions in the log of
+// the queue manager that made it.
 var (
 	structureColumns = []string{"STRUCTURE", "STRUCTURENAME", "STRUCTURE_NAME", "STRNAME", "STRUCNAME", "CFSTRUCT", "CFSTRUCTNAME"}
 	managerColumns   = []string{"QMGRNAME", "QMNAME", "QMGR_NAME", "QMGR", "QUEUE_MANAGER"}
@@ -67,6 +69,7 @@ func parseBackupRows(body []byte, group string) ([]BackupRow, error) {
 	if err != nil {
 		return nil, err
 	}
+	// These columns are required; the others are optional.
 	for _, names := range [][]string{structureColumns, managerColumns, endColumns} {
 		if findColumn(t, names) == "" {
 			return nil, fmt.Errorf("the table has none of the columns %s", strings.Join(names, ", "))

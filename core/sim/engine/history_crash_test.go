@@ -11,14 +11,19 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// This file has the steps of the random tests that crash, restart, suspend and resume the
-// queue manager. See history_test.go for the history type, and model_test.go for the
-// model of the expected state.
+// A history is a random sequence of operations on a queue manager; see history_test.go.
+// This file has the operations that crash, restart, suspend and resume it. After each,
+// the queue manager is compared with a model of the expected state; see model_test.go.
+//
+// To suspend a queue manager is to save its memory to disk, so that it can later resume
+// as if it had kept running. h.platform is a fake that keeps the list of log segments, as
+// the operating-system-specific code does for a real engine. In that list, a Start of 0
+// means that the segment's start position is not recorded.
 
-// withPowerFailure runs do, sometimes with a power failure in the middle. The argument
-// after is the expected state if do succeeds. After a power failure, both the old state
-// and after are acceptable.
-func (h *history) withPowerFailure(after model, do func() error) {
+// withPowerFailure runs an operation, sometimes with a power failure in the middle.
+// stateIfDone is the expected state if the operation succeeds. After a power failure,
+// both the old state and stateIfDone are acceptable.
+func (h *history) withPowerFailure(stateIfDone model, operation func() error) {
 	h.rt.Helper()
 	// opsLeft is the number of disk operations that succeed before the power fails.
 	// Values below 1 mean no failure; the range makes that the more likely case.
@@ -26,13 +31,13 @@ func (h *history) withPowerFailure(after model, do func() error) {
 	if opsLeft > 0 {
 		h.disk.Fault(failAfter(opsLeft))
 	}
-	err := do()
+	err := operation()
 	h.disk.Fault(nil)
 	switch {
 	case err == nil:
-		h.model = after
+		h.model = stateIfDone
 	case opsLeft > 0:
-		h.crashAndRestart(h.model, after)
+		h.crashAndRestart(h.model, stateIfDone)
 	default:
 		h.fail("%v", err)
 	}
@@ -70,15 +75,16 @@ func (h *history) startAndCheck(candidates ...model) {
 	}
 	h.maybeEndSegment()
 	h.drawLogFormat()
+	// Only the first attempt can have a power failure: opsLeft is 0 on the second.
 	for opsLeft := rapid.IntRange(-5, 20).Draw(h.rt, "operations until the power fails during the start"); ; opsLeft = 0 {
 		if opsLeft > 0 {
 			h.disk.Fault(failAfter(opsLeft))
 		}
-		listed := h.platform.Segments()
+		segmentsBeforeStart := h.platform.Segments()
 		report, err := h.start()
 		h.disk.Fault(nil)
 		if err == nil {
-			h.checkOpenedSegments(report, listed)
+			h.checkOpenedSegments(report, segmentsBeforeStart)
 			h.checkRestarted(report, candidates)
 			return
 		}
@@ -89,16 +95,16 @@ func (h *history) startAndCheck(candidates ...model) {
 	}
 }
 
-// checkOpenedSegments checks that a start without media recovery opened exactly the
-// segments from the restart point on.
-func (h *history) checkOpenedSegments(report RestartReport, listed []wal.Segment) {
+// checkOpenedSegments checks that a start without media recovery opened exactly those of
+// the given segments that hold the log from the restart point on.
+func (h *history) checkOpenedSegments(report RestartReport, segments []wal.Segment) {
 	h.rt.Helper()
 	if len(report.Recovered) > 0 {
 		return
 	}
 	var want []string
 	first := h.segmentAt(report.From.LSN)
-	for _, seg := range listed {
+	for _, seg := range segments {
 		if seg.Name >= first {
 			want = append(want, seg.Name)
 		}
@@ -111,8 +117,9 @@ func (h *history) checkOpenedSegments(report RestartReport, listed []wal.Segment
 	}
 }
 
-// maybeEndSegment sometimes lists a new log segment while the queue manager is not
-// running, which ends the current segment.
+// maybeEndSegment sometimes adds a new segment to the platform's list while the queue
+// manager is not running, which ends the current segment. It does nothing if the start
+// position of the last segment is not recorded.
 func (h *history) maybeEndSegment() {
 	if rapid.IntRange(0, 4).Draw(h.rt, "segment ended") > 0 || h.platform.segments[len(h.platform.segments)-1].Start == 0 {
 		return
@@ -140,7 +147,7 @@ func (h *history) checkRestarted(report RestartReport, candidates []model) {
 	var diffs []string
 	for _, m := range candidates {
 		m = m.clone()
-		m.applyStop()
+		m.applyStop() // discards unprepared units of work and non-persistent messages
 		h.units = map[uint64]*Unit{}
 		h.model = m
 		diff := h.diffModel()
@@ -156,7 +163,7 @@ func (h *history) checkRestarted(report RestartReport, candidates []model) {
 // lookUpUnits refills h.units from the new engine after a start or resume.
 func (h *history) lookUpUnits() {
 	h.units = map[uint64]*Unit{}
-	for id := range h.model.isPrepared {
+	for id := range h.model.isPrepared { // has a key for every unfinished unit of work
 		u, err := h.engine.Unit(id)
 		if err != nil {
 			h.fail("unit of work %d: %v", id, err)
@@ -165,9 +172,10 @@ func (h *history) lookUpUnits() {
 	}
 }
 
-// suspendAndResume suspends and resumes the queue manager, with random power failures and with
-// older segments sometimes missing. The queue manager must be unchanged or behave as
-// after a crash.
+// suspendAndResume suspends and resumes the queue manager, with random power failures and
+// with older segments sometimes missing. The queue manager must be unchanged. The
+// exception is a power failure that interrupts the suspend or the resume: the resume may
+// then report ErrNotSuspended, and a normal start must succeed.
 func (h *history) suspendAndResume() {
 	before := h.snapshot()
 	opsLeft := rapid.IntRange(-20, 12).Draw(h.rt, "operations until the power fails")
@@ -183,7 +191,7 @@ func (h *history) suspendAndResume() {
 	if crashed || rapid.Bool().Draw(h.rt, "power off") {
 		h.randomCrash()
 	}
-	restore := h.maybeRemoveOldSegments()
+	restoreSegments := h.maybeRemoveOldSegments()
 	h.maybeEndSegment()
 	for opsLeft := rapid.IntRange(-5, 12).Draw(h.rt, "operations until the power fails during the resume"); ; opsLeft = 0 {
 		if opsLeft > 0 {
@@ -193,11 +201,11 @@ func (h *history) suspendAndResume() {
 		h.disk.Fault(nil)
 		switch {
 		case err == nil:
-			restore()
+			restoreSegments()
 			h.checkUnchanged(before)
 			return
 		case opsLeft <= 0 && crashed && errors.Is(err, ErrNotSuspended):
-			restore()
+			restoreSegments()
 			h.startAndCheck(h.model)
 			return
 		case opsLeft <= 0:
@@ -215,14 +223,14 @@ func (h *history) maybeRemoveOldSegments() (restore func()) {
 		return func() {}
 	}
 	last, _ := h.engine.log.Current()
-	var all []func()
+	var restoreFuncs []func()
 	for _, seg := range h.platform.segments {
 		if seg.Start < last.Start && seg.Start != 0 {
-			all = append(all, h.removeFile(seg.Name))
+			restoreFuncs = append(restoreFuncs, h.removeFile(seg.Name))
 		}
 	}
 	return func() {
-		for _, restore := range all {
+		for _, restore := range restoreFuncs {
 			restore()
 		}
 	}

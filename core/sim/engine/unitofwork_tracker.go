@@ -41,7 +41,8 @@ type longPut struct {
 	at LogPoint
 }
 
-// process handles a record of a unit of work, or a put or get outside one.
+// process handles a log record that belongs to a unit of work, or that is a put or get
+// outside any unit of work. In the second case r.unit is 0.
 func (t *unitTracker) process(at LogPoint, r *record) error {
 	err := t.dispatch(at, r)
 	if u := t.units[r.unit]; u != nil {
@@ -55,14 +56,14 @@ func (t *unitTracker) dispatch(at LogPoint, r *record) error {
 	switch r.kind {
 	case recPut, recGet:
 		return t.processPutOrGet(at, r)
-	case recPutLong:
+	case recPutLong: // the first record of a split put
 		if t.pendingPut = nil; t.tracksObject(r.object) {
 			t.pendingPut = &longPut{*r, at}
 		}
 		if r.unit != 0 {
 			t.trackUnit(r.unit, at)
 		}
-	case recPutPart:
+	case recPutPart: // a further record of a split put
 		if r.unit != 0 {
 			t.trackUnit(r.unit, at)
 		}
@@ -150,8 +151,10 @@ func (t *unitTracker) active() []*trackedUnit {
 	return all
 }
 
-// redo applies a committed change unless the object's file already includes it. An error
-// means that the log and the file are inconsistent.
+// redo applies a change that was committed at the log position at, unless the object is
+// damaged or its file already includes the change. The file includes all changes
+// committed before o.file.hardened. An error means that the log and the file are
+// inconsistent.
 func (o *object) redo(at wal.LSN, change *op) error {
 	if o.damaged || at < o.file.hardened {
 		return nil
@@ -171,8 +174,8 @@ func (o *object) redo(at wal.LSN, change *op) error {
 	return nil
 }
 
-// restoreUncommitted applies a change of an active unit of work. The message stays hidden
-// until the unit of work ends.
+// restoreUncommitted repeats a put or get of the unfinished unit of work u. The message
+// stays hidden from applications until the unit of work ends.
 func (o *object) restoreUncommitted(u *Unit, change *op) error {
 	m := o.find(change.message.Sequence)
 	switch {

@@ -118,7 +118,8 @@ func DecodeResult(r *Result) plugins.Result {
 // EncodeResults splits results into messages of about [PartSize] bytes.
 func EncodeResults(results []plugins.Result) []*PreviousResults {
 	var parts []*PreviousResults
-	// so that the first result starts a new message
+	// size is the size of the last message. It starts as full, so that the first result
+	// starts a new message.
 	size := PartSize
 	for _, r := range results {
 		resultSize := rowSize + len(r.Action) + len(r.State) + len(r.Evidence)

@@ -79,7 +79,7 @@ func newMember(name string, n int) zos.Member {
 	report := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name, HighestWritten: rbaIn(n)}
 	for copyIndex := range bsds.Copies {
 		for k := range n + 1 {
-			if k > n-3 {
+			if k > n-3 { // the active logs hold the last three ranges
 				active := rangeLog(k, fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyIndex+1, k%3+1), k == n)
 				active.Status = bsds.Reusable
 				if k == n {
@@ -168,6 +168,7 @@ func oldestKeptOf(log archives.Log, m recovery.ManagerDecision) string {
 		case v.Kind.Deletes():
 			deleted = append(deleted, dataSet.DataSet)
 			lastDeleted = archiveNumber(dataSet.DataSet)
+		// Copy is 1 or 2 for an archive log.
 		case oldest < 0 && dataSet.Copy > 0 && m.Inventory.Segments[i].State != recovery.Absent:
 			oldest = archiveNumber(dataSet.DataSet)
 		}
@@ -185,6 +186,7 @@ func oldestKeptOf(log archives.Log, m recovery.ManagerDecision) string {
 
 // archiveNumber returns the range number in a name made by archiveName.
 func archiveNumber(name string) int {
+	// The name ends in ".A" and the number.
 	n, err := strconv.Atoi(name[strings.LastIndexByte(name, '.')+2:])
 	if err != nil {
 		panic(err)
@@ -251,8 +253,8 @@ func usePageSetBackupsInCurrentRange(g *zos.Group) {
 	g.Notes = []zos.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMBK", 2, 12)}
 }
 
-// bothCopies can be passed instead of the copy number 1 or 2 to editArchive and
-// deleteCopy.
+// bothCopies can be passed instead of the copy number 1 or 2 to the test helpers
+// editArchive and deleteCopy.
 const bothCopies = 0
 
 // uncatalogueBoth removes both copies of range k from the catalog.

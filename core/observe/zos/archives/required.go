@@ -11,18 +11,22 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file adds the required ranges for restarts, units of work and operator holds. A
-// required range starts at a segment and extends to the end of the member's log. An RBA is
-// a byte position in that log, and the BSDS is the member's list of log data sets.
+// This file adds required ranges, the parts of the log that must be kept, for restarts,
+// units of work and operator holds. Each range starts at a segment and extends to the end
+// of the log of one member (queue manager) of the group. An RBA is a byte position in
+// that log, and the BSDS (bootstrap data set) is the member's list of log data sets. A
+// page set is a data set that stores queues.
 
 // location describes where an RBA lies relative to a member's segments.
 type location uint8
 
 const (
-	incomparable location = iota // not comparable with the BSDS
-	withinLog                    // in a segment, or in an active log before the first segment
-	beforeLog                    // before the oldest log in the BSDS
-	afterLog                     // after the newest log in the BSDS
+	// incomparable means that the RBA is unknown or has another width (6 or 8 bytes) than
+	// those in the BSDS, or there are no segments.
+	incomparable location = iota
+	withinLog             // in a segment, or in an active log before the first segment
+	beforeLog             // before the oldest log in the BSDS
+	afterLog              // after the newest log in the BSDS
 )
 
 // beforeAllSegments is the index of a position that is older than every segment.
@@ -97,10 +101,11 @@ func (l *memberLog) holdWholeLog(source string) {
 // addUsageRanges adds the required ranges that DISPLAY USAGE TYPE(DATASET) reports.
 func (l *memberLog) addUsageRanges() {
 	usage := l.member.Usage
-	if l.logMap == nil {
+	if l.logMap == nil { // the BSDS was not read
 		return
 	}
 	l.requireRestart()
+	// Printed means that the response has this row, and a zero RBA that no log is needed.
 	if unit := usage.Unit; unit.Printed && !unit.From.Zero() {
 		l.requireFromRBA(recovery.UnitOfWork, unit.From, fmt.Sprintf("CSQI070I oldest active unit of work %s", unit.From))
 	}
@@ -150,7 +155,7 @@ func (l *memberLog) requireRestartWhileStopped(g *zos.Group) {
 			lastCheckpoint = c.Start
 		}
 	}
-	notes, _ := g.PageSetNotes(m.Name, 0)
+	notes, _ := g.PageSetNotes(m.Name, 0) // 0: no limit on the number of notes
 	noteIndex := slices.IndexFunc(notes, func(n zos.Note) bool { return n.FromUsage() && !g.IsFutureNote(n) })
 	switch {
 	case !lastCheckpoint.Known():
@@ -164,10 +169,12 @@ func (l *memberLog) requireRestartWhileStopped(g *zos.Group) {
 	}
 }
 
-// addHolds adds the operator holds. A hold covers the group, a member, or both copies of
-// a member's log from one data set on. Held data sets are never deleted, so a hold that
-// names an unknown data set must be a mistake. In that case the whole log of the member
-// or group is held.
+// addHolds adds the operator holds. A hold applies to the whole group or to one member
+// (hold.On). If it names a data set, the log is held from that data set on, in both of
+// the copies that z/OS writes; otherwise the whole log is held.
+//
+// Held data sets are never deleted, so a hold that names an unknown data set must be a
+// mistake. In that case too, the whole log of the member or group is held.
 func (b *builder) addHolds() {
 	for _, hold := range b.group.Holds {
 		members := b.members

@@ -16,8 +16,8 @@ import (
 )
 
 // Default and limits, in KB, of THRESHOLD: the size at which a journal receiver is
-// replaced with a new one. The simulator's minimum is below the 100000 of the real
-// command CRTMQM, to allow small test journals.
+// replaced with a new one. The real command CRTMQM requires at least 100000; the
+// simulator accepts less, to allow small test journals.
 const (
 	defaultThreshold = 100_000
 	minThreshold     = 64
@@ -42,10 +42,11 @@ const (
 )
 
 // Create creates a queue manager as the command CRTMQM does: its library, journal, first
-// receiver, message queue QMQMMSG, SYSTEM queues, qm.ini file and stanza (section) in
-// mqs.ini. The queue manager is not started, so the user space AMQJRNINF, where it
-// publishes its recovery points, does not exist yet. Errors wrap [ErrName], [ErrExists]
-// or an *os400.Error.
+// receiver, message queue QMQMMSG, SYSTEM queues and qm.ini file. It registers the queue
+// manager by adding a stanza (section) to mqs.ini, the system's registry of queue
+// managers. The queue manager is not started, so the user space AMQJRNINF, the object in
+// which it stores its recovery points, does not exist yet. Errors wrap [ErrName],
+// [ErrExists] or an *os400.Error.
 //
 // The mqs.ini stanza is written last, so a partly created queue manager is not
 // registered. Its files are left for inspection.
@@ -65,14 +66,14 @@ func create(ctx context.Context, sys *os400.System, spec Spec) (*Manager, error)
 	// Write the state file sim.json first, so that the directory of an interrupted create
 	// is not reused.
 	m.saved = savedState{Format: stateVersion, Spec: m.spec, Directory: m.directory, State: Ended}
-	if err := m.updateState(func(*savedState) {}); err != nil {
+	if err := m.updateState(func(*savedState) {}); err != nil { // saves the state unchanged
 		return nil, err
 	}
 	if err := m.createSystemObjects(); err != nil {
 		return nil, err
 	}
 	if err := m.createMQObjects(ctx); err != nil {
-		return nil, m.toEscape(err)
+		return nil, m.toEscape(err) // an escape message is the IBM i form of an error
 	}
 	if err := sys.WriteFile(m.path("qm.ini"), m.qmIni()); err != nil {
 		return nil, err
@@ -80,7 +81,8 @@ func create(ctx context.Context, sys *os400.System, spec Spec) (*Manager, error)
 	return m, register(sys, registryEntry{m.spec.Name, m.spec.Library, m.directory}, m.spec.Default)
 }
 
-// newManager validates spec and fills in its defaults.
+// newManager validates spec, fills in its defaults and chooses an unused directory name.
+// It also creates mqs.ini if the system has none yet.
 func newManager(sys *os400.System, spec Spec) (*Manager, error) {
 	if err := checkName(spec.Name); err != nil {
 		return nil, err
@@ -116,6 +118,7 @@ func newManager(sys *os400.System, spec Spec) (*Manager, error) {
 	if spec.Library == "" {
 		spec.Library = libraryFor(spec.Name, sys.HasLibrary)
 	}
+	// The function reports whether a directory name is already taken.
 	directory := directoryFor(spec.Name, func(d string) bool {
 		_, err := sys.ReadFile(statePath(d))
 		return !errors.Is(err, fs.ErrNotExist) ||
@@ -151,7 +154,7 @@ func (m *Manager) createMQObjects(ctx context.Context) error {
 	_, _ = rand.Read(id[:]) // never fails
 	e, err := engine.Create(ctx, writer, m.engineOptions(writer), id)
 	if err != nil {
-		return errors.Join(err, writer.log.Close(0))
+		return errors.Join(err, writer.log.Close(0)) // no journal entries were written
 	}
 	writer.engine.Store(e)
 	for _, ref := range initialObjects(m.spec.Name) {

@@ -72,7 +72,7 @@ func TestNextReceiverNameTaken(t *testing.T) {
 	fx := newDefaultFixture(t)
 	attached := fx.manager.Status().CurrLog
 	clash := fx.sys.NextName(fx.receiverID(attached))
-	fx.must(fx.sys.CreateReceiver(clash, 64))
+	fx.must(fx.sys.CreateReceiver(clash, 64)) // with a threshold of 64 KB
 	for range 40 {
 		fx.put("A", sizedMessage(6000))
 	}
@@ -103,6 +103,7 @@ func TestFullASP(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", textMessage("before"))
 	fx.must(fx.sys.SetCapacity(fx.sys.Storage().Used + 10_000))
+	// An escape message is the IBM i form of an error.
 	var escape *os400.Error
 	committed := 1
 	for escape == nil {
@@ -171,8 +172,9 @@ func TestSequenceMaximum(t *testing.T) {
 	}
 }
 
-// A prepared (in-doubt) unit of work keeps the startup recovery point from advancing
-// until it is resolved, even across restarts. It also keeps its application name.
+// A prepared (in-doubt) unit of work keeps the startup recovery point, the oldest journal
+// entry that a restart needs, from advancing until the unit is resolved, even across
+// restarts. The unit also keeps its application name.
 func TestPreparedUnitHoldsBackStartupPoint(t *testing.T) {
 	fx := newDefaultFixture(t)
 	u := fx.begin("PAYROLL")
@@ -185,7 +187,7 @@ func TestPreparedUnitHoldsBackStartupPoint(t *testing.T) {
 		fx.powerFail()
 		restart := fx.start()
 		if len(restart.InDoubt) != 1 || fx.manager.Points().Startup.Receiver != prepared.Receiver {
-			t.Fatalf("restart %+v, published %+v; want one unit in doubt and an unchanged startup receiver", restart, fx.manager.Points())
+			t.Fatalf("restart %+v, recovery points %+v; want one unit in doubt and an unchanged startup receiver", restart, fx.manager.Points())
 		}
 	}
 	got := fx.manager.Transactions()
@@ -194,14 +196,15 @@ func TestPreparedUnitHoldsBackStartupPoint(t *testing.T) {
 		t.Errorf("units of work after the restarts: %+v, was %+v", got, prepared)
 	}
 	active := fx.begin("OTHER")
-	if err := fx.manager.Resolve(t.Context(), active.Number(), true); !errors.Is(err, ErrNotInDoubt) {
+	const commit = true
+	if err := fx.manager.Resolve(t.Context(), active.Number(), commit); !errors.Is(err, ErrNotInDoubt) {
 		t.Errorf("resolving an active unit of work: got %v, want ErrNotInDoubt", err)
 	}
 	fx.must(active.Backout(t.Context()))
-	fx.must(fx.manager.Resolve(t.Context(), got[0].Number, true))
+	fx.must(fx.manager.Resolve(t.Context(), got[0].Number, commit))
 	fx.recordAllImages()
 	if fx.manager.Points().Startup.Receiver == prepared.Receiver || len(fx.manager.Transactions()) != 0 {
-		t.Errorf("published %+v; want the startup recovery point to advance once no unit of work is open", fx.manager.Points())
+		t.Errorf("recovery points %+v; want the startup recovery point to advance once no unit of work is open", fx.manager.Points())
 	}
 	if got := fx.bodies("A"); !slices.Equal(got, []string{"in doubt"}) {
 		t.Errorf("messages on A after the commit: %q", got)

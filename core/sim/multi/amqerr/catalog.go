@@ -4,8 +4,9 @@ import (
 	"slices"
 )
 
-// See [Template] for the placeholders, such as {C1} and {P}, and [Catalog] for the values
-// of Source.
+// This file lists the messages that the simulator can print. In their texts, {P} stands
+// for the product name, {A1} and {A2} for numbers, and {C1} to {C3} for strings. See
+// [Catalog] for the values of Source.
 
 // logMessages are the messages about the log, restart and control commands.
 var logMessages = []Template{

@@ -91,9 +91,9 @@ func TestLayout91(t *testing.T) {
 	}
 }
 
-// Line wrapping changes the position of the extent name. In the second line of AMQ7467 it
-// is the first word if the queue manager name is short and the third if it is long; in
-// AMQ7468 it is the fourth.
+// Line wrapping changes the position of the extent name, which is in the second line of
+// the message. In AMQ7467 it is the first word of that line if the queue manager name is
+// short, and the third if it is long. In AMQ7468 it is always the fourth.
 func TestWrapping(t *testing.T) {
 	level := mqversion.Level{Version: 9, Release: 4}
 	for _, test := range []struct {
@@ -188,7 +188,9 @@ func expectedRecord(s Settings, m Message, got errlog.Record, layout errlog.Layo
 	}
 	recordLayout := layoutOf(s.Release)
 	if recordLayout < layout91 {
-		// Only local time is logged, and the order of day and month is ambiguous.
+		// Before MQ 9.1 the inserts are not logged, and neither is the UTC time. The
+		// order of day and month in the local date can be ambiguous, so the time is
+		// checked only if the parser could determine it (errlog.Local).
 		want.Arith, want.Comment, want.Time, want.Clock = [2]string{}, [3]string{}, got.Time, got.Clock
 		if want.Clock == errlog.Local && !got.Time.Equal(wallClock(m.At)) {
 			want.Time = wallClock(m.At)
@@ -210,6 +212,7 @@ func TestAnyInserts(t *testing.T) {
 	s, _ := settings94WithJSON().withDefaults()
 	ids := []string{"AMQ7467", "AMQ7472", "AMQ6767", "AMQ7490", "AMQ8003"}
 	rapid.Check(t, func(t *rapid.T) {
+		// Printable ASCII except parentheses, and some non-ASCII letters.
 		value := rapid.StringMatching(`[!-'*-~äöü日本 ]{0,90}`)
 		m := Message{ID: rapid.SampledFrom(ids).Draw(t, "id"), At: testTime, Inserts: Inserts{
 			A1: rapid.Int64Range(0, 1<<40).Draw(t, "A1"), A2: rapid.Int64Range(0, 9).Draw(t, "A2"),
@@ -244,6 +247,7 @@ func TestSystemLog(t *testing.T) {
 		if strings.Contains(log, "QMgr(") || strings.Contains(log, "ibm_serverName") {
 			t.Errorf("a header names a queue manager:\n%s", log)
 		}
+		// Watermarks returns the extents that the newest AMQ7467 and AMQ7468 name.
 		marks, err := errlog.Watermarks("QM1", errlog.File{Name: "AMQERR01" + ext, Log: strings.NewReader(log), Shared: true})
 		if err != nil || marks.Restart == nil || marks.Restart.Extent != "S0000112.LOG" {
 			t.Errorf("got error %v and %+v, want restart extent S0000112.LOG", err, marks)

@@ -65,15 +65,15 @@ func (p *printer) messageDescriptor(e *engine.Entry) []byte {
 	set(mdCCSID, 1208)   // UTF-8
 	copy(md[mdFormat:], "MQSTR   ")
 	set(mdPriority, int32(e.Priority))
-	set(mdPersistence, 1)
-	fillWithSpaces(mdReplyToQ, mdAccounting)
+	set(mdPersistence, 1)                    // persistent
+	fillWithSpaces(mdReplyToQ, mdAccounting) // the text fields between these offsets are blank
 	fillWithSpaces(mdIdentity, mdPutApplType)
 	set(mdPutApplType, 6) // UNIX
 	fillWithSpaces(mdPutApplName, mdSize)
 	putTime := e.Time.UTC() // put time, to a hundredth of a second
 	copy(md[mdPutDate:], putTime.Format(dateLayout))
-	hundredths := putTime.Format("150405.00")
-	copy(md[mdPutTime:], hundredths[:6]+hundredths[7:])
+	timeOfDay := putTime.Format("150405.00")
+	copy(md[mdPutTime:], timeOfDay[:6]+timeOfDay[7:]) // HHMMSS and hundredths, without the dot
 	return md
 }
 
@@ -106,6 +106,8 @@ func (p *printer) printHexDump(offset int, chunks ...[]byte) {
 	}
 }
 
+// printHexLine prints one line of a dump: the decimal offset, up to 16 bytes in
+// hexadecimal, and the same bytes as text with a dot for each unprintable one.
 func (p *printer) printHexLine(offset int, b []byte) {
 	const width = 5 // minimum digits of the offset
 	offsetStart := len(p.buf)

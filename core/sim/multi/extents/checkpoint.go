@@ -8,8 +8,16 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// This file removes log files that are no longer needed, either after a checkpoint or on
+// request (RESET QMGR TYPE(REDUCELOG)).
+//
+// A circular log reuses a ring of files: a fixed number of primary files, plus secondary
+// files that are added while the primary ones are not enough. A linear log always starts
+// a new extent. Depending on its LogManagement setting, the file of an extent that is no
+// longer needed is left alone, deleted, or renamed to Rnnnnnnn.LOG to wait for reuse.
+
 // demandWindow is the number of checkpoints for which a circular log keeps a secondary
-// file after restart last needed it. See the field Log.recentDemand.
+// file after a restart would last have needed it. See the field Log.recentDemand.
 const demandWindow = 3
 
 // RecordCheckpoint stores the recovery points of a completed checkpoint: the oldest log
@@ -20,6 +28,8 @@ const demandWindow = 3
 func (l *Log) RecordCheckpoint(restart, media wal.LSN) (FileStats, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// Remember how many extents a restart needed until now, and forget the oldest such
+	// count.
 	l.recentDemand = append([]int{l.extentsFrom(l.state.restart)}, l.recentDemand[:min(len(l.recentDemand), demandWindow-1)]...)
 	l.state.restart, l.state.media, l.hasCheckpoint = restart, media, true
 	var err error
@@ -36,8 +46,9 @@ func (l *Log) RecordCheckpoint(restart, media wal.LSN) (FileStats, error) {
 	return stats, err
 }
 
-// resizeRing adjusts the files of a circular log. It deletes the secondary files that
-// restart did not need at any recent checkpoint, and creates missing primary files.
+// resizeRing saves the control file and adjusts the files of a circular log. It deletes
+// the secondary files that a restart would not have needed at any of the last
+// demandWindow checkpoints, and creates missing primary files.
 func (l *Log) resizeRing() error {
 	if err := l.save(); err != nil {
 		return err
@@ -60,10 +71,10 @@ const (
 	ReduceMax  Reduction = -2
 )
 
-// Reduce deletes unused files: the secondary files of a circular log that restart does
+// Reduce deletes unused files: the secondary files of a circular log that a restart does
 // not need, or the files of a linear log that are waiting for reuse. ReduceMax deletes
-// all unused files. ReduceAuto keeps as many of them as the log has started extents since
-// the last checkpoint, plus one.
+// all unused files. ReduceAuto keeps some of them: one for each extent that the log has
+// started since the last checkpoint, plus one.
 //
 // Reduce returns the number of deleted files. If that number is zero or less than
 // requested, the error wraps [ErrNotReduced]. For a manually managed linear log the error
@@ -74,7 +85,7 @@ func (l *Log) Reduce(amount Reduction) (int, error) {
 	if l.settings.Kind == Linear && l.settings.Management == Manual {
 		return 0, fmt.Errorf("reducing the log: %w: LogManagement is %s", ErrLogType, l.settings.Management)
 	}
-	if amount == 0 || amount < ReduceMax {
+	if amount == 0 || amount < ReduceMax { // neither a count nor a keyword
 		return 0, fmt.Errorf("reducing the log by %d extents: %w", amount, ErrNotReduced)
 	}
 	removed, err := l.reduce(amount)
@@ -87,7 +98,10 @@ func (l *Log) Reduce(amount Reduction) (int, error) {
 	return removed, nil
 }
 
+// reduce implements Reduce for a valid amount. The caller holds l.mu.
 func (l *Log) reduce(amount Reduction) (int, error) {
+	// Only files numbered minNumber or higher can be deleted. In a circular log, the lower
+	// numbers are the primary files.
 	kind, minNumber := mq.LogExtent, l.settings.Primary
 	if l.settings.Kind == Linear {
 		kind, minNumber = mq.ReuseExtent, 0
@@ -99,24 +113,24 @@ func (l *Log) reduce(amount Reduction) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	unusedCount := len(slices.DeleteFunc(existing, func(n int) bool { return n < minNumber }))
+	candidateCount := len(slices.DeleteFunc(existing, func(n int) bool { return n < minNumber }))
 	keep := 0 // ReduceMax
 	switch {
 	case amount == ReduceAuto:
 		keep = l.startedExtents + 1
 	case amount > 0:
-		keep = max(0, unusedCount-int(amount))
+		keep = max(0, candidateCount-int(amount))
 	}
 	if l.settings.Kind == Circular {
 		return l.deleteSecondaries(keep)
 	}
-	return l.deleteReusable(existing[:unusedCount], keep)
+	return l.deleteReusable(existing[:candidateCount], keep)
 }
 
 // deleteReusable deletes the files that are waiting for reuse, highest number first, until
 // only keep of them remain. It returns the number of deleted files.
 func (l *Log) deleteReusable(waiting []int, keep int) (int, error) {
-	l.counts.valid = false
+	l.counts.valid = false // the cached file counts are about to change
 	deleted := 0
 	for _, n := range slices.Backward(waiting) {
 		if len(waiting)-deleted <= keep {

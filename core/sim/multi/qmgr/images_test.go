@@ -11,8 +11,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// MEDIALOG is the oldest extent required for media recovery. Recording an image of one
-// queue advances it only if that queue had the oldest image.
+// A media image is a copy of an object in the log, from which the object can be
+// recreated. MEDIALOG is the oldest extent required for media recovery. Recording an
+// image of one queue advances MEDIALOG only if that queue had the oldest image.
+//
+// In these tests, advanceLog(n) fills about n extents by using the queue FILL. An
+// object's field Media is the log position of its image.
 func TestImageAdvancesMediaLog(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()
@@ -22,8 +26,8 @@ func TestImageAdvancesMediaLog(t *testing.T) {
 	fx.define("YOUNG")
 	fx.put("YOUNG", "y")
 	fx.advanceLog(2)
-	// image records the selected images and returns the new MEDIALOG.
-	image := func(selection Selection) string {
+	// recordImage records the selected images and returns the new MEDIALOG.
+	recordImage := func(selection Selection) string {
 		t.Helper()
 		got, err := fx.manager.Image(fx.ctx, selection)
 		fx.must(err)
@@ -48,7 +52,7 @@ func TestImageAdvancesMediaLog(t *testing.T) {
 	if before != "S0000000.LOG" {
 		t.Fatalf("initial MEDIALOG = %s, want S0000000.LOG", before)
 	}
-	if got := image(Selection{"qlocal", "YOUNG"}); got != before {
+	if got := recordImage(Selection{"qlocal", "YOUNG"}); got != before {
 		t.Errorf("an image of YOUNG moved MEDIALOG to %s", got)
 	}
 	queues := fx.manager.QueueStatus()
@@ -56,7 +60,7 @@ func TestImageAdvancesMediaLog(t *testing.T) {
 	if queues[i].MediaLog != before {
 		t.Errorf("status of queue OLD = %+v, want its image in the first extent", queues[i])
 	}
-	if got := image(Selection{"qlocal", "OLD"}); got == before {
+	if got := recordImage(Selection{"qlocal", "OLD"}); got == before {
 		t.Error("an image of OLD left MEDIALOG where it was")
 	}
 }
@@ -141,7 +145,7 @@ func TestImagesAtEnd(t *testing.T) {
 	fx.end()
 	fx.start()
 	for _, o := range fx.manager.Objects() {
-		moved := o.Media != before[o.Ref]
+		recorded := o.Media != before[o.Ref]
 		want := false
 		switch o.Ref.Kind {
 		case objects.Process, objects.RemoteQueue, objects.AliasQueue, objects.ModelQueue:
@@ -149,8 +153,8 @@ func TestImagesAtEnd(t *testing.T) {
 		case objects.Queue:
 			want = o.Ref.Name != "FULL"
 		}
-		if moved != want {
-			t.Errorf("%s: image recorded at the end = %v, want the opposite", o.Ref, moved)
+		if recorded != want {
+			t.Errorf("%s: image recorded at the end = %v, want the opposite", o.Ref, recorded)
 		}
 	}
 }
@@ -193,9 +197,10 @@ func TestAutomaticImages(t *testing.T) {
 			fx.must(fx.manager.Tick(fx.ctx))
 			after, err := fx.manager.Object(queueRef("Q"))
 			fx.must(err)
-			if moved := after.Media != q.Media; moved != test.want {
-				t.Errorf("image recorded = %v, want %v", moved, test.want)
+			if recorded := after.Media != q.Media; recorded != test.want {
+				t.Errorf("image recorded = %v, want %v", recorded, test.want)
 			}
+			// MEDIALOG is checked only in the cases that write more than one extent.
 			if media := fx.manager.Status().MediaLog; (media != "S0000000.LOG") != (test.want && test.extents > 1) && test.extents > 1 {
 				t.Errorf("MEDIALOG = %s, want it to advance only if an image was recorded", media)
 			}

@@ -36,18 +36,19 @@ const (
 // savedState is the content of sim.json: state that is in neither qm.ini nor the engine.
 // If the file is missing, the queue manager is treated as crashed.
 type savedState struct {
-	Format    int
+	Format    int // always stateFormat
 	State     State
-	Suspended bool
+	Suspended bool      // see [Manager.Suspend]
 	Started   time.Time // time of the last start
-	// LogStart and LogStartTime identify the record at which the last start
-	// began to replay the log.
+	// LogStart and LogStartTime are the log position and the time of the record at which
+	// the last start began to replay the log.
 	LogStart     uint64
 	LogStartTime time.Time
 	// Owner is the user who owns the queue manager's files. The queue manager cannot use
 	// files that belong to another user.
 	Owner fileOwner
-	// Root is the value of Site.Root when Owner was recorded.
+	// Root is the simulated host's real directory (Site.Root) at the time when Owner was
+	// recorded.
 	Root string
 	// Applications names the application of each open unit of work.
 	Applications map[uint64]string `json:",omitempty"`
@@ -58,17 +59,18 @@ type savedState struct {
 	// suspension.
 	Operations int64 `json:",omitempty"`
 	// ExtraExtents is the number of extents that a suspended queue manager may use beyond
-	// the limit in qm.ini. The JSON keys of this field and the next keep their former
-	// names, so that existing files can be read.
+	// the limit in qm.ini. The JSON keys of ExtraExtents and LoggedUsage are former field
+	// names, kept so that existing files can be read.
 	ExtraExtents int `json:"Beyond,omitempty"`
-	// LoggedUsage is the percentage last reported by AMQ5782I for each file system.
+	// LoggedUsage holds, for each file system, the percentage of used space that was last
+	// written to the error log (message AMQ5782I).
 	LoggedUsage map[string]int `json:"ToldUsed,omitempty"`
 }
 
 // fileOwner is the user and group of a file.
 type fileOwner struct {
 	User, Group uint32
-	Known       bool
+	Known       bool // false if no owner has been recorded
 }
 
 // stateFormat is the format version of sim.json.
@@ -110,7 +112,8 @@ func readState(d fsys.FS, name string) (savedState, error) {
 	return state, nil
 }
 
-// currentState returns a copy of the saved state. Its maps are never modified.
+// currentState returns a shallow copy of the saved state. The caller may read its maps
+// without the lock, because updates replace them instead of modifying them.
 func (m *Manager) currentState() savedState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -156,5 +159,7 @@ func (m *Manager) replaceFile(name string, content []byte) error {
 // would not exist on a real queue manager.
 func IsSimulatorFile(name string) bool {
 	base := strings.TrimSuffix(path.Base(name), fsys.TempSuffix)
+	// The engine saves a suspended queue manager in the file "suspended" and in *.mem
+	// files.
 	return base == stateFile || base == "suspended" || strings.HasPrefix(base, "sim-") || strings.HasSuffix(base, ".mem")
 }

@@ -53,19 +53,21 @@ func TestStatusAll(t *testing.T) {
 
 // Each keyword is accepted only from the release that introduced it.
 func TestStatusByRelease(t *testing.T) {
-	since := map[string][]string{
+	keywordsByFirstRelease := map[string][]string{
 		"7.5":   {"CURRLOG", "RECLOG", "MEDIALOG", "LOGPATH", "STARTDA", "STARTTI", "CONNS", "CMDSERV", "CHINIT", "INSTNAME", "INSTPATH", "INSTDESC", "STANDBY"},
 		"8.0":   {"LDAPCONN"},
 		"9.0.2": {"ARCHLOG", "ARCHSZ", "LOGINUSE", "LOGUTIL", "MEDIASZ", "RECSZ", "REUSESZ"},
 		"9.3.2": {"LOGTYPE", "LOGEXTSZ", "LOGPRIM", "LOGSEC", "LOGFSSZ", "LOGFSUSE", "LOGSTRDA", "LOGSTRTI", "LOGSTRL", "DISKLSN", "CHKPTCNT", "CHKPTOPS", "CHKPTSZ"},
 	}
-	levels := []string{"7.5", "8.0", "9.0.2", "9.1", "9.3.2", "9.4"}
-	for i, release := range levels {
+	releases := []string{"7.5", "8.0", "9.0.2", "9.1", "9.3.2", "9.4"}
+	for i, release := range releases {
 		fake := newFakeManager(release)
-		for from, keywords := range since {
+		for firstRelease, keywords := range keywordsByFirstRelease {
 			for _, keyword := range keywords {
 				got := run(t, fake, "DISPLAY QMSTATUS "+keyword)
-				wantKnown := slices.Index(levels, from) <= i
+				wantKnown := slices.Index(releases, firstRelease) <= i
+				// A known keyword is shown and is not a syntax error; an unknown one is
+				// the reverse.
 				if wantKnown != (len(got.response.Objects) == 1 && got.attribute(0, keyword) != "not shown") || wantKnown == got.response.SyntaxError() {
 					t.Errorf("release %s, keyword %s: want accepted = %t, got:\n%s", release, keyword, wantKnown, got.text)
 				}
@@ -119,19 +121,20 @@ func TestConnections(t *testing.T) {
 		QMURID: "0.7", Since: testTime.Add(-time.Hour), UOWLog: "S0000112.LOG", UOWLogTime: testTime.Add(-time.Minute),
 	}, {ID: "6147BA6800DD0741", Application: "xa", UnitState: "PREPARED", URType: "XA", QMURID: "0.8", XID: []byte{0xAB, 1}}}
 	got := run(t, fake, "DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI UOWSTATE APPLTAG PID")
+	// The queue manager's own connections (systemConnections) are always listed first.
 	if len(got.response.Objects) != 2+len(systemConnections) || got.code != ExitOK {
 		t.Fatalf("want the system connections and two others, got:\n%s", got.text)
 	}
-	unit := got.response.Objects[len(systemConnections)]
+	payConnection := got.response.Objects[len(systemConnections)]
 	for name, want := range map[string]string{
 		"CONN": "6147BA6800DD0740", "EXTCONN": "414D5143514D31202020202020202020", "TYPE": "CONN", "UOWLOG": "S0000112.LOG", "UOWLOGDA": "2026-05-28",
 		"UOWLOGTI": "01.59.03", "UOWSTATE": "ACTIVE", "APPLTAG": "pay (batch) run", "PID": "3079",
 	} {
-		if value, shown := unit.Get(name); !shown || value != want {
+		if value, shown := payConnection.Get(name); !shown || value != want {
 			t.Errorf("%s(%s), want %s", name, value, want)
 		}
 	}
-	if _, shown := unit.Get("QMURID"); shown {
+	if _, shown := payConnection.Get("QMURID"); shown {
 		t.Error("QMURID is shown but was not requested")
 	}
 	if system := got.response.Objects[0]; got.attribute(0, "UOWLOG") != "" || got.attribute(0, "UOWSTATE") != "NONE" {
@@ -270,6 +273,8 @@ func TestObjects(t *testing.T) {
 		for _, o := range got.response.Objects {
 			names = append(names, o.Attributes[0].Value)
 		}
+		// If no object matches, and only then, the response is "not found" and the exit
+		// code is not ExitOK.
 		if strings.Join(names, " ") != test.names || (test.names == "") != got.response.NotFound() || (got.code == ExitOK) == (test.names == "") {
 			t.Errorf("%s: got objects %v, want %q; output:\n%s", test.command, names, test.names, got.text)
 		}
