@@ -44,8 +44,11 @@ var (
 	// date, the optional job and the text.
 	terminalLine = regexp.MustCompile(`^[ ]*((?:[0-9]{4}-[0-9]{2}-[0-9]{2}[ T]|[0-9]{5,7} )?[0-9]{2}[.:][0-9]{2}[.:][0-9]{2}(?:\.[0-9]{1,6})?)(?: +((?:STC|JOB|TSU|[SJT])[0-9]{5,7}))? +(\S.*)$`)
 
-	// jobLogContinuation matches a continuation line in a job log, such as " 123 text".
-	// The line has the connect ID and a margin of blanks in place of the time and job ID.
+	// jobLogContinuation matches a continuation line in a job log. The line has the
+	// connect ID and a margin of blanks in place of the time and job ID:
+	//
+	//	123             text
+	//
 	// The submatches are the connect ID, the margin and the text. Blanks beyond the
 	// margin are part of the text, because they align the columns of a report.
 	jobLogContinuation = regexp.MustCompile(`^ {0,4}([0-9]{3})(?:( {1,13})(.*))?$`)

@@ -9,10 +9,9 @@ import (
 
 // Default values of plugin settings.
 const (
-	defaultBehind = 20 // setting "behind", in segments
-	// setting "not_moving"
-	defaultNotMoving = 7 * day
-	defaultLeaveFree = 10 // setting "images_leave_free", in percent
+	defaultBehind    = 20      // setting "behind", in segments
+	defaultNotMoving = 7 * day // setting "not_moving"
+	defaultLeaveFree = 10      // setting "images_leave_free", in percent
 )
 
 // Terms holds a platform's terminology for messages and setting descriptions. The
