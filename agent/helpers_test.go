@@ -74,8 +74,9 @@ func openLedger(t *testing.T, dir string) *ledger.Ledger {
 	return db
 }
 
-// fakeRunner provides a [Runner], its method run, that claims the targets in the ledger
-// as a real Runner does and then only waits.
+// fakeRunner is a fake whose method run serves as the agent's [Runner]. Like a real
+// Runner, it claims each target in the ledger, which gives it a lease. It then only
+// waits.
 type fakeRunner struct {
 	db            *ledger.Ledger
 	name          string        // recorded as the holder of the leases

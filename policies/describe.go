@@ -26,7 +26,7 @@ func Describe(p Policy) string {
 		d := describer{t, t.segmentNoun()}
 		fmt.Fprintf(&b, "\nTask %q runs plugin %s on targets %s.\n", t.Name, t.Plugin, strings.Join(t.Targets, ", "))
 		lines := []string{d.retention(), d.extraRetention(), d.deletion(), d.limits(), d.logManagement(), d.capabilities(), p.ScheduleOf(t).describe(), d.config(), d.guarantees()}
-		if description, ok := groupPluginDescriptions[t.Plugin]; ok { // strategies apply only to logs
+		if description, ok := nonLogPluginDescriptions[t.Plugin]; ok { // retention strategies apply only to logs
 			lines = []string{description, d.capabilities(), p.ScheduleOf(t).describe(), d.config()}
 		} else if t.isZOSArchiveTask() {
 			lines = []string{d.zosArchiveLogs(), d.extraRetention(), p.ScheduleOf(t).describe(), d.config()}
@@ -42,9 +42,9 @@ func Describe(p Policy) string {
 	return b.String()
 }
 
-// groupPluginDescriptions holds fixed descriptions, by plugin name, for the plugins that
+// nonLogPluginDescriptions holds fixed descriptions, by plugin name, for the plugins that
 // maintain resources of a queue-sharing group other than logs.
-var groupPluginDescriptions = map[string]string{
+var nonLogPluginDescriptions = map[string]string{
 	"cfbackup": "It reports for each coupling facility structure whether RECOVER CFSTRUCT would " +
 		"work now, and backs up the eligible structures that are due, on the group's " +
 		"designated member. It never recovers a structure and deletes nothing.",
@@ -173,7 +173,7 @@ func (d describer) deletion() string {
 	if d.deletesNothing() {
 		return fmt.Sprintf("It deletes no %s: its plugin is not allowed to plan deletions.", d.noun)
 	}
-	text := fmt.Sprintf("%s that is not needed for recovery is eligible for deletion, oldest first. If it was never saved, it ", d.capitalizedNoun())
+	text := fmt.Sprintf("%s that is not needed for recovery is eligible for deletion, oldest first. If it was never saved, it ", d.nounWithArticle())
 	switch d.Unsaved {
 	case recovery.SaveUnsaved:
 		return text + fmt.Sprintf("is saved in store %q before it is deleted.", d.Store)
@@ -184,8 +184,8 @@ func (d describer) deletion() string {
 	}
 }
 
-// capitalizedNoun returns the noun with its article, to start a sentence.
-func (d describer) capitalizedNoun() string {
+// nounWithArticle returns the start of a sentence, such as "A receiver" or "An extent".
+func (d describer) nounWithArticle() string {
 	if strings.ContainsRune("aeiou", rune(d.noun[0])) {
 		return "An " + d.noun
 	}
@@ -219,7 +219,7 @@ func (d describer) capabilities() string {
 	var parts []string
 	for _, c := range d.Allow {
 		switch {
-		case c.Kind == AllowCustom:
+		case c.Kind == AllowCustom: // described in a separate sentence below
 		case c.Verb != "":
 			parts = append(parts, string(c.Verb))
 		case c.Kind == AllowCommand:
@@ -302,33 +302,39 @@ func (s *Schedule) describeOverlap() string {
 	return "If the previous run is still active, the new run is skipped."
 }
 
+// weekdays is indexed by cron's day of week, in which both 0 and 7 are Sunday.
 var weekdays = [...]string{"Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"}
 
-// describeCron translates simple cron expressions into English and quotes any other. The
-// five fields are minute, hour, day of month, month and day of week.
+// describeCron translates simple cron expressions into English and quotes any other. For
+// example, "30 1 * * 0" gives "every Sunday at 01:30".
 func describeCron(expression string) string {
 	fields := strings.Fields(expression)
 	quoted := fmt.Sprintf("on the schedule %q", expression)
-	if len(fields) != 5 || fields[2] != "*" || fields[3] != "*" {
+	if len(fields) != 5 {
 		return quoted
 	}
-	if step, ok := strings.CutPrefix(fields[0], "*/"); ok && fields[1] == "*" && fields[4] == "*" {
+	minuteField, hourField, dayOfMonth, month, dayOfWeek := fields[0], fields[1], fields[2], fields[3], fields[4]
+	if dayOfMonth != "*" || month != "*" {
+		return quoted
+	}
+	if step, ok := strings.CutPrefix(minuteField, "*/"); ok && hourField == "*" && dayOfWeek == "*" {
+		// The intervals are equal only if the step divides an hour.
 		if n, err := strconv.Atoi(step); err == nil && n > 0 && 60%n == 0 {
 			return fmt.Sprintf("every %d minutes", n)
 		}
 		return quoted
 	}
-	if fields[0] == "0" && fields[1] == "*" && fields[4] == "*" {
+	if minuteField == "0" && hourField == "*" && dayOfWeek == "*" {
 		return "every hour"
 	}
-	minute, err1 := strconv.Atoi(fields[0])
-	hour, err2 := strconv.Atoi(fields[1])
+	minute, err1 := strconv.Atoi(minuteField)
+	hour, err2 := strconv.Atoi(hourField)
 	if err1 != nil || err2 != nil || minute < 0 || hour < 0 {
 		return quoted
 	}
 	days := "day"
-	if fields[4] != "*" {
-		n, err := strconv.Atoi(fields[4])
+	if dayOfWeek != "*" {
+		n, err := strconv.Atoi(dayOfWeek)
 		if err != nil || n < 0 || n >= len(weekdays) {
 			return quoted
 		}

@@ -12,10 +12,11 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// An intent is an audit log row that lists actions and is written before they are performed.
-// Each of its actions is "open" until a final outcome is recorded (see outcome.go). The table
-// open_intent lists the open actions, so that a run can determine their outcomes after a
-// crash. Each intent carries the epoch (sequence number) of the [Lease] that recorded it.
+// An intent is an audit log row that lists actions and is written before they are
+// performed. Each of its actions is "open" until a final outcome is recorded (see
+// outcome.go). The table open_intent has one row for each open action, so that a run can
+// determine their outcomes after a crash. Each intent carries the epoch (sequence number)
+// of the [Lease] that recorded it.
 
 // MaxBatch is how many deletes one intent may cover. Deletes can share an intent because,
 // after a crash, the result of each can be observed on the target.
@@ -38,11 +39,11 @@ type intentRow struct {
 	state        string
 }
 
-// intentID returns the ID of one action of an intent. seq is the intent's audit log row
-// and index is the action's position in it.
+// intentID returns the ID of one action of an intent. seq is the sequence number of the
+// intent's audit log row, and index is the action's position in the intent.
 func intentID(seq int64, index int) int64 { return seq*MaxBatch + int64(index) }
 
-// intentSeq returns the audit log row of an ID made by intentID.
+// intentSeq returns the sequence number of the audit log row from an ID made by intentID.
 func intentSeq(id int64) int64 { return id / MaxBatch }
 
 // RecordIntent durably records actions that are about to be performed. It must return
@@ -84,6 +85,8 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action)
 		return err
 	}
 	run, firstID := lease.run, intentID(seq, 0)
+	// json_each yields each action's index as key and its ID as value. SQLite needs
+	// "WHERE true" to parse an ON CONFLICT clause after a SELECT.
 	added, err := w.exec(`INSERT INTO open_intent (id, target, task, epoch, action, state)
 		SELECT ? + key, ?, ?, ?, value, '' FROM json_each(?) WHERE true
 		ON CONFLICT (target, task, epoch, action) DO NOTHING`, firstID, run.Target, run.Task, lease.epoch, string(idsJSON))
@@ -162,6 +165,7 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 	if err != nil {
 		return nil, err
 	}
+	// The table holds only the IDs of the actions. Their details come from the audit log.
 	var loadedSeq int64 // the audit log row that logRow and intent were read from
 	var logRow row
 	var intent intentBody
@@ -182,7 +186,7 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 	return list, nil
 }
 
-// readIntent reads an intent row from the audit log.
+// readIntent reads an intent row from the audit log, which is the table "trail".
 func (l *Ledger) readIntent(ctx context.Context, seq int64) (row, intentBody, error) {
 	var intent intentBody
 	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq = ? AND kind = ?", seq, kindIntent)

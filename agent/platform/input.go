@@ -46,12 +46,15 @@ type Note struct {
 	QueueManager string
 	Kind         string
 	At           time.Time // on the target's clock
-	Segment      string
-	Position     string
-	Text         string
+	// name of the segment that the note refers to, if any
+	Segment string
+	// position in the log, if any, such as an RBA (byte address) on z/OS
+	Position string
+	Text     string
 }
 
-// NoteRequest is a note as the operator entered it. QueueManager is the target's name.
+// NoteRequest is a note as the operator entered it. The field QueueManager of its Note
+// holds the target's name, even if the target is a queue-sharing group.
 type NoteRequest struct {
 	Note
 	Member         string // limits the note to one member of a queue-sharing group

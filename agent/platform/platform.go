@@ -2,8 +2,9 @@
 // differences between IBM i, Multiplatforms and z/OS. Each driver is a
 // subpackage, and package drivers lists them.
 //
-// The methods of a [Driver] never change a target. Each driver package also implements
-// [connect.Writer] over a transport; a run obtains it only from a gate in apply mode.
+// The methods of a [Driver] never change a target. Changes are made through a
+// [connect.Writer], which each driver package also implements. A run can obtain that
+// writer only from a [connect.Gate] in apply mode.
 package platform
 
 import (
@@ -38,7 +39,7 @@ type Driver interface {
 	RestoreCommands(id recovery.SegmentID, store connect.Store) ([]plugins.Command, error)
 
 	// Preflight tests, with read-only queries, whether the target provides the data and
-	// authorities for the uses in needs. Call it through [Check].
+	// permissions that mqhk requires. needs selects the checks. Call it through [Check].
 	Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs Needs) []CheckResult
 }
 
@@ -61,9 +62,9 @@ type Info struct {
 	// UserProfiles is set if a simulated connection can act as a named user.
 	UserProfiles bool
 
-	// Migrates is set if the system's storage manager performs archive actions. Such a
-	// platform uses no stores, so no copy can replace a segment that recovery needs,
-	// whatever the retention strategy.
+	// Migrates is set if an archive action makes the system's own storage manager move
+	// ("migrate") the segment, as on z/OS. Such a platform uses no stores, so a segment
+	// that recovery needs is never deleted, whatever the retention strategy.
 	Migrates bool
 
 	// ObserveOnDemand is set if reading the log is expensive and many tasks do not need

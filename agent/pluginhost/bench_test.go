@@ -57,7 +57,7 @@ func BenchmarkHash(b *testing.B) {
 func BenchmarkQuery(b *testing.B) {
 	p := startPlugin(b, "sequential queries", Settings{})
 	r := testRequest
-	r.Round = b.N // the plugin sends Round queries
+	r.Round = b.N // the fake plugin uses this field as the number of queries to send
 	queries := 0
 	countingQuerier := querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 		queries++
@@ -87,8 +87,8 @@ func BenchmarkInventoryStream(b *testing.B) {
 	}
 }
 
-// envStartMode makes the test binary start builtInCount plugins and print the elapsed
-// time. Its value is the mode; see startAll.
+// envStartMode is the environment variable that makes the test binary start builtInCount
+// plugins and print the elapsed time. Its value is the mode; see startAll.
 const envStartMode = "MQHK_TEST_STARTER"
 
 // builtInCount is the number of plugins built into mqhk.
@@ -98,10 +98,11 @@ const builtInCount = 4
 // concurrently, as a run does, including mutual TLS and one SHA-256 of the executable.
 // The test binary is about as large as mqhk.
 //
-// The baseline ("bare") is the go-plugin library alone: no TLS, no hash, no private
-// socket directory and no cleanup after dead hosts. "ratio" compares with sequential
-// baseline starts and "ratio-concurrent" with concurrent ones. Both use the median of 21
-// interleaved samples, each in a new process.
+// The result ("host") is compared with the go-plugin library alone ("bare"): no TLS, no
+// hash, no private socket directory and no cleanup after dead hosts. The metric "ratio"
+// divides the host time by the time of sequential bare starts, and "ratio-concurrent" by
+// that of concurrent ones. Each time is the median of 21 interleaved samples, each taken
+// in a new process.
 func BenchmarkStartBuiltins(b *testing.B) {
 	measure := func(mode string) time.Duration {
 		cmd := exec.Command(os.Args[0])

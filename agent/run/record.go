@@ -40,6 +40,7 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
 	summarize(rec)
 	if rec.Run.Outcome == Skipped {
+		// A run that did nothing because a task was locked stays Skipped if canceled.
 		for _, s := range rec.Run.Skipped {
 			if !s.AlreadyRun {
 				return
@@ -94,7 +95,8 @@ func (r *runner) failedRecord(j job, err error) record.Target {
 	return rec
 }
 
-// planRecord returns the record of a job's plan.
+// planRecord returns the record of a job's plan. unanswered lists the queries to which
+// the target gave no response.
 func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) record.Target {
 	rec := r.newTargetRecord(j)
 	rec.Unanswered = append(rec.Unanswered, unanswered...)
@@ -115,6 +117,8 @@ func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) recor
 	}
 	rec.Findings = r.planFindings(j, plan)
 	rec.Actions = r.actionRecords(j, plan)
+	// Without a usable store nothing can be archived. Report how many segments, and how
+	// many bytes, cannot be deleted for that reason.
 	if r.lacksStore(j, plan) {
 		rec.Totals.Waiting, rec.Totals.BytesWaiting = blockedByArchives(plan)
 	}
@@ -149,7 +153,8 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision, id
 	}
 }
 
-// oldestPoint returns the oldest recovery point of a kind, or nil if none is known.
+// oldestPoint returns the oldest recovery point of a kind, or nil if none is known. A
+// recovery point is the start of a range of the log that a recovery requires.
 func oldestPoint(inv recovery.Inventory, kind recovery.RangeKind) *record.Point {
 	var oldest *recovery.RequiredRange
 	for i := range inv.Required {
@@ -163,9 +168,10 @@ func oldestPoint(inv recovery.Inventory, kind recovery.RangeKind) *record.Point 
 	return &record.Point{Kind: kind.String(), QueueManager: inv.QueueManager, Segment: oldest.Name, Position: oldest.Entry, Source: oldest.Source}
 }
 
-// effectiveStrategy returns the strategy whose guarantee applies to a job. A platform
-// that migrates its logs (z/OS) has no stores, so every strategy keeps the required
-// segments on the system, as the conservative strategy does.
+// effectiveStrategy returns the strategy whose guarantee applies to a job. On z/OS, the
+// system's storage manager moves ("migrates") old logs to other storage, and mqhk has no
+// stores. There, every strategy keeps the required segments on the system, as the
+// conservative strategy does.
 func effectiveStrategy(j job) recovery.Strategy {
 	if j.info().Migrates && j.task.Strategy != recovery.NoStrategy {
 		return recovery.Conservative
@@ -244,29 +250,30 @@ func (r *runner) actionRecords(j job, plan plugins.Plan) []record.Action {
 	unsaved := unsavedSegments(plan)
 	list := make([]record.Action, 0, len(plan.Actions))
 	for _, a := range plan.Actions {
-		entry := record.Action{
+		action := record.Action{
 			ID: a.ID, Kind: string(a.Kind), Object: a.Object, QueueManager: a.QueueManager,
 			After: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: string(plugins.Planned),
 		}
 		commands, err := r.actionCommands(j, a, unsaved[a.Segment])
 		if err != nil {
-			entry.Evidence = err.Error() // validatePlan also reports it
+			action.Evidence = err.Error() // validatePlan also reports it
 		}
 		for i, c := range commands {
-			entry.Language = string(c.Language)
+			action.Language = string(c.Language)
 			if i < len(commands)-1 {
-				entry.Prepare = append(entry.Prepare, c.Text)
+				action.Prepare = append(action.Prepare, c.Text)
 				continue
 			}
-			entry.Command = c.Text
+			action.Command = c.Text
 		}
-		list = append(list, entry)
+		list = append(list, action)
 	}
 	return list
 }
 
 // actionCommands returns the commands that perform an action, as a generated script shows
-// them. The last command is the action itself; any earlier ones prepare for it.
+// them. The last command is the action itself; any earlier ones prepare for it. unsaved
+// is set if the action's segment was never saved; see unsavedSegments.
 func (r *runner) actionCommands(j job, a plugins.Action, unsaved bool) ([]plugins.Command, error) {
 	switch a.Kind {
 	case plugins.KindCommand:
@@ -294,11 +301,11 @@ func unsavedSegments(plan plugins.Plan) map[recovery.SegmentID]bool {
 // summarize adds up the totals and sets the run's outcome to the worst outcome of its
 // tasks.
 func summarize(rec *record.Record) {
-	rank := map[string]int{Skipped: 0, Planned: 1, Applied: 1, Partial: 2, Failed: 3}
+	severity := map[string]int{Skipped: 0, Planned: 1, Applied: 1, Partial: 2, Failed: 3}
 	rec.Run.Outcome = Skipped
 	for _, t := range rec.Targets {
 		rec.Totals.Add(t.Totals)
-		if outcome := taskOutcome(t, rec.DryRun); rank[outcome] > rank[rec.Run.Outcome] {
+		if outcome := taskOutcome(t, rec.DryRun); severity[outcome] > severity[rec.Run.Outcome] {
 			rec.Run.Outcome = outcome
 		}
 	}

@@ -81,7 +81,7 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 	}
 	entry := schedule.Entry{Name: schedule.Name(policy.Name, task.Name), Schedule: parsed, Jitter: block.Jitter}
 	for _, due := range entry.Upcoming(from, count) {
-		result.Runs = append(result.Runs, UpcomingRun{due.Occurrence.Key, due.Occurrence.At, due.Start, due.Start.Local()})
+		result.Runs = append(result.Runs, UpcomingRun{Key: due.Occurrence.Key, At: due.Occurrence.At, Starts: due.Start, Local: due.Start.Local()})
 	}
 	return result, nil
 }

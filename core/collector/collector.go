@@ -118,7 +118,7 @@ func validateZone(zone string) error {
 	return nil
 }
 
-// maxZoneLength exceeds every real zone name and fits on a JCL line.
+// maxZoneLength exceeds every real zone name and fits on a line of a z/OS job (JCL).
 const maxZoneLength = 48
 
 // forIBMi validates the options for IBM i and fills in defaults.
@@ -149,13 +149,15 @@ func (o Options) defaultFileName() string {
 	return "mqhk-" + strings.NewReplacer("/", "-", "%", "-").Replace(o.QueueManager) + ".mqt"
 }
 
-// pathSQL returns an SQL expression for the output path. The default is in the user's
-// home directory, because another user could own a fixed name in a world-writable one.
+// pathSQL returns an SQL expression for the output path on IBM i. The default is in the
+// user's home directory, because in a world-writable directory another user could create
+// the file first.
 func (o Options) pathSQL() string {
+	const indent = 4
 	if o.Output != "" {
-		return sqlLiteral(4, o.Output)
+		return sqlLiteral(indent, o.Output)
 	}
-	return "'/home/' CONCAT RTRIM(SESSION_USER)\n    CONCAT " + sqlLiteral(4, "/"+o.defaultFileName())
+	return "'/home/' CONCAT RTRIM(SESSION_USER)\n    CONCAT " + sqlLiteral(indent, "/"+o.defaultFileName())
 }
 
 // displayPath returns the output path as shown in the instructions.

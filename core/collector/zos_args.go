@@ -21,7 +21,8 @@ type GroupArgs struct {
 	// Name, Backup, Repository, Libraries and Members are as in [Group].
 	Name, Backup, Repository, Libraries string
 	Members                             []string
-	// Structures have the form NAME or NAME=DSGROUP.
+	// Structures have the form NAME or NAME=DSGROUP. DSGROUP is the name pattern of the
+	// structure's shared message data sets; see [Group.AddDataSets].
 	Structures []string
 	// BSDS, Archives and Syslog have the forms that [ByMember] accepts.
 	BSDS, Archives, Syslog []string
@@ -106,8 +107,9 @@ func singleByMember(members, values []string) (map[string]string, error) {
 }
 
 // observeGroup reads a group's members, structures, archive logs and bootstrap data sets
-// (BSDS) from a transcript. It reads the BSDS separately and ignores the findings about
-// them, because an earlier job that was given only the group's name cannot print them.
+// (BSDS) from a transcript. The BSDS are read in a second pass, whose findings are
+// ignored: an earlier job that knew only the group's name could not print them, so their
+// absence is no error.
 func observeGroup(ctx context.Context, recorded *transcript.Transcript, target mq.Target) (zos.Group, error) {
 	group, err := zos.Read(ctx, recorded.Player(), target, zos.Structures|zos.Archives)
 	if err != nil {

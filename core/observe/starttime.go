@@ -14,10 +14,10 @@ import (
 // missing, the time is in the future, or neither the system's zone nor its current UTC
 // offset is known.
 //
-// The result may be too early, but never too late, because callers conclude that whatever
-// happened before it preceded the start. If the local time is ambiguous, the earlier
-// instant is returned. If only the UTC offset is known, an hour is subtracted, since the
-// clocks may have changed.
+// The result may be too early, but never too late: callers assume that any event before
+// the result also happened before the real start. If the local time is ambiguous, the
+// earlier instant is returned. If only the UTC offset is known, an hour is subtracted,
+// because daylight saving time may have begun or ended since the start.
 func ReadStartTime(ctx context.Context, querier mq.Querier, target mq.Target) (time.Time, bool) {
 	return queryTime(ctx, querier, target, statusQuery(target), parseStartTime)
 }
@@ -29,7 +29,8 @@ func ReadCreationTime(ctx context.Context, querier mq.Querier, target mq.Target)
 	return queryTime(ctx, querier, target, q, func(body []byte, name string) mq.Timestamp { return CreationTime(ParseQMID(body, name)) })
 }
 
-// queryTime sends a query and converts the local time that parse finds in the response.
+// queryTime sends a query, finds a local time in the response with parse, and converts it
+// to an instant as described at [ReadStartTime].
 func queryTime(ctx context.Context, querier mq.Querier, target mq.Target, q mq.Query, parse func(body []byte, name string) mq.Timestamp) (time.Time, bool) {
 	zone, err := time.LoadLocation(target.Zone)
 	if err != nil {
@@ -39,34 +40,35 @@ func queryTime(ctx context.Context, querier mq.Querier, target mq.Target, q mq.Q
 	if err != nil {
 		return time.Time{}, false
 	}
-	stamp := parse(response.Body, target.Name)
-	if stamp.IsZero() || target.Zone == "" && response.At.IsZero() {
+	localTime := parse(response.Body, target.Name)
+	if localTime.IsZero() || target.Zone == "" && response.At.IsZero() {
 		return time.Time{}, false
 	}
 	var margin time.Duration
 	if target.Zone == "" {
 		zone, margin = response.At.Location(), time.Hour
 	}
-	started, _ := stamp.Bounds(zone)
-	started = started.Add(-margin)
-	if !response.At.IsZero() && started.After(response.At) {
+	earliest, _ := localTime.Bounds(zone)
+	earliest = earliest.Add(-margin)
+	if !response.At.IsZero() && earliest.After(response.At) {
 		return time.Time{}, false
 	}
-	return started.In(zone), true
+	return earliest.In(zone), true
 }
 
-// ReadStartID returns the unconverted start time of a running queue manager, or "" if it
-// is unknown. Comparing two results detects a restart.
+// ReadStartID returns a string that identifies the current start of a running queue
+// manager, or "" if it is unknown. The string is the local start time as reported, so no
+// time zone is needed. Two different results mean that the queue manager was restarted.
 func ReadStartID(ctx context.Context, querier mq.Querier, target mq.Target) string {
 	response, err := querier.Query(ctx, statusQuery(target))
 	if err != nil {
 		return ""
 	}
-	stamp := parseStartTime(response.Body, target.Name)
-	if stamp.IsZero() {
+	localTime := parseStartTime(response.Body, target.Name)
+	if localTime.IsZero() {
 		return ""
 	}
-	return stamp.String()
+	return localTime.String()
 }
 
 func statusQuery(target mq.Target) mq.Query {
@@ -86,11 +88,11 @@ func parseStartTime(body []byte, name string) mq.Timestamp {
 			continue
 		}
 		date, clock := Attribute(o, "STARTDA"), Attribute(o, "STARTTI")
-		stamp, err := mq.ParseTimestamp(date + " " + clock)
+		localTime, err := mq.ParseTimestamp(date + " " + clock)
 		if err != nil || Attribute(o, "STATUS") != "RUNNING" || date == "" || clock == "" || !found.IsZero() {
 			return mq.Timestamp{}
 		}
-		found = stamp
+		found = localTime
 	}
 	return found
 }

@@ -39,14 +39,17 @@ type faultTarget struct {
 
 // Faults lists the faults that can be injected on a platform.
 //
-// Other failures need no fault, because they can be produced as on a real system. On
-// Multiplatforms, use rm, cp and mv in the system's directory. On IBM i:
+// Other failures need no fault of their own, because they can be produced as on a real
+// system. On Multiplatforms, use rm, cp and mv in the system's directory. On IBM i:
 //
-//   - For a recovery point that shows ten asterisks, lose its receiver.
-//   - For a PARTIAL receiver, save the attached receiver and restore it later.
-//   - For an unanswered inquiry, run DLTJRNRCV on an unsaved receiver.
-//   - For receiver names that wrap around, give the first receiver a high number.
-//   - For a daylight saving time change, advance the clock past it.
+//   - To make MQ show asterisks instead of the receiver of a recovery point, remove that
+//     receiver.
+//   - To get an incomplete (PARTIAL) receiver, save the attached receiver and restore it
+//     later.
+//   - To make a job wait for an operator's reply, delete an unsaved receiver with
+//     DLTJRNRCV.
+//   - To make receiver names wrap around, give the first receiver a high number.
+//   - To get a daylight saving time change, advance the clock past it.
 func Faults(platform mq.Platform) []FaultKind { return platformDrivers()[platform].faults }
 
 // InjectFault injects the named fault on the system of a queue manager and returns a
@@ -71,7 +74,7 @@ func (e *Estate) InjectFault(ctx context.Context, queueManager, name string, arg
 		if len(args) < required || len(args) > len(kind.Args) {
 			return "", fmt.Errorf("%w: fault %s: usage: %s", ErrUsage, name, kind.Usage())
 		}
-		result, err := kind.inject(ctx, &faultTarget{e, s, m}, args)
+		result, err := kind.inject(ctx, &faultTarget{estate: e, system: s, manager: m}, args)
 		if err != nil {
 			return "", fmt.Errorf("fault %s: %w", kind.Usage(), err)
 		}
@@ -93,13 +96,15 @@ func parseCount(argName, text string) (uint64, error) {
 }
 
 func setClockBack(_ context.Context, target *faultTarget, args []string) (string, error) {
-	return shiftClock(target, args[0], true)
+	return shiftClock(target, args[0], true /* back */)
 }
 
 func setClockForward(_ context.Context, target *faultTarget, args []string) (string, error) {
-	return shiftClock(target, args[0], false)
+	return shiftClock(target, args[0], false /* back */)
 }
 
+// shiftClock moves the system's clock by the duration in text, forward or back, and
+// records the new offset in the estate's state.
 func shiftClock(target *faultTarget, text string, back bool) (string, error) {
 	by, err := time.ParseDuration(text)
 	if err != nil || by <= 0 {
@@ -131,7 +136,8 @@ func crashManager(ctx context.Context, target *faultTarget, _ []string) (string,
 const faultApplication = "APPHAND"
 
 // openUnit starts a unit of work that puts one message to the queue args[0]. It leaves
-// the unit open or, if args[1] is "prepared", in doubt.
+// the unit open or, if args[1] is "prepared", in doubt: prepared for a two-phase commit,
+// but neither committed nor backed out.
 func openUnit(ctx context.Context, target *faultTarget, args []string) (string, error) {
 	prepared := len(args) > 1
 	if prepared && args[1] != "prepared" {

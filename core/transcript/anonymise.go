@@ -15,12 +15,13 @@ import (
 // character classes.
 //
 // A name gets the same pseudonym everywhere in the transcript. Names of five or more
-// characters are also replaced inside longer words. Addresses are recognised by their
-// form. Segment names, IBM-supplied names, numbers and times are kept, so the result
-// yields the same plan apart from names. If MQ derives a library or directory name from a
-// queue manager's name, its pseudonym is derived from the queue manager's pseudonym in
-// the same way. In free text, every word that is neither a known name nor listed in
-// [vocabulary] is masked: its letters become x and its digits 0.
+// characters are also replaced inside longer words. Network addresses are recognised by
+// their form. Segment names, IBM-supplied names, numbers and times are kept, so the
+// result yields the same plan apart from names. If MQ derives a library or directory name
+// from a queue manager's name, such as QMORDERS from ORDERS, its pseudonym is derived
+// from the queue manager's pseudonym in the same way. In free text, every word that is
+// neither one of these names nor listed in [vocabulary] is masked: its letters become x
+// and its digits 0.
 //
 // Pseudonyms depend only on the key, which must not be empty, and on the names. They
 // cannot be reversed, except by guessing names when the key is known.
@@ -143,7 +144,8 @@ func checkText(body []byte) error {
 			nonASCII++
 		}
 	}
-	// more than one byte in eight is not ASCII
+	// Some non-ASCII bytes, such as accented letters, are normal. More than one in eight
+	// suggests another character set.
 	if nonASCII*8 > len(body) {
 		return errors.New("text in an unknown character set, so names in it cannot be found")
 	}

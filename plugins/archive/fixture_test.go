@@ -14,8 +14,9 @@ import (
 // The tests of this package plan against transcripts: files in testdata that hold
 // recorded queries and their responses.
 
-// planTranscript plans the first target of a transcript, filling in the request's target,
-// config and round.
+// planTranscript plans the first target of a transcript with the given plugin settings.
+// It sets the request's Target and Config, and its Round to 1 (the first planning round)
+// if that is zero.
 func planTranscript(t *testing.T, tr *transcript.Transcript, request plugins.Request, settings map[string]any) plugins.Plan {
 	t.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)

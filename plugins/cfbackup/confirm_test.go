@@ -88,10 +88,12 @@ func TestConfirmBackup(t *testing.T) {
 	}
 }
 
-// A failure message from before planning does not fail the action. The action's Items
-// record the time of that message, but not the planning time. This matters because the
-// agent resends an action whose outcome is unknown only if its Items have changed: a new
-// failure must allow a retry, and the mere passing of time must not.
+// A failure message that was logged before the plan was made does not fail the action.
+//
+// The test also checks Action.Items. They must include the time of the last failure
+// message, but not the time of planning. The agent resends an action whose outcome is
+// unknown only if its Items have changed, so a new failure must change them, and the mere
+// passing of time must not.
 func TestConfirmIgnoresOldFailure(t *testing.T) {
 	old := syslogLine("01:59:00", "CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50006")
 	before := exampleText(t, syslogEnd, old)
@@ -100,12 +102,12 @@ func TestConfirmIgnoresOldFailure(t *testing.T) {
 	if err != nil || got.State != plugins.Pending {
 		t.Errorf("Confirm = %+v, %v; want pending", got, err)
 	}
-	first := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
-	again := findAction(t, planText(t, exampleText(t, "CLOCK 2026-05-28T02:00:00", "CLOCK 2026-05-28T02:20:00"), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
-	if fmt.Sprint(first.Items) != fmt.Sprint(again.Items) {
-		t.Errorf("the items changed with the planning time:\n%v\n%v", first.Items, again.Items)
+	withoutFailure := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
+	plannedLater := findAction(t, planText(t, exampleText(t, "CLOCK 2026-05-28T02:00:00", "CLOCK 2026-05-28T02:20:00"), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
+	if fmt.Sprint(withoutFailure.Items) != fmt.Sprint(plannedLater.Items) {
+		t.Errorf("the items changed with the planning time:\n%v\n%v", withoutFailure.Items, plannedLater.Items)
 	}
-	if fmt.Sprint(first.Items) == fmt.Sprint(action.Items) {
+	if fmt.Sprint(withoutFailure.Items) == fmt.Sprint(action.Items) {
 		t.Error("the failure does not show in the items")
 	}
 }
@@ -139,7 +141,7 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 		"another command": func(a *plugins.Action) { a.Command.Text = "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(10)" },
 		"no command":      func(a *plugins.Action) { a.Command.Text = "" },
 		"another kind":    func(a *plugins.Action) { a.Kind = plugins.KindDelete },
-		"no group":        func(a *plugins.Action) { a.Items = a.Items[1:] },
+		"the first item, which names the group, is missing": func(a *plugins.Action) { a.Items = a.Items[1:] },
 		"truncated RBA": func(a *plugins.Action) {
 			a.Items = []string{"group QSG1", "qmname QMBK", "bkupsrba 1C0", "bkuperba 1C1"}
 		},

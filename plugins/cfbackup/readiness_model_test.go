@@ -12,9 +12,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// This file compares the readiness check with a simple model, on randomly damaged groups.
-// A BSDS lists the logs of one member. An LRSN is a log position based on time, which is
-// valid in the logs of all members.
+// This file compares the readiness check, which answers whether a structure could be
+// recovered now, with a simple model, on randomly damaged groups. A BSDS lists the logs
+// of one member. An LRSN is a log position based on time, which is valid in the logs of
+// all members. To "draw" is rapid's term for generating a random value.
 
 // model is a queue-sharing group together with the facts that the plugin has to infer
 // from it: which logs are readable and where each structure's recovery starts.
@@ -22,7 +23,7 @@ type model struct {
 	group         zos.Group
 	logs          map[string][]logRange // by member, oldest first
 	backupStart   map[string]bsds.LRSN  // start of each structure's backup
-	recoveryStart map[string]bsds.LRSN  // start of its recovery, up to 600 seconds earlier (the backup's EXCLINT)
+	recoveryStart map[string]bsds.LRSN  // where its recovery starts to read the logs: up to 600 seconds (the EXCLINT parameter) before backupStart
 }
 
 // logRange is a range of a member's log.
@@ -38,7 +39,7 @@ func drawModel(rt *rapid.T) model {
 	for i := range md.group.Structures {
 		md.takeBackup(rt, &md.group.Structures[i])
 	}
-	md.drawUsage(rt)
+	md.drawReportedOldestBackup(rt)
 	for i := range md.group.Members {
 		md.damageLogs(rt, &md.group.Members[i])
 	}
@@ -56,7 +57,7 @@ func (md *model) takeBackup(rt *rapid.T, s *zos.Structure) {
 	start, _ := log.Start.Add(offset)
 	end, _ := start.Add(size / 2)
 	began, _ := log.StartLRSN.Add(rapid.Uint64Range(0, log.EndLRSN.Value()-log.StartLRSN.Value()).Draw(rt, "began"))
-	const second = 1_000_000 / 16 // in units of an LRSN
+	const second = 1_000_000 / 16 // an LRSN counts in units of 16 microseconds
 	md.backupStart[s.Name] = began
 	md.recoveryStart[s.Name], _ = began.Sub(second * rapid.Uint64Range(0, 600).Draw(rt, "EXCLINT"))
 	s.Backup.QueueManager, s.Backup.Start, s.Backup.End = backupMember.Name, start, end
@@ -74,9 +75,9 @@ func (md *model) takeBackup(rt *rapid.T, s *zos.Structure) {
 	}
 }
 
-// drawUsage decides at random which members report the LRSN of the oldest backup in their
-// DISPLAY USAGE output.
-func (md *model) drawUsage(rt *rapid.T) {
+// drawReportedOldestBackup decides at random which members report the LRSN of the oldest
+// backup in their DISPLAY USAGE output.
+func (md *model) drawReportedOldestBackup(rt *rapid.T) {
 	var oldest bsds.LRSN
 	for _, from := range md.backupStart {
 		if !oldest.Known() || from.Before(oldest) {
@@ -105,7 +106,7 @@ func (md *model) damageLogs(rt *rapid.T, m *zos.Member) {
 	if damage == oldestDropped {
 		dropped = rapid.IntRange(1, 6).Draw(rt, "dropped")
 	}
-	logs := slices.Clone(report.Archive[0])
+	originalLogs := slices.Clone(report.Archive[0])
 	lost := map[string]bool{}
 	for c := range bsds.Copies {
 		report.Archive[c] = report.Archive[c][dropped:]
@@ -123,15 +124,18 @@ func (md *model) damageLogs(rt *rapid.T, m *zos.Member) {
 			report.Archive[c] = slices.DeleteFunc(slices.Clone(report.Archive[c]), func(log bsds.Log) bool { return lost[log.DataSet] })
 		}
 	}
-	stopped := damage == uncataloguedAndStopped && rapid.Bool().Draw(rt, "stopped")
-	for _, log := range logs {
+	stopFullLogs := damage == uncataloguedAndStopped && rapid.Bool().Draw(rt, "stopped")
+	// A range is readable if either copy of it is in an archive log that is not lost, or
+	// in an active log that is not STOPPED.
+	for _, log := range originalLogs {
 		span := logRange{start: log.StartLRSN, end: log.EndLRSN}
 		for c := range bsds.Copies {
 			for _, archive := range report.Archive[c] {
 				span.readable = span.readable || archive.Start == log.Start && !lost[archive.DataSet]
 			}
 			for i, active := range report.Active[c] {
-				if stopped && !active.EndLRSN.Zero() && active.EndLRSN.Known() {
+				// Only a full log has an end LRSN.
+				if stopFullLogs && !active.EndLRSN.Zero() && active.EndLRSN.Known() {
 					report.Active[c][i].Status = bsds.Stopped
 				}
 				span.readable = span.readable || active.Start == log.Start && report.Active[c][i].Status != bsds.Stopped

@@ -14,10 +14,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// Most tests in this file plan a modified copy of the example transcript (see
-// helpers_test.go). In it, the member QMBK takes the backups, and the structures APPSTR1
-// and CSQSYSAPPL are recoverable. A BSDS is a member's inventory of logs, and ARCRETN is
-// the retention period of its archive logs in days.
+// Most tests in this file plan a modified copy of the example transcript: exampleText(t,
+// old, new) returns it with old replaced by new. In it, the member QMBK takes the
+// backups, which withBackupMember configures, and the structures APPSTR1 and CSQSYSAPPL
+// are recoverable. A BSDS is a member's inventory of logs, and ARCRETN is the retention
+// period of its archive logs in days.
 
 // The example transcript must give the results that its comments describe.
 func TestExample(t *testing.T) {
@@ -98,9 +99,9 @@ func TestUnrecoverableStructures(t *testing.T) {
 			t.Errorf("verdict for %s = %q, want not recoverable", name, got)
 		}
 	}
-	coverage := findingText(plan, finding.NotRecoverable)
-	if !strings.Contains(coverage, "protect only persistent messages; not recoverable: APPSTR2 (RECOVER(NO)), APPSTR3 (RECOVER(NO))") {
-		t.Errorf("NotRecoverable findings: %q", coverage)
+	notRecoverableText := findingText(plan, finding.NotRecoverable)
+	if !strings.Contains(notRecoverableText, "protect only persistent messages; not recoverable: APPSTR2 (RECOVER(NO)), APPSTR3 (RECOVER(NO))") {
+		t.Errorf("NotRecoverable findings: %q", notRecoverableText)
 	}
 	if strings.Contains(formatCommands(plan), "CSQ_ADMIN") || strings.Contains(dumpPlan(plan), zos.AdminStructure) {
 		t.Error("the plan mentions CSQ_ADMIN")
@@ -133,6 +134,7 @@ func TestExclintRange(t *testing.T) {
 func TestArchiveLogLifetimes(t *testing.T) {
 	g := zos.Group{Members: []zos.Member{{Name: "QMA1", Archive: zos.Parameters{"ARCRETN": "1"}}, {Name: "QMA2"}, {Name: "QMBK", Archive: zos.Parameters{"ARCRETN": "14"}}}}
 	g.Members[1].BSDS = bsdsWithRate(60)
+	// The logs are needed for 31 hours: the age of the backup plus one hour.
 	const age = 30 * time.Hour
 	for i, want := range []string{"ARCRETN(1) keeps the archive logs of QMA1 for 24 h", "1000 archive logs, at 60.0 an hour, keeps the archive logs of QMA2 for 16.7 h", ""} {
 		got := strings.Join(shortLifetimes(g.Members[i].Name, lifetimes(g.Members[i], g.Observed), age+time.Hour), "; ")
@@ -184,12 +186,12 @@ func TestRecoverIsNeverPlanned(t *testing.T) {
 // each member. The set becomes invalid once archive logs that its backups need are
 // missing.
 func TestShippedRecoverySet(t *testing.T) {
-	// shippedNotes returns one note per member as a CSV row. lrsn is the log position
-	// from which the shipped backups need the logs.
+	// shippedNotes returns one note per member as a CSV row, preceded by the member's
+	// name. lrsn is the log position from which the shipped backups need the logs.
 	shippedNotes := func(lrsn string) string {
 		var b strings.Builder
-		for _, m := range [][2]string{{"QMA1", "0000002FC0007000"}, {"QMA2", "0000001320007000"}, {"QMBK", "0000001BC0007000"}} {
-			b.WriteString(m[0] + ",9,2026-05-27T22:00:00Z,shipped,,," + m[1] + ",restart=" + m[1] + " lrsn=" + lrsn + "\n")
+		for _, memberAndRBA := range [][2]string{{"QMA1", "0000002FC0007000"}, {"QMA2", "0000001320007000"}, {"QMBK", "0000001BC0007000"}} {
+			b.WriteString(memberAndRBA[0] + ",9,2026-05-27T22:00:00Z,shipped,,," + memberAndRBA[1] + ",restart=" + memberAndRBA[1] + " lrsn=" + lrsn + "\n")
 		}
 		return b.String()
 	}
@@ -284,6 +286,8 @@ func setArchiveLogs(m *zos.Member, count, perHour int, now time.Time) {
 	m.Archives.NonVSAM, m.Archives.Missing, m.Searched, m.HasArchives = nil, nil, nil, false
 }
 
+// archiveName returns a data set name such as MQ.QMA1.ARC1.A000B23, for copy index 0 and
+// number 123. The letter stands for the hundreds.
 func archiveName(member string, copyIndex, number int) string {
 	return "MQ." + member + ".ARC" + string(rune('1'+copyIndex)) + ".A" + strings.Repeat("0", 3) + string(rune('A'+number/100)) + string(rune('0'+number/10%10)) + string(rune('0'+number%10))
 }
@@ -335,7 +339,7 @@ func TestSmallMaxArchOnQuietMember(t *testing.T) {
 
 // Applications connected to the member dedicated to backups are listed, but do not block
 // backups. A missing response is reported as "not known", not as "none".
-func TestApplications(t *testing.T) {
+func TestApplicationsOnBackupMember(t *testing.T) {
 	example, header := exampleText(t), ">>> MQSC QMBK: DISPLAY CONN\n"
 	before, rest, found := strings.Cut(example, ">>> MQSC QSG1: DISPLAY CONN")
 	_, after, ends := strings.Cut(rest, ">>> MQSC QSG1: DISPLAY ARCHIVE")
@@ -346,7 +350,7 @@ func TestApplications(t *testing.T) {
 		return "CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D2404" + n + ")\nTYPE(CONN)\nAPPLTYPE(" + kind + ")\nAPPLTAG(" + name + ")\nCHANNEL(" + channel + ")\nEND CONN DETAILS\n"
 	}
 	done := "CSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION\n"
-	for name, test := range map[string]struct{ block, applications, traffic string }{
+	for name, test := range map[string]struct{ block, applications, wantFinding string }{
 		"no response":             {"", "not known", ""},
 		"no connections":          {header + "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CRITERIA\n" + done, "none", ""},
 		"system connections only": {header + connectionRow("1", "SYSTEM", "QMBKMSTR", " ") + connectionRow("2", "CHINIT", "QMBKCHIN", " ") + done, "none", ""},
@@ -358,8 +362,8 @@ func TestApplications(t *testing.T) {
 			if got := findObject(t, plan, kindMember, "QMBK").Attributes["applications"]; got != test.applications {
 				t.Errorf("applications %q, want %q", got, test.applications)
 			}
-			if got := findingText(plan, finding.BackupMemberHasTraffic); test.traffic == "" && strings.Contains(got, "connected") || !strings.Contains(got, test.traffic) {
-				t.Errorf("BackupMemberHasTraffic finding %q, want %q", got, test.traffic)
+			if got := findingText(plan, finding.BackupMemberHasTraffic); test.wantFinding == "" && strings.Contains(got, "connected") || !strings.Contains(got, test.wantFinding) {
+				t.Errorf("BackupMemberHasTraffic finding %q, want %q", got, test.wantFinding)
 			}
 			if !strings.HasPrefix(formatCommands(plan), "QMBK: BACKUP") {
 				t.Errorf("connected applications blocked the backups: %s", formatCommands(plan))

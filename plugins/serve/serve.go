@@ -24,8 +24,9 @@ type Option func(*options)
 
 type options struct{ level slog.Leveler }
 
-// LogLevel sets the minimum level for records logged outside a call. The default is info.
-// During a call, the host chooses the level.
+// LogLevel sets the minimum level for records that the plugin logs while it is not
+// serving a call from the host (mqhk). The default is info. During a call, the host
+// chooses the level.
 func LogLevel(level slog.Leveler) Option { return func(o *options) { o.level = level } }
 
 // Plugin serves p until the host asks it to stop. It then cancels the running calls,
@@ -50,9 +51,9 @@ func Plugin(p plugins.Plugin, opts ...Option) {
 		fmt.Fprintf(stderr, "serving the plugin: %v\n", err)
 		os.Exit(1)
 	}
-	fallback := slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: o.level})
-	slog.SetDefault(slog.New(fallback))
-	handler := &server{plugin: p, stderr: stderr, fallback: fallback, restoreStderr: func() { os.Stderr = stderr }}
+	outsideCalls := slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: o.level})
+	slog.SetDefault(slog.New(outsideCalls))
+	handler := &server{plugin: p, stderr: stderr, fallback: outsideCalls, restoreStderr: func() { os.Stderr = stderr }}
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig:  handshake,
 		VersionedPlugins: Versions(handler),

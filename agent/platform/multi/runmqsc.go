@@ -61,8 +61,8 @@ func parseDisplay(queueManager string, result connect.ExecResult) (mqsc.Response
 	if err != nil {
 		return parsed, err
 	}
-	cause, found := firstError(parsed)
-	if !found && (result.ExitCode == exitSuccess || parsed.NotFound()) {
+	cause, hasError := firstError(parsed)
+	if !hasError && (result.ExitCode == exitSuccess || parsed.NotFound()) {
 		return parsed, nil
 	}
 	return parsed, newRejectionError(result, parsed, cause)
@@ -77,11 +77,11 @@ func parseChange(queueManager string, result connect.ExecResult) (mqsc.Response,
 	if err != nil {
 		return parsed, err
 	}
-	cause, found := firstError(parsed)
+	cause, hasError := firstError(parsed)
 	switch {
-	case !found && parsed.NotFound():
+	case !hasError && parsed.NotFound():
 		return parsed, newRejectionError(result, parsed, parsed.Messages[0])
-	case found || result.ExitCode != exitSuccess || failedCountPattern.Match(result.Stdout):
+	case hasError || result.ExitCode != exitSuccess || failedCountPattern.Match(result.Stdout):
 		return parsed, newRejectionError(result, parsed, cause)
 	case len(parsed.Messages) == 0:
 		return parsed, errors.New("the queue manager returned no message, so the outcome is unknown")
@@ -151,14 +151,16 @@ func isQueueManagerObject(object mqsc.Object) bool {
 	return len(object.Attributes) > 0 && object.Attributes[0].Name == "QMNAME"
 }
 
-// firstError returns the first message whose ID ends in an error severity (E, S or T), or
-// the first syntax error (AMQ8405, AMQ8406), although that has the informational severity
-// I. It ignores "not found" messages (AMQ8147, AMQ8420, AMQ8884). MQ versions before
-// 9.0.4 print no severity, so with them only the exit code shows a failure.
+// firstError returns the first message that reports an error: one whose ID ends in the
+// severity E, S or T, or a syntax error, which has the informational severity I. It
+// ignores "not found" messages. MQ versions before 9.0.4 print no severity, so with them
+// only the exit code shows a failure.
 func firstError(parsed mqsc.Response) (mqsc.Message, bool) {
 	for _, message := range parsed.Messages {
-		isError := strings.ContainsAny(message.ID[len(message.ID)-1:], "EST") || message.Is("AMQ8405") || message.Is("AMQ8406")
-		if isError && !message.Is("AMQ8147") && !message.Is("AMQ8420") && !message.Is("AMQ8884") {
+		hasErrorSeverity := strings.ContainsAny(message.ID[len(message.ID)-1:], "EST")
+		isSyntaxError := message.Is("AMQ8405") || message.Is("AMQ8406")
+		isNotFound := message.Is("AMQ8147") || message.Is("AMQ8420") || message.Is("AMQ8884")
+		if (hasErrorSeverity || isSyntaxError) && !isNotFound {
 			return message, true
 		}
 	}

@@ -24,7 +24,10 @@ const (
 	Truncated                       // the output stops halfway
 )
 
-// System is a fake z/OS system that runs jobs.
+// System is a fake z/OS system that runs the jobs of the collector. A job is written in
+// JCL (job control language) and consists of steps. Each step runs one program, and its
+// DD statements name the program's files: SYSUT1 is the input of a copy, SYSUT2 its
+// output, and SYSPRINT the report of a utility.
 type System struct {
 	// Group describes the queue-sharing group and its data sets.
 	Group zos.Group
@@ -104,15 +107,17 @@ func (r *jobRun) runStep(s step) error {
 	if outputDD == "" {
 		outputDD = "SYSPRINT"
 	}
-	to, ok := s.dd(outputDD)
+	output, ok := s.dd(outputDD)
 	if !ok {
 		return fmt.Errorf("%s is missing", outputDD)
 	}
-	if err := r.open(to); err != nil {
+	if err := r.open(output); err != nil {
 		return err
 	}
-	from, _ := s.dd("SYSUT1")
-	writesResponse := outputDD == "SYSPRINT" || from.params["DSN"] != "" // as opposed to a header
+	input, _ := s.dd("SYSUT1")
+	// Failures apply only to a step that writes the response to a query: one that runs a
+	// utility or copies a data set (DSN). Other steps write text such as a header.
+	writesResponse := outputDD == "SYSPRINT" || input.params["DSN"] != ""
 	if r.Failures[r.header] == Abend && writesResponse {
 		r.abended = true
 		return nil
@@ -129,13 +134,15 @@ func (r *jobRun) runStep(s step) error {
 	for _, line := range lines {
 		b.WriteString(line + "\n")
 	}
-	r.Files[to.params["PATH"]] = append(r.Files[to.params["PATH"]], b.Bytes()...)
+	r.Files[output.params["PATH"]] = append(r.Files[output.params["PATH"]], b.Bytes()...)
 	return nil
 }
 
-// open opens a z/OS UNIX file for writing.
-func (r *jobRun) open(to dd) error {
-	path, options := to.params["PATH"], strings.Split(strings.Trim(to.params["PATHOPTS"], "()"), ",")
+// open checks that the z/OS UNIX file of a DD statement can be created or appended to,
+// and creates it if requested. The values of PATHOPTS correspond to the flags of open(2):
+// OWRONLY is O_WRONLY, and so on.
+func (r *jobRun) open(output dd) error {
+	path, options := output.params["PATH"], strings.Split(strings.Trim(output.params["PATHOPTS"], "()"), ",")
 	_, exists := r.Files[path]
 	switch {
 	case !strings.HasPrefix(path, "/"):
@@ -183,7 +190,8 @@ func (r *jobRun) iebgener(s step) ([]string, int, error) {
 	return lines, 0, nil
 }
 
-// bpxbatch fakes BPXBATCH, which runs a UNIX command. The fake supports only date.
+// bpxbatch fakes BPXBATCH, which runs a UNIX command. The fake supports only "PGM
+// /bin/date -u +FORMAT".
 func (r *jobRun) bpxbatch(s step) ([]string, int, error) {
 	parm, ok := s.dd("STDPARM")
 	if !ok || len(parm.records) != 1 {

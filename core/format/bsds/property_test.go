@@ -16,8 +16,8 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
-// A written report parses back unchanged, even after any combination of distortions.
-// ignoreLineNumbers is in parse_test.go.
+// A written report parses back unchanged, even after any combination of the reformattings
+// in distortions. The comparison ignores the line numbers that the parser records.
 func TestWriteParseRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := drawReport(t)
@@ -26,7 +26,9 @@ func TestWriteParseRoundTrip(t *testing.T) {
 			if !rapid.Bool().Draw(t, distortion.name) {
 				continue
 			}
-			if distortion.name == "wrapped" { // a name alone on its line would make the addresses above it ambiguous
+			// Wrapping moves data set names to lines of their own. An unused log, which has
+			// no addresses, would then be ambiguous, so leave such logs out.
+			if distortion.name == "wrapped" {
 				want.Active[0] = slices.DeleteFunc(want.Active[0], func(log bsds.Log) bool { return !log.Start.Known() })
 				text = want.String()
 			}
@@ -50,6 +52,7 @@ var distortions = []struct {
 	{"wrapped", func(_ *rapid.T, text string) string {
 		var b strings.Builder
 		for line := range strings.Lines(text) {
+			// Break a long line before its last word, if it has a data set name.
 			if cut := strings.LastIndexByte(line, ' '); len(line) > 72 && cut > 40 && strings.Contains(line, "DSN=") {
 				line = line[:cut] + "\n      " + line[cut:]
 			}
@@ -62,6 +65,7 @@ var distortions = []struct {
 		index := rapid.IntRange(0, len(lines)-1).Draw(t, "line")
 		return strings.Join(lines[:index], "") + "1CSQJU004 PRINT LOG MAP UTILITY       2026.028 10:17   PAGE     2\n0\n" + strings.Join(lines[index:], "")
 	}},
+	// The first character of each line is a printer control character.
 	{"without control characters", func(_ *rapid.T, text string) string {
 		var b strings.Builder
 		for line := range strings.Lines(text) {
@@ -112,6 +116,7 @@ func FuzzParse(f *testing.F) {
 				}
 			}
 		}
+		// These methods must not panic.
 		report.Newest()
 		report.Find(report.HighestWritten)
 		report.Inventory(1)

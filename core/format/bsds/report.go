@@ -7,7 +7,8 @@ import (
 
 // This file defines the parsed report. A bootstrap data set (BSDS) lists the active logs
 // of a z/OS queue manager and the archive logs to which they were copied ("offloaded").
-// The utility CSQJU004 prints it. [RBA] and [LRSN] are positions in the log.
+// The utility CSQJU004 prints it. A position in the log is given as a byte address
+// ([RBA]) or as a timestamp ([LRSN]).
 
 // Copies is the maximum number of log copies. The system parameters TWOACTV and TWOARCH
 // turn on the second copy of the active and the archive logs.
@@ -40,7 +41,8 @@ type Report struct {
 	Checkpoints []Checkpoint // checkpoint queue
 }
 
-// Log is a log data set in the inventory, or one volume of it.
+// Log is a log data set that the BSDS lists. If the data set spans several volumes (disks
+// or tapes), a Log describes one of them.
 type Log struct {
 	DataSet            string
 	Start, End         RBA

@@ -54,7 +54,8 @@ func formatSetting[T any](s Setting[T]) string {
 func TestLog(t *testing.T) {
 	const nativeHA = "Log:\n   LogType          = REPLICATED\n   LogManagement    = Automatic\n   LogPrimaryFiles=10\n   LogSecondaryFiles=10\n   LogFilePages=8192\n   LogPath=/var/mqm/log/QM1/\n"
 	// want lists Type, Management, PrimaryFiles, SecondaryFiles, FilePages, Path and
-	// WriteIntegrity. A setting without a value appears as "not given" or "unclear".
+	// WriteIntegrity, separated by spaces. A setting appears as "not given" if it is
+	// absent, and as "unclear" if it is invalid or contradictory.
 	tests := map[string]struct{ text, want, problems string }{
 		"complete qm.ini":              {qmIni, "LINEAR Archive 3 2 4096 /var/mqm/log/ORDERS!PROD/ TripleWrite", ""},
 		"Native HA":                    {nativeHA, "REPLICATED Automatic 10 10 8192 /var/mqm/log/QM1/ not given", ""},

@@ -10,14 +10,23 @@ import (
 
 // The functions in scan.go are handwritten equivalents of these regular expressions.
 var (
-	messageIDPattern     = regexp.MustCompile(`^[^a-z()'"]{0,64}?\b(AMQ[0-9]{4}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z])(?::|[ \t]|$)`)
-	showsObjectPattern   = regexp.MustCompile(`^(AMQ[0-9]{4}I?|CSQM[24][0-9]{2}I)$`)
-	commandTextPattern   = regexp.MustCompile(`^AMQ84(05|06|27)`)
+	// For findMessageID: AMQ8409I or CSQM201I, possibly after a time and a job ID.
+	messageIDPattern = regexp.MustCompile(`^[^a-z()'"]{0,64}?\b(AMQ[0-9]{4}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z])(?::|[ \t]|$)`)
+	// For showsObject: the ID of a message that introduces an object, such as CSQM201I.
+	showsObjectPattern = regexp.MustCompile(`^(AMQ[0-9]{4}I?|CSQM[24][0-9]{2}I)$`)
+	// For repeatsCommand: the ID of a message that is followed by command text.
+	commandTextPattern = regexp.MustCompile(`^AMQ84(05|06|27)`)
+	// For isSystemMessage: any z/OS message ID, such as *IXC585E.
 	systemMessagePattern = regexp.MustCompile(`^[ ]*[*@]?[A-Z]{3,4}[A-Z0-9]{1,2}[0-9]{3,4}[A-Z]\b`)
-	connectIDPattern     = regexp.MustCompile(` +[0-9]{3}$`)
-	endDetailsPattern    = regexp.MustCompile(`^[^a-z()'"]*\bEND [A-Z0-9 ]*DETAILS[ \t\f\r]*$`)
-	prefixPattern        = regexp.MustCompile("^([!-/:-@\\[-`{-~]?[A-Z0-9@#$!-/:-@]{0,7})(?: |$)")
-	csectPattern         = regexp.MustCompile(`^CSQ[A-Z0-9]{5}$`)
+	// For withoutConnectID: the number that links the lines of a console message, such
+	// as 284 in "IXC360I 284".
+	connectIDPattern = regexp.MustCompile(` +[0-9]{3}$`)
+	// For isEndDetails: a line such as END CFSTATUS DETAILS.
+	endDetailsPattern = regexp.MustCompile(`^[^a-z()'"]*\bEND [A-Z0-9 ]*DETAILS[ \t\f\r]*$`)
+	// For commandPrefix: a first word, such as !QMA1, that identifies a queue manager.
+	prefixPattern = regexp.MustCompile("^([!-/:-@\\[-`{-~]?[A-Z0-9@#$!-/:-@]{0,7})(?: |$)")
+	// For commandPrefix: a program module (CSECT), such as CSQMDRTC, which is no prefix.
+	csectPattern = regexp.MustCompile(`^CSQ[A-Z0-9]{5}$`)
 )
 
 // prefixByPattern is the equivalent of commandPrefix.
@@ -71,8 +80,9 @@ func checkAgainstPatterns(t interface {
 	}
 }
 
-// sampleLines are typical lines and edge cases. The lines that start with É are just
-// over and just within maxIDPrefix characters.
+// sampleLines are typical lines and edge cases. The two lines that start with É test the
+// limit on the number of characters (not bytes) before a message ID, maxIDPrefix: the
+// first exceeds it by one, and the second just meets it.
 var sampleLines = []string{
 	"", " ", "CSQM201I !QMA1 CSQMDRTC DIS SMDSCONN DETAILS 284", "AMQ8409I: Display Queue details.", "AMQ8409", "AMQ8405I: Syntax error", "AMQ84091",
 	"END SMDSCONN DETAILS", "END DETAILS  ", "END CFSTATUS DETAILS\v", "BEND A DETAILS", "END END A DETAILS", " 14.02.01 STC00123  CSQY000I +CSQ1 text", "(CSQM201I", "xCSQM201I CSQM201I",

@@ -7,9 +7,18 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// The tests in this file cover the fallback that reads the recovery points from the queue
+// manager's error log. The recovery points ("points") are the oldest extents that a
+// restart and media recovery need.
+//
+// Each extentCase lists a name, a host, the extents that are eligible for deletion and
+// the finding codes. The hosts are variations of defaultLog (fakehost_test.go), which has
+// the restart point S0000112.LOG and the media recovery point S0000104.LOG. Their methods
+// with, without, failing and edit change the response to one query, such as qmstatus or
+// errorLog. defaultDeleted lists the extents before both points.
+
 // errorLogText formats error log records. Each argument is a UTC time, a space and a
-// message. See fakehost_test.go for the other fixtures in this file, and extentCase there
-// for the columns of the tables.
+// message.
 func errorLogText(records ...string) string {
 	var b strings.Builder
 	for _, r := range records {
@@ -32,17 +41,17 @@ func TestPointsFromErrorLog(t *testing.T) {
 	withoutStatus := defaultLog().without(qmstatus)
 	completeLog := errorLogText(startedRecord, restartRecord, mediaRecord)
 	withLog := func(body string) fakeHost { return withoutStatus.with(errorLog, body) }
-	const json = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.json"
+	const jsonFile = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.json"
 	secondFile := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.LOG"
 	thirdFile := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR03.LOG"
 	replace := func(record, old, replacement string) string { return strings.Replace(record, old, replacement, 1) }
-	oneDayLater := fakeHost{"2026-05-29T02:00:00+02:00", withLog(completeLog).blocks}
+	oneDayLater := fakeHost{clock: "2026-05-29T02:00:00+02:00", blocks: withLog(completeLog).blocks}
 	statusWithoutPoints := defaultLog().with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) CURRLOG(S0000130.LOG) STARTDA(2026-05-28) STARTTI(00.30.00)\n")
 	usable := []extentCase{
 		{"both points are in the newest file", withLog(completeLog), defaultDeleted, "points-from-error-log"},
 		{"both points are in the second file", withLog("").with(secondFile, completeLog), defaultDeleted, "points-from-error-log"},
 		{"older MQ version reports no points", statusWithoutPoints.with(errorLog, completeLog).edit(t, qmstatus, "00.30.00", "00.00.00"), defaultDeleted, "points-from-error-log"},
-		{"the points are only in the JSON log", withoutStatus.with(json, `{"ibm_messageId":"AMQ7467I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"AMQ7467I: x"}`+"\n"+
+		{"the points are only in the JSON log", withoutStatus.with(jsonFile, `{"ibm_messageId":"AMQ7467I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"AMQ7467I: x"}`+"\n"+
 			`{"ibm_messageId":"AMQ7468I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000104.LOG","loglevel":"INFO","message":"AMQ7468I: x"}`+"\n"), defaultDeleted, "points-from-error-log"},
 	}
 	const rejected = "recovery-point-missing"
@@ -54,8 +63,8 @@ func TestPointsFromErrorLog(t *testing.T) {
 		{"the points precede an end message", withLog(completeLog + errorLogText("2026-05-27T23:00:00.000Z AMQ8004I: IBM MQ queue manager QM1 ended.")), "", rejected},
 		{"the points precede the start time in QMSTATUS", statusWithoutPoints.with(errorLog, completeLog), "", rejected},
 		{"the points are more than a day old", oneDayLater, "", rejected},
-		{"the points are over a day older than the newest record", fakeHost{"", withLog(completeLog + errorLogText("2026-05-28T22:30:00.000Z AMQ9999I: x")).blocks}, "", rejected},
-		{"the points are in the future", fakeHost{"2026-05-27T18:00:00+02:00", withLog(completeLog).blocks}, "", rejected},
+		{"the points are over a day older than the newest record", fakeHost{clock: "", blocks: withLog(completeLog + errorLogText("2026-05-28T22:30:00.000Z AMQ9999I: x")).blocks}, "", rejected},
+		{"the points are in the future", fakeHost{clock: "2026-05-27T18:00:00+02:00", blocks: withLog(completeLog).blocks}, "", rejected},
 		{"later record truncated", withLog(completeLog + "05/28/2026 12:00:00 AM - Process(1.1) User(mqm)\n" + errorLogText("2026-05-27T23:00:00.000Z AMQ9999I: x")), "", rejected},
 		{"the newest record is incomplete", withLog(completeLog + errorLogText(startedRecord)[:200]), "", rejected},
 		{"log of another queue manager", withLog(strings.ReplaceAll(completeLog, "QM1", "QM2")), "", rejected},
@@ -63,7 +72,7 @@ func TestPointsFromErrorLog(t *testing.T) {
 		{"the newest file is missing", withoutStatus.with(secondFile, completeLog), "", rejected},
 		{"two extents in one message", withLog(errorLogText(startedRecord, restartRecord, replace(mediaRecord, "is S0000104.LOG", "is S0000104.LOG or S0000105.LOG"))), "", rejected},
 		{"the queue manager is not running", withLog(completeLog).with(dspmq, "QMNAME(QM1) STATUS(Ended normally)\n"), "", "not-this-host"},
-		{"blank RECLOG", defaultLog().with(errorLog, completeLog).edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", rejected},
+		{"QMSTATUS reports a blank restart point (RECLOG)", defaultLog().with(errorLog, completeLog).edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", rejected},
 		{"invalid QMSTATUS", defaultLog().with(errorLog, completeLog).with(qmstatus, "QMNAME(QM1"), "", "response-invalid"},
 	}
 	rule := conservative
@@ -116,9 +125,9 @@ func jsonRecord(at, id, extent string) string {
 	return `{"ibm_messageId":"` + id + `","ibm_datetime":"` + at + `","ibm_serverName":"QM1","ibm_commentInsert2":"` + extent + `","loglevel":"INFO","message":"` + id + `: x"}` + "\n"
 }
 
-// jsonPair returns the JSON records of AMQ7467I and AMQ7468I, which name the restart and
+// jsonRecoveryPoints returns the JSON records of AMQ7467I and AMQ7468I, which name the restart and
 // media recovery extents.
-func jsonPair(at, restart, media string) string {
+func jsonRecoveryPoints(at, restart, media string) string {
 	return jsonRecord(at, "AMQ7467I", restart) + jsonRecord(at, "AMQ7468I", media)
 }
 
@@ -129,8 +138,9 @@ const (
 	pointsLoggedAt = "2026-05-27T22:00:00.000Z"
 )
 
-// A start, end or creation logged after the recovery points invalidates them, even if the
-// clock was set back.
+// The recovery points are invalid if a later record says that the queue manager was
+// started, ended or created. The order of the records counts, not their timestamps,
+// because the clock may have been set back.
 func TestLoggedPointsBeforeRestart(t *testing.T) {
 	base := defaultLog().without(qmstatus)
 	points := errorLogText(restartRecord, mediaRecord)
@@ -151,22 +161,22 @@ func TestLoggedPointsBeforeRestart(t *testing.T) {
 func TestTextAndJSONErrorLogs(t *testing.T) {
 	base := defaultLog().without(qmstatus)
 	text := errorLogText(startedRecord, restartRecord, mediaRecord)
-	same, stale := jsonPair(pointsLoggedAt, "S0000112.LOG", "S0000104.LOG"), jsonPair("2026-05-27T12:00:00.000Z", "S0000111.LOG", "S0000103.LOG")
-	both := func(json string) fakeHost { return base.with(errorLog, text).with(jsonLog, json) }
+	matchingJSON, olderJSON := jsonRecoveryPoints(pointsLoggedAt, "S0000112.LOG", "S0000104.LOG"), jsonRecoveryPoints("2026-05-27T12:00:00.000Z", "S0000111.LOG", "S0000103.LOG")
+	withBothLogs := func(json string) fakeHost { return base.with(errorLog, text).with(jsonLog, json) }
 	const rejected, accepted = "recovery-point-missing", "points-from-error-log"
 	runErrorLogCases(t, []extentCase{
-		{"the text is too long to be read", base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, same), "", rejected},
+		{"the text is too long to be read", base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, matchingJSON), "", rejected},
 		{"the older text log is unreadable", base.with(errorLog, text).failing(secondLog, "Permission denied"), "", rejected},
 		{"the JSON is unreadable", base.with(errorLog, text).failing(jsonLog, "Permission denied"), "", rejected},
-		{"the older JSON is unreadable", both(same).failing(secondJSON, "Permission denied"), "", rejected},
-		{"both logs have the same points", both(same), defaultDeleted, accepted},
-		{"the JSON is stale", both(stale), defaultDeleted, accepted},
-		{"the JSON has another extent at the same time", both(jsonPair(pointsLoggedAt, "S0000110.LOG", "S0000104.LOG")), "", rejected},
-		{"the JSON has newer points", both(same + jsonPair("2026-05-27T23:00:00.000Z", "S0000115.LOG", "S0000110.LOG")), "", rejected},
-		{"the JSON has a newer start", both(same + jsonRecord("2026-05-27T23:00:00.000Z", "AMQ8003I", "")), "", rejected},
-		{"the newest text log is missing, and there is a JSON log", base.with(secondLog, text).with(jsonLog, same), "", rejected},
+		{"the older JSON is unreadable", withBothLogs(matchingJSON).failing(secondJSON, "Permission denied"), "", rejected},
+		{"both logs have the same points", withBothLogs(matchingJSON), defaultDeleted, accepted},
+		{"the JSON is stale", withBothLogs(olderJSON), defaultDeleted, accepted},
+		{"the JSON has another extent at the same time", withBothLogs(jsonRecoveryPoints(pointsLoggedAt, "S0000110.LOG", "S0000104.LOG")), "", rejected},
+		{"the JSON has newer points", withBothLogs(matchingJSON + jsonRecoveryPoints("2026-05-27T23:00:00.000Z", "S0000115.LOG", "S0000110.LOG")), "", rejected},
+		{"the JSON has a newer start", withBothLogs(matchingJSON + jsonRecord("2026-05-27T23:00:00.000Z", "AMQ8003I", "")), "", rejected},
+		{"the newest text log is missing, and there is a JSON log", base.with(secondLog, text).with(jsonLog, matchingJSON), "", rejected},
 	})
-	facts := base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, same).read(t)
+	facts := base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, matchingJSON).read(t)
 	if !strings.Contains(facts.Inventory.Findings[0].Text, "longer than 64MiB") {
 		t.Errorf("the finding lacks the reason why the log is unreadable: %v", facts.Inventory.Findings)
 	}
@@ -176,7 +186,7 @@ func TestTextAndJSONErrorLogs(t *testing.T) {
 // supported. Any other failure blocks deletion.
 func TestErrorLogFallback(t *testing.T) {
 	base := defaultLog().with(errorLog, errorLogText(startedRecord, restartRecord, mediaRecord))
-	const logOnly = "MQSC QM1: DISPLAY QMSTATUS LOG"
+	const qmstatusLog = "MQSC QM1: DISPLAY QMSTATUS LOG"
 	banner := "Starting MQSC for queue manager QM1.\n"
 	const accepted, rejected = "points-from-error-log", "response-invalid"
 	failing := func(body string) fakeHost { return base.failing(qmstatus, body) }
@@ -193,17 +203,17 @@ func TestErrorLogFallback(t *testing.T) {
 		{"runmqsc was killed", failing("exit code 137"), "", rejected},
 		{"program not found", failing("mqhk collector: no such command"), "", rejected},
 		{"AMQ8135E inside another error", failing("exit code 71\nsee AMQ8135E\n"), "", rejected},
-		{"QMSTATUS ALL fails, QMSTATUS LOG would succeed", failing("exit code 137").with(logOnly, base.body(t, qmstatus)), "", rejected},
-		{"QMSTATUS ALL is not run, QMSTATUS LOG fails", base.without(qmstatus).failing(logOnly, "exit code 137"), "", rejected},
+		{"QMSTATUS ALL fails, QMSTATUS LOG would succeed", failing("exit code 137").with(qmstatusLog, base.body(t, qmstatus)), "", rejected},
+		{"QMSTATUS ALL is not run, QMSTATUS LOG fails", base.without(qmstatus).failing(qmstatusLog, "exit code 137"), "", rejected},
 	})
 }
 
 // The error log is unusable if qm.ini suppresses the messages that show a restart.
 func TestSuppressedLifecycleMessages(t *testing.T) {
 	base := defaultLog().without(qmstatus).with(errorLog, errorLogText(restartRecord, mediaRecord))
-	json := base.without(errorLog).with(jsonLog, jsonPair(pointsLoggedAt, "S0000112.LOG", "S0000104.LOG"))
+	jsonOnly := base.without(errorLog).with(jsonLog, jsonRecoveryPoints(pointsLoggedAt, "S0000112.LOG", "S0000104.LOG"))
 	withStanza := func(s fakeHost, stanza string) fakeHost { return s.edit(t, qmini, "Service:", stanza+"Service:") }
-	const service = "DiagnosticMessages:\n   Name=J\n   Service=File\n   Format=json\n"
+	const jsonLogStanza = "DiagnosticMessages:\n   Name=J\n   Service=File\n   Format=json\n"
 	const accepted, rejected = "points-from-error-log", "recovery-point-missing"
 	runErrorLogCases(t, []extentCase{
 		{"nothing suppressed", base, defaultDeleted, accepted},
@@ -211,15 +221,16 @@ func TestSuppressedLifecycleMessages(t *testing.T) {
 		{"creation message suppressed", withStanza(base, "QMErrorLog:\n   ExcludeMessage=8001\n"), "", rejected},
 		{"start message suppressed", withStanza(base, "QMErrorLog:\n   SuppressMessage=AMQ8003\n"), "", rejected},
 		{"end message suppressed", withStanza(base, "QMErrorLog:\n   ExcludeMessage=9001,8004\n"), "", rejected},
-		{"the JSON is unfiltered", withStanza(json, service), defaultDeleted, accepted},
-		{"the JSON log has only errors", withStanza(json, service+"   Severities=E\n"), "", rejected},
-		{"the JSON log omits start messages", withStanza(json, service+"   ExcludeMessage=8003\n"), "", rejected},
-		{"the JSON log is filtered, but the text log is complete", withStanza(base, service+"   Severities=E\n"), defaultDeleted, accepted},
+		{"the JSON is unfiltered", withStanza(jsonOnly, jsonLogStanza), defaultDeleted, accepted},
+		{"the JSON log has only errors", withStanza(jsonOnly, jsonLogStanza+"   Severities=E\n"), "", rejected},
+		{"the JSON log omits start messages", withStanza(jsonOnly, jsonLogStanza+"   ExcludeMessage=8003\n"), "", rejected},
+		{"the JSON log is filtered, but the text log is complete", withStanza(base, jsonLogStanza+"   Severities=E\n"), defaultDeleted, accepted},
 	})
 }
 
-// Like DISPLAY QMSTATUS, the error log and dspmq are read again after the directory
-// listing.
+// The error log and the queue manager's state (dspmq) are read a second time after the
+// log directory has been listed, as DISPLAY QMSTATUS normally is. Deletion is blocked if
+// the second read fails or shows a restart or an older recovery point.
 func TestErrorLogReadAgain(t *testing.T) {
 	base := defaultLog().without(qmstatus)
 	first := errorLogText(startedRecord, restartRecord, mediaRecord)
@@ -289,8 +300,9 @@ func TestLoggingFailuresAreReported(t *testing.T) {
 }
 
 // MQ logs the recovery points while it starts, before the "started" message. They are
-// usable only if they follow the log replay of that same start. The case "after replay"
-// has the message order of a real start (docs/evidence.md).
+// usable only if they follow the message (AMQ7233I) with which that same start reports
+// that it has replayed the log. The case "after replay" has the message order of a real
+// start (docs/evidence.md).
 func TestRecoveryPointsLoggedDuringStartup(t *testing.T) {
 	replay := errorLogText("2026-05-27T22:00:00.000Z AMQ7233I: 0 out of 0 in-flight transactions resolved for queue manager 'QM1'.")
 	started := errorLogText(strings.Replace(startedRecord, "T10:00:00", "T22:00:01", 1))

@@ -55,7 +55,8 @@ func isDataSetName(name string) bool {
 }
 
 // listCatalog runs a LISTCAT command on the system of a member or the group. It adds a
-// finding if the output is invalid.
+// finding if the output is invalid. If the output equals that of the previous call, as it
+// may with a transcript, it is not parsed again.
 func (r *reader) listCatalog(queueManager, command string) (idcams.Listing, error) {
 	body, err := r.query(mq.IDCAMS, queueManager, command)
 	if err != nil {
@@ -66,7 +67,7 @@ func (r *reader) listCatalog(queueManager, command string) (idcams.Listing, erro
 	}
 	listing, err := idcams.Parse(body)
 	if err == nil {
-		r.listingCache = cachedListing{queueManager, body, &listing}
+		r.listingCache = cachedListing{queueManager: queueManager, body: body, listing: &listing}
 		r.checkListingConsistent(queueManager, listing)
 	} else {
 		r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %.60s: %v", queueManager, strings.ReplaceAll(command, "\n", " "), err)
@@ -74,17 +75,17 @@ func (r *reader) listCatalog(queueManager, command string) (idcams.Listing, erro
 	return listing, err
 }
 
-// appendUnanswered appends a failed LISTCAT to missing. It skips a LISTCAT that failed
-// with a parse error, because listCatalog has reported that already.
-func appendUnanswered(missing []mq.Query, queueManager, command string, err error) []mq.Query {
+// appendUnanswered appends a failed LISTCAT to the list of unanswered queries. It skips a
+// LISTCAT that failed with a parse error, because listCatalog has reported that already.
+func appendUnanswered(unanswered []mq.Query, queueManager, command string, err error) []mq.Query {
 	if errors.As(err, new(*idcams.Error)) {
-		return missing
+		return unanswered
 	}
-	return append(missing, mq.Query{Language: mq.IDCAMS, QueueManager: queueManager, Text: command})
+	return append(unanswered, mq.Query{Language: mq.IDCAMS, QueueManager: queueManager, Text: command})
 }
 
 // readCatalog reads the catalog entries of the shared message data sets, because DISPLAY
-// USAGE does not show their extents.
+// USAGE does not show their extents (the areas of disk space allocated to them).
 func (r *reader) readCatalog() {
 	byName := map[string]*DataSet{}
 	var names []string
@@ -99,32 +100,34 @@ func (r *reader) readCatalog() {
 		}
 	}
 	slices.Sort(names)
-	missing, lastErr := r.listDataSets(r.target.Name, slices.Clone(names), byName)
-	if len(missing) == 0 {
+	unanswered, lastErr := r.listDataSets(r.target.Name, slices.Clone(names), byName)
+	if len(unanswered) == 0 {
 		return
 	}
-	for _, owner := range r.memberNames() { // The group did not respond, so try each member for the data sets that it owns. All members share the catalog.
+	// The group did not respond, so ask each member about the data sets that it owns. All
+	// members share the catalog.
+	for _, owner := range r.memberNames() {
 		owned := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return byName[name].Owner != owner || byName[name].isLookedUp() })
 		_, _ = r.listDataSets(owner, owned, byName) // a failure is reported only for the group's query
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return !byName[name].isLookedUp() }) {
-		r.reportUnanswered(finding.NotChecked, "extents of shared message data sets", missing, lastErr)
+		r.reportUnanswered(finding.NotChecked, "extents of shared message data sets", unanswered, lastErr)
 	}
 }
 
 // isLookedUp reports whether the catalog has returned a result for the data set.
 func (d *DataSet) isLookedUp() bool { return d.Catalog != nil || d.NotCatalogued }
 
-// listDataSets looks up data sets through the group or a member. It returns the queries
-// that got no response.
-func (r *reader) listDataSets(queueManager string, names []string, byName map[string]*DataSet) (missing []mq.Query, lastErr error) {
+// listDataSets looks up the named data sets through the group or a member, and stores the
+// results in the values of byName. It returns the queries that got no response.
+func (r *reader) listDataSets(queueManager string, names []string, byName map[string]*DataSet) (unanswered []mq.Query, lastErr error) {
 	for len(names) > 0 {
 		batch := names[:min(listcatBatchSize, len(names))]
 		names = names[len(batch):]
 		text := listcatEntriesCommand(batch)
 		listing, err := r.listCatalog(queueManager, text)
 		if err != nil {
-			lastErr, missing = err, appendUnanswered(missing, queueManager, text, err)
+			lastErr, unanswered = err, appendUnanswered(unanswered, queueManager, text, err)
 			continue
 		}
 		for i, cluster := range listing.Clusters {
@@ -140,24 +143,26 @@ func (r *reader) listDataSets(queueManager string, names []string, byName map[st
 		// A transcript may return one listing that covers the later batches too.
 		names = slices.DeleteFunc(names, func(name string) bool { return byName[name].isLookedUp() })
 	}
-	return missing, lastErr
+	return unanswered, lastErr
 }
 
 // readArchiveCatalog reads the catalog entries of every member's archive data sets. It
 // lists everything under the member's current archive prefixes, and then looks up the
 // remaining data sets of its BSDS by name.
 func (r *reader) readArchiveCatalog() {
-	var missing []mq.Query
+	var unanswered []mq.Query
 	var lastErr error
 	for _, name := range r.memberNames() {
 		m := r.members[name]
+		// HasArchives means that every data set in the BSDS was looked up. It is cleared
+		// below if a lookup fails.
 		m.HasArchives = m.BSDS != nil
 		known := map[string]bool{} // names of the data sets that were found or reported as not found
 		for _, prefix := range archivePrefixes(m.Archive) {
 			text := listcatLevelCommand(prefix)
 			listing, err := r.listCatalog(name, text)
 			if err != nil {
-				lastErr, missing = err, appendUnanswered(missing, name, text, err)
+				lastErr, unanswered = err, appendUnanswered(unanswered, name, text, err)
 				continue
 			}
 			if r.checkListingComplete(name, text, listing) {
@@ -165,23 +170,24 @@ func (r *reader) readArchiveCatalog() {
 			}
 			m.addArchives(listing, known)
 		}
-		for batch := range slices.Chunk(m.unlistedArchives(known), listcatBatchSize) {
+		for batch := range slices.Chunk(m.resolveFromPrefixListings(known), listcatBatchSize) {
 			text := listcatEntriesCommand(batch)
 			listing, err := r.listCatalog(name, text)
 			if err != nil {
 				m.HasArchives = false
-				lastErr, missing = err, appendUnanswered(missing, name, text, err)
+				lastErr, unanswered = err, appendUnanswered(unanswered, name, text, err)
 				continue
 			}
 			r.checkListingComplete(name, text, listing)
 			m.addArchives(listing, known)
 		}
 	}
-	r.reportUnanswered(finding.NotChecked, "catalog entries of archive data sets", missing, lastErr)
+	r.reportUnanswered(finding.NotChecked, "catalog entries of archive data sets", unanswered, lastErr)
 }
 
 // checkListingComplete reports whether a listing is complete, and adds a finding if not.
-// After a condition code above 4, unlisted data sets may still exist.
+// If IDCAMS ended with a condition code (exit status) above 4, data sets may exist that
+// it did not list.
 func (r *reader) checkListingComplete(queueManager, command string, listing idcams.Listing) bool {
 	if !listing.HasCode || listing.Code <= 4 {
 		return true
@@ -219,10 +225,11 @@ func (m *Member) addArchives(listing idcams.Listing, known map[string]bool) {
 	}
 }
 
-// unlistedArchives returns the archive data sets in the BSDS that still have to be looked
-// up by name. A data set that a complete listing of its prefix did not show needs no
-// lookup; unlistedArchives records it as not catalogued.
-func (m *Member) unlistedArchives(known map[string]bool) []string {
+// resolveFromPrefixListings handles the archive data sets of the BSDS that are not in
+// known. If the prefix of such a data set was listed completely, the data set is not in
+// the catalog, so it is added to m.Archives.Missing and to known. The names of the others
+// are returned, to be looked up by name.
+func (m *Member) resolveFromPrefixListings(known map[string]bool) []string {
 	var names []string
 	if m.BSDS == nil {
 		return nil

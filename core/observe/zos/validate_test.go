@@ -13,7 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// Parts of MQSC responses. See read_test.go for readGroup and groupTranscript.
+// Parts of MQSC responses. In the tests below, a "block" is a part of a transcript: a
+// header line that starts with ">>>" and names a query, followed by the response. See
+// read_test.go for readGroup and groupTranscript.
 const (
 	structureOne = "CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS\nCFSTRUCT(APPSTR1)\nCFLEVEL(5)\nRECOVER(YES)\nEND CFSTRUCT DETAILS\n"
 	structureTwo = "CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS\nCFSTRUCT(APPSTR2)\nCFLEVEL(5)\nRECOVER(YES)\nEND CFSTRUCT DETAILS\n"
@@ -63,9 +65,9 @@ func TestIncompleteResponses(t *testing.T) {
 		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY SMDSCONN' command responses from " + m + "\n"
 	}
 	for name, test := range map[string]struct {
-		blocks string
-		wanted zos.DataKinds
-		want   string // part of the finding's text; empty if no finding is expected
+		blocks      string
+		kindsToRead zos.DataKinds
+		want        string // part of the finding's text; empty if no finding is expected
 	}{
 		"complete":                             {structsHeader + countMessage("2", "CFSTRUCT") + structureOne + structureTwo + normalEnd, zos.Structures, ""},
 		"no count":                             {structsHeader + structureOne + structureTwo, zos.Structures, ""},
@@ -98,7 +100,7 @@ func TestIncompleteResponses(t *testing.T) {
 		"two backups, one truncated":         {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + reportedTwice},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := invalidResponseText(readGroup(t, groupTranscript(groupReport+test.blocks), test.wanted))
+			got := invalidResponseText(readGroup(t, groupTranscript(groupReport+test.blocks), test.kindsToRead))
 			if test.want == "" && got != "" || !strings.Contains(got, test.want) {
 				t.Errorf("findings %q, want %q", got, test.want)
 			}
@@ -116,21 +118,21 @@ const groupReport = ">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I !QMA1 Queue managers
 // and together with a valid reply from another member.
 func TestIncompleteUsageReport(t *testing.T) {
 	const (
-		head       = "CSQI070I !QMA1 Data set usage ...\nData set                               RBA/LRSN          DSName\n"
-		unit       = "Log, oldest with active unit of work   000000056000      MQP.QMA1.LOGCOPY1.DS01\n"
-		pages      = "Log, oldest for page set recovery      000000052000      MQP.QMA1.LOGCOPY1.DS01\n"
-		structures = "Log, oldest for CF structure recovery  B7133C7222C5      MQP.QMA1.LOGCOPY1.DS02\n"
-		end        = "End of data set report\n"
-		restart    = "CSQI024I !QMA1 CSQIDUSE Restart RBA for system as configured=000000050000\n"
-		offline    = "CSQI025I !QMA1 CSQIDUSE Restart RBA including offline page sets=00000004A000\n"
-		complete   = head + unit + pages + structures + end + restart + offline
+		head         = "CSQI070I !QMA1 Data set usage ...\nData set                               RBA/LRSN          DSName\n"
+		unitRow      = "Log, oldest with active unit of work   000000056000      MQP.QMA1.LOGCOPY1.DS01\n"
+		pageSetRow   = "Log, oldest for page set recovery      000000052000      MQP.QMA1.LOGCOPY1.DS01\n"
+		structureRow = "Log, oldest for CF structure recovery  B7133C7222C5      MQP.QMA1.LOGCOPY1.DS02\n"
+		end          = "End of data set report\n"
+		restart      = "CSQI024I !QMA1 CSQIDUSE Restart RBA for system as configured=000000050000\n"
+		offline      = "CSQI025I !QMA1 CSQIDUSE Restart RBA including offline page sets=00000004A000\n"
+		complete     = head + unitRow + pageSetRow + structureRow + end + restart + offline
 	)
 	replyFrom := func(m, reply string) string {
 		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from " + m + "\n" + strings.ReplaceAll(reply, "!QMA1", "!"+m)
 	}
-	// replySet returns a member's reply in the command server's format, which starts with
+	// serverReply returns a member's reply in the command server's format, which starts with
 	// a return code.
-	replySet := func(m, code, reply string) string {
+	serverReply := func(m, code, reply string) string {
 		return "CSQN205I   COUNT=       9, RETURN=" + code + ", REASON=00000000\n" + replyFrom(m, reply)
 	}
 	for name, test := range map[string]struct {
@@ -139,28 +141,28 @@ func TestIncompleteUsageReport(t *testing.T) {
 		want  string // part of the finding's text; empty if no finding is expected
 	}{
 		"complete":                       {complete + normalEnd, true, ""},
-		"no active unit of work":         {strings.Replace(complete, unit, "", 1), true, ""},
+		"no active unit of work":         {strings.Replace(complete, unitRow, "", 1), true, ""},
 		"reworded row":                   {strings.Replace(complete, "unit of work", "UR", 1), false, "an unrecognized row"},
 		"wrapped row label":              {strings.Replace(complete, "unit of work", "unit\n of work", 1), false, "an unrecognized row"},
 		"unknown row":                    {strings.Replace(complete, end, "Log, shunted  000000041000\n"+end, 1), false, "an unrecognized row"},
-		"rows of page sets":              {strings.Replace(complete, unit, "Page set 0:\n   MQP.OLDEST.PSID00\n"+unit, 1), true, ""},
-		"truncated report":               {head + unit, false, "report CSQI070I is truncated"},
+		"rows of page sets":              {strings.Replace(complete, unitRow, "Page set 0:\n   MQP.OLDEST.PSID00\n"+unitRow, 1), true, ""},
+		"truncated report":               {head + unitRow, false, "report CSQI070I is truncated"},
 		"no end line":                    {strings.Replace(complete, end, "", 1), false, "report CSQI070I is truncated"},
 		"the command failed":             {complete + abnormalEnd, false, "the command failed"},
 		"the same reply twice":           {complete + complete, true, ""},
-		"the same row twice":             {strings.Replace(complete, unit, unit+unit, 1), true, ""},
+		"the same row twice":             {strings.Replace(complete, unitRow, unitRow+unitRow, 1), true, ""},
 		"two different replies":          {complete + strings.Replace(complete, "000000052000", "000000053000", 1), false, "CSQI070I is reported twice with different values"},
-		"two replies, one without a row": {complete + strings.Replace(complete, unit, "", 1), false, "CSQI070I is reported twice with different values"},
+		"two replies, one without a row": {complete + strings.Replace(complete, unitRow, "", 1), false, "CSQI070I is reported twice with different values"},
 		"two restart RBAs":               {complete + strings.Replace(restart, "50000", "60000", 1), false, "CSQI024I is reported twice with different values"},
 		"two offline restart RBAs":       {complete + strings.Replace(offline, "4A000", "60000", 1), false, "CSQI025I is reported twice with different values"},
-		"two units of work":              {strings.Replace(complete, unit, unit+strings.Replace(unit, "56000", "57000", 1), 1), false, "unit of work is reported twice with different values"},
-		"repeated row without RBA":       {strings.Replace(complete, unit, unit+"Log, oldest with active unit of work\n", 1), false, "unit of work is reported twice with different values"},
+		"two units of work":              {strings.Replace(complete, unitRow, unitRow+strings.Replace(unitRow, "56000", "57000", 1), 1), false, "unit of work is reported twice with different values"},
+		"repeated row without RBA":       {strings.Replace(complete, unitRow, unitRow+"Log, oldest with active unit of work\n", 1), false, "unit of work is reported twice with different values"},
 	} {
 		for route, response := range map[string]string{
 			"direct":                  ">>> MQSC QMA1: DISPLAY USAGE TYPE(DATASET)\n" + test.reply,
 			"after another member":    ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + replyFrom("QMA2", complete) + replyFrom("QMA1", test.reply),
 			"before another member":   ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + replyFrom("QMA1", test.reply) + replyFrom("QMA2", complete),
-			"from the command server": ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + replySet("QMA1", "00000000", test.reply) + replySet("QMA2", "00000000", complete),
+			"from the command server": ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + serverReply("QMA1", "00000000", test.reply) + serverReply("QMA2", "00000000", complete),
 		} {
 			t.Run(name+" "+route, func(t *testing.T) {
 				checkUsage(t, readGroup(t, groupTranscript(groupReport+response), zos.Usage), test.known, test.want, route != "direct")
@@ -168,7 +170,7 @@ func TestIncompleteUsageReport(t *testing.T) {
 		}
 	}
 	t.Run("a return code applies only to its own reply", func(t *testing.T) {
-		g := readGroup(t, groupTranscript(groupReport+">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n"+replySet("QMA1", "0000000C", complete)+replySet("QMA2", "00000000", complete)), zos.Usage)
+		g := readGroup(t, groupTranscript(groupReport+">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n"+serverReply("QMA1", "0000000C", complete)+serverReply("QMA2", "00000000", complete)), zos.Usage)
 		const known, hasQMA2 = false, true
 		checkUsage(t, g, known, "MQSC QMA1: DISPLAY USAGE TYPE(DATASET): the command failed", hasQMA2)
 	})
@@ -198,7 +200,7 @@ var conditionCode = regexp.MustCompile(`(IDC000[12]I [A-Z ,]*CODE WAS )[0-9]+`)
 
 // A catalog listing that ends with a condition code above 4 may be incomplete. It must
 // cause a finding, and unlisted data sets must not count as uncatalogued.
-func TestListingWithCode12(t *testing.T) {
+func TestCatalogListingWithErrorCode(t *testing.T) {
 	text, err := os.ReadFile("../../../examples/qsg1.mqt")
 	if err != nil {
 		t.Fatal(err)
@@ -227,14 +229,14 @@ func TestListingWithCode12(t *testing.T) {
 // Responses that are incomplete, invalid or from another group must cause a finding.
 func TestInvalidResponses(t *testing.T) {
 	tests := map[string]struct {
-		blocks string
-		wanted zos.DataKinds
-		text   string
+		blocks      string
+		kindsToRead zos.DataKinds
+		wantFinding string
 	}{
-		"another group":                     {">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I M60A QUEUE MANAGERS IN GROUP QSG6\nNAME NUM\n---- ---\nM60A   1\n", zos.Structures, "from group QSG6"},
-		"no report":                         {">>> MQSC QSG1: DISPLAY GROUP\nCSQ9022I M60A ' DISPLAY GROUP' NORMAL COMPLETION\n", zos.Structures, "CSQ5102I"},
-		"truncated response":                {">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCFSTATUS(A) LOGS( QMA1,\n", zos.Backups, "1:13: unterminated value"},
-		"reply sets are missing":            {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCSQN205I   COUNT=       1, RETURN=00000000, REASON=00000004\n", zos.Structures, "is incomplete"},
+		"another group":      {">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I M60A QUEUE MANAGERS IN GROUP QSG6\nNAME NUM\n---- ---\nM60A   1\n", zos.Structures, "from group QSG6"},
+		"no report":          {">>> MQSC QSG1: DISPLAY GROUP\nCSQ9022I M60A ' DISPLAY GROUP' NORMAL COMPLETION\n", zos.Structures, "CSQ5102I"},
+		"truncated response": {">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCFSTATUS(A) LOGS( QMA1,\n", zos.Backups, "1:13: unterminated value"},
+		"the command server announces more replies than arrive": {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCSQN205I   COUNT=       1, RETURN=00000000, REASON=00000004\n", zos.Structures, "is incomplete"},
 		"truncated BSDS":                    {">>> JOB QMA1: CSQJU004\n LOG MAP OF THE BSDS\n", zos.BSDS, "JOB QMA1: CSQJU004"},
 		"truncated listing":                 {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(A) OFFLOAD(SMDS) DSGROUP('M.*.S')\n>>> MQSC QSG1: DISPLAY SMDS\nSMDS(QMA1) CFSTRUCT(A)\n>>> IDCAMS QSG1: LISTCAT\nCLUSTER ------- M.QMA1.S\n", zos.Catalog, "LISTCAT"},
 		"the Db2 table has unknown columns": {">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nA,B\n1,2\n", zos.Repository, "none of the columns"},
@@ -243,9 +245,9 @@ func TestInvalidResponses(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g := readGroup(t, groupTranscript(test.blocks), test.wanted)
-			if !hasFinding(g, finding.ResponseInvalid, test.text) {
-				t.Errorf("no finding with %q: %v", test.text, g.Findings)
+			g := readGroup(t, groupTranscript(test.blocks), test.kindsToRead)
+			if !hasFinding(g, finding.ResponseInvalid, test.wantFinding) {
+				t.Errorf("no finding with %q: %v", test.wantFinding, g.Findings)
 			}
 		})
 	}

@@ -8,10 +8,10 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// This file defines the log records and their encoding. A record starts with one byte of
-// kind and flags, followed by the time and the fields of its kind. An LSN is a position
-// in the log. A long message, a checkpoint and a media image are each split over several
-// records, called parts.
+// This file defines the log records and their encoding. A record starts with one byte
+// that holds its kind and flags, followed by the time and the fields of its kind. An LSN
+// is a position in the log. A long message, a checkpoint and a media image are each split
+// over several records, called parts.
 
 // recordKind is the type of a log record.
 type recordKind byte
@@ -62,7 +62,7 @@ type record struct {
 	kind recordKind
 	time time.Time
 
-	padded bool // padded to the size given by [Costs]
+	padded bool // followed by zeros, to make it as large as [Costs] says that such a record is
 	// detail means that the record has the extra fields for log dumps (see
 	// Options.Detail): prev, ref and, in a checkpoint table, more data about each unit of
 	// work.
@@ -76,17 +76,17 @@ type record struct {
 	message     Message
 	totalLength int    // full body length, in the first record of a split put
 	xid         []byte // ID of a global transaction
-	ref         Ref
+	ref         Ref    // kind and name of the object
 	attrs       map[string]string
 	next        uint64          // in an image, the next message sequence number; in a checkpoint, the next unit of work ID
 	begin       wal.LSN         // in an end record, the LSN of the begin record
 	table       checkpointTable // in a checkpoint part
 	ops         []op            // in an image part; an op with unit 0 is a committed message
-	key         string          // with value, the content of a note or stored value
+	key         string          // key and value are the content of recNote and recSetValue; recDeleteValue has only a key
 	value       []byte
 
-	// The following fields are not encoded; they only determine the record's size under
-	// [Costs].
+	// The following fields are not encoded; they only determine the size to which the
+	// record is padded (see [Costs]).
 	undone   int // number of puts and gets that a backout undoes
 	auxBytes int // part of the operation's cost that its auxiliary records use
 }

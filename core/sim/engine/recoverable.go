@@ -8,16 +8,20 @@ import (
 
 // An object is "recoverable" if media recovery can restore it. That requires attributes
 // that enable media recovery, a media image (a copy of the object in the log), and the
-// log since that image. An "early image" is recorded just before an Alter enables media
-// recovery; see [Engine.ImageBeforeAlter].
+// log since that image.
+//
+// While an object's attributes disable media recovery, no log is retained for it, and its
+// flag noImage is set. Before [Engine.Alter] enables media recovery again, a new image
+// must therefore be recorded. Such an image is called an "early image".
 
 // isRecoverable reports whether media recovery is enabled for o and the log has been
 // retained since its last image.
 func (e *Engine) isRecoverable(o *object) bool { return !o.noImage && e.recoveryEnabled(o) }
 
-// recoveryEnabled reports whether the attributes of o enable media recovery. It returns
-// true for a damaged object whose attributes are unknown, so that isRecoverable then
-// depends only on o.noImage.
+// recoveryEnabled reports whether the attributes of o enable media recovery, as decided
+// by the callback [Options.Recoverable]. Without a callback, it is always enabled. For a
+// damaged object, the last known attributes are used. If there are none, recoveryEnabled
+// returns true, so that isRecoverable depends only on o.noImage.
 func (e *Engine) recoveryEnabled(o *object) bool {
 	switch {
 	case e.opts.Recoverable == nil || o.damaged && o.lastAttrs == nil:
@@ -28,7 +32,8 @@ func (e *Engine) recoveryEnabled(o *object) bool {
 	return e.opts.Recoverable(o.ref, o.attrs, e.managerAttrs())
 }
 
-// managerAttrs returns the attributes of [Options.Manager], or nil if they are unknown.
+// managerAttrs returns the attributes of the queue manager object ([Options.Manager]), or
+// nil if they are unknown.
 func (e *Engine) managerAttrs() map[string]string {
 	switch o := e.objects[e.opts.Manager]; {
 	case o == nil:
@@ -140,9 +145,9 @@ func (e *Engine) findNewlyRecoverable(o *object, attrs map[string]string) []*obj
 		return nil
 	}
 	affected := []*object{o}
-	manager := e.managerAttrs()
+	managerAttrs := e.managerAttrs()
 	if o.ref == e.opts.Manager {
-		affected, manager = e.orderedObjects(), attrs
+		affected, managerAttrs = e.orderedObjects(), attrs
 	}
 	var all []*object
 	for _, candidate := range affected {
@@ -150,7 +155,7 @@ func (e *Engine) findNewlyRecoverable(o *object, attrs map[string]string) []*obj
 		if candidate == o {
 			candidateAttrs = attrs
 		}
-		if !candidate.damaged && !e.isRecoverable(candidate) && e.opts.Recoverable(candidate.ref, candidateAttrs, manager) {
+		if !candidate.damaged && !e.isRecoverable(candidate) && e.opts.Recoverable(candidate.ref, candidateAttrs, managerAttrs) {
 			all = append(all, candidate)
 		}
 	}

@@ -8,9 +8,8 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// This file implements the CL commands that save objects (SAVOBJ) and restore them
-// (RSTOBJ). See [command] for the layout of the definitions and package msgtable for
-// message IDs such as CPF3771.
+// This file implements the CL (control language) commands that save objects (SAVOBJ) and
+// restore them (RSTOBJ). See package msgtable for message IDs such as CPF3771.
 
 // maxObjectNames is the number of names that SAVOBJ and RSTOBJ accept.
 const maxObjectNames = 300
@@ -24,19 +23,19 @@ func saveCommands() []command {
 	dev := parameter{keyword: "DEV", kind: kindName, maxValues: 4, required: true, specials: []string{"*SAVF"}}
 	objects := parameter{keyword: "OBJ", kind: kindGeneric, maxValues: maxObjectNames, required: true, specials: []string{"*ALL"}}
 	types := parameter{keyword: "OBJTYPE", kind: kindSpecial, specials: []string{"*ALL", "*JRNRCV", "*JRN"}, defaultValue: "*ALL", maxValues: 2}
-	ignored := []string{"VOL", "SEQNBR", "EXPDATE", "ENDOPT", "PRECHK", "SAVACT", "DTACPR", "COMPACT", "TGTRLS", "ASPDEV"}
+	ignoredBySave := []string{"VOL", "SEQNBR", "EXPDATE", "ENDOPT", "PRECHK", "SAVACT", "DTACPR", "COMPACT", "TGTRLS", "ASPDEV"}
 	return []command{
-		{"CRTSAVF", 1, append([]parameter{file}, ignoredParams("TEXT", "AUT", "MAXRCDS", "ASP")...), createSaveFile},
-		{"DLTF", 1, []parameter{file}, deleteSaveFile},
-		{"SAVOBJ", 3, append([]parameter{
+		{name: "CRTSAVF", positional: 1, run: createSaveFile, params: append([]parameter{file}, ignoredParams("TEXT", "AUT", "MAXRCDS", "ASP")...)},
+		{name: "DLTF", positional: 1, run: deleteSaveFile, params: []parameter{file}},
+		{name: "SAVOBJ", positional: 3, run: saveObjects, params: append([]parameter{
 			objects, {keyword: "LIB", kind: kindName, required: true}, dev, types, savf,
 			choiceParam("STG", "*KEEP", "*FREE"), choiceParam("CLEAR", "*NONE", "*ALL", "*AFTER", "*REPLACE"),
 			choiceParam("UPDHST", "*YES", "*NO"), choiceParam("OUTPUT", "*NONE"),
-		}, ignoredParams(ignored...)...), saveObjects},
-		{"RSTOBJ", 3, append([]parameter{
+		}, ignoredParams(ignoredBySave...)...)},
+		{name: "RSTOBJ", positional: 3, run: restoreObjects, params: append([]parameter{
 			objects, {keyword: "SAVLIB", kind: kindName, required: true}, dev, types, savf,
 			{keyword: "RSTLIB", kind: kindName, specials: []string{"*SAVLIB"}, defaultValue: "*SAVLIB"}, choiceParam("OUTPUT", "*NONE"),
-		}, ignoredParams("VOL", "SEQNBR", "ENDOPT", "OPTION", "MBROPT", "ALWOBJDIF", "RSTASP", "RSTASPDEV")...), restoreObjects},
+		}, ignoredParams("VOL", "SEQNBR", "ENDOPT", "OPTION", "MBROPT", "ALWOBJDIF", "RSTASP", "RSTASPDEV")...)},
 	}
 }
 
@@ -116,8 +115,9 @@ func restoreObjects(_ context.Context, c *call) error {
 	return c.completeWithCount("CPC3703", n, err)
 }
 
-// completeWithCount sends completion message id with the number of objects n if err is
-// nil. Otherwise it only returns err, because the escape message contains its own count.
+// completeWithCount ends a command that processed n objects. If err is nil, it sends the
+// completion message id with that number. Otherwise it only returns err, because the
+// error message already says how many objects were processed.
 func (c *call) completeWithCount(id string, n int, err error) error {
 	if err == nil {
 		c.complete(id, humanize.Count(n, "object"))

@@ -112,9 +112,9 @@ func queryError(q mq.Query, err error) error {
 	}
 }
 
-// queryCL runs a CL display command in its own job. If the command fails, the messages
-// that it sent before the final escape message are appended to the error text. The IBM i
-// utility "system", which runs CL commands from a shell, reports those messages too.
+// queryCL runs a CL display command in its own job. A command fails by sending an
+// "escape" message. Any messages that it sent before that one are appended to the error
+// text, as the IBM i utility "system" does when it runs CL commands from a shell.
 func (v userView) queryCL(ctx context.Context, text string) ([]byte, error) {
 	result, err := v.RunUnsynced(ctx, &os400.Job{Name: "000000/" + v.user + "/MQHKASK", User: v.user}, text)
 	var escaped *os400.Error
@@ -126,8 +126,9 @@ func (v userView) queryCL(ctx context.Context, text string) ([]byte, error) {
 	return []byte(result.String()), err
 }
 
-// queryDiskSpace reports the size and free space of the system's auxiliary storage pool
-// (ASP) in bytes, or *NOMAX if it is unlimited. The text names the ASP.
+// queryDiskSpace reports the size and free space of an auxiliary storage pool (ASP), a
+// group of disks, in bytes, or *NOMAX if it is unlimited. The text names the pool. Only
+// the system pool is simulated; it has three names.
 func (m *Machine) queryDiskSpace(text string) ([]byte, error) {
 	switch name := strings.ToUpper(strings.TrimSpace(text)); name {
 	case "*SYSTEM", "*SYSBAS", "1":

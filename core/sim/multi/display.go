@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// displayCommands are the control commands that only display information. See [command]
-// for the fields.
+// displayCommands are the control commands that only display information. In their lists
+// of flags, a trailing = means that the flag takes a value. See [command] for the fields.
 var displayCommands = map[string]command{
 	"dspmq": {
 		usage:     "dspmq [-m QMgrName] [-o all | default | installation | standby | status] [-s] [-x] [-a] [-n]",
@@ -62,7 +62,9 @@ var queueManagerFields = []struct {
 
 func (h *Host) installationPath() string { return h.absPath("opt/mqm") }
 
-// dspmq shows queue managers and their status.
+// dspmq shows queue managers and their status. -m selects one queue manager and -a only
+// the running ones. -o selects the fields, -s adds the status and -x the active instance.
+// A queue manager whose files cannot be read is shown with "Status not available".
 func dspmq(inv *invocation) int {
 	if len(inv.operands) > 0 {
 		return inv.usageError("dspmq accepts no operands; name the queue manager with -m")
@@ -171,7 +173,8 @@ var versionFields = []struct {
 	{"MaxCmdLevel", func(inv *invocation) string { return strconv.Itoa(inv.level.CommandLevel()) }},
 }
 
-// dspmqver shows the version and other details of the IBM MQ installation.
+// dspmqver shows the version and other details of the IBM MQ installation. -f selects the
+// fields (see versionFields), and -b omits their names.
 func dspmqver(inv *invocation) int {
 	mask := 1<<len(versionFields) - 1
 	if text := inv.flags.value("f"); text != "" {
@@ -183,7 +186,7 @@ func dspmqver(inv *invocation) int {
 	}
 	for i, f := range versionFields {
 		switch {
-		case mask&(1<<i) == 0:
+		case mask&(1<<i) == 0: // not selected
 		case inv.flags.has("b"):
 			inv.printLine("%s", f.value(inv))
 		default:

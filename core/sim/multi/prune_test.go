@@ -28,6 +28,7 @@ type pruneScenario struct {
 // work, media images, crashes and damage loses no committed message.
 func TestManualPruningLosesNothing(t *testing.T) {
 	removed := 0
+	// Use 2 seeds in a normal test run and 20 in the nightly run.
 	for seed := range testrun.Pick[uint64](2, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			scenario := &pruneScenario{testHost: newRunningHost(t, extents.Linear), rng: rand.New(rand.NewPCG(seed, 42)), want: map[string][]string{"Q": {"kept"}, "R": {}}}

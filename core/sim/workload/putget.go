@@ -1,14 +1,14 @@
 package workload
 
 import (
-	"bytes"
 	"context"
 	"errors"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// This file puts and gets messages. The parameter queueIndex is always an index into
+// This file puts and gets messages. "No syncpoint" is MQ's term for an operation outside
+// a unit of work (transaction). The parameter queueIndex is always an index into
 // Profile.Queues. An operation that fails is counted in the report and returns a nil
 // error; a non-nil error ends the whole run (see [runner.recordFailure]).
 
@@ -119,9 +119,9 @@ func (r *runner) runGet(ctx context.Context, due scheduledGet) error {
 	switch {
 	case committed && empty:
 		*backlog = 0
-	case committed:
+	case committed: // the gets beyond due.Count were taken from the backlog
 		*backlog = max(0, *backlog-max(0, n-due.Count))
-	default:
+	default: // the scheduled gets must be repeated later
 		*backlog += due.Count
 	}
 	if committed && got > 0 {
@@ -177,31 +177,4 @@ func (r *runner) getAll(ctx context.Context, u Unit, queueIndex, n int) (got int
 		r.report.Gets++
 	}
 	return got, false, nil
-}
-
-// Marker starts every message body and is repeated in long ones, so that a search can
-// find message data wherever it ends up.
-const Marker = "mqhk-sim-message "
-
-const (
-	filler       = Marker + "is what an application had to say, and nobody else's business. "
-	numberDigits = 12
-)
-
-// bodyGenerator generates message bodies: the marker, the message number, and filler
-// text. It reuses one buffer and rewrites only the number.
-type bodyGenerator struct{ text []byte }
-
-// generate returns a body that is valid until the next call.
-func (b *bodyGenerator) generate(number uint64, size int) []byte {
-	if size > len(b.text) {
-		b.text = bytes.Repeat([]byte(filler), max(size, 4<<10)/len(filler)+1)
-	}
-	head := b.text[len(Marker) : len(Marker)+numberDigits+1]
-	for i := numberDigits - 1; i >= 0; i-- {
-		head[i] = byte('0' + number%10)
-		number /= 10
-	}
-	head[numberDigits] = ' '
-	return b.text[:size:size]
 }

@@ -25,13 +25,13 @@ type runner struct {
 	unforced bool
 }
 
-// Run performs the workload up to the given time, rounded down to a whole second. The
-// rest of that second is left to the next run, so that work that is done together is
+// Run performs the workload up to the time until, rounded down to a whole second. The
+// fraction of a second is left to the next run, so that the events of one second are
 // never split between runs.
 //
 // Run calls setClock before each event, with times that never decrease; setClock may also
-// run any periodic work of the simulated system that is due. Afterward the clock is at
-// the last event, and the caller must advance it to until.
+// run any periodic work of the simulated system that is due. When Run returns, the clock
+// shows the time of the last event, and the caller must advance it the rest of the way.
 //
 // Failed operations are counted in the report and do not end the run. Run returns an
 // error only for an invalid profile, an error from setClock or ctx, or
@@ -101,8 +101,8 @@ func (r *runner) runEvents(ctx context.Context, limit timestamp) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		// A redraw of the arrival times and the end of a burst do not involve the queue
-		// manager, so they need no clock change.
+		// The kinds up to eventBurstEnd only pick new random start times for future work.
+		// They do not involve the queue manager, so they need no clock change.
 		if kind > eventBurstEnd {
 			if err := r.setClock(at.in(r.zone)); err != nil {
 				return fmt.Errorf("setting the clock to %s: %w", at.in(r.zone).Format(time.RFC3339), err)
@@ -135,8 +135,9 @@ func (r *runner) handleEvent(ctx context.Context, kind eventKind) error {
 	return nil
 }
 
-// handleArrival starts the work for an arrival in a stream, that is, for one random
-// occurrence of one kind of work; see rates.go.
+// handleArrival starts one piece of work and picks the time of the next one of its kind.
+// Each kind of work, such as persistent puts, is a "stream" of randomly timed "arrivals";
+// see rates.go.
 func (r *runner) handleArrival(ctx context.Context, stream int) error {
 	r.drawStream(stream, r.now)
 	switch stream {
@@ -147,6 +148,8 @@ func (r *runner) handleArrival(ctx context.Context, stream int) error {
 	case streamLongUnit:
 		return r.beginLong(ctx)
 	}
+	// The remaining stream starts a burst, a period of heavy traffic. That changes the
+	// rates, so all arrival times are picked again.
 	r.report.Bursts++
 	r.state.BurstEnd = r.now.add(r.state.Profile.Bursts.MeanDuration.jitter(r.rng))
 	r.drawAll(r.now)

@@ -33,8 +33,9 @@ type savedState struct {
 	Random randomSource `json:"random"`
 	// Initialized is set once the queues are defined and filled.
 	Initialized bool `json:"begun"`
-	// NextRedraw is when the random arrival times in Streams are next replaced to follow
-	// the current rates, normally at the start of the next minute.
+	// Work starts at random times ("arrivals") that depend on the current rates.
+	// NextRedraw is when the times in Streams are next picked ("drawn") again, normally
+	// at the start of the next minute.
 	NextRedraw timestamp `json:"border"`
 	// Streams holds, for each kind of work (see rates.go), the time at which it next
 	// starts, or 0 if it does not start before NextRedraw.
@@ -95,8 +96,8 @@ func (s *State) Profile() Profile {
 func (s *State) Until() time.Time { return s.saved.Until }
 
 // Next returns the time of the next event, in UTC. To interleave the workloads of several
-// queue managers, run the workload with the earliest next event to the end of that
-// second.
+// queue managers, repeatedly choose the one whose next event is earliest, and run it to
+// the end of the second in which that event occurs.
 func (s *State) Next() time.Time {
 	at, _ := s.saved.nextEvent()
 	return at.in(time.UTC)
@@ -145,6 +146,7 @@ func (s *savedState) nextEvent() (timestamp, eventKind) {
 	return max(at, timestampOf(s.Until)), kind
 }
 
+// nextOrder increments s.Order and returns it.
 func (s *savedState) nextOrder() uint64 {
 	s.Order++
 	return s.Order
@@ -196,7 +198,8 @@ func (s *State) UnmarshalJSON(content []byte) error {
 	return nil
 }
 
-// check validates the invariants that Run relies on.
+// check validates the invariants that Run relies on. Its errors name fields by their JSON
+// keys, such as "border" for NextRedraw and "behind" for Backlog.
 func (s *savedState) check() error {
 	if err := s.Profile.Validate(); err != nil {
 		return fmt.Errorf("profile: %w", err)
@@ -232,8 +235,8 @@ func (s *savedState) checkScheduled() error {
 		}
 	}
 	for i, long := range s.Long {
-		known := long.Phase == longOpen || long.Phase == longPrepared || long.Phase == longStuck
-		if long.At < 0 || long.Queue < 0 || long.Queue >= len(s.Backlog) || long.Count < 0 || long.Count > 2*maxUnit || !known {
+		knownPhase := long.Phase == longOpen || long.Phase == longPrepared || long.Phase == longStuck
+		if long.At < 0 || long.Queue < 0 || long.Queue >= len(s.Backlog) || long.Count < 0 || long.Count > 2*maxUnit || !knownPhase {
 			return fmt.Errorf("long[%d]: at %d, queue %d, count %d, phase %q", i, long.At, long.Queue, long.Count, long.Phase)
 		}
 		if long.InDoubt < 0 || long.InDoubt > 2*maxDuration {

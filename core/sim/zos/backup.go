@@ -12,10 +12,10 @@ import (
 
 // Reason codes of CSQE106E and CSQE158E.
 const (
-	reasonNoDB2       = "00C50006"
-	reasonFailed      = "00C5004F"
-	reasonLogRead     = "00C5005B"
-	reasonSMDSMissing = "00C50D00"
+	reasonNoDB2       = "00C50006" // Db2 is not available
+	reasonFailed      = "00C5004F" // the structure failed, or the log was full
+	reasonLogRead     = "00C5005B" // recovery could not read a log
+	reasonSMDSMissing = "00C50D00" // a shared message data set (SMDS) is not available
 )
 
 // A backup takes backupOverhead plus the time to log its messages.
@@ -35,9 +35,10 @@ type backup struct {
 	Bytes int64     // total size of the message bodies in the image
 }
 
-// startBackup starts a backup of the structure on member m. The backup leaves out the
-// messages that were put within the duration exclude (the EXCLINT parameter).
-func (s *structure) startBackup(m *member, exclude time.Duration) error {
+// startBackup starts a backup of the structure on member m and stores it in s.Task. The
+// backup leaves out the newest messages: those that were put less than exclusionInterval
+// (the EXCLINT parameter) ago.
+func (s *structure) startBackup(m *member, exclusionInterval time.Duration) error {
 	begin := record{kind: backupRecord, structure: s.Name}
 	if err := m.log.append(&begin); err != nil {
 		return err
@@ -51,8 +52,10 @@ func (s *structure) startBackup(m *member, exclude time.Duration) error {
 		}
 	}
 	now := s.group.now()
+	// s.Since is when the structure last held no persistent messages, so recovery never
+	// needs an earlier LRSN.
 	s.Task = &backup{
-		Member: m.Name, Start: begin.rba, LRSN: max(s.Since, lrsnAt(now.Add(-exclude))),
+		Member: m.Name, Start: begin.rba, LRSN: max(s.Since, lrsnAt(now.Add(-exclusionInterval))),
 		Ended: now.Add(backupOverhead + time.Duration(size/backupBytesPerSecond)*time.Second),
 	}
 	m.issue("CSQE120I", "CSQELBK1 Backup of structure %s started at RBA=%016X", s.Name, begin.rba)
@@ -62,11 +65,11 @@ func (s *structure) startBackup(m *member, exclude time.Duration) error {
 // continueBackup completes the backup in progress (s.Task) if its end time has been
 // reached. The backup hangs while the member's log is full.
 func (s *structure) continueBackup() error {
-	g, task := s.group, s.Task
-	if task == nil || g.now().Before(task.Ended) {
+	g, running := s.group, s.Task
+	if running == nil || g.now().Before(running.Ended) {
 		return nil
 	}
-	m := g.member(task.Member)
+	m := g.member(running.Member)
 	if m.BackupsHang || m.LogFull {
 		return nil
 	}
@@ -74,7 +77,7 @@ func (s *structure) continueBackup() error {
 		s.abortBackup(reasonNoDB2)
 		return nil
 	}
-	switch err := s.writeImage(m, task); {
+	switch err := s.writeImage(m, running); {
 	case errors.Is(err, ErrLogFull):
 		return nil
 	case errors.Is(err, ErrSMDSUnavailable):
@@ -83,9 +86,9 @@ func (s *structure) continueBackup() error {
 	case err != nil:
 		return err
 	}
-	task.Ended = g.now()
-	s.Backup, s.Task = task, nil
-	m.issue("CSQE121I", "CSQELBK1 Backup of structure %s completed at RBA=%016X, size %d MB", s.Name, task.End, task.Bytes>>20)
+	running.Ended = g.now()
+	s.Backup, s.Task = running, nil
+	m.issue("CSQE121I", "CSQELBK1 Backup of structure %s completed at RBA=%016X, size %d MB", s.Name, running.End, running.Bytes>>20)
 	return g.save()
 }
 
@@ -96,6 +99,8 @@ func (s *structure) writeImage(m *member, task *backup) error {
 	if err := g.forceAll(); err != nil {
 		return err
 	}
+	// Large message bodies are stored in shared message data sets. The member must be
+	// connected to all of them, and be able to read those that hold messages.
 	for _, d := range s.DataSets {
 		if d.messages > 0 && !d.availableTo(m) || !d.connectedTo(m) {
 			return ErrSMDSUnavailable
@@ -104,6 +109,7 @@ func (s *structure) writeImage(m *member, task *backup) error {
 	task.Bytes = 0
 	for _, q := range sortedValues(s.Queues) {
 		for _, msg := range q.Messages {
+			// A message's ID is the LRSN of its put.
 			if !msg.Persistent || msg.ID >= task.LRSN {
 				continue
 			}
@@ -145,7 +151,9 @@ func (s *structure) abortBackup(reason string) {
 	s.Task = nil
 }
 
-// recoveryLRSN returns the LRSN from which recovery reads every member's log.
+// recoveryLRSN returns the LRSN from which recovery reads every member's log: that of the
+// last backup or, without one, that at which the structure last held no persistent
+// messages.
 func (s *structure) recoveryLRSN() uint64 {
 	if s.Backup != nil {
 		return s.Backup.LRSN

@@ -42,6 +42,8 @@ type message struct {
 	queue *queue
 }
 
+// available reports whether the message can be got: its put is committed and no unit of
+// work has got it.
 func (m *message) available() bool { return m.PutBy == 0 && m.GotBy == 0 }
 
 func (q *queue) structureName() string {
@@ -85,7 +87,8 @@ func (g *Group) enqueue(q *queue, msg *message) {
 	g.addToIndex(q, msg)
 }
 
-// addToIndex records that msg is on q, and accounts for its space in the structure.
+// addToIndex links msg to q, adds it to the group's map of messages by ID, and counts its
+// space as used in the structure. It does not change q.Messages.
 func (g *Group) addToIndex(q *queue, msg *message) {
 	msg.queue = q
 	g.messages[msg.ID] = msg
@@ -99,6 +102,7 @@ func (g *Group) addToIndex(q *queue, msg *message) {
 func (g *Group) dequeue(msg *message) {
 	q := msg.queue
 	i, _ := slices.BinarySearchFunc(q.Messages, msg.ID, func(m *message, id uint64) int { return cmp.Compare(m.ID, id) })
+	// Close the gap by moving the earlier messages back one place.
 	copy(q.Messages[1:], q.Messages[:i])
 	q.Messages[0], q.Messages = nil, q.Messages[1:]
 	delete(g.messages, msg.ID)
@@ -116,8 +120,8 @@ func (g *Group) discard(queues map[string]*queue) {
 	}
 }
 
-// body returns the content of the message. If the content is in an SMDS, the member
-// reader must have access to that data set.
+// body returns the content of the message as read by the given member. If the content is
+// in an SMDS, that member must have access to the data set.
 func (m *message) body(reader *member) ([]byte, error) {
 	if m.Offload != offloadSMDS {
 		return m.Body, nil

@@ -18,14 +18,18 @@ import (
 // written in CL (control language). A media image is a copy of a queue in the log, from
 // which a damaged queue can be re-created. The estate is the directory of the simulated
 // systems.
+//
+// Most steps call runAndShow, which prints an mqhk command and runs it. Its arguments are
+// the expected exit status, how much of the output to show (such as firstLine, abridged
+// or silent), and the command line.
 
 // The IBM i queue manager and its journal, the Monday on which the demo starts, and the
 // demo's time zone.
 const (
-	ibmiManager = "ORDERS"
-	demoJournal = "QMORDERS/AMQAJRN"
-	demoDay     = "2026-01-05"
-	demoZone    = "Europe/Berlin"
+	ibmiManager   = "ORDERS"
+	demoJournal   = "QMORDERS/AMQAJRN"
+	demoStartDate = "2026-01-05"
+	demoZone      = "Europe/Berlin"
 )
 
 // IBM i (CL) commands used in the walkthrough.
@@ -99,9 +103,9 @@ func nightTime(n int) string { return demoTime(n, 2) }
 
 // demoTime returns the local time at the given hour, n days after the start.
 func demoTime(n, hour int) string {
-	day, err := time.Parse(time.DateOnly, demoDay)
+	day, err := time.Parse(time.DateOnly, demoStartDate)
 	if err != nil {
-		panic(err) // demoDay is a valid constant
+		panic(err) // demoStartDate is a valid constant
 	}
 	return day.AddDate(0, 0, n).Add(time.Duration(hour) * time.Hour).Format("2006-01-02T15:04:05")
 }
@@ -302,8 +306,9 @@ func (s *session) apply(ctx context.Context, name string, args []string) error {
 	return s.explain("%s\nFull report: %s", summarizeApply(record), s.workDir.path(reportsDir, name+".txt"))
 }
 
-// crash advances to 10:00 on the given day, takes a snapshot of the messages and crashes
-// the queue manager.
+// crash advances to 10:00 on the given day, counted from the start of the demo, and
+// crashes the queue manager. It returns a snapshot of the messages and units of work from
+// just before the crash.
 func (s *session) crash(ctx context.Context, manager string, day int) (snapshot, error) {
 	if err := s.advanceTo(ctx, demoTime(day, 10)); err != nil {
 		return snapshot{}, err
@@ -328,8 +333,8 @@ func (s *session) verifyRestart(ctx context.Context, manager string, before snap
 		formatUnits(before.open), formatUnits(before.inDoubt)))
 }
 
-// recoverIBMiQueue damages the queue with the most messages and re-creates it from its
-// media image (RCRMQMOBJ).
+// recoverIBMiQueue damages a queue (demoSize.queue) and re-creates it from its media
+// image (RCRMQMOBJ).
 func (s *session) recoverIBMiQueue(ctx context.Context) error {
 	before, err := s.takeSnapshot(ctx, ibmiManager)
 	if err != nil {

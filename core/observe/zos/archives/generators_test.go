@@ -15,9 +15,14 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// This file generates the random groups for the property test in oracle_test.go. To "draw"
-// is rapid's term for generating a value; labels only identify the values in its output.
-// A range is the part of a log that one data set holds (see fixture_test.go).
+// This file generates the random queue-sharing groups for the property test in
+// oracle_test.go. To "draw" is rapid's term for generating a value; labels only identify
+// the values in its output.
+//
+// A range is the part of a member's log that one data set holds, and its age is the
+// number of newer ranges. The BSDS is a member's list of its log data sets. A log
+// position is a byte address (RBA) or a timestamp (LRSN). A note is an operator's record
+// of a backup, such as one of a member's page sets (its data files).
 
 // upTo draws a uniformly distributed number in [0, n]. rapid favours small values, so its
 // draw is scrambled with the splitmix64 hash.
@@ -35,14 +40,16 @@ func oneIn(t *rapid.T, n int, label string) bool { return upTo(t, n-1, label) ==
 type scenario struct {
 	group      *zos.Group
 	rules      archives.Rules
-	hasAnomaly bool // data is missing or contradictory, so more is retained than recovery needs
+	hasAnomaly bool // data is missing or contradictory, so more may be retained than recovery needs
 }
 
 // drawScenario generates a group, either with package zostest or with logs of random size
 // and speed. Most groups are healthy, so that some data sets are deleted.
 func drawScenario(t *rapid.T) scenario {
 	sc := scenario{rules: archives.Rules{Generations: upTo(t, 2, "generations")}}
-	if oneIn(t, 2, "spare") { // The spare backup replaces one generation, so that the scenario does not need more page set notes.
+	// Generations is the number of page set backups whose logs are kept. A spare backup
+	// replaces one of them, so that the scenario does not need more notes.
+	if oneIn(t, 2, "spare") {
 		sc.rules = archives.Rules{Generations: max(sc.rules.Generations-1, 0), Spare: true}
 	}
 	if oneIn(t, 3, "simulated") {
@@ -57,6 +64,7 @@ func drawScenario(t *rapid.T) scenario {
 		sc.group = drawGroup(t)
 	}
 	drawLosses(t, sc.group)
+	// It is also an anomaly if a member has fewer page set backups than the rules keep.
 	sc.hasAnomaly = slices.ContainsFunc(sc.group.Members, func(m zos.Member) bool {
 		return countDistinctRBAs(guaranteedAndSpareBackupNotes(sc, m.Name)) < sc.rules.MaxBackups()
 	})
@@ -104,8 +112,9 @@ func withCommonLRSN(g *zos.Group) []zos.Note {
 func drawGroup(t *rapid.T) *zos.Group {
 	now := logStart.Add(48 * time.Hour)
 	g := &zos.Group{Name: "QSG1", Observed: now}
-	// maxAge limits how many ranges back each requirement may start. One requirement,
-	// chosen at random, may be much older than the others.
+	// Each of these four purposes needs the log from some range on. maxAge limits the age
+	// of that range. For one purpose, chosen at random, it may be much older than for the
+	// others.
 	const restart, unitOfWork, structureBackup, pageSetBackup = 0, 1, 2, 3
 	maxAge := [...]int{restart: 2, unitOfWork: 2, structureBackup: 2, pageSetBackup: 2}
 	maxAge[upTo(t, len(maxAge)-1, "oldest requirement")] = 9
@@ -135,9 +144,9 @@ func drawGroup(t *rapid.T) *zos.Group {
 	return g
 }
 
-// drawMember generates a member whose newest log range is being written at now.
-// maxRestartAge and maxUnitAge limit how many ranges back its restart point and units of
-// work may lie.
+// drawMember generates a member that is still writing its newest log range at the time
+// now. maxRestartAge and maxUnitAge limit the age of the ranges that contain its restart
+// point and its oldest unit of work.
 func drawMember(t *rapid.T, name string, now time.Time, maxRestartAge, maxUnitAge int) zos.Member {
 	count := 6 + upTo(t, 12, "ranges")
 	times := make([][2]time.Time, count) // start and end time of each range, newest first
@@ -153,31 +162,35 @@ func drawMember(t *rapid.T, name string, now time.Time, maxRestartAge, maxUnitAg
 	activeCount, unarchived := 2+upTo(t, 3, "active logs"), upTo(t, 2, "not archived yet")
 	m := zos.Member{Name: name, Status: zos.MemberActive, HasArchives: true, Searched: []string{"MQP." + name + ".ARC1"}}
 	report := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name}
-	next := uint64(firstByte + upTo(t, 1<<20, "first byte"))
-	for k := range count {
-		age := count - 1 - k
+	nextRBA := uint64(firstByte + upTo(t, 1<<20, "first byte"))
+	for rangeNumber := range count {
+		age := count - 1 - rangeNumber
 		size := uint64(1 + upTo(t, 2*rangeBytes, "size"))
-		log := bsds.Log{Start: rba(next), End: rba(next + size - 1), StartTime: times[age][0]}
+		log := bsds.Log{Start: rba(nextRBA), End: rba(nextRBA + size - 1), StartTime: times[age][0]}
 		log.StartLRSN, _ = bsds.LRSNAt(times[age][0])
 		if age > 0 {
 			log.EndLRSN, _ = bsds.LRSNAt(times[age][1])
 		}
-		next += size
+		nextRBA += size
 		for copyIndex := range bsds.Copies {
+			// The newest ranges are in active logs, and all but the very newest are in
+			// archive logs, so a range may be in both.
 			if age < max(activeCount, unarchived+1) {
 				active := log
-				active.DataSet, active.Status = fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyIndex+1, k), bsds.Reusable
+				active.DataSet, active.Status = fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyIndex+1, rangeNumber), bsds.Reusable
 				report.Active[copyIndex] = append(report.Active[copyIndex], active)
 			}
 			if age > unarchived {
-				log.DataSet, log.Catalogued = archiveName(name, copyIndex+1, k), bsds.Yes
+				log.DataSet, log.Catalogued = archiveName(name, copyIndex+1, rangeNumber), bsds.Yes
 				report.Archive[copyIndex] = append(report.Archive[copyIndex], log)
 				m.Archives.NonVSAM = append(m.Archives.NonVSAM, idcams.NonVSAM{Name: log.DataSet, Creation: now})
 			}
 		}
 	}
-	report.HighestWritten = rba(next - 1)
+	report.HighestWritten = rba(nextRBA - 1)
 	m.BSDS = report
+	// The remaining values are the oldest needed log positions, as DISPLAY USAGE reports
+	// them.
 	m.Usage = zos.LogUsage{Known: true, Restart: rba(drawRBA(t, report, min(maxRestartAge, 3), "restart")), PageSets: zos.OldestRBA{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "page sets"))}}
 	if oneIn(t, 3, "offline") {
 		m.Usage.HasOffline, m.Usage.RestartOffline = true, rba(drawRBA(t, report, maxRestartAge, "offline"))
@@ -246,13 +259,16 @@ func drawAnomaly(t *rapid.T, g *zos.Group) {
 		func() { g.Notes[0].Position = rba(1).String() },
 		func() { log.EndLRSN = bsds.LRSN{} },
 		func() { log.Catalogued = bsds.No; removeFromCatalog(m, log.DataSet) },
+		// The oldest log takes the place of the chosen one, whose entry is lost.
 		func() { *log = logs[0]; m.BSDS.Archive[copyIndex] = logs[1:] },
+		// Both copies list the same data sets, without the oldest.
 		func() { m.BSDS.Archive = [bsds.Copies][]bsds.Log{logs[1:], logs[1:]} },
 		func() { m.BSDS.Archive = [bsds.Copies][]bsds.Log{} },
 		func() { m.BSDS.Active = [bsds.Copies][]bsds.Log{} },
 		func() { m.BSDS.Active[copyIndex][len(m.BSDS.Active[copyIndex])-1].Status = bsds.Stopped },
 		func() { m.Archives, m.HasArchives = idcams.Listing{}, false },
 		func() { g.Holds = append(g.Holds, zos.Hold{On: m.Name, ID: "1", Segment: log.DataSet}) },
+		// MQ's Db2 table of backups names another backup of the structure.
 		func() {
 			g.HasRepository = true
 			g.Repository = []zos.BackupRow{{Structure: s.Name, QueueManager: m.Name, Start: log.Start, End: log.End}}

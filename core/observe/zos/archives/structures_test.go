@@ -11,23 +11,31 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// Deletion is blocked on all members while a recoverable structure has no usable backup.
-// Each case modifies defaultGroup; see fixture_test.go for the group, its numbered log
-// ranges and the notation of the expected results.
+// Deletion is blocked on all members while a recoverable coupling facility structure has
+// no usable backup.
+//
+// The cases in this file modify defaultGroup (fixture_test.go). Its members are QMA1
+// (index 0) and QMBK (index 1). Their logs are divided into numbered ranges, one for each
+// log data set, and QMBK backed up the only structure in range 10. The field kept gives
+// the oldest range that each member keeps: "QMA1 5, QMBK -" means that QMA1's archive
+// logs before range 5 are deleted, and none of QMBK's are.
+//
+// A log position is a byte address (RBA) or a timestamp (LRSN). The BSDS is a member's
+// list of its log data sets.
 func TestUnusableBackupBlocksDeletion(t *testing.T) {
-	backup := func(change func(b *zos.Backup)) func(*zos.Group) {
+	changeBackup := func(change func(b *zos.Backup)) func(*zos.Group) {
 		return func(g *zos.Group) { change(&g.Structures[0].Backup) }
 	}
 	tests := []retentionCase{
 		{name: "the structures are not known", change: func(g *zos.Group) { g.Structures = nil }},
 		{name: "recoverability is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Recover = zos.FlagUnknown }},
 		{name: "CFLEVEL is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Level = zos.Number{} }},
-		{name: "the backup is not known", change: backup(func(b *zos.Backup) { *b = zos.Backup{} })},
-		{name: "a backup without RBAs", change: backup(func(b *zos.Backup) { b.Start, b.End = bsds.RBA{}, bsds.RBA{} })},
-		{name: "the backup was taken by a non-member", change: backup(func(b *zos.Backup) { b.QueueManager = "QMX" })},
-		{name: "the backup is before the oldest log", change: backup(func(b *zos.Backup) { b.Start = rba(0x1000) })},
-		{name: "the backup is after the newest log", change: backup(func(b *zos.Backup) { b.Start, b.End = rbaIn(20), rbaIn(20) })},
-		{name: "the backup has an 8-byte RBA, the BSDS 6-byte RBAs", change: backup(func(b *zos.Backup) { b.Start = b.Start.Wide() })},
+		{name: "the backup is not known", change: changeBackup(func(b *zos.Backup) { *b = zos.Backup{} })},
+		{name: "a backup without RBAs", change: changeBackup(func(b *zos.Backup) { b.Start, b.End = bsds.RBA{}, bsds.RBA{} })},
+		{name: "the backup was taken by a non-member", change: changeBackup(func(b *zos.Backup) { b.QueueManager = "QMX" })},
+		{name: "the backup is before the oldest log", change: changeBackup(func(b *zos.Backup) { b.Start = rba(0x1000) })},
+		{name: "the backup is after the newest log", change: changeBackup(func(b *zos.Backup) { b.Start, b.End = rbaIn(20), rbaIn(20) })},
+		{name: "the backup has an 8-byte RBA, the BSDS 6-byte RBAs", change: changeBackup(func(b *zos.Backup) { b.Start = b.Start.Wide() })},
 		{name: "the log with the backup has no LRSN", change: func(g *zos.Group) {
 			for copyIndex := range bsds.Copies {
 				report := g.Members[1].BSDS
@@ -53,9 +61,9 @@ func TestUnusableBackupBlocksDeletion(t *testing.T) {
 	for _, status := range []zos.Status{"", zos.None, zos.Failed, zos.InRecover, zos.InBackup, zos.Unknown, "ODD"} {
 		tests = append(tests,
 			retentionCase{name: "structure " + string(status), change: func(g *zos.Group) { g.Structures[0].Status = status }},
-			retentionCase{name: "backup " + string(status), change: backup(func(b *zos.Backup) { b.Status = status })})
+			retentionCase{name: "backup " + string(status), change: changeBackup(func(b *zos.Backup) { b.Status = status })})
 	}
-	tests = append(tests, retentionCase{name: "backup NOTFOUND", change: backup(func(b *zos.Backup) { b.Status = zos.NotFound })})
+	tests = append(tests, retentionCase{name: "backup NOTFOUND", change: changeBackup(func(b *zos.Backup) { b.Status = zos.NotFound })})
 	for _, test := range tests {
 		test.kept, test.findings = "QMA1 -, QMBK -", string(finding.ArchivesFrozen)
 		test.run(t)
@@ -63,8 +71,9 @@ func TestUnusableBackupBlocksDeletion(t *testing.T) {
 }
 
 // A problem that makes any recovery of the group uncertain blocks deletion on all
-// members. A completed conditional restart and an unallocated structure are not such
-// problems.
+// members. One such problem is a pending conditional restart, which will discard part of
+// a member's log. A completed conditional restart and an unallocated structure (status
+// NOTFOUND) are not such problems.
 func TestGroupProblemsBlockDeletion(t *testing.T) {
 	usageLRSN := func(lrsn bsds.LRSN) zos.OldestLRSN { return zos.OldestLRSN{From: lrsn, Printed: true} }
 	wideLRSN, _ := bsds.NewLRSN(1<<40, bsds.Width8)
@@ -96,7 +105,7 @@ func TestGroupProblemsBlockDeletion(t *testing.T) {
 }
 
 // An unrecoverable structure is ignored, whatever its status.
-func TestNotRecoverable(t *testing.T) {
+func TestUnrecoverableStructureIsIgnored(t *testing.T) {
 	for name, defined := range map[string]zos.Definition{
 		"RECOVER(NO)": {Known: true, Level: zos.KnownNumber(5), Recover: zos.No},
 		"CFLEVEL(2)":  {Known: true, Level: zos.KnownNumber(2), Recover: zos.Yes},
@@ -112,7 +121,10 @@ func TestNotRecoverable(t *testing.T) {
 // Every member's log must be kept from the timestamp (LRSN) of the oldest structure
 // backup. In addition, the member that took a backup must keep the part of its log that
 // contains the backup data.
-func TestStructures(t *testing.T) {
+func TestLogKeptForStructureBackups(t *testing.T) {
+	// withRecentPageSets applies change to a group whose page set backups need no archive
+	// logs, so that only the structure backups determine the result. Without a change,
+	// that result is "QMA1 9, QMBK 9".
 	withRecentPageSets := func(change func(g *zos.Group)) func(*zos.Group) {
 		return func(g *zos.Group) { usePageSetBackupsInCurrentRange(g); change(g) }
 	}
@@ -130,11 +142,11 @@ func TestStructures(t *testing.T) {
 			g.Members = append(g.Members, newMember("QMC1", 12)) // its applications only got messages, so LOGS omits it
 			g.Notes = append(g.Notes, pageSetNote("QMC1", 3, 12))
 		}), kept: "QMA1 9, QMBK 9, QMC1 9"},
-		{name: "an LRSN of one member keeps the logs of all", change: withUsageLRSN(0, lrsnIn(3)), kept: "QMA1 3, QMBK 3"},
-		{name: "a newer LRSN releases nothing", change: withUsageLRSN(0, lrsnIn(11)), kept: "QMA1 9, QMBK 9"},
-		{name: "an LRSN of zero needs nothing", change: withUsageLRSN(0, func() bsds.LRSN { l, _ := bsds.NewLRSN(0, bsds.Width6); return l }()), kept: "QMA1 9, QMBK 9"},
-		{name: "an LRSN at which a log ends keeps it", change: withUsageLRSN(1, lrsnAt(4*rangeTime)), kept: "QMA1 3, QMBK 3"},
-		{name: "an LRSN just after a log ends releases it", change: withUsageLRSN(1, lrsnAt(4*rangeTime+16*time.Microsecond)), kept: "QMA1 4, QMBK 4"},
+		{name: "the oldest backup LRSN that one member reports applies to all members", change: withUsageLRSN(0, lrsnIn(3)), kept: "QMA1 3, QMBK 3"},
+		{name: "a reported LRSN after the backup allows no more deletions", change: withUsageLRSN(0, lrsnIn(11)), kept: "QMA1 9, QMBK 9"},
+		{name: "a reported LRSN of zero is ignored", change: withUsageLRSN(0, func() bsds.LRSN { l, _ := bsds.NewLRSN(0, bsds.Width6); return l }()), kept: "QMA1 9, QMBK 9"},
+		{name: "a log that ends exactly at the reported LRSN is kept", change: withUsageLRSN(1, lrsnAt(4*rangeTime)), kept: "QMA1 3, QMBK 3"},
+		{name: "a log that ends just before the reported LRSN is deleted", change: withUsageLRSN(1, lrsnAt(4*rangeTime+16*time.Microsecond)), kept: "QMA1 4, QMBK 4"},
 		{name: "RBAs of two members are independent", change: withRecentPageSets(func(g *zos.Group) {
 			shiftRBAs(&g.Members[0], 7*rangeBytes) // QMA1 has logged more than QMBK, so it has higher RBAs for the same times
 			g.Notes[0] = pageSetNote("QMA1", 1, 12+7)
@@ -146,13 +158,13 @@ func TestStructures(t *testing.T) {
 			g.Members[0].BSDS.Archive[1][6].EndLRSN, _ = bsds.NewLRSN(0, bsds.Width6)
 		}), kept: "QMA1 6, QMBK 9"},
 		{name: "a BSDS without any LRSN", change: withRecentPageSets(func(g *zos.Group) { clearLRSNs(&g.Members[0]) }), kept: "QMA1 -, QMBK 9", findings: "positions-not-comparable"},
-		{name: "the BSDS begins after the LRSN", change: withRecentPageSets(func(g *zos.Group) {
+		{name: "the BSDS begins after the start of structure recovery", change: withRecentPageSets(func(g *zos.Group) {
 			for copyIndex := range bsds.Copies {
 				g.Members[0].BSDS.Archive[copyIndex] = g.Members[0].BSDS.Archive[copyIndex][10:]
 			}
 		}), kept: "QMA1 -, QMBK 9", findings: "log-data-set-missing"},
-		{name: "a gap may contain the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "log-data-set-missing"},
-		{name: "a gap before the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
+		{name: "the BSDS lacks the range in which structure recovery starts", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "log-data-set-missing"},
+		{name: "the BSDS lacks a range before structure recovery starts", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
 		{name: "a log that begins at RBA 0 is complete", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0] = newMember("QMA1", 12)
 			for copyIndex := range bsds.Copies {
@@ -161,6 +173,7 @@ func TestStructures(t *testing.T) {
 			shiftRBAs(&g.Members[0], -(firstByte + 10*rangeBytes))
 			g.Notes[0].Position = g.Members[0].Usage.Restart.String()
 		}), kept: "QMA1 -, QMBK 9"},
+		// MQ also lists structure backups in a Db2 table, which Group.Repository holds.
 		{name: "the Db2 table names an older backup", change: withRecentPageSets(func(g *zos.Group) {
 			g.HasRepository = true
 			g.Repository = []zos.BackupRow{{Structure: "APPL1", QueueManager: "QMBK", Start: rbaIn(6), End: rbaIn(6)}}
@@ -207,10 +220,10 @@ func TestMembersWithDifferentLogRates(t *testing.T) {
 	for copyIndex := range bsds.Copies {
 		for _, logs := range [][]bsds.Log{fast.BSDS.Archive[copyIndex], fast.BSDS.Active[copyIndex]} {
 			for i := range logs {
-				k := int(logs[i].Start.Value()-firstByte) / rangeBytes
-				logs[i].StartLRSN = lrsnAt(time.Duration(k) * rangeTime / 60)
+				rangeNumber := int(logs[i].Start.Value()-firstByte) / rangeBytes
+				logs[i].StartLRSN = lrsnAt(time.Duration(rangeNumber) * rangeTime / 60)
 				if logs[i].EndLRSN.Known() {
-					logs[i].EndLRSN = lrsnAt(time.Duration(k+1)*rangeTime/60 - time.Millisecond)
+					logs[i].EndLRSN = lrsnAt(time.Duration(rangeNumber+1)*rangeTime/60 - time.Millisecond)
 				}
 			}
 		}

@@ -17,8 +17,9 @@ type ArchiveRate struct {
 	RateKnown bool
 }
 
-// ArchiveRateOf returns the BSDS capacity and the archiving rate of m. If now is zero,
-// the rate comes from the BSDS alone and does not reflect recent idle time.
+// ArchiveRateOf returns the BSDS capacity and the archiving rate of m. The rate comes
+// from the times of the archive logs in the BSDS. If now is not zero, the rate is
+// corrected for a member that has written almost no logs in the 24 hours before now.
 func ArchiveRateOf(m *zos.Member, now time.Time) ArchiveRate {
 	const day = 24 * time.Hour
 	var rate ArchiveRate
@@ -54,8 +55,9 @@ func (rate ArchiveRate) Lifetime() (time.Duration, bool) {
 	return bsds.EntryLifetime(int(rate.Capacity.Value), rate.PerHour)
 }
 
-// Expires returns the first day on which a data set may be deleted. It returns false if
-// entry is nil or has no expiration date.
+// Expires returns the expiration date in the catalog entry of a data set, which is the
+// first day on which the data set may be deleted. It returns false if entry is nil or has
+// no expiration date.
 func Expires(entry *idcams.NonVSAM) (time.Time, bool) {
 	if entry == nil {
 		return time.Time{}, false

@@ -11,6 +11,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// An authority is a set of IBM i permissions on an object, written as words such as
+// *READ. *USE, *CHANGE and *ALL stand for predefined sets, and *EXCLUDE for none.
 func TestParseAuthority(t *testing.T) {
 	for _, test := range []struct {
 		words   string
@@ -136,6 +138,7 @@ func TestGrantsPersist(t *testing.T) {
 		{"MQHK", receiver, ObjOpr | Read},
 		{"MQHK", library, AutChange &^ Add},
 		{"OTHER", library, AutExclude}, // *EXCLUDE overrides the default
+		// MQ's own user has all authorities
 		{"QMQM", library, AutAll},
 	} {
 		if got := s.Access(test.user, test.object, map[string]Authority{public: AutUse}); got != test.want {

@@ -6,8 +6,11 @@ import (
 	"time"
 )
 
-// The comment on System.DeleteReceiver explains the message IDs in these tests. See
-// fixture.directory for the notation of wantDirectory.
+// These tests cover the deletion of journal receivers. CPF messages are errors. CPA
+// messages are inquiries: questions that must be answered before the job continues. The
+// comment on System.DeleteReceiver explains each ID. wantDirectory("000001:ONLINE
+// 000002:ATTACHED") expects the journal to have exactly the receivers AMQA000001 and
+// AMQA000002, in those states.
 
 var ignoreInquiry = DeleteOptions{IgnoreInquiry: true}
 
@@ -35,9 +38,9 @@ func TestDeleteReceiverRules(t *testing.T) {
 		}, "AMQA000000", ignoreInquiry, ""},
 		// SetRemote takes whether the remote journal is active and how many entries it
 		// lacks. The journal has 7 entries, and the oldest receiver holds the first 2.
-		{"remote active and behind", func(fx *fixture) { fx.must(fx.sys.SetRemote(testJournal, remote, true, 6)) }, "AMQA000000", ignoreInquiry, "CPF705E"},
-		{"remote active, behind only on later receivers", func(fx *fixture) { fx.must(fx.sys.SetRemote(testJournal, remote, true, 5)) }, "AMQA000000", ignoreInquiry, ""},
-		{"remote behind, ignored", func(fx *fixture) { fx.must(fx.sys.SetRemote(testJournal, remote, true, 6)) }, "AMQA000000",
+		{"active remote journal lacks an entry of the receiver", func(fx *fixture) { fx.must(fx.sys.SetRemote(testJournal, remote, true, 6)) }, "AMQA000000", ignoreInquiry, "CPF705E"},
+		{"active remote journal lacks only entries of later receivers", func(fx *fixture) { fx.must(fx.sys.SetRemote(testJournal, remote, true, 5)) }, "AMQA000000", ignoreInquiry, ""},
+		{"remote journal lacks an entry, but IgnoreTargets is set", func(fx *fixture) { fx.must(fx.sys.SetRemote(testJournal, remote, true, 6)) }, "AMQA000000",
 			DeleteOptions{IgnoreInquiry: true, IgnoreTargets: true}, ""},
 		{"remote inactive, inquiry ignored", func(fx *fixture) { fx.must(fx.sys.SetRemote(testJournal, remote, false, 6)) }, "AMQA000000", ignoreInquiry, ""},
 		{"exit program vetoes", func(fx *fixture) { fx.must(fx.sys.AddExit("QGPL/VETO")) }, "AMQA000000", ignoreInquiry, "CPF7023"},
@@ -69,9 +72,9 @@ func TestDeleteReceiverRules(t *testing.T) {
 	}
 }
 
-// Deleting the oldest receiver shortens a chain; deleting a damaged one from the middle
-// splits it in two. Number{c, p} is a receiver's number in the directory: place p in
-// chain c.
+// A chain is an unbroken run of receivers. Deleting the oldest receiver shortens a chain;
+// deleting a damaged one from the middle splits it in two. Number{c, p} is a receiver's
+// number in the journal's directory: place p in chain c.
 func TestDeleteAndChainNumbers(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(5)
@@ -106,7 +109,8 @@ func TestDeleteAndChainNumbers(t *testing.T) {
 // Deleting an unsaved receiver raises the inquiry CPA7025. The job's INQMSGRPY setting
 // and the system reply list decide whether it is answered automatically, with I (ignore)
 // or C (cancel), or whether the job waits. A ReplyEntry is a sequence number, a message
-// ID and a reply.
+// ID and a reply. The reply *DFT selects the message's default reply, and *RQD requires
+// one from the operator.
 func TestJobInquiryReplySetting(t *testing.T) {
 	for _, test := range []struct {
 		name    string
@@ -176,10 +180,10 @@ func TestWaitingJob(t *testing.T) {
 				t.Errorf("receiver is not locked by the waiting job: %+v", r)
 			}
 			err := fx.sys.DeleteReceiver(t.Context(), Job{Name: "OTHER"}, receiverID("AMQA000000"), ignoreInquiry)
-			fx.wantEscape(err, "CPF9803")
-			fx.wantEscape(fx.sys.Reply(t.Context(), key, "X"), "CPF2422")
-			fx.wantEscape(fx.sys.Reply(t.Context(), key+100, "I"), "CPF2410")
-			fx.must(fx.sys.ClearQueue(operatorQueue)) // Clearing the queue keeps the unanswered inquiry.
+			fx.wantEscape(err, "CPF9803")                                     // locked by the waiting job
+			fx.wantEscape(fx.sys.Reply(t.Context(), key, "X"), "CPF2422")     // invalid reply
+			fx.wantEscape(fx.sys.Reply(t.Context(), key+100, "I"), "CPF2410") // unknown message key
+			fx.must(fx.sys.ClearQueue(operatorQueue))                         // Clearing the queue keeps the unanswered inquiry.
 			if reply == "end" {
 				fx.must(fx.sys.EndJob(batchJob.Name))
 			} else {
@@ -188,7 +192,7 @@ func TestWaitingJob(t *testing.T) {
 			if len(fx.sys.WaitingJobs()) != 0 {
 				t.Error("job is still waiting")
 			}
-			fx.wantEscape(fx.sys.Reply(t.Context(), key, "I"), "CPF2420")
+			fx.wantEscape(fx.sys.Reply(t.Context(), key, "I"), "CPF2420") // already answered
 			all, err := fx.sys.Messages(operatorQueue)
 			fx.must(err)
 			if last := all[len(all)-1]; !all[0].Answered || all[0].Key != key || last.Kind != Reply || last.InquiryKey != key {

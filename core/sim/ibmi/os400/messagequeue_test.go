@@ -67,6 +67,8 @@ func TestQueue(t *testing.T) {
 	}
 }
 
+// A queue keeps its newest queueCapacity messages. The test sends enough to also make the
+// queue rewrite its file, which happens after queueSlack extra messages.
 func TestQueueDropsOldestMessages(t *testing.T) {
 	fx := newQueueFixture(t)
 	for i := range queueCapacity + queueSlack + 3 {
@@ -91,6 +93,7 @@ func TestTornMessage(t *testing.T) {
 	for survivingBytes := int64(0); ; survivingBytes += 7 {
 		fx := newQueueFixture(t)
 		fx.send("one")
+		// Skip the sync, so that the crash can lose any part of the next message.
 		fx.disk.Fault(func(op crashtest.Op) error {
 			if op.Kind == crashtest.Sync {
 				return crashtest.ErrSkipSync
@@ -99,10 +102,10 @@ func TestTornMessage(t *testing.T) {
 		})
 		fx.send("two")
 		fx.disk.Fault(nil)
-		length := fx.disk.Unsynced()
+		unsyncedBytes := fx.disk.Unsynced()
 		fx.disk.CrashAfter(survivingBytes)
 		fx.reopen()
-		if survivingBytes >= length {
+		if survivingBytes >= unsyncedBytes {
 			fx.wantTexts("one", "two")
 			return
 		}

@@ -22,6 +22,7 @@ func newDamagedFixture(t *testing.T) (fx *fixture, late, early os400.ID, first, 
 	first = fx.manager.Status().CurrLog
 	fx.fillReceivers("B", 1)
 	second = fx.manager.Status().CurrLog
+	// A save file is an IBM i object that holds saved copies of other objects.
 	late, early = os400.ID{Library: "QGPL", Name: "LATE"}, os400.ID{Library: "QGPL", Name: "EARLY"}
 	save := func(file os400.ID) {
 		fx.must(fx.sys.CreateSaveFile(file))
@@ -49,7 +50,7 @@ func TestChainBreak(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name       string
-		corrupt    func(fx savedFixture, first, second string)
+		breakChain func(fx savedFixture, first, second string)
 		wantSecond bool // the error names the second receiver instead of the first
 		wantDetail string
 	}{
@@ -94,7 +95,7 @@ func TestChainBreak(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			fx, late, early, first, second := newDamagedFixture(t)
-			c.corrupt(savedFixture{fx, late, early}, first, second)
+			c.breakChain(savedFixture{fx, late, early}, first, second)
 			reported, other := first, second
 			if c.wantSecond {
 				reported, other = second, first
@@ -119,6 +120,8 @@ func TestChainBreakAfterEmptyReceiver(t *testing.T) {
 	_, err := fx.manager.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
 	fx.must(err)
 	for range 3 {
+		// *GEN attaches a new receiver. Nothing is written in between, so the detached
+		// ones stay empty.
 		fx.must(fx.sys.ChangeJournal(t.Context(), fx.manager.Journal(), os400.Change{Receiver: "*GEN"}))
 	}
 	next := fx.manager.Status().CurrLog
@@ -141,8 +144,9 @@ func TestChainBreakAfterEmptyReceiver(t *testing.T) {
 	}
 }
 
-// Receivers that are restored oldest first are not all associated with their journal.
-// Media recovery works again once Associate has linked them.
+// A restored receiver is usable only if it is associated with its journal, that is,
+// listed in the journal's directory. Restoring receivers oldest first leaves one of them
+// unassociated. Media recovery works again once Associate has added it.
 func TestChainBreakRepaired(t *testing.T) {
 	fx, late, _, first, second := newDamagedFixture(t)
 	for _, receiver := range []string{second, first} {

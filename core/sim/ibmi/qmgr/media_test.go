@@ -9,7 +9,9 @@ import (
 )
 
 // Restart must recover a damaged queue manager object (*MQM) or object catalogue (*CTLG),
-// so it also needs the receiver with that object's media image.
+// so it also needs the receiver with that object's media image. The test records new
+// images only of the local queues (*LCLQ), so that this image stays in an old receiver,
+// and then removes that receiver.
 func TestStartRecoversManagerObjects(t *testing.T) {
 	for _, object := range []string{"*MQM", "*CTLG"} {
 		for _, stopMethod := range []string{"crash", "end"} {
@@ -102,13 +104,13 @@ func TestCountNonPersistent(t *testing.T) {
 func TestImageSpansReceivers(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.fillReceivers("A", 5)
-	before, publications := len(fx.receivers()), len(fx.sentMessages("AMQ7460"))
+	receiversBefore, messagesBefore := len(fx.receivers()), len(fx.sentMessages("AMQ7460"))
 	fx.recordAllImages()
-	if n := len(fx.receivers()); n < before+4 {
-		t.Errorf("image of five receivers of messages filled only %d receivers", n-before)
+	if n := len(fx.receivers()); n < receiversBefore+4 {
+		t.Errorf("image of five receivers of messages filled only %d receivers", n-receiversBefore)
 	}
-	if n := len(fx.sentMessages("AMQ7460")) - publications; n != 1 {
-		t.Errorf("recovery points were published (AMQ7460) %d times, want 1", n)
+	if n := len(fx.sentMessages("AMQ7460")) - messagesBefore; n != 1 {
+		t.Errorf("the message with the recovery points (AMQ7460) was sent %d times, want 1", n)
 	}
 	for _, receiver := range fx.receiversBefore(fx.manager.Points().Media.Receiver) {
 		fx.must(fx.sys.Remove(fx.receiverID(receiver)))
@@ -122,7 +124,7 @@ func TestImageSpansReceivers(t *testing.T) {
 // RecordImages returns the number of objects that match the name and type. Besides the
 // system queues, the fixture has queues A and B, the queue manager object and the
 // catalogue.
-func TestSelections(t *testing.T) {
+func TestRecordImagesSelection(t *testing.T) {
 	fx := newDefaultFixture(t)
 	for _, c := range []struct {
 		name, kind string

@@ -34,12 +34,13 @@ type Options struct {
 }
 
 // Run runs a script on the named queue manager and returns the output and exit code of
-// runmqsc. If there is no such queue manager, m must be a nil interface.
+// runmqsc. If there is no such queue manager, m must be nil itself, not a nil pointer
+// stored in the interface.
 func (o Options) Run(ctx context.Context, m Manager, name string, script []byte) (out []byte, code int) {
 	s := &session{Options: o, manager: m, level: defaultLevel}
 	if m == nil {
 		s.printBanner(name)
-		s.printMessage("AMQ8118", amqerr.Inserts{})
+		s.printMessage("AMQ8118", amqerr.Inserts{}) // the queue manager does not exist
 		return []byte(s.out.String()), ExitNotRun
 	}
 	status := m.Status()
@@ -48,7 +49,7 @@ func (o Options) Run(ctx context.Context, m Manager, name string, script []byte)
 	}
 	s.printBanner(name)
 	if status.State != qmgr.Running {
-		s.printMessage("AMQ8146", amqerr.Inserts{})
+		s.printMessage("AMQ8146", amqerr.Inserts{}) // the queue manager is not available
 		s.out.WriteString("\n")
 		s.printSummary()
 		return []byte(s.out.String()), ExitNotRun
@@ -65,14 +66,16 @@ func (o Options) Run(ctx context.Context, m Manager, name string, script []byte)
 type session struct {
 	Options
 
-	manager  Manager
-	level    mqversion.Level
-	out      strings.Builder
+	manager Manager
+	level   mqversion.Level
+	out     strings.Builder
+	// of the script
 	lines    []string
 	nextLine int // index of the first line not yet echoed
 
 	commandsRead, syntaxErrors, failed int // command counts for the summary
-	disconnected                       bool
+	// the queue manager stopped during the script
+	disconnected bool
 }
 
 // copyrights lists the last copyright year that the banner shows, by release.

@@ -112,9 +112,9 @@ func checkPermissions(log observemulti.Log) string {
 	return fmt.Sprintf("%s can delete files in %s (%s, %s); to fix: %s", strings.Join(users, " and "), log.Directory, mode, log.Owner, strings.Join(remedy, ", "))
 }
 
-// archiveGapFindings reports a needed extent that is neither on the system nor in a
-// store, if an older extent exists only in a store. A recovery that starts from the
-// archived extents would stop at this gap.
+// archiveGapFindings reports a gap among the needed extents that are no longer on the
+// system. For example, extent 5 is in a store, extent 6 is in no store, and extent 7 is
+// on the system. A recovery that starts from extent 5 would stop at 6.
 func (p planner) archiveGapFindings() []finding.Finding {
 	segments := p.manager.Inventory.Segments
 	// Find the oldest extent that a data backup or media recovery needs.
@@ -123,15 +123,20 @@ func (p planner) archiveGapFindings() []finding.Finding {
 		if candidate.Kind != recovery.DataBackup && candidate.Kind != recovery.Media {
 			continue
 		}
+		// The required range starts in the extent before the first one that begins after
+		// it.
 		next := sort.Search(len(segments), func(i int) bool { return segments[i].From > candidate.From })
 		if i := max(next-1, 0); i < oldestNeeded {
 			oldestNeeded, required = i, candidate
 		}
 	}
-	copied := make(map[recovery.SegmentID]bool)
+	hasVerifiedCopy := make(map[recovery.SegmentID]bool)
 	for _, c := range p.manager.Inventory.Copies {
-		copied[c.Segment] = copied[c.Segment] || c.Verified
+		hasVerifiedCopy[c.Segment] = hasVerifiedCopy[c.Segment] || c.Verified
 	}
+	// Go through the extents that are absent from the system, oldest first, up to the
+	// first one that is present. Look for one with a copy that is followed by one
+	// without.
 	firstArchived, firstMissing := "", ""
 	for _, s := range segments[oldestNeeded:] {
 		switch {
@@ -141,9 +146,9 @@ func (p planner) archiveGapFindings() []finding.Finding {
 			return []finding.Finding{finding.New(finding.ArchiveGap, "%s: the archived extents starting at %s have a gap: %s is in no "+
 				"store, so recovery from before it (%s, %s) would stop there",
 				p.request.Target.Name, firstArchived, firstMissing, required.Kind, required.Source)}
-		case copied[s.ID] && firstArchived == "":
+		case hasVerifiedCopy[s.ID] && firstArchived == "":
 			firstArchived = s.ID.Name
-		case !copied[s.ID] && firstArchived != "" && firstMissing == "":
+		case !hasVerifiedCopy[s.ID] && firstArchived != "" && firstMissing == "":
 			firstMissing = s.ID.Name
 		}
 	}
