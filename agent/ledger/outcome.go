@@ -13,9 +13,13 @@ import (
 )
 
 // This file records the outcomes of actions. Before an action is performed, an intent is
-// written to the audit log (see intent.go). The intent is open until the action has a final
-// outcome. To reconcile is to record the outcome of an intent that an earlier run left open,
-// for example because it crashed. An epoch is the sequence number of a [Lease].
+// written to the audit log (see intent.go). The intent is open until the action has a
+// final outcome. To reconcile is to record the outcome of an intent that an earlier run
+// left open, for example because it crashed.
+//
+// A [Lease] is a run's time-limited lock on a target and task; its sequence number is
+// called its epoch. The audit log is the table trail, and the table open_intent is an
+// index of the open intents in it.
 
 // outcomeBody is the body of the audit log row that records outcomes.
 type outcomeBody struct {
@@ -23,7 +27,8 @@ type outcomeBody struct {
 	Outcomes []outcome `json:"outcomes"`
 }
 
-// outcome is the result of one action. Intent is the ID from intentID.
+// outcome is the result of one action. Intent is the ID of the action's intent (see
+// intentID), and Action is the action's ID in its plan.
 type outcome struct {
 	Intent   int64         `json:"intent"`
 	Action   string        `json:"action"`
@@ -143,6 +148,7 @@ func (w *writeTx) reconcilableAction(lease *Lease, id int64) (string, error) {
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return "", ErrNoIntent
+	// a lease may reconcile its own intents
 	case err != nil || task == lease.run.Task && epoch == lease.epoch:
 		return action, err
 	}
@@ -181,8 +187,8 @@ func (l *Ledger) writeOutcomes(ctx context.Context, lease *Lease, count int, res
 	})
 }
 
-// indexOutcomes closes the intents with a final outcome and updates the state of the
-// others.
+// indexOutcomes updates the table open_intent: it removes the intents with a final
+// outcome and sets the state of the others.
 func (w *writeTx) indexOutcomes(outcomes []outcome) error {
 	closed := []int64{}
 	for _, o := range outcomes {

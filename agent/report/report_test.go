@@ -178,6 +178,9 @@ func TestUntrustedTextEscaped(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, c := range out.String() {
+				// Reject ASCII and Latin-1 control characters, the right-to-left override
+				// (U+202E) and the line separator (U+2028). The text format must also be
+				// pure ASCII.
 				if c != '\n' && (c < ' ' || c == 0x7f || o.Format == Text && c > '~' || c >= 0x80 && c < 0xa0 || c == '\u202e' || c == '\u2028') {
 					t.Fatalf("%s output contains %q", o.Format, c)
 				}

@@ -27,9 +27,10 @@ import (
 )
 
 // This file tests restoring IBM i journal receivers from the store, and the effect of
-// damaged copies. See journal_fixture_test.go for the fixture; most tests begin with
-// newStoreOnlyFixture. STRMQM starts the queue manager, and fails with AMQ7432 if a
-// required receiver is missing.
+// damaged copies. See journal_fixture_test.go for the fixture. Most tests begin with
+// newStoreOnlyFixture, which has archived and deleted all receivers but the attached one,
+// and returns their names, oldest first. STRMQM starts the queue manager, and fails with
+// AMQ7432 if a required receiver is missing.
 
 // A restart fails because required receivers were deleted. They are restored newest first
 // and placed on hold, and the restart then succeeds.
@@ -97,6 +98,8 @@ func TestRestoreReceiversByName(t *testing.T) {
 	if results, err := fixture.restoreNamed(connect.Apply, newest); err != nil || len(results) != 1 || results[0].State != plugins.Done {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
+	// Restore the three newest receivers as a range, and name the newest, which is
+	// already on the system, a second time.
 	results, err := fixture.restoreNamed(connect.Apply, deleted[n-3]+"..QMORDERS/"+newest, newest)
 	if err != nil || len(results) != 3 || results[0].State != plugins.Skipped || results[1].State != plugins.Done || results[2].State != plugins.Done {
 		t.Fatalf("results %+v, error %v", results, err)
@@ -286,7 +289,7 @@ func TestUnreadableManifestBlocksOnlyDeletion(t *testing.T) {
 	}
 }
 
-// countVerdicts counts the segments with a verdict and a reason.
+// countVerdicts counts the segments of t that have the given verdict and reason.
 func countVerdicts(t record.Target, verdict, reason string) int {
 	n := 0
 	for _, s := range t.Segments {

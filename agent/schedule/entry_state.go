@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// This file tracks, for each [Entry] of a [Loop], which occurrences (scheduled times) have
-// been handled, that is, run or skipped, and which is next. It also covers a system clock
-// that is set back. Jitter is the pseudo-random delay between an occurrence and its start.
+// This file tracks, for each [Entry] of a [Loop], which occurrences (scheduled times)
+// have been handled, that is, run or skipped, and which is next. It also covers a system
+// clock that is set back. Jitter is the pseudo-random delay between an occurrence and its
+// start. A [Due] is an occurrence together with that delayed start time.
 
 // lateTolerance is how late a run may start and still count as on time. It allows for
 // [pollInterval].
@@ -26,8 +27,9 @@ type entryState struct {
 	queued  *Due // starts when the current run ends
 }
 
-// newEntryState returns the initial state of an entry. If e.Last is zero, nothing before
-// now counts as missed, but a run whose jitter has not yet elapsed still starts.
+// newEntryState returns the initial state of an entry. Occurrences after e.Last count as
+// missed. If e.Last is zero, none do, but a past occurrence whose delayed start is still
+// in the future will run.
 func newEntryState(e Entry, now time.Time) *entryState {
 	state := &entryState{Entry: e, handled: e.Last}
 	switch {
@@ -102,14 +104,15 @@ func (state *entryState) takeDue(now time.Time) (due []Due, truncated bool) {
 // back: three years of nightly runs, or 17 hours at one per minute.
 const historySize = 1024
 
-// runHistory records the scheduled times of an entry's latest runs. When the clock is set
-// back, times recur and are treated like the repeated hour at the end of daylight saving
-// time: a schedule with fixed hours does not run again, and any other schedule runs again
-// under a new key. (robfig/cron does not run at all until the clock has caught up; see
-// its issue 480.)
+// runHistory records the scheduled times of an entry's latest runs, to recognize times
+// that recur after the clock is set back. They are treated like the repeated hour at the
+// end of daylight saving time: a schedule with fixed hours (daily at 02:30) does not run
+// again, and any other schedule (every 10 minutes) runs again with a new [Occurrence]
+// key. (robfig/cron does not run at all until the clock has caught up; see its issue
+// 480.)
 type runHistory struct {
 	counts map[int64]int // number of runs by Unix time
-	order  []int64       // oldest first
+	order  []int64       // the keys of counts, oldest first
 }
 
 func (h *runHistory) add(at time.Time) {
@@ -126,14 +129,15 @@ func (h *runHistory) add(at time.Time) {
 	}
 }
 
-// checkRepeat returns the occurrence unchanged, and true, if it has not run yet.
-// Otherwise it appends a repeat count such as "#2" to the key and returns repeats, which
-// says whether the schedule runs such an occurrence again.
-func (h *runHistory) checkRepeat(o Occurrence, repeats bool) (Occurrence, bool) {
+// checkRepeat reports whether occurrence o should run, and returns it with the key to
+// use. An occurrence that has not run yet is returned unchanged and should run. One that
+// has run gets a suffix such as "#2" on its key, and should run only if scheduleRepeats
+// is set.
+func (h *runHistory) checkRepeat(o Occurrence, scheduleRepeats bool) (Occurrence, bool) {
 	times := h.counts[o.At.Unix()]
 	if times == 0 {
 		return o, true
 	}
 	o.Key = fmt.Sprintf("%s#%d", o.Key, times+1)
-	return o, repeats
+	return o, scheduleRepeats
 }

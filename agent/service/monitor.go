@@ -52,8 +52,9 @@ type StatusLimits struct {
 func (l StatusLimits) isSet() bool { return l.MaxAge > 0 || l.FailOn.enabled }
 
 // violations returns one line for each violation of the limits. It checks the scheduled
-// tasks or, if there are none, the tasks that have ever run. Having no task to check is a
-// violation too, so that a misconfigured monitor does not report success forever.
+// tasks (those with a Mode) or, if there are none, the tasks that have ever run. Having
+// no task to check is a violation too, so that a misconfigured monitor does not report
+// success forever.
 func (l StatusLimits) violations(targets []TargetStatus) []string {
 	lines := []string{}
 	if !l.isSet() {
@@ -119,8 +120,9 @@ func (f Failure) String() string {
 }
 
 // unresolvedFailures returns the failures that have not been resolved: those of the
-// ledger itself, and those of applies and archive commands on the targets. l may be nil;
-// dir is its directory. See [failedApplies] for maxAge.
+// ledger itself, of applies on the targets, and of "mqhk archive" commands, which the
+// ledger records as alarms. l is nil if there is no ledger; dir is the ledger's
+// directory. See [failedApplies] for maxAge.
 func unresolvedFailures(ctx context.Context, l *ledger.Ledger, dir string, targets []TargetStatus, maxAge time.Duration) ([]Failure, error) {
 	failures := []Failure{}
 	if l == nil {
@@ -142,7 +144,7 @@ func unresolvedFailures(ctx context.Context, l *ledger.Ledger, dir string, targe
 	alarms, err := l.Alarms(ctx)
 	for _, a := range alarms {
 		if a.Target == "" || slices.ContainsFunc(targets, func(t TargetStatus) bool { return t.Name == a.Target }) {
-			failures = append(failures, Failure{a.Target, a.Command, a.At, a.Error})
+			failures = append(failures, Failure{Target: a.Target, Operation: a.Command, At: a.At, Error: a.Error})
 		}
 	}
 	return failures, err
@@ -194,7 +196,7 @@ func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, m
 				return nil, err
 			}
 			if reason := applyFailure(full.Targets[i]); reason != "" {
-				failures = append(failures, Failure{target.Name, task + " apply", r.Started, reason + "; see mqhk history " + r.ID})
+				failures = append(failures, Failure{Target: target.Name, Operation: task + " apply", At: r.Started, Error: reason + "; see mqhk history " + r.ID})
 			}
 		}
 	}

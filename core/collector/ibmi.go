@@ -66,9 +66,11 @@ func selectFrom(columns []column, from string) attempt {
 }
 
 // queriesBeforeReread returns the first part of the script's queries, up to and including
-// the receiver list. One of them reads AMQJRNINF, a user space (a small binary object) in
-// which MQ records the oldest receiver that it needs. The second part, queriesFromReread,
-// reads AMQJRNINF again, to detect whether it changed while the receivers were listed.
+// the receiver list.
+//
+// One of them reads AMQJRNINF, a user space (a small binary object) in which MQ records
+// the oldest receiver that it needs. The second part, queriesFromReread, begins by
+// rereading AMQJRNINF, to detect whether it changed while the receivers were listed.
 func queriesBeforeReread(o Options) []sqlQuery {
 	return []sqlQuery{
 		{
@@ -135,16 +137,16 @@ func userSpaceQuery(o Options) sqlQuery {
 	}
 }
 
-// step is a query with its position in the script.
+// step is a query with its position in the script. The template uses it.
 type step struct {
 	sqlQuery
-	N       int // from 1
+	N       int // position, counted from 1
 	Options Options
 }
 
-// Number returns the number by which the script identifies one of the step's attempts: 10
-// times the step's number, plus the attempt's number counted from 1. A step can therefore
-// have at most nine attempts.
+// Number returns the number by which the script identifies one of the step's attempts,
+// given the attempt's index: 31 for the first attempt of step 3, 32 for the second. A
+// step can therefore have at most nine attempts.
 func (s step) Number(attempt int) int { return 10*s.N + attempt + 1 }
 
 // ibmiScript returns the SQL script for IBM i.
@@ -160,7 +162,7 @@ func ibmiScript(o Options) (string, error) {
 	before := queriesBeforeReread(o)
 	data := struct {
 		Options
-		Path, File string
+		Path, File string // the output file, as an SQL expression and as shown in comments
 		Kinds      []cellFormat
 		Comma      string
 		Steps      []step

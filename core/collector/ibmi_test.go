@@ -130,9 +130,9 @@ func TestScriptFitsMargins(t *testing.T) {
 	}
 }
 
-// Every string literal ends on the line where it begins, the script is one complete
-// compound statement, and the SQL of each attempt has balanced parentheses and fits the
-// script's variables.
+// Every string literal ends on the line where it begins, and the script is one complete
+// compound statement. The SQL of each attempt (one of the alternative statements for a
+// query) has balanced parentheses and fits the script's variables.
 func TestScriptIsWellFormed(t *testing.T) {
 	got := withoutComments(mustIBMiScript(t, Options{QueueManager: "ORDERS", Zone: "Europe/Berlin"}))
 	for i, line := range strings.Split(got, "\n") {
@@ -156,6 +156,7 @@ func TestScriptIsWellFormed(t *testing.T) {
 				t.Errorf("%s attempt %d does not fit into its variable", query.Text, i+1)
 			}
 		}
+		// The script numbers the attempts of a query with one digit; see step.Number.
 		if len(query.Attempts) > 9 {
 			t.Errorf("%s: more than nine attempts", query.Text)
 		}
@@ -184,16 +185,16 @@ func TestColumnMarkers(t *testing.T) {
 	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
 	for _, query := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
 		for i, attempt := range query.Attempts {
-			// count ends at 0 if each column has one opening and one closing marker.
-			count := 0
+			columns, opening, closing := 0, 0, 0
 			if attempt.Columns != "" {
-				count = strings.Count(attempt.Columns, ",") + 1
+				columns = strings.Count(attempt.Columns, ",") + 1
 			}
 			for _, format := range cellFormats {
-				count -= strings.Count(attempt.Select, format.Letter+"<")
-				count += strings.Count(attempt.Select, ">"+format.Letter) - strings.Count(attempt.Select, format.Letter+"<")
+				opening += strings.Count(attempt.Select, format.Letter+"<")
+				closing += strings.Count(attempt.Select, ">"+format.Letter)
 			}
-			if count != 0 {
+			// Each column has one opening and one closing marker.
+			if columns+closing != 2*opening {
 				t.Errorf("%s attempt %d: markers do not match the columns: %s", query.Text, i+1, attempt.Select)
 			}
 		}
@@ -242,7 +243,8 @@ func TestSQLLiteral(t *testing.T) {
 	})
 }
 
-// A value that shellAssignment splits over several lines is reassembled correctly.
+// shellAssignment splits a long value over several lines of an SQL comment: first
+// "F=start", then "F=${F}rest". The parts must add up to the value.
 func TestShellAssignment(t *testing.T) {
 	value := "/" + strings.Repeat("abcdefghi/", 25)
 	got := ""
@@ -305,6 +307,7 @@ var ordersSystem = fakeIBMi{
 			"MESSAGE_TYPE": "INFORMATIONAL", "SEVERITY": "0", "MESSAGE_TIMESTAMP": "2026-05-27-14.05.36.000000",
 			"MESSAGE_TEXT": "Entry \"2026-05-27\", 14.05.35\r\n>>> in AMQA000008\n\\end", "MESSAGE_TOKENS": "AMQA000008QMORDERS  ",
 		}},
+		// The user space has no columns. Its content is EBCDIC text in BASE64.
 		"QMORDERS/AMQJRNINF": {{"": "wdTYwfDw8PDw+NjU1tnExdniQEDy8PL28PXy9/H08PXz9fHy8w=="}},
 		"QSYS2.ASP_INFO":     {{"ASP_NUMBER": "1", "ASP_STATE": "NONE", "ASP_TYPE": "SYSTEM", "TOTAL_CAPACITY": "70564", "TOTAL_CAPACITY_AVAILABLE": "21034"}},
 	},
@@ -338,16 +341,16 @@ func (i fakeIBMi) run(o Options) string {
 
 // block returns the transcript block that the script would write for one query.
 func (i fakeIBMi) block(o Options, query sqlQuery) string {
-	service, head := query.Text, query.Header(o)
-	if i.failedAttempts[service] >= len(query.Attempts) {
-		return ">>> ERROR " + head + "\nSQL0204 not found in QSYS2 type *FILE.\n"
+	queryText, header := query.Text, query.Header(o)
+	if i.failedAttempts[queryText] >= len(query.Attempts) {
+		return ">>> ERROR " + header + "\nSQL0204 not found in QSYS2 type *FILE.\n"
 	}
-	attempt := query.Attempts[i.failedAttempts[service]]
-	out := ">>> " + head + attempt.Suffix + "\n"
+	attempt := query.Attempts[i.failedAttempts[queryText]]
+	out := ">>> " + header + attempt.Suffix + "\n"
 	if attempt.Columns != "" {
 		out += attempt.Columns + "\n"
 	}
-	for _, values := range i.rows[service] {
+	for _, values := range i.rows[queryText] {
 		var cells []string
 		for name := range strings.SplitSeq(attempt.Columns, ",") {
 			cells = append(cells, formatCell(formatsByColumn()[name], values[name]))
@@ -392,6 +395,8 @@ func TestSampleOutputGolden(t *testing.T) {
 	got := ordersSystem.run(o)
 	checkGolden(t, "orders.mqt", got)
 	for i, line := range strings.Split(got, "\n") {
+		// In a transcript, a leading backslash is an escape and ">>>" begins a header.
+		// Elsewhere ">>>" may appear only in a CSV row, which begins with a quote.
 		if strings.HasPrefix(line, `\`) || strings.Count(line, ">>>") > 0 && !strings.HasPrefix(line, ">>>") && !strings.HasPrefix(line, `"`) {
 			t.Errorf("line %d would not be read back: %s", i+1, line)
 		}

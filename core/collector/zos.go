@@ -42,13 +42,15 @@ const (
 
 // jobQuery describes one transcript block that the job writes.
 type jobQuery struct {
-	Header string   // the block's header line without the ">>> " prefix
-	About  string   // comment in the job; empty continues the previous section
-	Proc   string   // JCL procedure: ASK (CSQUTIL), CAT (IDCAMS), MAP (CSQJU004) or COPY
+	Header string // the block's header line without the ">>> " prefix
+	About  string // comment in the job; empty continues the previous section
+	// Proc is the JCL procedure to call: ASK runs an MQSC command, CAT lists the catalog,
+	// MAP prints a log inventory, and COPY copies a data set.
+	Proc   string
 	Params string   // parameters of the EXEC statement
 	Input  []string // input statements
 	DD     string   // name of the DD statement that supplies Input
-	Number int      // from 1
+	Number int      // position among all queries, counted from 1
 }
 
 // Step returns the name of the step that calls the procedure.
@@ -67,7 +69,8 @@ func (g Group) mqscQuery(text, about string) jobQuery {
 // allMembers is the command suffix that routes a command to all active members.
 const allMembers = " CMDSCOPE(*)"
 
-// queries returns the job's queries, most volatile data first.
+// queries returns the job's queries, most volatile data first. g.Backup is the member
+// that backs up structures, if one is known.
 func (g Group) queries() []jobQuery {
 	list := []jobQuery{
 		g.mqscQuery("DISPLAY GROUP", "Group members. Any active member responds for the whole group."),
@@ -102,9 +105,9 @@ func (g Group) queries() []jobQuery {
 }
 
 // applicationsQuery returns the query for the applications that are connected to the
-// member that backs up structures. The command is too long for one line, so the
-// transcript header has only DISPLAY CONN, and the command's lines are continued with
-// "+".
+// member that backs up structures. The full command is too long for one line. The
+// transcript header therefore has only DISPLAY CONN, and the job's input splits the
+// command over lines that end in "+".
 func (g Group) applicationsQuery() jobQuery {
 	q := g.mqscQuery(zos.UserConnections, "Applications connected to the member that backs up structures.")
 	q.Header = blockHeader(mq.MQSC, g.Name, "DISPLAY CONN")
@@ -232,7 +235,8 @@ func zosJobs(o Options) (string, error) {
 	return out.String(), nil
 }
 
-// omissions returns comment lines that list the data the job does not collect.
+// omissions returns comment lines that list the data the job does not collect. Each item
+// names the missing data and, after a colon, gives the reason or the consequence.
 func (g Group) omissions() []string {
 	const width = jclWidth - len("//*   ")
 	sentences := []string{"D XCF,STR: no standard program prints a console display. Plans do not require it."}

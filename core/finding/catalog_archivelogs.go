@@ -33,12 +33,14 @@ const (
 	zosFailures  = "zos.md#failures-on-any-member"
 )
 
-// archiveLogCatalog describes the codes for z/OS archive logs; see [Entry] for the
-// fields. The recovery of any member, page set or structure reads the same logs, so
+// archiveLogCatalog describes the codes for z/OS archive logs. Each [Entry] gives the
+// code, its severity, what it means, what the operator should do, and the documentation
+// section. The recovery of any member, page set or structure reads the same logs, so
 // missing data about one of them blocks deletion for the whole group.
 //
-// The BSDS (bootstrap data set) is a member's inventory of its logs. RBA and LRSN are two
-// kinds of log position.
+// The BSDS (bootstrap data set) is a member's inventory of its logs. The utility CSQJU004
+// prints it and CSQJU003 changes it. RBA and LRSN are two kinds of log position. A backup
+// is "noted" when an operator has recorded it with "mqhk note".
 var archiveLogCatalog = []Entry{
 	{ArchivesFrozen, Critical, "A structure with RECOVER(YES) has no usable backup, or its backup state " +
 		"is unknown: it was never backed up, has failed, or is being backed up or " +

@@ -5,19 +5,22 @@ import (
 	"strings"
 )
 
-// MovedBack describes the first recovery point that is older in the later inventory than
-// in the earlier one, or returns "" if there is none. Recovery points only move forward,
-// so such a point means that the log was recreated or the queue manager was restored.
+// MovedBack compares two inventories of a log, taken at different times. It describes the
+// first recovery point that is older in the later inventory than in the earlier one, or
+// returns "" if there is none. Recovery points only move forward, so such a point means
+// that the log was recreated or the queue manager was restored.
 //
 // Points are compared by the position of their segments in the later inventory; a segment
-// that is no longer listed counts as older than all others. Times are not compared,
-// because local time goes back every autumn.
+// that it no longer has counts as older than all others. Times are not compared, because
+// local time goes back every autumn.
 //
 // A point that is missing or names no segment is skipped, because an unknown point blocks
-// deletion anyway. A point with the same entry time in both inventories is skipped too:
-// IBM i can replace the receiver name in a message with asterisks, and the time alone may
-// then select an older segment.
+// deletion anyway. A point whose log entry has the same time in both inventories has not
+// moved, and is skipped even if its segment differs. That can happen on IBM i, which may
+// replace the receiver name in a message with asterisks; the receiver is then found by
+// time alone, which may select an older one.
 func MovedBack(earlier, later Inventory) string {
+	// by segment name, from 1; 0 for a segment that is gone
 	position := make(map[string]int, len(later.Segments))
 	for i, s := range later.Segments {
 		position[s.ID.Name] = i + 1
@@ -30,8 +33,8 @@ func MovedBack(earlier, later Inventory) string {
 			if after.Kind != before.Kind || after.Name == "" {
 				continue
 			}
-			// A kind can have several sources, so compare only points from the same
-			// source.
+			// One kind of point can be reported in several places, such as a message and
+			// a status attribute. Compare only points from the same place.
 			if after.origin() != before.origin() || after.Entry != "" && after.Entry == before.Entry {
 				continue
 			}
@@ -44,8 +47,8 @@ func MovedBack(earlier, later Inventory) string {
 	return ""
 }
 
-// origin returns the first word of the source, which names an MQ message, attribute or
-// file: AMQ7460, RECLOG, AMQJRNINF.
+// origin returns the first word of r.Source, which names the MQ message, attribute or
+// object that reported the range: AMQ7460, RECLOG, AMQJRNINF.
 func (r RequiredRange) origin() string {
 	name, _, _ := strings.Cut(r.Source, " ")
 	return name

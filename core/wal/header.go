@@ -9,8 +9,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// A segment file starts with two pages: one for the header and one for the [stateRecord].
-// Writing log records therefore never touches either page.
+// A segment file starts with two 4096-byte pages: one for the header and one for the
+// [stateRecord]. Writing log records therefore never touches either page. Each of the two
+// occupies the first sector of its page and ends in the nonzero byte marker, which shows
+// that the sector was written completely.
 const (
 	stateOffset   = 4096
 	recordsOffset = 8192 // the offset of the first record
@@ -19,6 +21,18 @@ const (
 const (
 	headerMagic = "mqhk wal"
 	version     = 1
+)
+
+// Byte offsets of the fields in a header sector, which starts with headerMagic.
+const (
+	headerVersionAt  = 8
+	headerSumAt      = 12
+	headerIDAt       = 16
+	headerStartAt    = 32
+	headerSizeAt     = 40
+	headerGrowAt     = 48
+	headerSequenceAt = 56
+	headerPrevSumAt  = 64
 )
 
 // header is a segment header; see doc.go for the format.
@@ -45,19 +59,20 @@ func (e *shortFileError) Error() string {
 	return fmt.Sprintf("the file ends at byte %d of %d", e.size, e.want)
 }
 
+// encode returns the header's sector and sets h.Sum.
 func (h *header) encode() []byte {
 	b := make([]byte, sectorSize)
 	copy(b, headerMagic)
-	byteOrder.PutUint32(b[8:], version)
-	copy(b[16:], h.ID[:])
-	byteOrder.PutUint64(b[32:], uint64(h.Start))
-	byteOrder.PutUint64(b[40:], uint64(h.Size))
-	byteOrder.PutUint64(b[48:], uint64(h.Grow))
-	byteOrder.PutUint64(b[56:], h.Sequence)
-	byteOrder.PutUint32(b[64:], h.PrevSum)
+	byteOrder.PutUint32(b[headerVersionAt:], version)
+	copy(b[headerIDAt:], h.ID[:])
+	byteOrder.PutUint64(b[headerStartAt:], uint64(h.Start))
+	byteOrder.PutUint64(b[headerSizeAt:], uint64(h.Size))
+	byteOrder.PutUint64(b[headerGrowAt:], uint64(h.Grow))
+	byteOrder.PutUint64(b[headerSequenceAt:], h.Sequence)
+	byteOrder.PutUint32(b[headerPrevSumAt:], h.PrevSum)
 	b[sectorSize-1] = marker
 	h.Sum = crc32.Checksum(b, castagnoli)
-	byteOrder.PutUint32(b[12:], h.Sum)
+	byteOrder.PutUint32(b[headerSumAt:], h.Sum)
 	return b
 }
 
@@ -69,22 +84,26 @@ func decodeHeader(b []byte) (header, error) {
 		return header{}, errBlankHeader
 	case b[sectorSize-1] == 0:
 		return header{}, errTornHeader
-	case string(b[:8]) != headerMagic:
+	case string(b[:len(headerMagic)]) != headerMagic:
 		return header{}, errors.New("not a log segment")
 	}
 	withoutSum := bytes.Clone(b)
-	clear(withoutSum[12:16])
-	sum := byteOrder.Uint32(b[12:])
+	clear(withoutSum[headerSumAt:headerIDAt])
+	sum := byteOrder.Uint32(b[headerSumAt:])
 	if crc32.Checksum(withoutSum, castagnoli) != sum {
 		return header{}, errors.New("the checksum of the header is wrong")
 	}
-	if v := byteOrder.Uint32(b[8:]); v != version {
+	if v := byteOrder.Uint32(b[headerVersionAt:]); v != version {
 		return header{}, fmt.Errorf("the segment has format %d; this program reads %d", v, version)
 	}
 	h := header{
-		ID: ID(b[16:32]), Start: LSN(byteOrder.Uint64(b[32:])),
-		Size: int64(byteOrder.Uint64(b[40:])), Grow: int64(byteOrder.Uint64(b[48:])),
-		Sequence: byteOrder.Uint64(b[56:]), PrevSum: byteOrder.Uint32(b[64:]), Sum: sum,
+		ID:       ID(b[headerIDAt:headerStartAt]),
+		Start:    LSN(byteOrder.Uint64(b[headerStartAt:])),
+		Size:     int64(byteOrder.Uint64(b[headerSizeAt:])),
+		Grow:     int64(byteOrder.Uint64(b[headerGrowAt:])),
+		Sequence: byteOrder.Uint64(b[headerSequenceAt:]),
+		PrevSum:  byteOrder.Uint32(b[headerPrevSumAt:]),
+		Sum:      sum,
 	}
 	const limit = 1 << 60 // low enough that sums of positions and lengths cannot overflow
 	if h.Start == 0 || h.Start%Align != 0 || h.Start > limit || uint64(h.Size) > limit || uint64(h.Grow) > MaxGrow {
@@ -185,15 +204,24 @@ const (
 	stateErasing = 2
 )
 
+// Byte offsets of the fields in a state record's sector, which starts with stateMagic.
+const (
+	stateKindAt      = 8
+	stateSumAt       = 12
+	stateValueAt     = 16
+	stateEndAt       = 24
+	stateHeaderSumAt = 32
+)
+
 func (n stateRecord) encode() []byte {
 	b := make([]byte, sectorSize)
 	copy(b, stateMagic)
-	byteOrder.PutUint32(b[8:], n.Kind)
-	byteOrder.PutUint64(b[16:], n.Value)
-	byteOrder.PutUint64(b[24:], n.End)
-	byteOrder.PutUint32(b[32:], n.HeaderSum)
+	byteOrder.PutUint32(b[stateKindAt:], n.Kind)
+	byteOrder.PutUint64(b[stateValueAt:], n.Value)
+	byteOrder.PutUint64(b[stateEndAt:], n.End)
+	byteOrder.PutUint32(b[stateHeaderSumAt:], n.HeaderSum)
 	b[sectorSize-1] = marker
-	byteOrder.PutUint32(b[12:], crc32.Checksum(b, castagnoli))
+	byteOrder.PutUint32(b[stateSumAt:], crc32.Checksum(b, castagnoli))
 	return b
 }
 
@@ -206,9 +234,10 @@ func readState(f Source) (stateRecord, error) {
 		return stateRecord{}, err
 	}
 	state := stateRecord{
-		Kind: byteOrder.Uint32(b[8:]), Value: byteOrder.Uint64(b[16:]),
-		End: byteOrder.Uint64(b[24:]), HeaderSum: byteOrder.Uint32(b[32:]),
+		Kind: byteOrder.Uint32(b[stateKindAt:]), Value: byteOrder.Uint64(b[stateValueAt:]),
+		End: byteOrder.Uint64(b[stateEndAt:]), HeaderSum: byteOrder.Uint32(b[stateHeaderSumAt:]),
 	}
+	// Encoding the fields again verifies the magic, the marker and the checksum.
 	if !bytes.Equal(b, state.encode()) {
 		return stateRecord{}, nil
 	}

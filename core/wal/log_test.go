@@ -139,9 +139,10 @@ func TestSeekOpensOnlyNeededSegments(t *testing.T) {
 	}
 }
 
-// The last listed segment may lack a start position. If the segment has a header, its
-// records are read. If the file is missing, only prepared or has an incomplete header,
-// the log ends in the segment before it.
+// The last segment in the caller's list may have Start 0, meaning that its start position
+// is unknown. If its file has a header, its records are read. If the file is missing, is
+// only preallocated (see Prepare) or has an incomplete header, the log ends in the
+// segment before it.
 func TestLastSegmentOfUnknownStart(t *testing.T) {
 	d := crashtest.New()
 	segments, all := writeLog(t, d, segmentLayout(0, 16<<10, 0), 10, 10)
@@ -171,8 +172,9 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 	}
 }
 
-// ReadOptions.Until stops reading without reporting a tail. A log that ends before Until
-// is damaged. The log starts at the arbitrary position 0x1230.
+// ReadOptions.Until stops reading at a position, without reporting a Tail (the end of the
+// log). A log that ends before Until is damaged. The log starts at the arbitrary position
+// 0x1230.
 func TestReadUntil(t *testing.T) {
 	d := crashtest.New()
 	w, err := Create(d, segmentLayout(0, 16<<10, 0), testID, 0x1230, Options{})

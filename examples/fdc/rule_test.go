@@ -64,7 +64,7 @@ func TestVerdicts(t *testing.T) {
 		return f
 	}
 	old := listedFile("AMQ1.0.FDC", 40*day)
-	reports := rule{kinds: []string{kindReport}, minAge: 30 * day}
+	reportsOnly := rule{kinds: []string{kindReport}, minAge: 30 * day}
 	for _, test := range []struct {
 		name     string
 		rule     rule
@@ -72,24 +72,24 @@ func TestVerdicts(t *testing.T) {
 		eligible bool
 		reason   string
 	}{
-		{"older than min_age", reports, old, true, "40 days"},
-		{"exactly min_age", reports, listedFile("AMQ1.0.FDC", 30*day), true, "30 days"},
-		{"just under min_age", reports, listedFile("AMQ1.0.FDC", 30*day-1), false, "29 days ago; min_age is 30 days"},
-		{"among the newest", rule{[]string{kindReport}, 30 * day, 1}, old, false, "number 1 of the newest 1"},
-		{"traces not selected", reports, listedFile("AMQ1.0.TRC", 40*day), false, "kind trace"},
-		{"copies not selected", reports, listedFile("AMQERR01.LOG.1", 40*day), false, "kind error-log-copies"},
-		{"written after it was listed", reports, listedFile("AMQ1.0.FDC", -time.Second), false, "in the future"},
-		{"a link", reports, with(old, func(f *observe.ListedFile) { f.Mode = "lrwxrwxrwx" }), false, "regular"},
-		{"a directory", reports, with(old, func(f *observe.ListedFile) { f.Mode = "drwxrwx---" }), false, "regular"},
-		{"no mode", reports, with(old, func(f *observe.ListedFile) { f.Mode = "" }), false, "regular"},
-		{"no time", reports, with(old, func(f *observe.ListedFile) { f.Modified = time.Time{} }), false, "age is unknown"},
+		{"older than min_age", reportsOnly, old, true, "40 days"},
+		{"exactly min_age", reportsOnly, listedFile("AMQ1.0.FDC", 30*day), true, "30 days"},
+		{"just under min_age", reportsOnly, listedFile("AMQ1.0.FDC", 30*day-1), false, "29 days ago; min_age is 30 days"},
+		{"among the newest", rule{kinds: []string{kindReport}, minAge: 30 * day, keepNewest: 1}, old, false, "number 1 of the newest 1"},
+		{"traces not selected", reportsOnly, listedFile("AMQ1.0.TRC", 40*day), false, "kind trace"},
+		{"copies not selected", reportsOnly, listedFile("AMQERR01.LOG.1", 40*day), false, "kind error-log-copies"},
+		{"written after it was listed", reportsOnly, listedFile("AMQ1.0.FDC", -time.Second), false, "in the future"},
+		{"a link", reportsOnly, with(old, func(f *observe.ListedFile) { f.Mode = "lrwxrwxrwx" }), false, "regular"},
+		{"a directory", reportsOnly, with(old, func(f *observe.ListedFile) { f.Mode = "drwxrwx---" }), false, "regular"},
+		{"no mode", reportsOnly, with(old, func(f *observe.ListedFile) { f.Mode = "" }), false, "regular"},
+		{"no time", reportsOnly, with(old, func(f *observe.ListedFile) { f.Modified = time.Time{} }), false, "age is unknown"},
 	} {
 		decisions := test.rule.decide([]observe.ListedFile{test.file}, planTime)
 		if len(decisions) != 1 || decisions[0].eligible != test.eligible || !strings.Contains(decisions[0].reason, test.reason) {
 			t.Errorf("%s: %+v, want eligible = %v because of %q", test.name, decisions, test.eligible, test.reason)
 		}
 	}
-	if list := reports.decide([]observe.ListedFile{old}, time.Time{}); list[0].eligible {
+	if list := reportsOnly.decide([]observe.ListedFile{old}, time.Time{}); list[0].eligible {
 		t.Error("a file is eligible although the current time is unknown")
 	}
 }
@@ -102,7 +102,11 @@ func TestRule(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		kinds := rapid.SliceOfDistinct(rapid.SampledFrom([]string{kindReport, kindTrace, kindCopy}), rapid.ID[string]).Draw(t, "kinds")
-		r := rule{kinds, time.Duration(rapid.Int64Range(int64(day), int64(100*day)).Draw(t, "age")), rapid.IntRange(0, 5).Draw(t, "newest")}
+		r := rule{
+			kinds:      kinds,
+			minAge:     time.Duration(rapid.Int64Range(int64(day), int64(100*day)).Draw(t, "age")),
+			keepNewest: rapid.IntRange(0, 5).Draw(t, "newest"),
+		}
 		var files []observe.ListedFile
 		for i := range rapid.IntRange(0, 30).Draw(t, "files") {
 			name := fmt.Sprintf(rapid.SampledFrom([]string{"AMQ%d.0.FDC", "AMQ%d.0.TRC", "AMQERR01.LOG.%d", "AMQERR0%d.LOG", "other%d"}).Draw(t, "name"), i)
@@ -112,6 +116,8 @@ func TestRule(t *testing.T) {
 		}
 		decisions := r.decide(files, planTime)
 		for _, got := range decisions {
+			// Count the newer files of the same kind. For equal times, the smaller name
+			// is newer.
 			newer := 0
 			for _, f := range files {
 				if kindOf(f.Name) == got.kind && (f.Modified.After(got.Modified) || f.Modified.Equal(got.Modified) && f.Name < got.Name) {

@@ -67,7 +67,7 @@ func TestZOSPage(t *testing.T) {
 		"mqhk collector zos --transcript first.mqt --bsds 'MQ.*.BSDS01' --hlq MQ940.HLQ --output /u/mqadm/qsg1.mqt > qsg1.jcl": submit("first.jcl", "/u/mqadm/first.mqt", "first.mqt"),
 		"mqhk target list --transcript qsg1.mqt": submit("qsg1.jcl", "/u/mqadm/qsg1.mqt", "qsg1.mqt"),
 	}
-	runner.runAll(16)
+	runner.runAll(16 /* minCommands */)
 	if err := os.WriteFile(filepath.Join(runner.dir, "plain.mqt"), reference, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +166,9 @@ func TestArchiveZOSPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	runner.runAll(8)
+	runner.runAll(8 /* minCommands */)
+	// The page's commands write jobs.jcl, which must delete copy 2 (ARC2) of the oldest
+	// archive log of each of the three members.
 	jobs, err := os.ReadFile(filepath.Join(runner.dir, "jobs.jcl"))
 	if err != nil || strings.Count(string(jobs), "\n DELETE 'MQP.QM") != 3 || strings.Count(string(jobs), ".ARC2.A0000001' NONVSAM NOPURGE") != 3 {
 		t.Errorf("jobs.jcl does not have the 3 expected deletions: %s, %v", jobs, err)
@@ -188,5 +190,5 @@ const configuredGroup = `sharing_group "QSG1" {
 func TestSimulatorZOSPage(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	newPageRunner(t, "simulator-zos.md").runAll(25)
+	newPageRunner(t, "simulator-zos.md").runAll(25 /* minCommands */)
 }

@@ -18,6 +18,13 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// These tests cover the setting record_images. A media image is a copy of an object in
+// the journal; recording new images advances the media recovery point, so that older
+// receivers can be deleted. testdata/images.mqt has the receivers AMQA000043 to
+// AMQA000050, with the media recovery point in 44 and the startup recovery point in 49.
+// images_after.mqt shows the system after the images.
+
+// readTestdata returns the content of a file in testdata.
 func readTestdata(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", file))
@@ -127,6 +134,7 @@ func TestImagesSkipped(t *testing.T) {
 		_, rest, _ = strings.Cut(rest, ">>> ")
 		return head + strings.TrimSuffix(">>> "+rest, ">>> ")
 	}
+	// noSizes is the transcript without the sizes of the queue files.
 	noSizes := strings.ReplaceAll(strings.ReplaceAll(withoutBlock("MQSC QM1: DISPLAY QLOCAL"), "CURFSIZE(20)", ""), "CURFSIZE(1)", "")
 	tests := []struct {
 		name     string

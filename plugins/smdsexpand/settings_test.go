@@ -26,9 +26,12 @@ func TestDescribe(t *testing.T) {
 	if c.limits != (limits{maxExtents: 255, maxExtentsPerVolume: 123, maxVolumes: 59, reservedExtents: 4, maxExtentsPerExpansion: 5, maxBytes: 4 << 30, maxBytesExtended: 16 << 40}) {
 		t.Errorf("default limits: %+v", c.limits)
 	}
+	// 7257 is the limit on extents with extent constraint removal; see [limits].
 	if c.limits.maxExtentsPerVolume*c.limits.maxVolumes != 7257 || c.alterBuffers || len(c.expandAgain) > 0 || c.horizon != 7*day || c.recentWindow != day {
 		t.Errorf("default settings: %+v", c)
 	}
+	// The first five values are out of range, expand_again must be a list, and shrink is
+	// not a setting.
 	for _, invalid := range []map[string]any{
 		{"extents": int64(0)}, {"full_percent": int64(101)}, {"recent": time.Minute}, {"horizon": 61 * day}, {"buffer_storage": int64(1)},
 		{"expand_again": "APPSTR1/QMA1"}, {"shrink": true},

@@ -77,7 +77,8 @@ func TestParseReplies(t *testing.T) {
 		sentTo       int
 		unresponsive string
 		failed       bool
-		more         bool
+		// the response announces further reply sets
+		more bool
 	}{
 		"command server":            {body: scopedResponse, want: bothMembers, sets: 4, sentTo: 3},
 		"console":                   {body: console, want: bothMembers, sets: 4, sentTo: 3},
@@ -142,6 +143,8 @@ func FuzzParseReplies(f *testing.F) {
 				t.Fatalf("error has no position: %v", err)
 			}
 		}
+		// The results of Fault and of the report parsers are ignored: they only must not
+		// panic.
 		response.Fault()
 		for i, reply := range response.Replies {
 			if i > 0 && reply.QueueManager == response.Replies[i-1].QueueManager && reply.Prefix == response.Replies[i-1].Prefix {

@@ -8,15 +8,16 @@ import (
 )
 
 // This file parses the free-text reports that z/OS prints for commands such as DISPLAY
-// LOG and DISPLAY USAGE. Positions in the log are given as an RBA (relative byte address)
-// or, in a queue-sharing group, as an LRSN (log record sequence number).
+// LOG and DISPLAY USAGE. Each report is a multiline message with an ID such as CSQJ322I.
+// Positions in the log are given as an RBA (relative byte address) or, in a queue-sharing
+// group, as an LRSN (log record sequence number), in 12 or 16 hexadecimal digits.
 
 // Setting is a parameter in a DISPLAY LOG, ARCHIVE or SYSTEM report: its initial value
 // and the value from a SET command, if any.
 type Setting struct {
 	Name         string // upper case
 	Initial, Set string
-	Changed      bool // Set was printed
+	Changed      bool // the report has a value in the SET column
 }
 
 // Value returns the effective value.
@@ -28,13 +29,23 @@ func (s Setting) Value() string {
 }
 
 var (
-	// settingRow matches a name and its values. A value may contain single blanks.
+	// settingRow matches a name and up to two values: "MAXARCH  500  1000". A value may
+	// contain single blanks, so at least two blanks separate the values.
 	settingRow = regexp.MustCompile(`^[ \t]*([A-Z][A-Z0-9]{2,11})(?:[ \t]+(\S+(?: \S+)*))?(?:[ \t]{2,}(\S+(?: \S+)*))?[ \t]*$`)
+	// setHeading matches the heading of the last column.
 	setHeading = regexp.MustCompile(`(?i)\bSET[ \t]+VALUE`)
 )
 
-// Settings parses the parameter report (CSQJ322I). If a row has a single value, the
-// column of that value determines whether it is the initial or the SET value.
+// Settings parses the parameter report (CSQJ322I):
+//
+//	Parameter   Initial value   SET value
+//	----------- --------------- ---------
+//	INBUFF      60
+//	MAXARCH     500             1000
+//	DEALLCT                     9
+//
+// If a row has a single value, its column determines whether it is the initial or the SET
+// value.
 func (m Message) Settings() []Setting {
 	var settings []Setting
 	setColumn := -1 // offset of the SET value column
@@ -46,7 +57,8 @@ func (m Message) Settings() []Setting {
 		if tableEnd.MatchString(line) {
 			break
 		}
-		// parts holds offset pairs: 2-3 the name, 4-5 the first value and 6-7 the second.
+		// parts holds start and end offsets: parts[2:4] of the name, parts[4:6] of the
+		// first value and parts[6:8] of the second. They are -1 for a missing value.
 		parts := settingRow.FindStringSubmatchIndex(line)
 		if parts == nil || dashes.MatchString(line) || parts[4] < 0 {
 			continue
@@ -72,15 +84,15 @@ type LogStatus struct {
 	LatestRBA  string
 	Offload    string // state of the task that archives full logs: AVAILABLE, BUSY, ...
 	ToOffload  string // number of full logs that are not archived yet
-	// total number of active logs
-	Total     string
-	Suspended bool // logging was suspended by SUSPEND QMGR LOG
+	Total      string // total number of active logs
+	Suspended  bool   // logging was suspended by SUSPEND QMGR LOG
 }
 
 // LogCopy is one copy of the current active log. Copy is its number (1 or 2), and Full is
 // the percentage in use. DataSet is empty if the copy is inactive.
 type LogCopy struct{ Copy, Full, DataSet string }
 
+// Patterns for the lines of CSQJ370I; see [Message.LogStatus] for a sample.
 var (
 	restartedAt   = regexp.MustCompile(`(?i)\bRESTARTED AT ([0-9-]{10}[ T-][0-9:.]{8})(?:.*\bRBA=([0-9A-F]{12,16})\b)?`)
 	latestRBA     = regexp.MustCompile(`(?i)\bLATEST RBA=([0-9A-F]{12,16})\b`)
@@ -91,7 +103,15 @@ var (
 	logCopyRow    = regexp.MustCompile(`^[ \t]*([12])[ \t]+([0-9]{1,3})\b[ \t]*(.*)$`)
 )
 
-// LogStatus parses the CSQJ370I report.
+// LogStatus parses the log status report (CSQJ370I):
+//
+//	Copy %Full DSName
+//	1     68   MQM2.LOGCOPY1.DS01
+//	2     68   MQM2.LOGCOPY2.DS01
+//	Restarted at 2026-01-10 09:58:41 using RBA=0000000012345000
+//	Latest RBA=0000000012390ADD
+//	Offload task is AVAILABLE
+//	Full logs to offload - 0 of 8
 func (m Message) LogStatus() LogStatus {
 	var s LogStatus
 	for _, line := range m.Lines {
@@ -110,6 +130,7 @@ func (m Message) LogStatus() LogStatus {
 			s.ToOffload, s.Total = parts[1], parts[2]
 		}
 		s.Suspended = s.Suspended || logsSuspended.MatchString(line)
+		// The table of copies precedes the "Restarted at" line.
 		if parts := logCopyRow.FindStringSubmatch(line); parts != nil && s.Restarted == "" {
 			s.Copies = append(s.Copies, LogCopy{parts[1], parts[2], logDataSet(parts[3])})
 		}
@@ -117,10 +138,11 @@ func (m Message) LogStatus() LogStatus {
 	return s
 }
 
-// logDataSet returns the last word of a row if it is a data set name. Newer releases
-// print zHyperWrite and encryption columns before it.
-func logDataSet(rest string) string {
-	words := strings.Fields(rest)
+// logDataSet returns the data set name at the end of a row, or "" if the last word of
+// rowEnd has no dot and so is not a name. Newer releases print more columns before the
+// name.
+func logDataSet(rowEnd string) string {
+	words := strings.Fields(rowEnd)
 	if len(words) == 0 || !strings.Contains(words[len(words)-1], ".") {
 		return ""
 	}
@@ -144,7 +166,8 @@ const (
 )
 
 var (
-	oldestRow = []struct {
+	// oldestRows holds the pattern for the label of each kind of row.
+	oldestRows = []struct {
 		kind    string
 		pattern *regexp.Regexp
 	}{
@@ -152,9 +175,14 @@ var (
 		{OldestPageSet, regexp.MustCompile(`(?i)\bOLDEST\b.*\bPAGE ?SET\b`)},
 		{OldestStructure, regexp.MustCompile(`(?i)\bOLDEST\b.*\bCF\b.*\bSTRUCTURE\b`)},
 	}
-	anyOldest   = regexp.MustCompile(`(?i)(^|[ ,])OLDEST( |$)`)
+	// anyOldest matches the word "oldest", to detect a label that oldestRows does not
+	// know.
+	anyOldest = regexp.MustCompile(`(?i)(^|[ ,])OLDEST( |$)`)
+	// logPosition matches an RBA or LRSN.
 	logPosition = regexp.MustCompile(`\b([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
-	restartRBA  = regexp.MustCompile(`=[ \t]*([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
+	// restartRBA matches the end of "Restart RBA for system as
+	// configured=0000002FF0000000".
+	restartRBA = regexp.MustCompile(`=[ \t]*([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
 )
 
 // Ended reports whether the message's report has its end line, such as "End of data set
@@ -167,8 +195,14 @@ type DataSetRow struct {
 	Use  DataSetUse
 }
 
-// DataSetRows parses the CSQI070I report. The log position of a wrapped row is on the
-// next line.
+// DataSetRows parses the data set report (CSQI070I):
+//
+//	Data set                               RBA/LRSN          DSName
+//	Log, oldest with active unit of work   0000003000000000  MQP.QMA1.LOGCOPY1.DS01
+//	Log, oldest for page set recovery      0000002FF0000000  MQP.QMA1.LOGCOPY1.DS04
+//	Log, oldest for CF structure recovery  E2BE5A33AE40      MQP.QMA1.LOGCOPY1.DS04
+//
+// The log position of a wrapped row is on the next line.
 //
 // The wording of the rows has not been verified on a real system. An unrecognized line
 // that mentions an oldest log or has a log position is therefore an error: skipping the
@@ -179,8 +213,8 @@ func (m Message) DataSetRows() ([]DataSetRow, error) {
 		if tableEnd.MatchString(line) {
 			break
 		}
-		rest := line
-		for _, row := range oldestRow {
+		rest := line // the part of the line after a known label
+		for _, row := range oldestRows {
 			if match := row.pattern.FindStringIndex(line); match != nil {
 				rows, rest = append(rows, DataSetRow{Kind: row.kind}), line[match[1]:]
 			}
@@ -197,8 +231,9 @@ func (m Message) DataSetRows() ([]DataSetRow, error) {
 	return rows, nil
 }
 
-// RestartRBA returns the RBA after the equals sign in CSQI024I or CSQI025I, or "" if
-// there is none. The RBA may be on a wrapped line.
+// RestartRBA returns the position from which a restart would read the log, as DISPLAY
+// USAGE reports it in CSQI024I or CSQI025I, or "" if the message has none. The RBA
+// follows an equals sign and may be on a wrapped line.
 func (m Message) RestartRBA() string {
 	parts := restartRBA.FindStringSubmatch(m.Text + " " + strings.Join(m.Lines, " "))
 	if parts == nil {

@@ -7,10 +7,16 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file puts a journal's receivers in order. The ordered list is the chain. The
-// system reports the previous and next receiver of each one; these references are its
-// links. A fragment is a part of the chain that links hold together, and a break is the
-// place between two fragments, where receivers are missing.
+// This file puts a journal's receivers in the order in which they were attached, that is,
+// in which the journal wrote to them. It uses these terms:
+//
+//   - The chain is the ordered list of receivers.
+//   - A link is the name of the previous or next receiver, which IBM i reports for each
+//     one.
+//   - A fragment is a run of receivers that are joined by links.
+//   - A break is the place between two fragments, where receivers are missing.
+//
+// For example, if receiver 3 of 1 to 5 was deleted, the fragments are 1-2 and 4-5.
 
 // receiverChain holds a journal's receivers in attach order.
 type receiverChain struct {
@@ -26,11 +32,14 @@ func (e *orderError) Error() string {
 	return "cannot determine the order of the receivers: " + e.reason
 }
 
-// orderChain puts receivers in attach order, using their previous and next links. Without
-// links it accepts the response's order only if attach times increase and each detach
-// time matches the next attach time. Increasing times alone prove nothing, because the
-// response may be sorted by time although the clock went back. Names are not used,
-// because they wrap around and a restore increments one of their digits.
+// orderChain puts receivers in attach order by following their links.
+//
+// If no receiver has a link, it keeps the order in which the system listed them, but only
+// if attach times increase and each detach time matches the next attach time. Increasing
+// times alone prove nothing: the system may have sorted the list by time although its
+// clock was set back.
+//
+// Names are not used, because they do not always increase; see receiverName.
 func orderChain(receivers []Receiver) (receiverChain, error) {
 	var c receiverChain
 	for _, r := range receivers {
@@ -51,8 +60,8 @@ func orderChain(receivers []Receiver) (receiverChain, error) {
 	return c, err
 }
 
-// fullyLinked reports whether links join the whole chain, in which case only older
-// receivers can be missing.
+// fullyLinked reports whether every receiver is linked to the one before it. If so, no
+// receiver is missing between the oldest and the newest.
 func (c receiverChain) fullyLinked() bool {
 	for i := 1; i < len(c.receivers); i++ {
 		if c.receivers[i].Previous != c.receivers[i-1].ID && c.receivers[i-1].Next != c.receivers[i].ID {
@@ -80,7 +89,8 @@ func checkTimeOrder(receivers []Receiver) error {
 	return nil
 }
 
-// linkedFragments splits receivers into gapless runs by following their links.
+// linkedFragments splits receivers into fragments by following their links. The receivers
+// in each fragment are oldest first; the fragments are in no particular order.
 func linkedFragments(receivers []Receiver) ([][]Receiver, error) {
 	next, err := successors(receivers)
 	if err != nil {
@@ -114,9 +124,9 @@ func linkedFragments(receivers []Receiver) ([][]Receiver, error) {
 	return fragments, nil
 }
 
-// successors returns the index of each receiver's successor, or -1, using both previous
-// and next links. Contradictory links are an error; a link to an unlisted receiver is
-// not.
+// successors returns, for each receiver, the index of the receiver that follows it, or -1
+// if there is none. It uses both previous and next links. Contradictory links are an
+// error. A link to a receiver that is not in receivers is ignored.
 func successors(receivers []Receiver) ([]int, error) {
 	indexOf := make(map[recovery.SegmentID]int, len(receivers))
 	next := make([]int, len(receivers))
@@ -150,9 +160,13 @@ func successors(receivers []Receiver) ([]int, error) {
 }
 
 // joinFragments orders fragments by attach time and returns the receivers and the indexes
-// of the breaks. Fragments must not overlap in time. Two fragments are exempt from part
-// of this check, since the clock may have gone back between them: their order is
-// confirmed later, because the attached receiver must be the newest.
+// of the breaks.
+//
+// Each fragment must begin after the last receiver of the previous fragment was attached.
+// If there are more than two fragments, it also must not begin before that receiver was
+// detached. With exactly two, such an overlap is accepted, since the clock may have been
+// set back between them. A wrong order of the two is detected later, because the
+// currently attached receiver must come last.
 func joinFragments(fragments [][]Receiver) ([]Receiver, []int, error) {
 	slices.SortStableFunc(fragments, func(a, b []Receiver) int { return a[0].Attach.Compare(b[0].Attach.Time) })
 	var receivers []Receiver
@@ -169,67 +183,4 @@ func joinFragments(fragments [][]Receiver) ([]Receiver, []int, error) {
 		receivers = append(receivers, fragment...)
 	}
 	return receivers, breaks, nil
-}
-
-// receiverName is a parsed receiver name: AMQ, the journal's letter, a digit that a
-// restore increments, and a five-digit number that the system increments.
-type receiverName struct {
-	letter               byte
-	restoreDigit, number int
-}
-
-const (
-	numberRange = 100_000 // after 99999 the number wraps and may carry into the digit
-	digitRange  = 10
-)
-
-// parseReceiverName returns false if name was not generated by MQ.
-func parseReceiverName(name string) (receiverName, bool) {
-	if len(name) != len("AMQA000000") || name[:3] != "AMQ" || name[3] < 'A' || name[3] > 'Z' {
-		return receiverName{}, false
-	}
-	number := 0
-	for _, c := range []byte(name[4:]) {
-		if c < '0' || c > '9' {
-			return receiverName{}, false
-		}
-		number = number*10 + int(c-'0')
-	}
-	return receiverName{name[3], number / numberRange, number % numberRange}, true
-}
-
-// isNeighbour reports whether other can directly follow (direction 1) or precede
-// (direction -1) name. A restore, or a carry from the number, may have incremented the
-// restore digit in between.
-func isNeighbour(name, other string, direction int) bool {
-	a, okA := parseReceiverName(name)
-	b, okB := parseReceiverName(other)
-	if !okA || !okB || a.letter != b.letter || (a.number+direction+numberRange)%numberRange != b.number {
-		return false
-	}
-	digitStep := (direction*(b.restoreDigit-a.restoreDigit) + digitRange) % digitRange
-	return digitStep == 0 || digitStep == 1
-}
-
-// sameSeries reports whether both names are generated names of the same journal.
-func sameSeries(name, other string) bool {
-	a, okA := parseReceiverName(name)
-	b, okB := parseReceiverName(other)
-	return okA && okB && a.letter == b.letter
-}
-
-// isAhead reports whether name comes after other, comparing the restore digit and then
-// the number. Both wrap around, so the shorter distance decides. known is false if the
-// names are not comparable.
-func isAhead(name, other string) (ahead, known bool) {
-	if !sameSeries(name, other) {
-		return false, false
-	}
-	a, _ := parseReceiverName(name)
-	b, _ := parseReceiverName(other)
-	if digitStep := (a.restoreDigit - b.restoreDigit + digitRange) % digitRange; digitStep != 0 {
-		return digitStep < digitRange/2, true
-	}
-	distance := (a.number - b.number + numberRange) % numberRange
-	return distance > 0 && distance < numberRange/2, true
 }

@@ -8,10 +8,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// These tests cover the messages on the system operator's queue, QSYSOPR. They edit the
+// responses of fullSystem, whose journal is LIBA/AMQAJRN. On 2026-05-27, its receiver
+// AMQA000009 was attached at 15:00 and AMQA000010 at 17:12, and MQ last reported the
+// recovery points at 17:30.
+
 // CPI70E3 means that the system could not attach a new receiver, for example because its
 // name is taken. It is reported only if it is newer than the attached receiver.
 func TestNameClash(t *testing.T) {
-	queue := "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
+	csvHeader := "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
 	tests := []struct {
 		name   string
 		system *fakeSystem
@@ -22,7 +27,7 @@ func TestNameClash(t *testing.T) {
 		{"message about another journal", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18").edited(t, "operator", "AMQAJRN", "AMQBJRN"), ""},
 		{"naming no journal", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18").edited(t, "operator", "journal AMQAJRN in LIBA", "no receiver"), "QSYS/QSYSOPR 2026-05-27 18:00:00"},
 		{"on the journal's own queue", fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSG,LIBA").
-			with("journal queue", queue+"LIBA,JRNMSG,CPI70E3,2026-05-27-19.00.00,AMQAJRN\n"), "LIBA/JRNMSG 2026-05-27 19:00:00"},
+			with("journal queue", csvHeader+"LIBA,JRNMSG,CPI70E3,2026-05-27-19.00.00,AMQAJRN\n"), "LIBA/JRNMSG 2026-05-27 19:00:00"},
 		{"a queue without times", fullSystem().with("operator", "MESSAGE_ID\nCPI70E3\n"), ""},
 		{"a queue that is unreadable", fullSystem().failing("operator", "CPF9802"), ""},
 	}
@@ -48,6 +53,8 @@ const operatorHeader = "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESS
 func TestInquiries(t *testing.T) {
 	const stopped = "Entry not journaled to journal AMQAJRN in LIBA, receiver AMQA000010 in LIBA. Reason code 1. (C R)"
 	const unsaved = "Receiver AMQA000009 in LIBA never fully saved. (I C)"
+	// row returns a message of 2026-05-27 as a CSV row. key identifies the message, and
+	// in a reply, replyTo is the key of the inquiry.
 	row := func(id, kind, clock, key, replyTo, job, text string) string {
 		return "QSYS,QSYSOPR," + id + "," + kind + ",2026-05-27-" + clock + ".000000," + key + "," + replyTo + "," + job + ",\"" + text + "\",\n"
 	}
@@ -85,6 +92,7 @@ func TestInquiries(t *testing.T) {
 			if got := s.formatDeletions(t, recovery.Conservative); got != defaultDeletes {
 				t.Errorf("deletes %q", got)
 			}
+			// reset the fake system for a second read
 			s.userSpaceReads = 0
 			state := s.read(t)
 			if findingCodes(state) != string(test.code) || test.code != "" && !strings.Contains(state.Inventory.Findings[0].Text, test.want) {
@@ -94,8 +102,8 @@ func TestInquiries(t *testing.T) {
 	}
 }
 
-// Without the reply columns an inquiry is reported as possibly open. The journal's own
-// message queue is checked too.
+// Without the columns that match replies to inquiries, an inquiry is reported as possibly
+// answered. The journal's own message queue is checked too.
 func TestInquiriesWithoutReplyColumns(t *testing.T) {
 	s := fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSGQ,LIBA").
 		with("journal queue", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\nCPA7090,2026-05-27-18.00.00,AMQAJRN in LIBA\n")

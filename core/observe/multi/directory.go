@@ -18,15 +18,22 @@ const (
 	nativeHAFile = "nativeha.ini"
 )
 
-// otherProducts identifies, by upper-case file name, other products whose log directories
-// look similar. Db2 even uses the same names for its log files.
+// otherProducts lists files that show that a directory holds the log of another product.
+// Db2, for example, gives its log files the same names as MQ. A file matches if its name
+// in upper case has the prefix or contains the substring; an empty string matches
+// nothing.
 var otherProducts = []struct {
 	product           string
 	prefix, substring string
 }{
-	{"Db2", "SQLOGCTL", ""}, {"Db2", "SQLOGMIR", ""}, {"Db2", "SQLOGDIR", ""}, {"Db2", "SQLLPATH.TAG", ""},
-	{"Db2", "", ".LFH."}, {"Db2", "", ".GLFH."},
-	{"Domino", "NLOGCTRL.LFH", ""}, {"Domino", "", ".TXN"},
+	{product: "Db2", prefix: "SQLOGCTL"},
+	{product: "Db2", prefix: "SQLOGMIR"},
+	{product: "Db2", prefix: "SQLOGDIR"},
+	{product: "Db2", prefix: "SQLLPATH.TAG"},
+	{product: "Db2", substring: ".LFH."},
+	{product: "Db2", substring: ".GLFH."},
+	{product: "Domino", prefix: "NLOGCTRL.LFH"},
+	{product: "Domino", substring: ".TXN"},
 }
 
 // readDirectory lists the extent directory and verifies that it belongs to the queue
@@ -39,7 +46,8 @@ func (r *logReader) readDirectory() {
 		return
 	}
 	if _, name := mq.SplitPath(path); name != "active" && !slices.ContainsFunc(files, isExtent) {
-		// Some MQ versions may report LOGPATH without "active".
+		// Extents are in the subdirectory "active", which some MQ versions may omit from
+		// LOGPATH.
 		if inner, answered := r.listDirectory(mq.JoinPath(path, "active")); answered {
 			path, files = mq.JoinPath(path, "active"), inner
 		}
@@ -99,7 +107,7 @@ func (r *logReader) classifyFiles(files []observe.ListedFile) {
 	windows := mq.IsWindowsPath(r.facts.Log.Directory)
 	r.indexByNumber, r.listed = make(map[int]int, len(files)), make([]Extent, 0, len(files))
 	for _, f := range files {
-		e := Extent{f.Name, 0, f.Bytes, f.Modified, f.Owner, f.Mode}
+		e := Extent{Name: f.Name, Bytes: f.Bytes, Modified: f.Modified, Owner: f.Owner, Mode: f.Mode}
 		kind, number, hasExtentName := r.facts.Log.parseExtentName(f.Name)
 		e.Number = number
 		switch {
@@ -133,15 +141,16 @@ func isExpectedNonExtent(name string, windows bool) bool {
 	return name == controlFile || name == nativeHAFile || name == "." || name == ".."
 }
 
-// verifyDirectory verifies that the directory holds the log of this queue manager. Db2
-// gives its log files the same names.
-func (r *logReader) verifyDirectory(files []observe.ListedFile, reported bool) {
+// verifyDirectory verifies that the directory holds the log of this queue manager, not
+// that of another product. pathReported is false if the directory is only the default
+// location; see logDirectory.
+func (r *logReader) verifyDirectory(files []observe.ListedFile, pathReported bool) {
 	directory := r.facts.Log.Directory
 	if product, name := findOtherProduct(files); product != "" {
 		r.AddFinding(finding.DirectoryNotVerified, "%s holds a %s log: it contains %s", directory, product, name)
 	}
 	hasControlFile := slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControlFile(f, directory) })
-	r.verifyControlFile(hasControlFile, reported)
+	r.verifyControlFile(hasControlFile, pathReported)
 	r.reportForeignFiles()
 }
 
@@ -150,7 +159,8 @@ func isLogControlFile(f observe.ListedFile, directory string) bool {
 }
 
 // verifyControlFile checks that the log control file is in the extent directory or its
-// parent. The parent's listing also provides the directory's owner and mode.
+// parent. hasControlFile says whether it was found in the extent directory. The parent is
+// listed in any case, because its listing provides the extent directory's owner and mode.
 func (r *logReader) verifyControlFile(hasControlFile, pathReported bool) {
 	parent, name := mq.SplitPath(r.facts.Log.Directory)
 	q := mq.Query{Language: mq.LogDir, QueueManager: r.Target.Name, Text: parent}
@@ -165,7 +175,7 @@ func (r *logReader) verifyControlFile(hasControlFile, pathReported bool) {
 				"source confirms it (LOGPATH of DISPLAY QMSTATUS, LogPath in qm.ini, LOGDIR %s)", r.facts.Log.Directory, parent)
 		}
 		return
-	case hasControlFile && (err != nil || parseErr != nil):
+	case hasControlFile && (err != nil || parseErr != nil): // the parent's listing is not essential
 	case err != nil:
 		r.AddError(q, err)
 	case parseErr != nil:
@@ -214,6 +224,7 @@ func joinNames(files []Extent) string {
 	return strings.Join(names, ", ")
 }
 
+// isListed reports whether the directory listing has the extent with this number.
 func (r *logReader) isListed(number int) bool {
 	_, ok := r.indexByNumber[number]
 	return ok

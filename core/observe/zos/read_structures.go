@@ -10,16 +10,19 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// structureNamePattern matches a valid name of a coupling facility (CF) structure that
-// holds application queues. See DEFINE CFSTRUCT.
+// This file reads the definitions, states, backups and connections of a group's coupling
+// facility (CF) structures, which hold its shared queues.
+
+// structureNamePattern matches a valid name of a structure that holds application queues,
+// such as APPSTR1. See DEFINE CFSTRUCT.
 var structureNamePattern = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
 
-// ensureStructure returns the named structure, creating it if necessary. It returns nil
-// if the name is invalid.
+// ensureStructure returns the named structure, adding it to r.structures if it is not
+// there yet. It returns nil if the name is invalid.
 func (r *reader) ensureStructure(name string) *Structure {
 	name = strings.ToUpper(strings.TrimSpace(name))
 	switch {
-	case name == "", strings.Contains(name, "*"): // a command echoed on the console
+	case name == "", strings.Contains(name, "*"): // a console may echo the command, as in CFSTRUCT(*); that is not a structure
 		return nil
 	case name == AdminStructure:
 		return &r.group.Admin
@@ -78,18 +81,19 @@ func parseDefinition(o mqsc.Object) Definition {
 	return d
 }
 
-// queryCFStatus runs DISPLAY CFSTATUS for one TYPE, given by kind. It filters the
-// objects, because a transcript may return objects of all types. subject and code are
-// passed to queryAny.
-func (r *reader) queryCFStatus(kind, subject string, code finding.Code) []mqsc.Object {
+// queryCFStatus runs DISPLAY CFSTATUS(*) TYPE(statusType) and returns the objects of that
+// type. It drops the others, because a transcript may return objects of all types. If
+// there is no response, it adds a finding with missingCode that names subject as the
+// missing data.
+func (r *reader) queryCFStatus(statusType, subject string, missingCode finding.Code) []mqsc.Object {
 	query := "DISPLAY CFSTATUS(*)"
-	response, ok := r.queryAny(subject, query+" TYPE("+kind+")", code)
+	response, ok := r.queryAny(subject, query+" TYPE("+statusType+")", missingCode)
 	if !ok {
 		return nil
 	}
 	var objects []mqsc.Object
 	for _, o := range response.Objects {
-		if objectType, ok := o.Get("TYPE"); !ok || strings.EqualFold(objectType, kind) {
+		if objectType, ok := o.Get("TYPE"); !ok || strings.EqualFold(objectType, statusType) {
 			objects = append(objects, o)
 		}
 	}
@@ -167,19 +171,24 @@ func (r *reader) readConnections() {
 	}
 }
 
-// groupNameLength is the length to which the group name is padded with @ in a coupling
-// facility structure name (DEFINE CFSTRUCT).
+// groupNameLength is the length to which [ExternalName] pads a group name with @ (see
+// DEFINE CFSTRUCT).
 const groupNameLength = 4
 
-// ExternalName returns the coupling facility's name for a structure of a group.
+// ExternalName returns the coupling facility's name for a structure of a group:
+// "QS1@APPSTR1" for structure APPSTR1 of group QS1.
 func ExternalName(group, structure string) string {
 	return group + strings.Repeat("@", max(0, groupNameLength-len(group))) + structure
 }
 
 // Patterns for the output of XCF, the z/OS component that manages structures.
 var (
-	xcfField      = regexp.MustCompile(`^[ ]*([A-Z][A-Z /]*?)[ ]*:[ ]*(.*?)[ ]*$`)
-	xcfSize       = regexp.MustCompile(`^([0-9]+)[ ]*([KMG])B?$`)
+	// xcfField matches a name and a value: "POLICY SIZE : 1048576 K".
+	xcfField = regexp.MustCompile(`^[ ]*([A-Z][A-Z /]*?)[ ]*:[ ]*(.*?)[ ]*$`)
+	// xcfSize matches a size and its unit: "1048576 K".
+	xcfSize = regexp.MustCompile(`^([0-9]+)[ ]*([KMG])B?$`)
+	// xcfConnection matches a queue manager's row in the table of connections, and
+	// captures the connection name: "CSQEQSG1QMA101 01 00010001 MVSA ...".
 	xcfConnection = regexp.MustCompile(`^[ ]*(CSQ[A-Z0-9@#$]{1,13})[ ]+[0-9A-F]{1,3}[ ]+[0-9A-F]{8}\b`)
 )
 

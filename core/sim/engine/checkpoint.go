@@ -11,18 +11,20 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// A checkpoint writes all committed changes to the object files and logs the objects and
-// the unfinished units of work, so that a restart need not read older log records. An LSN
-// is a position in the log, and to "force" the log is to sync it to disk.
+// A checkpoint writes all committed changes to the object files ("hardens" them) and logs
+// a list of the objects and the unfinished units of work, so that a restart need not read
+// older log records. The list is split into tables, one per log record. The control file
+// then records where the checkpoint is.
+//
+// An LSN is a position in the log, and to "force" the log is to sync it to disk.
 
 // defaultPartSize limits the size of one checkpoint or media image record, so that the
 // record also fits in small segments. A record with a single message may be longer.
 const defaultPartSize = 8 << 10
 
-// Checkpoint writes all committed changes to the object files ("hardens" them) and
-// advances the restart point, from which the next restart reads the log. It blocks other
-// calls. After an error the previous checkpoint remains valid and the call can be
-// retried.
+// Checkpoint writes all committed changes to the object files and advances the restart
+// point, from which the next restart reads the log. It blocks other calls. After an error
+// the previous checkpoint remains valid and the call can be retried.
 func (e *Engine) Checkpoint(ctx context.Context) (RecoveryPoints, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -52,7 +54,10 @@ func (e *Engine) checkpoint(ctx context.Context) error {
 	}
 	newControl := control{id: e.logID, begin: begin, restart: begin, values: e.values, deleted: e.deleted}
 	if e.opts.Costs != nil || e.opts.Recoverable != nil {
-		// List the objects in the control file instead of the log; see control.objects.
+		// List the objects in the control file instead of the log. With Costs, the
+		// checkpoint's log records must have the sizes of a real platform. With
+		// Recoverable, the entries need the flag noImage, which only the control file
+		// stores.
 		newControl.objects = e.objectEntries()
 	}
 	for _, t := range e.checkpointTables(&newControl) {
@@ -100,6 +105,9 @@ func (e *Engine) hardenAll(ctx context.Context, upTo LogPoint) error {
 // removeStaleFiles removes the files of deleted objects and temporary files left by a
 // crash.
 func (e *Engine) removeStaleFiles() error {
+	// With the default layout all files are directly in one directory, so every unknown
+	// file there is stale. With a custom layout, only files known to be stale are
+	// removed.
 	if e.opts.Files == nil {
 		e.deleted = nil
 		wanted := make(map[string]bool, len(e.objects))
@@ -138,8 +146,10 @@ func (e *Engine) objectEntries() []objectEntry {
 }
 
 // checkpointTables splits the list of active units of work into tables that each fit in
-// one log record. The tables also list the objects, unless c.objects is set. It moves
-// c.restart back to the first record of the oldest unit of work.
+// one log record. The tables also list the objects, unless c.objects already does.
+//
+// It also modifies c: it moves c.restart back to the first record of the oldest unit of
+// work, since a restart must read all records of unfinished work.
 func (e *Engine) checkpointTables(c *control) []checkpointTable {
 	var all []checkpointTable
 	var current checkpointTable

@@ -20,7 +20,10 @@ var testLogID = wal.ID{7, 7, 7}
 // managerRef names the queue manager object.
 var managerRef = Ref{"queue-manager", "QM"}
 
-// fakePlatform is a Platform whose segment list survives every crash.
+// fakePlatform is a Platform, which tells the engine which log segments exist and
+// receives its recovery points. It keeps its segment list in memory, so the list survives
+// every simulated crash. A segment whose Start is 0 has been reserved but not written
+// yet.
 type fakePlatform struct {
 	disk        fsys.FS
 	segmentSize int64
@@ -223,7 +226,7 @@ func (f *fixture) wantMessages(queue string, bodies ...string) {
 	}
 }
 
-// segmentAt returns the name of the segment containing an LSN.
+// segmentAt returns the name of the segment that contains the log position (LSN) at.
 func (f *fixture) segmentAt(at wal.LSN) string {
 	f.t.Helper()
 	name := ""
@@ -245,9 +248,9 @@ func (f *fixture) removeFile(name string) (restore func()) {
 	return func() { f.disk.Put(name, content) }
 }
 
-// multiLayout is a file layout like that of MQ for Multiplatforms, with a directory for
+// multiplatformsLayout is a file layout like that of MQ for Multiplatforms, with a directory for
 // each queue.
-type multiLayout struct{}
+type multiLayout /*rename:multiLayout:multiplatformsLayout*/ struct{}
 
 func (multiLayout) Object(r Ref) string {
 	if r.Kind == Queue {
@@ -262,16 +265,17 @@ func (multiLayout) Dirs() []string {
 	return []string{"queues", "channel", "queue-manager", "errors"}
 }
 
-// multiCosts is the log overhead in bytes of each operation, from IBM's table for MQ for
+// multiplatformsCosts is the log overhead in bytes of each operation, from IBM's table for MQ for
 // Multiplatforms.
-var multiCosts = Costs{
+var multiCosts = /*rename:multiCosts:multiplatformsCosts*/ Costs{
 	Put: 750, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12, Define: 1500, Delete: 300, Alter: 1024,
 	Image: 800, Checkpoint: 750, CheckpointUnit: 200, Part: 300, ImagePart: 300,
 }
 
-// useMultiLogFormat selects the log format of MQ for Multiplatforms: its costs, the sizes
-// at which it splits messages and media images, and the fields for log dumps.
-func useMultiLogFormat(o *Options) {
+// useMultiplatformsLogFormat selects the log format of MQ for Multiplatforms: its
+// overhead for each operation, the sizes at which it splits messages and media images,
+// and the fields for log dumps.
+func useMultiLogFormat /*rename:useMultiLogFormat:useMultiplatformsLogFormat*/ (o *Options) {
 	o.Costs, o.PartSize, o.ImagePartSize, o.Detail = &multiCosts, 15_700, 260_000, true
 }
 

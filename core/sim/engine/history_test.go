@@ -13,16 +13,20 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history applies a random sequence of operations to an engine and to a model of its
-// expected state (see model_test.go), and compares the two. Most of its methods are steps
-// of TestRandomHistories. Methods named draw... make a random choice with package rapid.
-// The crash and power failure steps are in history_crash_test.go.
+// history is a random sequence of operations on a queue manager. It applies each
+// operation both to the engine and to a simple model of the expected state (see
+// model_test.go), and compares the two.
+//
+// Most of its methods are operations of TestRandomHistories; those for crashes and power
+// failures are in history_crash_test.go. An operation that a power failure may interrupt
+// passes withPowerFailure the model as it will be if the operation succeeds. Methods
+// named draw... make a random choice with package rapid.
 type history struct {
 	*fixture
 
 	rt           *rapid.T
 	model        model
-	messageCount int              // makes each message body unique
+	messageCount int              // makes each message body and stored value unique
 	units        map[uint64]*Unit // units of work by ID
 	damaged      map[string]bool  // whether each queue is expected to be damaged
 }
@@ -53,6 +57,7 @@ func (h *history) drawQueue() string { return rapid.SampledFrom(modelQueues).Dra
 // drawUnit returns, with its ID, an existing open unit of work or a new one. It may also
 // return nil and 0, which mean "outside a unit of work".
 func (h *history) drawUnit() (*Unit, uint64) {
+	// noUnit and newUnit are choices that are not the ID of any unit of work.
 	const noUnit, newUnit = 0, 1 << 62
 	ids := []uint64{noUnit, newUnit}
 	for _, id := range slices.Sorted(maps.Keys(h.model.isPrepared)) {
@@ -143,6 +148,7 @@ func (h *history) endUnit() {
 	id := rapid.SampledFrom(ids).Draw(h.rt, "unit of work")
 	u := h.units[id]
 	action := rapid.SampledFrom([]string{"commit", "commit", "back out", "prepare", "back out by the queue manager"}).Draw(h.rt, "end")
+	// A prepared unit of work can only be committed or backed out by its application.
 	if action != "commit" && action != "back out" && h.model.isPrepared[id] {
 		return
 	}
@@ -172,6 +178,7 @@ func (h *history) diffModel() string {
 		}
 		var got []string
 		err := h.engine.Browse(q, func(m Message) bool { got = append(got, string(m.Body)); return true })
+		// Unit of work 0 selects the messages that are visible outside any unit of work.
 		if want := h.model.visible(q, 0); err != nil || !slices.Equal(got, want) {
 			return fmt.Sprintf("messages on queue %s = %.60q, want %.60q; error: %v", q, got, want, err)
 		}
@@ -390,6 +397,7 @@ func (h *history) changeValue() {
 func (h *history) corruptFile() {
 	name := h.drawQueue()
 	o, err := h.engine.Object(Ref{Queue, name})
+	// Hardened is 0 if the queue has not been written to a file yet.
 	if err != nil || o.Damaged || o.Hardened == 0 {
 		return
 	}
@@ -416,11 +424,14 @@ func (h *history) corruptFile() {
 	}
 }
 
-// prune removes the segments that no recovery point needs.
+// prune removes the oldest segments as long as neither restart nor media recovery needs
+// them.
 func (h *history) prune() {
 	points := h.engine.Status().RecoveryPoints
-	from := points.Restart.older(points.Media).LSN
-	for len(h.platform.segments) > 1 && h.platform.segments[1].Start != 0 && h.platform.segments[1].Start <= from {
+	oldestNeeded := points.Restart.older(points.Media).LSN
+	// A segment is not needed if its successor starts at or before oldestNeeded. A Start
+	// of 0 means that the successor has not been written yet.
+	for len(h.platform.segments) > 1 && h.platform.segments[1].Start != 0 && h.platform.segments[1].Start <= oldestNeeded {
 		if err := h.disk.Remove(h.platform.segments[0].Name); err != nil {
 			h.fail("%v", err)
 		}

@@ -11,19 +11,23 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// These tests cover Entries, which decodes the log's records for a dump. An LSN is a byte
+// position in the log. Passing 0 as an LSN to Entries means the start or the end of the
+// log.
+
 // The sizes of the entries between two log positions sum to the difference of the
 // positions, even across segments. The log is written by random operations; see
 // drawVersionedHistory in logdamage_test.go.
 func TestEntryBytesSum(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		v := drawVersionedHistory(t, rt)
-		v.must(v.engine.Force(t.Context(), 0))
-		status := v.engine.Status()
-		v.crash()
+		h := drawVersionedHistory(t, rt)
+		h.must(h.engine.Force(t.Context(), 0))
+		status := h.engine.Status()
+		h.crash()
 		var positions []wal.LSN
 		var sizes []int64
-		for entry, err := range Entries(t.Context(), wal.FileOpener(v.disk), v.platform.segments, 0, 0) {
-			v.must(err)
+		for entry, err := range Entries(t.Context(), wal.FileOpener(h.disk), h.platform.segments, 0, 0) {
+			h.must(err)
 			positions, sizes = append(positions, entry.LSN), append(sizes, entry.Bytes)
 		}
 		positions = append(positions, status.End)
@@ -40,8 +44,8 @@ func TestEntryBytesSum(t *testing.T) {
 			return
 		}
 		var rangeSum int64
-		for entry, err := range Entries(t.Context(), wal.FileOpener(v.disk), v.platform.segments, positions[i], positions[j]) {
-			v.must(err)
+		for entry, err := range Entries(t.Context(), wal.FileOpener(h.disk), h.platform.segments, positions[i], positions[j]) {
+			h.must(err)
 			rangeSum += entry.Bytes
 		}
 		if j > i && rangeSum != sum {
@@ -83,18 +87,23 @@ func TestEntries(t *testing.T) {
 	checkpointUnit := ""
 	for e, err := range Entries(ctx, wal.FileOpener(f.disk), f.platform.segments, from, 0) {
 		f.must(err)
+		// Summarize the unit of work that was open at the checkpoint: its ID, its XID,
+		// whether it is prepared, and whether it has more than one record.
 		if e.Kind == EntryCheckpointTable && len(e.Units) > 0 {
 			checkpointUnit = fmt.Sprint(e.Units[0].ID, string(e.Units[0].XID), e.Units[0].Prepared, e.Units[0].Last > e.Units[0].First)
 		}
-		// The slices are valid only during this iteration. Keep just the body's length.
+		// The slices are valid only during this iteration. Replace the body with its
+		// length in decimal.
 		e.Body, e.Units = []byte(fmt.Sprint(len(e.Body))), nil
 		got, entries = append(got, string(e.Kind)), append(entries, e)
 	}
-	want := []string{
-		"define", "note", "begin", "put", "put part", "get", "prepare",
-		"checkpoint", "checkpoint table", "checkpoint end", "keep", "commit", "drop",
-		"begin", "put", "backout", "end", "alter", "clear", "image", "image end", "damage", "delete",
-		"checkpoint", "checkpoint table", "checkpoint end",
+	want := []string{ // the comments give the indexes
+		"define", "note", "begin", "put", "put part", "get", "prepare", // 0-6
+		"checkpoint", "checkpoint table", "checkpoint end", // 7-9
+		"keep", "commit", "drop", // 10-12; keep is SetValue and drop is DeleteValue
+		"begin", "put", "backout", "end", // 13-16
+		"alter", "clear", "image", "image end", "damage", "delete", // 17-22
+		"checkpoint", "checkpoint table", "checkpoint end", // 23-25, written by End
 	}
 	if strings.Join(got, ", ") != strings.Join(want, ", ") {
 		t.Fatalf("entry kinds = %q, want %q", got, want)
@@ -103,6 +112,7 @@ func TestEntries(t *testing.T) {
 		t.Errorf("unit of work in the checkpoint: %s, want %s", checkpointUnit, want)
 	}
 	a := Ref{Queue, "A"}
+	// An object's ID is the LSN of its define entry.
 	if e := entries[0]; e.LSN != from || e.Ref != a || e.Object != uint64(from) || e.Attributes["DESCR"] != "A" {
 		t.Errorf("define entry: %+v", e)
 	}
@@ -131,6 +141,8 @@ func TestEntries(t *testing.T) {
 	if e := entries[5]; e.Sequence != 1 || e.Priority != 7 {
 		t.Errorf("get entry = %+v, want sequence 1 and priority 7", e)
 	}
+	// The begin and prepare entries have the XID. The end entries of the checkpoint and
+	// of the image point to their first entries.
 	if string(entries[2].XID) != "xid" || string(entries[6].XID) != "xid" || entries[9].Begin != entries[7].LSN || entries[20].Begin != entries[19].LSN {
 		t.Errorf("wrong XID or begin LSN in entries: %+v", entries)
 	}
@@ -143,13 +155,14 @@ func FuzzEntry(f *testing.F) {
 		f.Add(r.encode(nil))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		entries := entryDecoder{decoder: decoder{aliasInput: true, skipImages: true, internedStrings: map[string]string{}}}
-		entryErr := entries.decode(&wal.Record{LSN: 48, Next: 96, Payload: b})
+		dumpDecoder := entryDecoder{decoder: decoder{aliasInput: true, skipImages: true, internedStrings: map[string]string{}}}
+		// The positions are arbitrary; they make the entry 48 bytes long.
+		entryErr := dumpDecoder.decode(&wal.Record{LSN: 48, Next: 96, Payload: b})
 		r, err := decodeRecord(b)
 		if err == nil && entryErr != nil || err != nil && entryErr == nil && r.kind != recImagePart {
 			t.Fatalf("decodeRecord: %v, entryDecoder: %v", err, entryErr)
 		}
-		if e := entries.entry; err == nil && (e.Bytes != 48 || e.Unit != r.unit || e.Ref != r.ref || !bytes.Equal(e.Body, r.message.Body) || e.Kind == "") {
+		if e := dumpDecoder.entry; err == nil && (e.Bytes != 48 || e.Unit != r.unit || e.Ref != r.ref || !bytes.Equal(e.Body, r.message.Body) || e.Kind == "") {
 			t.Fatalf("entry %+v does not match record %+v", e, r)
 		}
 	})

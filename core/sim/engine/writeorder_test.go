@@ -14,9 +14,12 @@ import (
 )
 
 // These tests check the order in which the log, object files, directories and control
-// file become durable. Each test interrupts an operation before every I/O step and
-// crashes in several ways. The random tests in history_test.go rarely hit the critical
-// step. To "force" the log is to sync it to disk.
+// file become durable. Each test repeats an operation, interrupting it before its first
+// disk operation, then before its second, and so on, and each time crashes in several
+// ways. The random tests in history_test.go rarely hit the critical step.
+//
+// To "force" the log is to sync it to disk. An LSN is a position in the log. A recovery
+// point is "published" once the engine has reported it to the platform.
 
 // crashMode is a way to interrupt an operation.
 type crashMode struct {
@@ -45,7 +48,8 @@ func crashModes() []crashMode {
 // orderTest describes an operation to interrupt.
 type orderTest struct {
 	setup func(f *fixture)
-	do    func(f *fixture) error
+	// the operation to interrupt
+	do func(f *fixture) error
 	// check examines the restarted queue manager. published holds the recovery points
 	// last reported to the platform; succeeded is whether do returned nil.
 	check func(f *fixture, report RestartReport, published RecoveryPoints, succeeded bool) error

@@ -13,8 +13,12 @@ import (
 
 // This file implements the CL commands for journals (JRN) and their receivers (JRNRCV). A
 // journal writes its entries to the attached receiver, and its "receiver directory" lists
-// its receivers, oldest first. See [command] for the layout of the definitions and
-// package msgtable for message IDs such as CPC7011.
+// its receivers, oldest first.
+//
+// Each [command] literal gives the name, the number of parameters that may be written
+// without their keyword, the parameters and the handler. A handler ends with c.complete,
+// which sends a completion message; package msgtable has the texts for IDs such as
+// CPC7011.
 
 // Unqualified object names resolve to defaultLib, a new job's default library. System
 // objects are in systemLib.
@@ -76,6 +80,7 @@ func createJournal(_ context.Context, c *call) error {
 // checkNewJournal returns an error if the journal cannot be created with first as its
 // receiver.
 func (c *call) checkNewJournal(spec os400.JournalSpec, first os400.Receiver) error {
+	// Messages fails if the message queue does not exist.
 	if _, err := c.sys.Messages(spec.MessageQueue); err != nil {
 		return err
 	}
@@ -162,6 +167,7 @@ func (c *call) journalChange(id os400.ID) (os400.Change, error) {
 	}
 	queue := c.args.object("MSGQ", systemLib)
 	change.MessageQueue = &queue
+	// fails if the message queue does not exist
 	_, err := c.sys.Messages(queue)
 	return change, err
 }

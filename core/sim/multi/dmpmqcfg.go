@@ -24,8 +24,8 @@ var exportFilters = map[string]func(engine.Kind) bool{
 func noKinds(engine.Kind) bool { return false }
 
 // kindFilter returns a filter for the object kinds that the flags -x and -t select, or
-// false if either value is invalid. -t accepts the same types as rcdmqimg, except for
-// those that name files instead of objects, such as syncfile.
+// false if either value is invalid. -t accepts the type names of objects.ByTypeName,
+// except for those that name files instead of objects, such as syncfile.
 func (inv *invocation) kindFilter() (func(engine.Kind) bool, bool) {
 	export, isValidExport := exportFilters[cmp.Or(inv.flags.value("x"), "all")]
 	kinds, isValidType := objects.ByTypeName(cmp.Or(inv.flags.value("t"), "all"))
@@ -40,9 +40,9 @@ func (inv *invocation) kindFilter() (func(engine.Kind) bool, bool) {
 // it. Read-only attributes appear as comments. Without -a, attributes with default values
 // are omitted.
 func dmpmqcfg(inv *invocation) int {
-	includesKind, known := inv.kindFilter()
+	includesKind, validFlags := inv.kindFilter()
 	format := cmp.Or(inv.flags.value("o"), "mqsc")
-	if len(inv.operands) > 0 || !known || format != "mqsc" && format != "1line" && format != "2line" {
+	if len(inv.operands) > 0 || !validFlags || format != "mqsc" && format != "1line" && format != "2line" {
 		return inv.usageError("invalid dmpmqcfg arguments")
 	}
 	m, code := inv.runningManager()
@@ -107,9 +107,10 @@ func inheritedAttributes(o engine.Object, all []engine.Object) map[string]string
 	return nil
 }
 
-// formatDefinition returns the MQSC command that defines o. inherited holds the
-// attributes that are set on o's default object. An attribute that is not set on o is
-// omitted, unless includeDefaults is true or the attribute is in inherited.
+// formatDefinition returns the MQSC command that defines o. An attribute that is not set
+// on o has its built-in default value, and is omitted unless includeDefaults is true. It
+// is also printed if it is in inherited, the attributes set on o's default object,
+// because running the command would otherwise copy the value from there.
 func formatDefinition(level mqversion.Level, o engine.Object, inherited map[string]string, includeDefaults bool) string {
 	class := objects.ClassOf(o.Ref.Kind)
 	lines := []string{"DEFINE " + class.MQSC + "(" + quote(o.Ref.Name) + ")"}
@@ -125,12 +126,12 @@ func formatDefinition(level mqversion.Level, o engine.Object, inherited map[stri
 	for _, attr := range class.DisplayAttributes(level, o.Attributes) {
 		value := class.Value(attr, o.Attributes)
 		_, isSet := o.Attributes[attr.Name]
-		_, overridden := inherited[attr.Name]
+		_, setOnDefaultObject := inherited[attr.Name]
 		switch {
 		case attr.Name == class.Selector:
 		case attr.ReadOnly && isSet:
 			lines = append(lines, "*  "+attr.Name+"("+value+")")
-		case attr.ReadOnly, !isSet && !includeDefaults && !overridden, attr.DefineOnly && o.Ref.Kind == objects.QueueManager:
+		case attr.ReadOnly, !isSet && !includeDefaults && !setOnDefaultObject, attr.DefineOnly && o.Ref.Kind == objects.QueueManager:
 		default:
 			lines = append(lines, "   "+formatParameter(attr, value))
 		}

@@ -55,6 +55,8 @@ func TestEveryPutSchedulesGet(t *testing.T) {
 	if report.Backouts == 0 || report.EmptyGets != 0 || report.NoSyncpoint == 0 || report.Units.Put == 0 || report.Units.Get == 0 {
 		t.Errorf("report lacks some kind of work, or has empty gets: %+v", report)
 	}
+	// A get that is still to be done is either scheduled for a time (Due) or in the
+	// Backlog.
 	waiting := 0
 	for _, d := range state.saved.Due {
 		waiting += d.Count
@@ -79,27 +81,27 @@ func TestLongUnits(t *testing.T) {
 	manager := newFakeManager(t, time.UTC)
 	state := New(profile, 1, monday)
 	var all Report
-	oldest, prepared := time.Duration(0), 0
+	longestOpen, timesSeenInDoubt := time.Duration(0), 0
 	for hour := range 96 {
 		all.Add(mustRun(t, state, manager, monday.Add(time.Duration(hour+1)*time.Hour)))
 		if len(manager.open) != len(state.saved.Long) {
 			t.Fatalf("hour %d: %d units of work are open, %d tracked", hour, len(manager.open), len(state.saved.Long))
 		}
 		for _, u := range manager.open {
-			oldest = max(oldest, manager.clock.Sub(u.began))
+			longestOpen = max(longestOpen, manager.clock.Sub(u.began))
 			if u.prepared {
-				prepared++
+				timesSeenInDoubt++
 			}
 		}
 	}
 	if all.LongBegun < 60 || all.LongBegun > 140 || all.LongEnded != all.LongBegun-len(manager.open) {
 		t.Errorf("%d long units of work are open, report %+v", len(manager.open), all)
 	}
-	if all.LongPrepared < all.LongBegun/4 || prepared == 0 || all.LongLost != 0 {
-		t.Errorf("report %+v; units were seen in doubt %d times", all, prepared)
+	if all.LongPrepared < all.LongBegun/4 || timesSeenInDoubt == 0 || all.LongLost != 0 {
+		t.Errorf("report %+v; units were seen in doubt %d times", all, timesSeenInDoubt)
 	}
-	if oldest < 8*time.Hour || oldest > 15*time.Hour {
-		t.Errorf("the oldest unit of work was open for %s, want 8 to 15 hours", oldest)
+	if longestOpen < 8*time.Hour || longestOpen > 15*time.Hour {
+		t.Errorf("the oldest unit of work was open for %s, want 8 to 15 hours", longestOpen)
 	}
 }
 
@@ -232,8 +234,9 @@ func reload(t *rapid.T, state *State) *State {
 	return &loaded
 }
 
-// The workload makes the same calls to the queue manager whether it runs at once or is
-// split into several runs, with the state saved and loaded in between.
+// The workload makes the same calls to the queue manager whether it covers a period in
+// one run or in several, with the state saved and loaded in between. callHash is a hash
+// of all calls, and forces counts the syncs of the log.
 func TestSplitRunsMatchSingleRun(t *testing.T) {
 	testrun.Checks(t, 15, 300)
 	zone := berlin(t)

@@ -14,19 +14,29 @@ import (
 )
 
 // This file holds the handlers of the MQSC commands that change something; the table in
-// mqsc.go maps commands to handlers. A handler reads its parameters through a [call],
-// which records the first invalid one in c.err. It returns reject(...) to refuse the
-// command with an IBM MQ message. CFSTRUCT is a coupling facility structure, and SMDS is
-// a shared message data set, which holds a structure's large messages.
+// mqsc.go maps commands to handlers. CFSTRUCT is a coupling facility structure, and SMDS
+// is a shared message data set, which holds a structure's large messages.
+//
+// A handler gets a [call], which embeds the member that runs the command, and reads the
+// parameters through it:
+//
+//	c.choice(keyword, fallback, choices...)
+//	c.number(keyword, fallback, low, high)
+//
+// These return fallback if the keyword is absent. They and c.fail record the first error
+// in c.err, so a handler reads all parameters and then checks c.err once. reject(...)
+// makes the error that refuses a command with an IBM MQ message.
 
 var (
 	structureName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
 	queueName     = regexp.MustCompile(`^[A-Za-z0-9./_%]{1,48}$`)
 	// reservedName matches the names that the simulator gives to logs, bootstrap data
-	// sets and page sets.
+	// sets and page sets, such as MQ.QM01.PSID00.
 	reservedName = regexp.MustCompile(`^MQ\.[^.]+\.(LOGCOPY|ARC[12]|BSDS|PSID)`)
 )
 
+// archiveLogCommand runs ARCHIVE LOG, which ends the current active log early so that it
+// is archived.
 func archiveLogCommand(c *call) error {
 	if c.requireNoName(); c.err != nil {
 		return c.err
@@ -150,7 +160,9 @@ func alterStructure(c *call) error {
 	return s.alter(d)
 }
 
-// applyAttributes returns d with the command's attributes, other than CFLEVEL, applied.
+// applyAttributes returns d, the definition of the named structure, with the command's
+// attributes other than CFLEVEL applied. Below the highest CFLEVEL, only RECOVER may be
+// set.
 func (c *call) applyAttributes(name string, d Definition) Definition {
 	if d.Recover = c.flag("RECOVER", d.Recover); d.Recover && d.Level < recoverableCFLevel {
 		c.fail(reject("CSQM150I", "RECOVER(YES) AND CFLEVEL(%d) VALUES ARE INCOMPATIBLE", d.Level))
@@ -168,6 +180,8 @@ func (c *call) applyAttributes(name string, d Definition) Definition {
 	if offload := c.choice("OFFLOAD", d.Offload, "SMDS", "DB2"); offload != d.Offload {
 		d.Offload, d.Rules = offload, defaultRules(offload)
 	}
+	// Offload rule n moves messages larger than OFFLDnSZ out of the structure once it is
+	// OFFLDnTH percent full.
 	for i := range d.Rules {
 		rule := &d.Rules[i]
 		rule.Size = c.size(fmt.Sprintf("OFFLD%dSZ", i+1), rule.Size, func(n int64) bool { return n <= 64<<10 })
@@ -184,7 +198,8 @@ func (c *call) applyAttributes(name string, d Definition) Definition {
 }
 
 // validDSGroup reports whether the name pattern d.DSGroup of the named structure yields,
-// for every member, a valid data set name that is not used for anything else.
+// for every member, a valid data set name that is not used for anything else. The pattern
+// must contain "*", which stands for the member's name.
 func (g *Group) validDSGroup(name string, d Definition) bool {
 	taken := map[string]bool{}
 	for _, s := range g.Structures {
@@ -213,9 +228,11 @@ func notRecoverable(s *structure) *rejection {
 	return reject("CSQE108E", "Unable to backup or recover structure %s, structure does not support recovery", s.Name)
 }
 
+// backupStructures runs BACKUP CFSTRUCT. A name that ends in "*" selects all recoverable
+// structures with that prefix.
 func backupStructures(c *call) error {
 	pattern := c.value("CFSTRUCT")
-	// EXCLINT is in seconds: 30 by default, and from 30 to 600.
+	// EXCLINT (exclusion interval) is in seconds: 30 by default, and from 30 to 600.
 	exclude := time.Duration(c.number("EXCLINT", 30, 30, 600)) * time.Second
 	prefix, hasWildcard := strings.CutSuffix(pattern, "*")
 	selected := slices.DeleteFunc(c.group.sortedStructures(), func(s *structure) bool {
@@ -235,6 +252,7 @@ func backupStructures(c *call) error {
 			return notRecoverable(s)
 		case s.failed():
 			return reject("CSQE035E", "CSQELRBK Structure %s in failed state, recovery needed", s.Name)
+		// a backup or recovery is running
 		case s.Task != nil:
 			inUse := structureInUse("CSQELRBK", s)
 			c.writeSyslog(inUse.id, inUse.text)
@@ -255,6 +273,7 @@ func backupStructures(c *call) error {
 	return nil
 }
 
+// recoverStructures runs RECOVER CFSTRUCT for one or more structures.
 func recoverStructures(c *call) error {
 	purge := c.choice("TYPE", "NORMAL", "NORMAL", "PURGE") == "PURGE"
 	names := c.cmd.Params[0].Values
@@ -290,6 +309,7 @@ func recoverStructures(c *call) error {
 	return err
 }
 
+// resetStructure runs RESET CFSTRUCT ACTION(FAIL), which makes a structure fail.
 func resetStructure(c *call) error {
 	s := c.structure()
 	c.required("ACTION")
@@ -306,8 +326,9 @@ func resetStructure(c *call) error {
 	return s.fail()
 }
 
-// dataSets returns the shared message data sets that the command's SMDS or SMDSCONN
-// keyword selects by owner. It sets c.err if there are none.
+// dataSets returns the shared message data sets that the command selects. SMDS(QM01)
+// CFSTRUCT(APP1) selects the one that member QM01 owns in structure APP1, and SMDS(*)
+// those of all members; SMDSCONN works likewise. It sets c.err if there are none.
 func (c *call) dataSets() []*smds {
 	s, owner := c.structure(), c.value(c.cmd.Object())
 	if c.err != nil {
@@ -320,6 +341,8 @@ func (c *call) dataSets() []*smds {
 	return selected
 }
 
+// alterSMDS runs ALTER SMDS. The value DEFAULT means that the structure's setting
+// applies; it is stored as 0 for DSBUFS and as "" for DSEXPAND.
 func alterSMDS(c *call) error {
 	selected := c.dataSets()
 	expand, buffers := c.choice("DSEXPAND", "", "YES", "NO", "DEFAULT"), 0
@@ -337,6 +360,7 @@ func alterSMDS(c *call) error {
 		if expand == "" {
 			continue
 		}
+		// Allowing expansion also clears an earlier failure to expand.
 		if d.DSExpand = strings.TrimPrefix(expand, "DEFAULT"); expand != "NO" && d.ExpansionError == "FAILED" {
 			d.ExpansionError = ""
 		}

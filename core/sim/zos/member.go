@@ -9,10 +9,13 @@ import (
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// This file holds a member's life cycle: creation, checkpoint, restart, stop and crash.
+// This file holds a member's life cycle: creation, checkpoint, restart, stop and crash. A
+// member is a queue manager in a queue-sharing group. Its private queues are saved in a
+// page set, and its bootstrap data set (BSDS) lists its logs and checkpoints.
+//
 // An RBA is a byte position in one member's log. An LRSN is a time stamp that orders the
-// log records of all members. A unit of work is in doubt from its prepare (two-phase
-// commit) until its outcome is known.
+// log records of all members. To force the log is to sync it to disk. A unit of work is
+// in doubt from its prepare (two-phase commit) until its outcome is known.
 
 const (
 	logLoad = 10000 // LOGLOAD: log records between checkpoints
@@ -29,7 +32,9 @@ type member struct {
 	Name   string
 	Queues map[string]*queue // private queues
 
-	DB2Down        bool // injected fault, as are the next two fields
+	// DB2Down, OffloadStopped and BackupsHang are injected faults. Offload is the
+	// archiving of full logs.
+	DB2Down        bool
 	OffloadStopped bool
 	BackupsHang    bool `json:"-"`
 
@@ -153,9 +158,9 @@ func (m *member) checkpoint() error {
 		return fmt.Errorf("checkpoint of %s: %w", m.Name, err)
 	}
 	m.RestartRBA, m.Records, m.CheckpointDue = pages.RestartRBA, 0, false
-	content := &m.log.bsds
-	content.HighestRBA = m.EndRBA
-	content.Checkpoints = lastN(append(content.Checkpoints, checkpoint{begin.rba, m.EndRBA - 1, begin.lrsn}), maxCheckpoints)
+	bsds := &m.log.bsds
+	bsds.HighestRBA = m.EndRBA
+	bsds.Checkpoints = lastN(append(bsds.Checkpoints, checkpoint{begin.rba, m.EndRBA - 1, begin.lrsn}), maxCheckpoints)
 	return m.log.saveBSDS()
 }
 
@@ -178,7 +183,7 @@ func (m *member) restart() error {
 	replayed.from[""] = pages.LRSN
 	for _, q := range pages.Queues {
 		for _, msg := range q.Messages {
-			msg.GotBy = 0
+			msg.GotBy = 0 // no unit of work has this message until the replay finds its get
 			replayed.messages[msg.ID] = recoveredMessage{message: msg, queue: q.Name}
 		}
 	}
@@ -242,6 +247,7 @@ func (m *member) crash() {
 		return
 	}
 	for _, u := range m.units() {
+		// commitEnd is the RBA after the unit's commit record, or 0 if it has none.
 		committed := u.commitEnd != 0 && u.commitEnd <= m.EndRBA
 		if u.commitEnd = 0; committed || !u.InDoubt {
 			g.finish(u, committed)

@@ -13,12 +13,28 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// The oracle in this file simulates recoveries: it reads the log from the existing data
-// sets and checks that it reaches the end. It shares no code with the package and does
-// not use its inventories. The random groups come from generators_test.go. See package
-// zos for IBM's terms, such as RBA, LRSN and BSDS.
+// The oracle in this file is an independent check of the package's deletions. It
+// simulates recoveries: each one reads ranges of the log, and succeeds if existing data
+// sets cover them. It shares no code with the package and does not use its inventories.
+// The random groups come from generators_test.go.
+//
+// A member's log is stored in data sets, each of which holds a range of it and may exist
+// in two copies. The member's bootstrap data set (BSDS) lists them. An RBA is a byte
+// position in one member's log. An LRSN is a time stamp that orders the log records of
+// all members. See package zos for IBM's other terms.
 
-// logRead is a range of a member's log that a recovery reads.
+// lrsnUnitsPerSecond converts seconds to a 6-byte LRSN, which counts units of 16
+// microseconds.
+const lrsnUnitsPerSecond = 1_000_000 / 16
+
+// Limits of EXCLINT in seconds. This parameter of BACKUP CFSTRUCT says how long before the
+// start of the backup a recovery begins to read the members' logs.
+const (
+	minExclint = 30
+	maxExclint = 600
+)
+
+// logRead is a range of a member's log that a recovery reads, given as RBAs.
 type logRead struct {
 	member   string
 	from, to uint64
@@ -30,7 +46,8 @@ type simulatedRecovery struct {
 	reads []logRead
 }
 
-// readableLogs maps each member to the first and last bytes of its readable data sets.
+// readableLogs maps each member to the first and last RBA of each of its readable data
+// sets.
 type readableLogs map[string][][2]uint64
 
 func (r simulatedRecovery) succeeds(logs readableLogs) bool {
@@ -65,6 +82,8 @@ func readableLogsOf(g *zos.Group) readableLogs {
 	return logs
 }
 
+// readableDataSets returns a member's active logs that have not been stopped by an error,
+// and its archive logs that are in the catalog.
 func readableDataSets(m *zos.Member) []bsds.Log {
 	if m.BSDS == nil {
 		return nil
@@ -109,7 +128,7 @@ func rangesOf(report *bsds.Report) []logRange {
 
 // possibleRecoveries returns every recovery that the group must support: member restarts,
 // page set recovery, structure recovery and recovery from backups shipped to another
-// site. The start time and EXCLINT (see structureReads) of each structure backup are
+// site. The start time and EXCLINT (see minExclint) of each structure backup are
 // drawn at random, because the observed data does not show them.
 func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 	var all []simulatedRecovery
@@ -143,6 +162,7 @@ func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 			all = append(all, simulatedRecovery{n.String(), shippedReads(g, n)})
 		}
 	}
+	// Repository holds the rows of the Db2 table in which MQ records structure backups.
 	for _, row := range g.Repository {
 		if owner, _ := g.Member(row.QueueManager); owner != nil && owner.BSDS != nil {
 			all = append(all, simulatedRecovery{"RECOVER from the backup in the Db2 table: " + row.Structure, structureReads(t, g, owner, row.Start, row.End)})
@@ -196,22 +216,24 @@ func guaranteedBackupNotes(sc scenario, member string) []zos.Note {
 }
 
 // structureReads returns the log that RECOVER CFSTRUCT reads: the backup data from start
-// to end in the owner's log, and every member's log from EXCLINT seconds before the
-// backup started. EXCLINT is a parameter of the backup command, between 30 and 600.
+// to end in the log of owner, the member that took the backup, and every member's log
+// from EXCLINT seconds before the backup started.
 func structureReads(t *rapid.T, g *zos.Group, owner *zos.Member, start, end bsds.RBA) []logRead {
 	reads := []logRead{{owner.Name, start.Value(), end.Value()}}
-	var low, high uint64
+	// The backup started at some time between the first and last LRSN of the data set that
+	// contains its start.
+	var earliest, latest uint64
 	for _, r := range rangesOf(owner.BSDS) {
 		if r.from <= start.Value() && start.Value() <= r.to {
-			low, high = r.log.StartLRSN.Value(), max(r.log.StartLRSN.Value(), r.log.EndLRSN.Value())
+			earliest, latest = r.log.StartLRSN.Value(), max(r.log.StartLRSN.Value(), r.log.EndLRSN.Value())
 		}
 	}
-	if low == 0 {
+	if earliest == 0 { // the BSDS gives no LRSN for the start
 		return reads
 	}
-	// A 6-byte LRSN counts units of 16 microseconds.
-	const second = 1_000_000 / 16
-	fromLRSN := low + uint64(upTo(t, int(high-low), "backup start")) - uint64((30+upTo(t, 570, "exclint"))*second)
+	backupStart := earliest + uint64(upTo(t, int(latest-earliest), "backup start"))
+	exclint := minExclint + upTo(t, maxExclint-minExclint, "exclint")
+	fromLRSN := backupStart - uint64(exclint*lrsnUnitsPerSecond)
 	for i := range g.Members {
 		if m := &g.Members[i]; m.BSDS != nil {
 			for _, r := range rangesOf(m.BSDS) {
@@ -285,6 +307,8 @@ func TestNoRecoveryIsLost(t *testing.T) {
 		checkRecoveries(t, deleteCopy(sc.group, deleted, bothCopies), working, "both copies are deleted")
 	})
 	t.Logf("%+v", stats)
+	// At least half of the healthy scenarios must delete something, and on average every
+	// scenario must delete at least one data set.
 	if !t.Failed() && (stats.withDeletions*2 < stats.scenarios-stats.anomalous-stats.withLostLog || stats.deletedDataSets < stats.scenarios) {
 		t.Errorf("too few deletions for a meaningful test: %+v", stats)
 	}
@@ -315,7 +339,8 @@ func checkRecoveries(t *rapid.T, g *zos.Group, all []simulatedRecovery, when str
 	}
 }
 
-// deleteCopy returns the group after the deletions in log copy 1, copy 2 or bothCopies.
+// deleteCopy returns the group as it is after the data sets in deleted have been removed
+// from the catalog. copyNum limits this to log copy 1 or 2, or is bothCopies.
 func deleteCopy(g *zos.Group, deleted map[string][]archives.DataSet, copyNum int) *zos.Group {
 	after := *g
 	after.Members = slices.Clone(g.Members)
@@ -367,10 +392,12 @@ func checkExactRetention(t *rapid.T, sc scenario, deleted map[string][]archives.
 	}
 }
 
-// requiredLog holds the RBAs from which a member's log is needed, by reason, and the LRSN
-// from which every member's log is needed.
+// requiredLog says which part of a member's log is needed: everything from any of the
+// RBAs in from, and everything from lrsn.
 type requiredLog struct {
+	// RBAs, keyed by the reason why they are needed
 	from map[string]uint64
+	// the oldest LRSN that structure recovery needs from every member
 	lrsn uint64
 }
 
@@ -387,7 +414,8 @@ func (b requiredLog) neededFor(log bsds.Log) string {
 	return ""
 }
 
-// hasGap reports whether a required range is unreadable.
+// hasGap reports whether a required range has no readable data set. The range that ends
+// at the highest written RBA is not checked.
 func (b requiredLog) hasGap(m *zos.Member, readable map[string]bool) bool {
 	for _, r := range rangesOf(m.BSDS) {
 		last := r.to == m.BSDS.HighestWritten.Value()
@@ -401,29 +429,29 @@ func (b requiredLog) hasGap(m *zos.Member, readable map[string]bool) bool {
 // requiredLogOf calculates the log that all recoveries need from member m. readable holds
 // the names of its readable data sets.
 func requiredLogOf(sc scenario, m *zos.Member, readable map[string]bool) requiredLog {
-	b := requiredLog{from: map[string]uint64{}, lrsn: ^uint64(0)}
+	required := requiredLog{from: map[string]uint64{}, lrsn: ^uint64(0)}
 	for name, from := range map[string]bsds.RBA{"restart": m.Usage.Restart, "offline": m.Usage.RestartOffline, "unit": m.Usage.Unit.From, "page sets": m.Usage.PageSets.From} {
 		if from.Known() && !from.Zero() {
-			b.from[name] = from.Value()
+			required.from[name] = from.Value()
 		}
 	}
 	for _, n := range guaranteedAndSpareBackupNotes(sc, m.Name) {
 		noted, _ := bsds.ParseRBA(n.Position)
-		b.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
+		required.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
 	}
 	for i := range sc.group.Members {
 		if row := sc.group.Members[i].Usage.Structures; row.Printed {
-			b.lrsn = min(b.lrsn, row.From.Value())
+			required.lrsn = min(required.lrsn, row.From.Value())
 		}
 	}
 	for _, s := range sc.group.Structures {
 		if s.Backup.QueueManager == m.Name {
-			b.from["image of "+s.Name] = s.Backup.Start.Value()
+			required.from["backup of "+s.Name] = s.Backup.Start.Value()
 		}
 		owner, _ := sc.group.Member(s.Backup.QueueManager)
 		for _, r := range rangesOf(owner.BSDS) {
 			if r.from <= s.Backup.Start.Value() && s.Backup.Start.Value() <= r.to {
-				b.lrsn = min(b.lrsn, r.log.StartLRSN.Value()-600*1_000_000/16) // 600 seconds, the largest EXCLINT, in LRSN units
+				required.lrsn = min(required.lrsn, r.log.StartLRSN.Value()-maxExclint*lrsnUnitsPerSecond)
 			}
 		}
 	}
@@ -433,12 +461,12 @@ func requiredLogOf(sc scenario, m *zos.Member, readable map[string]bool) require
 		}
 		_, hex, _ := strings.Cut(n.Text, "lrsn=")
 		lrsn, _ := bsds.ParseLRSN(hex)
-		b.lrsn = min(b.lrsn, lrsn.Value())
+		required.lrsn = min(required.lrsn, lrsn.Value())
 		if noted, _ := bsds.ParseRBA(n.Position); n.On == m.Name {
-			b.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
+			required.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
 		}
 	}
-	return b
+	return required
 }
 
 // guaranteedAndSpareBackupNotes returns the notes of the page set backups whose logs are
@@ -450,9 +478,11 @@ func guaranteedAndSpareBackupNotes(sc scenario, member string) []zos.Note {
 	return guaranteedBackupNotes(sc, member)
 }
 
-// threeLogsBefore looks at the three ranges before the range that contains rba, and
-// returns the start of the oldest readable one. If none is readable, it returns the start
-// of the range that contains rba.
+// threeLogsBefore returns the RBA from which the log is kept for a backup taken at rba. A
+// page set recovery may also need the three logs before the one that contains rba (IBM,
+// "How long do I need to keep archive logs"). The result is the start of the oldest
+// readable one of these three or, if none is readable, the start of the log that contains
+// rba.
 func threeLogsBefore(m *zos.Member, rba uint64, readable map[string]bool) uint64 {
 	all := rangesOf(m.BSDS)
 	i := slices.IndexFunc(all, func(r logRange) bool { return r.from <= rba && rba <= r.to })

@@ -116,8 +116,8 @@ func (m *Map) Filter(keep func(State, *bsds.Log) bool) *bsds.Report {
 	return &filtered
 }
 
-// Availability says whether a log range can be read. Coverage is zero if the range could
-// not be located in the BSDS.
+// Availability says whether a log range can be read. Its Coverage, which locates the
+// range in the BSDS, is zero if the range could not be located.
 type Availability struct {
 	bsds.Coverage
 	State  State
@@ -134,7 +134,7 @@ func (m *Map) CheckRange(from, to bsds.RBA) Availability {
 	a := m.checkCoverage(from, to)
 	switch {
 	case !a.Range.From.Known(): // the range was not located, and a.Reason says why
-	case m.BSDS.Find(to) == bsds.Ahead:
+	case m.BSDS.Find(to) == bsds.Ahead: // beyond the last log that the BSDS lists
 		a.State, a.Reason = Unknown, "it ends after the last log in the BSDS; run CSQJU004 again"
 	case m.IsUnwritten(to):
 		a.State, a.Reason = Unknown, fmt.Sprintf("it ends after the latest RBA of DISPLAY LOG, %s", m.Member.Log.Latest)
@@ -152,7 +152,7 @@ func (m *Map) CheckFromRBA(from bsds.RBA) Availability {
 		from = from.Wide() // converting a BSDS to 8-byte RBAs does not change their values
 	}
 	switch m.BSDS.Find(from) {
-	case bsds.Dropped:
+	case bsds.Dropped: // older than all logs in the BSDS
 		return unavailable(Missing, "the BSDS begins later")
 	case bsds.UnknownLocation, bsds.Ahead:
 		return unavailable(Unknown, "RBA %s is not in the BSDS", from)
@@ -181,6 +181,8 @@ func (m *Map) checkCoverage(from, to bsds.RBA) Availability {
 		m.readable = m.Filter(func(state State, _ *bsds.Log) bool { return state == Readable })
 		m.notMissing = m.Filter(func(state State, _ *bsds.Log) bool { return state != Missing })
 	}
+	// The range is Missing if it has a gap even when the data sets in an unknown state are
+	// counted as readable. It is Unknown if it has a gap only without them.
 	if rest, _ := m.notMissing.Cover(from, to); len(rest.Gaps) > 0 {
 		gap := rest.Gaps[0]
 		return Availability{cover, Missing, fmt.Sprintf("%s to %s is in %s, which is not catalogued", gap.From, gap.To, m.dataSetsAt(gap.From))}

@@ -13,17 +13,23 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// state is the metadata of a system. A state is never modified once it is published, that
-// is, stored in System.current for readers; [System.updateLocked] modifies a clone. The
-// exported fields, here and in nested types, are stored in system.json, so a renamed
-// field must keep its key in a json tag.
+// This file defines the metadata of a simulated IBM i system and its stored form, the
+// file system.json. Changes made since that file was written are in system.changes; see
+// statestore.go.
+
+// state is the metadata of a system: its libraries, journals, receivers and jobs. Readers
+// use the state in System.current without locking, so it is never modified;
+// [System.updateLocked] modifies a clone and replaces it. The exported fields, here and
+// in nested types, are stored in system.json, so a renamed field must keep its key in a
+// json tag.
 type state struct {
 	Settings  Settings
 	Libraries []string     // sorted
-	Exits     []string     // registered exit programs, sorted
+	Exits     []string     // names of the programs registered to run before a receiver is deleted, sorted
 	Replies   []ReplyEntry // the system reply list; see inquiry.go
 	Jobs      []waiter     // jobs that are waiting for the reply to an inquiry
-	// Reclaim lists the files of deleted or freed receivers that are still to be removed.
+	// Reclaim lists the receiver files that are still to be removed from the disk. Their
+	// receivers were deleted, or freed (saved with the option that discards their data).
 	Reclaim []string
 
 	journals  map[ID]journal
@@ -42,31 +48,31 @@ type journal struct {
 	Remotes      []remote `json:",omitempty"`
 	// Directory lists the receivers from oldest to attached.
 	Directory []ID
-	// Pending is the receiver that is reserved to be attached next. It enters the
-	// directory only when the writer starts to write to it.
+	// Pending is the receiver that is reserved to be attached next. It enters Directory
+	// only when the first entry is about to be written to it.
 	Pending pendingReceiver `json:",omitzero"`
 	// Restored is set if the journal was restored from a save file. It then continues the
 	// saved journal's log.
 	Restored bool `json:",omitzero"`
 	// ThresholdWarned is the receiver for which CPF7099 (threshold reached) was sent.
 	ThresholdWarned ID `json:"Warned,omitzero"`
-	// NextAutoDelete is the time of the next attempt at automatic deletion.
+	// NextAutoDelete is when the system next tries to delete old receivers itself.
 	NextAutoDelete time.Time `json:"Retry,omitzero"`
 }
 
 // pendingReceiver is a receiver reserved by Log.NextSegment.
 type pendingReceiver struct {
 	ID      ID
-	Created bool `json:"Made"` // created for this reservation; deleted if it is canceled
+	Created bool `json:"Made"` // created for this reservation, and deleted if the reservation is canceled
 	Reset   bool // attaching it resets the sequence number to 1
 	Manual  bool `json:"Ordered"` // requested with CHGJRN
 }
 
-// remote is the stored form of a remote journal. Entries are counted from the first entry
-// of the local journal.
+// remote is the stored form of a remote journal, a replica of the local journal on
+// another system.
 type remote struct {
 	Remote
-	Received  uint64 `json:"Has"` // entries received
+	Received  uint64 `json:"Has"` // entries received, counted from the first entry of the local journal
 	Following bool   // up to date and receiving each new entry
 }
 
@@ -89,7 +95,7 @@ type receiver struct {
 	Start      wal.LSN   `json:",omitzero"`
 	End        wal.LSN   `json:",omitzero"`
 	Size       int64     `json:",omitzero"` // if zero, use the file size
-	// Granted holds the private authorities.
+	// Granted holds the permissions given to individual users (private authorities).
 	Granted accessList `json:",omitzero"`
 
 	FirstSequence uint64 `json:"Sequence,omitzero"` // sequence number of the first entry
@@ -153,8 +159,10 @@ func (st *state) check() error {
 	return nil
 }
 
-// checkDirectory checks that exactly one receiver is attached, that it is last, and that
-// start positions do not decrease.
+// checkDirectory checks the journal's list of receivers: exactly one receiver is
+// attached, it is the last, and the log positions at which the receivers start do not
+// decrease. Receivers that are not Associated, that is, not linked into the chain, may
+// have any position.
 func (st *state) checkDirectory(j *journal) error {
 	if j.Remote {
 		return nil
@@ -233,6 +241,7 @@ func (st *state) encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Reopen the JSON object to append the receivers.
 	b := bytes.NewBuffer(bytes.TrimSuffix(content, []byte("}")))
 	b.WriteString(`,"Receivers":[`)
 	separator := "\n"

@@ -8,7 +8,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// Restart and media recovery work without the receivers before the older recovery point.
+// These tests remove or damage journal receivers. The startup recovery point is the
+// oldest journal entry that a restart needs; the engine calls it the restart point. The
+// media recovery point is the oldest entry needed to recreate a damaged object.
+
+// Restart and media recovery work without the receivers that precede both recovery
+// points.
 func TestOlderReceiversNotNeeded(t *testing.T) {
 	fx := newMultiReceiverFixture(t)
 	points := fx.manager.Points()
@@ -131,7 +136,7 @@ func TestDamagedWithUncommittedWork(t *testing.T) {
 
 // A corrupt byte in a needed receiver makes Start fail with an error that names the
 // receiver and the offset. A corrupt byte in any other receiver is harmless.
-func TestFlippedByte(t *testing.T) {
+func TestCorruptByteInReceiver(t *testing.T) {
 	fx := newMultiReceiverFixture(t)
 	// The open unit of work keeps the startup recovery point in the current receiver.
 	fx.putInUnitOfWork(fx.begin("LONG"), "A", "keeps the startup mark")
@@ -164,7 +169,7 @@ func TestFlippedByte(t *testing.T) {
 
 // Restart fails if a needed receiver is freed (its data was removed when it was saved) or
 // partial (it was restored from a save made while it was still attached).
-func TestFreedAndPartial(t *testing.T) {
+func TestFreedOrPartialReceiverFailsRestart(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		corrupt func(fx *fixture, receiver string)
@@ -187,6 +192,8 @@ func TestFreedAndPartial(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			fx := newDefaultFixture(t)
 			fx.fillReceivers("A", 1)
+			// A save of the receiver while it is still attached. The "partial" case
+			// restores it.
 			early := os400.ID{Library: "QGPL", Name: "EARLY"}
 			receiver := fx.manager.Status().CurrLog
 			fx.put("A", sizedMessage(5000))
@@ -210,7 +217,7 @@ func TestFreedAndPartial(t *testing.T) {
 
 // Receiver names wrap around from AMQA099999 to AMQA000000. Recovery must follow the
 // order of attachment, not of the names.
-func TestNamesWrap(t *testing.T) {
+func TestRecoveryAfterReceiverNamesWrap(t *testing.T) {
 	fx := newFixture(t, t, Spec{FirstReceiver: "AMQA099998"})
 	fx.fillReceivers("A", 3)
 	fx.recordAllImages()

@@ -90,7 +90,7 @@ func (s *Source) findBounds(ctx context.Context) (logBounds, error) {
 	}
 	defer func() { _ = r.Close() }() // read-only
 	for i := 0; err == nil; i++ {
-		if i%1024 == 0 && ctx.Err() != nil {
+		if i%1024 == 0 && ctx.Err() != nil { // check for cancellation now and then
 			return bounds, context.Cause(ctx)
 		}
 		_, err = r.Next()
@@ -131,7 +131,7 @@ func (s *Source) startLSN(o *Options, bounds logBounds) (wal.LSN, error) {
 // extentStartLSN returns the first LSN of the extent with the given number.
 func (s *Source) extentStartLSN(extent string) (wal.LSN, error) {
 	number, err := strconv.ParseUint(extent, 10, 32)
-	if err != nil || len(extent) > 7 {
+	if err != nil || len(extent) > 7 { // an extent number has at most seven digits
 		return 0, fmt.Errorf("%w: -n %s", ErrOptions, extent)
 	}
 	if s.Circular {

@@ -8,9 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// An externally coordinated unit of work gets its XID (XA transaction ID) only when it is
-// prepared. Even so, all its records are printed with that XID in the field XTranid,
-// wherever the dump starts and ends.
+// An externally coordinated (global) unit of work gets its XID (XA transaction ID) only
+// when it is prepared. Even so, all its records are printed with that XID in the field
+// XTranid, wherever the dump starts and ends.
 func TestXTranidIsConsistent(t *testing.T) {
 	const globalID, localID = "TranType: XA    XID{CAFE}", "TranType: MQI    TranNum{High 0, Low 2}"
 	for _, commit := range []bool{true, false} {

@@ -8,8 +8,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// These tests cover the migration of a log to other settings, such as from circular to
+// linear. The last argument of Migrate and MigrateInPlace, commit, stands for the update
+// of qm.ini.
+//
 // See fixture_test.go for the helpers. The numbers passed to linearSettings and
-// circularSettings are those of the primary and secondary files. In the loops, failAt is
+// circularSettings are the counts of primary and secondary files. In the loops, failAt is
 // the number of disk operations after which the power fails.
 
 // newClosedLog returns a log that was filled by runWorkload (see crash_test.go) and then
@@ -131,6 +135,7 @@ func TestMigrationToNewDirectory(t *testing.T) {
 			}
 		})
 	}
+	// The new directory already holds a log.
 	_, d := newClosedLog(t, circularSettings(2, 4))
 	_, err := Create(d, newDir, circularSettings(2, 4))
 	must(t, err)
@@ -159,7 +164,9 @@ func TestMigrationToNewDirectory(t *testing.T) {
 func TestMigrationWithLostControlFile(t *testing.T) {
 	commit := func() error { return nil }
 	_, d := newClosedLog(t, circularSettings(2, 4))
-	must(t, Migrate(d, logDir, logDir+"/"+stagingName, circularSettings(2, 4), linearSettings(Manual, 2, 4), commit)) // build a log in the staging directory without retiring the old log
+	// Build a new log in the directory that MigrateInPlace uses for staging, and leave the
+	// old log in place.
+	must(t, Migrate(d, logDir, logDir+"/"+stagingName, circularSettings(2, 4), linearSettings(Manual, 2, 4), commit))
 	must(t, d.Remove(logDir+"/"+ControlName))
 	var controlErr *ControlError
 	if err := MigrateInPlace(d, logDir, circularSettings(2, 4), linearSettings(Manual, 2, 4), func() error { return nil }); !errors.As(err, &controlErr) {

@@ -33,6 +33,8 @@ func TestRequiredExtentsAreNeverLost(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				runSettings := settings
 				if runSettings.Kind == Linear {
+					// The first extent number; the larger one makes the numbers wrap
+					// around.
 					runSettings.First = rapid.SampledFrom([]int{0, 9_999_995}).Draw(t, "first")
 				}
 				d := crashtest.New()
@@ -181,6 +183,8 @@ func (m *stateMachine) check(t *rapid.T) {
 	if err != nil {
 		t.Fatalf("reading from %s: %v (listed %v, deleted %v)", from, err, m.extentList(), m.deletedNames())
 	}
+	// Restart must never need more extents than the settings allow, unless the settings
+	// were lowered and the log has not started an extent since.
 	if n := m.log.extentsFrom(m.restart); n > m.settings.Primary+m.settings.Secondary && m.log.hasCheckpoint && m.hasStartedExtent() {
 		t.Fatalf("restart needs %d extents, more than the primary and secondary files allow", n)
 	}

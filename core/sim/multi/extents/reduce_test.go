@@ -6,7 +6,8 @@ import (
 )
 
 // Reduce deletes the requested number of secondary files from a circular log, but never a
-// file that restart needs.
+// file that restart needs. The log has 2 primary files, which it always keeps, and may
+// add up to 5 secondary files when it needs more space.
 func TestReduceCircular(t *testing.T) {
 	newFullLog := func(t *testing.T) *fixture {
 		fx := newFixture(t, circularSettings(2, 5))
@@ -16,7 +17,7 @@ func TestReduceCircular(t *testing.T) {
 	for _, tc := range []struct {
 		name        string
 		amount      Reduction
-		restartBack int  // records before the last one that restart needs
+		restartBack int  // how many records before the last one the restart point is; wholeLog keeps all files required
 		want        int  // files removed
 		notReduced  bool // Reduce returns ErrNotReduced
 	}{
@@ -46,7 +47,8 @@ func TestReduceCircular(t *testing.T) {
 	}
 }
 
-// Reduce deletes the requested number of files that a linear log keeps for reuse.
+// Reduce deletes the requested number of files that a linear log keeps for reuse. With
+// manual log management there are no such files, so Reduce is not supported.
 func TestReduceLinear(t *testing.T) {
 	for _, tc := range []struct {
 		name       string

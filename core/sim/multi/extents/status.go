@@ -12,7 +12,7 @@ import (
 type Status struct {
 	Kind       Kind       // LOGTYPE
 	Management Management // empty for a circular log
-	Path       string     // LOGPATH on the disk, including active
+	Path       string     // LOGPATH: the directory of the extents, which ends in "active"
 	Primary    int        // LOGPRIM
 	Secondary  int        // LOGSEC
 	FilePages  int        // LOGEXTSZ, in 4 KiB pages
@@ -20,7 +20,7 @@ type Status struct {
 	Current  string // CURRLOG: the extent being written; empty for a circular log
 	Restart  string // RECLOG: the oldest extent that restart needs; empty for a circular log
 	Media    string // MEDIALOG: the oldest that media recovery needs; empty for a circular log
-	Archived string // ARCHLOG: the oldest extent waiting to be archived, if any
+	Archived string // ARCHLOG: the oldest extent that has not been archived yet, if any
 
 	// Sizes in MB, rounded up.
 	ArchiveSize int64 // ARCHSZ: extents that no recovery needs but that are not archived
@@ -57,6 +57,8 @@ func (l *Log) Status(end wal.LSN) Status {
 	}
 	primaryBytes := int64(l.settings.Primary) * l.settings.extentCapacity()
 	s.InUse = int(100 * int64(end-min(end, l.state.restart)) / primaryBytes)
+	// recentDemand holds the number of extents that restart needed before each recent
+	// checkpoint.
 	s.Utilised = max(s.InUse, 100*slices.Max(append([]int{l.extentsFrom(l.state.restart)}, l.recentDemand...))/l.settings.Primary)
 	s.RestartSize = l.megabytes(l.extentsFrom(l.state.restart))
 	if l.settings.Kind == Linear {
@@ -65,6 +67,7 @@ func (l *Log) Status(end wal.LSN) Status {
 	return s
 }
 
+// addLinearStatus fills in the fields that apply only to a linear log.
 func (l *Log) addLinearStatus(s *Status) {
 	s.Current = l.state.extents[l.currentIndex()].name()
 	s.Restart = l.state.extents[l.indexOf(l.state.restart)].name()
@@ -81,6 +84,7 @@ func (l *Log) addLinearStatus(s *Status) {
 		s.Archived = l.state.extents[i].name()
 	}
 	unarchived := 0
+	// Count among the oldest extents, which no recovery needs.
 	for _, e := range l.state.extents[:l.superfluousCount()] {
 		if isUnarchived(e) {
 			unarchived++
@@ -122,7 +126,8 @@ func (l *Log) Current() string {
 	return ""
 }
 
-// Oldest returns the name of the oldest listed extent, or "".
+// Oldest returns the name of the oldest extent in the log's extent list, or "" if the
+// list is empty.
 func (l *Log) Oldest() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -20,7 +20,7 @@ var (
 
 // Every class has its messages, no attribute is duplicated, every default is valid, and
 // every subtype (such as a channel type) that an attribute refers to exists.
-func TestTables(t *testing.T) {
+func TestClassesAreConsistent(t *testing.T) {
 	for _, c := range Classes() {
 		for _, id := range []string{c.DisplayID, c.CreatedID, c.ChangedID, c.DeletedID} {
 			if id == "" && c.Kind == QueueManager {
@@ -49,8 +49,9 @@ func TestTables(t *testing.T) {
 	}
 }
 
-// crtmqm creates about as many default objects as a real queue manager of the same
-// release (84, or 85 since 9.4), each with attributes that MQSC accepts.
+// System returns the default objects that crtmqm creates. There are about as many as on a
+// real queue manager of the same release (84, or 85 since 9.4), each with attributes that
+// MQSC accepts.
 func TestSystemObjects(t *testing.T) {
 	for _, test := range []struct {
 		level mqversion.Level
@@ -75,6 +76,7 @@ func TestSystemObjects(t *testing.T) {
 					}
 					continue
 				}
+				// These attributes do not exist in older releases.
 				if name == "CAPEXPRY" && !test.level.AtLeast(9, 3, 1) || name == "USEDLQ" && !test.level.AtLeast(7, 1, 0) {
 					continue
 				}

@@ -26,7 +26,9 @@ func (m *Manager) updateChannelTableFor(ctx context.Context, e *engine.Engine, r
 	return m.updateChannelTable(ctx, e)
 }
 
-// channelTableCost returns the log space that updateChannelTableFor may use.
+// channelTableCost returns an upper bound of the log space that updateChannelTableFor
+// uses when the object ref gets these attributes: the cost of defining and altering the
+// current table, plus that of the new entry.
 func (m *Manager) channelTableCost(ref engine.Ref, attributes map[string]string) int64 {
 	if ref.Kind != objects.ClientChannel {
 		return 0

@@ -13,10 +13,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// The recovery points are the oldest extents that restart and media recovery need. Those
-// that mqhk's parser finds in the error logs match RECLOG and MEDIALOG of DISPLAY
-// QMSTATUS, for each release's layout and in both text and JSON. Right after a start, the
-// parser must not attribute them to the time before that start.
+// The recovery points are the oldest extents that restart and media recovery need. The
+// test checks that mqhk's parser finds the same points in the error logs as DISPLAY
+// QMSTATUS reports in RECLOG and MEDIALOG, for each release's layout and in both text and
+// JSON. It also checks right after each start, when the parser must not mistake the new
+// points for outdated ones from before that start.
 func TestErrorLogMatchesStatus(t *testing.T) {
 	for _, release := range []string{"7.5.0.0", "9.1.0.0", "9.4.0.0"} {
 		for _, name := range []string{"Q", "PROD.PAYMENTS.QM01"} {
@@ -121,6 +122,8 @@ DiagnosticMessages:
 		file, id string
 		want     int
 	}{
+		// AMQ7467 is written three times. The service Few omits the second one, which
+		// follows the first within SuppressInterval.
 		{errorsDir + "AMQERR01.LOG", "AMQ7467I: ", 3}, {errorsDir + "AMQERR01.LOG", "AMQ7472E: ", 1},
 		{errorsDir + "AMQERR01.json", `"AMQ7467I"`, 3}, {errorsDir + "AMQERR01.json", `"AMQ7472E"`, 1},
 		{fx.manager.path("severe/BAD01.LOG"), "AMQ7467I: ", 0}, {fx.manager.path("severe/BAD01.LOG"), "AMQ7472E: ", 1},

@@ -72,7 +72,8 @@ type Connection struct {
 	// UOWLOGTI).
 	UOWLog     string
 	UOWLogTime time.Time
-	Changes    int
+	// number of changes that the unit of work has made
+	Changes int
 }
 
 // QueueStatus is one entry of DISPLAY QSTATUS TYPE(QUEUE).
@@ -124,8 +125,8 @@ type recoveryPoints struct {
 	Published      time.Time
 }
 
-// EngineStatus returns the engine's current status, including recovery points that are
-// not yet published. It is meant for tests.
+// EngineStatus returns the engine's current status. Unlike in [Manager.Status], its
+// recovery points may be newer than the last checkpoint. It is meant for tests.
 func (m *Manager) EngineStatus() (engine.Status, error) {
 	m.lifecycleMu.RLock()
 	defer m.lifecycleMu.RUnlock()

@@ -14,9 +14,21 @@ import (
 )
 
 // This file implements the MQSC commands that change objects: DEFINE, ALTER, DELETE and
-// CLEAR. A class's Selector is the attribute that gives an object's subtype: CHLTYPE for a
-// channel, AUTHTYPE for authentication information. A [syntaxError] holds the index of the
-// invalid parameter; index 0 is the object, as in QLOCAL(A).
+// CLEAR. A class describes one kind of object. Its Selector is the attribute that gives
+// an object's subtype: CHLTYPE for a channel, AUTHTYPE for authentication information,
+// and "" for classes without subtypes.
+//
+// A [syntaxError] holds the index of the invalid parameter. In DEFINE QLOCAL(A) REPLACE,
+// QLOCAL(A) has index 0 and REPLACE index 1.
+
+// IDs of the MQ messages that the commands print.
+const (
+	msgQueueCleared           = "AMQ8022"
+	msgObjectNotFound         = "AMQ8147"
+	msgObjectDamaged          = "AMQ8149"
+	msgDifferentType          = "AMQ8151"
+	msgLoggerEventsNeedLinear = "AMQ8518"
+)
 
 // definition is a parsed DEFINE or ALTER command.
 type definition struct {
@@ -41,7 +53,7 @@ func (e *executor) define(command mqsc.Command) (string, error) {
 	}
 	maps.Copy(attributes, def.attributes)
 	now := e.manager.Now()
-	// Set the alteration and creation times.
+	// Set the alteration time (ALTDATE, ALTTIME) and the creation time (CRDATE, CRTIME).
 	for _, prefix := range []string{"ALT", "CR"} {
 		if _, has := def.class.Attribute(e.level, prefix+"DATE"); has {
 			attributes[prefix+"DATE"], attributes[prefix+"TIME"] = now.Format(dateLayout), now.Format(timeLayout)
@@ -54,6 +66,9 @@ func (e *executor) define(command mqsc.Command) (string, error) {
 	return e.formatMessage(def.class.CreatedID, amqerr.Inserts{}), nil
 }
 
+// createOrReplace creates the object ref or, with REPLACE, overwrites an existing one of
+// the same kind and subtype. The name must not be used by another kind in the same
+// namespace: a local queue cannot have the name of an alias queue, for example.
 func (e *executor) createOrReplace(def definition, ref engine.Ref, attributes map[string]string) error {
 	for _, kind := range objects.FamilyOf(ref.Kind) {
 		existing, err := e.manager.Object(engine.Ref{Kind: kind, Name: ref.Name})
@@ -67,7 +82,7 @@ func (e *executor) createOrReplace(def definition, ref engine.Ref, attributes ma
 		case e.isDamaged(existing):
 			return fmt.Errorf("%s: %w", existing.Ref, engine.ErrDamaged)
 		case existing.Attributes[def.class.Selector] != attributes[def.class.Selector]:
-			return &commandError{e.formatMessage("AMQ8151", amqerr.Inserts{})}
+			return &commandError{e.formatMessage(msgDifferentType, amqerr.Inserts{})}
 		}
 		return e.manager.AlterObject(e.ctx, ref, attributes)
 	}
@@ -85,13 +100,13 @@ func (e *executor) baseAttributes(def definition) (map[string]string, error) {
 	case errors.Is(err, engine.ErrNoObject) && def.like == "":
 		return map[string]string{}, nil // the default object was deleted; use the built-in defaults
 	case errors.Is(err, engine.ErrNoObject):
-		return nil, &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: name})}
+		return nil, &commandError{e.formatMessage(msgObjectNotFound, amqerr.Inserts{C1: name})}
 	case err != nil:
 		return nil, err
 	case e.isDamaged(o):
-		return nil, &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedObjectLine(def.class.Heading, name)}
+		return nil, &commandError{e.formatMessage(msgObjectDamaged, amqerr.Inserts{}) + damagedObjectLine(def.class.Heading, name)}
 	case def.class.Selector != "" && o.Attributes[def.class.Selector] != def.attributes[def.class.Selector]:
-		return nil, &commandError{e.formatMessage("AMQ8151", amqerr.Inserts{})}
+		return nil, &commandError{e.formatMessage(msgDifferentType, amqerr.Inserts{})}
 	}
 	attributes := maps.Clone(o.Attributes)
 	if attributes == nil {
@@ -116,7 +131,7 @@ func (e *executor) alter(command mqsc.Command) (string, error) {
 	case e.isDamaged(o):
 		return "", fmt.Errorf("%s: %w", o.Ref, engine.ErrDamaged)
 	case def.class.Selector != "" && def.attributes[def.class.Selector] != o.Attributes[def.class.Selector]:
-		return "", &commandError{e.formatMessage("AMQ8151", amqerr.Inserts{})}
+		return "", &commandError{e.formatMessage(msgDifferentType, amqerr.Inserts{})}
 	}
 	attributes := maps.Clone(o.Attributes)
 	if attributes == nil {
@@ -134,7 +149,7 @@ func (e *executor) alter(command mqsc.Command) (string, error) {
 // alterManager implements ALTER QMGR.
 func (e *executor) alterManager(command mqsc.Command) (string, error) {
 	class := objects.ClassOf(objects.QueueManager)
-	if command.Params[0].Values != nil {
+	if command.Params[0].Values != nil { // QMGR takes no name
 		return "", &syntaxError{0}
 	}
 	changes := map[string]string{}
@@ -152,7 +167,7 @@ func (e *executor) alterManager(command mqsc.Command) (string, error) {
 		return "", fmt.Errorf("queue manager %s: %w", e.manager.Name(), engine.ErrDamaged)
 	case changes["LOGGEREV"] == "ENABLED" && e.manager.Status().Log.Kind == extents.Circular:
 		// Logger events require a linear log.
-		return "", &commandError{e.formatMessage("AMQ8518", amqerr.Inserts{})}
+		return "", &commandError{e.formatMessage(msgLoggerEventsNeedLinear, amqerr.Inserts{})}
 	}
 	maps.Copy(attributes, changes)
 	now := e.manager.Now()
@@ -187,6 +202,8 @@ func (e *executor) parseDefinition(command mqsc.Command, isDefine bool) (definit
 	if index := def.parseType(command); index >= 0 {
 		return def, &syntaxError{index}
 	}
+	// Each case but the default accepts the parameter; parseOption and parseAttribute
+	// also store it in def.
 	for i, param := range command.Params[1:] {
 		switch {
 		case i+1 == def.typeIndex: // CHLTYPE or AUTHTYPE, which was parsed above
@@ -274,6 +291,8 @@ func (e *executor) deleteObject(command mqsc.Command) (string, error) {
 		return "", &syntaxError{0}
 	}
 	purge := false
+	// Only PURGE and CHLTABLE(CLNTTAB), which selects a client-connection channel, have
+	// an effect. The other valid parameters are accepted and ignored.
 	for i, param := range command.Params[1:] {
 		switch hasOneValue := len(param.Values) == 1; {
 		case param.Values == nil && class.Kind == objects.Queue && (param.Keyword == "PURGE" || param.Keyword == "NOPURGE"):
@@ -307,5 +326,5 @@ func (e *executor) clearQueue(command mqsc.Command) (string, error) {
 	if err := e.manager.ClearQueue(e.ctx, command.Name()); err != nil {
 		return "", err
 	}
-	return e.formatMessage("AMQ8022", amqerr.Inserts{}), nil
+	return e.formatMessage(msgQueueCleared, amqerr.Inserts{}), nil
 }

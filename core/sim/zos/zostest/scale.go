@@ -14,6 +14,8 @@ import (
 // simulating a large group.
 func scaleUp(g *zos.Group, members, structures int) {
 	first := structureName(0)
+	// g already has the backup member and one system structure, whose names are not
+	// numbered, so the numbered ones are one fewer than the total.
 	for i := len(g.Structures) - 1; i < structures-1; i++ {
 		name := structureName(i)
 		g.Structures = appendCopies(g.Structures, first, name, func(s zos.Structure) string { return s.Name })
@@ -52,11 +54,11 @@ func addMember(g *zos.Group, name string) {
 	g.DataSets = appendCopies(g.DataSets, first, name, func(d zos.DataSet) string { return d.Owner })
 	for i := range g.DataSets {
 		d := &g.DataSets[i]
-		reader := name
+		connectedMember := name
 		if d.Owner == name { // a copied data set already has its owner's connection, but lacks the first member's
-			reader = first
+			connectedMember = first
 		}
-		d.Connections = append(d.Connections, zos.DataSetConnection{Member: reader, OpenMode: "READONLY", Status: "OPEN", Available: "NORMAL", Expansion: "NORMAL"})
+		d.Connections = append(d.Connections, zos.DataSetConnection{Member: connectedMember, OpenMode: "READONLY", Status: "OPEN", Available: "NORMAL", Expansion: "NORMAL"})
 	}
 }
 

@@ -24,7 +24,7 @@ func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plug
 		return plugins.Plan{}, err
 	}
 	facts := archives.Build(&group, backupRules(request))
-	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "frozen", len(facts.Blocking), "open", len(group.Findings))
+	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "blocking", len(facts.Blocking), "open", len(group.Findings))
 	plan := buildPlan(&group, facts, request)
 	host.Progress(1, 1, "planned")
 	return plan, ctx.Err()
@@ -50,15 +50,15 @@ func buildPlan(group *observezos.Group, facts archives.Facts, request plugins.Re
 }
 
 // planner holds the observed group and the decisions made for one plan. Each member has
-// one log. facts.Logs, rangeEnds, bsdsLifetimes and decision.Managers all have one
-// element per log, in the same order.
+// one log. The slices facts.Logs, rangeEnds, bsdsLifetimes and decision.Managers all have
+// one element per member, in the same order.
 type planner struct {
 	group   *observezos.Group
 	facts   archives.Facts
 	request plugins.Request
 
 	findings      []finding.Finding // findings that are raised before the decision
-	rangeEnds     []rangeEnds       // when each required range stops being needed
+	rangeEnds     []rangeEnds       // when each part of the log that a recovery needs is expected to stop being needed
 	bsdsLifetimes []bsdsLifetime    // how long the bootstrap data set (BSDS) keeps an archive log entry
 	decision      recovery.Decision // the verdict for every data set
 	logCopy       int               // which of the two log copies (1 or 2) this run prunes; 0 if none
@@ -68,8 +68,8 @@ func newPlanner(group *observezos.Group, facts archives.Facts, request plugins.R
 	return &planner{group: group, facts: facts, request: request}
 }
 
-// collectFindings gathers the findings that precede the decision. A critical finding
-// blocks all deletion.
+// collectFindings gathers the findings that precede the decision, and fills p.rangeEnds
+// and p.bsdsLifetimes. A critical finding blocks all deletion.
 func (p *planner) collectFindings() {
 	addNew := func(findings []finding.Finding) {
 		for _, f := range findings { // group-wide findings are repeated in every log
@@ -107,8 +107,8 @@ func (p *planner) findingWithSeverity(severity finding.Severity, code finding.Co
 	return f
 }
 
-// migrates reports whether unneeded data sets are moved to secondary storage by DFSMShsm
-// instead of being deleted.
+// migrates reports whether unneeded data sets are moved to secondary storage by DFSMShsm,
+// the z/OS storage manager, instead of being deleted.
 func (p *planner) migrates() bool {
 	return archives.OperationFor(p.request.Retention.Strategy) == archives.Migrate
 }
