@@ -84,10 +84,15 @@ func TestMissingReceivers(t *testing.T) {
 
 // The finding about a missing receiver lists every source that names the receiver.
 func TestNotListedNamesAllSources(t *testing.T) {
+	const want = "AMQJRNINF in LIBA; AMQ7462 in LIBA/QMQMMSG, sent 2026-05-27 17.30.00; MEDIALOG of DISPLAY QMSTATUS name AMQA000003, which"
+	var texts []string
 	for _, f := range withPoints("003 050000", "009 160000", "003 050000", "009", "003").read(t).Inventory.Findings {
-		if want := "AMQJRNINF in LIBA; AMQ7462 in LIBA/QMQMMSG, sent 2026-05-27 17.30.00; MEDIALOG of DISPLAY QMSTATUS name AMQA000003, which"; f.Code == finding.ReceiverNotListed && !strings.Contains(f.Text, want) {
-			t.Errorf("finding %q, want it to contain %q", f.Text, want)
+		if f.Code == finding.ReceiverNotListed {
+			texts = append(texts, f.Text)
 		}
+	}
+	if len(texts) != 1 || !strings.Contains(texts[0], want) {
+		t.Errorf("receiver-not-listed findings %q, want one that contains %q", texts, want)
 	}
 }
 

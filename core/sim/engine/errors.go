@@ -62,10 +62,10 @@ var (
 // Purpose is the operation that was reading the log when a [LogError] occurred.
 type Purpose string
 
-// Values of [Purpose]. "rebuild" is the name of media recovery in error messages.
+// Values of [Purpose].
 const (
 	ForRestart       Purpose = "restart"
-	ForMediaRecovery Purpose = "rebuild"
+	ForMediaRecovery Purpose = "media recovery"
 )
 
 // LogError reports that a restart, media recovery or resume failed because the log is

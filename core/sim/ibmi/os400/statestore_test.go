@@ -126,9 +126,13 @@ func TestChangeLogIsCompacted(t *testing.T) {
 	}
 	want := fx.sys.state()
 	fx.reopen()
-	// The entry count of the attached receiver may differ (field IsCountExact), because
-	// reopen stops the writer, which updates that count.
-	if diff := cmp.Diff(slices.Collect(want.receivers.all()), slices.Collect(fx.sys.state().receivers.all()), cmp.AllowUnexported(receiver{})); diff != "" && !strings.Contains(diff, "IsCountExact") {
+	before, after := slices.Collect(want.receivers.all()), slices.Collect(fx.sys.state().receivers.all())
+	// reopen stops the writer, which updates the entry count of the attached receiver.
+	for _, receivers := range [][]receiver{before, after} {
+		attached := &receivers[len(receivers)-1]
+		attached.Count, attached.IsCountExact = 0, false
+	}
+	if diff := cmp.Diff(before, after, cmp.AllowUnexported(receiver{})); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -24,7 +24,7 @@ func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plug
 		return plugins.Plan{}, err
 	}
 	facts := archives.Build(&group, backupRules(request))
-	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "blocking", len(facts.Blocking), "open", len(group.Findings))
+	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "frozen", len(facts.Blocking), "open", len(group.Findings))
 	plan := buildPlan(&group, facts, request)
 	host.Progress(1, 1, "planned")
 	return plan, ctx.Err()
