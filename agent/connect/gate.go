@@ -28,8 +28,9 @@ const (
 // Scope checks that a command acts only on objects of its target. Each platform driver
 // implements it.
 type Scope interface {
-	// CheckScope returns an error unless c acts only on the target. library is the
-	// queue manager library on platforms that have one.
+	// CheckScope returns an error unless c acts only on the target. library is the IBM i
+	// library (a kind of directory) that holds the queue manager's objects, or "" on
+	// other platforms.
 	CheckScope(target mq.Target, library string, c plugins.Command) error
 }
 
@@ -58,6 +59,7 @@ func (g Gate) Mode() Mode { return g.mode }
 // It returns "" if the log is not local, as with a container or a transcript.
 func (g Gate) LocalLogPath(target mq.Target, path string) string {
 	dialer := g.dialers[target.Name]
+	// Unwrap the dialer, because the wrapper hides its optional methods.
 	if d, ok := dialer.(agentStateDialer); ok {
 		dialer = d.Dialer
 	}
@@ -106,8 +108,8 @@ func (g Gate) Writer(ctx context.Context, target mq.Target, scope Scope) (Writer
 	return &scopedWriter{Writer: writer, gate: g, target: target, scope: scope, libraryLock: semaphore.NewWeighted(1)}, nil
 }
 
-// ClockOf returns the clock on which to wait for a writer's commands, or nil if
-// they run in real time.
+// ClockOf returns the writer's own clock, such as the simulator's, which a caller must
+// use to wait for its commands to complete. It returns nil if they run in real time.
 func ClockOf(w Writer) Clock {
 	if scoped, ok := w.(*scopedWriter); ok {
 		w = scoped.Writer

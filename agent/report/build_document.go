@@ -48,17 +48,17 @@ func banner(rec record.Record) cell {
 	return b
 }
 
-// describeChanges states whether the run changed anything. The outcomes of the actions
-// take precedence over the record's DryRun flag.
+// describeChanges states whether the run changed anything. If the record is marked as a
+// dry run although an action was attempted, it says so instead of trusting the mark.
 func describeChanges(rec record.Record) cell {
-	states, alerts := map[plugins.State]int{}, 0
+	states, alertsSent := map[plugins.State]int{}, 0
 	total := 0
 	for _, target := range rec.Targets {
 		for _, action := range target.Actions {
 			states[summary.Outcome(action)]++
 			total++
 			if plugins.Kind(action.Kind) == plugins.KindAlert && summary.Outcome(action) == plugins.Done {
-				alerts++
+				alertsSent++
 			}
 		}
 	}
@@ -77,17 +77,17 @@ func describeChanges(rec record.Record) cell {
 			parts = append(parts, fmt.Sprintf("%d %s", n, outcomeLabel(state)))
 		}
 	}
-	return styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", describeApply(states, states[plugins.Done]-alerts), humanize.Count(total, "action"), strings.Join(parts, ", ")))
+	return styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", describeApply(states, states[plugins.Done]-alertsSent), humanize.Count(total, "action"), strings.Join(parts, ", ")))
 }
 
 // describeApply states whether an apply changed any system. states counts the actions by
-// outcome, and done is the number of completed actions other than alerts. A failed action
-// is assumed to have changed nothing, but an action with an unknown outcome may have
-// changed a system.
-func describeApply(states map[plugins.State]int, done int) string {
+// outcome. completedChanges counts the completed actions except alerts, which change
+// nothing. A failed action is assumed to have changed nothing, but an action with an
+// unknown outcome may have changed a system.
+func describeApply(states map[plugins.State]int, completedChanges int) string {
 	unresolved := states[plugins.Unknown] + states[plugins.Pending] + states[plugins.Retry]
 	switch {
-	case done > 0:
+	case completedChanges > 0:
 		return "APPLY: this run changed systems."
 	case unresolved > 0:
 		return fmt.Sprintf("APPLY: this run may have changed systems: the outcome of %s is unknown.", humanize.Count(unresolved, "action"))
@@ -127,11 +127,14 @@ func highlights(rec record.Record) [][]cell {
 		if n := summary.CountCritical(target); n > 0 {
 			add(toneError, target, fmt.Sprintf("CRITICAL: %s: %s.", humanize.Count(n, "critical finding"), strings.Join(criticalCodes(target), ", ")))
 		}
+		// An outlook compares what the policy guarantees for one kind of recovery, such
+		// as a restart, with what is expected of it in fact.
 		for _, o := range outlooks(target) {
 			if target.Error == "" && o.isViolated() {
 				add(toneError, target, fmt.Sprintf("RECOVERY GUARANTEE NOT MET: %s: guaranteed %s, expected %s.", o.name, o.guaranteed, o.expected.Ready))
 			}
 		}
+		// Waiting counts the segments that cannot be deleted until a store is available.
 		if t := target.Totals; t.Waiting > 0 {
 			add(toneWarning, target, fmt.Sprintf("NO STORE is available for archiving: only %d of %s can be deleted.", t.Delete-t.Waiting, humanize.Count(t.Delete, segmentNoun(target.Platform))))
 		}
@@ -185,18 +188,18 @@ func addRunInfo(d *document, run record.Run, options Options) {
 		row("run", cmp.Or(run.ID, "(not recorded)")), row("mode", run.Mode), row("outcome", run.Outcome),
 		row("started", run.Started), row("finished", run.Finished), row("host", run.Host),
 	}})
-	var originRows [][]cell
-	if run.Key != "" {
+	var triggerRows [][]cell
+	if run.Key != "" { // the Key of a scheduled run is its due time
 		due := run.Key
 		if run.Late {
 			due += ", late: catching up on a missed run"
 		}
-		originRows = append(originRows, row("due", due))
+		triggerRows = append(triggerRows, row("due", due))
 	}
 	if run.Plan != "" {
-		originRows = append(originRows, row("saved plan", run.Plan))
+		triggerRows = append(triggerRows, row("saved plan", run.Plan))
 	}
-	d.addTable(table{rows: originRows})
+	d.addTable(table{rows: triggerRows})
 	var rows [][]cell
 	for _, p := range run.Plugins {
 		hash := p.SHA256

@@ -21,8 +21,9 @@ import (
 )
 
 // This file tests pruning: deleting from the store the copies of extents that no recovery
-// needs any longer. See extents_fixture_test.go for the fixture, the policies that the
-// tests run by name, and the notation of forExtents.
+// needs any longer. Extents are named by their numbers, and forExtents(100, 101, "N
+// kept") expands to "100 kept, 101 kept". See extents_fixture_test.go for the fixture and
+// for the policies that the tests run by name, such as "saved" and "fast-startup".
 
 // prune deletes from the store the copies that are no longer needed, as "mqhk archive
 // prune" does.
@@ -43,7 +44,8 @@ func formatDecisions(decisions []store.PruneDecision) string {
 		case decision.Eligible:
 			status = " eligible"
 		}
-		parts = append(parts, strings.TrimLeft(decision.Entry.Manifest.Segment[1:8], "0")+status)
+		number := decision.Entry.Manifest.Segment[1:8] // "0000100" of "S0000100.LOG"
+		parts = append(parts, strings.TrimLeft(number, "0")+status)
 	}
 	return strings.Join(parts, ", ")
 }
@@ -64,6 +66,8 @@ func TestPruneKeepsRequiredRanges(t *testing.T) {
 	skipProcessesIfShort(t)
 	fixture := newArchivedExtentFixture(t) // 100 to 114 are in the store; the media recovery point is 108
 	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
+	// The notes say that a data backup was taken in extent 102, and that a backup queue
+	// manager has replayed the log up to and including extent 103.
 	backup, replayed := fixture.addNote(ledger.DataBackup, 102), fixture.addNote(ledger.Replayed, 103)
 	hold, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "a support case", By: "ann"})
 	fixture.must(err)
@@ -127,6 +131,7 @@ func TestPruneInterrupted(t *testing.T) {
 	if decisions, err := prune.Run(ctx, opts); !errors.Is(err, context.Canceled) || len(fixture.copyChecksums()) != 15 {
 		t.Errorf("decisions %s, error %v after %d queries; want context.Canceled and all copies kept", formatDecisions(decisions), err, queries)
 	}
+	// Let any lease of the interrupted prune expire.
 	fixture.clockOffset.Add(int64(operation.DefaultLeaseDuration))
 	decisions, err := fixture.prune(connect.Apply)
 	if err != nil || formatDecisions(decisions) != forExtents(100, 107, "N deleted")+", "+forExtents(108, 114, "N kept") {
@@ -140,7 +145,7 @@ func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
 	skipProcessesIfShort(t)
 	fixture := newArchivedExtentFixture(t)
 	before := hashTree(t, fixture.storeDir)
-	for name, trigger := range map[string]func(){
+	for name, injectFault := range map[string]func(){
 		"queue manager has ended":        func() { fixture.changeManager(func(m *fakemq.Manager) { m.Ended = true }) },
 		"runmqsc output is truncated":    func() { fixture.must(fixture.host.SetBehaviour("runmqsc", fakemq.Truncated)) },
 		"another queue manager responds": func() { fixture.must(fixture.host.SetBehaviour("runmqsc", fakemq.WrongManager)) },
@@ -148,10 +153,11 @@ func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
 		"queue manager is a standby":     func() { fixture.changeManager(func(m *fakemq.Manager) { m.Status = "Running as standby" }) },
 		"LogType is unknown":             func() { fixture.editQMIni("LogType=LINEAR", "LogType=UNHEARD") },
 	} {
-		trigger()
+		injectFault()
 		if decisions, err := fixture.prune(connect.Apply); err == nil {
 			t.Errorf("%s: prune succeeded with decisions %s, want an error", name, formatDecisions(decisions))
 		}
+		// Undo the fault for the next case.
 		fixture.must(fixture.host.SetBehaviour("runmqsc", ""))
 		fixture.changeManager(func(m *fakemq.Manager) { m.Ended, m.Status, m.Restart = false, "", 115 })
 	}
@@ -173,7 +179,7 @@ func TestPruneRefusedWithAnotherLedger(t *testing.T) {
 	before := hashTree(t, fixture.storeDir)
 	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
 		if decisions, err := fixture.prune(mode); !errors.Is(err, prune.ErrRangesUnknown) || len(decisions) > 0 {
-			t.Errorf("mode %d: decisions %s, error %v; want ErrUnbounded", mode, formatDecisions(decisions), err)
+			t.Errorf("mode %d: decisions %s, error %v; want ErrRangesUnknown", mode, formatDecisions(decisions), err)
 		}
 	}
 	if hashTree(t, fixture.storeDir) != before {
@@ -221,7 +227,7 @@ func TestPruneDoesNotTrustErrorLog(t *testing.T) {
 	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
 		decisions, err := fixture.prune(mode)
 		if !errors.Is(err, prune.ErrRangesUnknown) || !strings.Contains(err.Error(), "known only from the error log") || len(decisions) > 0 {
-			t.Errorf("mode %d: decisions %s, error %v; want ErrUnbounded because of the error log", mode, formatDecisions(decisions), err)
+			t.Errorf("mode %d: decisions %s, error %v; want ErrRangesUnknown because of the error log", mode, formatDecisions(decisions), err)
 		}
 	}
 	if hashTree(t, fixture.storeDir) != before {

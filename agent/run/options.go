@@ -23,7 +23,7 @@ type Options struct {
 	Host     string // the name of the host on which mqhk runs
 	Policies []policies.Policy
 	Targets  []mq.Target
-	Stores   map[string]connect.Store // the settings that commands need, by store name
+	Stores   map[string]connect.Store // by store name: the settings that commands need, such as the IBM i library for save files
 	Gate     connect.Gate             // opens the connections; its mode selects a dry run or an apply
 	// Simulated names the targets that are simulated.
 	Simulated []string
@@ -42,7 +42,7 @@ type Options struct {
 
 	// Ledger records the run. [Run] requires it. For [Plan] it may be nil or read-only.
 	Ledger *ledger.Ledger
-	// Backends holds the open stores by name. Stores holds their settings.
+	// Backends holds the open stores themselves, by the same names as Stores.
 	Backends map[string]store.Store
 	// Constraints returns the retention constraints of all scheduled tasks that may
 	// delete on a target, including tasks outside this run. A segment is deleted only if
@@ -59,7 +59,8 @@ type Options struct {
 	Late bool
 	// By describes the host and process that perform the run, for display.
 	By string
-	// Lease is how long a lease lasts without renewal. The default is two minutes.
+	// Lease is how long the run's lease on a target lasts without renewal. A lease is a
+	// lock in the ledger that keeps other agents out. The default is two minutes.
 	Lease time.Duration
 	// SavedPlan, if set, is applied instead of making a new plan.
 	SavedPlan *planfile.Plan
@@ -92,7 +93,8 @@ func (j job) driver() platform.Driver { return drivers.For(j.target) }
 
 func (j job) info() platform.Info { return j.driver().Info() }
 
-// constraint returns the retention that the job's own task requires.
+// constraint returns the retention constraint of the job's own task, with the rule
+// exactly as it is sent to the plugin.
 func (j job) constraint() Constraint {
 	c := ConstraintOf(j.policy, j.task)
 	c.Rule = j.request.Retention
@@ -100,8 +102,8 @@ func (j job) constraint() Constraint {
 }
 
 // needsSnapshot reports whether the agent must take its own snapshot of the log to check
-// these actions. On a platform that is observed on demand (z/OS), only actions on
-// segments need a snapshot.
+// these actions. That is always so, except on a platform whose log is expensive to read
+// (ObserveOnDemand: z/OS). There, only actions on segments need a snapshot.
 func (j job) needsSnapshot(actions ...plugins.Action) bool {
 	return !j.info().ObserveOnDemand || slices.ContainsFunc(actions, func(a plugins.Action) bool {
 		return a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived

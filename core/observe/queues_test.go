@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// qstatus is the query that lists the queues with their depths.
 const qstatus = "MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
 
 var ibmiTarget = mq.Target{Name: "QM1", Platform: mq.IBMi}
@@ -26,6 +27,9 @@ func (r responses) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	return mq.Response{Body: []byte(body)}, nil
 }
 
+// ReadQueueLoads combines the responses to DISPLAY QSTATUS (status) and DISPLAY QLOCAL
+// (local). CURFSIZE is in MiB, and -1 in a QueueLoad means unknown. DISPLAY QLOCAL is
+// optional, and is not needed if all queues are empty.
 func TestReadQueueLoads(t *testing.T) {
 	const status = "QUEUE(A) TYPE(QUEUE) CURDEPTH(3) CURFSIZE(2) MEDIALOG(AMQA000001)\nQUEUE(b.Mixed) TYPE(QUEUE) CURDEPTH(7)\nQUEUE(C) TYPE(QUEUE) CURDEPTH(0) CURFSIZE(1)\n"
 	const local = "QUEUE(A) TYPE(QLOCAL) MAXMSGL(4194304)\nQUEUE(b.Mixed) TYPE(QLOCAL) MAXMSGL(100)\nQUEUE(OTHER) TYPE(QLOCAL) MAXMSGL(5)\nQUEUE(C) TYPE(QLOCAL) MAXMSGL( )\n"
@@ -76,9 +80,11 @@ func TestReadQueueLoads(t *testing.T) {
 }
 
 // The media recovery attributes, MEDIALOG (the oldest segment that a queue needs) and
-// IMGRCOVQ (whether it is recoverable), are read if the version supports them. On
-// Multiplatforms IMGRCOVQ is queried even if all queues are empty. The expected text has
-// each queue's Name, MediaLog, HasMediaLog and Recoverable.
+// IMGRCOVQ (whether it is recoverable), are read if the version of MQ supports them. On
+// Multiplatforms IMGRCOVQ is queried even if all queues are empty.
+//
+// The table maps a response to DISPLAY QLOCAL to each queue's Name, MediaLog, HasMediaLog
+// and Recoverable, separated by spaces. In "B true NO", MediaLog is empty.
 func TestReadQueueImages(t *testing.T) {
 	const localQuery = "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE"
 	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
@@ -114,7 +120,9 @@ func FuzzReadQueueLoads(f *testing.F) {
 	})
 }
 
-// A pin is a unit of work or a queue that keeps a recovery point from advancing.
+// ReadPins returns the "pins": the units of work and queues that need an old segment and
+// so keep a recovery point from advancing. It skips those whose segment is blank, or is
+// not a receiver name (Q3).
 func TestReadPins(t *testing.T) {
 	const connections = "MQSC QM1: DISPLAY CONN(*) ALL"
 	s := responses{

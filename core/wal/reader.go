@@ -9,12 +9,15 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Segment is an entry in the caller's list of log files.
+// Segment names one file of the log. The caller lists these for [NewReader]; "the list"
+// and "listed" in this file refer to that list.
+//
+// A position in the log is an [LSN] (log sequence number): a byte offset counted across
+// all segments. A segment is "started" once the writer has written its header.
 type Segment struct {
 	Name string
-	// Start is the position of the first record. It may be zero in the last entry, if the
-	// caller does not know whether the segment was started, that is, whether its header
-	// was written.
+	// Start is the position of the segment's first record. It may be zero for the last
+	// segment in the list, if the caller does not know whether that segment was started.
 	Start LSN
 }
 
@@ -45,8 +48,8 @@ type Reader struct {
 
 	current   int      // index into segments
 	scan      *scanner // nil if no segment is open
-	start     LSN      // where reading starts; 0 for the beginning
-	seekLSN   LSN      // the position passed to Seek, at which a record must exist
+	start     LSN      // where reading starts; 0 for the beginning of the log
+	seekLSN   LSN      // the position passed to Seek, at which a record must exist; 0 without a Seek
 	durable   LSN      // highest position known to be durable
 	unstarted string   // name of the last listed segment, if that segment was never started
 	id        ID       // identifies the log
@@ -73,10 +76,10 @@ func NewReader(open Opener, segments []Segment, opts ReadOptions) (*Reader, erro
 	return &Reader{open: open, segments: segments, opts: opts, id: opts.ID, durable: opts.Durable, pool: newBufferPool()}, nil
 }
 
-// Seek positions the reader at lsn without opening earlier segments. A record must exist
-// at lsn. If none does, Next returns a *[DamageError], even if the position looks like
-// the end of the log after a crash. The only exception is a log that ends exactly at
-// [ReadOptions.Durable].
+// Seek positions the reader at lsn without opening earlier segments. The caller asserts
+// that a record exists at lsn. If none does, Next returns a *[DamageError] rather than
+// io.EOF, unless lsn is exactly the position up to which the log is known to be durable
+// (see [ReadOptions]) and the log ends there.
 func (r *Reader) Seek(lsn LSN) error {
 	if lsn%Align != 0 || lsn < r.segments[0].Start {
 		return &DamageError{Segment: r.segments[0].Name, Offset: recordsOffset, LSN: lsn,
@@ -85,6 +88,7 @@ func (r *Reader) Seek(lsn LSN) error {
 	_ = r.closeSegment()
 	r.err, r.tail, r.prev, r.unstarted = nil, Tail{}, nil, ""
 	r.start, r.seekLSN = lsn, lsn
+	// Select the last segment that is known to start at or before lsn.
 	r.current = 0
 	for r.current+1 < len(r.segments) && r.segments[r.current+1].Start != 0 && r.segments[r.current+1].Start <= lsn {
 		r.current++
@@ -106,6 +110,7 @@ func (r *Reader) Next() (Record, error) {
 			r.err = io.EOF
 			break
 		}
+		// Each record also says how far the log was durable when the record was written.
 		payload, durable, ok, err := r.scan.next()
 		if !ok {
 			r.err = r.advance(lsn, err)
@@ -114,7 +119,7 @@ func (r *Reader) Next() (Record, error) {
 		r.durable = max(r.durable, durable)
 		return Record{LSN: lsn, Next: r.scan.lsn(), Payload: payload}, nil
 	}
-	_ = r.closeSegment() // read-only
+	_ = r.closeSegment() // the file was only read, so an error does not matter
 	return Record{}, r.err
 }
 
@@ -139,8 +144,8 @@ func (r *Reader) closeSegment() error {
 	return scan.close()
 }
 
-// Inspect reads a segment's start position from its header. The start is zero if the file
-// never became a segment. Use it to rebuild a segment list from a directory.
+// Inspect reads a segment's start position from its header. The start is zero if the
+// segment was never started. Use it to rebuild a segment list from a directory.
 func Inspect(open Opener, name string) (Segment, error) {
 	h, err := ReadSegmentInfo(open, name)
 	if err != nil {
@@ -149,6 +154,7 @@ func Inspect(open Opener, name string) (Segment, error) {
 	return Segment{Name: name, Start: h.Start}, nil
 }
 
+// openFirstSegment opens the segment in which reading starts.
 func (r *Reader) openFirstSegment() error {
 	if r.startsInLastSegment() {
 		r.current++
@@ -169,8 +175,9 @@ func (r *Reader) openFirstSegment() error {
 	return r.checkSegment(r.current, &h, lsn)
 }
 
-// startsInLastSegment reports whether reading starts in a last segment whose start
-// position is missing from the list.
+// startsInLastSegment reports whether the position passed to Seek lies in the last
+// segment, for the case that the list does not give that segment's start. Seek has then
+// selected the segment before it, and only the header of the last segment can tell.
 func (r *Reader) startsInLastSegment() bool {
 	last := len(r.segments) - 1
 	if r.start == 0 || r.current != last-1 || r.segments[last].Start != 0 {
@@ -211,6 +218,8 @@ func (r *Reader) advance(lsn LSN, readErr error) error {
 	}
 	r.prev = &prev
 	r.startScan(src, h, size, lsn)
+	// The list may not have given the start, so check for a gap again with the header. A
+	// header of another log is reported by checkSegment.
 	if h.Start > lsn && h.ID == r.id {
 		damage.Reason = fmt.Sprintf("no valid record, and the next segment, %s, begins at %s", next.Name, h.Start)
 		return &damage
@@ -245,16 +254,19 @@ func (r *Reader) startScan(src Source, h header, size int64, lsn LSN) {
 	r.scan = newScanner(src, h, size, h.offset(lsn), r.pool)
 }
 
-// checkSegment verifies that header h belongs to the i-th listed segment and follows the
-// previous segment. It also limits the scanner to the start of the next segment.
+// checkSegment verifies that header h belongs to the i-th listed segment, that this
+// segment follows the previous one, and that reading can begin in it at lsn. It also
+// makes the scanner stop where the next segment starts.
 func (r *Reader) checkSegment(i int, h *header, lsn LSN) error {
-	listed := r.segments[i].Start
+	listedStart := r.segments[i].Start
 	damage := DamageError{Segment: r.segments[i].Name, LSN: lsn}
 	switch {
 	case h.ID != r.id:
 		damage.Reason = fmt.Sprintf("it belongs to log %s, not to %s", h.ID, r.id)
-	case listed != 0 && h.Start != listed:
-		damage.Reason = fmt.Sprintf("it begins at %s; the list says %s", h.Start, listed)
+	case listedStart != 0 && h.Start != listedStart:
+		damage.Reason = fmt.Sprintf("it begins at %s; the list says %s", h.Start, listedStart)
+	// Consecutive headers have consecutive sequence numbers, and each repeats the
+	// checksum of the one before it.
 	case r.prev != nil && (h.Sequence != r.prev.Sequence+1 || h.PrevSum != r.prev.Sum):
 		damage.Reason = "it does not follow the segment before it"
 	case lsn < h.Start:

@@ -23,15 +23,19 @@ func TestPluginsPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Adapt the commands of the page to the test. Each command runs in a new shell, where
+	// "cd" would have no lasting effect, so it changes runner.dir and is replaced by a
+	// no-op.
 	runner.rewrite = func(text string) string {
 		text = strings.ReplaceAll(text, "~/src/mqhk", checkout)
-		if dir, ok := strings.CutPrefix(text, "cd "); ok { // each line runs in a new shell
+		if dir, ok := strings.CutPrefix(text, "cd "); ok {
 			runner.dir = filepath.Join(runner.dir, strings.TrimSpace(dir))
 			return "true"
 		}
 		return text
 	}
-	runner.runAll(15)
+	const minCommands = 15 // finding fewer would mean that the page was not parsed correctly
+	runner.runAll(minCommands)
 	for name, args := range map[string][]string{"gofmt": {"gofmt", "-l", "."}, "vet": {"go", "vet", "./..."}} {
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Dir = runner.dir

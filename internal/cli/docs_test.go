@@ -91,11 +91,15 @@ func readDocs(t *testing.T) map[string]string {
 }
 
 var (
-	// commandInCode matches an mqhk command in inline code or at the start of a line.
+	// commandInCode matches an mqhk command in inline code or at the start of a line. For
+	// "mqhk hold add --reason x", group 1 is "hold add" (one or two words) and group 2 is
+	// " --reason x".
 	commandInCode = regexp.MustCompile("(?:^|`|\\$ |\\./)mqhk ((?:[a-z][a-z-]*)(?: [a-z][a-z-]*)?)((?: +(?:[^`|]+))?)")
-	// commandInProse matches an mqhk command that is mentioned in a sentence.
+	// commandInProse matches an mqhk command that is mentioned in a sentence, as in "use
+	// mqhk hold add to". Group 1 is "hold add". The first word must be a known command,
+	// so that ordinary sentences such as "mqhk deletes logs" do not match.
 	commandInProse = regexp.MustCompile(`\bmqhk ((?:hold|note|archive|history|status|apply|run|agent|next|demo|recover|rehearse|size|sim)\b(?: [a-z][a-z-]*)?)`)
-	// flagPattern matches a long flag.
+	// flagPattern matches a long flag. For "--policy", group 1 is "policy".
 	flagPattern = regexp.MustCompile(`(?:^| )--([a-z][a-z-]*)`)
 )
 
@@ -162,7 +166,8 @@ func TestDocumentedConfigurationsAreValid(t *testing.T) {
 	for page, minExamples := range map[string]int{"docs/policies.md": 4, "docs/multiplatforms.md": 3, "docs/apply.md": 1, "docs/smds.md": 1, "docs/zos.md": 2, "../README.md": 1} {
 		examples := hclBlock.FindAllStringSubmatch(readDocs(t)[page], -1)
 		complete := slices.DeleteFunc(examples, func(e []string) bool {
-			return strings.Contains(e[1], "# ERROR") || !strings.Contains(e[1], " \"") // deliberately invalid, or a fragment
+			// Leave out deliberately invalid examples, and fragments that have no quoted text.
+			return strings.Contains(e[1], "# ERROR") || !strings.Contains(e[1], " \"")
 		})
 		if len(complete) < minExamples {
 			t.Errorf("%s has %d complete examples, want at least %d", page, len(complete), minExamples)
@@ -209,9 +214,12 @@ func TestDocumentedTranscriptsAreValid(t *testing.T) {
 	}
 }
 
-// settingRow matches a row of a Markdown table of settings. Its groups are the kinds of
-// connection or store that have the setting (optional), the setting's name and the
-// remaining cells.
+// settingRow matches a row of a Markdown table of settings, such as:
+//
+//	| `kind1` `kind2` | `setting_name` | remaining | cells |
+//
+// Group 1 is the kinds of connection or store that have the setting, and may be empty.
+// Group 2 is the setting's name and group 3 the remaining cells.
 var settingRow = regexp.MustCompile("(?m)^\\| ((?:`[a-z]+`(?: `[a-z]+`)*)?)(?: \\| |\\| )?`([a-z_]+)` \\|(.*)\\|$")
 
 // The documentation lists exactly the settings of every connection, store and plugin,
@@ -245,6 +253,7 @@ func TestDocumentedSettingsMatchSchemas(t *testing.T) {
 // kind. A row without a kind belongs to the kind above it.
 func checkSettingsTable(t *testing.T, category string, kinds map[string]schema.Schema, text string) {
 	t.Helper()
+	// documented maps "kind.setting" to the remaining cells of the setting's row.
 	documented := map[string]string{}
 	kind := ""
 	for _, row := range settingRow.FindAllStringSubmatch(text, -1) {

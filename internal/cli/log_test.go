@@ -41,6 +41,8 @@ func TestLogEscapesControlCharacters(t *testing.T) {
 				test.emit(slog.New(newTextHandler(&out, slog.LevelInfo, colour)))
 				line := out.String()
 				if colour {
+					// Remove the colour codes of the handler itself, so that any
+					// remaining escape character comes from the text.
 					for _, colourCode := range []string{"\x1b[0m", "\x1b[2m", "\x1b[22m", "\x1b[92m", "\x1b[2;91m", "\x1b[91m"} {
 						line = strings.ReplaceAll(line, colourCode, "")
 					}

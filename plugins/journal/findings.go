@@ -53,8 +53,8 @@ var sequenceLimits = []struct {
 }
 
 // checkSequenceNumber returns a warning if the newest receiver's sequence number is near
-// or at its maximum, and "" otherwise. If the size option is unknown, limits that the
-// number has already passed are ruled out.
+// or at its maximum, and "" otherwise. If the size option is unknown, it assumes the
+// lowest limit that the number has not passed.
 func checkSequenceNumber(state ibmi.JournalState) string {
 	if len(state.Receivers) == 0 {
 		return ""
@@ -82,7 +82,7 @@ func checkSequenceNumber(state ibmi.JournalState) string {
 // restart or a media recovery needs.
 func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, request plugins.Request, host plugins.Host) []finding.Finding {
 	var found []finding.Finding
-	var pins []observe.Pin
+	var holders []observe.Pin
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
 		required, behind, ok := recoverypoint.Oldest(manager.Inventory, kind)
 		if !ok {
@@ -97,20 +97,24 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 			code = finding.MediaPointNotMoving
 		}
 		found = append(found, finding.New(code, "%s: %s", request.Target.Name, text))
-		if pins == nil {
-			pins = observe.ReadPins(ctx, host, request.Target)
+		// observe.ReadPins lists the units of work and queues that need old receivers. It
+		// queries the queue manager, so the result is reused for the other recovery
+		// point.
+		if holders == nil {
+			holders = observe.ReadPins(ctx, host, request.Target)
 		}
-		found = append(found, recoverypoint.PinFindings(request.Target.Name, pointName(kind), kind, required, pins)...)
+		found = append(found, recoverypoint.PinFindings(request.Target.Name, pointName(kind), kind, required, holders)...)
 	}
 	return found
 }
 
-// checkLag describes a recovery point's position and reports whether it lags too far
-// behind, by number of receivers or by the age of its journal entry. behind is the number
-// of receivers that are newer than the one that holds the point.
+// checkLag describes a recovery point's position and reports whether the point lags.
+// behind is the number of receivers that are newer than the one that holds the point. The
+// point lags if behind exceeds the setting "behind", or if it is at least 1 and the
+// point's journal entry is older than the setting "not_moving".
 func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, request plugins.Request) (string, bool) {
 	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
-	limit := request.Config.Int("behind")
+	maxBehind := request.Config.Int("behind")
 	age, known := entryAge(state, required)
 	maxAge := request.Config.Duration("not_moving")
 	if known && maxAge > 0 && age > maxAge {
@@ -120,7 +124,7 @@ func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind i
 		}
 		return text, behind > 0
 	}
-	return text, limit > 0 && int64(behind) > limit
+	return text, maxBehind > 0 && int64(behind) > maxBehind
 }
 
 // pointName returns the IBM i term for a kind of recovery point.
@@ -137,19 +141,19 @@ func pointName(kind recovery.RangeKind) string {
 
 // entryAge returns the age of a recovery point's journal entry by the target's clock.
 // DISPLAY QMSTATUS names only a receiver (RECLOG, MEDIALOG) and gives no time. In that
-// case the time that MQ publishes in the user space AMQJRNINF is used, if it refers to
-// the same receiver.
+// case the time comes from MQ's data object AMQJRNINF (the range of kind
+// [recovery.Published]), if that refers to the same receiver.
 func entryAge(state ibmi.JournalState, required recovery.RequiredRange) (time.Duration, bool) {
-	text := required.Entry
+	entryTimeText := required.Entry
 	for _, other := range state.Inventory.Required {
-		if text == "" && other.Kind == recovery.Published && other.From == required.From {
-			text = other.Entry
+		if entryTimeText == "" && other.Kind == recovery.Published && other.From == required.From {
+			entryTimeText = other.Entry
 		}
 	}
-	entry, err := mq.ParseTimestamp(text)
+	entryTime, err := mq.ParseTimestamp(entryTimeText)
 	observed := state.Inventory.Observed
-	if err != nil || entry.IsZero() || observed.IsZero() {
+	if err != nil || entryTime.IsZero() || observed.IsZero() {
 		return 0, false
 	}
-	return mq.LocalTimestamp(observed).Sub(entry.Time), true
+	return mq.LocalTimestamp(observed).Sub(entryTime.Time), true
 }

@@ -10,29 +10,34 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// This file tests how far a shared message data set on z/OS can grow. Each expansion
+// takes one or more extents. Here an extent is a contiguous area on a disk volume, not a
+// log file. The z/OS catalog has an entry with each data set's current allocation, and
+// the headroom is the number of extents and bytes that it can still get.
+
 // The secondary quantity is the amount by which a data set expands. If it is 0, each
 // expansion adds a tenth of the current size: from 1000 cylinders, 16 expansions reach
-// 4608. All sizes are in cylinders. growth.go explains the other terms in this file.
+// 4608. The sizes in this test are in cylinders, a unit of disk space.
 func TestExpansionsToExceed(t *testing.T) {
 	tests := []struct {
-		name                    string
-		secondary, size, wanted int64
-		want                    int64
+		name                          string
+		secondary, size, sizeToExceed int64
+		want                          int64
 	}{
 		{"no secondary quantity", 0, 1000, 5000, 17},
-		{"wanted size equals the size after 16 expansions", 0, 1000, 4608, 17},
-		{"wanted size is just below the size after 16 expansions", 0, 1000, 4607, 16},
-		{"size equals the wanted size", 0, 1000, 1000, 1},
-		{"size already exceeds the wanted size", 0, 1001, 1000, 0},
+		{"size to exceed is reached exactly after 16 expansions", 0, 1000, 4608, 17},
+		{"size to exceed is just below the size after 16 expansions", 0, 1000, 4607, 16},
+		{"size equals the size to exceed", 0, 1000, 1000, 1},
+		{"size is already larger", 0, 1001, 1000, 0},
 		{"each expansion adds at least one cylinder", 0, 1, 5, 5},
 		{"a secondary quantity", 500, 1000, 5000, 9},
-		{"secondary quantity ends just above the wanted size", 500, 1000, 4999, 8},
+		{"secondary quantity ends just above the size to exceed", 500, 1000, 4999, 8},
 		{"large secondary quantity", 5000, 1000, 5000, 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			g := growth{unit: cylinder, secondary: test.secondary * cylinder}
-			if got := g.expansionsToExceed(test.size*cylinder, test.wanted*cylinder); got != test.want {
+			if got := g.expansionsToExceed(test.size*cylinder, test.sizeToExceed*cylinder); got != test.want {
 				t.Errorf("%d expansions, want %d", got, test.want)
 			}
 		})
@@ -62,8 +67,8 @@ func TestExpansionsToExceedIsMinimal(t *testing.T) {
 	})
 }
 
-// sizeToHold must return the smallest data set size in which the bytes stay below the
-// usage at which MQ expands it.
+// sizeToHold must return the smallest data set size of which the given bytes are less
+// than expandPercent, the usage at which MQ expands a data set.
 func TestSizeToHoldIsMinimal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		bytes := rapid.Int64Range(0, 1<<50).Draw(t, "bytes")
@@ -132,7 +137,11 @@ func entryWithExtents(extents int64) *idcams.Cluster {
 }
 
 // z/OS allows a data set 255 extents in total and 123 per volume. With the option "extent
-// constraint removal", it allows 123 on each of 59 volumes, or 7257.
+// constraint removal", it allows 123 on each of 59 volumes, or 7257. Only the last used
+// volume and the unused ones can take more extents.
+//
+// An expansion takes from 1 to 5 extents, and the last 4 extents are reserved for an
+// expansion that takes several. So minExpansions is left/5, and maxExpansions is left-4.
 func TestHeadroom(t *testing.T) {
 	withConstraintRemoval := func(c *idcams.Cluster, answer idcams.YesNo) *idcams.Cluster { c.ConstraintRemoval = answer; return c }
 	// Case names start with the number of extents in use, where it matters.
@@ -144,7 +153,7 @@ func TestHeadroom(t *testing.T) {
 		minExpansions, maxExpansions int64
 	}{
 		{"250 of 255", entryOnVolumes(123, 123, 4), allocationOptions{}, 5, 255, 1, 1},
-		{"250, volumes not printed", entryWithExtents(250), allocationOptions{}, 5, 255, 1, 1},
+		{"250, catalog lists no volumes", entryWithExtents(250), allocationOptions{}, 5, 255, 1, 1},
 		{"250, constraint removed", entryOnVolumes(123, 123, 4), allocationOptions{constraintRemoved: true, volumes: 59}, 7007, 7257, 1401, 7003},
 		{"250, constraint removed, three volumes", entryOnVolumes(123, 123, 4), allocationOptions{constraintRemoved: true}, 119, 369, 23, 115},
 		{"300, constraint not known to be removed", entryOnVolumes(123, 123, 54), allocationOptions{volumes: 59}, 0, 255, 0, 0},
@@ -155,22 +164,22 @@ func TestHeadroom(t *testing.T) {
 		{"two volumes, the first ran out of space at 20 extents", entryOnVolumes(20, 10), allocationOptions{}, 113, 143, 22, 109},
 		{"volumes configured", entryOnVolumes(11), allocationOptions{volumes: 4}, 244, 255, 48, 240},
 		{"volumes above the maximum", entryOnVolumes(11), allocationOptions{constraintRemoved: true, volumes: 1000}, 7246, 7257, 1449, 7242},
-		{"123, volumes not printed", entryWithExtents(123), allocationOptions{}, 0, 123, 0, 0},
-		{"124, volumes not printed", entryWithExtents(124), allocationOptions{}, 122, 246, 24, 118},
+		{"123, catalog lists no volumes", entryWithExtents(123), allocationOptions{}, 0, 123, 0, 0},
+		{"124, catalog lists no volumes", entryWithExtents(124), allocationOptions{}, 122, 246, 24, 118},
 		{"251: the last four are reserved", entryOnVolumes(123, 123, 5), allocationOptions{}, 4, 255, 0, 0},
 		{"246 on two full volumes, with a third configured", entryOnVolumes(123, 123), allocationOptions{volumes: 3}, 9, 255, 1, 5},
 	}
-	l := defaultConfig(t).limits
+	defaults := defaultConfig(t).limits
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			got := l.headroomOf(test.entry, test.options)
-			if !got.known || got.left != test.left || got.maxExtents != test.maxExtents || got.minExpansions(l) != test.minExpansions || got.maxExpansions(l) != test.maxExpansions {
+			got := defaults.headroomOf(test.entry, test.options)
+			if !got.known || got.left != test.left || got.maxExtents != test.maxExtents || got.minExpansions(defaults) != test.minExpansions || got.maxExpansions(defaults) != test.maxExpansions {
 				t.Errorf("%d left of %d for %d to %d expansions, want %d of %d for %d to %d (%s)",
-					got.left, got.maxExtents, got.minExpansions(l), got.maxExpansions(l), test.left, test.maxExtents, test.minExpansions, test.maxExpansions, got.extentLimitText)
+					got.left, got.maxExtents, got.minExpansions(defaults), got.maxExpansions(defaults), test.left, test.maxExtents, test.minExpansions, test.maxExpansions, got.extentLimitText)
 			}
 		})
 	}
-	if l.headroomOf(nil, allocationOptions{}).known || l.headroomOf(&idcams.Cluster{}, allocationOptions{}).known {
+	if defaults.headroomOf(nil, allocationOptions{}).known || defaults.headroomOf(&idcams.Cluster{}, allocationOptions{}).known {
 		t.Error("headroom is known without an extent count")
 	}
 }
@@ -201,33 +210,36 @@ func TestSizeLimit(t *testing.T) {
 	}
 }
 
+// The headroom is consistent, and it never increases when an allocation option is
+// unknown.
 func TestMissingDataNeverAddsHeadroom(t *testing.T) {
-	l := defaultConfig(t).limits
+	defaults := defaultConfig(t).limits
 	rapid.Check(t, func(t *rapid.T) {
 		volumes := rapid.SliceOfN(rapid.Int64Range(1, 123), 1, 59).Draw(t, "volumes")
 		candidates := rapid.IntRange(0, 5).Draw(t, "candidates")
-		known := entryOnVolumes(append(volumes, make([]int64, candidates)...)...)
-		p := allocationOptions{constraintRemoved: rapid.Bool().Draw(t, "removed"), volumes: rapid.Int64Range(0, 59).Draw(t, "configured volumes")}
-		got := l.headroomOf(known, p)
-		if got.left < 0 || got.minExpansions(l) > got.maxExpansions(l) || got.maxExpansions(l) > got.left {
-			t.Fatalf("inconsistent headroom %+v: %d to %d expansions", got, got.minExpansions(l), got.maxExpansions(l))
+		entry := entryOnVolumes(append(volumes, make([]int64, candidates)...)...)
+		options := allocationOptions{constraintRemoved: rapid.Bool().Draw(t, "removed"), volumes: rapid.Int64Range(0, 59).Draw(t, "configured volumes")}
+		got := defaults.headroomOf(entry, options)
+		if got.left < 0 || got.minExpansions(defaults) > got.maxExpansions(defaults) || got.maxExpansions(defaults) > got.left {
+			t.Fatalf("inconsistent headroom %+v: %d to %d expansions", got, got.minExpansions(defaults), got.maxExpansions(defaults))
 		}
 		for name, withLessData := range map[string]headroom{
-			"constraint removal unknown": l.headroomOf(known, allocationOptions{volumes: p.volumes}),
-			"volume count unknown":       l.headroomOf(known, allocationOptions{constraintRemoved: p.constraintRemoved}),
+			"constraint removal unknown": defaults.headroomOf(entry, allocationOptions{volumes: options.volumes}),
+			"volume count unknown":       defaults.headroomOf(entry, allocationOptions{constraintRemoved: options.constraintRemoved}),
 		} {
 			if withLessData.left > got.left {
 				t.Fatalf("%s: %d extents left, but only %d with complete data", name, withLessData.left, got.left)
 			}
 		}
-		if got.left > 0 && got.extents+got.left > l.maxExtentsPerVolume*l.maxVolumes {
+		if got.left > 0 && got.extents+got.left > defaults.maxExtentsPerVolume*defaults.maxVolumes {
 			t.Fatalf("headroom exceeds the limit of all volumes: %+v", got)
 		}
 	})
 }
 
 // The settings replace the default limits. With 20 extents per volume and 15 on the last
-// volume, 5 are left.
+// volume, 5 are left. None is reserved (extents_kept) and an expansion takes at most 2
+// (extents_at_once), so 2 to 5 expansions are possible.
 func TestConfiguredLimits(t *testing.T) {
 	value, err := schema.New(configSchema(), map[string]any{"extents": int64(100), "extents_on_volume": int64(20), "extents_kept": int64(0), "extents_at_once": int64(2)})
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 // z/OS tasks read.
 type dataCheck struct {
 	description string
-	kinds       zos.DataKinds
-	uses        []platform.Use
+	kinds       zos.DataKinds  // the data to read
+	uses        []platform.Use // the purposes, such as planning or deleting, that need the data
 	// the check applies only to a queue-sharing group
 	groupOnly bool
 	// mqhk can work without the data
@@ -29,9 +29,10 @@ var (
 	forDelete = []platform.Use{platform.ForPlan, platform.ForDelete}
 	forPlan   = []platform.Use{platform.ForPlan}
 
-	// dataChecks lists the checks in the order in which they run. Each check reads its
-	// kinds of data in addition to those of the checks before it, and is judged by the
-	// new queries and findings only.
+	// dataChecks lists the checks in the order in which they run. Each check calls
+	// zos.Read with its own kinds of data plus those of all earlier checks. The earlier
+	// queries are answered from a cache, and only the new queries and findings determine
+	// the check's result.
 	dataChecks = []dataCheck{
 		{description: "members and active logs (DISPLAY GROUP, DISPLAY LOG)", kinds: zos.Logs, uses: forAll},
 		{description: "structures and their backups (DISPLAY CFSTRUCT, DISPLAY CFSTATUS)", kinds: zos.Structures | zos.Backups | zos.Connections, uses: forAll, groupOnly: true},
@@ -46,8 +47,9 @@ var (
 )
 
 // Preflight runs the queries of the z/OS tasks and checks the members of a queue-sharing
-// group. It cannot test the authority to change anything, because no query reports the
-// permissions in RACF, the z/OS security manager.
+// group. needs says for which purposes the target is checked. Preflight cannot test the
+// authority to change anything, because no query reports the permissions in RACF, the
+// z/OS security manager.
 func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
 	queries := &cachingQuerier{querier: querier, cache: map[mq.Query]cachedResponse{}}
 	var results []platform.CheckResult
@@ -70,7 +72,7 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		result.Description, result.Uses, result.Optional = check.description, uses, check.optional
 		results = append(results, result)
 	}
-	if target.Group && queries.answered {
+	if target.Group && queries.anySucceeded {
 		results = append(results, checkMembers(&group, target, needs)...)
 	}
 	return results
@@ -111,8 +113,8 @@ type cachingQuerier struct {
 	querier mq.Querier
 	cache   map[mq.Query]cachedResponse
 	// the queries sent for the current check
-	sent     []mq.Query
-	answered bool // at least one query succeeded
+	sent         []mq.Query
+	anySucceeded bool // at least one query succeeded, in any check
 }
 
 type cachedResponse struct {
@@ -126,14 +128,15 @@ func (l *cachingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, er
 		r.response, r.err = l.querier.Query(ctx, q)
 		l.cache[q] = r
 		l.sent = append(l.sent, q)
-		l.answered = l.answered || r.err == nil
+		l.anySucceeded = l.anySucceeded || r.err == nil
 	}
 	return r.response, r.err
 }
 
-// evaluate returns the result for the queries in l.sent, given the problems that the
-// parsers reported. The verdict is unknown, not "no", if the only failures were queries
-// without a response.
+// evaluate returns the result of the current check, from the queries sent for it and the
+// problems that the parsers reported. If there are problems, the verdict is "no", unless
+// queries failed and the system rejected none of them: they then got no response, so the
+// verdict is unknown.
 func (l *cachingQuerier) evaluate(problems []finding.Finding) platform.CheckResult {
 	result := platform.CheckResult{Verdict: platform.Yes, Queries: []string{}}
 	anyFailed, anyRejected := false, false
@@ -148,7 +151,7 @@ func (l *cachingQuerier) evaluate(problems []finding.Finding) platform.CheckResu
 		result.Verdict, result.Detail = platform.No, problems[0].Text
 	case len(problems) > 0:
 		result.Verdict, result.Detail = platform.Unknown, problems[0].Text
-	case len(l.sent) == 0 || !l.answered:
+	case len(l.sent) == 0 || !l.anySucceeded:
 		result.Verdict, result.Detail = platform.Unknown, "not tested: an earlier query failed"
 	}
 	return result

@@ -23,8 +23,11 @@ import (
 //	   0 +--------------------------------
 //	     2026-05-14        2026-05-28
 
-// seriesRows is the height of the plot area.
-const seriesRows = 11
+const (
+	seriesRows     = 11 // height of the plot area
+	minPlotColumns = 10 // minimum width of the plot area
+	axisWidth      = 2  // the blank and the "|" between a label and the plot area
+)
 
 // sample is a series value with its parsed time.
 type sample struct {
@@ -113,7 +116,7 @@ func newPlot(ch record.Chart, samples []sample, width int) plot {
 		p.high = p.low + 1
 	}
 	p.labelWidth = max(len(formatValue(p.low)), len(formatValue(p.high)), len(formatValue(p.middle())))
-	p.columns = max(width-p.labelWidth-2, 10)
+	p.columns = max(width-p.labelWidth-axisWidth, minPlotColumns)
 	for range seriesRows {
 		p.cells = append(p.cells, []byte(strings.Repeat(" ", p.columns)))
 	}
@@ -122,11 +125,13 @@ func newPlot(ch record.Chart, samples []sample, width int) plot {
 
 func (p *plot) middle() float64 { return p.low + (p.high-p.low)/2 }
 
+// column returns the index of the column nearest to a time.
 func (p *plot) column(at time.Time) int {
 	fraction := float64(at.Unix()-p.first.Unix()) / p.span
 	return min(max(int(fraction*float64(p.columns-1)+0.5), 0), p.columns-1)
 }
 
+// row returns the index of the row nearest to a value. Row 0 is the top one.
 func (p *plot) row(value float64) int {
 	fraction := (value - p.low) / (p.high - p.low)
 	if !(fraction >= 0) { // also catches NaN
@@ -179,11 +184,11 @@ func (p *plot) lines() []string {
 }
 
 // timeLabels returns the lines below the plot: the start and end times and, if a forecast
-// follows, a marker at the last measurement.
+// follows, a "^" at the last measurement.
 func (p *plot) timeLabels(samples []sample) []string {
 	left := strings.Repeat(" ", p.labelWidth+1)
 	first, last := formatMinute(samples[0].at), formatMinute(samples[len(samples)-1].at)
-	if len(first)+len(last)+2 > p.columns+1 {
+	if len(first)+len(last)+2 > p.columns+1 { // no room for both times and a gap between them
 		return []string{left + first}
 	}
 	ends := left + first + strings.Repeat(" ", p.columns+1-len(first)-len(last)) + last
@@ -191,8 +196,8 @@ func (p *plot) timeLabels(samples []sample) []string {
 	if !ok || measured.at.Equal(samples[len(samples)-1].at) {
 		return []string{ends}
 	}
-	width := p.labelWidth + 2 + p.columns
-	return []string{markerLine(p.labelWidth+2+p.column(measured.at), "^", "last measurement", width), ends}
+	width := p.labelWidth + axisWidth + p.columns
+	return []string{markerLine(p.labelWidth+axisWidth+p.column(measured.at), "^", "last measurement", width), ends}
 }
 
 func lastMeasured(samples []sample) (sample, bool) {

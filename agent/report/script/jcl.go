@@ -44,11 +44,12 @@ type jobWriter struct {
 	script           *writer
 	plan             record.Target
 	steps            int          // number of steps in the current job
-	dataQueueManager string       // queue manager of the step whose in-stream data is open, or ""
+	dataQueueManager string       // queue manager of the current step while its in-stream data is open; "" once the data has ended
 	backups          map[int]bool // indexes of the BACKUP CFSTRUCT actions in the current job
 }
 
-// writeJCLInstructions explains how to submit the jobs.
+// writeJCLInstructions explains how to submit the jobs. In its text, an "image" is one
+// running z/OS system, not a media image.
 func (wr *writer) writeJCLInstructions(plan record.Target) {
 	wr.writeComment("Submit each job below separately, from its JOB statement on, in this order. Submit a job " +
 		"only after the previous one has succeeded and any conditions above its JOB statement are " +
@@ -74,7 +75,8 @@ func (wr *writer) writeJCLInstructions(plan record.Target) {
 	}
 }
 
-// jclBlocker returns the reason why an action cannot be part of a job, or "".
+// jclBlocker returns the reason why an action cannot be written into a job, or "" if it
+// can.
 func jclBlocker(action record.Action) string {
 	language := mq.Language(action.Language)
 	if language != mq.MQSC && language != mq.IDCAMS && language != mq.TSO {
@@ -97,8 +99,9 @@ func jclBlocker(action record.Action) string {
 	return ""
 }
 
-// jclStatement formats a statement as in-stream data. Long MQSC commands are continued
-// with +. IDCAMS and TSO statements start in column 2.
+// jclStatement formats a statement as in-stream data. A long MQSC command is split into
+// lines that end in the continuation character +. IDCAMS and TSO statements start in
+// column 2.
 func jclStatement(language mq.Language, text string) string {
 	if language == mq.MQSC {
 		return foldAt(text, jclWidth-1)
@@ -137,7 +140,7 @@ func (wr *writer) writeJobs(plan record.Target, planBlockedReason string) {
 }
 
 // writeAction writes action i into a step. Consecutive MQSC commands for one queue
-// manager share a step.
+// manager share a step. A backup, a TSO command and an IDCAMS command each get their own.
 func (w *jobWriter) writeAction(seq sequence, i int, description string) {
 	action := w.plan.Actions[i]
 	language := mq.Language(action.Language)
@@ -163,13 +166,15 @@ func (w *jobWriter) writeAction(seq sequence, i int, description string) {
 		w.script.writeLine("//SYSTSPRT DD SYSOUT=*")
 		w.script.writeLine("//SYSTSIN  DD *")
 		w.dataQueueManager = action.QueueManager
-	default:
+	default: // mq.IDCAMS
 		w.endInStreamData()
 		w.beginStep("PGM=IDCAMS", runAfterSuccess)
 		w.script.writeLine("//SYSPRINT DD SYSOUT=*")
 		w.script.writeLine("//SYSIN    DD *")
 		w.dataQueueManager = action.QueueManager
 	}
+	// In-stream data is read by the step's program, so a comment in it needs that
+	// program's syntax.
 	outer := w.script.syntax
 	w.script.syntax = starComment
 	if language != mq.MQSC {
@@ -235,7 +240,7 @@ const (
 func (w *jobWriter) beginStep(program string, when stepCondition) {
 	w.steps++
 	if w.steps > 1 && when == runAfterSuccess {
-		program += ",COND=(0,NE)"
+		program += ",COND=(0,NE)" // skip the step if an earlier return code is not 0
 	}
 	w.script.writeLine(fmt.Sprintf("//S%04d    EXEC %s", w.steps, program))
 }
@@ -263,7 +268,8 @@ func (w *jobWriter) endInStreamData() {
 }
 
 // writeManualRecovery writes a comment for each RECOVER CFSTRUCT command that the plan
-// recommends, with its estimated cost. mqhk never runs this command itself.
+// recommends in an object's attribute "recover_now", with its estimated cost. mqhk never
+// runs this command itself.
 func (wr *writer) writeManualRecovery(plan record.Target) {
 	for _, o := range plan.Objects {
 		text, ok := o.Attributes["recover_now"]

@@ -83,9 +83,9 @@ func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.
 }
 
 // NewRecord returns the initial record of a restore or prune that an operator started on
-// one target. The argument task is used as both the task name and the mode. The record
-// has no observation time, so the operation does not count as the first run on the target
-// (see [ledger.Ledger.HasObserved]).
+// one target. The argument task, such as "prune", is used as both the task name and the
+// mode. The record has no observation time, so the operation does not satisfy the rule
+// that the first run on a target is a dry run (see [ledger.Ledger.HasObserved]).
 func (e Env) NewRecord(target mq.Target, task string) record.Record {
 	unknown := record.Readiness{Ready: recovery.ReadinessUnknown.String()}
 	t := record.Target{

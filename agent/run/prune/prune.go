@@ -42,13 +42,15 @@ type Options struct {
 var ErrRangesUnknown = errors.New("cannot prune: the log ranges required for recovery are unknown")
 
 // Run deletes from the stores, oldest first, the copies that precede every required range
-// of the log. Ranges are required by restart and media recovery, by data backups that an
-// operator has noted, by a backup queue manager that has yet to replay them, and by
-// holds. Run returns the decision for each copy.
+// of the log. A range is required by:
+//   - restart and media recovery;
+//   - a data backup that an operator has noted;
+//   - a backup queue manager that has not yet replayed it;
+//   - a hold.
 //
-// The error wraps [ErrRangesUnknown], [*ledger.LeaseHeldError] or
-// [operation.ErrNoLedger], or comes from the connection, a store, the ledger or the
-// context.
+// Run returns the decision for each copy. The error wraps [ErrRangesUnknown],
+// [*ledger.LeaseHeldError] or [operation.ErrNoLedger], or comes from the connection, a
+// store, the ledger or the context.
 func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
 	if drivers.For(opts.Target).Info().Migrates { // z/OS migrates its logs instead of using stores
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
@@ -64,6 +66,7 @@ func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
 	if opts.Ledger == nil {
 		return nil, operation.ErrNoLedger
 	}
+	// Take the same lease as an apply, so that nothing else changes the target meanwhile.
 	lease, err := p.AcquireLease(ctx, ledger.ScheduledRun{Target: opts.Target.Name, Task: operation.ApplyTask, Policy: Task})
 	if err != nil {
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, err)
@@ -124,8 +127,8 @@ func unreliablePointsReason(inv recovery.Inventory) string {
 		}
 		known[required.Kind] = true
 	}
-	// The published point (IBM i) is the older of the two, so it is sufficient on its
-	// own.
+	// On IBM i, MQ may report only the older of the restart and media recovery points
+	// (recovery.Published). That covers both, so it is sufficient on its own.
 	if !known[recovery.Published] && (!known[recovery.Restart] || !known[recovery.Media]) {
 		return "the restart or media recovery point is unknown"
 	}
@@ -229,10 +232,12 @@ func (p *pruner) finishRecord(rec *record.Record, decisions []store.PruneDecisio
 	rec.Run.Finished = p.Now().Format(time.RFC3339)
 }
 
-// copyLocator returns a function that finds the log position at which a copy ends. A copy
-// that is listed in the inventory has its segment's position. Any other extent of the
-// same log is located by its number, relative to the current extent. The function returns
-// false for all other copies, including an extent that may belong to another log.
+// copyLocator returns a function that finds the log position at which a copy ends. If the
+// inventory lists both the copy and its segment, that is the end of the segment. Any
+// other extent of the same log is located by its number, because each extent counts as
+// one position: S0000100.LOG is 15 positions before a current extent S0000115.LOG. The
+// function returns false for all other copies, including an extent that may belong to
+// another log.
 func copyLocator(inv recovery.Inventory, identity platform.LogIdentity) store.EndFunc {
 	segments := make(map[recovery.SegmentID]recovery.Segment, len(inv.Segments))
 	var current *recovery.Segment
@@ -249,6 +254,8 @@ func copyLocator(inv recovery.Inventory, identity platform.LogIdentity) store.En
 	return func(c recovery.Copy) (recovery.Position, bool) {
 		_, number, err := mq.ParseExtent(c.Segment.Name)
 		isExtent := err == nil
+		// An incarnation identifies one log of a queue manager; re-creating the log
+		// starts a new one.
 		if same, known := identity.SameLog(c.Incarnation, inv.Incarnation); isExtent && (!same || !known) {
 			return 0, false // extent names repeat in every log
 		}

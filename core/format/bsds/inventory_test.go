@@ -11,10 +11,13 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
-// reportWithGap returns the report of a bootstrap data set (BSDS) whose oldest archive
-// entries were overwritten. The first two hexadecimal arguments of newLog (parse_test.go)
-// are the start and end RBA, which are byte positions in the log; its empty arguments
-// leave times and status unknown. The log consists of these ranges:
+// reportWithGap returns the report of a bootstrap data set (BSDS), a z/OS queue manager's
+// inventory of its logs. The entries of the oldest archive logs have been overwritten.
+//
+// The hexadecimal arguments of newLog (parse_test.go) are the start and end RBA, which
+// are byte positions in the log; its empty arguments leave times and status unknown.
+// Those of withLRSNRange are log record sequence numbers. rbas(t, text)[0] parses one
+// RBA. The log consists of these ranges:
 //
 //	20000-2FFFF  archive log A3
 //	30000-3FFFF  a gap
@@ -39,6 +42,8 @@ func reportWithGap(t *testing.T) bsds.Report {
 	}
 }
 
+// Find says where an RBA is, and Containing returns the data sets that hold it. Dropped
+// means older than every data set in the BSDS, and Ahead means newer.
 func TestFind(t *testing.T) {
 	report := reportWithGap(t)
 	cases := []struct {
@@ -155,9 +160,10 @@ func TestNewest(t *testing.T) {
 	}
 }
 
-// archivedBSDS is the report of the BSDS copy that is archived together with a log. That
-// log appears only as a truncated active log. archivedReport replaces the placeholders
-// MEMBER, STARTLRSN000, ENDLRSN00000 and ARCHLRSN0000.
+// With each archive log, the queue manager saves a snapshot of its BSDS. archivedBSDS is
+// the report of such a snapshot. It shows the log that was being archived, DS02, only as
+// an active log with status TRUNCATED. archivedReport replaces the placeholders MEMBER,
+// STARTLRSN000, ENDLRSN00000 and ARCHLRSN0000.
 const archivedBSDS = `     LOG MAP OF BSDS DATA SET COPY 1, DSN=MQP.MEMBER.BSDS01
      BSDS VERSION 1
        SYSTEM TIMESTAMP  - DATE=2002.022 LTIME=13:39:00.00
@@ -206,6 +212,8 @@ func TestNewestInArchivedBSDS(t *testing.T) {
 	}
 }
 
+// A BSDS holds a fixed number of archive log entries and then overwrites the oldest.
+// EntryLifetime returns how long an entry lasts, capped at the largest Duration.
 func TestEntryLifetime(t *testing.T) {
 	cases := []struct {
 		// number of archive log entries that the BSDS holds

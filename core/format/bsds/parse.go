@@ -8,11 +8,18 @@ import (
 	"time"
 )
 
-// This file parses the sections of a report: the header, the log tables (one each for the
-// active and the archive logs of copy 1 and copy 2), the conditional restart records and
-// the checkpoint queue. parse_entry.go parses the entries of a log table, and testdata has
-// sample reports. A report is printer output, so a line may start with an ASA control
-// character (0, 1, + or -) that tells the printer how to advance the paper.
+// This file parses the sections of a report that the utility CSQJU004 prints for a
+// bootstrap data set (BSDS), a z/OS queue manager's inventory of its logs. The sections
+// are the header, the log tables (one each for the active and the archive logs of copy 1
+// and copy 2), the conditional restart records and the checkpoint queue. parse_entry.go
+// parses the entries of a log table, and testdata has sample reports.
+//
+// An address is a hexadecimal position in the log. It is either an RBA (relative byte
+// address) in one queue manager's log, or an LRSN (log record sequence number), which
+// applies across a queue-sharing group.
+//
+// A report is printer output, so a line may start with an ASA control character (0, 1, +
+// or -) that tells the printer how to advance the paper.
 
 // Parse parses the CSQJU004 report of one bootstrap data set (BSDS). It returns an
 // [*Error] if the report is truncated, has unrecognized text in a log table, or is not such
@@ -34,6 +41,7 @@ func Parse(body []byte) (Report, error) {
 	return p.report, nil
 }
 
+// parser holds the state of [Parse] between lines.
 type parser struct {
 	report     Report
 	lineNumber int // from 1
@@ -44,14 +52,15 @@ type parser struct {
 
 	logs         *[]Log        // destination for the current table's entries
 	mayHaveLRSNs bool          // the column headings name LRSNs, or there are no column headings
-	sawShifted   bool          // an entry of the table took over addresses from the previous entry; see [pendingEntry.split]
+	sawShifted   bool          // two addresses that were first read as an entry's LRSNs were the next entry's RBAs; see [pendingEntry.split]
 	sawLRSNs     bool          // the table has an entry with LRSNs
-	entry        *pendingEntry // nil between entries
-	proseLine    int           // number of the line of plain text (a remark) that interrupted the table, or 0
+	entry        *pendingEntry // the table entry that is being read, which may span several lines; nil between entries
+	proseLine    int           // line number of a sentence of plain text that interrupted the table, or 0; a repeated table heading resumes the table
 	lastNonBlank int           // number of the last line that was not blank
 
 	entryBuf pendingEntry // reused storage for entry
 	words    []string     // reused storage for the words of a line
+	// one shared copy of each string that recurs in the entries
 	interned map[string]string
 }
 
@@ -67,10 +76,12 @@ const (
 )
 
 var (
-	// tableHeading matches the heading of a log table, which is repeated on continuation
-	// pages.
-	tableHeading  = regexp.MustCompile(`\b(ACTIVE|ARCHIVE) LOG COPY ([12]) DATA SETS?\b`)
-	pageHeading   = regexp.MustCompile(`\bPAGE:? +[0-9]+\b`)
+	// tableHeading matches the heading of a log table, such as "ARCHIVE LOG COPY 1 DATA
+	// SETS". It is repeated on continuation pages.
+	tableHeading = regexp.MustCompile(`\b(ACTIVE|ARCHIVE) LOG COPY ([12]) DATA SETS?\b`)
+	// pageHeading matches "PAGE 2".
+	pageHeading = regexp.MustCompile(`\bPAGE:? +[0-9]+\b`)
+	// columnHeading matches "START RBA/TIME  END RBA/TIME".
 	columnHeading = regexp.MustCompile(`^(START ?RBA|START +(RBA|LRSN|TIME))\b.*\bEND ?(RBA|LRSN|TIME)\b`)
 	// utilityMessage matches the ID of a message of CSQJU004 itself, such as CSQJ200I for
 	// successful completion.
@@ -92,6 +103,7 @@ var sectionHeadings = []struct {
 
 // sectionStartedBy returns the section that a line starts, if any.
 func sectionStartedBy(text string) (section, bool) {
+	// This quick test rules out most lines: every heading contains one of these words.
 	if !strings.Contains(text, " HISTORY") && !strings.Contains(text, "CHECKPOINT ") && !strings.Contains(text, "CONDITIONAL ") {
 		return 0, false
 	}
@@ -121,8 +133,10 @@ func normalizeLine(line string) string {
 	return strings.TrimSpace(line)
 }
 
-// hasControlChar reports whether a line starts with an ASA control character. A leading
-// digit can also belong to an address, date or time; the length of the word decides.
+// hasControlChar reports whether a line starts with an ASA control character. A leading 0
+// or 1 can also be the first digit of an address, date or time. For example, an RBA has
+// 12 or 16 digits, so "000000049000" has no control character but "0000000049000" has
+// one.
 func hasControlChar(line string) bool {
 	if line == "" || !strings.ContainsRune("01+-", rune(line[0])) {
 		return false
@@ -132,6 +146,8 @@ func hasControlChar(line string) bool {
 		return false
 	}
 	rest := word[1:]
+	// It is a control character if it stands alone, or is followed by text that cannot be
+	// a hexadecimal number (as in "0ACTIVE"), or by a complete address or date.
 	return rest == "" || strings.ContainsAny(rest, "GHIJKLMNOPQRSTUVWXYZ*(=") ||
 		isAddress(rest) || isDate(rest)
 }
@@ -195,6 +211,7 @@ func (p *parser) openTable(heading string, archived, isCopy2 bool) error {
 	return nil
 }
 
+// startSection completes the pending table entry, if any, and enters another section.
 func (p *parser) startSection(to section) error {
 	if err := p.flush(); err != nil {
 		return err
@@ -226,6 +243,7 @@ func (p *parser) handleMessage(id string) error {
 // finish checks that the report is complete: it does not end inside a log table and has
 // the tables that every BSDS has.
 func (p *parser) finish() error {
+	// The report ends in a table, or directly after a sentence that interrupted one.
 	if p.section == sectionLogs || p.proseLine > 0 && p.proseLine == p.lastNonBlank {
 		return p.errorAtLine("report is truncated in table " + p.table)
 	}
@@ -240,7 +258,8 @@ func (p *parser) finish() error {
 	return p.checkWidths()
 }
 
-// checkWidths rejects addresses of different widths, which cannot come from one BSDS.
+// checkWidths rejects RBAs of different widths (6 and 8 bytes), and likewise LRSNs,
+// because they cannot come from one BSDS.
 func (p *parser) checkWidths() error {
 	rbaWidth, lrsnWidth := p.report.HighestWritten.width, Width(0)
 	for ref := range p.report.entryRefs {
@@ -267,7 +286,8 @@ func (p *parser) checkWidths() error {
 
 func (p *parser) errorAtLine(text string) error { return &Error{p.lineNumber, text} }
 
-// titleLine matches the line that names the BSDS.
+// titleLine matches the line that names the BSDS, such as "LOG MAP OF BSDS DATA SET COPY
+// 1, DSN=QMA1.BSDS01".
 var titleLine = regexp.MustCompile(`\bLOG MAP OF (?:THE )?BSDS DATA SET\b.*\bDSN ?= ?(\S+)`)
 
 // headerField describes how to recognize and store one value of the report header. The
@@ -281,6 +301,12 @@ type headerField struct {
 // separator matches the text between a label and its value.
 const separator = `[ :=-]*`
 
+// headerFields recognizes lines such as:
+//
+//	LOG MAP OF THE BSDS DATA SET BELONGING TO MEMBER 'QMA2' OF GROUP 'QSG1'
+//	BSDS VERSION 1
+//	SYSTEM TIMESTAMP - DATE=2002.022 LTIME=13:39:00.00
+//	HIGHEST RBA WRITTEN 000000062FFF 2002.022 12:39:00.0
 var headerFields = []headerField{
 	{titleLine, func(p *Report, value []string) error { return setName(&p.DataSet, value[1]) }},
 	{regexp.MustCompile(`BELONGING TO (?:MEMBER|QUEUE MANAGER|QMGR) '([^']*)'`), func(p *Report, value []string) error { return setName(&p.Member, value[1]) }},
@@ -296,7 +322,8 @@ var headerFields = []headerField{
 	{regexp.MustCompile(`\bHIGHEST RBA OFFLOADED` + separator + `([0-9A-F]+)`), func(p *Report, value []string) error { return setRBA(&p.HighestOffloaded, value[1]) }},
 }
 
-// localTimestamp matches a local date and time, with or without labels.
+// localTimestamp matches a local date and time, with or without labels: "DATE=2002.022
+// LTIME=13:39:00.00" or "2002.022 13:39:00.00".
 const localTimestamp = separator + `(?:DATE` + separator + `)?([0-9.-]+) +(?:L?TIME` + separator + `)?([0-9:.]+)`
 
 // parseHeaderLine extracts the header fields in a line, if there are any.
@@ -316,6 +343,8 @@ func (p *parser) parseHeaderLine(text string) error {
 	return nil
 }
 
+// setHighestWritten stores the RBA in match[1] and, if present, the date and time in
+// match[2] and match[3].
 func setHighestWritten(report *Report, match []string) error {
 	if err := setRBA(&report.HighestWritten, match[1]); err != nil || match[2] == "" {
 		return err
@@ -323,6 +352,7 @@ func setHighestWritten(report *Report, match []string) error {
 	return setTimestamp(&report.WrittenAt, match[2], match[3])
 }
 
+// setName keeps the first name, ignoring placeholders such as "NO NAME" and "........".
 func setName(dst *string, text string) error {
 	if *dst == "" && text != "NO NAME" && strings.Trim(text, ". ") != "" {
 		*dst = strings.TrimSpace(text)
@@ -371,10 +401,17 @@ func parseTimestamp(date, clock string) (time.Time, bool) {
 }
 
 var (
-	newRestart            = regexp.MustCompile(`\bCRCR IDENTIFIER\b`)
-	restartState          = regexp.MustCompile(`\bCRCR (NOT )?ACTIVE\b|\bACTIVE CRCR\b`)
-	restartEnd            = regexp.MustCompile(`\bEND ?(RBA|LRSN)` + separator + `([0-9A-F]+)\b`)
-	checkpointRBA         = regexp.MustCompile(`\b(BEGIN|START|END) ?(?:CHECKPOINT )?RBA` + separator + `([0-9A-F]+)\b`)
+	// newRestart matches "CRCR IDENTIFIER 0001", which starts a conditional restart control
+	// record.
+	newRestart = regexp.MustCompile(`\bCRCR IDENTIFIER\b`)
+	// restartState matches "CRCR ACTIVE" and "CRCR NOT ACTIVE". Group 1 is "NOT " or empty.
+	restartState = regexp.MustCompile(`\bCRCR (NOT )?ACTIVE\b|\bACTIVE CRCR\b`)
+	// restartEnd matches "ENDRBA 000000056000", and likewise ENDLRSN.
+	restartEnd = regexp.MustCompile(`\bEND ?(RBA|LRSN)` + separator + `([0-9A-F]+)\b`)
+	// checkpointRBA matches "BEGIN CHECKPOINT RBA 000000055E2E", and likewise END.
+	checkpointRBA = regexp.MustCompile(`\b(BEGIN|START|END) ?(?:CHECKPOINT )?RBA` + separator + `([0-9A-F]+)\b`)
+	// checkpointTimePattern matches "2026.028 07:42:24" (groups 1 and 2) or
+	// "07:42:24 JANUARY 28, 2026" (groups 3 and 4).
 	checkpointTimePattern = regexp.MustCompile(`\b([0-9]{4}(?:\.[0-9]{3}|-[0-9]{2}-[0-9]{2})) +([0-9:.]+)|\b([0-9]{2}:[0-9]{2}:[0-9]{2}) +([A-Z]+ +[0-9]{1,2}, +[0-9]{4})`)
 )
 
@@ -382,6 +419,7 @@ var (
 // [Restart].
 func (p *parser) parseRestartLine(text string) error {
 	records := &p.report.Restarts
+	// The first record may lack its identifier line.
 	if newRestart.MatchString(text) || len(*records) == 0 && (restartState.MatchString(text) || restartEnd.MatchString(text)) {
 		*records = append(*records, Restart{})
 	}
@@ -409,8 +447,9 @@ func (p *parser) parseRestartLine(text string) error {
 	return nil
 }
 
-// parseCheckpointLine parses a line of the checkpoint queue. A field that the last
-// checkpoint already has starts a new checkpoint.
+// parseCheckpointLine parses a line of the checkpoint queue. A checkpoint has a time, a
+// start RBA and an end RBA, in any order. A value that the latest checkpoint already has,
+// such as a second time, therefore starts the next checkpoint.
 func (p *parser) parseCheckpointLine(text string) error {
 	queue := &p.report.Checkpoints
 	checkpointToFill := func(isSet func(Checkpoint) bool) *Checkpoint {

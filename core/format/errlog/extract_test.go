@@ -99,6 +99,8 @@ func TestOwner(t *testing.T) {
 	}
 }
 
+// statistics reads the numbers of created, reused and deleted extents from message
+// AMQ7490, in any language.
 func TestStatistics(t *testing.T) {
 	tests := map[string]struct {
 		text  string

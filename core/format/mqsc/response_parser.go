@@ -6,6 +6,16 @@ import (
 	"unicode/utf8"
 )
 
+// This file parses the text that MQ prints in response to an MQSC command. The text
+// consists of messages, each with an ID, and attributes of the form NAME(value):
+//
+//	AMQ8409I: Display Queue details.
+//	   QUEUE(A)                                TYPE(QLOCAL)
+//	   CURDEPTH(3)
+//
+// An "attribute list" is the attributes on one line, and an "object" is all attributes of
+// one queue, channel or the like. A long value may be wrapped onto further lines.
+
 const (
 	maxWrappedLines    = 100 // number of lines that one value may be wrapped onto
 	maxAttributeStarts = 64  // number of positions in a message's text that are tried as the start of its attributes
@@ -16,16 +26,18 @@ var (
 	// with a colon.
 	echoedCommand = regexp.MustCompile(`^\s*([0-9]+ : |\s+:( |$))`)
 
-	// consolePrefix matches the prefix that a console log adds to continuation lines.
+	// consolePrefix matches the prefix that a z/OS console log adds to continuation
+	// lines: up to two letters, then numbers or times, such as "D 284 ".
 	consolePrefix = regexp.MustCompile(`^\s*(?:[A-Z]{1,2}\s+)?(?:[0-9][0-9:.]*\s+)+`)
 
 	// attributeStart matches "NAME(" at the start of a word.
 	attributeStart = regexp.MustCompile(`(?:^|[ \t])[A-Z][A-Z0-9]+\(`)
 )
 
-// ParseResponse parses a response in any layout, skipping banners, echoed commands and
-// trailers. A "not found" message yields no object. An [*Error] means that a value is
-// unterminated because the response is truncated; everything before it is still returned.
+// ParseResponse parses a response from runmqsc or from z/OS, skipping banners, echoed
+// commands and trailers. A "not found" message yields no object. An [*Error] means that a
+// value has no closing parenthesis because the response is truncated; everything before
+// it is still returned.
 func ParseResponse(body []byte) (Response, error) {
 	lines := strings.Split(validText(body), "\n")
 	for i, line := range lines {
@@ -49,13 +61,13 @@ func parseLines(lines []string, store *attributeStore) (Response, error) {
 type responseParser struct {
 	lines []string
 	// index of the current line
-	pos      int
-	response Response
-	id       string // ID of the current message, or empty
-	inObject bool   // the last object may get more attributes
-	textOnly bool   // the current message is not followed by attributes
-	store    *attributeStore
-	row      []Attribute // reused storage for the attributes of a line
+	pos       int
+	response  Response
+	messageID string // ID of the current message, or empty
+	inObject  bool   // further attributes belong to the last object in response
+	textOnly  bool   // the lines of the current message are plain text, even if they look like attributes
+	store     *attributeStore
+	row       []Attribute // reused storage for the attributes of a line
 }
 
 func (p *responseParser) parseLine(text string) error {
@@ -63,7 +75,7 @@ func (p *responseParser) parseLine(text string) error {
 	case trimBlanks(text) == "":
 		return nil
 	case isEcho(text):
-		p.id, p.inObject, p.textOnly = "", false, false
+		p.messageID, p.inObject, p.textOnly = "", false, false
 		return nil
 	}
 	for text != "" {
@@ -98,11 +110,13 @@ func (p *responseParser) parsePart(text string) (string, error) {
 
 // startMessage starts a message. Attributes may follow its text on the same line.
 func (p *responseParser) startMessage(id, text string) (string, error) {
-	p.id, p.inObject = id, false
+	p.messageID, p.inObject = id, false
 	p.textOnly = repeatsCommand(id) || !showsObject(id)
 	p.response.Messages = append(p.response.Messages, Message{ID: id})
 	message := &p.response.Messages[len(p.response.Messages)-1]
 	text = trimBlanks(strings.TrimPrefix(text, ":"))
+	// The message's own words may look like an attribute, so try each "NAME(" until the
+	// rest of the text is an attribute list.
 	if !p.textOnly && strings.IndexByte(text, '(') >= 0 {
 		for _, match := range attributeStart.FindAllStringIndex(text, maxAttributeStarts) {
 			list, err := p.parseAttributeList(text[match[0]:])
@@ -135,6 +149,9 @@ func (p *responseParser) parseAttributeList(text string) (attributeList, error) 
 	case list.state == listInvalid:
 		return p.scanColumnsOr(text, list), nil
 	}
+	// A value is still open at the end of the line. Join the following lines until it
+	// closes. If it never does, the value may instead contain an unbalanced parenthesis,
+	// so try the first line by column position.
 	firstLine, joinedLines := text, 0
 	for list.state == listUnterminated {
 		next := p.pos + joinedLines + 1
@@ -154,9 +171,10 @@ func (p *responseParser) parseAttributeList(text string) (attributeList, error) 
 	return list, nil
 }
 
-// lineSeparator returns the text that replaces a line break in the unclosed value
-// at the end of text. Values wrap anywhere, so this is normally empty; but in a
-// LOGS list without commas the line break separates two queue manager names.
+// lineSeparator returns the text that replaces a line break in the unclosed value at the
+// end of text. Values wrap anywhere, even inside a word, so this is normally empty. The
+// exception is the attribute LOGS, a list of queue manager names: if it has no commas, as
+// in "LOGS( QMA1", the line break separates two names.
 func lineSeparator(text string) string {
 	if _, list, found := strings.Cut(text, "LOGS("); found && !strings.ContainsAny(list, ",)") {
 		return " "
@@ -174,11 +192,11 @@ func (p *responseParser) scan(text string) attributeList {
 	return list
 }
 
-// scanColumnsOr parses a line with unbalanced parentheses by column position. It returns
-// fallback if that fails, if no message precedes the line, or if text is only part of the
-// line.
+// scanColumnsOr parses a line by the positions of runmqsc's two columns. That works even
+// if a value has unbalanced parentheses, as in DESCR(Orders :-)). It returns fallback if
+// that fails, if no message precedes the line, or if text is only part of the line.
 func (p *responseParser) scanColumnsOr(text string, fallback attributeList) attributeList {
-	if p.id == "" || text != p.lines[p.pos] {
+	if p.messageID == "" || text != p.lines[p.pos] {
 		return fallback
 	}
 	if list := scanColumns(text); list.state == listComplete {
@@ -201,7 +219,8 @@ func cannotContinueValue(line string) bool {
 	return next.state == listComplete && next.hasValue()
 }
 
-// isEcho reports whether a line echoes a command.
+// isEcho reports whether a line echoes a command. For speed, it tries echoedCommand only
+// if the first character after any blanks is a digit or a colon.
 func isEcho(line string) bool {
 	for _, c := range []byte(line) {
 		switch {
@@ -215,7 +234,8 @@ func isEcho(line string) bool {
 }
 
 // mayHaveConsolePrefix is a fast test that rules out most lines that do not match
-// consolePrefix.
+// consolePrefix: those that start with three or more capital letters, as attribute names
+// do.
 func mayHaveConsolePrefix(line string) bool {
 	rest := strings.TrimLeft(line, " \t\f\r\n")
 	for range 2 {
@@ -226,6 +246,8 @@ func mayHaveConsolePrefix(line string) bool {
 	return rest != "" && !isUpper(rest[0])
 }
 
+// unterminatedError returns an error with the line and column of the attribute whose
+// value is not closed. text is the end of the current line, from where list was scanned.
 func (p *responseParser) unterminatedError(text string, list attributeList) error {
 	line := p.lines[p.pos]
 	at := max(0, len(line)-len(text)) + min(list.unterminatedAt, len(text))
@@ -234,16 +256,17 @@ func (p *responseParser) unterminatedError(text string, list attributeList) erro
 }
 
 // addAttributes adds the attributes to the current object, or starts an object, and
-// reports whether it accepted them. Repeating the first attribute of an object starts the
-// next object. A line of only bare names is rejected as plain text, except for a single
-// name inside an object.
+// reports whether it accepted them. If an attribute repeats the first one of the current
+// object, such as a second QUEUE(...), it starts the next object. A line in which no name
+// has a value is rejected as plain text, except for a single name inside an object, such
+// as NOTRIGGER.
 func (p *responseParser) addAttributes(list attributeList) bool {
 	if list.state != listComplete || !list.hasValue() && (!p.inObject || len(list.attributes) != 1) {
 		return false
 	}
 	for _, attribute := range list.attributes {
 		if n := len(p.response.Objects); !p.inObject || p.response.Objects[n-1].Attributes[0].Name == attribute.Name {
-			p.response.Objects = append(p.response.Objects, Object{Message: p.id})
+			p.response.Objects = append(p.response.Objects, Object{Message: p.messageID})
 			p.inObject = true
 		}
 		last := &p.response.Objects[len(p.response.Objects)-1]
@@ -254,7 +277,7 @@ func (p *responseParser) addAttributes(list attributeList) bool {
 
 // addTextLine adds a line without attributes to the current message.
 func (p *responseParser) addTextLine(text string) {
-	if n := len(p.response.Messages); p.id != "" {
+	if n := len(p.response.Messages); p.messageID != "" {
 		message := &p.response.Messages[n-1]
 		for text != "" && isBlank(text[len(text)-1]) {
 			text = text[:len(text)-1]

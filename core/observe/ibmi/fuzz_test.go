@@ -7,7 +7,12 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// A parsed AMQJRNINF user space must have a time and valid names.
+// On IBM i, MQ reports a recovery point in the user space (a data object) AMQJRNINF: 10
+// characters of receiver name, 10 of library, and the time of the journal entry as
+// YYYYMMDDHHMMSSmmm. A name of asterisks means that the receiver was deleted.
+//
+// A point that parseUserSpace accepts must have a time and valid names, and no receiver
+// name if the receiver was deleted.
 func FuzzParseUserSpace(f *testing.F) {
 	for _, body := range []string{"AMQA000008QMMP1     20030527140535123", "**********LIBA      20260401080000000\n", toEBCDIC("AMQA000008QMSATURN.Q20260527140535123"), "          LIBA      20260401080000000", ""} {
 		f.Add([]byte(body))
@@ -23,7 +28,9 @@ func FuzzParseUserSpace(f *testing.F) {
 	})
 }
 
-// A parsed recovery point message must have a receiver or a time, and valid names.
+// MQ also reports recovery points in messages. A message has tokens (its raw data), a
+// text and a second-level (help) text. A point that is parsed from them must have a
+// receiver name or a time, no name if the receiver was deleted, and a valid library.
 func FuzzMessagePoint(f *testing.F) {
 	f.Add("AMQA000008LIBA      20260527140535123", "journal information", "")
 	f.Add("", "entry 2026-03-06 19.40.03, receiver AMQA000043 in QMPAYROLL", "")
@@ -40,9 +47,10 @@ func FuzzMessagePoint(f *testing.F) {
 	})
 }
 
-// FuzzReadJournal replaces one response with arbitrary bytes. It checks that the attached
-// receiver and receivers with an unknown status are never deleted, that no receiver is
-// deleted while an older one is kept, and that a critical finding blocks deletion.
+// FuzzReadJournal replaces one response of a fake system with arbitrary bytes; keys names
+// the responses. It checks that the attached receiver and receivers that are absent or
+// have an unknown status are never deleted, that no receiver is deleted while an older
+// one is kept, and that a critical finding blocks deletion.
 func FuzzReadJournal(f *testing.F) {
 	keys := []string{"ini", "journal", "receivers", "user space", "user space, second reading", "messages", "operator", "status", "remote", "store", "holds", "history"}
 	for i, key := range keys {
@@ -50,8 +58,9 @@ func FuzzReadJournal(f *testing.F) {
 			f.Add(uint8(i), []byte(s.responses[key]))
 		}
 	}
-	// Index 6 is "operator". This seed has two inquiry messages.
-	f.Add(uint8(6), []byte(operatorHeader+"QSYS,QSYSOPR,CPA7090,INQUIRY,2026-05-27-18.00.00,0A,,1/QMQM/X,AMQAJRN in LIBA. Reason code 1,AMQAJRN   LIBA\nQSYS,QSYSOPR,CPA7025,,2026-05-27-18.00.00,0B,0A,,,AMQA000009LIBA\n"))
+	// In this seed, the operator's message queue has two messages about the journal.
+	const operatorIndex = 6 // index of "operator" in keys
+	f.Add(uint8(operatorIndex), []byte(operatorHeader+"QSYS,QSYSOPR,CPA7090,INQUIRY,2026-05-27-18.00.00,0A,,1/QMQM/X,AMQAJRN in LIBA. Reason code 1,AMQAJRN   LIBA\nQSYS,QSYSOPR,CPA7025,,2026-05-27-18.00.00,0B,0A,,,AMQA000009LIBA\n"))
 	f.Fuzz(func(t *testing.T, keyIndex uint8, body []byte) {
 		for name, s := range testSystems() {
 			state := s.with(keys[int(keyIndex)%len(keys)], string(body)).read(t)

@@ -70,6 +70,8 @@ type script struct {
 }
 
 var (
+	// sizePattern matches a size at the end of a line, after a label such as "Size (K)"
+	// or after a receiver's status, as in "ONLINE 61208". Group 1 is the label or status.
 	sizePattern = regexp.MustCompile(`(?m)(Size \(K\) . . :   |receivers \(in kilobytes\)[ .]*:   |ATTACHED|ONLINE|SAVED|FREED|PARTIAL|EMPTY) *\d+$`)
 	firstWord   = regexp.MustCompile(`[A-Za-z]+`)
 )

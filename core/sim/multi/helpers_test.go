@@ -229,7 +229,7 @@ func (host *testHost) loggedIDs(skip int) []string {
 	ids := []string{}
 	for entry, err := range errlog.Scan(log) {
 		host.must(err)
-		ids = append(ids, entry.ID[:7])
+		ids = append(ids, entry.ID[:len("AMQ7467")])
 	}
 	return ids[min(skip, len(ids)):]
 }

@@ -40,7 +40,7 @@ func (silentQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 }
 
 // Bundled holds the retention rules and stores of the three bundled policies for
-// Multiplatforms: conservative, fast-startup and aggressive.
+// Multiplatforms. Index 0 is conservative, 1 is fast-startup and 2 is aggressive.
 var Bundled = [3]plugins.Request{
 	{Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved, MaxDeletes: 500, MaxPercent: 90}},
 	{Retention: recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
@@ -150,6 +150,8 @@ func ArchiveLogs(plan plugins.Plan) string {
 	var list []string
 	for _, a := range plan.Actions {
 		if a.QueueManager == "QMA1" {
+			// The name has the form PREFIX.ARC2.A0000001: the copy follows ".ARC", and
+			// the last seven digits are the sequence number.
 			_, name, _ := strings.Cut(a.Segment.Name, ".ARC")
 			list = append(list, name[:1]+":"+strings.TrimLeft(name[len(name)-7:], "0"))
 		}

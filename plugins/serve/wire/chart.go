@@ -6,8 +6,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// addChart adds a chart to the current part of the plan (see plan_encode.go). A chart is
-// never split between parts, whatever its size.
+// addChart adds a chart to the message that is being built. A large plan is sent as
+// several messages, called parts (see plan_encode.go). A chart is never split between
+// parts, whatever its size: it is reserved as a single row, with rowSize more bytes for
+// each of its items.
 func (e *planEncoder) addChart(chart *plugins.Chart) error {
 	texts, items := chartStrings(chart)
 	if err := e.reserveRow(items*rowSize, texts...); err != nil {
@@ -17,7 +19,8 @@ func (e *planEncoder) addChart(chart *plugins.Chart) error {
 	return nil
 }
 
-// chartStrings returns all strings of a chart and its number of items.
+// chartStrings returns all strings of a chart and its number of items: values, limits,
+// rows, spans, points and marks.
 func chartStrings(chart *plugins.Chart) (texts []string, items int) {
 	texts = []string{string(chart.Kind), chart.Title, chart.Unit}
 	for _, limit := range chart.Limits {
@@ -39,6 +42,8 @@ func chartStrings(chart *plugins.Chart) (texts []string, items int) {
 	return texts, items + len(chart.Values) + len(chart.Limits) + len(chart.Rows) + len(chart.Points) + len(chart.Marks)
 }
 
+// encodeChart converts a chart to its wire form. Each string is stored once in the string
+// table t and replaced by a reference to it.
 func encodeChart(t *tableWriter, in *plugins.Chart) *Chart {
 	chart := &Chart{
 		Kind: t.ref(string(in.Kind)), Title: t.ref(in.Title), Unit: t.ref(in.Unit),
@@ -88,6 +93,7 @@ func (d *PlanDecoder) addCharts(t *tableReader, charts []*Chart) error {
 	return nil
 }
 
+// decodeChart is the inverse of encodeChart.
 func decodeChart(t *tableReader, message *Chart) (chart plugins.Chart, err error) {
 	chart = plugins.Chart{
 		Kind: plugins.ChartKind(t.text(message.GetKind())), Title: t.text(message.GetTitle()), Unit: t.text(message.GetUnit()),

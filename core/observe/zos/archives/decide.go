@@ -49,12 +49,14 @@ const (
 )
 
 // Decide assigns the verdict [recovery.Delete] to every data set that op may be applied
-// to. The archive plugin and the agent's deletion guard both use it.
+// to, even if op is Migrate. The archive plugin and the agent's deletion guard both use
+// it.
 //
-// All strategies decide like conservative, because mqhk has no store for z/OS logs. A
-// critical finding about any member blocks all members, because the recovery of a
-// structure reads all their logs. extra holds additional findings of the caller, which
-// block in the same way.
+// Every strategy retains the same data sets as the strategy "conservative", because the
+// others rely on a store and mqhk has none for z/OS logs. A critical finding about any
+// member of the queue-sharing group blocks all members, because the recovery of a
+// coupling facility structure reads all their logs. extra holds additional findings of
+// the caller, which block in the same way.
 //
 // MQ can write each archive log in two copies. The caller must restrict a run to one of
 // the copies and then apply rule.MaxDeletes.
@@ -63,11 +65,11 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 	if effective.Strategy != recovery.NoStrategy {
 		effective.Strategy = recovery.Conservative
 	}
-	// Margin and KeepNewest count log ranges, but core/recovery counts data sets, and
-	// each range has one data set per copy.
+	// In the rule, Margin and KeepNewest count archive logs. recovery.Decide counts data
+	// sets, and an archive log has one data set per copy.
 	effective.Margin *= bsds.Copies
 	effective.KeepNewest *= bsds.Copies
-	effective.MaxDeletes, effective.MaxPercent = 0, 0
+	effective.MaxDeletes, effective.MaxPercent = 0, 0 // applied later, by the caller and by checkMaxPercent
 
 	blocking := criticalFindings(extra, g.Findings, g.Failures())
 	for i := range f.Logs {
@@ -91,8 +93,9 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 }
 
 // checkMaxPercent returns a finding if more than maxPercent of the data sets are eligible
-// for deletion. It must run after [DataSet.restrict]; otherwise migrated and unexpired
-// data sets would accumulate and exceed the limit permanently.
+// for deletion. It must run after [DataSet.restrict]. Otherwise it would count data sets
+// that are already migrated or have not expired; these remain run after run, so the limit
+// would stay exceeded.
 func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPercent int) []finding.Finding {
 	eligible, present := 0, 0
 	for i, verdict := range verdicts {
@@ -133,6 +136,7 @@ func (f Facts) inventories(blocking []finding.Finding) []recovery.Inventory {
 // restrict changes a verdict that would delete the data set into Keep if op must not be
 // applied to it. now is the group's local time, or zero if that is unknown.
 func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time) recovery.Verdict {
+	// The other verdict that deletes requires a copy in a store first.
 	if verdict.Kind != recovery.Delete {
 		return recovery.Verdict{Kind: recovery.Keep, Reason: verdict.Reason, Why: "it must be saved first, and z/OS has no store for archive logs: " + verdict.Why}
 	}
@@ -150,7 +154,7 @@ func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time
 // results are empty if it does not.
 func (d *DataSet) storageRestriction(op Operation) (reason, detail string) {
 	switch {
-	case d.Entry == nil || d.Copy < 1:
+	case d.Entry == nil || d.Copy < 1: // Copy is 0 for the active logs and for a gap
 		return ReasonNotCatalogued, "it has no catalog entry"
 	case d.Migrated && op == Migrate:
 		return ReasonMigrated, "DFSMShsm has already migrated it"

@@ -97,8 +97,9 @@ func (a Authority) String() string {
 	return strings.Join(words, " ")
 }
 
-// accessList holds the private authorities to an object as sorted USER=words entries
-// separated by semicolons. It is a string so that structs containing it are comparable.
+// accessList holds the private authorities to an object as sorted entries, one per user,
+// such as "*PUBLIC=*USE;ANN=*OBJOPR *READ". It is a string so that structs containing it
+// are comparable.
 type accessList string
 
 // public is the entry that applies to users without a private authority.

@@ -49,7 +49,8 @@ func substitutionVariables(object ID, args []any) []any {
 }
 
 // newMessage is like [Escape] but builds a message for a message queue. The message is an
-// inquiry if its template has a default reply.
+// inquiry, which asks for a reply, if its template has a default reply. Its Tokens, the
+// raw message data, are the object's name and library, each padded to 10 characters.
 func newMessage(id string, object ID, args ...any) Message {
 	template := msgtable.Lookup(id)
 	kind := Informational

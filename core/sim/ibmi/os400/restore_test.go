@@ -1,3 +1,14 @@
+// This file tests restoring journal receivers from a save file (an IBM i archive file).
+//
+// A chain is an unbroken sequence of receivers, and a receiver is associated if it is
+// part of one; see directory.go. The journal's writer stands in for the queue manager:
+// its put method writes one entry with the given text. An IPL is a restart of the system.
+//
+// writeReceivers(n) creates n detached receivers with two entries each and writes one
+// entry to the attached receiver, so 2n+1 entries in all. wantDirectory("000000:SAVED")
+// expects the single receiver AMQA000000 with status SAVED. A FREED receiver has lost its
+// entries to a save with the option Free, and a PARTIAL one was saved while still
+// attached.
 package os400
 
 import (
@@ -106,6 +117,8 @@ func TestRestoreReceiverSavedBeforeRestart(t *testing.T) {
 				if n, err := fx.writer.countReadable(); n != 4 || err != nil {
 					t.Errorf("read %d entries, error %v; want 4 entries", n, err)
 				}
+				// AMQA000001 was attached until the first IPL and holds only the third
+				// entry.
 				if r := fx.receiver("AMQA000001"); r.End == 0 || r.First != 3 || r.Last != 3 {
 					t.Errorf("receiver: %+v, want entries 3 to 3 and an end position", r)
 				}
@@ -165,7 +178,7 @@ func TestRestoreUnstartedReceiver(t *testing.T) {
 		t.Errorf("read %d entries, error %v; want 4 entries", n, err)
 	}
 	for _, name := range []string{"AMQA000000", "AMQA000001", "AMQA000002"} {
-		fx.must(fx.delete(name, DeleteOptions{})) // saved, so no inquiry
+		fx.must(fx.delete(name, DeleteOptions{})) // Deleting an unsaved receiver would need an operator's reply, but these are saved.
 	}
 	fx.restoreAll()
 	fx.must(fx.checkSingleChain())

@@ -15,15 +15,15 @@ import (
 )
 
 // toEscape converts an engine or disk error to an escape message, the IBM i form of an
-// error: AMQ7432 if a needed receiver is unavailable, CPA7090 if the journal is full. It
-// also sends that message to the responsible message queue. Other errors and nil are
-// returned unchanged.
+// error: AMQ7432 if a needed receiver is unavailable, CPA7090 if the journal is full. As
+// a side effect, it sends AMQ7432 to the queue manager's message queue and CPA7090 to the
+// operator's. Other errors and nil are returned unchanged.
 func (m *Manager) toEscape(err error) error {
 	var logErr *engine.LogError
 	var escape *os400.Error
 	switch {
 	case errors.As(err, &escape) && escape.ID == "AMQ7432":
-		return err
+		return err // already converted and sent
 	case errors.As(err, &logErr):
 		return m.reportUnavailable(logErr, err)
 	case errors.As(err, &escape) && escape.ID == "CPA7090":
@@ -35,9 +35,10 @@ func (m *Manager) toEscape(err error) error {
 }
 
 // reportUnavailable returns AMQ7432 and sends it to the queue manager's message queue
-// QMQMMSG. The message gives the time of the needed entry or, if only the position at
-// which reading failed is known, a lower bound for that time. The escape message wraps
-// the *engine.LogError but does not include its text.
+// QMQMMSG. The message gives the time of the needed journal entry. That is the time of
+// the recovery point at which reading started or, if reading failed in a later receiver,
+// the earliest time that the unreadable entries can have. The escape message wraps the
+// *engine.LogError but does not include its text.
 func (m *Manager) reportUnavailable(logErr *engine.LogError, err error) error {
 	broken := m.findUnreadableReceiver(cmp.Or(logErr.At, logErr.From.LSN))
 	when := logErr.From.Time
@@ -107,15 +108,19 @@ type unreadableReceiver struct {
 	associable bool
 }
 
-// findUnreadableReceiver returns the receiver at which reading from position pos fails. A
-// receiver that was restored but is not associated with the journal may be only a
-// symptom: if a later receiver is missing or damaged, that later receiver is returned.
+// findUnreadableReceiver returns the receiver at which reading from log position pos
+// fails.
+//
+// For example, if receivers 1 and 2 were deleted and only 1 is restored, then 1 is intact
+// but cannot be associated with the journal, because 2 is missing. The operator needs to
+// hear about 2. So the search moves on from each such receiver to the next, until it
+// finds one that is missing or damaged, or that can be associated.
 func (m *Manager) findUnreadableReceiver(pos wal.LSN) unreadableReceiver {
-	candidates := m.sys.Associable(m.Journal())
+	associable := m.sys.Associable(m.Journal())
 	broken := m.describeReceiverAt(pos)
 	for broken.isIntact() && !broken.receiver.Associated {
 		r := broken.receiver
-		if broken.associable = slices.Contains(candidates, r.ID); broken.associable || r.End == 0 {
+		if broken.associable = slices.Contains(associable, r.ID); broken.associable || r.End == 0 {
 			return broken
 		}
 		next := m.describeReceiverAt(r.End)

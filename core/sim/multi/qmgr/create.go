@@ -31,14 +31,15 @@ func create(ctx context.Context, site Site, spec Spec) (*Manager, error) {
 	if err := checkName(spec.Name); err != nil {
 		return nil, err
 	}
-	m, err := newManager(site, spec.Name, "")
+	m, err := newManager(site, spec.Name, "") // chooseDirs sets the data directory
 	if err != nil {
 		return nil, err
 	}
 	if err := m.chooseDirs(&spec); err != nil {
 		return nil, err
 	}
-	spec.Log.Limits, spec.Log.Began = logsize.LimitsOf(m.level.String(), false), m.site.Now() // limits for AIX and Linux
+	const onWindows = false // the simulator has the limits of AIX and Linux
+	spec.Log.Limits, spec.Log.Began = logsize.LimitsOf(m.level.String(), onWindows), m.site.Now()
 	if err := m.disk().MkdirAll(m.dataDir); err != nil {
 		return nil, err
 	}
@@ -58,7 +59,8 @@ func create(ctx context.Context, site Site, spec Spec) (*Manager, error) {
 		return nil, err
 	}
 	m.state = savedState{Format: stateFormat, State: EndedNormally, Owner: m.dataDirOwner(), Root: m.site.Root}
-	// Write the initial state file.
+	// updateState saves m.state after calling the function, so this writes the initial
+	// state file.
 	if err := m.updateState(func(*savedState) {}); err != nil {
 		return nil, err
 	}
@@ -72,6 +74,7 @@ func (m *Manager) chooseDirs(spec *Spec) error {
 			m.fileExists(path.Join(m.site.Data, "log", dirName, extents.ControlName))
 	}
 	dirName, err := DirectoryFor(spec.Name, isTaken)
+	// The default name is needed only if spec leaves a directory unset.
 	if err != nil && (spec.DataDir == "" || spec.LogDir == "") {
 		return err
 	}
@@ -100,8 +103,9 @@ func (m *Manager) fileExists(name string) bool {
 	return true
 }
 
-// createObjects defines the queue manager object and the SYSTEM objects in the new log
-// and ends the engine. The definitions serve as the first media images.
+// createObjects defines the queue manager object and the SYSTEM objects in the new log.
+// To do so it runs the engine (package engine, which keeps objects and messages) and ends
+// it again. The definitions serve as the first media images.
 func (m *Manager) createObjects(ctx context.Context, log *extents.Log, spec Spec) error {
 	owner := m.newLogOwner(log)
 	owner.quiet = true // crtmqm writes no error log messages

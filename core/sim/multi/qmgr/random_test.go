@@ -23,6 +23,11 @@ import (
 // randomRun is one run of the randomized test. It applies the same random operations to a
 // queue manager and to a model of it (see random_model_test.go) and compares the two.
 // Methods whose names start with "draw" choose a random value using package rapid.
+//
+// A "unit" is a unit of work, identified by its number. A prepared unit has completed the
+// first phase of a two-phase commit and survives a crash. The log is small, so two errors
+// are expected when it fills up: the queue manager may back out a unit
+// (engine.ErrBackedOut) or reject an operation (reason ResourceProblem).
 type randomRun struct {
 	*fixture
 	rapidT *rapid.T
@@ -35,6 +40,9 @@ type randomRun struct {
 }
 
 var randomRunQueues = []string{"A", "B"}
+
+// noUnit is the unit number of a put or get outside a unit of work.
+const noUnit = 0
 
 func (h *randomRun) setUp() {
 	h.start()
@@ -61,17 +69,17 @@ func (h *randomRun) openUnits() []uint64 {
 	return ids
 }
 
-// drawUnit returns the number of an open or new unit of work, or 0 to work outside a unit
-// of work.
+// drawUnit returns the number of an open or new unit of work, or noUnit. At most three
+// units are open at a time.
 func (h *randomRun) drawUnit() uint64 {
 	ids := h.openUnits()
 	switch n := rapid.IntRange(0, 4).Draw(h.rapidT, "unit"); {
 	case n < 2:
-		return 0
+		return noUnit
 	case n == 2 && len(ids) < 3 || len(ids) == 0:
 		u, err := h.manager.Begin("APP")
 		if err != nil {
-			return 0
+			return noUnit
 		}
 		h.model.units[u.Number()] = u
 		return u.Number()
@@ -82,7 +90,7 @@ func (h *randomRun) drawUnit() uint64 {
 // handleBackedOut reports whether err is reason 2003 (MQRC_BACKED_OUT) and, if so, ends
 // the unit of work in the model.
 func (h *randomRun) handleBackedOut(unit uint64, err error) bool {
-	if unit == 0 || !errors.Is(err, engine.ErrBackedOut) {
+	if unit == noUnit || !errors.Is(err, engine.ErrBackedOut) {
 		return false
 	}
 	_ = h.model.units[unit].Backout(h.ctx)
@@ -91,17 +99,19 @@ func (h *randomRun) handleBackedOut(unit uint64, err error) bool {
 	return true
 }
 
+// put puts a message on a random queue. The model gets the message first, because the put
+// may survive a power failure even though it returns an error.
 func (h *randomRun) put() error {
 	queue, unit, body := rapid.SampledFrom(randomRunQueues).Draw(h.rapidT, "queue"), h.drawUnit(), h.drawBody()
 	var err error
 	msg := modelMessage{body: body, putBy: unit}
 	h.model.queues[queue] = append(h.model.queues[queue], msg)
-	if unit == 0 {
+	if unit == noUnit {
 		_, err = h.manager.Put(h.ctx, queue, persistent(body))
 	} else {
 		_, err = h.model.units[unit].Put(h.ctx, queue, persistent(body))
 	}
-	h.syncRollbacks()
+	h.noteBackouts()
 	if err != nil && (h.handleBackedOut(unit, err) || Reason(err) == ResourceProblem) {
 		h.model.queues[queue] = slices.DeleteFunc(h.model.queues[queue], func(msg modelMessage) bool { return msg.body == body })
 		return nil
@@ -109,9 +119,10 @@ func (h *randomRun) put() error {
 	return err
 }
 
-// syncRollbacks updates the model for units of work that a full log rolled back but whose
-// applications have not yet seen the error.
-func (h *randomRun) syncRollbacks() {
+// noteBackouts updates the model for the units of work that the queue manager has backed
+// out because its log was full. Such a unit stays in model.units until an operation on it
+// returns the error.
+func (h *randomRun) noteBackouts() {
 	e := h.manager.Engine()
 	if e == nil {
 		return
@@ -127,27 +138,31 @@ func (h *randomRun) syncRollbacks() {
 	}
 }
 
+// get gets a message from a random queue and checks that it is the one that the model
+// predicts.
 func (h *randomRun) get() error {
 	queue, unit := rapid.SampledFrom(randomRunQueues).Draw(h.rapidT, "queue"), h.drawUnit()
 	var msg engine.Message
 	var err error
-	if unit == 0 {
+	if unit == noUnit {
 		msg, err = h.manager.Get(h.ctx, queue)
 	} else {
 		msg, err = h.model.units[unit].Get(h.ctx, queue)
 	}
-	h.syncRollbacks()
+	h.noteBackouts()
 	items := h.model.queues[queue]
+	// The expected message is the first that is not already taken by an uncommitted get,
+	// and is either committed or was put by this unit. index is -1 if there is none.
 	index := slices.IndexFunc(items, func(msg modelMessage) bool { return msg.gotBy == 0 && (msg.putBy == 0 || msg.putBy == unit) })
 	switch {
 	case h.handleBackedOut(unit, err), Reason(err) == ResourceProblem:
 		return nil
-	case errors.Is(err, engine.ErrNoMessage) && index < 0, index < 0 && err != nil:
+	case errors.Is(err, engine.ErrNoMessage) && index < 0, index < 0 && err != nil: // no message is expected
 		return ignore(err, engine.ErrNoMessage)
 	case err == nil && (index < 0 || string(msg.Body) != items[index].body):
 		h.Fatalf("got %.20q, want message %d of %.20q", msg.Body, index, messageIDs(h.model.visible(queue)))
 	}
-	if unit == 0 {
+	if unit == noUnit {
 		h.model.queues[queue] = slices.Delete(slices.Clone(items), index, index+1)
 	} else {
 		items[index].gotBy = unit
@@ -172,22 +187,24 @@ func (h *randomRun) finishUnit() error {
 	}
 	id := rapid.SampledFrom(ids).Draw(h.rapidT, "which")
 	u := h.model.units[id]
-	action := rapid.IntRange(0, 3).Draw(h.rapidT, "action") // 0: back out; 1, 2: commit; 3: prepare if possible
-	if action == 3 && !h.model.prepared[id] && len(h.model.prepared) == 0 {
+	// Actions 1 and 2 commit. So does actionPrepare, if a unit is already prepared.
+	const actionBackout, actionPrepare = 0, 3
+	action := rapid.IntRange(actionBackout, actionPrepare).Draw(h.rapidT, "action")
+	if action == actionPrepare && !h.model.prepared[id] && len(h.model.prepared) == 0 {
 		h.model.prepared[id] = true
 		err := u.Prepare(h.ctx, fmt.Appendf(nil, "other %d", id))
 		if err != nil && Reason(err) == ResourceProblem {
 			delete(h.model.prepared, id)
 			return nil
 		}
-		h.syncRollbacks()
+		h.noteBackouts()
 		if h.handleBackedOut(id, err) {
 			delete(h.model.prepared, id)
 			return nil
 		}
 		return err
 	}
-	commit := action != 0
+	commit := action != actionBackout
 	h.model.end(id, commit)
 	delete(h.model.units, id)
 	var err error
@@ -196,6 +213,7 @@ func (h *randomRun) finishUnit() error {
 	} else {
 		err = u.Backout(h.ctx)
 	}
+	// If the unit was backed out instead, undo the commit in the model.
 	if errors.Is(err, engine.ErrBackedOut) {
 		h.model = h.before.clone()
 		h.model.end(id, byBackout)
@@ -205,7 +223,9 @@ func (h *randomRun) finishUnit() error {
 	return err
 }
 
-// housekeep advances the clock, triggers a tick, checkpoint or image, and prunes the log.
+// housekeep advances the clock and then runs the queue manager's periodic work (Tick),
+// takes a checkpoint or records media images. Finally it prunes the log if h.prune is
+// set.
 func (h *randomRun) housekeep() error {
 	h.clock.advance(40 * time.Minute)
 	var err error
@@ -219,7 +239,7 @@ func (h *randomRun) housekeep() error {
 			_, err = h.manager.Image(h.ctx, Selection{"queue", "*"})
 		}
 	}
-	h.syncRollbacks()
+	h.noteBackouts()
 	if err != nil && Reason(err) == ResourceProblem {
 		return nil
 	}
@@ -229,8 +249,10 @@ func (h *randomRun) housekeep() error {
 	return err
 }
 
-// pruneExtents deletes the extents older than both recovery points, or marks them
-// archived.
+// pruneExtents releases the extents that are older than both the restart (RecLog) and the
+// media recovery point (MediaLog). With manual log management it deletes them, and with
+// archive log management it marks them archived. With automatic log management there is
+// nothing to do.
 func (h *randomRun) pruneExtents() error {
 	status := h.manager.Status()
 	_, oldestRequired, err := mq.ParseExtent(status.RecLog)
@@ -277,6 +299,8 @@ func (h *randomRun) step() error {
 }
 
 // restartOrSuspend either ends and starts the queue manager, or suspends and resumes it.
+// To suspend is to save the in-memory state to disk, as the simulator does between
+// commands; units of work stay open.
 func (h *randomRun) restartOrSuspend() error {
 	if rapid.Bool().Draw(h.rapidT, "suspend") {
 		if err := h.manager.Suspend(h.ctx); err != nil {
@@ -298,7 +322,7 @@ func (h *randomRun) restartOrSuspend() error {
 	if err != nil && !errors.Is(err, extents.ErrFull) {
 		return err
 	}
-	h.model.crash()
+	h.model.crash() // an immediate end backs out the same units as a crash
 	h.model.units = map[uint64]*Unit{}
 	if _, err = h.manager.Start(h.ctx); err != nil {
 		return err
@@ -309,8 +333,9 @@ func (h *randomRun) restartOrSuspend() error {
 	return nil
 }
 
-// powerCycle simulates a power failure, restarts the queue manager and compares it with
-// the model.
+// powerCycle simulates a power failure and restarts the queue manager. seed selects the
+// unsynced writes that survive. The queue manager must then match the model either with
+// or without the last step.
 func (h *randomRun) powerCycle(seed uint64) {
 	h.crashDisk.Fault(nil)
 	if h.manager.Engine() != nil {
@@ -358,8 +383,9 @@ func (h *randomRun) restartAfterCrash() {
 	}
 }
 
-// matchesPrepared reports whether the in-doubt units of work match the model. A unit that
-// changed nothing may be present or absent.
+// matchesPrepared reports whether the queue manager's prepared (in-doubt) units of work
+// match those of m. A unit that changed nothing may have disappeared; matchesPrepared
+// then also removes it from m.
 func (h *randomRun) matchesPrepared(m *model) bool {
 	inDoubt := map[uint64]bool{}
 	for _, tr := range h.manager.Transactions() {
@@ -398,8 +424,9 @@ func (h *randomRun) matchesQueues(m *model) bool {
 	return true
 }
 
-// After random operations and power failures, the queues hold exactly the messages that the
-// model predicts. The linear logs start just before their extent numbers wrap.
+// After random operations and power failures, the queues hold exactly the messages that
+// the model predicts. The linear logs start at extent 9,999,998, so that their extent
+// numbers wrap around to 0 during the test.
 func TestRandomOperations(t *testing.T) {
 	testrun.Checks(t, 8, 300)
 	tests := map[string]extents.Settings{

@@ -12,7 +12,9 @@ import (
 )
 
 // maxSpans limits a member's chart row to its newest spans, so that the rows of 32
-// members stay within plugins.MaxChartItems.
+// members, the most that a queue-sharing group can have, stay within
+// plugins.MaxChartItems. A span is a period in which the log has one state, such as
+// archived or missing.
 const maxSpans = 60
 
 // charts returns one chart with two rows per member: the member's log over time, and the
@@ -34,7 +36,8 @@ func (p *planner) charts() []plugins.Chart {
 	return []plugins.Chart{chart}
 }
 
-// logCaption returns the text shown below the chart row of a log.
+// logCaption returns the text shown below the chart row of a log. pruned counts the data
+// sets that this run deletes or migrates.
 func (p *planner) logCaption(pruned dataSetCount) string {
 	switch {
 	case pruned.count == 0:
@@ -81,14 +84,17 @@ func mergeLastSpans(spans []plugins.ChartSpan) []plugins.ChartSpan {
 	return spans[:n-1]
 }
 
+// spanState returns the state in which the chart shows a data set. SpanExpiring marks an
+// archive log that recovery needs but that has expired or expires within a day.
 func (p *planner) spanState(dataSet *archives.DataSet, segment *recovery.Segment) plugins.SpanState {
 	now := p.group.Now.Time
-	switch date, expires := logmap.Expires(dataSet.Entry); {
+	switch expiry, hasExpiry := logmap.Expires(dataSet.Entry); {
 	case segment.State == recovery.Absent:
 		return plugins.SpanMissing
-	case dataSet.Copy < 1 || dataSet.Status != "": // only active logs have a status
+	// An entry with Copy 0 stands for the active logs, and only active logs have a status.
+	case dataSet.Copy < 1 || dataSet.Status != "":
 		return plugins.SpanActive
-	case dataSet.Needed && expires && !now.IsZero() && !date.After(now.Add(day)):
+	case dataSet.Needed && hasExpiry && !now.IsZero() && !expiry.After(now.Add(day)):
 		return plugins.SpanExpiring
 	}
 	return plugins.SpanArchive
@@ -103,7 +109,9 @@ func betterState(a, b plugins.SpanState) plugins.SpanState {
 	})
 }
 
-// requiredRow returns the chart row that shows the part of a log that recovery needs.
+// requiredRow returns the chart row that shows the part of a log that recovery needs:
+// from the start of the first data set that reaches into the oldest required range, until
+// the time of observation.
 func (p *planner) requiredRow(log *archives.Log) plugins.ChartRow {
 	row := plugins.ChartRow{Kind: "needed of", Name: log.Member, Text: "start unknown"}
 	if len(log.Inventory.Required) == 0 {
@@ -120,7 +128,8 @@ func (p *planner) requiredRow(log *archives.Log) plugins.ChartRow {
 	return row
 }
 
-// localTime converts a BSDS time, which is GMT, to the group's time zone.
+// localTime converts a time from the bootstrap data set (BSDS), which is GMT, to the
+// group's time zone.
 func (p *planner) localTime(at time.Time) time.Time {
 	if at.IsZero() {
 		return at
