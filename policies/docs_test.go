@@ -17,7 +17,7 @@ var hclBlock = regexp.MustCompile("(?ms)^```hcl\n(.*?)^```$")
 
 // Each HCL example in docs/policies.md either loads without warnings or has exactly the
 // errors that it marks with "# ERROR: text".
-func TestManual(t *testing.T) {
+func TestManualExamples(t *testing.T) {
 	manual, err := os.ReadFile("../docs/policies.md")
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func manualChecks() Checks {
 	}
 }
 
-// The manual mentions every argument that the code reads.
+// The manual mentions every HCL argument that this package reads.
 func TestManualIsComplete(t *testing.T) {
 	manual, err := os.ReadFile("../docs/policies.md")
 	if err != nil {
@@ -111,7 +111,7 @@ func TestManualIsComplete(t *testing.T) {
 var lockBlock = regexp.MustCompile("(?ms)^```\n(plugin .*?)^```$")
 
 // The manual's example lock file is valid.
-func TestManualLock(t *testing.T) {
+func TestManualLockFileExample(t *testing.T) {
 	manual, err := os.ReadFile("../docs/policies.md")
 	if err != nil {
 		t.Fatal(err)

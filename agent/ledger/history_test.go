@@ -80,6 +80,7 @@ func TestRecordRoundTrip(t *testing.T) {
 	}
 }
 
+// Runs that are unknown, repeated or invalid are rejected with an error that says why.
 func TestRunErrors(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -200,14 +201,16 @@ func TestHasObserved(t *testing.T) {
 	}
 }
 
+// decodeRecord never panics, and a record that it accepts can be encoded and decoded
+// again.
 func FuzzDecodeRecord(f *testing.F) {
 	body, err := json.Marshal(testRecord("1", firstNight))
 	must(f, err)
 	f.Add(body, true)
 	f.Add([]byte(`{"schema":"mqhk.report/v1","targets":[{"findings":[{"severity":"grave"}]}]}`), true)
-	f.Add([]byte{0x1f, 0x8b, 8}, false)
-	f.Fuzz(func(t *testing.T, body []byte, compressed bool) {
-		if compressed {
+	f.Add([]byte{0x1f, 0x8b, 8}, false) // a truncated gzip header
+	f.Fuzz(func(t *testing.T, body []byte, shouldCompress bool) {
+		if shouldCompress {
 			var err error
 			body, err = compress(body)
 			must(t, err)

@@ -34,21 +34,21 @@ type Process struct {
 	settings      Settings
 	binary        binary
 	socketDir     string
-	marker        marker                     // identifies the plugin's processes by their environment
+	marker        marker                     // environment variables by which the plugin's processes are recognized
 	tree          *processTree               // the plugin and its descendants; nil if the start failed early
-	orphansKilled <-chan struct{}            // closed when the plugins left by dead mqhk processes have been killed
+	orphansKilled <-chan struct{}            // closed once plugins that outlived an earlier mqhk process have been killed
 	limitErr      atomic.Pointer[LimitError] // set if the plugin was killed for using too much memory
 	dirLock       *flock.Flock               // marks socketDir as in use
 	log           *outputLog
 	client        *goplugin.Client
-	child         atomic.Pointer[child] // the operating system process; set when the go-plugin library asks for it
+	child         atomic.Pointer[child] // the operating system process; nil until the go-plugin library launches the plugin
 
-	launching sync.WaitGroup // goroutines that start the plugin
-	watching  sync.WaitGroup // the watchMemory goroutine
-	service   wire.PluginClient
+	launching                                                sync.WaitGroup // goroutines that start the plugin
+	watching/*rename:watching:memoryWatcher*/ sync.WaitGroup // the watchMemory goroutine
+	service                                                  wire.PluginClient
 
 	description                      plugins.Description
-	hasCheck, hasConfirm, hasPerform bool
+	hasCheck, hasConfirm, hasPerform bool // the optional calls that the plugin implements
 
 	lifetime    context.Context // cancelled when the host stops the process
 	endLifetime context.CancelCauseFunc
@@ -142,6 +142,8 @@ func (p *Process) terminate(grace time.Duration) error {
 		err = fmt.Errorf("plugin %s: %w", p.source.Name, killErr)
 	}
 	if c != nil {
+		// Wait briefly for the exit, then close the lifeline: the pipe whose closing
+		// tells a surviving plugin to exit.
 		c.waitExit(drainTimeout)
 		c.closeLifeline()
 	}

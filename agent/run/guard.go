@@ -57,6 +57,10 @@ const maxSnapshotAge = time.Minute
 
 // deletionGuard decides, independently of the plugin, whether a segment may be deleted.
 // It takes its own snapshots and checks every retention constraint on the target.
+//
+// Each of its [recovery.Guard] fields holds the verdicts of all constraints on the latest
+// snapshot, for one kind of check. To migrate a segment is to move it off disk, which is
+// how z/OS archives it.
 type deletionGuard struct {
 	target      mq.Target
 	constraints []Constraint
@@ -66,9 +70,9 @@ type deletionGuard struct {
 	snapshot       snapshot.Snapshot // the latest snapshot
 	takenAt        time.Time
 	isStale        bool           // an action has run since the snapshot
-	planGuard      recovery.Guard // checks a whole plan, including the policies' limits
-	segmentGuard   recovery.Guard // checks single segments; limitReached applies the limits
-	noCopiesGuard  recovery.Guard // like segmentGuard, but as if the stores were empty
+	planGuard      recovery.Guard // checks a whole plan, including the delete limits
+	segmentGuard   recovery.Guard // checks single segments; ignores the limits, which limitReached applies
+	noCopiesGuard  recovery.Guard // like segmentGuard, but as if the stores were empty; see dependsOnCopy
 	migrationGuard recovery.Guard // checks migrations, where the platform has them
 
 	// present and deleted count segments by queue manager, because the delete limits
@@ -91,14 +95,14 @@ func newDeletionGuard(target mq.Target, constraints []Constraint, planned snapsh
 // do not count against the limits; only this run's deletions do.
 func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	// newGuard builds a recovery.Guard from all constraints. It applies their delete
-	// limits only if limited is set, and decides on migration instead of deletion if
+	// limits only if applyLimits is set, and decides on migration instead of deletion if
 	// migrate is set.
-	newGuard := func(observed platform.Snapshot, limited, migrate bool) recovery.Guard {
+	newGuard := func(observed platform.Snapshot, applyLimits, migrate bool) recovery.Guard {
 		decisions := make([]recovery.Decision, len(g.constraints))
 		for i, c := range g.constraints {
 			retention := c.retention()
 			retention.Migrate = migrate
-			if !limited {
+			if !applyLimits {
 				retention.Rule.MaxDeletes, retention.Rule.MaxPercent = 0, 0
 			}
 			decisions[i] = observed.Decide(retention)
@@ -106,10 +110,10 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 		return recovery.GuardFor(decisions...)
 	}
 	g.snapshot = snap
-	g.planGuard = newGuard(snap.Snapshot, true /* limited */, false /* migrate */)
-	g.segmentGuard = newGuard(snap.Snapshot, false /* limited */, false /* migrate */)
+	g.planGuard = newGuard(snap.Snapshot, true /* applyLimits */, false /* migrate */)
+	g.segmentGuard = newGuard(snap.Snapshot, false /* applyLimits */, false /* migrate */)
 	if g.migrates() {
-		g.noCopiesGuard, g.migrationGuard = g.segmentGuard, newGuard(snap.Snapshot, true /* limited */, true /* migrate */)
+		g.noCopiesGuard, g.migrationGuard = g.segmentGuard, newGuard(snap.Snapshot, true /* applyLimits */, true /* migrate */)
 		return
 	}
 	withoutCopies := snap.Snapshot
@@ -117,7 +121,7 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	for i := range withoutCopies.Inventories {
 		withoutCopies.Inventories[i].Copies = nil
 	}
-	g.noCopiesGuard = newGuard(withoutCopies, false /* limited */, false /* migrate */)
+	g.noCopiesGuard = newGuard(withoutCopies, false /* applyLimits */, false /* migrate */)
 }
 
 // migrates reports whether an archive action on this platform migrates the segment off
@@ -129,7 +133,8 @@ func (g *deletionGuard) dependsOnCopy(a plugins.Action) bool {
 	return g.noCopiesGuard.Allow(a.Segment, a.Fingerprint) != nil
 }
 
-// refresh takes a new snapshot if the current one is stale or too old. It fails if the
+// refresh takes a new snapshot if an action has run since the current one was taken, if
+// that one is older than maxSnapshotAge, or if the clock has gone back. It fails if the
 // new snapshot is not a continuation of the same log, for example after a restart. The
 // error is a *StopError or the context's error.
 func (g *deletionGuard) refresh(ctx context.Context) error {
@@ -152,9 +157,9 @@ func (g *deletionGuard) refresh(ctx context.Context) error {
 	return nil
 }
 
-// refreshIfOld is like refresh, but keeps a stale snapshot that is younger than
-// maxSnapshotAge. It is for checks whose result the earlier actions of the run cannot
-// change.
+// refreshIfOld is like refresh, but keeps a snapshot that is younger than maxSnapshotAge
+// even if an action has run since. It is for checks whose result the earlier actions of
+// the run cannot change.
 func (g *deletionGuard) refreshIfOld(ctx context.Context) error {
 	if age := g.now().Sub(g.takenAt); age < maxSnapshotAge && age >= 0 {
 		return nil
@@ -171,7 +176,9 @@ func (g *deletionGuard) checkAction(a plugins.Action) error {
 	return g.withPolicyName(a, g.segmentGuard.Allow(a.Segment, a.Fingerprint))
 }
 
-// withPolicyName prefixes a refusal with the policy that retains the segment.
+// withPolicyName prefixes a refusal with the name of the policy that retains the segment.
+// It finds that policy by checking each constraint alone until one refuses for the same
+// reason. Other errors are returned unchanged.
 func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
 	var refusal *recovery.Refusal
 	if !errors.As(err, &refusal) || refusal.Strategy == recovery.NoStrategy {
@@ -190,7 +197,8 @@ func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
 }
 
 // limitReached describes the limit that prevents another delete in this run, or returns
-// "". Limits apply to all rounds of a run together.
+// "". A task may plan and apply several times in one run; the limits apply to all these
+// rounds together.
 func (g *deletionGuard) limitReached(queueManager string) string {
 	deleted := g.deleted[queueManager]
 	for _, c := range g.constraints {
@@ -214,7 +222,7 @@ func (g *deletionGuard) invalidate() { g.isStale = true }
 // segment that the plan archives first counts as archived.
 func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 	archived := make(map[recovery.SegmentID]bool)
-	refused, firstErr := 0, error(nil)
+	refusals, firstErr := 0, error(nil)
 	removals := 0
 	for _, a := range plan {
 		var err error
@@ -237,14 +245,14 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 		if err == nil {
 			continue
 		}
-		if refused++; firstErr == nil {
+		if refusals++; firstErr == nil {
 			firstErr = g.withPolicyName(a, err)
 		}
 	}
-	if refused == 0 {
+	if refusals == 0 {
 		return cmp.Or(g.checkOrder(plan), g.checkDualLog(plan))
 	}
-	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refused, g.target.Platform.CountSegments(removals), firstErr)
+	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refusals, g.target.Platform.CountSegments(removals), firstErr)
 }
 
 // checkMarkArchived returns an error unless a segment may be marked as archived, which
@@ -267,6 +275,7 @@ func (g *deletionGuard) checkOrder(plan []plugins.Action) *StopError {
 		if !inv.Ordered {
 			continue
 		}
+		// remaining lists the segments that hold log data, oldest first.
 		remaining := slices.DeleteFunc(slices.Clone(inv.Segments), func(s recovery.Segment) bool {
 			return s.State == recovery.Absent || s.State == recovery.Empty || s.State == recovery.Reuse
 		})
@@ -290,7 +299,7 @@ func (g *deletionGuard) checkDualLog(plan []plugins.Action) *StopError {
 	firstCopy := 0
 	for _, a := range plan {
 		switch logCopy := g.snapshot.Segments[a.Segment].LogCopy; {
-		case logCopy == 0 || a.Kind != plugins.KindDelete && a.Kind != plugins.KindArchive:
+		case logCopy == 0 || a.Kind != plugins.KindDelete && a.Kind != plugins.KindArchive: // not a removal from a dual log
 		case firstCopy == 0:
 			first, firstCopy = a.Segment, logCopy
 		case logCopy != firstCopy:

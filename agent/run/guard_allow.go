@@ -17,9 +17,10 @@ import (
 // for some actions, such as "delete-archive-logs" on z/OS. Without it, those actions are
 // planned and reported but not run.
 
-// requiredCapabilities returns the capabilities that a task needs for an action. A
-// command is classified by the parser of its language, so comments, continuation lines
-// and lower case cannot disguise it. An error means that no task can allow the action.
+// requiredCapabilities returns the capabilities that a task needs for an action: one for
+// the kind of action, such as "delete", and one for its command, if it has one. A command
+// is classified by the parser of its language, so comments, continuation lines and lower
+// case cannot disguise it. An error means that no task can allow the action.
 func requiredCapabilities(a plugins.Action) ([]policies.Capability, error) {
 	var required []policies.Capability
 	if a.Kind != plugins.KindCommand {
@@ -48,7 +49,7 @@ func requiredCapabilities(a plugins.Action) ([]policies.Capability, error) {
 func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 	var missing policies.Capabilities
 	firstActionID := map[policies.Capability]string{}
-	count := map[policies.Capability]int{}
+	actionCount := map[policies.Capability]int{}
 	for _, a := range plan.Actions {
 		required, _ := requiredCapabilities(a) // validateAction reports the error
 		for _, c := range required {
@@ -58,7 +59,7 @@ func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 			if c = j.capabilityToRun(c); j.task.Allow.Has(c) { // permission to run an action includes permission to plan it
 				continue
 			}
-			if count[c]++; count[c] == 1 {
+			if actionCount[c]++; actionCount[c] == 1 {
 				missing, firstActionID[c] = append(missing, c), a.ID
 			}
 		}
@@ -69,7 +70,7 @@ func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 	var parts []string
 	for _, c := range missing {
 		part := fmt.Sprintf("%s (action %s", c, firstActionID[c])
-		if more := count[c] - 1; more > 0 {
+		if more := actionCount[c] - 1; more > 0 {
 			part += fmt.Sprintf(" and %d more", more)
 		}
 		parts = append(parts, part+")")
@@ -129,9 +130,11 @@ func (a *applier) withholdWithoutOptIn(actions []plugins.Action) []plugins.Actio
 	return toRun
 }
 
-// allowLine returns the allow list to suggest to the operator: the task's list with the
-// capabilities in more added. An explicit list replaces the plugin's default list, so the
-// default is included if the task also matches targets on other platforms.
+// allowLine returns the allow list to suggest to the operator: the task's list plus the
+// capabilities in more. A list written in the task replaces the plugin's default list. If
+// the task also matches targets on other platforms, which may need the defaults, the
+// suggestion therefore includes them. Otherwise it extends only what the task itself
+// lists.
 func (j job) allowLine(more policies.Capabilities) policies.Capabilities {
 	isOtherPlatform := func(pattern string) bool { return !strings.HasPrefix(pattern, string(j.target.Platform)+"/") }
 	if slices.ContainsFunc(j.task.Targets, isOtherPlatform) {

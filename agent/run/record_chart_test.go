@@ -57,9 +57,9 @@ func TestChartRecord(t *testing.T) {
 	}
 }
 
-// The chart of a long receiver chain is limited to maxChartSegments segments, and the
-// others are counted as hidden. It still shows the recovery points and the oldest
-// retained segment (Cut).
+// The timeline chart of a long log has one point per segment, but at most
+// maxChartSegments points; the other segments are counted as hidden. It still shows the
+// segments with the recovery points (Marks) and the oldest retained segment (Cut).
 func TestTimelineOfLongChain(t *testing.T) {
 	const n = 1000
 	inventory := recovery.Inventory{QueueManager: "QM", Required: []recovery.RequiredRange{{Kind: recovery.Media, From: 400}, {Kind: recovery.Restart, From: 900}}}
@@ -77,7 +77,7 @@ func TestTimelineOfLongChain(t *testing.T) {
 		t.Fatalf("%d points, %d hidden", len(chart.Points), chart.Hidden)
 	}
 	if got := chart.Points[chart.Cut].Name; got != "399" {
-		t.Errorf("cut at %s, want 399", got)
+		t.Errorf("oldest retained segment is %s, want 399", got)
 	}
 	for i, want := range []string{"399", "899"} {
 		if got := chart.Points[chart.Marks[i].Point].Name; got != want {
@@ -86,7 +86,9 @@ func TestTimelineOfLongChain(t *testing.T) {
 	}
 }
 
-// A chart's title is derived from the incarnation, the text that identifies a log.
+// A chart's title is derived from the incarnation, the text that identifies a log. On
+// Multiplatforms the title is the queue manager and its log directory; on IBM i it is the
+// journal.
 func TestChartTitle(t *testing.T) {
 	for _, test := range []struct {
 		platform          mq.Platform

@@ -161,18 +161,20 @@ func (s *Service) ValidateFiles(ctx context.Context, paths []string) (*policies.
 	if err != nil {
 		return nil, invalidError(err)
 	}
-	available := &registry.Registry{Builtins: s.Builtins.Names(), Config: dir, Settings: config.Plugins}
+	pluginRegistry := &registry.Registry{Builtins: s.Builtins.Names(), Config: dir, Settings: config.Plugins}
 	if dir != "" {
-		available.Command = []string{"mqhk", "--config", dir}
+		// Command is the start of the commands that error messages suggest.
+		pluginRegistry.Command = []string{"mqhk", "--config", dir}
 	}
-	// If paths have no plugin settings of their own, use those in dir.
-	if available.Settings.At.Line == 0 && dir != "" {
+	// If paths have no plugin settings of their own (the settings then have no source
+	// line), use those in dir.
+	if pluginRegistry.Settings.At.Line == 0 && dir != "" {
 		// Errors in dir are ignored, because only paths are being validated.
 		if dirConfig, err := policies.Load(policies.Checks{}, dir); err == nil {
-			available.Settings = dirConfig.Plugins
+			pluginRegistry.Settings = dirConfig.Plugins
 		}
 	}
-	return config, s.checkTasks(ctx, available, config)
+	return config, s.checkTasks(ctx, pluginRegistry, config)
 }
 
 // configDirAmong returns the first directory among paths, or else the

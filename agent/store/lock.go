@@ -119,6 +119,7 @@ func (m *lockManager) join(ctx context.Context, dir string, prepare func() error
 			m.held[dir] = lock
 			lock.joinDeadline = time.Now().Add(m.shareTime)
 		}
+		// A lock with no users is being released, so it cannot be joined.
 		joined := isFirstUser || lock.users > 0 && time.Now().Before(lock.joinDeadline)
 		if joined {
 			lock.users++
@@ -131,6 +132,8 @@ func (m *lockManager) join(ctx context.Context, dir string, prepare func() error
 			if err := await(ctx, lock.released); err != nil {
 				return nil, err
 			}
+			// Give other processes, which poll every lockRetryInterval, a chance to take
+			// the lock.
 			if err := sleep(ctx, 2*lockRetryInterval); err != nil {
 				return nil, err
 			}

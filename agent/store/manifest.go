@@ -39,8 +39,9 @@ const (
 )
 
 // Manifest describes one archived copy of a log segment: which segment it holds and how
-// to verify it. It is stored as a JSON file. The fields without a comment are explained
-// at [Metadata].
+// to verify it. It is stored as a JSON file, and the copy itself is called the content.
+// Compressed content may be split into frames, which are chunks that zstd compresses
+// independently. The fields without a comment are explained at [Metadata].
 type Manifest struct {
 	QueueManager   string          `json:"queue_manager"`
 	Library        string          `json:"library,omitempty"`
@@ -57,7 +58,7 @@ type Manifest struct {
 	Encoding       Encoding        `json:"encoding,omitempty"`
 	Bytes          int64           `json:"bytes"`                   // size of the uncompressed content
 	SHA256         string          `json:"sha256"`                  // digest of the uncompressed content
-	StoredBytes    int64           `json:"stored_bytes"`            // size of the content file; 0 for other backends
+	StoredBytes    int64           `json:"stored_bytes"`            // size of the content file; 0 if the store is not a directory
 	FrameBytes     int64           `json:"frame_bytes,omitempty"`   // uncompressed size of each zstd frame; 0 if there are no frames
 	StoredCRC32C   string          `json:"stored_crc32c,omitempty"` // checksum of a content file that consists of frames
 	Origin         string          `json:"origin,omitempty"`
@@ -87,7 +88,8 @@ func (m Manifest) ID() recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: m.QueueManager, Library: m.Library, Name: m.Segment}
 }
 
-// toCopy converts m to a copy in the named store.
+// toCopy converts m to the [recovery.Copy] of the named store. A copy with recorded
+// damage never counts as verified.
 func (m Manifest) toCopy(store string, verified bool) recovery.Copy {
 	return recovery.Copy{
 		Segment: m.ID(), Store: store, Opened: m.Opened, Closed: m.Closed, From: m.First, To: m.Last,
@@ -109,15 +111,17 @@ func newManifest(segment recovery.Segment, meta Metadata, now time.Time) (Manife
 		return m, fmt.Errorf("%w: it is still being written", ErrInvalidSegment)
 	case segment.State == recovery.Reuse:
 		return m, fmt.Errorf("%w: it is awaiting reuse and contains no log records", ErrInvalidSegment)
+	// A segment with neither a library nor times is not an IBM i receiver, so it must be
+	// an extent.
 	case m.Library == "" && m.Opened == "" && m.Closed == "" && !extentName.MatchString(m.Segment):
 		return m, fmt.Errorf("%w: %q is not a log extent name (Snnnnnnn.LOG)", ErrInvalidSegment, m.Segment)
 	}
 	return m, m.validateMetadata()
 }
 
-// extentName matches the file names of log extents that can contain log records. It
-// excludes extents awaiting reuse, whose names begin with R, and other files such as the
-// log control file. A segment that has neither a library nor times must be an extent.
+// extentName matches the file names of log extents that can contain log records, such as
+// S0000042.LOG. It excludes extents awaiting reuse, whose names begin with R, and other
+// files such as the log control file.
 var extentName = regexp.MustCompile(`^S[0-9]{7}\.LOG$`)
 
 // validateMetadata rejects a segment that cannot be stored or looked up again. It also
@@ -170,7 +174,7 @@ func (m Manifest) encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("writing the manifest of %s: %w", m.ID(), err)
 	}
-	text, err := json.MarshalIndent(envelope{Schema, raw, digestOf(raw)}, "", "  ")
+	text, err := json.MarshalIndent(envelope{Schema: Schema, Manifest: raw, SHA256: digestOf(raw)}, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("writing the manifest of %s: %w", m.ID(), err)
 	}

@@ -2,8 +2,10 @@ package forecast
 
 import "math"
 
-// method predicts the value horizon hours after the measurement at index last, using no
-// later measurement. It reports false if it has too little data.
+// method is a forecasting method. Its function predict returns the value expected horizon
+// hours after the measurement at index last, using no later measurement, or false if it
+// has too little data. All times in this file are in hours, and s.at[i] is the time of
+// measurement i since the first one.
 type method struct {
 	name    string
 	predict func(s *series, last int, horizon float64) (float64, bool)
@@ -28,6 +30,7 @@ func predictMedian(s *series, last int, _ float64) (float64, bool) {
 		level = median(values)
 		s.levels[last] = level
 	}
+	// The prediction needs at least one day of history.
 	return level, s.at[last] >= day
 }
 
@@ -50,8 +53,9 @@ func (s *series) dailyGrowth(last int) (float64, bool) {
 	return growth, !math.IsNaN(growth)
 }
 
-// dailyDifferences returns how much each value changed from one day earlier. It samples
-// the measurements in the given hours that end at index last.
+// dailyDifferences returns how much values changed from one day earlier. It looks at the
+// given number of hours up to the measurement at index last, and skips measurements
+// evenly if there are many more than 24.
 func (s *series) dailyDifferences(hours float64, last int) []float64 {
 	at, values := s.window(hours, last)
 	var differences []float64
@@ -70,8 +74,11 @@ func predictGrowth(s *series, last int, horizon float64) (float64, bool) {
 	return s.value[last] + growth*horizon/day, ok
 }
 
-// predictCycle predicts the median at the same time of day over up to five days.
+// predictCycle predicts the median of the values that were measured at the same time of
+// day as the predicted time, on up to five earlier days.
 func predictCycle(s *series, last int, horizon float64) (float64, bool) {
+	// Go back from the predicted time by whole days, to the latest such time in the
+	// history.
 	at := s.at[last] + horizon - day*math.Ceil(horizon/day)
 	var values []float64
 	for range 5 {
@@ -83,8 +90,8 @@ func predictCycle(s *series, last int, horizon float64) (float64, bool) {
 	return median(values), len(values) > 0
 }
 
-// predictCycleWithGrowth predicts the latest value at the same time of day plus the daily
-// growth.
+// predictCycleWithGrowth takes the latest value that was measured at the same time of day
+// as the predicted time, and adds the daily growth for the days in between.
 func predictCycleWithGrowth(s *series, last int, horizon float64) (float64, bool) {
 	days := math.Ceil(horizon / day)
 	value, ok := s.valueAt(s.at[last]+horizon-day*days, last)

@@ -8,38 +8,44 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// This file handles queue managers that remove their own segments (see [Remover]).
+// This file handles queue managers that remove their own segments (see [Remover]). mqhk
+// deletes nothing from their logs, but it may copy segments to a store (the verdict
+// Archive).
 //
-// With LogManagement=Archive, the queue manager keeps a segment until it is notified that
-// the segment is archived (SET LOG ARCHIVED). In this file, "notify" and "report" refer to
-// that command.
+// With LogManagement=Archive, the queue manager keeps a segment until mqhk reports it as
+// archived, with the command SET LOG ARCHIVED. Such a report is called a notification. A
+// segment is in the state Online before its notification and Saved after it.
 //
-// The queue manager considers only restart and media recovery. An "external" range is one
-// that it does not know about, such as the log needed to roll a backup forward.
+// The queue manager protects only the log that restart and media recovery need. A
+// required range is "external" if the queue manager does not know about it: the log
+// needed to roll a backup forward, the log that a backup queue manager has yet to replay
+// (a "replay"), or an operator's hold.
 
-// applyRemover adjusts the verdicts if the queue manager removes segments itself. mqhk
-// then deletes nothing, whatever the strategy.
-//
-// With LogManagement=Archive, every complete segment that has not been reported yet is
-// archived, needed or not, so that the queue manager can remove it as soon as it is
-// superfluous. Segments that the rule, a hold or a replay still keeps are copied but not
-// reported.
-//
-// A segment in an external range is copied even if it was already reported, because the
-// queue manager may remove it at any time.
+// applyRemover adjusts the verdicts if the queue manager removes segments itself:
+//   - No segment is deleted, whatever the strategy.
+//   - With LogManagement=Archive, every complete segment without a notification is copied
+//     and then reported as archived, even if a recovery still needs it. The queue manager
+//     can then remove it as soon as it is no longer needed. See notifyDelay for the
+//     segments that are copied but not yet reported.
+//   - A segment in an external range is copied even if it was already reported, because
+//     the queue manager may remove it at any time.
 func (d *decider) applyRemover() {
 	if d.Remover == ByHousekeeper {
 		return
 	}
-	externalRuns := d.verdictRuns(d.externalCopyVerdict)
+	// Each span gives the verdict of the segments from index span.from on.
+	externalSpans := d.verdictRuns(d.externalCopyVerdict)
 	var externalVerdict *Verdict // set if an external range includes segment i
 	firstIncomplete := d.firstIncomplete()
-	delayReason := d.notifyDelay()
+	delayVerdict := d.notifyDelay()
 	for i := range d.Segments {
-		for len(externalRuns) > 0 && externalRuns[0].from <= i {
-			externalVerdict, externalRuns = &externalRuns[0].verdict, externalRuns[1:]
+		for len(externalSpans) > 0 && externalSpans[0].from <= i {
+			externalVerdict, externalSpans = &externalSpans[0].verdict, externalSpans[1:]
 		}
 		s, v := &d.Segments[i], &d.verdicts[i]
+		// Replace the verdicts that assume that mqhk deletes: deletions, and deletions
+		// held back because the segment is not saved or is behind an older segment that
+		// is kept.
 		if v.Kind.Deletes() || v.Kind == HoldBack && (v.Reason == string(finding.NotSaved) || v.Reason == "behind") {
 			*v = Verdict{Keep, "queue-manager-removes", "not needed for recovery; the queue manager removes or reuses it"}
 			if i >= d.firstNeeded {
@@ -52,7 +58,7 @@ func (d *decider) applyRemover() {
 		case d.blocked != nil || i >= d.current || s.State != Online && s.State != Saved:
 		case d.Remover == ByManagerOnceArchived && s.State == Online:
 			*v = Verdict{Archive, reasonNotArchived, "the queue manager keeps it until it is reported as archived"}
-			if delayed, ok := delayReason(i); ok {
+			if delayed, ok := delayVerdict(i); ok {
 				*v = withoutNotification(delayed, copied)
 			}
 		case externalVerdict != nil && !copied && i < firstIncomplete:
@@ -76,11 +82,11 @@ func (d *decider) firstIncomplete() int {
 }
 
 // externalCopyVerdict returns an Archive verdict and true if an external range includes
-// segment i.
+// segment i. The verdict names the sources of all such ranges.
 func (d *decider) externalCopyVerdict(i int) (Verdict, bool) {
 	covering := d.rangesCovering(i, RangeKind.isExternal)
 	var sources []string
-	for kind := Restart; kind <= Hold; kind++ {
+	for kind := Restart; kind <= Hold; kind++ { // all kinds, in a fixed order
 		if required, ok := covering[kind]; ok {
 			sources = append(sources, cmp.Or(required.Source, "the "+required.describe()))
 		}
@@ -145,8 +151,9 @@ func (d *decider) oldestRange(kind RangeKind) (RequiredRange, int) {
 	return oldest, from
 }
 
-// withoutNotification turns the reason for delaying a notification into the segment's
-// verdict. The segment is archived unless a copy already exists.
+// withoutNotification returns the verdict of a segment whose notification is delayed. The
+// argument verdict says why it is delayed. If the segment has no copy yet, the result is
+// an Archive verdict, so that it is still copied.
 func withoutNotification(verdict Verdict, copied bool) Verdict {
 	if copied {
 		verdict.Why += "; not yet reported to the queue manager as archived"
@@ -157,7 +164,8 @@ func withoutNotification(verdict Verdict, copied bool) Verdict {
 	return verdict
 }
 
-// limitNotifications limits the notifications in one run to the oldest MaxDeletes.
+// limitNotifications allows at most MaxDeletes notifications in one run, for the oldest
+// segments. The other segments are only copied.
 func (d *decider) limitNotifications() {
 	limit := d.rule.MaxDeletes
 	if d.Remover != ByManagerOnceArchived || limit <= 0 {

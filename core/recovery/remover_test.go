@@ -8,16 +8,27 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// The tests in this file write a log as one state letter per segment (o online, s saved,
-// a absent, c current) and the result as one verdict letter per segment (k keep, d
-// delete, x archive, a archive and delete, h hold back, L lost). See chain and
-// verdictLetters in decide_test.go for all letters.
+// The tests in this file write a log as one state letter per segment, starting with
+// segment 0:
+//
+//	o online   s saved   a absent   p partial (incomplete)   c current
+//
+// They write the expected result (want) as one verdict letter per segment. These letters
+// are unrelated to the state letters:
+//
+//	k keep        d delete       x copy to a store   a copy, then delete
+//	h hold back   L needed but lost
+//
+// For example, "ddkkkk" for the log "oooooc" deletes segments 0 and 1 and keeps the rest.
+// withCopies(1, 2) gives segments 1 and 2 a copy in a store, and rangeAt(kind, 1) is a
+// required range that starts in segment 1. These helpers are in decide_test.go.
 //
 // TestRemover checks the verdicts for each value of [Remover]. In its case names,
 // "manual", "automatic" and "archive" are the queue manager's LogManagement setting. With
 // "archive", a segment is saved once it has been reported to the queue manager as
 // archived. The media recovery point is in segment 2 and the restart point in segment 4.
-// Backups and other extra ranges start in segment 1.
+// Backups and other extra ranges start in segment 1. A replay is the log that a backup
+// queue manager has yet to replay.
 func TestRemover(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved}
 	fast := RetentionRule{Strategy: FastStartup, Unsaved: SaveUnsaved}
@@ -33,7 +44,7 @@ func TestRemover(t *testing.T) {
 	}
 	withDamagedCopy := func(inv *Inventory) { withCopies(1, 2, 3, 4)(inv); inv.Copies[1].Verified = false }
 	withHoldOnAll := func(inv *Inventory) {
-		inv.Required = append(inv.Required, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"})
+		inv.Required = append(inv.Required, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"}) // position 1 is before segment 0
 	}
 	withMediaPointFromErrorLog := func(inv *Inventory) { inv.Required[1].FromErrorLog = true }
 	tests := []struct {
@@ -43,7 +54,7 @@ func TestRemover(t *testing.T) {
 		rule     RetentionRule
 		change   func(*Inventory)
 		want     string
-		findings string
+		findings string // the codes of the expected findings
 	}{
 		{"manual, conservative", "oooooc", ByHousekeeper, conservative, nil, "ddkkkk", ""},
 		{"manual, fast-startup", "oooooc", ByHousekeeper, fast, nil, "aaaakk", ""},
@@ -52,12 +63,12 @@ func TestRemover(t *testing.T) {
 		{"automatic, segments were never saved", "oooooc", ByManager, RetentionRule{Strategy: Conservative}, nil, "kkkkkk", ""},
 		{"automatic, fast-startup", "oooooc", ByManager, fast, nil, "kkkkkk", ""},
 		{"automatic, aggressive", "oooooc", ByManager, aggressive, nil, "kkkkkk", ""},
-		{"archive: all unreported segments, needed or not", "ssoooc", ByManagerOnceArchived, conservative, nil, "kkxxxk", ""},
+		{"archive: all unreported segments are copied, needed or not", "ssoooc", ByManagerOnceArchived, conservative, nil, "kkxxxk", ""},
 		{"archive: the strategy makes no difference", "ssoooc", ByManagerOnceArchived, aggressive, nil, "kkxxxk", ""},
 		{"archive: a critical finding blocks notifications", "ssoooc", ByManagerOnceArchived, conservative,
 			func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }, "hhkkkk", ""},
-		{"a data backup requires a copy", "oooooc", ByHousekeeper, conservative, withDataBackup, "dakkkk", ""},
-		{"a segment that a data backup needs is deleted once copied", "oooooc", ByHousekeeper, conservative, func(inv *Inventory) { withDataBackup(inv); withCopies(1)(inv) }, "ddkkkk", ""},
+		{"manual: a data backup requires a copy", "oooooc", ByHousekeeper, conservative, withDataBackup, "dakkkk", ""},
+		{"manual: a segment that a data backup needs is deleted once copied", "oooooc", ByHousekeeper, conservative, func(inv *Inventory) { withDataBackup(inv); withCopies(1)(inv) }, "ddkkkk", ""},
 		{"archive: a data backup requires copies of reported segments", "sssooc", ByManagerOnceArchived, conservative, withDataBackup, "kxxxxk", ""},
 		{"archive: a replay requires copies of reported segments", "sssooc", ByManagerOnceArchived, conservative, withRange(Replay), "kxxxxk", ""},
 		{"archive: existing copies are not repeated", "sssooc", ByManagerOnceArchived, conservative, withRange(DataBackup, withCopies(1, 2)), "kkkxxk", ""},
@@ -75,8 +86,8 @@ func TestRemover(t *testing.T) {
 		{"archive: segment needed by a backup is missing", "sasooc", ByManagerOnceArchived, conservative, withDataBackup, "hLkkkk", "receiver-lost"},
 		{"automatic: a critical finding blocks copies", "oooooc", ByManager, conservative,
 			withRange(DataBackup, func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }), "hkkkkk", ""},
-		{"a recovery point from the error log is not trusted", "oooooc", ByHousekeeper, conservative, withMediaPointFromErrorLog, "hhkkkk", "error-log-not-trusted"},
-		{"a recovery point from the error log is trusted", "oooooc", ByHousekeeper, RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved, TrustErrorLog: true}, withMediaPointFromErrorLog, "ddkkkk", ""},
+		{"manual: an untrusted recovery point from the error log blocks deletion", "oooooc", ByHousekeeper, conservative, withMediaPointFromErrorLog, "hhkkkk", "error-log-not-trusted"},
+		{"manual: a trusted recovery point from the error log allows deletion", "oooooc", ByHousekeeper, RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved, TrustErrorLog: true}, withMediaPointFromErrorLog, "ddkkkk", ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -158,7 +169,7 @@ func TestNotifyDelayed(t *testing.T) {
 		refusal  string // part of the guard's refusal for segment 4, the newest complete segment
 		findings string
 	}{
-		{"all unreported segments, needed or not", conservative, nil, "rrrrrk", "", ""},
+		{"no delay: all complete segments are reported", conservative, nil, "rrrrrk", "", ""},
 		{"a hold", conservative, withRange(Hold, 0), "xxxxxk", "conservative: held: ", ""},
 		{"a hold from segment 3", conservative, withRange(Hold, 3), "rrrxxk", "conservative: held: ", ""},
 		{"a hold older than all segments", conservative, func(inv *Inventory) {
@@ -198,7 +209,7 @@ func TestNotifyDelayed(t *testing.T) {
 			if string(got) != test.want {
 				t.Errorf("verdicts = %s, want %s", got, test.want)
 			}
-			if err := guard.AllowNotify(inv.Segments[4].ID, "f4"); test.refusal != "" && (err == nil || !strings.Contains(err.Error(), test.refusal)) {
+			if err := guard.AllowNotify(inv.Segments[4].ID, "f4" /* its fingerprint */); test.refusal != "" && (err == nil || !strings.Contains(err.Error(), test.refusal)) {
 				t.Errorf("AllowNotify = %v, want a refusal that contains %q", err, test.refusal)
 			}
 			codes := ""

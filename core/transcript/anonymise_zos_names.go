@@ -10,7 +10,11 @@ import (
 
 // This file anonymises the names in z/OS output. A data set (a z/OS file) has a name such
 // as MQP.QMA1.LOGCOPY1, whose parts are called qualifiers. Each qualifier gets its own
-// pseudonym. To "rewrite" text is to replace the names in it; see [anonymiser].
+// pseudonym.
+//
+// The rewrite methods run twice over a transcript. In the first pass (s.collecting) they
+// only collect names, and in the second they replace them with pseudonyms; see
+// [anonymiser].
 
 var (
 	// dataSetForm matches a z/OS data set name: qualifiers separated by dots. A qualifier
@@ -18,32 +22,50 @@ var (
 	// for the owning queue manager.
 	dataSetForm = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$-]{0,7}(\.([A-Z@#$][A-Z0-9@#$-]{0,7}|\*))+$`)
 	// genericQualifier matches qualifiers that are kept because they only describe a data
-	// set's purpose: log copies, archive numbers and times, page sets.
+	// set's purpose: log copies (LOGCOPY1), archive numbers and times (A0000007, D26148),
+	// page sets (PSID00).
 	genericQualifier = regexp.MustCompile(`^(\*|LOGCOPY[12]|ARCLOG[12]|ARC[12]|BSDS[0-9]{0,2}|DS[0-9]{2,3}|SMDS|DATA|PSID[0-9]{2}|[ABDT][0-9]{5,7})$`)
-	// logPosition matches a position in a z/OS log: a relative byte address (RBA) or log
-	// record sequence number (LRSN).
+	// logPosition matches hexadecimal text with at least two decimal digits, such as
+	// 00000004F000. That is the form of a position in a z/OS log: a relative byte address
+	// (RBA) or log record sequence number (LRSN).
 	logPosition = regexp.MustCompile(`^[0-9A-F]*[0-9][0-9A-F]*[0-9][0-9A-F]*$`)
 
 	sizeValue = regexp.MustCompile(`^[0-9]+[KMG]$`)
 
 	// listcatField matches a field in the output of LISTCAT, the command that lists the
-	// catalog of data sets. The groups are the label, the dashes and the value.
+	// catalog of data sets, such as "VOLSER------MQV001". The submatches are the label,
+	// the dashes and the value.
 	listcatField = regexp.MustCompile(`([A-Z][A-Z0-9/]*(?:-[A-Z0-9]+)*)( ?-{2,} ?)([^\s-]\S*)`)
 	// hardcopyLinePrefix matches the start of a line of the z/OS hardcopy log (SYSLOG).
-	// Group 2 is the system name and group 4 the job.
+	// Submatch 2 is the system name (SYSA) and submatch 4 the job (STC00123):
+	//
+	//	N 4000000 SYSA     26148 02:00:01.10 STC00123 00000090  CSQM201I ...
 	hardcopyLinePrefix = regexp.MustCompile(`^( ?[NMWXO][A-Z]? +[0-9A-F]{7,8} +)([A-Z0-9@#$]{1,8})( +[0-9]{5,7} [0-9:.]{11} +)([A-Z0-9@#$]{1,8})( +[0-9A-F]{8} )`)
-	// groupRow matches a row of DISPLAY GROUP. Group 2 is the Db2 subsystem name.
-	groupRow    = regexp.MustCompile(`^([A-Z0-9@#$]{1,4} +[0-9]{1,3} +\S{1,8} +(?:ACTIVE|INACTIVE|FAILED|CREATED|UNKNOWN) +[0-9]{3,4} +)([A-Z0-9@#$]{1,4})\b`)
+	// groupRow matches a row of DISPLAY GROUP. Submatch 2 is the Db2 subsystem name
+	// (DB2P):
+	//
+	//	QMA1   1 !QMA1    ACTIVE      940 DB2P ACTIVE
+	groupRow = regexp.MustCompile(`^([A-Z0-9@#$]{1,4} +[0-9]{1,3} +\S{1,8} +(?:ACTIVE|INACTIVE|FAILED|CREATED|UNKNOWN) +[0-9]{3,4} +)([A-Z0-9@#$]{1,4})\b`)
+	// volumeField matches the serial of a disk or tape volume, as in "COPY1VOL=ARC001".
 	volumeField = regexp.MustCompile(`\b((?:COPY[12])?VOL(?:UME|SER)?=)([A-Z0-9@#$]{1,6})\b`)
-	// These match the output of the z/OS command D XCF,STR, which displays coupling
-	// facility structures: a structure name, a coupling facility name, and a row of the
-	// table of connections.
-	xcfStructureField = regexp.MustCompile(`(STRNAME ?[=:] ?)([A-Z0-9@#$_]+)`)
-	xcfFacilityField  = regexp.MustCompile(`(CFNAME *: )(\S+)`)
-	xcfConnectionRow  = regexp.MustCompile(`^( *)CSQE(\S{4})(\S{4})(\S{0,4})( +[0-9A-F]{1,3} +[0-9A-F]{8} +)(\S+)( +)(\S+)`)
 )
 
-// catalogNameFields lists the LISTCAT fields that hold an unqualified name.
+// These match the output of the z/OS command D XCF,STR, which displays coupling facility
+// structures.
+var (
+	// xcfStructureField matches a structure name, as in "STRNAME: QSG1APPSTR1".
+	xcfStructureField = regexp.MustCompile(`(STRNAME ?[=:] ?)([A-Z0-9@#$_]+)`)
+	// xcfFacilityField matches a coupling facility name, as in "CFNAME   : CF01".
+	xcfFacilityField = regexp.MustCompile(`(CFNAME *: )(\S+)`)
+	// xcfConnectionRow matches a row of the table of connections. The submatches with
+	// names are 2, the queue-sharing group (QSG1); 3, the queue manager (QMA1); 6, the
+	// system (MVSA); and 8, the job (MQMSTR):
+	//
+	//	CSQEQSG1QMA101   01 00010001 MVSA     MQMSTR   0040 ACTIVE
+	xcfConnectionRow = regexp.MustCompile(`^( *)CSQE(\S{4})(\S{4})(\S{0,4})( +[0-9A-F]{1,3} +[0-9A-F]{8} +)(\S+)( +)(\S+)`)
+)
+
+// catalogNameFields lists the LISTCAT fields whose value is a simple name, without dots.
 var catalogNameFields = wordSet(`VOLSER STORAGECLASS MANAGEMENTCLASS DATACLASS DATASET-OWNER`)
 
 // isLogPositionOrSize reports whether word is an RBA or LRSN of 12 or 16 hexadecimal
@@ -77,8 +99,9 @@ func (s *anonymiser) rewriteDataSet(name string) string {
 	return strings.Join(parts, ".")
 }
 
-// rewriteQualifier rewrites one qualifier. A queue manager or group name inside it gets
-// its usual pseudonym.
+// rewriteQualifier rewrites one qualifier. A queue manager or group name inside it, such
+// as QMA1 in QMA1LOGS, gets the same pseudonym as everywhere else, and the text around it
+// is rewritten separately.
 func (s *anonymiser) rewriteQualifier(part string) string {
 	switch {
 	case part == "" || genericQualifier.MatchString(part) || ibmSupplied[part] || !strings.ContainsFunc(part, isLetter):
@@ -101,10 +124,10 @@ func (s *anonymiser) rewriteQualifier(part string) string {
 	return s.pseudonyms.qualifierPseudonyms[part]
 }
 
-// collectQualifier records a qualifier that needs a pseudonym. A distinctive qualifier is
-// replaced wherever it occurs in the transcript. A short or common qualifier, such as
-// PROD, is replaced only in data set names, because elsewhere it is often an ordinary
-// word.
+// collectQualifier records a qualifier that needs a pseudonym. A distinctive qualifier
+// goes into fragments, which are replaced wherever they occur as a word in the
+// transcript. A short or common qualifier, such as PROD, goes into qualifiers, which are
+// replaced only in data set names, because elsewhere it is often an ordinary word.
 func (l *pseudonymTable) collectQualifier(part string) {
 	if len(part) >= minEmbeddedLength && !vocabulary[part] && !l.isExempt(part) {
 		l.fragments[part] = true
@@ -114,7 +137,8 @@ func (l *pseudonymTable) collectQualifier(part string) {
 }
 
 // assignQualifiers assigns pseudonyms to the qualifiers that are replaced only in data
-// set names.
+// set names. It tries up to maxAttempts candidates for each, to find one that is not a
+// real name, another pseudonym or a generic qualifier.
 func (l *pseudonymTable) assignQualifiers() {
 	usedForQualifiers := map[string]bool{}
 	parts := make([]string, 0, len(l.qualifiers))
@@ -156,7 +180,7 @@ func (l *pseudonymTable) initZOS(t *Transcript) {
 func (s *anonymiser) rewriteListcatLine(line string) string {
 	var out strings.Builder
 	end := 0
-	for _, m := range listcatField.FindAllStringSubmatchIndex(line, -1) { // m holds the offsets of the three groups
+	for _, m := range listcatField.FindAllStringSubmatchIndex(line, -1) { // m holds start and end offsets: of the match, label, dashes and value
 		out.WriteString(s.rewriteFreeText(line[end:m[0]], lenient))
 		label, value := line[m[2]:m[3]], line[m[6]:m[7]]
 		switch {
@@ -190,7 +214,7 @@ func (s *anonymiser) rewriteZOSLine(line string) string {
 	return s.rewriteOutputLine(line)
 }
 
-// rewriteJob rewrites a job name. A job number, such as STC01234, is kept.
+// rewriteJob rewrites a job name. A job number, such as STC01234 or JOB00042, is kept.
 func (s *anonymiser) rewriteJob(name string) string {
 	if rest := strings.TrimLeft(name, "STCJOBU"); strings.Trim(rest, "0123456789") == "" {
 		return name
@@ -219,6 +243,7 @@ func (s *anonymiser) rewriteXCFLine(line string) string {
 
 // rewriteXCFStructure rewrites a structure name as the coupling facility shows it: the
 // group name, padded with @ to four characters, followed by MQ's name for the structure.
+// For example, structure APP1 of group QS1 is QS1@APP1.
 func (s *anonymiser) rewriteXCFStructure(name string) string {
 	for _, group := range s.pseudonyms.groups {
 		const groupWidth = 4

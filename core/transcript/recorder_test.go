@@ -157,6 +157,8 @@ timed out after 1s: MQSC QM1: DISPLAY QMSTATUS
 	}
 }
 
+// WriteTo fails, and writes nothing, if a query's text cannot be put in a header line: it
+// is not valid UTF-8, or it contains something that would be read as header syntax.
 func TestWriteToRejectsUnrepresentableQuery(t *testing.T) {
 	for _, text := range []string{"DISPLAY QUEUE(A) # B", "DISPLAY QMGR = X", "DISPLAY QMGR BASE64", "A\xff"} {
 		transcript := &Transcript{entries: []entry{&block{language: mq.MQSC, manager: "Q", text: text}}}
@@ -167,8 +169,10 @@ func TestWriteToRejectsUnrepresentableQuery(t *testing.T) {
 	}
 }
 
-// Each query asks for different samples of HISTORY. The responses are merged into one
-// block without duplicate rows, which then answers any HISTORY query.
+// HISTORY queries return measurements of earlier runs as CSV. A query such as
+// "samples a:largest" asks for some of the rows, here the largest of kind "a" (see
+// docs/transcript.md). The recorder merges all responses into one transcript block
+// without duplicate rows, and that block then answers any HISTORY query.
 func TestRecorderMergesHistory(t *testing.T) {
 	querier := &fakeQuerier{replies: []reply{{}, {body: []byte("AT,KIND\n1,a")}, {body: []byte("AT,KIND\n1,a\n2,b\n")}}}
 	r := NewRecorder(querier, []mq.Target{{Name: "QSG1", Platform: mq.ZOS, Group: true}})

@@ -14,9 +14,15 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// This file builds the objects and the chart that describe a plan in the report. An image
-// is the copy of a structure that a backup writes to a member's log. readiness.go
-// explains BSDS and RBA.
+// This file builds the objects and the chart that describe a plan in the report. It uses
+// these terms:
+//   - An image is the copy of a structure that a backup writes to a member's log.
+//   - The dedicated member is the one that normally takes the backups. A fallback member
+//     takes them if it cannot.
+//   - A recovery set is the page sets, archive logs and Db2 backup table that were
+//     shipped to a disaster recovery site.
+//   - The BSDS is a member's inventory of its log data sets, and an RBA is a byte
+//     position in its log.
 
 // Kinds of report object.
 const (
@@ -76,7 +82,7 @@ func (pl planner) structureObject(plan structurePlan) plugins.Object {
 	attrs.add("status", string(s.Status))
 	attrs.addNumber("size_used", s.SizeUsed)
 	attrs.addNumber("entries_used", s.EntriesUsed)
-	isFirstRound := pl.request.Round <= 1 // a later round of the run only reports the result of the backups
+	isFirstRound := pl.request.Round <= 1 // the plugin plans again after the backups, only to report their result
 	if isFirstRound {
 		attrs.add("this_run", string(plan.disposition))
 	}
@@ -137,9 +143,9 @@ func formatMinutes(d time.Duration) string {
 // imageLocation returns the kinds of log that hold the image.
 func imageLocation(r readiness) string {
 	active, archived := false, false
-	for _, entry := range r.image {
-		active = active || !entry.Archived
-		archived = archived || entry.Archived
+	for _, dataSet := range r.image {
+		active = active || !dataSet.Archived
+		archived = archived || dataSet.Archived
 	}
 	switch {
 	case active && archived:
@@ -263,26 +269,29 @@ func (pl planner) structureRow(s zos.Structure, r readiness) plugins.ChartRow {
 		return row
 	}
 	started := ended
+	// Message CSQE120 reports the start of a backup. Without it, the image is drawn at
+	// the end time.
 	for _, e := range pl.group.EventsOf("CSQE120") {
 		if at := pl.clock.toTime(e.At); e.Structure == s.Name && e.Member == s.Backup.QueueManager && e.Values["RBA"] == s.Backup.Start.String() && !at.After(ended) {
 			started = at
 		}
 	}
 	row.Text += fmt.Sprintf(", image on %s", s.Backup.QueueManager)
-	from, known := r.from.Time()
-	if !known || from.After(started) {
-		from = started
+	neededFrom, known := r.from.Time()
+	if !known || neededFrom.After(started) {
+		neededFrom = started
 	}
 	row.Spans = []plugins.ChartSpan{
-		{From: from.In(pl.clock.zone), To: pl.clock.now, State: plugins.SpanNeeded},
+		{From: neededFrom.In(pl.clock.zone), To: pl.clock.now, State: plugins.SpanNeeded},
 		{From: started, To: ended, State: plugins.SpanImage},
 	}
 	return row
 }
 
-// logRow returns the chart row of a member's needed log data sets. A range that is also
-// in an active log is shown as active, because it is not overwritten before it is
-// archived.
+// logRow returns the chart row of a member's needed log data sets, with one span per
+// range of the log. A range that is in both an active log and an archive log is shown as
+// active: that copy is safe, because MQ does not overwrite an active log before archiving
+// it.
 func (pl planner) logRow(memberLog requiredLog) plugins.ChartRow {
 	row := plugins.ChartRow{Kind: "log", Name: memberLog.member, Text: memberLog.state.String()}
 	if memberLog.reason != "" {
@@ -292,7 +301,7 @@ func (pl planner) logRow(memberLog requiredLog) plugins.ChartRow {
 	for _, entry := range memberLog.dataSets {
 		span := plugins.ChartSpan{From: entry.Log.StartTime, To: entry.Log.EndTime, State: pl.spanState(memberLog, entry), Text: entry.Log.DataSet}
 		if i, ok := spanIndex[entry.Log.Start]; ok {
-			row.Spans[i] = betterSpan(row.Spans[i], span)
+			row.Spans[i] = moreAvailableSpan(row.Spans[i], span)
 			continue
 		}
 		spanIndex[entry.Log.Start] = len(row.Spans)
@@ -325,6 +334,7 @@ func (pl planner) spanState(memberLog requiredLog, entry bsds.Entry) plugins.Spa
 	if !ok {
 		return plugins.SpanMissing
 	}
+	// Missing means not found in the catalog, which is normal for an uncatalogued data set.
 	if slices.Contains(m.Archives.Missing, entry.Log.DataSet) && entry.Log.Catalogued != bsds.No {
 		return plugins.SpanMissing
 	}
@@ -334,11 +344,11 @@ func (pl planner) spanState(memberLog requiredLog, entry bsds.Entry) plugins.Spa
 	return plugins.SpanArchive
 }
 
-// betterSpan takes the spans of two copies of the same log range and returns the more
-// available one, because a recovery needs only one copy.
-func betterSpan(a, b plugins.ChartSpan) plugins.ChartSpan {
-	order := []plugins.SpanState{plugins.SpanMissing, plugins.SpanExpiring, plugins.SpanArchive, plugins.SpanActive}
-	if slices.Index(order, b.State) > slices.Index(order, a.State) {
+// moreAvailableSpan takes the spans of two copies of the same log range and returns the
+// one whose state is better, because a recovery needs only one copy.
+func moreAvailableSpan(a, b plugins.ChartSpan) plugins.ChartSpan {
+	worstToBest := []plugins.SpanState{plugins.SpanMissing, plugins.SpanExpiring, plugins.SpanArchive, plugins.SpanActive}
+	if slices.Index(worstToBest, b.State) > slices.Index(worstToBest, a.State) {
 		return b
 	}
 	return a

@@ -13,9 +13,12 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file locates the log directory for the writer, and checks whether an extent may be
-// changed. It uses these attributes of DISPLAY QMSTATUS: LOGPATH (the directory), LOGTYPE,
-// CURRLOG (the extent being written) and RECLOG (the oldest extent that a restart needs).
+// This file locates the log directory for the writer (the part of the driver that
+// archives and deletes extents), and checks whether an extent may be changed. It uses
+// these attributes of DISPLAY QMSTATUS: LOGPATH (the directory), LOGTYPE, CURRLOG (the
+// extent being written) and RECLOG (the oldest extent that a restart needs). qm.ini is
+// the queue manager's configuration file, and mqs.ini lists the queue managers of the
+// host.
 
 // errSelfManaged means that mqhk must not change the log's extents.
 var errSelfManaged = errors.New("the queue manager manages its extents itself")
@@ -59,7 +62,7 @@ func (s *session) openLogDir(ctx context.Context, queueManager string) (*logDir,
 	if err := dir.Verify(ctx, logControlFile); err != nil {
 		return nil, errors.Join(err, dir.Close())
 	}
-	return &logDir{dir, dirPath, settings}, nil
+	return &logDir{Dir: dir, path: dirPath, settings: settings}, nil
 }
 
 // sameLog reports whether two paths denote the same log. It resolves symbolic links if
@@ -76,9 +79,9 @@ func (s *session) sameLog(a, b string) bool {
 	return errA == nil && errB == nil && realA == realB
 }
 
-// refreshStatus queries the log status, which [session.runmqsc] caches. If the queue
-// manager rejects the first form of the query, the second is tried. On failure the cached
-// status remains.
+// refreshStatus queries the log status, which [session.runmqsc] caches. It sends DISPLAY
+// QMSTATUS ALL and, if the queue manager rejects that, DISPLAY QMSTATUS LOG. On failure
+// the cached status remains.
 func (s *session) refreshStatus(ctx context.Context, queueManager string) (parsed mqsc.Response, err error) {
 	for _, query := range []string{queryStatus, queryLogStatus} {
 		queryCtx, cancel := context.WithTimeout(ctx, s.host.Timeout)

@@ -49,6 +49,7 @@ func FuzzScan(f *testing.F) {
 			if r.Offset < lastOffset || r.Line < 1 || r.ID == "" || !strings.Contains(r.Text+r.ID, "AMQ") || len(r.Text) > maxLine {
 				t.Errorf("invalid record %+v after offset %d", r, lastOffset)
 			}
+			// A parsed time in the year 1 may equal the zero time, so it is exempt.
 			if (r.Clock == UTC || r.Clock == Local) == r.Time.IsZero() && r.Time.Year() != 1 {
 				t.Errorf("time %v does not fit clock %d: only UTC and Local have a time", r.Time, r.Clock)
 			}
@@ -77,8 +78,10 @@ func FuzzScan(f *testing.F) {
 	})
 }
 
-// For any input, a mark (the restart or media recovery point that Watermarks finds) is
-// the extent named in one of the queue manager's messages.
+// Watermarks finds a queue manager's restart and media recovery points in its error logs,
+// and returns each as a Mark. For any input, the extent of a Mark is the one named in the
+// message that the Mark cites as its source. The same holds for its alternatives, which
+// must name other extents.
 func FuzzWatermarks(f *testing.F) {
 	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)), []byte(mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(actualKeys)))
 	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asConsole(withCollector)), []byte("\x00"))

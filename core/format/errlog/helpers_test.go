@@ -105,6 +105,7 @@ func (m testMessage) header(style textStyle) []string {
 			}
 		}
 	}
+	// The blank line that ends the header is one space shorter than the indent.
 	return append(lines, pad[1:])
 }
 
@@ -133,10 +134,11 @@ const (
 	withCollector    = true // a log collector's timestamp precedes the line
 )
 
-// asJSON formats the message as MQ 9.2 does. upperID is actualKeys or documentedKeys.
-func (m testMessage) asJSON(upperID bool) string {
+// asJSON formats the message as MQ 9.2 does. The argument is actualKeys or
+// documentedKeys.
+func (m testMessage) asJSON(useDocumentedKeys bool) string {
 	id := "ibm_messageId"
-	if upperID {
+	if useDocumentedKeys {
 		id = "ibm_messageID"
 	}
 	quote := func(s string) string {
@@ -169,9 +171,9 @@ func (m testMessage) asJSON(upperID bool) string {
 	return b.String() + "\n"
 }
 
-// asConsole formats the message as a container's console line. collected is withCollector
-// or withoutCollector.
-func (m testMessage) asConsole(collected bool) string {
+// asConsole formats the message as a container's console line. The argument is
+// withCollector or withoutCollector.
+func (m testMessage) asConsole(hasCollectorPrefix bool) string {
 	var inserts []string
 	for i, value := range m.arith {
 		if value != "" {
@@ -184,7 +186,8 @@ func (m testMessage) asConsole(collected bool) string {
 		}
 	}
 	text := m.at.Format("2006-01-02T15:04:05.000Z") + " " + m.id + m.severity + ": " + m.text
-	if collected {
+	if hasCollectorPrefix {
+		// The collector's clock is in UTC-5, and it receives the line a second later.
 		text = m.at.Add(-5*time.Hour+time.Second).Format("2006-01-02 15:04:05.000") + " | " + text
 	}
 	if inserts != nil {
@@ -193,7 +196,9 @@ func (m testMessage) asConsole(collected bool) string {
 	return text + "\n"
 }
 
-// wantRecord returns the record that Scan must produce, without its position.
+// wantRecord returns the record that Scan must produce for the message, without its
+// position in the log (Line and Offset). Fields that the layout or release does not print
+// are empty.
 func (m testMessage) wantRecord(layout Layout, style textStyle) Record {
 	r := Record{
 		ID: m.id, Severity: Severity(m.severity[0]), Time: m.at, Clock: UTC, QueueManager: m.manager,

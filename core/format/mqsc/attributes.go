@@ -26,7 +26,8 @@ type attributeList struct {
 	unterminatedAt int // offset of the unterminated attribute
 }
 
-// nextMessage matches a message ID at the start of the text.
+// nextMessage matches a message ID at the start of the text, such as "AMQ8409I:" on
+// Multiplatforms or "CSQM401I " on z/OS.
 var nextMessage = regexp.MustCompile(`^(AMQ[0-9]{4}[A-Z]?:|CSQ[A-Z0-9][0-9]{3}[A-Z] )`)
 
 func isNextMessage(text string) bool {
@@ -82,7 +83,8 @@ func scanAttributeList(text string, buf []Attribute) attributeList {
 	}
 }
 
-// hasValue reports whether the list has at least one NAME(value).
+// hasValue reports whether the list has at least one NAME(value), counting one whose
+// closing parenthesis is missing.
 func (r attributeList) hasValue() bool {
 	for _, attribute := range r.attributes {
 		if !attribute.Bare {
@@ -94,10 +96,12 @@ func (r attributeList) hasValue() bool {
 
 // scanValue parses the "(value)" at the start of text. end is the offset after the
 // closing parenthesis, or 0 if that parenthesis is missing. ok is false if more text
-// follows without a blank.
+// follows without a blank, as in "(A)B".
 //
-// A quoted value may contain unbalanced parentheses. However, runmqsc prints text without
-// quotes, so a leading apostrophe may also be part of the value.
+// A quoted value, such as ('a :-)'), may contain unbalanced parentheses. However, runmqsc
+// prints text without quotes, so a leading apostrophe may also be part of the value, as
+// in ('tis so). If the value cannot be parsed as quoted, its parentheses are matched
+// instead.
 func scanValue(text string) (value string, end int, ok bool) {
 	inner := text[1:]
 	for inner != "" && isBlank(inner[0]) {
@@ -123,8 +127,9 @@ func scanValue(text string) (value string, end int, ok bool) {
 	return "", 0, true
 }
 
-// scanQuoted parses "'value')" at the start of text. It returns the value and the offset
-// after the parenthesis, or 0 if text does not have this form.
+// scanQuoted parses a value in apostrophes and the closing parenthesis after it, such as
+// 'abc'), at the start of text. A doubled apostrophe stands for one. It returns the value
+// and the offset after the parenthesis, or 0 if text does not have this form.
 func scanQuoted(text string) (string, int) {
 	for i := 1; i < len(text); i++ {
 		if text[i] != '\'' {
@@ -151,11 +156,13 @@ func isAttributeEnd(text string) bool { return text == "" || text[0] == ' ' || t
 // is too long for the first column is printed alone on its line.
 const secondColumn = 43
 
-// cellPattern matches an attribute that fills a column. The value is everything between
-// the first and last parenthesis.
+// cellPattern matches a cell: the text of one column of a line, which is one attribute.
+// The submatches are the name and the value, which is everything between the first and
+// last parenthesis.
 var cellPattern = regexp.MustCompile(`^([A-Z][A-Z0-9]+)(?:\((.*)\))?$`)
 
-// nextAttribute matches text that could be the start of another attribute.
+// nextAttribute matches the end of one attribute and the start of another, such as
+// ") CURDEPTH(".
 var nextAttribute = regexp.MustCompile(`\)[ \t]+[A-Z][A-Z0-9]+\(`)
 
 // scanColumns parses a line of runmqsc output by column position. This is needed because
@@ -171,6 +178,7 @@ func scanColumns(line string) attributeList {
 	if runes := []rune(line); len(runes) > secondColumn && runes[secondColumn-1] == ' ' && runes[secondColumn] != ' ' {
 		attributes, ok = parseCells(string(runes[3:secondColumn]), string(runes[secondColumn:]))
 	}
+	// Otherwise the line is one long attribute, unless it seems to hold a second one.
 	if !ok && !nextAttribute.MatchString(text) {
 		attributes, ok = parseCells(text)
 	}
@@ -189,6 +197,8 @@ func parseCells(texts ...string) ([]Attribute, bool) {
 		if parts == nil {
 			return nil, false
 		}
+		// parts[2:4] are the offsets of the name, and parts[4:6] those of the value, or
+		// -1.
 		attribute := Attribute{Name: text[parts[2]:parts[3]], Bare: parts[4] < 0}
 		if !attribute.Bare {
 			attribute.Value = strings.Trim(text[parts[4]:parts[5]], " \t")

@@ -13,8 +13,11 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// readLogType determines the log type and the log management mode. They are never
-// guessed: if the sources disagree or are silent, deletion is blocked.
+// readLogType determines the log type (circular, linear or replicated) and the log
+// management mode (who removes extents). The sources are DISPLAY QMSTATUS, whose
+// attributes are in upper case (LOGTYPE), and the file qm.ini, whose settings are in
+// mixed case (LogType). Neither value is ever guessed: if the sources disagree or do not
+// report it, deletion is blocked.
 func (r *logReader) readLogType() {
 	log := &r.facts.Log
 	kind, reason := r.resolveLogType()
@@ -31,7 +34,7 @@ func (r *logReader) readLogType() {
 	}
 	log.Management = management
 	r.setRemover()
-	r.readArchiveLog()
+	r.readOldestUnarchived()
 	r.readUsage()
 }
 
@@ -94,14 +97,15 @@ func (r *logReader) resolveLogManagement() (LogManagement, string) {
 	return management, ""
 }
 
-// checkManualManagement verifies LogManagement=Manual. Only a queue manager that manages
-// its own log keeps extents for reuse, as R files (Rnnnnnnn.LOG; IBM: "What logs look
-// like").
+// checkManualManagement checks that a queue manager whose qm.ini implies
+// LogManagement=Manual does not in fact manage its own log. Only a queue manager that
+// does so keeps extents for reuse. Their names start with R (Rnnnnnnn.LOG; IBM topic
+// "What logs look like"), and REUSESZ is their total size.
 //
-// If REUSESZ, the size of those extents, is not zero, then qm.ini was edited without a
-// restart or is truncated, and both mqhk and the queue manager would remove extents. R
-// files alone may be left over from an earlier setting, so they are only reported as not
-// checked.
+// If REUSESZ is not zero, then qm.ini is truncated or was edited without a restart. Both
+// mqhk and the queue manager would remove extents, so deletion is blocked. If REUSESZ is
+// zero or absent, any R files may be left over from an earlier setting; they are only
+// listed among the checks that could not be made.
 func (r *logReader) checkManualManagement() {
 	log := &r.facts.Log
 	if log.Type != Linear || log.Management != Manual {
@@ -109,20 +113,20 @@ func (r *logReader) checkManualManagement() {
 	}
 	reuseSize, _ := r.status.attribute("REUSESZ")
 	size, err := strconv.Atoi(reuseSize)
-	files := ""
+	reuseFilesText := ""
 	if len(r.facts.Reuse) > 0 {
-		files = fmt.Sprintf(", %s in %s (%s)", humanize.Count(len(r.facts.Reuse), "R file"), log.Directory, joinNames(r.facts.Reuse))
+		reuseFilesText = fmt.Sprintf(", %s in %s (%s)", humanize.Count(len(r.facts.Reuse), "R file"), log.Directory, joinNames(r.facts.Reuse))
 	}
 	if reuseSize == "" || err == nil && size == 0 {
-		if files != "" {
-			r.unchecked = append(r.unchecked, "whether the queue manager removes extents itself: qm.ini implies LogManagement=Manual, but reuse extents exist"+files)
+		if reuseFilesText != "" {
+			r.unchecked = append(r.unchecked, "whether the queue manager removes extents itself: qm.ini implies LogManagement=Manual, but reuse extents exist"+reuseFilesText)
 		}
 		return
 	}
 	r.AddFinding(finding.LogKindUnknown, "qm.ini implies LogManagement=Manual, but the queue manager holds extents for "+
 		"reuse, as it does when it manages the log itself: DISPLAY QMSTATUS reports "+
 		"REUSESZ(%s)%s. If qm.ini was edited, restart the queue manager; if the "+
-		"extents are left over, remove them with RESET QMGR TYPE(REDUCELOG)", reuseSize, files)
+		"extents are left over, remove them with RESET QMGR TYPE(REDUCELOG)", reuseSize, reuseFilesText)
 	log.Management = ""
 	r.setRemover()
 }
@@ -141,9 +145,9 @@ func (r *logReader) setRemover() {
 	}
 }
 
-// readArchiveLog reads ARCHLOG, the oldest extent waiting to be archived. It is blank if
-// there is none.
-func (r *logReader) readArchiveLog() {
+// readOldestUnarchived reads ARCHLOG, the oldest extent waiting to be archived. It is
+// blank if there is none.
+func (r *logReader) readOldestUnarchived() {
 	if r.Inventory.Remover != recovery.ByManagerOnceArchived || r.status.kind != statusOK {
 		return
 	}
@@ -173,15 +177,16 @@ func (r *logReader) readUsage() {
 	}
 }
 
-// checkCircular reads the usage of a circular log and reports missing primary files.
-// Nothing is deleted from such a log, so missing data is not critical.
+// checkCircular reads the usage of a circular log and reports missing primary files,
+// which are the files that MQ preallocates. Nothing is deleted from such a log, so
+// missing data is not critical.
 func (r *logReader) checkCircular() {
 	r.readUsage()
 	path, _ := r.logDirectory()
 	r.facts.Log.Directory = mqini.ActiveDir(path)
 	r.checkPrimaryFiles()
 	r.readFileSystem()
-	if len(r.unchecked) > 0 { // a missing clock alone does not matter here
+	if len(r.unchecked) > 0 { // otherwise reportUnchecked could report only that the observation time is unknown
 		r.reportUnchecked()
 	}
 }
@@ -189,6 +194,8 @@ func (r *logReader) checkCircular() {
 // maxLogFiles is the limit on LogPrimaryFiles plus LogSecondaryFiles.
 const maxLogFiles = 511
 
+// checkPrimaryFiles reports primary files of a circular log that are missing or empty.
+// They are numbered from S0000000.LOG.
 func (r *logReader) checkPrimaryFiles() {
 	log := r.facts.Log
 	body, ok := r.Try(mq.LogDir, log.Directory)
@@ -197,16 +204,17 @@ func (r *logReader) checkPrimaryFiles() {
 		r.notChecked("whether all primary log files exist (LOGDIR %s, LOGPRIM or LogPrimaryFiles)", log.Directory)
 		return
 	}
-	present, highest := make(map[int]bool), 1 // a log has at least two primary files
+	present, highestNumber := make(map[int]bool), 1 // a log has at least two primary files, numbered 0 and 1
 	for _, f := range files {
-		if kind, number, named := log.parseExtentName(f.Name); named && kind == mq.LogExtent {
-			present[number], highest = f.Bytes > 0, max(highest, number)
+		if kind, number, isExtent := log.parseExtentName(f.Name); isExtent && kind == mq.LogExtent {
+			present[number], highestNumber = f.Bytes > 0, max(highestNumber, number)
 		}
 	}
 	expected := min(log.Primary, maxLogFiles)
 	if value, _ := r.status.attribute("LOGPRIM"); value != strconv.Itoa(log.Primary) {
-		// The value is from qm.ini and may not be in effect yet.
-		expected = min(expected, highest+1)
+		// The number of primary files is from qm.ini and may not be in effect yet, so
+		// expect no file beyond the highest one found.
+		expected = min(expected, highestNumber+1)
 	}
 	var missing []Extent
 	for number := range expected {
@@ -215,7 +223,8 @@ func (r *logReader) checkPrimaryFiles() {
 		}
 	}
 	if len(missing) == expected && len(present) >= expected {
-		// Numbering from 0 is unconfirmed for a log that migmqlog made circular.
+		// There are enough files, but with other numbers. That may be normal after IBM's
+		// migmqlog command has converted a linear log to circular.
 		r.notChecked("whether all primary log files exist: their numbers do not start at %s", mq.ExtentName(0))
 	} else if len(missing) > 0 {
 		r.AddFinding(finding.LogFileMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, joinNames(missing))

@@ -29,6 +29,8 @@ var fuzzTarget = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members:
 func FuzzRead(f *testing.F) {
 	for _, layout := range zostest.Layouts() {
 		text := string(zostest.Transcript(zostest.Group(zostest.Size{Members: 3, Structures: 2, Days: 1, Archives: 2}), layout))
+		// The seeds are the short responses of a generated transcript, in which each
+		// response follows a header line that starts with ">>> ".
 		for block := range strings.SplitSeq(text, ">>> ") {
 			_, body, _ := strings.Cut(block, "\n")
 			if len(body) < 4000 {
@@ -38,7 +40,7 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add([]byte(syslog))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		querier := &constantQuerier{body, map[mq.Query]int{}}
+		querier := &constantQuerier{body: body, calls: map[mq.Query]int{}}
 		g, err := zos.Read(t.Context(), querier, fuzzTarget, zos.Everything)
 		if err != nil {
 			t.Fatal(err)

@@ -187,14 +187,14 @@ const sigmas = 3
 
 // valueAt returns the value z standard deviations from Typical.
 func (d Distribution) valueAt(z float64) int {
-	end := d.Max
+	bound := d.Max
 	if z < 0 {
-		end = d.Min
+		bound = d.Min
 	}
-	if end == d.Typical {
-		return end
+	if bound == d.Typical {
+		return bound
 	}
-	ratio := math.Log(float64(end) / float64(d.Typical))
+	ratio := math.Log(float64(bound) / float64(d.Typical))
 	n := int(math.Round(float64(d.Typical) * math.Exp(ratio*math.Abs(z)/sigmas)))
 	return min(max(n, d.Min), d.Max)
 }
@@ -213,6 +213,8 @@ func (d Distribution) mean() float64 {
 	sum := 0
 	for i := range points {
 		p := (float64(i) + 0.5) / points
+		// Average the values at evenly spaced percentiles; the argument is the standard
+		// normal quantile of p.
 		sum += d.valueAt(math.Sqrt2 * math.Erfinv(2*p-1))
 	}
 	return float64(sum) / points
@@ -241,6 +243,7 @@ func (p Profile) Validate() error {
 	check.number("messages.non_persistent", p.Messages.NonPersistent, 0, maxPerDay)
 	check.hours(p.Hours)
 	check.number("weekend", p.Weekend, 0, 10)
+	// Every message body starts with Marker, so it cannot be shorter.
 	check.distribution("sizes", p.Sizes, len(Marker), maxBody)
 	check.distribution("unit", p.UnitSize, 1, maxUnit)
 	check.number("alone", p.NoSyncpoint, 0, 1)

@@ -19,8 +19,9 @@ const (
 	imagePrepareRecord // a unit of work that was in doubt (prepared) during a backup
 )
 
-// record is a log record. Each kind uses only some of the fields; a comment such as "get,
-// image:" names the kinds that use the field.
+// record is a record in the log of a simulated z/OS queue manager (a member of the
+// group). Each kind uses only some of the fields. A field comment that starts with "get,
+// image:" means that getRecord and imageRecord use the field.
 type record struct {
 	kind recordKind
 	lrsn uint64 // log record sequence number, which orders the records of all members
@@ -43,8 +44,12 @@ type change struct {
 	Get     bool   // false for a put
 }
 
-var errRecord = errors.New("malformed log record")
+var errMalformedRecord = errors.New("malformed log record")
 
+// encode appends the record to b. The format is: the kind and offload bytes; four numbers
+// and the number of changes, as varints; one varint per change, which is the message ID
+// followed by a low bit that is set for a get; three names, each after a length byte; and
+// the body.
 func (r *record) encode(b []byte) []byte {
 	b = append(b, byte(r.kind), byte(r.offload))
 	for _, n := range [...]uint64{r.lrsn, r.unit, r.unitRBA, r.message, uint64(len(r.changes))} {
@@ -67,7 +72,7 @@ func (r *record) encode(b []byte) []byte {
 // r.changes reuses its previous storage.
 func (r *record) decode(b []byte) error {
 	if len(b) < 2 {
-		return errRecord
+		return errMalformedRecord
 	}
 	r.kind, r.offload, b = recordKind(b[0]), offload(b[1]), b[2:]
 	ok := true
@@ -85,7 +90,7 @@ func (r *record) decode(b []byte) error {
 	}
 	for _, name := range [...]*string{&r.structure, &r.queue, &r.member} {
 		if !ok || len(b) == 0 || len(b) <= int(b[0]) {
-			return errRecord
+			return errMalformedRecord
 		}
 		end := 1 + int(b[0])
 		if *name != string(b[1:end]) { // names repeat, so this avoids most allocations

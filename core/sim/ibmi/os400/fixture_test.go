@@ -175,16 +175,18 @@ func (fx *fixture) countMessages(queue ID, id string) int {
 
 // fakeWriter is a minimal Writer, in place of a queue manager.
 type fakeWriter struct {
-	sys         *System
-	log         *Log
-	wal         *wal.Writer
-	needsRotate bool
+	sys *System
+	log *Log
+	wal *wal.Writer
+	// mustSwitchReceiver is set if the next receiver was reserved but never written to.
+	mustSwitchReceiver bool
 	// recordsAtAttach is subtracted from wal's record count to get the number of entries
 	// in the attached receiver. It is negative if the receiver already had entries when
 	// wal was opened.
 	recordsAtAttach atomic.Int64
 }
 
+// Entries returns the number of entries in the attached receiver.
 func (w *fakeWriter) Entries() uint64 {
 	if w.wal == nil {
 		return uint64(-w.recordsAtAttach.Load())
@@ -194,8 +196,9 @@ func (w *fakeWriter) Entries() uint64 {
 
 func (w *fakeWriter) Change(ctx context.Context) error { return w.rotate(ctx) }
 
-// open opens the journal, then creates its log or resumes the existing one. A segment
-// whose Start is 0 has not been written to yet.
+// open opens the journal. It creates the log (package wal) if no receiver has been
+// written to yet, and otherwise resumes the existing log. A segment whose Start is 0 has
+// not been written to.
 func (w *fakeWriter) open() (err error) {
 	if w.log, err = w.sys.OpenJournal(testJournal, w); err != nil {
 		return err
@@ -206,6 +209,8 @@ func (w *fakeWriter) open() (err error) {
 		if err != nil {
 			return err
 		}
+		// The first receiver may have been written to without the journal recording it,
+		// so check the file.
 		seg, err := wal.Inspect(w.log.Open, layout.Name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -218,7 +223,7 @@ func (w *fakeWriter) open() (err error) {
 }
 
 func (w *fakeWriter) create(layout wal.Layout) (err error) {
-	if w.wal, err = wal.Create(w.sys.Disk(), layout, wal.ID{4}, 0, wal.Options{}); err != nil {
+	if w.wal, err = wal.Create(w.sys.Disk(), layout, wal.ID{4} /* any log ID */, 0, wal.Options{}); err != nil {
 		return err
 	}
 	seg, _ := w.wal.Current()
@@ -246,11 +251,12 @@ func (w *fakeWriter) resume(chain []wal.Segment) error {
 		return err
 	}
 	tail, _ := r.Tail()
-	w.needsRotate = tail.Unstarted != ""
+	w.mustSwitchReceiver = tail.Unstarted != ""
 	if w.wal, err = wal.Resume(w.sys.Disk(), tail, wal.Options{}); err != nil {
 		return err
 	}
 	seg, _ := w.wal.Current()
+	// An earlier writer began to write to this receiver but did not record its start.
 	if last := chain[len(chain)-1]; last.Start == 0 && last.Name == seg.Name {
 		if err := w.log.RecordStart(seg, 0); err != nil {
 			return err
@@ -262,6 +268,7 @@ func (w *fakeWriter) resume(chain []wal.Segment) error {
 	return err
 }
 
+// rotate switches to the next receiver.
 func (w *fakeWriter) rotate(ctx context.Context) error {
 	layout, err := w.log.NextSegment(ctx)
 	if err != nil {
@@ -270,7 +277,7 @@ func (w *fakeWriter) rotate(ctx context.Context) error {
 	if err := w.wal.Rotate(ctx, layout); err != nil {
 		return err
 	}
-	w.needsRotate = false
+	w.mustSwitchReceiver = false
 	w.recordsAtAttach.Store(int64(w.wal.Counts().Records))
 	seg, _ := w.wal.Current()
 	return w.log.RecordStart(seg, w.wal.Counts().Records)
@@ -280,7 +287,7 @@ func (w *fakeWriter) rotate(ctx context.Context) error {
 // has reached its size threshold.
 func (w *fakeWriter) put(text string) error {
 	_, used := w.wal.Current()
-	if w.needsRotate || used >= w.log.Threshold() {
+	if w.mustSwitchReceiver || used >= w.log.Threshold() {
 		if err := w.rotate(context.Background()); err != nil && !errors.Is(err, ErrSuspended) {
 			return err
 		}

@@ -9,11 +9,18 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// A journal's [Writer] changes receivers in two steps. [Log.NextSegment] reserves a receiver,
-// which is then "pending". After the writer has begun to write to it, the receiver is
-// "started": [Log.RecordStart] records its start position in the log and attaches it. A
-// receiver that is attached while the journal has no writer is started by the next
-// writer.
+// This file implements [Log], through which a journal's [Writer] (the queue manager)
+// finds, opens and changes receivers.
+//
+// A receiver is "attached" if it is the journal's current receiver. It is "started" once
+// a writer has begun to write to it; until then its Start, the log position of its first
+// entry, is zero. The writer changes receivers in two steps:
+//   - [Log.NextSegment] reserves a receiver, which is then "pending".
+//   - The writer starts that receiver and calls [Log.RecordStart], which saves the start
+//     position and attaches the receiver.
+//
+// The command CHGJRN can also attach a receiver while the journal has no writer. The next
+// writer then starts it.
 
 // ErrSuspended is wrapped by the error of [Log.NextSegment] when no receiver can be attached.
 // The writer continues in the current receiver.
@@ -32,10 +39,16 @@ type Log struct {
 	// The remaining fields are guarded by sys.mu.
 	request      *attachRequest // receiver requested by ChangeJournal
 	unsavedStart *receiverStart // reported to RecordStart but not yet saved
-	baseEntries  uint64         // entries that the current receiver had at baseRecords
-	isCountExact bool           // whether baseEntries is exact
-	baseRecords  uint64         // the writer's record count when the current receiver was started or opened
-	closed       bool
+
+	// The writer reports only the total number of records (journal entries) that it has
+	// written. The current receiver therefore has baseEntries + total - baseRecords
+	// entries. Both base values are taken when the journal is opened, and again whenever
+	// a receiver is started.
+	baseEntries  uint64 // entries that the current receiver had then
+	baseRecords  uint64 // the writer's total then
+	isCountExact bool   // whether baseEntries is exact
+
+	closed bool
 }
 
 // attachRequest identifies a receiver to attach.
@@ -80,7 +93,7 @@ func (s *System) OpenJournal(id ID, w Writer) (*Log, error) {
 func (s *System) invalidateCount(id ID) error {
 	j := s.state().journals[id]
 	r, ok := s.state().lastStarted(&j)
-	if !ok || !r.IsCountExact || r.End != 0 {
+	if !ok || !r.IsCountExact || r.End != 0 { // End is set once the receiver is complete
 		return nil
 	}
 	return s.updateLocked(func(st *state) error {
@@ -110,6 +123,8 @@ func (l *Log) Close(entries uint64) error {
 	return nil
 }
 
+// saveCount stores entries as the exact entry count of the journal's attached receiver,
+// unless that receiver was never started.
 func (s *System) saveCount(id ID, entries uint64) error {
 	j := s.state().journals[id]
 	r, ok := s.state().receivers.find(j.Attached)
@@ -123,9 +138,10 @@ func (s *System) saveCount(id ID, entries uint64) error {
 	})
 }
 
-// Segments returns the receivers that are started and part of a chain, oldest first. The
-// last element is the receiver that is being written or will be written next; its Start
-// is zero until it is started. Lost and deleted receivers are omitted.
+// Segments returns the started receivers whose entries can be read (see
+// Receiver.Associated), oldest first. The last element is the receiver that is being
+// written or will be written next; its Start is zero until it is started. Lost and
+// deleted receivers are omitted.
 func (l *Log) Segments() []wal.Segment {
 	st := l.sys.state()
 	j := st.journals[l.journal]
@@ -145,7 +161,7 @@ func (l *Log) Segments() []wal.Segment {
 }
 
 // Open opens a receiver by file name. The error wraps fs.ErrNotExist if the receiver is
-// missing or freed, and is CPF8136 if it is damaged.
+// missing or its storage was freed, and is CPF8136 if it is damaged.
 func (l *Log) Open(name string) (wal.Source, error) {
 	if pendingID := l.sys.state().journals[l.journal].Pending.ID; name == l.sys.FileOf(pendingID) {
 		return l.sys.opts.Disk.Open(name)
@@ -183,14 +199,15 @@ func (l *Log) NextSegment(ctx context.Context) (wal.Layout, error) {
 	}
 	l.sys.mu.Lock()
 	defer l.sys.mu.Unlock()
-	id, err := l.next()
+	id, err := l.reserveNext()
 	if err != nil {
 		return wal.Layout{}, fmt.Errorf("attaching a receiver to journal %s: %w", l.journal, err)
 	}
 	return l.layout(id), nil
 }
 
-func (l *Log) next() (ID, error) {
+// reserveNext implements NextSegment. The caller must hold sys.mu.
+func (l *Log) reserveNext() (ID, error) {
 	if l.closed {
 		return ID{}, errClosed
 	}
@@ -203,15 +220,15 @@ func (l *Log) next() (ID, error) {
 		l.request = nil // already started because the threshold was reached
 	}
 	if pendingID := j.Pending.ID; pendingID != (ID{}) && (l.request == nil || l.request.id == pendingID) {
-		return pendingID, nil
+		return pendingID, nil // already reserved
 	}
 	if st.receivers.get(j.Attached).Start == 0 && l.request == nil {
-		return j.Attached, nil
+		return j.Attached, nil // attached but not started yet
 	}
 	if l.request == nil {
 		return l.reserveGenerated(&j)
 	}
-	return l.request.id, l.setPending(*l.request, true)
+	return l.request.id, l.setPending(*l.request, true /* isManual */)
 }
 
 // reserveGenerated reserves a receiver with a generated name.
@@ -230,7 +247,7 @@ func (l *Log) reserveGenerated(j *journal) (ID, error) {
 		}
 		return ID{}, ErrSuspended
 	}
-	return id, l.setPending(attachRequest{id: id}, false)
+	return id, l.setPending(attachRequest{id: id}, false /* isManual */)
 }
 
 // setPending reserves the next receiver, creating it if necessary. isManual is true if a
@@ -290,7 +307,7 @@ func (st *state) isPending(id ID) bool {
 // between opening the journal and starting this receiver. Unless the change was requested
 // with CHGJRN, CPF7020 (receiver detached) is sent to the journal's message queue.
 //
-// If the change cannot be saved, the writer may continue: Next saves the change before it
+// If the change cannot be saved, the writer may continue: NextSegment saves the change before it
 // returns another receiver.
 func (l *Log) RecordStart(seg wal.Segment, records uint64) error {
 	l.sys.mu.Lock()
@@ -300,7 +317,7 @@ func (l *Log) RecordStart(seg wal.Segment, records uint64) error {
 	}
 	err := l.saveReportedStart()
 	if err == nil {
-		l.unsavedStart = &receiverStart{seg, records}
+		l.unsavedStart = &receiverStart{segment: seg, records: records}
 		err = l.saveReportedStart()
 	}
 	if err != nil {
@@ -318,10 +335,12 @@ func (l *Log) saveReportedStart() error {
 	s, seg := l.sys, l.unsavedStart.segment
 	j := s.state().journals[l.journal]
 	previous := j.Attached
-	switched := j.Pending.ID != (ID{}) && s.FileOf(j.Pending.ID) == seg.Name
+	// The writer started either the pending receiver, which must now be attached, or the
+	// receiver that is already attached.
+	isPendingStarted := j.Pending.ID != (ID{}) && s.FileOf(j.Pending.ID) == seg.Name
 	isManual := j.Pending.Manual || l.request != nil && l.request.id == j.Pending.ID
 	switch attached := s.state().receivers.get(previous); {
-	case switched:
+	case isPendingStarted:
 	case s.FileOf(previous) != seg.Name:
 		return fmt.Errorf("not the next receiver: %w", fs.ErrInvalid)
 	case attached.Start == seg.Start:
@@ -330,15 +349,15 @@ func (l *Log) saveReportedStart() error {
 	case attached.Start != 0:
 		return fmt.Errorf("receiver starts at %s, not at %s: %w", attached.Start, seg.Start, fs.ErrInvalid)
 	}
-	// count is the number of entries in the previous started receiver. Either this writer
-	// wrote that receiver, or its entries were counted when the new receiver was attached
-	// with no writer active.
-	count := l.baseEntries + l.unsavedStart.records - l.baseRecords
+	// previousEntries is the number of entries in the receiver that was started before
+	// this one. If this writer wrote nothing to that receiver, it is the count stored
+	// when the journal was opened.
+	previousEntries := l.baseEntries + l.unsavedStart.records - l.baseRecords
 	err := s.updateLocked(func(st *state) error {
-		if switched {
-			s.attach(st, &j, attachRequest{j.Pending.ID, j.Pending.Reset})
+		if isPendingStarted {
+			s.attach(st, &j, attachRequest{id: j.Pending.ID, resetSequence: j.Pending.Reset})
 		}
-		s.recordStart(st, &j, seg.Start, count, l.isCountExact)
+		s.recordStart(st, &j, seg.Start, previousEntries, l.isCountExact)
 		st.journals[l.journal] = j
 		return nil
 	})
@@ -346,7 +365,7 @@ func (l *Log) saveReportedStart() error {
 		return err
 	}
 	l.baseEntries, l.isCountExact, l.baseRecords, l.unsavedStart = 0, true, l.unsavedStart.records, nil
-	if !switched {
+	if !isPendingStarted {
 		return nil
 	}
 	if isManual {
@@ -373,7 +392,8 @@ const (
 )
 
 // layout returns the file layout of a receiver. The file grows in steps of about an
-// eighth of the threshold, rounded to a power of two.
+// eighth of the receiver's threshold (which is stored in KB), rounded down to a power of
+// two and limited to the range from initialReceiverSize to maxGrowth.
 func (l *Log) layout(id ID) wal.Layout {
 	grow := int64(initialReceiverSize)
 	for grow < maxGrowth && grow*16 <= l.sys.state().receivers.get(id).Threshold*1024 {
@@ -400,9 +420,9 @@ func (l *Log) warnThreshold(j *journal) error {
 	return errors.Join(err, ErrSuspended)
 }
 
-// suspend stops automatic receiver changes for a journal, because conflict, a receiver
-// with the next generated name, already exists.
-func (s *System) suspend(id, conflict ID) error {
+// suspend stops automatic receiver changes for a journal, because a receiver with the
+// next generated name already exists. existing is that receiver.
+func (s *System) suspend(id, existing ID) error {
 	err := s.updateLocked(func(st *state) error {
 		j := st.journals[id]
 		j.Suspended = true
@@ -412,7 +432,7 @@ func (s *System) suspend(id, conflict ID) error {
 	if err != nil {
 		return err
 	}
-	return s.notify(s.state().journals[id].MessageQueue, "CPI70E3", id, conflict.Name, conflict.Library)
+	return s.notify(s.state().journals[id].MessageQueue, "CPI70E3", id, existing.Name, existing.Library)
 }
 
 // reconcile records receiver starts that a writer did not report before it ended: the
@@ -428,11 +448,11 @@ func (s *System) reconcile(st *state, j *journal) error {
 	if pending.ID == (ID{}) {
 		return nil
 	}
-	return s.reconcileStart(st, j, pending.ID, func() { s.attach(st, j, attachRequest{pending.ID, pending.Reset}) })
+	return s.reconcileStart(st, j, pending.ID, func() { s.attach(st, j, attachRequest{id: pending.ID, resetSequence: pending.Reset}) })
 }
 
-// reconcileStart calls attach and records the start position if the receiver's file was
-// started.
+// reconcileStart checks whether a writer started the receiver's file. If so, it calls the
+// function attach and then records the start position. Otherwise it does nothing.
 func (s *System) reconcileStart(st *state, j *journal, id ID, attach func()) error {
 	seg, err := s.inspect(s.FileOf(id))
 	if err != nil || seg.Start == 0 {

@@ -16,19 +16,20 @@ import (
 
 // System is a simulated IBM i system. It is safe for concurrent use.
 //
-// Queries read the current [state], which is never modified; a change publishes a
-// modified copy in its place. The methods of a journal's [Writer], and exit programs, are
-// called with no system lock held.
+// Queries read the current [state], which is never modified. A change modifies a copy,
+// saves it and then makes it the current state. The methods of a journal's [Writer], and
+// exit programs (hooks that run before a receiver is deleted), are called with no system
+// lock held.
 type System struct {
 	opts   Options
 	asp    *quota.Disk // the system's disk space, which IBM i calls the auxiliary storage pool (ASP)
-	queues *queueStore
+	queues *queueStore // the message queues
 
 	current  atomic.Pointer[state]
-	security atomic.Pointer[security]
+	security atomic.Pointer[security] // user profiles and their authorities
 
-	mu    sync.Mutex // serializes changes
-	store *stateStore
+	mu    sync.Mutex  // serializes changes
+	store *stateStore // persists the state
 	logs  map[ID]*Log // journals that have a writer
 }
 
@@ -160,8 +161,8 @@ func (s *System) update(fn func(*state) error) error {
 	return s.updateLocked(fn)
 }
 
-// updateLocked applies fn to a clone of the state, saves it durably and publishes it. If
-// fn or the write fails, the state is unchanged. The caller must hold s.mu.
+// updateLocked applies fn to a clone of the state, saves it durably and makes it current.
+// If fn or the write fails, the state is unchanged. The caller must hold s.mu.
 func (s *System) updateLocked(fn func(*state) error) error {
 	if err := s.syncLocked(); err != nil {
 		return err
@@ -191,7 +192,8 @@ func (s *System) updateNoSync(fn func(*state) error) error {
 	return nil
 }
 
-// stageNext applies fn to a clone of the state and stages the result in the store.
+// stageNext applies fn to a clone of the state and returns the clone. It buffers the
+// changes in s.store, where the next flush makes them durable.
 func (s *System) stageNext(fn func(*state) error) (*state, error) {
 	next := s.state().clone()
 	if err := fn(next); err != nil {
@@ -220,8 +222,9 @@ func (s *System) syncLocked() error {
 	return s.reclaim()
 }
 
-// reclaim durably removes the files listed in state.Reclaim. The stored list is cleared
-// with the next change; removing the files again until then is harmless.
+// reclaim durably removes the files of deleted and freed receivers, which are listed in
+// state.Reclaim. It clears the list only in memory. The list on disk is cleared with the
+// next change; removing the files again before then is harmless.
 func (s *System) reclaim() error {
 	st := s.state()
 	if len(st.Reclaim) == 0 {

@@ -13,7 +13,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// snapshot describes the externally visible state of the queue manager.
+// snapshot describes the externally visible state of the queue manager as text, so that
+// it can be compared before and after a step.
 func (fx *fixture) snapshot() string {
 	fx.t.Helper()
 	messages, err := fx.sys.Messages(fx.manager.MessageQueue())
@@ -44,14 +45,14 @@ func formatTransactions(all []Transaction) (text string) {
 func TestSuspensionIsInvisible(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.fillReceivers("A", 1)
-	u, inDoubt := fx.begin("LONG"), fx.begin("PAYROLL")
-	fx.putInUnitOfWork(u, "B", "open")
+	openUnit, inDoubt := fx.begin("LONG"), fx.begin("PAYROLL")
+	fx.putInUnitOfWork(openUnit, "B", "open")
 	fx.putInUnitOfWork(inDoubt, "B", "prepared")
 	fx.must(inDoubt.Prepare(t.Context(), []byte("xid")))
 	_, err := fx.manager.Put(t.Context(), "A", engine.Message{Body: []byte("not persistent")})
 	fx.must(err)
 	fx.must(fx.manager.Damage(t.Context(), "SYSTEM.CHANNEL.INITQ"))
-	before, contents, points := fx.snapshot(), fx.contents(), fx.enginePoints()
+	before, contents, recoveryPoints := fx.snapshot(), fx.contents(), fx.enginePoints()
 
 	fx.must(fx.manager.Suspend(t.Context()))
 	if got := fx.snapshot(); got != before {
@@ -68,16 +69,16 @@ func TestSuspensionIsInvisible(t *testing.T) {
 		t.Errorf("Put while suspended: got %v, want ErrNotRunning", err)
 	}
 	fx.must(fx.manager.Resume(t.Context()))
-	if got := fx.snapshot(); got != before || fx.enginePoints() != points || fx.manager.Suspended() {
+	if got := fx.snapshot(); got != before || fx.enginePoints() != recoveryPoints || fx.manager.Suspended() {
 		t.Errorf("state after Resume:\n%s\nwant\n%s", got, before)
 	}
 	if got := fx.contents(); fmt.Sprint(got) != fmt.Sprint(contents) {
 		t.Error("messages are not the same")
 	}
-	u, err = fx.manager.Unit(u.Number())
+	openUnit, err = fx.manager.Unit(openUnit.Number())
 	fx.must(err)
-	fx.putInUnitOfWork(u, "B", "and more")
-	fx.must(u.Commit(t.Context()))
+	fx.putInUnitOfWork(openUnit, "B", "and more")
+	fx.must(openUnit.Commit(t.Context()))
 	if got := fx.bodies("B"); !slices.Equal(got, []string{"open", "and more"}) {
 		t.Errorf("messages on B after the commit: %q", got)
 	}
@@ -85,19 +86,20 @@ func TestSuspensionIsInvisible(t *testing.T) {
 	fx.checkEntryCounts()
 }
 
-// A checkpoint that is due after a receiver change is still taken after Suspend and
-// Resume. It publishes the recovery points, which sends the message AMQ7460.
+// A receiver change makes a checkpoint due; the test sets that flag directly. The
+// checkpoint is still taken after Suspend and Resume. Each checkpoint reports the
+// recovery points with the message AMQ7460, so the test counts these messages.
 func TestDueCheckpointSurvivesSuspend(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.fillReceivers("A", 1)
-	published := len(fx.sentMessages("AMQ7460"))
+	messagesBefore := len(fx.sentMessages("AMQ7460"))
 	fx.manager.writer.checkpointDue.Store(true)
 	fx.must(fx.manager.Suspend(t.Context()))
 	fx.reopen()
 	fx.must(fx.manager.Resume(t.Context()))
 	fx.must(fx.manager.Tick(t.Context()))
-	if n := len(fx.sentMessages("AMQ7460")); n != published+1 {
-		t.Errorf("recovery points were published %d times, want 1", n-published)
+	if n := len(fx.sentMessages("AMQ7460")); n != messagesBefore+1 {
+		t.Errorf("recovery points were published %d times, want 1", n-messagesBefore)
 	}
 }
 
@@ -139,8 +141,8 @@ func TestChangeWhileSuspended(t *testing.T) {
 	fx.must(fx.manager.Resume(t.Context()))
 	fx.put("A", textMessage("2"))
 	all := fx.sys.Receivers(fx.manager.Journal())
-	if last := all[len(all)-1]; last.Start == 0 || last.Name != fx.manager.Status().CurrLog {
-		t.Errorf("last receiver is not started or not current: %+v", last)
+	if last := all[len(all)-1]; last.Start == 0 || last.Name != fx.manager.Status().CurrLog { // Start is 0 until the receiver is written to
+		t.Errorf("last receiver was never written to or is not current: %+v", last)
 	}
 	fx.powerFail()
 	fx.start()
@@ -152,7 +154,7 @@ func TestChangeWhileSuspended(t *testing.T) {
 
 // A disk error stops the queue manager: Suspend fails and marks it as crashed, and it
 // starts again once the disk works.
-func TestFailedDisk(t *testing.T) {
+func TestDiskErrorMakesSuspendFail(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", textMessage("1"))
 	fx.disk.Fault(func(op crashtest.Op) error {

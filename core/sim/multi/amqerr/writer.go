@@ -38,7 +38,7 @@ type Settings struct {
 	// Size is the maximum size of one file in bytes (ErrorLogSize in qm.ini). The default
 	// depends on the release.
 	Size   int64
-	NoSync bool
+	NoSync bool // do not sync the directory after a rotation
 
 	Host, Installation, InstallationPath string
 	QueueManager, QMID                   string
@@ -57,7 +57,7 @@ type Message struct {
 	// plus a fixed offset for the program that writes the message.
 	Process int
 
-	origin origin
+	origin origin // the program that writes the message
 }
 
 // Writer writes the error logs of a queue manager or a system. It keeps no file open, so
@@ -182,7 +182,7 @@ func (w *Writer) Write(m Message) error {
 	for _, ext := range w.extensions() {
 		format := w.settings.formatText
 		if ext == jsonExt {
-			format = func(m Message) []byte { return w.settings.formatJSON(m, w.nextSequence(m.At)) }
+			format = func(m Message) []byte { return w.settings.formatJSON(m, w.nextSequenceTime(m.At)) }
 		}
 		err = errors.Join(err, w.appendRecord(ext, format(m)))
 	}
@@ -192,8 +192,10 @@ func (w *Writer) Write(m Message) error {
 	return nil
 }
 
-// nextSequence returns at, adjusted to be later than all previous records.
-func (w *Writer) nextSequence(at time.Time) time.Time {
+// nextSequenceTime returns the time from which the sequence number of a JSON record is
+// made. That is the given time, moved forward if necessary so that it is later than that
+// of every previous record.
+func (w *Writer) nextSequenceTime(at time.Time) time.Time {
 	if !at.After(w.last) {
 		at = w.last.Add(1)
 	}

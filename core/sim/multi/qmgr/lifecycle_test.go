@@ -107,6 +107,7 @@ func TestEndModes(t *testing.T) {
 	}
 }
 
+// Failed queue operations return the same reason codes as MQ.
 func TestReasonCodes(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
 	_, err := fx.manager.Put(fx.ctx, "NOBODY", persistent("x"))
@@ -133,8 +134,9 @@ func TestReasonCodes(t *testing.T) {
 	fx.wantReason(err, Stopping)
 }
 
-// After Force, a unit committed with CommitAsync survives a system crash. Before that, it
-// survives completely or not at all.
+// CommitAsync commits a unit of work without waiting for the disk, and Force then syncs
+// the log. After Force, the unit survives a system crash. Without it, either all three
+// messages of the unit survive or none.
 func TestCommitAsync(t *testing.T) {
 	for _, forced := range []bool{false, true} {
 		fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})

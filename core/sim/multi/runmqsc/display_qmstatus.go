@@ -80,24 +80,25 @@ var statusAttributes = []attribute[qmgr.Status]{
 func (e *executor) displayStatus(command mqsc.Command) (string, error) {
 	attributes := availableAt(e.level, statusAttributes)
 	isAttribute := hasAttribute(attributes)
-	group := make([]string, 0, len(logGroup))
+	logAttributes := make([]string, 0, len(logGroup))
 	for _, name := range logGroup {
 		if isAttribute(name) {
-			group = append(group, name)
+			logAttributes = append(logAttributes, name)
 		}
 	}
-	syntax := displaySyntax{isAttribute: isAttribute, noWhere: true, groups: map[string][]string{"LOG": group}}
+	syntax := displaySyntax{isAttribute: isAttribute, noWhere: true, groups: map[string][]string{"LOG": logAttributes}}
 	if isAttribute("TYPE") {
 		syntax.options = []string{"TYPE"}
 	}
-	q, err := syntax.parse(command)
+	request, err := syntax.parse(command)
 	if err != nil {
 		return "", err
 	}
-	if kind, index, _ := paramValue(command, "TYPE"); q.options["TYPE"] != "" && kind != "QMGR" {
+	// TYPE(QMGR) is the only type that the simulator supports.
+	if statusType, index, _ := paramValue(command, "TYPE"); request.options["TYPE"] != "" && statusType != "QMGR" {
 		return "", &syntaxError{index}
 	}
-	return e.formatMessage("AMQ8705", amqerr.Inserts{}) + q.format(cells(attributes, e.manager.Status()), "QMNAME", "TYPE", "STATUS"), nil
+	return e.formatMessage("AMQ8705", amqerr.Inserts{}) + request.format(cells(attributes, e.manager.Status()), "QMNAME", "TYPE", "STATUS"), nil
 }
 
 // MQSC date and time formats.

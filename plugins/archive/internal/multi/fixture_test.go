@@ -20,6 +20,7 @@ import (
 func newLog(mediaExtent int, states ...recovery.State) observemulti.ExtentFacts {
 	facts := observemulti.ExtentFacts{
 		Inventory: recovery.Inventory{QueueManager: "QM1", Incarnation: "qmid=QM1_2", Ordered: true, WeakestStrategy: recovery.FastStartup},
+		// InUse and Utilised are -1 for "not reported".
 		Log: observemulti.Log{
 			Directory: "/var/mqm/log/QM1/active", Type: observemulti.Linear, Management: observemulti.Manual, InUse: -1, Utilised: -1,
 			Media: mq.ExtentName(mediaExtent), Restart: mq.ExtentName(100 + len(states) - 2), Current: mq.ExtentName(100 + len(states) - 1),
@@ -28,9 +29,9 @@ func newLog(mediaExtent int, states ...recovery.State) observemulti.ExtentFacts 
 	for i, state := range states {
 		position := recovery.Position(i + 1)
 		facts.Inventory.Segments = append(facts.Inventory.Segments, recovery.Segment{
-			ID: extentID(100 + i), From: position, To: position, State: state, Bytes: 16785408, Fingerprint: fmt.Sprintf("bytes=16785408 %d", i),
+			ID: extentID(100 + i), From: position, To: position, State: state, Bytes: extentBytes, Fingerprint: fmt.Sprintf("bytes=16785408 %d", i),
 		})
-		facts.Extents = append(facts.Extents, observemulti.Extent{Name: mq.ExtentName(100 + i), Number: 100 + i, Bytes: 16785408})
+		facts.Extents = append(facts.Extents, observemulti.Extent{Name: mq.ExtentName(100 + i), Number: 100 + i, Bytes: extentBytes})
 	}
 	facts.Inventory.Required = []recovery.RequiredRange{
 		{Kind: recovery.Restart, From: recovery.Position(len(states) - 1), Name: facts.Log.Restart, Source: "RECLOG of DISPLAY QMSTATUS"},
@@ -38,6 +39,9 @@ func newLog(mediaExtent int, states ...recovery.State) observemulti.ExtentFacts 
 	}
 	return facts
 }
+
+// extentBytes is the size of an extent: 4096 pages and two header pages, of 4 KiB each.
+const extentBytes = 16785408
 
 func extentID(number int) recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
