@@ -36,7 +36,7 @@ func TestLeaseIsExclusive(t *testing.T) {
 		t.Errorf("claiming a completed run: got %v, want ErrAlreadyRun", err)
 	}
 	second := mustClaim(t, b, scheduledRun("03:00"))
-	if second.Epoch() != first.Epoch()+1 {
+	if second.Epoch() != first.Epoch()+1 { // the epoch numbers the leases on a task and target
 		t.Errorf("got epoch %d after %d, want the next number", second.Epoch(), first.Epoch())
 	}
 	other := scheduledRun("02:00")

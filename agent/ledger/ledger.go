@@ -65,7 +65,7 @@ type Ledger struct {
 	clock     func() time.Time
 	head      headFile
 	readOnly  bool
-	diskFull  bool
+	diskFull  bool          // OpenReadOnly found the file system full
 	version   int           // schema version; set only if readOnly
 	writeLock chan struct{} // serializes this process's writers without polling in SQLite
 

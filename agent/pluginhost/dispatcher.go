@@ -16,8 +16,8 @@ import (
 // CommandFunc sends the command of the action that a plugin is performing.
 type CommandFunc func(context.Context, plugins.Command) (mq.Response, error)
 
-// querierGracePeriod is how long a finished call waits for queriers that ignore their
-// context.
+// querierGracePeriod is how long a finished call waits for running queries that ignore
+// the cancellation of their context.
 const querierGracePeriod = time.Second
 
 // maxPendingQueries limits the running and queued queries of one call.
@@ -25,8 +25,8 @@ const maxPendingQueries = 1024
 
 // dispatcher serves, concurrently, the queries and commands that a plugin sends during
 // one call (Plan, Confirm or Perform). Queries beyond the concurrency limit are queued
-// and can be cancelled. When the queue is full, the host stops reading the plugin's
-// stream.
+// and can be cancelled. When the queue is full, the host (this process) stops reading the
+// plugin's stream. A command is queued and counted in the same way as a query.
 type dispatcher struct {
 	plugin       string        // the plugin's name, for errors
 	call         string        // the call's name, for errors

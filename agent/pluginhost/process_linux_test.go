@@ -41,7 +41,7 @@ func exitsWithin(t *testing.T, fd int, timeout time.Duration) bool {
 
 // Stop kills a plugin that has been suspended by SIGSTOP. startPlugin (see
 // process_test.go) checks that the process is gone; its string argument selects a
-// behaviour of fakePlugin.
+// behaviour of fakePlugin. With "nothing", the plugin has no special behaviour.
 func TestStopKillsSuspendedPlugin(t *testing.T) {
 	t.Parallel()
 	const timeout = 200 * time.Millisecond
@@ -92,9 +92,11 @@ func TestHashedFileRunsAfterReplacement(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer opened.close()
+	// Start the process by hand, without the handshake that Start would wait for.
 	tree := newProcessTree(marker{dir: t.TempDir(), host: hostID()})
 	defer tree.release()
-	c := newChild(Source{Name: "fake"}, opened, []string{envPlugin + "=exit before handshake"}, t.TempDir(), newOutputLog(slog.DiscardHandler, "fake", 200), tree)
+	env := []string{envPlugin + "=exit before handshake"} // makes the fake plugin exit with status 3
+	c := newChild(Source{Name: "fake"}, opened, env, t.TempDir(), newOutputLog(slog.DiscardHandler, "fake", 200), tree)
 	if err := c.start(); err != nil {
 		t.Fatal(err)
 	}

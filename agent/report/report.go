@@ -95,8 +95,9 @@ func Printable(text string) string { return plaintext.ASCII(text) }
 func EscapeLines(text string) string {
 	lines := strings.SplitAfter(text, "\n")
 	for i, line := range lines {
-		body, end := strings.TrimSuffix(line, "\n"), line[len(strings.TrimSuffix(line, "\n")):]
-		lines[i] = plaintext.EscapeControl(strings.ReplaceAll(body, "\t", "    ")) + end
+		body := strings.TrimSuffix(line, "\n")
+		lineBreak := line[len(body):]
+		lines[i] = plaintext.EscapeControl(strings.ReplaceAll(body, "\t", "    ")) + lineBreak
 	}
 	return strings.Join(lines, "")
 }

@@ -21,6 +21,8 @@ const longDir = "/var/mqm/log/A!QUEUE!MANAGER!WITH!A!NAME!OF!FORTY!EIGHT!CHARS/a
 func extentPlan(outcome string) record.Target {
 	t := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "fast-startup", Task: "extents", Plugin: "archive", Strategy: "fast-startup"}
 	t.Recovery.Guarantee = record.Guarantee{Restart: "at once", MediaRecovery: "restore first", StartUpDamage: "restore first"}
+	// After the plan, media recovery needs eight extents, of which four are only in the
+	// store.
 	inStore := record.Readiness{Ready: "restore first", Needs: 8, OnSystem: 4, InStore: 4, First: "S0000102.LOG", Last: "S0000105.LOG"}
 	t.Recovery.Outlook = record.Outlook{Restart: fixture.OnSystem(4), MediaRecovery: inStore, StartUpDamage: inStore}
 	previousDelete := ""
@@ -144,8 +146,9 @@ func TestNoStore(t *testing.T) {
 				t.Errorf("unexpected %q in the report with a store", want)
 			}
 		}
-		// In a comparison of two policies, the first has 4 segments waiting for a store
-		// and the second has none.
+		// A report of two policies compares them in a table with one column each. In the
+		// row for segments that wait for a store, the first has "4, 16.0 KiB" and the
+		// second "0".
 		other := extentPlan("planned")
 		change(&other)
 		other.Policy = "other"
@@ -186,7 +189,7 @@ func TestPlanWithoutLog(t *testing.T) {
 		}
 		const unknownCodesNote = "documentation of plugin dlq: queue-filling,"
 		// The text "950 of 1000" occurs once in each plan that has findings.
-		if folded := strings.Join(strings.Fields(text), " "); strings.Count(folded, unknownCodesNote) != strings.Count(folded, "950 of 1000") {
+		if oneLine := strings.Join(strings.Fields(text), " "); strings.Count(oneLine, unknownCodesNote) != strings.Count(oneLine, "950 of 1000") {
 			t.Errorf("%s: want %q once per plan in:\n%s", name, unknownCodesNote, text)
 		}
 	}
@@ -202,7 +205,7 @@ func TestPlanWithoutLog(t *testing.T) {
 
 // A chart without data is omitted together with its heading.
 func TestEmptyChartsOmitted(t *testing.T) {
-	r := fixture.Figure1()
+	r := fixture.Figure1() // an IBM i plan with a chart of six receivers
 	r.Targets[0].Charts = []record.Chart{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Nobody knows"}}
 	if text := render(t, r, Options{}); strings.Contains(text, "No values") || strings.Contains(text, "No rows") || strings.Contains(text, "Nobody knows") {
 		t.Errorf("the title of an empty chart appears in:\n%s", text)

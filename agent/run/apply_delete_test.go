@@ -21,7 +21,12 @@ import (
 // This file tests the order, batching and verification of deletes. The tests use the IBM
 // i fixture; see journal_fixture_test.go for it and for the policies that they run by
 // name, such as "unsaved". A string such as "done failed skipped" lists the outcomes of
-// the actions in plan order. See dialers_fixture_test.go for the injection of faults.
+// the actions in plan order. See dialers_fixture_test.go for the injection of faults: a
+// hook there gets the number n of the call, from 1, and a function next that performs the
+// real operation.
+//
+// Before a delete, the agent records an intent in the ledger. The intent is "open" until
+// the delete's outcome is recorded.
 
 // Whatever dependencies a plan declares, segments are deleted oldest first and without
 // gaps, and no delete follows a failed one.
@@ -75,17 +80,17 @@ func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
 	for _, syncErr := range []error{nil, broken} {
 		fixture := newDeletableFixture(t)
 		writerSpy := fixture.spyOnWriter()
-		syncs, openAtSync, removed := 0, 0, 0
+		syncs, openIntentsAtSync, removed := 0, 0, 0
 		writerSpy.sync = func(next func() error) error {
 			syncs++
-			openAtSync = fixture.countOpenIntents()
+			openIntentsAtSync = fixture.countOpenIntents()
 			return errors.Join(next(), syncErr)
 		}
 		writerSpy.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
 		rec := fixture.run(connect.Apply, "unsaved")
 		target := rec.Targets[0]
-		if removed == 0 || syncs != 1 || openAtSync != removed {
-			t.Errorf("%d syncs, with %d of %d deletes still open in the ledger", syncs, openAtSync, removed)
+		if removed == 0 || syncs != 1 || openIntentsAtSync != removed {
+			t.Errorf("%d syncs, with %d of %d deletes still open in the ledger", syncs, openIntentsAtSync, removed)
 		}
 		switch open := fixture.countOpenIntents(); {
 		case syncErr == nil && (open != 0 || rec.Run.Outcome != Applied):
@@ -100,8 +105,9 @@ func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
 	}
 }
 
-// reorderingPlugin is a commandPlugin whose plan is rebuilt by arrange from the command
-// and the deletes. The alert is dropped.
+// reorderingPlugin rearranges the plan of a commandPlugin. That plan consists of a
+// command, an alert and then the deletes. The function arrange gets the command and the
+// deletes and returns the new list of actions; the alert is dropped.
 type reorderingPlugin struct {
 	commandPlugin
 	arrange func(command plugins.Action, deletes []plugins.Action) []plugins.Action
@@ -155,7 +161,7 @@ func TestDeleteWaitsForDependencies(t *testing.T) {
 				t.Errorf("%d of %d receivers remain, want exactly one deleted", left, before)
 			}
 		default:
-			if left != before-deletes+1 || sentBeforeSecondDelete != 1 {
+			if left != before-deletes+1 || sentBeforeSecondDelete != 1 { // the command attached one new receiver
 				t.Errorf("%d of %d receivers remain, and %d commands were sent before the second delete, want 1", left, before, sentBeforeSecondDelete)
 			}
 		}
@@ -182,8 +188,9 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 	}
 }
 
-// Deletes are announced in the ledger in batches of ledger.MaxBatch, with one intent per
-// batch. After every four batches they are synced to disk and their results are recorded.
+// The intents of deletes are written to the ledger in batches of ledger.MaxBatch. After
+// every four batches (deletesPerSync) the deletes are synced to disk and their results
+// are recorded, which closes the intents.
 func TestDeletesAreBatched(t *testing.T) {
 	fixture := newJournalFixture(t, 1)
 	fixture.withOpenEstate(func(e *sim.Estate) {

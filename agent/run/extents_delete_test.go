@@ -20,8 +20,13 @@ import (
 )
 
 // This file tests which files are deleted from the log directory on Multiplatforms. See
-// extents_fixture_test.go for the fixture, the policies that the tests run by name, and
-// the notation of forExtents.
+// extents_fixture_test.go for the fixture and the policies that the tests run by name.
+// forExtents(100, 101, "delete N done") stands for the actions and outcomes "delete 100
+// done, delete 101 done".
+//
+// Both managerWithOlder... functions return a log that starts at extent 100. The oldest
+// extent that a recovery needs is 112 for managerWithOlderRestartPoint and 108 for
+// managerWithOlderMediaPoint.
 
 // With LogManagement=Manual in qm.ini, exactly the extents older than both recovery
 // points are deleted, oldest first. A second run finds nothing to do.
@@ -60,6 +65,7 @@ func TestDeleteExtents(t *testing.T) {
 			if remaining := fixture.extentChecksums(test.from, test.manager.Current); !maps.Equal(remaining, retained) {
 				t.Errorf("%d extents are unchanged, want %d", len(remaining), len(retained))
 			}
+			// The read-back is what the agent found when it observed the log after the apply.
 			readBack := target.ReadBack
 			if readBack == nil || readBack.Deleted != len(want) || readBack.BytesFreed != int64(len(want))*8192 || readBack.Outlook.Restart.Ready != recovery.Immediate.String() || readBack.Outlook.MediaRecovery.Ready != recovery.Immediate.String() {
 				t.Errorf("read-back %+v, want all deletes counted and both recoveries possible at once", readBack)
@@ -194,8 +200,8 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 	}
 }
 
-// A dry run has no writer and changes neither the extents nor the store. Plan does not
-// change the ledger either.
+// A dry run has no writer and changes neither the extents nor the store. The function
+// Plan, unlike a run in mode connect.Plan, does not change the ledger either.
 func TestExtentsDryRun(t *testing.T) {
 	skipProcessesIfShort(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
@@ -252,6 +258,8 @@ func TestExtentsArchivedBeforeDeletion(t *testing.T) {
 		t.Errorf("%d copies, want 12", len(manifests))
 	}
 	for name, m := range manifests {
+		// Incarnation identifies the log, and First is the extent's number without
+		// leading zeros.
 		if !strings.Contains(m.Incarnation, "qmid=QM1_2026-05-01_08.00.00") || m.Bytes != 8192 || m.Mode == "" || m.Owner == "" ||
 			m.Origin != filepath.Join(fixture.logDir, name) || m.First != strings.TrimLeft(name[1:8], "0") || len(m.RecoveryPoints) != 2 || m.Run == "" {
 			t.Errorf("manifest %+v has missing or wrong fields", m)

@@ -18,6 +18,10 @@ import (
 // Multiplatforms. To mark an extent is to tell the queue manager that it is archived,
 // which lets the queue manager delete it. See extents_fixture_test.go for the fixture,
 // the policies that the tests run by name, and the notation of forExtents.
+//
+// The first finding shows which check blocked a plan. ActionRefused means that an action
+// is not allowed or is malformed, and GuardRefused that the deletion guard objects to a
+// segment.
 
 // hostileArchivePlugin is the archive plugin with a function that corrupts its plans.
 type hostileArchivePlugin struct {
@@ -39,8 +43,9 @@ func (p hostileArchivePlugin) Plan(ctx context.Context, request plugins.Request,
 	return plan, err
 }
 
-// extentAction returns an action on an extent. It takes the extent's fingerprint and
-// directory from the plan, so that the action looks legitimate.
+// extentAction returns an action on an extent. It takes the extent's directory and
+// fingerprint (file attributes such as the size) from the plan, so that the action looks
+// legitimate.
 func extentAction(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action {
 	name := mq.ExtentName(number)
 	a := plugins.Action{

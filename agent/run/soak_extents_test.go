@@ -13,12 +13,12 @@ import (
 )
 
 // TestExtentsSoak applies a policy every night while the queue manager writes extents,
-// its recovery points advance at random and the extent numbers wrap around. No extent may
-// be deleted while the queue manager's own state requires it.
+// its recovery points advance at random and the extent numbers wrap around.
 //
-// The guaranteed extents are those that the policy must keep on the system. After each
-// night they must be unchanged, and all other extents that a recovery requires must have
-// intact copies.
+// The guaranteed extents are those that the policy must keep on the system: for
+// "conservative" those that a restart or media recovery needs, and for "fast-startup"
+// only those that a restart needs. They must never be deleted or changed. Any other
+// extent that a recovery requires must be on the system or have an intact copy.
 func TestExtentsSoak(t *testing.T) {
 	skipProcessesIfShort(t)
 	nights := testrun.Pick(8, 30) // 8 nights normally, 30 in the nightly CI run
@@ -26,12 +26,12 @@ func TestExtentsSoak(t *testing.T) {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
 			random := testrun.Rand(1)
-			last := 10_000_000 - nights // so that the numbers wrap during the test
+			current := 10_000_000 - nights // so that the numbers wrap during the test
 			soak := &extentSoak{
-				extentFixture: newExtentFixture(t, fakemq.Manager{Name: "QM1", First: last - 12, Current: last, Restart: last - 2, Media: last - 7}),
+				extentFixture: newExtentFixture(t, fakemq.Manager{Name: "QM1", First: current - 12, Current: current, Restart: current - 2, Media: current - 7}),
 				policy:        policy, checksums: map[int]string{},
 			}
-			soak.recordChecksums(last - 12)
+			soak.recordChecksums(current - 12)
 			soak.hook.before = soak.checkDelete
 			soak.run(connect.Plan, policy)
 			for night := range nights {
@@ -136,6 +136,7 @@ func (s *extentSoak) applyAndCheck() {
 			s.t.Errorf("%s is required, but is not on the system and has no intact copy", mq.ExtentName(number))
 		}
 	}
+	// The run must also have deleted all that it could; check the preceding 20 extents.
 	if leftover := s.extentChecksums(guaranteed-20, guaranteed-1); len(leftover) > 0 {
 		s.t.Errorf("%d extents before the oldest guaranteed one remain", len(leftover))
 	}

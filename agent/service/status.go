@@ -142,7 +142,10 @@ func (s *TargetStatus) loadFromLedger(ctx context.Context, l *ledger.Ledger, tar
 		return err
 	}
 	for _, intent := range intents {
-		s.Open = append(s.Open, OpenAction{intent.Task, intent.Run, intent.Action.ID, intent.Action.Object, intent.At, string(intent.State), intent.Live})
+		s.Open = append(s.Open, OpenAction{
+			Task: intent.Task, Run: intent.Run, Action: intent.Action.ID, Object: intent.Action.Object,
+			At: intent.At, State: string(intent.State), Live: intent.Live,
+		})
 	}
 	s.Holds, err = readHolds(ctx, l, targets, target)
 	s.Holds = slices.DeleteFunc(s.Holds, func(h Hold) bool { return !h.Active })
@@ -182,7 +185,7 @@ func newTaskStatus(runs []ledger.Summary, target, policy, task string, now time.
 				continue
 			}
 			age := max(now.Sub(r.Started), 0)
-			runStatus := &RunStatus{r.ID, r.Mode, r.Started, formatAge(age), int64(age / time.Second), r.Outcome}
+			runStatus := &RunStatus{Run: r.ID, Mode: r.Mode, Started: r.Started, Age: formatAge(age), AgeSeconds: int64(age / time.Second), Outcome: r.Outcome}
 			succeeded := t.Succeeded && !r.Finished.IsZero()
 			if status.Last == nil {
 				status.Last = runStatus
@@ -242,7 +245,7 @@ func missedRuns(ctx context.Context, l *ledger.Ledger, target, task string) ([]M
 		if r.State != ledger.StateMissed {
 			break
 		}
-		missed = append(missed, MissedRun{r.Key, r.Outcome})
+		missed = append(missed, MissedRun{Key: r.Key, Why: r.Outcome})
 	}
 	return missed, nil
 }

@@ -45,7 +45,7 @@ func BenchmarkArchive(b *testing.B) {
 	var peak int64
 	for b.Loop() {
 		for range benchmarkRounds {
-			measure(b, times, "store", func() error { return archive(b, filepath.Join(dir, "vault"), files) })
+			measure(b, times, "store", func() error { return archiveToStore(b, filepath.Join(dir, "vault"), files) })
 			peak = max(peak, peakMemory())
 			measure(b, times, "compress", func() error { return compressOnly(filepath.Join(dir, "out"), files) })
 			if hasZstd {
@@ -100,9 +100,9 @@ func peakMemory() int64 {
 	return kib << 10
 }
 
-// archive archives all files concurrently to a new store in storeDir, as a run does, and
+// archiveToStore archives all files concurrently to a new store in storeDir, as a run does, and
 // then deletes the store.
-func archive(b *testing.B, storeDir string, files []string) error {
+func archiveToStore(b *testing.B, storeDir string, files []string) error {
 	b.Helper()
 	repo, err := NewRepository(Config{Name: "vault", Path: storeDir, Compress: true, FullSpeed: true})
 	if err != nil {
@@ -136,7 +136,7 @@ func compressOnly(out string, files []string) error {
 			return err
 		}
 		w := &frameWriter{dst: &fileWriter{file: dst}, sum: countingHash{hash: noHash{}}}
-		err = w.writeAll(context.Background(), frameBytes, false, src)
+		err = w.writeAll(context.Background(), frameBytes, false /* lowPriority */, src)
 		if err := errors.Join(err, src.Close(), dst.Close(), os.Remove(out)); err != nil {
 			return err
 		}
@@ -204,7 +204,7 @@ func fillExtent(r *rand.Rand, content []byte) {
 	for offset, number := 0, uint64(0); offset < textEnd; number++ {
 		var record []byte
 		record = binary.BigEndian.AppendUint32(record, 0x484c5248) // constant that marks the start of a record
-		record = binary.BigEndian.AppendUint64(record, number*737)
+		record = binary.BigEndian.AppendUint64(record, number*737) // increases like a log position
 		record = binary.BigEndian.AppendUint64(record, r.Uint64()) // random ID
 		record = append(record, "AMQ ORDERS          PAYMENTS.IN "...)
 		for range 20 + r.IntN(120) {

@@ -52,7 +52,7 @@ func ParseListing(body []byte) ([]ListedFile, error) {
 
 func parseListingLine(line string) (ListedFile, error) {
 	var f ListedFile
-	var fields [5]string
+	var fields [5]string // name, size, mtime, owner, mode
 	count := 0
 	for rest := strings.TrimLeft(line, " \t"); rest != ""; rest = strings.TrimLeft(rest, " \t") {
 		field, after, err := cutField(rest)
@@ -65,13 +65,13 @@ func parseListingLine(line string) (ListedFile, error) {
 		fields[count], rest = field, after
 		count++
 	}
-	for i := 2; i < len(fields); i++ {
+	for i := 2; i < len(fields); i++ { // mtime, owner and mode may be unknown
 		if fields[i] == "-" {
 			fields[i] = ""
 		}
 	}
 	f.Name, f.Owner, f.Mode = fields[0], fields[3], fields[4]
-	size, err := strconv.ParseUint(fields[1], 10, 62)
+	size, err := strconv.ParseUint(fields[1], 10, 62) // 62 bits fit in an int64
 	switch {
 	case count < 2:
 		return f, fmt.Errorf("%q has no size", f.Name)
@@ -111,6 +111,7 @@ func cutField(text string) (field, rest string, err error) {
 	return text, "", nil
 }
 
-// IsRootGroup reports whether a group name or number is GID 0. The MQ container
-// image has no mqm group: it runs under any UID with GID 0.
+// IsRootGroup reports whether the group that owns a listed file, given by name or number,
+// is GID 0. That group takes the place of mqm in the MQ container image, which runs under
+// any UID with GID 0.
 func IsRootGroup(group string) bool { return group == "root" || group == "0" }

@@ -9,6 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// A line of a directory listing has the form "name size [mtime owner mode]", in which a
+// dash means unknown. Each case follows a blank line, so errors must name line 2.
 func TestParseListing(t *testing.T) {
 	at := time.Date(2026, 5, 27, 20, 0, 0, 5e8, time.UTC)
 	for _, c := range []struct {
@@ -17,7 +19,7 @@ func TestParseListing(t *testing.T) {
 		wantErr string
 	}{
 		{"S0000001.LOG 16785408", ListedFile{Name: "S0000001.LOG", Bytes: 16785408}, ""},
-		{"S0000001.LOG 0 2026-05-27T20:00:00.5Z mqm:mqm -rw-rw----", ListedFile{"S0000001.LOG", 0, at, "mqm:mqm", "-rw-rw----"}, ""},
+		{"S0000001.LOG 0 2026-05-27T20:00:00.5Z mqm:mqm -rw-rw----", ListedFile{Name: "S0000001.LOG", Bytes: 0, Modified: at, Owner: "mqm:mqm", Mode: "-rw-rw----"}, ""},
 		{"  x\t7  2026-05-27T20:00:00.5Z\r", ListedFile{Name: "x", Bytes: 7, Modified: at}, ""},
 		{"x 7 - - -", ListedFile{Name: "x", Bytes: 7}, ""},
 		{`"a b" 7 - "NT AUTHORITY\\SYSTEM" drwxrws---`, ListedFile{"a b", 7, time.Time{}, `NT AUTHORITY\SYSTEM`, "drwxrws---"}, ""},

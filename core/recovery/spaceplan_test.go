@@ -13,11 +13,20 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// formatSteps formats each step of a plan as "cost:segments/count", where count is the
-// number of segments to archive first. It appends "!" if the goal is met. For example,
-// "limits:12/0" means that relaxing the limits frees segments 1 and 2, none of which must
-// be archived first. The cost "nothing" is the unchanged rule, and "rebuild" gives up
-// immediate media recovery; see [Cost].
+// These tests cover PlanSpace, which works out how to free a given number of bytes, the
+// goal. Each step of its plan relaxes the retention rule further, and the step's [Cost]
+// names what is given up. The segments that no step frees are "retained".
+//
+// chain("sosc") builds a log of 100-byte segments named 0, 1, 2 and 3. Each letter is a
+// state: s is saved, o is online but never saved, r is kept for reuse and c is current.
+
+// formatSteps formats each step of a plan as "cost:segments/count", where segments is one
+// digit per freed segment and count is the number of them to archive first. It appends "!"
+// if the goal is met. For example, "limits:12/0" means that lifting the delete limits frees
+// segments 1 and 2, none of which must be archived first.
+//
+// The cost "nothing" is the unchanged rule. With "rebuild", media recovery needs a restore
+// first, and with "restart" a restart does too. The other costs name the relaxed setting.
 func formatSteps(plan SpacePlan) string {
 	var list []string
 	for _, s := range plan.Steps {
@@ -35,7 +44,8 @@ func formatSteps(plan SpacePlan) string {
 }
 
 // formatRetained formats each group of segments that no step frees as
-// "reason:first-last", with "*" if a recovery needs the group.
+// "reason:first-last", with "*" if a recovery needs the group. For example,
+// "needed-media:2-3*" means that segments 2 and 3 are kept for media recovery.
 func formatRetained(plan SpacePlan) string {
 	var list []string
 	for _, r := range plan.Retained {
@@ -52,11 +62,13 @@ func formatRetained(plan SpacePlan) string {
 // segments that each step frees.
 func TestPlanSpace(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
+	// From weakest to strongest, the strategies are Aggressive, FastStartup and
+	// Conservative. A platform can forbid deletion under the weaker ones.
 	forbidAggressive := func(inv *Inventory) { inv.WeakestStrategy = FastStartup }
 	tests := []struct {
 		name            string
-		chain           string // one state letter per 100-byte segment; see chain in decide_test.go
-		restart, media  int    // index of the recovery point's segment
+		chain           string // one state letter per segment
+		restart, media  int    // indexes of the segments that hold the two recovery points
 		rule            RetentionRule
 		goal            int64 // bytes to free
 		change          func(*Inventory)
@@ -130,20 +142,24 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 	for i := range inv.Segments {
 		inv.Segments[i].Bytes = int64(100 * (i + 1))
 	}
-	// For each goal in bytes, enough is the expected Step.Enough of the two steps. The
-	// first step frees 100 bytes and the second 1400.
-	for goal, enough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {
+	// The first step frees segment 0 (100 bytes), and the second segments 1 to 4 (200,
+	// 300, 400 and 500 bytes). Step.Enough is the number of a step's segments that must
+	// be deleted to reach the goal, or 0 if the goal is not reached in that step. The map
+	// gives its value in the two steps for each goal in bytes.
+	for goal, wantEnough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {
 		plan := PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, goal)
 		if len(plan.Steps) != 2 {
 			t.Fatalf("steps = %s, want two steps", formatSteps(plan))
 		}
 		first, second := plan.Steps[0], plan.Steps[1]
-		if got := [2]int{first.Enough, second.Enough}; got != enough || plan.Met != (goal <= 1500) {
-			t.Errorf("goal of %d bytes: Enough = %v, Met = %t; want Enough = %v, and Met up to 1500 bytes", goal, got, plan.Met, enough)
+		if got := [2]int{first.Enough, second.Enough}; got != wantEnough || plan.Met != (goal <= 1500) {
+			t.Errorf("goal of %d bytes: Enough = %v, Met = %t; want Enough = %v, and Met up to 1500 bytes", goal, got, plan.Met, wantEnough)
 		}
 		if first.Bytes != 100 || first.Total != 100 || second.Bytes != 1400 || second.Total != 1500 || second.Save != 4 {
 			t.Errorf("steps = %+v, want 100 and 1400 bytes, with 4 segments to archive in the second", plan.Steps)
 		}
+		// Outlook[0] says whether each kind of recovery could start at once after the
+		// step.
 		if first.Outlook[0].Media.Readiness != Immediate || second.Outlook[0].Media.Readiness != RestoreFirst || second.Outlook[0].Restart.Readiness != Immediate {
 			t.Errorf("steps = %+v, want only media recovery after the second step to need a restore", plan.Steps)
 		}
@@ -194,8 +210,10 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 	}
 }
 
-// A relaxed rule is skipped if its strategy needs a recovery point that is unknown (here
-// fast-startup, which needs the restart point). Weaker rules are still tried.
+// A relaxed rule is skipped if its strategy needs a recovery point that is unknown. Here
+// fast-startup is skipped because it needs the restart point: the inventory has only a
+// Published range, which starts at the older of the restart and media points without
+// saying which. Weaker rules are still tried.
 func TestPlanSpaceSkipsBlockedRule(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Required: []RequiredRange{rangeAt(Published, 1)}}
 	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1)); got != "nothing:0/0 restart:12/2 !" {
@@ -216,6 +234,8 @@ func TestPlanSpaceProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		inv := drawInventory(t)
 		inv.WeakestStrategy = Strategy(upTo(t, 3, "weakest"))
+		// Three times out of five this is 0, ByHousekeeper: mqhk itself deletes the
+		// segments.
 		inv.Remover = Remover(max(0, upTo(t, 4, "remover")-2))
 		for i := range inv.Segments {
 			inv.Segments[i].Bytes = int64(upTo(t, 5, "bytes"))
@@ -235,6 +255,8 @@ func TestPlanSpaceProperties(t *testing.T) {
 	}
 }
 
+// checkSpacePlan checks the properties that TestPlanSpaceProperties lists. The oracle is
+// the tests' own implementation of the retention rule.
 func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, plan SpacePlan) {
 	if !(oracle{inv, rule}).isValid() {
 		if plan.Blocked == "" || len(plan.Steps) > 0 {
@@ -254,7 +276,7 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, p
 		}
 		before := total
 		verdicts := Decide([]Inventory{inv}, step.Rule).Managers[0].Verdicts
-		save, enough := 0, 0
+		wantSave, wantEnough := 0, 0
 		for k, id := range step.Segments {
 			i := indexOf[id]
 			if freed[id] || !verdicts[i].Kind.Deletes() || k > 0 && i <= indexOf[step.Segments[k-1]] {
@@ -262,15 +284,15 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, p
 			}
 			freed[id] = true
 			if total < goal && total+inv.Segments[i].Bytes >= goal {
-				enough = k + 1
+				wantEnough = k + 1
 			}
 			total += inv.Segments[i].Bytes
 			if verdicts[i].Kind == ArchiveDelete {
-				save++
+				wantSave++
 			}
 		}
-		if step.Bytes != total-before || step.Total != total || step.Save != save || step.Enough != enough {
-			t.Fatalf("step %s = %+v, want Bytes %d, Total %d, Save %d, Enough %d", step.Cost, step, total-before, total, save, enough)
+		if step.Bytes != total-before || step.Total != total || step.Save != wantSave || step.Enough != wantEnough {
+			t.Fatalf("step %s = %+v, want Bytes %d, Total %d, Save %d, Enough %d", step.Cost, step, total-before, total, wantSave, wantEnough)
 		}
 		for i, v := range verdicts { // the steps so far equal the deletions under this step's rule
 			if v.Kind.Deletes() != freed[inv.Segments[i].ID] {
@@ -291,11 +313,11 @@ func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan SpacePlan
 	if inv.WeakestStrategy == NoStrategy {
 		weakest.Strategy = Aggressive
 	}
-	valid := (oracle{inv, weakest}).isValid()
+	weakestIsValid := (oracle{inv, weakest}).isValid()
 	retainedCount, bytes := 0, int64(0)
 	for i, v := range Decide([]Inventory{inv}, weakest).Managers[0].Verdicts {
 		s := inv.Segments[i]
-		if freed[s.ID] && !v.Kind.Deletes() && valid {
+		if freed[s.ID] && !v.Kind.Deletes() && weakestIsValid {
 			t.Fatalf("%s is freed, but %s keeps it: %s", s.ID, weakest.Strategy, v.Why)
 		}
 		if s.State != Absent && !freed[s.ID] {

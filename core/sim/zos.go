@@ -89,7 +89,7 @@ func (s *zosSystem) managers() []manager {
 func (s *zosSystem) unreadable() map[string]error  { return nil }
 func (s *zosSystem) tick(context.Context) error    { return s.group.Tick() }
 func (s *zosSystem) suspend(context.Context) error { return s.group.Suspend() }
-func (s *zosSystem) force() error                  { return nil }
+func (s *zosSystem) force() error                  { return nil } // only IBM i defers changes
 
 func (s *zosSystem) query(ctx context.Context, _ string, q mq.Query) (mq.Response, error) {
 	return s.group.Query(ctx, q)

@@ -15,28 +15,28 @@ import (
 )
 
 // pseudonymTable holds the names that [Anonymise] collects from one transcript, and their
-// pseudonyms. Names are stored in upper case, because paths and headers may spell a queue
-// manager differently.
+// pseudonyms: the random-looking names that replace them. Names are stored in upper case,
+// because paths and headers may spell a queue manager differently.
 type pseudonymTable struct {
 	// secret from which the pseudonyms are derived
 	key        []byte
 	names      map[string]bool   // names to replace
-	fragments  map[string]bool   // parts of names, replaced only as whole words
+	fragments  map[string]bool   // parts of names, such as SIEMENS in TO.SIEMENS; replaced only as whole words
 	segments   map[string]bool   // segment names, which are kept except for any collected name inside them
 	words      map[string]bool   // every word of the transcript; pseudonyms avoid these
 	pseudonyms map[string]string // by name
 	assigned   map[string]bool   // pseudonyms in use
 	finder     *nameFinder       // searches for names and fragments; built once all are collected
 
-	// z/OS only: whether any target is on z/OS, the group names, and the queue manager
-	// and group names that may occur inside data set names.
-	zos      bool
-	groups   []string
-	managers map[string]bool
+	// The remaining fields are for z/OS, where a data set name consists of qualifiers
+	// separated by periods, as in MQ.QMA1.ARCHLOG1.
+	zos      bool            // whether any target is on z/OS
+	groups   []string        // names of queue-sharing groups
+	managers map[string]bool // queue manager and group names that may occur inside data set names
 	// managersLongestFirst lists the keys of managers, longest first.
 	managersLongestFirst []string
 
-	qualifiers          map[string]bool // short or common parts of data set names, which are replaced only in data set names
+	qualifiers          map[string]bool // short or common qualifiers, which are replaced only in data set names
 	qualifierPseudonyms map[string]string
 }
 
@@ -52,8 +52,15 @@ func newPseudonymTable(key []byte) *pseudonymTable {
 var ibmSupplied = wordSet(`QSYS QSYS2 QMQM QMQMADM QMQMMSG QSYSOPR QGPL QTEMP QUSRSYS QSECOFR QPGMR QUSER QTCP QSRV
 	CSQ_ADMIN CSQSYSAPPL QSYSINC QHST SYSTOOLS SYSIBM SYSPROC MQM LOCALHOST LOCAL ROOT NULL`)
 
-// ibmSuppliedForm matches special values, a queue manager's receivers and journals (IBM
-// Docs "Queue manager journals on IBM i"), log extents and system queues.
+// ibmSuppliedForm matches the names that IBM's software chooses:
+//
+//   - special values (*ALL)
+//   - receivers, journals and the journal information (AMQA000001, AMQAJRN, AMQJRNINF);
+//     see IBM Docs "Queue manager journals on IBM i"
+//   - log extents (S0000001.LOG)
+//   - system queues (SYSTEM.DEAD.LETTER.QUEUE)
+//
+// It also matches text without any letter or digit.
 var ibmSuppliedForm = regexp.MustCompile(`^(\*.*|AMQ[A-Z][0-9]{6}|AMQ[A-Z]JRN|AMQJRNINF|[SR][0-9]{7}\.LOG|SYSTEM\..*|[^\pL\pN]*)$`)
 
 // isExempt reports whether an upper-case name is exempt from replacement.
@@ -74,7 +81,7 @@ func (l *pseudonymTable) collect(name string) {
 	}
 }
 
-// addWords records every word of a block.
+// addWords records every word of a block, which is a query and its response.
 func (l *pseudonymTable) addWords(b *block) {
 	for _, text := range []string{b.manager, b.text, string(b.body)} {
 		for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return !isWordRune(r) }) {
@@ -152,16 +159,17 @@ func (t *Transcript) managers() map[string]bool {
 // library and the directory from that pseudonym, in the same way as MQ derives the real
 // names.
 func (l *pseudonymTable) assignManager(manager string) error {
-	hasLibrary := l.names[libraryOf(manager)] && l.pseudonyms[libraryOf(manager)] == "" && !l.isExempt(libraryOf(manager))
+	// The library needs a pseudonym if its name was collected and does not have one yet.
+	needsLibraryPseudonym := l.names[libraryOf(manager)] && l.pseudonyms[libraryOf(manager)] == "" && !l.isExempt(libraryOf(manager))
 	err := l.assignName(manager, func(pseudonym string) bool {
 		const avoidWords = true
-		return !hasLibrary || l.isFree(libraryOf(manager), libraryOf(pseudonym), avoidWords)
+		return !needsLibraryPseudonym || l.isFree(libraryOf(manager), libraryOf(pseudonym), avoidWords)
 	})
 	if err != nil || l.pseudonyms[manager] == "" {
 		return err
 	}
 	pseudonym := l.pseudonyms[manager]
-	if hasLibrary {
+	if needsLibraryPseudonym {
 		l.assign(libraryOf(manager), libraryOf(pseudonym))
 	}
 	if dir := directoryOf(manager); dir != manager {
@@ -229,9 +237,12 @@ func (l *pseudonymTable) assignName(name string, accept func(string) bool) error
 // isFree reports whether a pseudonym is unused, contains no real name and has no special
 // meaning. If avoidWords is true, it must also differ from every word in the transcript.
 func (l *pseudonymTable) isFree(name, pseudonym string, avoidWords bool) bool {
-	return pseudonym != name && !l.names[pseudonym] && !l.fragments[pseudonym] && !l.assigned[pseudonym] && !l.segments[pseudonym] &&
-		!l.isExempt(pseudonym) && !vocabulary[pseudonym] && !(avoidWords && l.words[pseudonym]) && !l.finder.containsName(pseudonym) &&
-		strings.Contains(pseudonym, journalNamePart) == strings.Contains(name, journalNamePart) && segmentNameLength([]rune(pseudonym)) == 0
+	isRealName := pseudonym == name || l.names[pseudonym] || l.fragments[pseudonym] || l.segments[pseudonym]
+	isTaken := l.assigned[pseudonym] || avoidWords && l.words[pseudonym]
+	// vocabulary holds the words that anonymisation keeps, such as YES.
+	hasMeaning := l.isExempt(pseudonym) || vocabulary[pseudonym] || segmentNameLength([]rune(pseudonym)) != 0
+	agreesOnJournalPart := strings.Contains(pseudonym, journalNamePart) == strings.Contains(name, journalNamePart)
+	return !isRealName && !isTaken && !hasMeaning && agreesOnJournalPart && !l.finder.containsName(pseudonym)
 }
 
 func (l *pseudonymTable) assign(name, pseudonym string) {
@@ -249,14 +260,14 @@ func (l *pseudonymTable) generate(name string, attempt uint32) string {
 	sum := hmac.New(sha256.New, l.key)
 	sum.Write([]byte(name))
 	seed := binary.BigEndian.AppendUint32(nil, attempt)
-	var stream []byte
+	var randomBytes []byte
 	out := []rune(name)
 	for i, r := range out {
 		if i%sha256.Size == 0 {
 			sum.Write(seed)
-			stream = sum.Sum(nil)
+			randomBytes = sum.Sum(nil)
 		}
-		switch b := rune(stream[i%sha256.Size]); {
+		switch b := rune(randomBytes[i%sha256.Size]); {
 		case unicode.IsLetter(r):
 			out[i] = 'A' + b%26
 		case unicode.IsDigit(r):

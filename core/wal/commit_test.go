@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// These tests cover concurrent commits. segmentLayout(n, size, grow) and readLog are in
-// log_test.go.
+// These tests cover concurrent commits. The helpers segmentLayout(n, size, grow), which
+// describes the n-th file of a log, and readLog are in log_test.go.
 
 // slowDisk takes a millisecond for each sync.
 type slowDisk struct{ fsys.FS }
@@ -65,9 +65,9 @@ func commitAll(tb testing.TB, w *Writer, committers, commitsEach int) {
 			binary.LittleEndian.PutUint32(payload, uint32(i))
 			for j := range commitsEach {
 				binary.LittleEndian.PutUint32(payload[4:], uint32(j))
-				at, err := w.Commit(context.Background(), payload)
-				if err != nil || w.Durable() <= at {
-					tb.Errorf("committer %d, record %d at %s: the log is durable up to %s, error %v; want the record to be durable", i, j, at, w.Durable(), err)
+				position, err := w.Commit(context.Background(), payload)
+				if err != nil || w.Durable() <= position {
+					tb.Errorf("committer %d, record %d at %s: the log is durable up to %s, error %v; want the record to be durable", i, j, position, w.Durable(), err)
 					return
 				}
 			}
@@ -110,13 +110,13 @@ func TestConcurrentWriters(t *testing.T) {
 	d.Crash()
 	got, _, err := readLog(d, segments, ReadOptions{})
 	must(t, err)
-	next := map[uint32]uint32{}
+	nextRecord := map[uint32]uint32{}
 	for _, e := range got {
 		committer := binary.LittleEndian.Uint32(e.payload)
-		if seq := binary.LittleEndian.Uint32(e.payload[4:]); seq != next[committer] {
-			t.Fatalf("committer %d: got record %d, want %d", committer, seq, next[committer])
+		if seq := binary.LittleEndian.Uint32(e.payload[4:]); seq != nextRecord[committer] {
+			t.Fatalf("committer %d: got record %d, want %d", committer, seq, nextRecord[committer])
 		}
-		next[committer]++
+		nextRecord[committer]++
 	}
 	if len(got) != committers*commitsEach {
 		t.Errorf("%d records in %d segments, want %d", len(got), len(segments), committers*commitsEach)
@@ -129,7 +129,7 @@ func TestSyncFailureReachesAllWaiters(t *testing.T) {
 		d := crashtest.New()
 		w, err := Create(slowDisk{d}, segmentLayout(0, 1<<20, 0), testID, 0, Options{})
 		must(t, err)
-		d.Fault(failFromNth(crashtest.Sync, "", 0, fmt.Errorf("broken")))
+		d.Fault(failFromNth(crashtest.Sync, "", 0, fmt.Errorf("broken"))) // every sync of every file fails
 		errs := make(chan error)
 		for range 20 {
 			go func() {

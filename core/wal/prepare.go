@@ -10,13 +10,18 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// A segment file starts with two pages of metadata, which hold the header and the
+// [stateRecord]. The log records follow them. A file is "prepared" if it is filled with
+// zeros, has no header yet, and has a state record that says so. It becomes a segment when
+// its header is written. A header is "torn" if a crash interrupted that write.
+
 // Layout describes a segment (a log file) to be created.
 type Layout struct {
 	// Name is the name of the file.
 	Name string
 	// Size is the number of bytes preallocated with zeros for records, a multiple of 512.
-	// The file is two pages longer. With preallocation a commit is a single write that
-	// changes no file metadata.
+	// It excludes the two pages of metadata. With preallocation a commit is a single write
+	// that does not change the file's size.
 	Size int64
 	// Grow is the number of bytes by which a full file is extended, a multiple of 512 and
 	// at most [MaxGrow]. If it is zero, appending to a full segment returns [ErrFull].
@@ -98,7 +103,7 @@ func formatFile(f fsys.File, l Layout) error {
 	wantSize := recordsOffset + l.Size
 	_, err = decodeHeader(sector)
 	switch {
-	case errors.Is(err, errBlankHeader), errors.Is(err, errTornHeader):
+	case errors.Is(err, errBlankHeader), errors.Is(err, errTornHeader): // not a segment, so no records can be lost
 	case !l.Reuse:
 		return fmt.Errorf("it is a segment already: %w", fs.ErrExist)
 	default:
@@ -199,12 +204,12 @@ func checkUsable(open Opener, l Layout, id ID) error {
 		return fmt.Errorf("%w: it is a segment of log %s", ErrOccupied, h.ID)
 	case err == nil && !l.Reuse:
 		return fmt.Errorf("%w: it is a segment already: %w", ErrOccupied, fs.ErrExist)
-	case err == nil, size == wantSize && errors.Is(err, errBlankHeader):
+	case err == nil, size == wantSize && errors.Is(err, errBlankHeader): // a segment to reuse, or a prepared file
 		return nil
-	case size < wantSize && errors.Is(err, errBlankHeader):
+	case size < wantSize && errors.Is(err, errBlankHeader): // possibly a partly prepared file
 		return checkAllZeros(f, size)
 	case size == wantSize && (errors.Is(err, errTornHeader) || l.Reuse) && hasMagicPrefix(b):
-		return nil // the header is incomplete or damaged
+		return nil // the header is torn, or it is damaged and reuse is allowed
 	}
 	return fmt.Errorf("%w: it has %d bytes, a prepared one has %d and no header", ErrOccupied, size, wantSize)
 }

@@ -23,12 +23,12 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// Each policy is applied once per simulated night (thirty in the nightly test run) to a
-// busy simulated Multiplatforms queue manager. After each apply, both a restart after a
-// crash and the media recovery of all queues must bring back every committed persistent
-// message. Under the policy "conservative" the log on the system must be enough; under
-// "fast-startup" extents may be restored from the store. On this platform "aggressive"
-// only reports and deletes nothing.
+// Each policy is applied once per simulated night to a busy simulated Multiplatforms
+// queue manager, for a few nights normally and for thirty in the nightly CI run. After
+// each apply, both a restart after a crash and the media recovery of all queues must
+// bring back every committed persistent message. Under the policy "conservative" the log
+// on the system must be enough; under "fast-startup" extents may be restored from the
+// store. On this platform "aggressive" only reports and deletes nothing.
 func TestMultiplatformsNights(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -156,13 +156,13 @@ func (n *multiplatformsNightsTest) simulateDay(night int) {
 // apply applies the policy and checks which extents it deleted.
 func (n *multiplatformsNightsTest) apply(night int) {
 	before := n.extents()
-	want := 0
+	wantCode := 0
 	if night == 0 {
-		want = cliutil.ExitCritical // the first run on a target is a dry run
+		wantCode = cliutil.ExitCritical // the first run on a target is only a dry run, which may be reported as critical
 	}
 	var out, stderr bytes.Buffer
 	code := execute(n.withDirs("run", "--policy", n.policy, "--apply"), &out, &stderr)
-	if code != want && !(night == 0 && code == 0) {
+	if code != wantCode && !(night == 0 && code == 0) {
 		n.Fatalf("night %d: exit %d: %s\n%s", night, code, stderr.String(), out.String())
 	}
 	after := n.extents()

@@ -17,7 +17,8 @@ import (
 // data set (BSDS). An LRSN (log record sequence number) is a log position based on time,
 // which is valid in the logs of all members.
 
-// answerOf converts the state of a log range to the answer to "is this range readable?".
+// answerOf converts the state of a log range to yes (it is readable), no (part of it is
+// missing) or notKnown.
 func answerOf(state logmap.State) answer {
 	switch state {
 	case logmap.Readable:
@@ -47,10 +48,13 @@ type requiredLogKey struct {
 	from   bsds.LRSN
 }
 
-// checkLog checks whether a member's log is readable from the point where a recovery
-// starts. That point is only known to lie between start.Earliest and start.Latest. The
-// state is therefore yes if the log is readable from Earliest, no if log after Latest is
-// missing, and notKnown otherwise.
+// checkLog checks whether the named member's log is readable from the point where a
+// recovery starts. That point is only known to lie between start.Earliest and
+// start.Latest. The resulting state is:
+//
+//   - yes, if the log is readable from Earliest;
+//   - no, if some of the log is missing even when it is read from Latest;
+//   - notKnown otherwise.
 func (rc *readinessChecker) checkLog(name string, start logmap.Start) requiredLog {
 	log := rc.logs.Members[name]
 	if log == nil {
@@ -65,10 +69,13 @@ func (rc *readinessChecker) checkLog(name string, start logmap.Start) requiredLo
 		return required
 	}
 	fromLatest := rc.checkLogFrom(log, start.Latest)
-	if required.dataSets == nil && fromLatest.dataSets != nil { // the BSDS does not reach back to Earliest
-		reason := required.reason
-		if required = fromLatest; fromLatest.state == yes {
-			required.reason = reason
+	if required.dataSets == nil && fromLatest.dataSets != nil {
+		// The BSDS does not reach back to Earliest, so report the data sets from Latest. If
+		// these are all readable, keep the reason why the earlier part is not.
+		earliestReason := required.reason
+		required = fromLatest
+		if fromLatest.state == yes {
+			required.reason = earliestReason
 		}
 	}
 	if fromLatest.state != no {
@@ -86,6 +93,7 @@ func (rc *readinessChecker) checkLogFrom(log *logmap.Map, from bsds.LRSN) requir
 	}
 	availability := log.CheckFromLRSN(from)
 	required := requiredLog{member: key.member, state: answerOf(availability.State), reason: availability.Reason, dataSets: slices.Concat(availability.Archives, availability.Actives)}
+	// A recovery reads up to the newest log record, which may be newer than the range.
 	end := availability.Range.To
 	if latest := log.Member.Log.Latest; end.Before(latest) {
 		end = latest
@@ -114,6 +122,8 @@ func (rc *readinessChecker) checkExpiration(memberLog *logmap.Map, coverage bsds
 	if len(required.expires) == 0 {
 		return
 	}
+	// An expiring data set is harmless if another copy holds the same range. So look for
+	// a gap in the log that remains without the expiring data sets.
 	remaining := memberLog.Filter(func(state logmap.State, log *bsds.Log) bool {
 		_, expires := required.expires[log.DataSet]
 		return state != logmap.Missing && !expires
@@ -134,7 +144,7 @@ func (rc *readinessChecker) checkExpiration(memberLog *logmap.Map, coverage bsds
 // lifetime is a limit on how long a member's archive logs remain usable.
 type lifetime struct {
 	duration time.Duration
-	source   string // the cause of the limit, worded as the subject of a message
+	source   string // the cause of the limit, such as "ARCRETN(3)"; it begins a sentence in shortLifetimes
 }
 
 // lifetimes returns the limits on the life of a member's archive logs: their retention
@@ -143,7 +153,8 @@ type lifetime struct {
 func lifetimes(m zos.Member, now time.Time) []lifetime {
 	var found []lifetime
 	if days := m.ArchiveRetention(); days.Known && (days.Value > 0 || days.Value == 0 && !cataloguedOnDisk(m)) {
-		found = append(found, lifetime{time.Duration(min(days.Value, 36500)) * day, fmt.Sprintf("ARCRETN(%d)", days.Value)})
+		const maxDays = 36500 // 100 years, which a time.Duration can hold
+		found = append(found, lifetime{duration: time.Duration(min(days.Value, maxDays)) * day, source: fmt.Sprintf("ARCRETN(%d)", days.Value)})
 	}
 	rate := logmap.ArchiveRateOf(&m, now)
 	if duration, ok := rate.Lifetime(); ok {

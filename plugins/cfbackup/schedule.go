@@ -11,9 +11,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// This file decides which structures a run backs up and on which member, and builds the
-// commands. A backup writes a copy of the structure, the image, to the active logs of
-// that member, so the images of a run must fit there.
+// This file decides which coupling facility structures a run backs up and on which member
+// (queue manager) of the group, and builds the commands. A backup writes a copy of the
+// structure, the image, to the active logs of that member, so the images of a run must
+// fit there.
 
 // disposition is the decision on what this run does with a structure.
 type disposition string
@@ -25,7 +26,7 @@ const (
 	busy           disposition = "busy"            // a backup or recovery is running
 	stuck          disposition = "stuck"           // a backup has been running for too long
 	blocked        disposition = "can't now"       // an operator must first remove the obstacle
-	notRecoverable disposition = "not recoverable" // defined as not recoverable, which is no error
+	notRecoverable disposition = "not recoverable" // not defined as recoverable, so it needs no backup
 	undetermined   disposition = "not known"       // the data needed for a decision is missing
 )
 
@@ -41,7 +42,7 @@ type structurePlan struct {
 // schedule holds the decisions for all structures.
 type schedule struct {
 	structures []structurePlan  // those to back up come first, in order of urgency
-	candidates []candidate      // the dedicated backup member, then the fallback members
+	candidates []candidate      // the members that may take backups: the dedicated backup member, then the fallbacks
 	imageBytes map[string]int64 // total size of the planned images, by member
 }
 
@@ -80,17 +81,17 @@ func backupsFirst(d disposition) int {
 	return 1
 }
 
-// urgency returns a sort key: highest for a structure that was never backed up, then by
-// backup age.
+// urgency returns a sort key; higher is more urgent. A structure that was never backed up
+// comes first, then one whose backup has an unknown age, then the others by backup age.
 func (pl planner) urgency(s zos.Structure) time.Duration {
-	const never = 1 << 62
+	const neverBackedUp = 1 << 62
 	if !s.Backup.Taken() {
-		return never
+		return neverBackedUp
 	}
 	if age, ok := pl.clock.age(s.Backup.EndedAt); ok {
 		return age
 	}
-	return never - 1
+	return neverBackedUp - 1
 }
 
 // planStructure decides whether to back up one structure, and on which member. It ignores
@@ -107,19 +108,19 @@ func (pl planner) planStructure(s zos.Structure, candidates []candidate) structu
 	reason := "no member can back it up"
 	// Choose the first candidate whose log has space for the image, or else the first that
 	// can read the structure. The loop runs backward, so that earlier candidates win.
-	withSpace := ""
+	memberWithSpace := ""
 	for _, m := range slices.Backward(candidates) {
 		switch {
 		case !m.isEligible():
 		case m.whyUnreadable[s.Name] != "":
 			reason = m.whyUnreadable[s.Name]
 		case plan.image.bytes <= m.space.free || pl.request.Config.Bool("exceed_active_logs"):
-			withSpace = m.name
+			memberWithSpace = m.name
 		default:
 			plan.member = m.name
 		}
 	}
-	if plan.member = cmp.Or(withSpace, plan.member); plan.member == "" {
+	if plan.member = cmp.Or(memberWithSpace, plan.member); plan.member == "" {
 		plan.disposition, plan.reason = blocked, reason
 	}
 	return plan
@@ -150,9 +151,9 @@ func (pl planner) checkState(s zos.Structure) (disposition, string) {
 	return backUp, ""
 }
 
-// isIncomplete reports whether MQ reported a backup's member without its log range
-// (RBAs), or the range without the member. If both are absent, the structure was never
-// backed up.
+// isIncomplete reports whether MQ reported the member that took a backup without the
+// backup's position in that member's log (Start and End), or the position without the
+// member. If both are absent, the structure was never backed up.
 func isIncomplete(b zos.Backup) bool {
 	if b.QueueManager == "" {
 		return b.Start.Known() && !b.Start.Zero() || b.End.Known() && !b.End.Zero()
@@ -191,11 +192,13 @@ func unfinishedBackup(g *zos.Group, structure string) (zos.Event, bool) {
 		if e.Structure != structure {
 			continue
 		}
-		if e.ID[:7] == "CSQE121" || e.ID[:7] == "CSQE106" {
+		id := e.ID[:len("CSQE105")] // without the severity letter
+		if id == "CSQE121" || id == "CSQE106" {
 			delete(started, e.Member)
 			continue
 		}
-		if _, ok := started[e.Member]; !ok || e.ID[:7] == "CSQE105" {
+		// CSQE105 (task initiated) comes before CSQE120 (backup started), so it is preferred.
+		if _, ok := started[e.Member]; !ok || id == "CSQE105" {
 			started[e.Member] = e
 		}
 	}
@@ -209,8 +212,10 @@ func unfinishedBackup(g *zos.Group, structure string) (zos.Event, bool) {
 }
 
 // checkDue returns backUp if a backup is due and postponed if not, with the reason. Once
-// the last backup is as old as the interval setting, a new one is due even outside the
-// backup window.
+// the last backup is as old as the "interval" setting, a new one is always due. Before
+// that, one is taken only if the last is at least as old as "skip_younger". If a backup
+// window (a time of day) is set, such an early backup also requires that the window is
+// open and the structure is nearly empty.
 func (pl planner) checkDue(s zos.Structure) (disposition, string) {
 	config := pl.request.Config
 	age, known := pl.clock.age(s.Backup.EndedAt)
@@ -330,11 +335,13 @@ func (pl planner) actions(sched schedule) []plugins.Action {
 // whichever member received the command would write the image.
 func (pl planner) backupAction(seq int, plan structurePlan) plugins.Action {
 	s := plan.structure
-	base := pl.newBaseline()
-	base.lastFailureAt = lastFailureTime(pl.group, s.Name, plan.member)
+	before := pl.newBaseline()
+	before.lastFailureAt = lastFailureTime(pl.group, s.Name, plan.member)
 	if s.Backup.Taken() {
-		base.backup = s.Backup
+		before.backup = s.Backup
 	}
+	// EXCLINT is the period of recent activity that the image excludes. A recovery reads
+	// that period from the members' logs instead.
 	exclint := pl.request.Config.Duration("exclint")
 	return plugins.Action{
 		ID:           fmt.Sprintf("backup-%d", seq),
@@ -345,7 +352,7 @@ func (pl planner) backupAction(seq int, plan structurePlan) plugins.Action {
 			Text: fmt.Sprintf("BACKUP CFSTRUCT(%s) CMDSCOPE(%s) EXCLINT(%d)", s.Name, plan.member, int64(exclint/time.Second)),
 		},
 		Object:  s.Name,
-		Items:   base.items(),
+		Items:   before.items(),
 		Timeout: pl.request.Config.Duration("backup_within"),
 		Reason:  fmt.Sprintf("%s; writes about %s to the log of %s", plan.reason, plan.image, plan.member),
 	}
@@ -354,10 +361,10 @@ func (pl planner) backupAction(seq int, plan structurePlan) plugins.Action {
 // archiveAction returns an ARCHIVE LOG command that runs after all backups. Without it,
 // an image on an otherwise idle member would stay in the active log.
 func (pl planner) archiveAction(seq int, m zos.Member, dependsOn []string) plugins.Action {
-	base := pl.newBaseline()
+	before := pl.newBaseline()
 	for _, c := range m.Log.Copies {
 		if c.DataSet != "" {
-			base.activeLogs = append(base.activeLogs, c.DataSet)
+			before.activeLogs = append(before.activeLogs, c.DataSet)
 		}
 	}
 	return plugins.Action{
@@ -366,14 +373,15 @@ func (pl planner) archiveAction(seq int, m zos.Member, dependsOn []string) plugi
 		Kind:         plugins.KindCommand,
 		Command:      plugins.Command{Language: mq.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
 		Object:       "log of " + m.Name,
-		Items:        base.items(),
+		Items:        before.items(),
 		DependsOn:    dependsOn,
 		Timeout:      archiveTimeout,
 		Reason:       "completes the recovery set by archiving every member's log after the last backup",
 	}
 }
 
-// newBaseline returns the part of a [baseline] that all actions have in common.
+// newBaseline returns the part of a [baseline] that all actions have in common. A
+// baseline is the state before an action, with which Confirm compares the current state.
 func (pl planner) newBaseline() baseline {
 	b := baseline{group: pl.group.Name, zone: pl.request.Target.Zone}
 	for _, m := range pl.group.Members {

@@ -104,9 +104,10 @@ func (b imageBaseline) checkImages(inventory recovery.Inventory) (string, bool) 
 	return fmt.Sprintf("the media recovery point is in %s (%s)", media.Name, media.Source), b.precedes(inventory, position)
 }
 
-// imageBaseline records the attached receiver at the time media images were planned. It
-// is stored in the action's Items, so that Confirm can tell what has changed since.
-type imageBaseline struct {
+// journalBaseline records which receiver was attached when a command was planned. It is
+// stored in the action's Items, a list of strings for the plugin's own use, so that
+// Confirm can tell what has changed since.
+type imageBaseline /*rename:imageBaseline:journalBaseline*/ struct {
 	journal    recovery.SegmentID // the journal's library and name
 	receiver   recovery.SegmentID // the attached receiver
 	attachedAt string             // its attach time, as in [recovery.Segment].Opened
@@ -135,7 +136,7 @@ func (b imageBaseline) items() []string {
 	return recoverypoint.EncodeItems(itemJournal, b.journal.String(), itemAttached, b.receiver.String(), itemSince, b.attachedAt, itemZone, b.zone)
 }
 
-// parseBaseline is the inverse of [imageBaseline.items]. Unknown keys are ignored; a
+// parseBaseline is the inverse of [journalBaseline.items]. Unknown keys are ignored; a
 // missing key is an error.
 func parseBaseline(items []string) (imageBaseline, error) {
 	values := recoverypoint.DecodeItems(items)
@@ -166,18 +167,18 @@ func (b imageBaseline) target(queueManager string) mq.Target {
 }
 
 // precedes reports whether the baseline's receiver is older than the receiver at the
-// given position in the chain. If the baseline's receiver has been deleted since, attach
-// times are compared instead.
+// given log position. If the baseline's receiver has been deleted since, attach times are
+// compared instead.
 func (b imageBaseline) precedes(inventory recovery.Inventory, position recovery.Position) bool {
 	attachedAt, _ := mq.ParseTimestamp(b.attachedAt)
-	later := false
+	attachedLater := false
 	for _, s := range inventory.Segments {
 		if s.ID.Library == b.receiver.Library && s.ID.Name == b.receiver.Name && s.Opened == b.attachedAt {
 			return position > s.From
 		}
 		if opened, err := mq.ParseTimestamp(s.Opened); s.From == position && err == nil && s.State != recovery.Absent {
-			later = opened.WholeSeconds().After(attachedAt.WholeSeconds().Time)
+			attachedLater = opened.WholeSeconds().After(attachedAt.WholeSeconds().Time)
 		}
 	}
-	return later
+	return attachedLater
 }

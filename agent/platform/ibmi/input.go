@@ -10,7 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// ParseSegment accepts RECEIVER and LIBRARY/RECEIVER.
+// This file validates the names and notes that an operator enters on the command line.
+
+// ParseSegment validates a journal receiver name, written as RECEIVER or
+// LIBRARY/RECEIVER, and returns it in upper case.
 func (Driver) ParseSegment(name string) (string, error) {
 	upper := strings.ToUpper(name)
 	for part := range strings.SplitSeq(upper, "/") {
@@ -21,12 +24,13 @@ func (Driver) ParseSegment(name string) (string, error) {
 	return upper, nil
 }
 
-// ParseRange only converts text to upper case. It does not validate the names, because
-// they may end in @TIME to select one of several copies.
+// ParseRange converts a receiver name or a range FIRST..LAST to upper case. It does not
+// validate the names, because they may end in @TIME to select one of several stored
+// receivers with the same name.
 func (Driver) ParseRange(text string) (string, error) { return strings.ToUpper(text), nil }
 
-// ResolveNote validates a note (see [platform.Note]). It never reads from the queue
-// manager.
+// ResolveNote validates a note, in which an operator records a backup or that a receiver
+// was sent to another site ("shipped"). It never reads from the queue manager.
 func (d Driver) ResolveNote(_ context.Context, _ platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
 	if err := request.RejectPageSets(target); err != nil {
 		return platform.NoteSet{}, err

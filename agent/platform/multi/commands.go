@@ -18,7 +18,7 @@ import (
 // by hand; action.Object is the extent's absolute path. It returns none for an archive
 // action: only a copy that mqhk wrote and verified has a manifest, and a copy without a
 // manifest cannot be found or restored.
-func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugins.Command, error) {
+func (Driver) Commands(action plugins.Action, _ /* unsaved */ bool, _ connect.Store) ([]plugins.Command, error) {
 	if action.Kind == plugins.KindMarkArchived {
 		c, err := markArchivedCommand(action.Segment)
 		if err != nil {
@@ -47,12 +47,12 @@ func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugin
 func checkExtentPath(action plugins.Action) error {
 	kind, _, err := mq.ParseExtent(action.Segment.Name)
 	absolute := action.Object
-	if mq.IsWindowsPath(absolute) { // drop the drive, or one backslash of a UNC prefix
+	if mq.IsWindowsPath(absolute) { // C:\log becomes /log, and \\host\log becomes /host/log
 		absolute = strings.ReplaceAll(strings.TrimPrefix(absolute[1:], ":"), `\`, "/")
 	}
 	dir, name := path.Split(absolute)
 	switch {
-	case err != nil:
+	case err != nil: // the segment's name is not that of an extent
 	case kind != mq.LogExtent:
 		err = fmt.Errorf("%s is kept by the queue manager for reuse", action.Segment.Name)
 	case name != action.Segment.Name || !path.IsAbs(absolute) || path.Clean(absolute) != absolute || dir == "/":
@@ -98,9 +98,10 @@ func markArchivedCommand(id recovery.SegmentID) (plugins.Command, error) {
 	return plugins.Command{Language: mq.MQSC, QueueManager: id.QueueManager, Text: command.String()}, nil
 }
 
-// CheckScope returns an error unless the command acts only on the target. MQSC
-// acts on the queue manager that receives it; a control command acts on the one
-// named by -m, or else on the machine's default queue manager.
+// CheckScope returns an error unless the command acts only on the target. An MQSC command
+// is always accepted, because it acts on the queue manager that receives it. A control
+// command (language CTL) acts on the one named by -m, or else on the machine's default
+// queue manager, so it must name the target.
 func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 	if c.Language != mq.CTL {
 		return nil
@@ -116,17 +117,17 @@ func checkControlScope(queueManager, text string) error {
 	if err != nil {
 		return err
 	}
-	matches, hasOther := 0, false
+	targetOptions, hasOtherOption := 0, false
 	for i, arg := range args {
 		switch {
 		case !strings.HasPrefix(arg, "-m"):
 		case arg == "-m" && i+1 < len(args) && args[i+1] == queueManager:
-			matches++
+			targetOptions++
 		default:
-			hasOther = true
+			hasOtherOption = true
 		}
 	}
-	if matches != 1 || hasOther {
+	if targetOptions != 1 || hasOtherOption {
 		return fmt.Errorf("%s must name only queue manager %s, as -m %s", args[0], queueManager, queueManager)
 	}
 	return nil

@@ -21,6 +21,10 @@ import (
 // because a recovery requires them. The "current chain" is the sequence of segments that
 // make up the target's log now. Segment names are reused, so the stores can also hold
 // segments that have the same name but are not in that chain.
+//
+// The snapshot of the target lists the stored copies of those segments of the current
+// chain that are required or on the system. Such a segment is "placed": its position in
+// the chain is known.
 
 // Errors from selecting the segments to restore.
 var (
@@ -33,7 +37,7 @@ var (
 type storedSegment struct {
 	opened, closed mq.Timestamp    // when writing to the segment began and ended; zero for an extent
 	copies         []recovery.Copy // sorted by store name; never empty
-	position       int             // place in the target's current log, oldest first, from 1; 0 if the snapshot does not list it
+	position       int             // position in the current chain, oldest first, from 1; 0 if the segment is not placed
 	byChecksum     bool            // the operator selected it as NAME@CHECKSUM, so it may belong to any log
 }
 
@@ -41,8 +45,9 @@ func (seg storedSegment) id() recovery.SegmentID { return seg.copies[0].Segment 
 
 func (seg storedSegment) key() observe.CopyKey { return observe.KeyOf(seg.copies[0]) }
 
-// listStored returns a queue manager's segments in the stores. Names are reused, so
-// several may have the same name. Unreadable manifests are skipped.
+// listStored returns a queue manager's segments that have a verified copy in the stores,
+// or only in the store named onlyStore if that is not empty. Names are reused, so several
+// segments may have the same name. Unreadable manifests are skipped.
 func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, queueManager string, log *slog.Logger) []storedSegment {
 	found := make(map[observe.CopyKey][]recovery.Copy)
 	for name, s := range stores {
@@ -72,10 +77,9 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 
 // sortStored sets the position of each segment and sorts the segments, oldest first.
 //
-// A segment is "placed" if the snapshot lists its copy, which it does only for segments
-// that are required or on the system. Placed segments keep the snapshot's order, even if
-// the clock was set back. The other segments of this log are merged in by time and
-// number. Segments of other logs come first.
+// Placed segments keep the snapshot's order, even if the clock was set back. Unplaced
+// segments of the same log are merged in by time and number. Segments of another log, and
+// those whose name has been reused by a placed segment, come first.
 func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 	positions := make(map[observe.CopyKey]int)
 	for _, inv := range snap.Inventories {
@@ -89,12 +93,14 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 			placedNames[all[i].id()] = true
 		}
 	}
+	// This puts all unplaced segments (position 0) before the placed ones.
 	slices.SortFunc(all, func(a, b storedSegment) int {
 		return cmp.Or(cmp.Compare(a.position, b.position), a.opened.Compare(b.opened.Time), compareNumbers(a, b),
 			strings.Compare(a.id().String(), b.id().String()), a.closed.Compare(b.closed.Time))
 	})
 	var sorted, unplaced []storedSegment
 	for _, seg := range all {
+		// An incarnation identifies a log; it changes when the log is recreated.
 		sameLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
 		switch {
 		case seg.position > 0:
@@ -104,7 +110,7 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 			sorted = append(sorted, seg)
 		case sameLog && !placedNames[seg.id()]:
 			unplaced = append(unplaced, seg)
-		default:
+		default: // of another log, or its name has been reused
 			sorted = append(sorted, seg)
 		}
 	}
@@ -115,17 +121,17 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 // they were opened. Sequence numbers can be reset, so they are used only if seg appears
 // to be up to an hour newer, as it can when daylight saving time ends.
 func (seg storedSegment) precedes(other storedSegment) bool {
-	gap := seg.opened.Sub(other.opened.Time)
-	return gap < 0 || gap <= time.Hour && compareNumbers(seg, other) <= 0
+	newerBy := seg.opened.Sub(other.opened.Time)
+	return newerBy < 0 || newerBy <= time.Hour && compareNumbers(seg, other) <= 0
 }
 
 // compareNumbers orders extents by their numbers, which wrap around, and receivers by
 // their first sequence number.
 func compareNumbers(a, b storedSegment) int {
-	_, from, errFrom := mq.ParseExtent(a.id().Name)
-	_, to, errTo := mq.ParseExtent(b.id().Name)
-	if errFrom == nil && errTo == nil {
-		return cmp.Compare(0, mq.ExtentDistance(from, to))
+	_, numberA, errA := mq.ParseExtent(a.id().Name)
+	_, numberB, errB := mq.ParseExtent(b.id().Name)
+	if errA == nil && errB == nil {
+		return cmp.Compare(0, mq.ExtentDistance(numberA, numberB)) // the distance is positive if b is newer
 	}
 	return cmp.Compare(a.key().First, b.key().First)
 }
@@ -187,8 +193,8 @@ func selectByName(all []storedSegment, arguments []string) ([]storedSegment, err
 }
 
 // findByName returns the index of the segment given as NAME or LIBRARY/NAME. If several
-// segments have that name, it prefers the one in the current chain. To select another
-// receiver, the operator appends the time at which it was attached or detached, as in
+// segments have that name, it prefers the placed one. To select another receiver, the
+// operator appends the time at which it was attached or detached, as in
 // NAME@2026-05-27T13:59:00. For NAME@CHECKSUM, see otherlog.go.
 func findByName(all []storedSegment, segment string) (int, error) {
 	name, matchesTime := segment, func(storedSegment) bool { return true }
@@ -201,7 +207,7 @@ func findByName(all []storedSegment, segment string) (int, error) {
 			}
 		}
 	}
-	var found, inChain []int
+	var found, placed []int
 	for i, seg := range all {
 		if seg.byChecksum && seg.selectedBy(segment) {
 			return i, nil
@@ -215,7 +221,7 @@ func findByName(all []storedSegment, segment string) (int, error) {
 		}
 		found = append(found, i)
 		if seg.position > 0 {
-			inChain = append(inChain, i)
+			placed = append(placed, i)
 		}
 	}
 	switch {
@@ -223,8 +229,8 @@ func findByName(all []storedSegment, segment string) (int, error) {
 		return 0, fmt.Errorf("%s: %w", segment, ErrNoCopy)
 	case len(found) == 1:
 		return found[0], nil
-	case len(inChain) == 1:
-		return inChain[0], nil
+	case len(placed) == 1:
+		return placed[0], nil
 	}
 	return 0, ambiguousError(all, all[found[0]].id())
 }
@@ -250,36 +256,38 @@ func (seg storedSegment) qualifiedName() string {
 }
 
 // selectRequired returns the segments that a recovery requires and that are not on the
-// system, newest first. Those that have a stored copy are in list, and the others are in
-// unavailable. kind is recovery.Restart, recovery.Media, or zero for every kind of
-// recovery.
-func selectRequired(all []storedSegment, snap snapshot.Snapshot, kind recovery.RangeKind) (list []storedSegment, unavailable []missingRange) {
+// system, newest first. A segment is available if it has a stored copy. kind is
+// recovery.Restart, recovery.Media, or zero for every kind of recovery.
+func selectRequired(all []storedSegment, snap snapshot.Snapshot, kind recovery.RangeKind) (available []storedSegment, unavailable []missingRange) {
 	placed := make(map[recovery.SegmentID]storedSegment)
 	for _, seg := range all {
 		if seg.position > 0 {
 			placed[seg.id()] = seg // only one segment of each name is in the chain
 		}
 	}
-	keepAll := recovery.RetentionRule{Strategy: recovery.Conservative}
-	for _, manager := range recovery.Decide(filterRanges(snap.Inventories, kind), keepAll).Managers {
+	// Under the conservative strategy, a required segment that is not on the system gets
+	// the verdict Archived if a store has it, and Lost otherwise.
+	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
+	for _, manager := range recovery.Decide(filterRanges(snap.Inventories, kind), conservative).Managers {
 		for i := len(manager.Verdicts) - 1; i >= 0; i-- {
 			id := manager.Inventory.Segments[i].ID
 			seg, known := placed[id]
 			switch verdict := manager.Verdicts[i].Kind; {
 			case verdict == recovery.Archived && known:
-				list = append(list, seg)
+				available = append(available, seg)
 			case verdict == recovery.Archived, verdict == recovery.Lost:
 				unavailable = appendMissing(unavailable, manager.Inventory.Segments[i])
 			}
 		}
 	}
-	return list, unavailable
+	return available, unavailable
 }
 
 // filterRanges returns copies of the inventories that have only the required ranges of
 // one kind of recovery. Restart includes the ranges of open units of work. If an
-// inventory has no range of that kind, it keeps the range of kind Published instead,
-// which begins at the older of the restart and media recovery points.
+// inventory has no range of that kind, it keeps the range of kind Published instead. That
+// range begins at the older of the restart and media recovery points, so it covers both
+// kinds.
 func filterRanges(inventories []recovery.Inventory, kind recovery.RangeKind) []recovery.Inventory {
 	if kind == recovery.RangeUnknown {
 		return inventories

@@ -15,8 +15,8 @@ import (
 
 // Limits of JCL ("z/OS MVS JCL Reference").
 const (
-	lastColumn = 71
-	recordSize = 80
+	lastColumn = 71 // of a statement
+	recordSize = 80 // characters in a line of in-stream data
 	maxSteps   = 255
 )
 
@@ -29,7 +29,7 @@ type job struct {
 // step is one EXEC PGM statement with its DD statements.
 type step struct {
 	name, program, parm string
-	runsAfterAbend      bool // COND=EVEN
+	runsAfterAbend      bool // COND=EVEN: the step runs even if an earlier one ended abnormally
 	dds                 []dd
 }
 
@@ -58,11 +58,17 @@ type statement struct {
 }
 
 var (
+	// statementPattern matches "//STEP1 EXEC PGM=IDCAMS" and captures name, kind and text.
 	statementPattern = regexp.MustCompile(`^//(\S*) +(JOB|EXEC|DD|PROC|PEND|SET)(?: +(\S.*))?$`)
-	namePattern      = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,7}$`)
-	ddNamePattern    = regexp.MustCompile(`^([A-Z@#$][A-Z0-9@#$]{0,7}\.)?[A-Z@#$][A-Z0-9@#$]{0,7}$`)
-	symbolPattern    = regexp.MustCompile(`&([A-Z@#$][A-Z0-9@#$]{0,7})\.?`)
-	paramPattern     = regexp.MustCompile(`^([A-Z]+)=('[^']*'|\([^()]*\)|[^',()]*)(?:,|$)`)
+	// namePattern matches a name of up to eight characters, such as STEP1.
+	namePattern = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,7}$`)
+	// ddNamePattern matches SYSIN or STEP1.SYSIN.
+	ddNamePattern = regexp.MustCompile(`^([A-Z@#$][A-Z0-9@#$]{0,7}\.)?[A-Z@#$][A-Z0-9@#$]{0,7}$`)
+	// symbolPattern matches &QMGR, including a period that ends it, and captures QMGR.
+	symbolPattern = regexp.MustCompile(`&([A-Z@#$][A-Z0-9@#$]{0,7})\.?`)
+	// paramPattern matches a leading PGM=IDCAMS, PARM='A B' or DISP=(NEW,KEEP) and captures
+	// the name and the value.
+	paramPattern = regexp.MustCompile(`^([A-Z]+)=('[^']*'|\([^()]*\)|[^',()]*)(?:,|$)`)
 )
 
 // parseStatements splits JCL into statements.
@@ -74,7 +80,7 @@ func parseStatements(text string) ([]statement, error) {
 		switch {
 		case len(row) > lastColumn:
 			return nil, fmt.Errorf("line %d has %d columns: %s", i+1, len(row), row)
-		case strings.HasPrefix(row, "//*"), row == "//":
+		case strings.HasPrefix(row, "//*"), row == "//": // a comment, or the end of a job
 			continue
 		}
 		parts := statementPattern.FindStringSubmatch(row)
@@ -82,7 +88,8 @@ func parseStatements(text string) ([]statement, error) {
 			return nil, fmt.Errorf("line %d is not a JCL statement: %q", i+1, row)
 		}
 		stmt := statement{line: i + 1, name: parts[1], kind: parts[2], text: parts[3]}
-		// A statement that ends with a comma continues on the next line, by column 16.
+		// A statement that ends with a comma continues on the next line, whose text must
+		// start in column 16 or earlier.
 		for strings.HasSuffix(stmt.text, ",") && i+1 < len(rows) {
 			i++
 			rest, ok := strings.CutPrefix(rows[i], "// ")
@@ -124,29 +131,29 @@ func parseJobs(text string) ([]job, error) {
 		return nil, err
 	}
 	var jobs []job
-	var r *jobBuilder
+	var builder *jobBuilder
 	for _, stmt := range statements {
 		if stmt.kind == "JOB" {
 			if !namePattern.MatchString(stmt.name) {
 				return nil, fmt.Errorf("line %d: invalid job name %q", stmt.line, stmt.name)
 			}
-			if r != nil {
-				jobs = append(jobs, r.job)
+			if builder != nil {
+				jobs = append(jobs, builder.job)
 			}
-			r = &jobBuilder{job: job{name: stmt.name}, symbols: map[string]string{}, procs: map[string][]statement{}}
+			builder = &jobBuilder{job: job{name: stmt.name}, symbols: map[string]string{}, procs: map[string][]statement{}}
 			continue
 		}
-		if r == nil {
+		if builder == nil {
 			return nil, fmt.Errorf("line %d precedes the JOB statement", stmt.line)
 		}
-		if err := r.add(stmt); err != nil {
+		if err := builder.add(stmt); err != nil {
 			return nil, fmt.Errorf("line %d: %w", stmt.line, err)
 		}
-		if len(r.job.steps) > maxSteps {
-			return nil, fmt.Errorf("job %s has more than %d steps", r.job.name, maxSteps)
+		if len(builder.job.steps) > maxSteps {
+			return nil, fmt.Errorf("job %s has more than %d steps", builder.job.name, maxSteps)
 		}
 	}
-	return append(jobs, r.job), nil
+	return append(jobs, builder.job), nil
 }
 
 // add adds a statement to the job, or to the procedure that is being defined.
@@ -193,6 +200,7 @@ func (r *jobBuilder) addSteps(stmt statement) error {
 	if err != nil {
 		return err
 	}
+	// The arguments of the call override the job's symbols until the procedure ends.
 	outer := r.symbols
 	defer func() { r.symbols = outer }()
 	r.symbols = map[string]string{}
@@ -225,7 +233,7 @@ func (r *jobBuilder) addSteps(stmt statement) error {
 // addDD adds a DD statement to the current step. If its name has the form STEP.NAME, it
 // is added to that step of the latest procedure call instead.
 func (r *jobBuilder) addDD(stmt statement) error {
-	if stmt.name == "" { // concatenated to the previous DD
+	if stmt.name == "" { // a DD without a name adds a data set to the previous DD; it is ignored
 		return nil
 	}
 	if !ddNamePattern.MatchString(stmt.name) {

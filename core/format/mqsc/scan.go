@@ -5,7 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// The functions in this file classify lines. They avoid regular expressions because
+// The functions in this file classify the lines of a response to an MQSC command, as
+// printed by runmqsc or on a z/OS console. They avoid regular expressions because
 // responses are long; scan_test.go compares them with the equivalent expressions.
 
 // maxIDPrefix is the number of characters allowed before a message ID. They may hold a
@@ -77,8 +78,10 @@ func hasProse(text string) bool {
 	return false
 }
 
-// showsObject reports whether a message introduces an object. On z/OS only CSQM2nnI and
-// CSQM4nnI do; others, such as CSQE241I, mention attributes in prose.
+// showsObject reports whether the message with this ID is followed by the attributes of
+// an object, as "AMQ8409I: Display Queue details." is. That holds for every AMQ message
+// of severity I or without a severity letter. On z/OS it holds only for CSQM2nnI and
+// CSQM4nnI; others, such as CSQE241I, mention attributes in prose.
 func showsObject(id string) bool {
 	switch {
 	case strings.HasPrefix(id, "AMQ"):
@@ -95,26 +98,29 @@ func repeatsCommand(id string) bool {
 	return strings.HasPrefix(id, "AMQ8405") || strings.HasPrefix(id, "AMQ8406") || strings.HasPrefix(id, "AMQ8427")
 }
 
-// isSystemMessage reports whether a line starts with any z/OS message ID: three or four
-// letters, one or two letters or digits, three or four digits, and a letter.
+// isSystemMessage reports whether a line starts with any z/OS message ID, such as
+// CSQM201I. An ID consists of a component prefix of three or four letters (CSQ), one or
+// two more letters or digits (M), a number of three or four digits (201) and a severity
+// letter (I). The console may put * or @ before it.
 func isSystemMessage(line string) bool {
 	text := trimLeft(line, ' ')
 	if text != "" && (text[0] == '*' || text[0] == '@') {
 		text = text[1:]
 	}
-	letters, lastIndex := 0, -1
-	for letters < len(text) && isUpper(text[letters]) {
-		letters++
+	leadingLetters, severityAt := 0, -1
+	for leadingLetters < len(text) && isUpper(text[leadingLetters]) {
+		leadingLetters++
 	}
-	for lastIndex+1 < len(text) && isUpperOrDigit(text[lastIndex+1]) {
-		lastIndex++
+	for severityAt+1 < len(text) && isUpperOrDigit(text[severityAt+1]) {
+		severityAt++
 	}
-	if letters < 3 || lastIndex < 0 || !isUpper(text[lastIndex]) || lastIndex+1 < len(text) && isWordByte(text[lastIndex+1]) {
+	if leadingLetters < 3 || severityAt < 0 || !isUpper(text[severityAt]) || severityAt+1 < len(text) && isWordByte(text[severityAt+1]) {
 		return false
 	}
-	for first := 3; first <= min(letters, 4); first++ {
+	// Try every way to divide the text before the severity letter into the three parts.
+	for prefixLength := 3; prefixLength <= min(leadingLetters, 4); prefixLength++ {
 		for digits := 3; digits <= 4; digits++ {
-			if between := lastIndex - first - digits; (between == 1 || between == 2) && areDigits(text[lastIndex-digits:lastIndex]) {
+			if middleLength := severityAt - prefixLength - digits; (middleLength == 1 || middleLength == 2) && areDigits(text[severityAt-digits:severityAt]) {
 				return true
 			}
 		}
@@ -123,8 +129,8 @@ func isSystemMessage(line string) bool {
 }
 
 // withoutConnectID removes the connect ID from the end of a message's first line, so that
-// it is not mistaken for a value. A connect ID is a three-digit number with which the
-// z/OS console links the lines of a multiline message.
+// it is not mistaken for a value. A connect ID is a three-digit number, such as 284, with
+// which the z/OS console links the lines of a multiline message.
 func withoutConnectID(text string) string {
 	end := len(text) - len("284")
 	if end < 1 || text[end-1] != ' ' || !areDigits(text[end:]) {
@@ -148,6 +154,7 @@ func commandPrefix(text string) string {
 	}
 	for i := range len(word) {
 		c := word[i]
+		// After the first character, punctuation must come before "A" in ASCII.
 		valid := isUpperOrDigit(c) || '!' <= c && c <= '/' || ':' <= c && c <= '@' || i == 0 && isPunct(c)
 		if !valid || c == '=' || c == '\'' || c == '(' || c == ')' {
 			return ""

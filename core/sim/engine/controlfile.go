@@ -12,9 +12,10 @@ import (
 )
 
 // control is the content of the control file: the state a restart needs before it can
-// read the log. It is replaced after each checkpoint.
+// read the log. It is replaced after each checkpoint. A wal.LSN (log sequence number) is
+// a position in the log.
 type control struct {
-	id      wal.ID
+	id      wal.ID   // identifies the log
 	begin   LogPoint // start of the last complete checkpoint
 	restart LogPoint // where a restart starts reading
 	durable wal.LSN  // the log was synced to disk at least up to this position

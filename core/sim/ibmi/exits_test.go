@@ -10,11 +10,14 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// parseCutoff converts the timestamp in the user space AMQJRNINF from YYYYMMDDHHMMSSmmm
-// to CYYMMDDHHMMSS, where C is 0 for 19xx and 1 for 20xx. In the user space, the
-// timestamp follows a receiver name and a library name. The result for 2100 is wrong, as
-// it is in jrnmaint, the published program that is simulated here: jrnmaint checks only
-// the first digit of the year.
+// parseCutoff returns the cutoff, the time of the oldest journal entry that MQ needs. MQ
+// stores it in the user space (a raw data object) AMQJRNINF as YYYYMMDDHHMMSSmmm, after a
+// receiver name and a library name. The result has the form CYYMMDDHHMMSS, where C is 0
+// for 19xx and 1 for 20xx.
+//
+// The result for 2100 is wrong on purpose. The simulator imitates jrnmaint, a published
+// sample program that deletes receivers, and jrnmaint checks only the first digit of the
+// year.
 func TestParseCutoff(t *testing.T) {
 	for stamp, want := range map[string]string{
 		"20030527140535123": "1030527140535",

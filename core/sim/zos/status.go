@@ -77,7 +77,7 @@ func (g *Group) Status() Status {
 			ss.BackupMember, ss.BackupTime = s.Backup.Member, s.Backup.Ended.In(zone)
 		}
 		for _, d := range s.DataSets {
-			ss.DataSets = append(ss.DataSets, SMDSStatus{d.name(), d.Tracks * trackSize, d.extentCount(), d.percentUsed(), d.failed()})
+			ss.DataSets = append(ss.DataSets, SMDSStatus{Name: d.name(), Bytes: d.Tracks * trackSize, Extents: d.extentCount(), PercentUsed: d.percentUsed(), Failed: d.failed()})
 		}
 		status.Structures = append(status.Structures, ss)
 	}
@@ -88,7 +88,7 @@ func countMessages(queues map[string]*queue) QueueStatus {
 	status := QueueStatus{Queues: len(queues)}
 	for _, q := range queues {
 		for _, msg := range q.Messages {
-			if msg.PutBy != 0 {
+			if msg.PutBy != 0 { // the put is not committed yet
 				continue
 			}
 			status.Messages++

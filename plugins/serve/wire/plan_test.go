@@ -48,7 +48,7 @@ func TestDecoderRejectsInvalidParts(t *testing.T) {
 		{"one queue manager twice", []*PlanPart{{Header: header}, {Header: header, Last: true}}},
 		{"rows of an earlier queue manager", []*PlanPart{{Header: header}, {Manager: 1, Header: header}, {Segments: rows, Last: true}}},
 		{"rows before their header", []*PlanPart{{Header: header}, {Manager: 1, Segments: rows, Last: true}}},
-		{"string reference out of range", []*PlanPart{{Strings: []string{"a"}, Findings: []*Finding{{Code: 2}}, Last: true}}},
+		{"string reference out of range", []*PlanPart{{Strings: []string{"a"}, Findings: []*Finding{{Code: 2}}, Last: true}}}, // Code refers to an entry of Strings
 		{"part after the last", []*PlanPart{{Last: true}, {Last: true}}},
 	}
 	for _, test := range tests {

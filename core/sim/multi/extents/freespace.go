@@ -11,13 +11,17 @@ import (
 // the number of extents that qm.ini allows, the free disk space, and foreign files. A
 // foreign file is one that this log did not create. If it has the name of a future
 // extent, that name is occupied and the log cannot use it.
+//
+// The parameter restart is the log position (LSN) from which a restart would read. The
+// extents from there to the end of the log are in use and count towards the limit in
+// qm.ini.
 
 // freeSpacer is a disk of limited size that can report its free space cheaply.
 type freeSpacer interface {
 	CachedFree(name string) (bytes int64, limited bool)
 }
 
-// fileCounts caches the numbers of files in active/.
+// fileCounts caches the numbers of files in the log's directory, active/.
 type fileCounts struct {
 	valid bool // false once the files have changed
 
@@ -25,11 +29,11 @@ type fileCounts struct {
 	preallocated int // linear log: empty Snnnnnnn.LOG files after the last extent
 	reusable     int // linear log: Rnnnnnnn.LOG files, which are waiting for reuse
 
-	// occupied is the number of a circular log's file names that foreign files occupy.
-	occupied int
-	// firstOccupied is the distance from the last extent of a linear log to the first
+	// occupiedNames is the number of a circular log's file names that foreign files occupy.
+	occupiedNames int
+	// occupiedDistance is the distance from the last extent of a linear log to the first
 	// occupied name: 1 if the very next name is occupied, and 0 if no name is.
-	firstOccupied int
+	occupiedDistance int
 	// occupiedErr describes an occupied name, if there is one.
 	occupiedErr error
 }
@@ -46,7 +50,7 @@ func (l *Log) FreeSpace(restart, end wal.LSN) int64 {
 		return 0
 	}
 	freeInCurrent := int64(0)
-	if current := l.state.extents[l.currentIndex()]; current.start != 0 {
+	if current := l.state.extents[l.currentIndex()]; current.start != 0 { // start is 0 until an extent has a record
 		freeInCurrent = max(0, l.settings.extentCapacity()-int64(end-min(end, current.start)))
 	}
 	available, _ := l.availableExtents(restart)
@@ -104,10 +108,10 @@ func (l *Log) availableExtents(restart wal.LSN) (extents int, limited bool) {
 
 // unoccupied returns how many of the next n extents can be used despite foreign files.
 func (f fileCounts) unoccupied(n int) int {
-	if f.firstOccupied > 0 {
-		n = min(n, f.firstOccupied-1)
+	if f.occupiedDistance > 0 {
+		n = min(n, f.occupiedDistance-1)
 	}
-	return max(0, n-f.occupied)
+	return max(0, n-f.occupiedNames)
 }
 
 // spareFiles returns the number of existing files that can be used for new extents, and
@@ -127,26 +131,26 @@ func (l *Log) countFiles() {
 	if err != nil {
 		return
 	}
-	waiting, err := l.listReusable()
+	reusable, err := l.listReusable()
 	if err != nil {
 		return
 	}
-	l.counts.extentFiles, l.counts.reusable = len(extentNumbers), len(waiting)
+	l.counts.extentFiles, l.counts.reusable = len(extentNumbers), len(reusable)
 	if l.settings.Kind == Circular {
 		l.countOccupied(extentNumbers)
 		return
 	}
 	last := l.state.extents[len(l.state.extents)-1].number
 	for _, n := range extentNumbers {
-		ahead := mq.ExtentDistance(last, n)
-		if ahead <= 0 {
+		distance := mq.ExtentDistance(last, n)
+		if distance <= 0 {
 			continue
 		}
 		switch err := l.checkUsable(mq.ExtentName(n), mustBeEmpty); {
 		case err == nil:
 			l.counts.preallocated++
-		case l.counts.firstOccupied == 0 || ahead < l.counts.firstOccupied:
-			l.counts.firstOccupied, l.counts.occupiedErr = ahead, err
+		case l.counts.occupiedDistance == 0 || distance < l.counts.occupiedDistance:
+			l.counts.occupiedDistance, l.counts.occupiedErr = distance, err
 		}
 	}
 }
@@ -154,13 +158,14 @@ func (l *Log) countFiles() {
 // countOccupied counts the foreign files that occupy file names of a circular log.
 func (l *Log) countOccupied(existing []int) {
 	for _, n := range existing {
+		// Skip numbers that the circular log never uses, and the log's own extents.
 		if n >= l.settings.maxActive() || slices.ContainsFunc(l.state.extents, func(e entry) bool { return e.number == n }) {
 			continue
 		}
 		if err := l.checkUsable(mq.ExtentName(n), mayHoldRecords); err != nil {
-			l.counts.occupied++
+			l.counts.occupiedNames++
 			l.counts.occupiedErr = err
 		}
 	}
-	l.counts.extentFiles -= l.counts.occupied
+	l.counts.extentFiles -= l.counts.occupiedNames
 }

@@ -126,7 +126,8 @@ func TestLogFullWithPreparedUnit(t *testing.T) {
 			}
 			fx.wantReason(err, ResourceProblem)
 			fx.wantError(err, extents.ErrFull)
-			// The log spans five extents of 262144 bytes, and a message uses 5750.
+			// The log holds five extents of 262144 bytes. A 5000-byte message takes 5750
+			// bytes of it, so at most 227 fit.
 			if putCount < 150 || putCount > 227 {
 				t.Errorf("%d messages fit, want 150 to 227", putCount)
 			}
@@ -224,8 +225,9 @@ func TestFullLogSurvivesRestarts(t *testing.T) {
 			}
 		}
 		fx.wantReason(err, ResourceProblem)
-		// Restart at least 10 times, and until a start has to exceed the number of extents
-		// in qm.ini (see startEngine).
+		// Restart at least 10 times. Every restart writes to the full log, so continue
+		// until the queue manager can start only by using more extents than qm.ini allows
+		// (extraExtents; see startEngine).
 		for n := 0; n < 300 && (n < 10 || fx.manager.logOwner.extraExtents == 0); n++ {
 			if n%2 == 0 {
 				fx.must(fx.manager.Crash())
@@ -273,7 +275,7 @@ func TestNoLogSpaceForImage(t *testing.T) {
 	fx.must(err)
 	attempts := 0
 	for err == nil { // the image takes 1.1 MB of 1.3 MB
-		_, err = fx.manager.Image(fx.ctx, Selection{"queue", "DEEP"})
+		_, err = fx.manager.Image(fx.ctx, Selection{Type: "queue", Name: "DEEP"})
 		attempts++
 	}
 	fx.wantReason(err, ResourceProblem)

@@ -11,10 +11,11 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos"
 )
 
-// This file holds the application workload of a [History] and the model that predicts
-// which messages must survive. A unit of work ends in a commit, a backout or a deferred
-// commit, which does not wait for the log to reach the disk. A unit may first be
-// prepared, as in a two-phase commit.
+// This file holds the application workload of a [History], which is a random sequence of
+// operations and failures on a simulated group, and the model that predicts which
+// messages must survive. A unit of work ends in a commit, a backout or a deferred commit,
+// which does not wait for the log to reach the disk. A unit may first be prepared, as in
+// a two-phase commit.
 
 // model tracks the persistent messages that must be on the queues.
 type model struct {
@@ -72,10 +73,10 @@ func (m *model) markUncertain(u *unit) {
 	}
 }
 
-// observe records whether the named message was found on its queue. If the message
-// belongs to a unit with an uncertain outcome, this reveals the outcome: the unit
-// committed if a message that it put exists, or if a message that it got is gone.
-func (m *model) observe(name string, exists bool) {
+// resolveByPresence resolves the unit that put or got the named message, if that unit's
+// outcome is uncertain. The unit committed if a message that it put exists on the queue,
+// or if a message that it got is gone.
+func (m *model) resolveByPresence(name string, exists bool) {
 	if u := m.uncertain[name]; u != nil {
 		m.resolve(u, exists == slices.Contains(u.puts, name))
 	}
@@ -90,11 +91,13 @@ var applicationErrors = []error{
 // it. It then prepares the unit, sets it idle, ends it or leaves it open, at random.
 func (h *History) runApplicationStep() {
 	h.t.Helper()
+	// Now and then, resume the unit that has been idle longest.
 	if len(h.model.idle) > 0 && h.rand.IntN(60) == 0 {
 		h.model.open, h.model.idle = append(h.model.open, h.model.idle[0]), h.model.idle[1:]
 	}
+	// Begin a unit if none is open, and sometimes while fewer than four are.
 	if len(h.model.open) == 0 || len(h.model.open) < 4 && h.rand.IntN(3) == 0 {
-		member := pick(h.rand, members[:2])
+		member := pick(h.rand, members[:2]) // the third member begins no units of work
 		handle, err := h.Group.Connect(member).Begin("TEST")
 		if h.check(err, applicationErrors...); err != nil {
 			return
@@ -106,8 +109,8 @@ func (h *History) runApplicationStep() {
 	for i := h.rand.IntN(5); i > 0 && !u.prepared; i-- {
 		h.putOrGet(u)
 	}
-	switch n := h.rand.IntN(10); {
-	case n < 2 && !u.prepared:
+	switch roll := h.rand.IntN(10); {
+	case roll < 2 && !u.prepared:
 		if handle, err := h.Group.Connect(u.member).Unit(u.number); err == nil {
 			err = handle.Prepare(h.t.Context(), nil)
 			h.logf("unit %X prepare: %v", u.number, err)
@@ -116,13 +119,15 @@ func (h *History) runApplicationStep() {
 				u.decision = "backout"
 			}
 		}
-	case n < 3 && len(h.model.idle) < 3:
+	case roll < 3 && len(h.model.idle) < 3:
 		h.model.open, h.model.idle = slices.Delete(h.model.open, index, index+1), append(h.model.idle, u)
-	case n < 9:
+	case roll < 9:
 		h.endUnit(u)
 	}
 }
 
+// putOrGet gets a message from a random queue or puts one on it, and records a persistent
+// message in u.
 func (h *History) putOrGet(u *unit) {
 	h.t.Helper()
 	handle, err := h.Group.Connect(u.member).Unit(u.number)
@@ -135,7 +140,9 @@ func (h *History) putOrGet(u *unit) {
 		if h.check(err, applicationErrors...); err == nil && msg.Persistent {
 			name := messageName(msg.Body)
 			h.logf("unit %X on %s gets %s", u.number, u.member, name)
-			if h.model.observe(name, true); h.powerOK && !h.model.committed[name] || !bytes.Equal(msg.Body, h.model.bodies[name]) {
+			h.model.resolveByPresence(name, true)
+			// During an injected disk failure the model cannot tell what is committed.
+			if h.powerOK && !h.model.committed[name] || !bytes.Equal(msg.Body, h.model.bodies[name]) {
 				h.fatalf("got %s, which is uncommitted, already got, or corrupt", name)
 			}
 			u.gets = append(u.gets, name)
@@ -160,15 +167,15 @@ func (h *History) putOrGet(u *unit) {
 // stays open until its commit or backout succeeds.
 func (h *History) endUnit(u *unit) {
 	h.t.Helper()
-	ctx, retry := h.t.Context(), u.decision != ""
-	if !retry {
+	ctx, isRetry := h.t.Context(), u.decision != ""
+	if !isRetry {
 		u.decision = pick(h.rand, []string{"commit", "commit", "commit", "deferred commit", "deferred commit", "backout"})
 	}
 	handle, err := h.Group.Connect(u.member).Unit(u.number)
 	switch {
-	case errors.Is(err, engine.ErrUnitEnded) && u.prepared && !retry:
+	case errors.Is(err, engine.ErrUnitEnded) && u.prepared && !isRetry:
 		h.fatalf("prepared unit %X is gone", u.number)
-	case err != nil:
+	case err != nil: // the unit cannot be reached; the next switch handles the error
 	case u.decision == "backout":
 		err = handle.Backout(ctx)
 	case u.decision == "commit" || u.prepared:
@@ -178,14 +185,14 @@ func (h *History) endUnit(u *unit) {
 	}
 	h.logf("unit %X %s: %v", u.number, u.decision, err)
 	h.check(err, applicationErrors...)
-	ended := errors.Is(err, engine.ErrUnitEnded)
+	alreadyEnded := errors.Is(err, engine.ErrUnitEnded)
 	switch {
 	case u.prepared && errors.Is(err, zos.ErrMemberInactive):
 		return // try again when the member has restarted
-	case u.decision == "backout" && u.prepared && err != nil && !ended:
+	case u.decision == "backout" && u.prepared && err != nil && !alreadyEnded:
 		return // the backout failed; try again later
-	case u.decision == "backout" || !u.prepared && (ended || handle == nil): // the unit is backed out, so the model does not change
-	case u.prepared && err != nil && !ended:
+	case u.decision == "backout" || !u.prepared && (alreadyEnded || handle == nil): // the unit is backed out, so the model does not change
+	case u.prepared && err != nil && !alreadyEnded:
 		h.model.markUncertain(u) // the commit failed but may be on disk; try again later
 		return
 	case u.prepared || u.decision == "commit" && err == nil:
@@ -198,11 +205,10 @@ func (h *History) endUnit(u *unit) {
 }
 
 // maybeForce forces the log to disk with a probability of one in three, which makes the
-// outcome of a deferred commit certain. It does nothing unless accepted is true, which
-// means that the commit returned no error.
-func (h *History) maybeForce(u *unit, accepted bool) {
+// outcome of a deferred commit certain. It does nothing if the commit returned an error.
+func (h *History) maybeForce(u *unit, commitSucceeded bool) {
 	h.t.Helper()
-	if accepted && h.rand.IntN(3) == 0 {
+	if commitSucceeded && h.rand.IntN(3) == 0 {
 		err := h.Group.Connect(u.member).Force(h.t.Context())
 		if h.check(err); err == nil {
 			h.model.resolve(u, true)
@@ -234,7 +240,7 @@ func (h *History) compare() int {
 		browse(m, privateQueue(m))
 	}
 	for _, name := range slices.Sorted(maps.Keys(h.model.uncertain)) {
-		h.model.observe(name, found[name])
+		h.model.resolveByPresence(name, found[name])
 	}
 	if !maps.Equal(found, h.model.committed) {
 		h.fatalf("recovered %v\nwant      %v", slices.Sorted(maps.Keys(found)), slices.Sorted(maps.Keys(h.model.committed)))

@@ -10,8 +10,10 @@ import (
 )
 
 // Each case changes a healthy log and expects at most one finding. In the healthy log, a
-// restart would read four extents (numbers wrap from 9999999 to 0), which equals the
-// number of primary files, and the file system is just below the threshold of 80%.
+// restart would read four extents, S9999999.LOG to S0000002.LOG (the numbers wrap
+// around). They just fit in the four primary files, which are the extents that MQ always
+// allocates; it adds secondary files on demand. The file system is 79.9% full, just below
+// the threshold of 80%.
 func TestLogFindings(t *testing.T) {
 	// InUse and Utilised are -1 if the queue manager does not report them.
 	healthy := observemulti.Log{Directory: "/log/active", Owner: "mqm:mqm", Mode: "drwxrws---", InUse: -1, Utilised: -1,
@@ -66,16 +68,16 @@ func TestLogFindings(t *testing.T) {
 }
 
 // An extent that is neither on disk nor in a store leaves a gap in the archived extents.
-// The gap is reported only if recovery needs the log from before it. states lists the
-// extents, numbered from 100: online is on disk and absent is not. Extent 100 has log
-// position 1.
+// The gap is reported only if a recovery needs that extent. The extents of a case are
+// numbered 100, 101, ... and have the log positions 1, 2, ...
 func TestArchiveGap(t *testing.T) {
 	const absent, online = recovery.Absent, recovery.Online
 	tests := []struct {
 		name   string
-		states []recovery.State
-		// log position at which the range that recovery needs starts
-		from recovery.Position
+		states []recovery.State // one per extent: online is on disk, absent is not
+		// log position from which a recovery needs the log
+		neededFrom recovery.Position
+		// what needs the range: media recovery, or the restore of a backup of the data
 		kind recovery.RangeKind
 		// numbers of the extents that have a copy in the store; negated if the copy is
 		// damaged
@@ -94,8 +96,9 @@ func TestArchiveGap(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
+			// The media recovery point is in the second-last extent.
 			facts := newLog(100+len(test.states)-2, test.states...)
-			facts.Inventory.Required = append(facts.Inventory.Required, recovery.RequiredRange{Kind: test.kind, From: test.from, Source: "note 17"})
+			facts.Inventory.Required = append(facts.Inventory.Required, recovery.RequiredRange{Kind: test.kind, From: test.neededFrom, Source: "note 17"})
 			for _, n := range test.copies {
 				facts.Inventory.Copies = append(facts.Inventory.Copies, recovery.Copy{Segment: extentID(max(n, -n)), Store: "vault", Verified: n > 0})
 			}
