@@ -14,10 +14,11 @@ import (
 // golden file. A task that exists in only one policy is listed as well.
 func TestDiff(t *testing.T) {
 	bundled := Bundled(testChecks())
-	checkGolden(t, "diff.txt", strings.Join(Diff(bundled[0], bundled[1]), "\n")+"\n")
+	conservative, fastStartup := bundled[0], bundled[1]
+	checkGolden(t, "diff.txt", strings.Join(Diff(conservative, fastStartup), "\n")+"\n")
 	orders, _ := loadValid(t).Policy("orders")
 	want := `task "by-hand": none -> plugin "journal"`
-	if got := Diff(bundled[0], orders); !slices.Contains(got, want) {
+	if got := Diff(conservative, orders); !slices.Contains(got, want) {
 		t.Errorf("Diff = %q, missing %q", got, want)
 	}
 }
@@ -70,7 +71,8 @@ func mustParsePolicy(t *rapid.T, text string) Policy {
 	return r.config.Policies[0]
 }
 
-// The digest is independent of formatting, and differs exactly when Diff is not empty.
+// A policy's digest (its hash) is independent of formatting. The digests of two policies
+// differ exactly when Diff is not empty.
 func TestDigestMatchesDiff(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := drawArguments(t), drawArguments(t)

@@ -93,12 +93,13 @@ type ReadBack struct {
 	Observed   string  `json:"observed"`    // by the target's clock
 	Segments   int     `json:"segments"`    // number of segments on the system
 	Bytes      int64   `json:"bytes"`       // their total size
-	Deleted    int     `json:"deleted"`     // segments confirmed as deleted by this run
+	Deleted    int     `json:"deleted"`     // segments whose deletion by this run was confirmed
 	BytesFreed int64   `json:"bytes_freed"` // their total size
 	Outlook    Outlook `json:"outlook"`     // based on the remaining segments
 }
 
-// Recovery describes the recovery points and the policy's recovery guarantee.
+// Recovery describes the recovery points, what the policy guarantees about recovery, and
+// whether each recovery could start.
 type Recovery struct {
 	Restart   *Point    `json:"restart"` // nil if unknown
 	Media     *Point    `json:"media"`   // nil if unknown
@@ -109,7 +110,7 @@ type Recovery struct {
 
 // Point is a recovery point: the oldest log position that one kind of recovery reads.
 type Point struct {
-	Kind         string `json:"kind"` // restart, media, published, hold, ...
+	Kind         string `json:"kind"` // a recovery.RangeKind, such as restart, media or hold
 	QueueManager string `json:"queue_manager"`
 	Segment      string `json:"segment"`  // contains the oldest required entry; empty if unknown
 	Position     string `json:"position"` // a time or, on z/OS, a log address (RBA or LRSN), as MQ reported it
@@ -144,7 +145,8 @@ type Readiness struct {
 	Last     string `json:"last,omitempty"`  // newest segment to restore
 }
 
-// Segment is a receiver, extent or archive log, and the verdict on it.
+// Segment is a receiver, extent or archive log, and the verdict on it. The values of
+// Verdict and State are explained at recovery.VerdictKind and recovery.State.
 type Segment struct {
 	Name         string `json:"name"`
 	Library      string `json:"library,omitempty"` // IBM i only

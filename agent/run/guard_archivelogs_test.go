@@ -19,9 +19,14 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// This file tests deleting and migrating z/OS archive logs. To migrate a log is to have
-// the system move it off disk. See sharinggroup_fixture_test.go for the simulated group,
-// the policies that the tests run by name, and the notation of countOutcomes.
+// This file tests how the deletion guard checks deletes and migrations of z/OS archive
+// logs. To migrate a log is to have the system move it off disk. Each member of the
+// queue-sharing group (QM01 and QMBK) keeps two copies of every archive log. A page set
+// is a data set in which a member stores messages; restoring it from a backup needs all
+// logs since that backup.
+//
+// See sharinggroup_fixture_test.go for the simulated group, the policies that the tests
+// run by name, and the notation of countOutcomes.
 
 // archiveLog returns the data set name of a member's archive log, given its log copy (1
 // or 2) and its number.
@@ -150,8 +155,8 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 	}
 }
 
-// z/OS keeps two copies of each archive log. One run may delete from only one of the two
-// copies.
+// One run may delete from the first or from the second copies of the archive logs, but
+// not from both.
 func TestGuardAllowsOneCopyPerRun(t *testing.T) {
 	fixture := newGroupFixture(t, 0)
 	before := len(fixture.cataloguedLogs())

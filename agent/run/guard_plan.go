@@ -21,7 +21,7 @@ import (
 
 // This file checks the plan that a plugin returns. validatePlan checks each action on its
 // own, and checkPlan then checks the plan against the agent's own snapshot of the target.
-// Any objection blocks the whole plan.
+// Any objection blocks the whole plan. A job is one task on one target.
 
 // checkPlan checks a plugin's plan against the agent's own snapshot and blocks the plan
 // if anything is wrong. The argument refused holds the findings of validatePlan. The
@@ -49,6 +49,8 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 	if err := r.recordSnapshot(ctx, j, planned.snapshot); err != nil {
 		return err
 	}
+	// An earlier task of this run may have found the log reverted, although this snapshot
+	// no longer shows it.
 	if r.rememberReverted(j.target.Name, planned.snapshot.Reverted) {
 		refused = append(refused, finding.New(finding.RecoveryPointWentBack, "%s: this run found that the log was reverted to an older state; the next run will continue", j.target.Name))
 	}
@@ -71,8 +73,8 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 }
 
 // setObservedTime takes the observation time from the snapshot if the plugin's plan has
-// none. Without this time, the next run would again be treated as the first run on the
-// target.
+// none. A run recorded without this time does not count, so the next run would again be
+// the first on the target, which is always a dry run.
 func (p *jobPlan) setObservedTime() {
 	for _, inv := range p.snapshot.Inventories {
 		if p.record.Observed == "" && !inv.Observed.IsZero() {
@@ -87,7 +89,8 @@ func (p *jobPlan) setObservedTime() {
 // apply is stopped.
 func (r *runner) guardFindings(j job, planned *jobPlan) []finding.Finding {
 	constraints := r.constraintsFor(j)
-	if stop := newDeletionGuard(j.target, constraints[:1], planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions); stop != nil {
+	ownConstraint := constraints[:1] // the others are those of other tasks
+	if stop := newDeletionGuard(j.target, ownConstraint, planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions); stop != nil {
 		return []finding.Finding{finding.New(stop.Code, "%s", stop.Why)}
 	}
 	if len(constraints) == 1 {
@@ -125,7 +128,8 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 		}
 		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
-	// Nothing is deleted now, so predict the recoveries again with all segments present.
+	// Nothing is deleted now, so work out again whether each recovery could start, with
+	// all segments present.
 	for _, inv := range planned.snapshot.Inventories {
 		outlook := recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook
 		rec.Recovery.Outlook = outlookRecord(outlook)
@@ -238,7 +242,8 @@ func validateAction(j job, description plugins.Description, a plugins.Action, ea
 }
 
 // checkScope rejects commands that affect objects outside the target, whichever queue
-// manager the action names. The writer checks this again.
+// manager the action names. The platform's connect.Writer checks this again before it
+// sends a command.
 func checkScope(j job, planned *jobPlan) []finding.Finding {
 	findings := checkObjectPaths(j, planned)
 	for _, inv := range planned.snapshot.Inventories {
@@ -274,8 +279,9 @@ func checkObjectPaths(j job, planned *jobPlan) []finding.Finding {
 }
 
 // validateCommand returns why a command is invalid, or "". Only commands of class
-// classify.Change are valid. A command that deletes log data, or lets the queue manager
-// delete it, is invalid however it is wrapped.
+// classify.Change, which modify the target without deleting log data, are valid. A
+// command that deletes log data, or lets the queue manager delete it, is invalid even
+// inside another command.
 func validateCommand(target mq.Target, c plugins.Command) string {
 	class, verb, err := classify.Classify(c.Language, c.Text)
 	switch {
@@ -286,7 +292,9 @@ func validateCommand(target mq.Target, c plugins.Command) string {
 	case class != classify.Change:
 		return fmt.Sprintf("%s is a %s, but a command action must be a change", verb, class)
 	}
-	if driver := drivers.For(target); driver.Info().ObserveOnDemand { // on other platforms, checkScope checks the command once there is a snapshot
+	// On z/OS, which is observed on demand, there may be no snapshot, so check the scope
+	// here. On other platforms, checkScope does that once there is a snapshot.
+	if driver := drivers.For(target); driver.Info().ObserveOnDemand {
 		if err := driver.CheckScope(target, "", c); err != nil {
 			return err.Error()
 		}

@@ -19,9 +19,9 @@ import (
 // This file tests the report of "mqhk plan --need SIZE" (plan_freespace.go). The report
 // is a list of steps, each of which relaxes the policy further to free more space.
 
-// extentInventory returns a log of S0000100.LOG to S0000105.LOG, 100 bytes each. The
-// media recovery point (MEDIALOG) is in extent 102, and the restart point (RECLOG) is in
-// extent 104.
+// extentInventory returns a log of S0000100.LOG to S0000105.LOG, 100 bytes each, at the
+// log positions 1 to 6. The media recovery point (MEDIALOG) is in extent 102, and the
+// restart point (RECLOG) is in extent 104.
 func extentInventory() recovery.Inventory {
 	inv := recovery.Inventory{QueueManager: "QM1", Ordered: true, WeakestStrategy: recovery.FastStartup}
 	for i := range 6 {
@@ -51,16 +51,24 @@ func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *jobPlan)) re
 	return p.record
 }
 
+// Each expected step is written COST:FIRST-LAST, where FIRST and LAST are the extents
+// that it deletes. COST is what the step gives up:
+//
+//   - "nothing": the policy already permits the deletion;
+//   - "limits": the policy's delete limits must be lifted;
+//   - "rebuild": media recovery will need a restore first.
+//
+// A "+" is appended if a precondition of the step, such as a usable store, is missing.
 func TestFreeSpaceSteps(t *testing.T) {
 	tests := []struct {
 		name        string
 		bytesToFree int64
 		change      func(*runner, *job, *jobPlan)
-		steps       string // expected steps in the notation of formatSteps
-		missing     string // text of the missing precondition
+		steps       string // expected steps
+		missing     string // part of the text that describes the missing precondition
 		// blocked is a prefix of the reason why nothing can be freed.
 		blocked string
-		// met reports whether the steps free the requested space.
+		// met is whether the steps should free the requested space.
 		met bool
 	}{
 		{name: "the current policy frees enough", bytesToFree: 200, steps: "nothing:100-101 rebuild:102-103", met: true},
@@ -120,18 +128,17 @@ func TestFreeSpaceSteps(t *testing.T) {
 				}
 			}
 			warned := slices.ContainsFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.SpaceGoalNotMet })
-			if warned == test.met || !slices.IsSortedFunc(rec.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) }) && test.name != "the plan has a critical finding" {
+			sorted := slices.IsSortedFunc(rec.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
+			inputUnsorted := test.name == "the plan has a critical finding"
+			if warned == test.met || !sorted && !inputUnsorted {
 				t.Errorf("findings %+v, want them sorted by severity, with SpaceGoalNotMet only if the goal is not met", rec.Findings)
 			}
 		})
 	}
 }
 
-// formatSteps formats each step as COST:FIRST-LAST, where FIRST and LAST are extent
-// numbers, and appends "+" if a precondition of the step is missing. COST is what the
-// step gives up: "nothing", "limits" (the policy's delete limits) or "rebuild" (media
-// recovery will need a restore first). For example, "rebuild:102-103+" deletes extents
-// 102 and 103.
+// formatSteps formats the steps in the notation described at TestFreeSpaceSteps, such as
+// "nothing:100-101 rebuild:102-103+".
 func formatSteps(reclaim record.Reclaim) string {
 	var results []string
 	for _, s := range reclaim.Steps {
@@ -139,7 +146,7 @@ func formatSteps(reclaim record.Reclaim) string {
 		if len(s.Missing) > 0 {
 			text += "+"
 		}
-		// Trim has also removed the zeros of extent 100
+		// Trim has shortened S0000100.LOG to "1", so put its zeros back.
 		results = append(results, strings.ReplaceAll(text, ":1-", ":100-"))
 	}
 	return strings.Join(results, " ")
@@ -163,9 +170,11 @@ func TestFreeSpaceHints(t *testing.T) {
 		return byReason
 	}
 	for _, test := range []struct {
+		// change modifies the inventory. Its Remover says who deletes extents: mqhk or
+		// the queue manager.
 		change       func(*recovery.Inventory)
 		reason, hint string
-		segments     int // the size of the group; if 0, the size and the hint's text are not checked
+		segments     int // expected extents with this reason; if 0, neither this count nor the hint's text is checked
 	}{
 		{func(*recovery.Inventory) {}, "needed-restart", "UOWLOG", 1},
 		{func(*recovery.Inventory) {}, "current", "", 1},
@@ -229,6 +238,8 @@ func TestStepInstructions(t *testing.T) {
 	}
 }
 
+// worstOutlook combines several outlooks (whether each kind of recovery could start) by
+// taking the worst readiness for each kind.
 func TestWorstOutlook(t *testing.T) {
 	outlook := func(restart, media recovery.Readiness) recovery.Outlook {
 		return recovery.Outlook{Restart: recovery.Recovery{Readiness: restart}, Media: recovery.Recovery{Readiness: media}}

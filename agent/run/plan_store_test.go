@@ -16,8 +16,8 @@ import (
 )
 
 // This file tests plans whose store is unusable or external. See extents_fixture_test.go
-// and journal_fixture_test.go for the fixtures, their policies and the notation of
-// forExtents.
+// and journal_fixture_test.go for the fixtures and their policies. forExtents(100, 101,
+// "delete N done") stands for "delete 100 done, delete 101 done".
 
 // runWithStrictStore runs a policy with a store that does not set same_filesystem. Such a
 // store refuses to be on the log's file system, which is where all test directories are.
@@ -60,6 +60,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 	if got, want := extentOutcomes(applied), forExtents(100, 111, "archive N skipped", "delete N skipped"); got != want {
 		t.Errorf("actions\n%s\nwant\n%s", got, want)
 	}
+	// no extent was deleted
 	fixture.checkExtents(100, 130)
 	if entries, err := os.ReadDir(fixture.storeDir); err == nil {
 		t.Errorf("the store's directory was created, with entries %v", entries)

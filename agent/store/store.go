@@ -38,7 +38,8 @@ type Store interface {
 type Pruner interface {
 	// Entries is the same method as [Catalog.Entries].
 	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
-	// Prune removes the copies that [PlanPrune] selects and returns all decisions.
+	// Prune removes the copies that [PlanPrune] selects and returns its decision on every
+	// copy. See PlanPrune for the arguments end and required.
 	Prune(ctx context.Context, queueManager string, end EndFunc, required ...recovery.RequiredRange) ([]PruneDecision, error)
 }
 
@@ -112,9 +113,9 @@ type Metadata struct {
 // RecoveryPoint is the place in the log at which one kind of recovery would start, as
 // recorded in a manifest.
 type RecoveryPoint struct {
-	Kind    string `json:"kind"`              // restart, media, published, ...
+	Kind    string `json:"kind"`              // a recovery.RangeKind, such as restart or media
 	Segment string `json:"segment,omitempty"` // name of the segment, if MQ reported one
-	Entry   string `json:"entry,omitempty"`   // time of the oldest entry, as MQ reported it
+	Entry   string `json:"entry,omitempty"`   // time of the oldest log entry that the recovery needs, as MQ reported it
 	Source  string `json:"source"`            // where an administrator can verify it
 }
 

@@ -12,13 +12,14 @@ func TestFold(t *testing.T) {
 	}
 }
 
-// VerbObject reduces each command (text) to its verb and object (form), and IsVerbObject
-// reports whether the command consists of nothing else.
+// VerbObject reduces a command to its verb and object, and IsVerbObject reports whether
+// the command consists of nothing else. In each case, text is the command and verbObject
+// the expected result.
 func TestVerbObject(t *testing.T) {
 	tests := []struct {
-		language     mq.Language
-		text, form   string
-		isVerbObject bool
+		language         mq.Language
+		text, verbObject string
+		isVerbObject     bool
 	}{
 		{mq.MQSC, "DISPLAY QMSTATUS", "DISPLAY QMSTATUS", true},
 		{mq.MQSC, "dis qmstatus all", "DISPLAY QMSTATUS", false},
@@ -45,8 +46,8 @@ func TestVerbObject(t *testing.T) {
 		{mq.Store, "", "", false},
 	}
 	for _, test := range tests {
-		if form := VerbObject(test.language, test.text); form != test.form {
-			t.Errorf("%s %q: VerbObject = %q, want %q", test.language, test.text, form, test.form)
+		if form := VerbObject(test.language, test.text); form != test.verbObject {
+			t.Errorf("%s %q: VerbObject = %q, want %q", test.language, test.text, form, test.verbObject)
 		}
 		if got := IsVerbObject(test.language, test.text); got != test.isVerbObject {
 			t.Errorf("%s %q: IsVerbObject = %v, want %v", test.language, test.text, got, test.isVerbObject)

@@ -9,6 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
+// An SQL query names an IBM i service or a table, followed by conditions of the form
+// COLUMN='value'. In the cases, X stands for the service.
 func TestParseService(t *testing.T) {
 	tests := map[string]struct {
 		text    string

@@ -71,6 +71,10 @@ func Calculate(load Workload) (Size, error) {
 }
 
 // calculation holds the state of [Calculate].
+//
+// In the formulas, a "unit" is a unit of work, an "image" is a media image (a copy of a
+// queue in the log), and a "segment" is one part of a long message or image, which MQ
+// logs in several records.
 type calculation struct {
 	load       Workload
 	overhead   Overhead
@@ -80,9 +84,10 @@ type calculation struct {
 	messageRate float64
 }
 
-// addStep appends a [Step]. numbers is a format string for args.
-func (c *calculation) addStep(name, formula, rule, result, numbers string, args ...any) {
-	c.size.Steps = append(c.size.Steps, Step{name, formula, fmt.Sprintf(numbers, args...), result, rule})
+// addStep appends a [Step] that calculates the quantity called name. The step's Numbers
+// are numbersFormat, formatted with args.
+func (c *calculation) addStep(name, formula, rule, result, numbersFormat string, args ...any) {
+	c.size.Steps = append(c.size.Steps, Step{name, formula, fmt.Sprintf(numbersFormat, args...), result, rule})
 }
 
 // These texts are the values of [Step.Rule]. In IBM's formula, N is the duration of the
@@ -143,7 +148,7 @@ func (c *calculation) computeSpan() {
 	checkpointBytes := c.overhead.CheckpointBytes(load.ConcurrentUnits)
 	// Allow one second for the checkpoint to complete.
 	span := c.bytesWritten("restart span", "(N + checkpoint interval + 1) x B + a checkpoint", ruleRestart,
-		longestUnit+interval+1, checkpointBytes, "(%g + %g + 1) x %d + %d", longestUnit, round(interval), c.size.PeakRate, checkpointBytes)
+		longestUnit+interval+1, checkpointBytes, "(%g + %g + 1) x %d + %d", longestUnit, roundToThousandths(interval), c.size.PeakRate, checkpointBytes)
 	rule := ruleActive
 	if c.imageBytes > 0 {
 		rule = ruleImages
@@ -153,23 +158,28 @@ func (c *calculation) computeSpan() {
 }
 
 // bytesWritten returns the log bytes written in the given number of seconds at the peak
-// rate, plus the media images in that time, plus fixed bytes. It also records the
+// rate, plus the media images in that time, plus extraBytes. It also records the
 // calculation as a step; see addStep for the other parameters.
-func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, fixed int64, numbers string, args ...any) float64 {
-	bytes := seconds*float64(c.size.PeakRate) + float64(fixed)
+func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, extraBytes int64, numbersFormat string, args ...any) float64 {
+	bytes := seconds*float64(c.size.PeakRate) + float64(extraBytes)
 	if c.imageBytes > 0 {
 		images := 1 + math.Floor(seconds/c.load.ImageInterval.Seconds())
 		bytes += images * float64(c.imageBytes)
-		formula, numbers, args = formula+" + images in that time x image", numbers+" + %.0f x %d", append(args, images, c.imageBytes)
+		formula, numbersFormat, args = formula+" + images in that time x image", numbersFormat+" + %.0f x %d", append(args, images, c.imageBytes)
 	}
-	c.addStep(name, formula, rule, formatFloatBytes(bytes), numbers, args...)
+	c.addStep(name, formula, rule, formatFloatBytes(bytes), numbersFormat, args...)
 	return bytes
 }
 
-// chooseFiles chooses the size and number of the log files.
+// chooseFiles chooses the size and number of the log files. Starting at the default, it
+// doubles the file size until at most preferredMaxPrimary primary files are needed or the
+// size is at its maximum.
 func (c *calculation) chooseFiles() error {
 	limits := c.load.Limits
-	largestRecord := max(c.overhead.PutBytes(min(c.load.MessageLength, c.overhead.MaxSegmentLength)), min(c.imageBytes, c.overhead.ImagePartLength+c.overhead.Image)) // a record cannot span files, so this much of each file may stay unused
+	// A record cannot span files, so up to one record's size may stay unused in each file.
+	largestMessageRecord := c.overhead.PutBytes(min(c.load.MessageLength, c.overhead.MaxSegmentLength))
+	largestImageRecord := min(c.imageBytes, c.overhead.ImagePartLength+c.overhead.Image)
+	largestRecord := max(largestMessageRecord, largestImageRecord)
 	for pages := limits.DefaultPages; ; pages = min(2*pages, limits.MaxPages) {
 		usable := int64(pages)*PageSize - largestRecord
 		if usable > 0 {
@@ -188,6 +198,7 @@ func (c *calculation) chooseFiles() error {
 	}
 }
 
+// addFileSteps records how the chosen file size and file counts were calculated.
 func (c *calculation) addFileSteps(pages int, usable int64) {
 	s, limits := &c.size, c.load.Limits
 	c.addStep("LogFilePages", fmt.Sprintf("the smallest size, from the default up, that needs at most %d primary files", preferredMaxPrimary), ruleLargeFiles,
@@ -216,6 +227,7 @@ func (c *calculation) fileCounts(usable int64) (primary, secondary int) {
 // computeSpace calculates the required file system space.
 func (c *calculation) computeSpace() {
 	s := &c.size
+	// see ruleFile
 	fileBytes := int64(s.FilePages+2) * PageSize
 	extentBytes := int64(s.FilePages) * PageSize
 	s.ExtentsPerDay = float64(s.AverageRate) * (24 * time.Hour).Seconds() / float64(extentBytes)
@@ -232,13 +244,14 @@ func (c *calculation) computeSpace() {
 	c.addStep("file system", "files x (LogFilePages + 2) x 4096", ruleFile, formatBytes(s.FileSystemBytes), "%d x (%d + 2) x 4096", s.Files, s.FilePages)
 }
 
-// roundUp rounds f up to an integer, ignoring digits beyond the third decimal.
-func roundUp(f float64) int64 { return int64(min(math.Ceil(round(f)), 1<<60)) }
+// roundUp rounds f up to an integer, ignoring digits beyond the third decimal. It caps
+// the result at 2^60 to prevent an overflow.
+func roundUp(f float64) int64 { return int64(min(math.Ceil(roundToThousandths(f)), 1<<60)) }
 
 func clampInt(n int64) int { return int(min(n, math.MaxInt32)) }
 
-// round rounds f to three decimals.
-func round(f float64) float64 { return math.Round(f*1000) / 1000 }
+// roundToThousandths rounds f to three decimals.
+func roundToThousandths(f float64) float64 { return math.Round(f*1000) / 1000 }
 
 // formatBytes formats a size exactly and, from 10 KiB, also in binary units.
 func formatBytes(n int64) string {

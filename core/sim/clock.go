@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// clock is the clock of one system. It advances only when it is set.
+// clock is the clock of one simulated system. It advances only when it is set. It shows
+// the time of the estate, which all systems share, plus an offset.
 type clock struct {
 	mu     sync.Mutex
 	now    time.Time     // the estate's time

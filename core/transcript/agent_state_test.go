@@ -10,9 +10,12 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// A missing HOLD block means that no segment is protected by a hold. A block of agent
-// state (HOLD, NOTE, STORE or HISTORY) that a typo would cause to be ignored must
-// therefore be a syntax error.
+// Blocks of agent state (HOLD, NOTE, STORE or HISTORY) carry mqhk's own data, and a
+// missing HOLD block means that no segment is protected by a hold. If a typo would cause
+// such a block to be ignored, it must therefore be a syntax error.
+//
+// A block starts with the line ">>> LANGUAGE QUEUE-MANAGER: query". The lines "a" and "b"
+// stand for its body.
 func TestIgnoredAgentBlocksAreErrors(t *testing.T) {
 	const declared = ">>> QMGR ORDERS ibmi\n>>> QSG QSG1 zos\n>>> MEMBER QM01 QSG1 active\n"
 	tests := map[string]struct {
@@ -20,30 +23,30 @@ func TestIgnoredAgentBlocksAreErrors(t *testing.T) {
 		line int    // line of the expected error, counting the three declarations; 0 means no error
 		want string // part of the message
 	}{
-		"query spelled out":                {">>> HOLD ORDERS: holds\na\n", 0, ""},
-		"query in other case and spacing":  {">>> HOLD ORDERS:   Holds \na\n", 0, ""},
-		"query omitted":                    {">>> HOLD ORDERS\n>>> NOTE ORDERS\n>>> STORE ORDERS\n>>> HISTORY ORDERS\n", 0, ""},
-		"other agent languages":            {">>> STORE ORDERS: manifests\n>>> NOTE ORDERS: notes\n>>> HISTORY ORDERS: segments\n", 0, ""},
-		"hold on a member":                 {">>> HOLD QM01: holds\na\n", 0, ""},
-		"hold on a group":                  {">>> HOLD QSG1: holds\na\n", 0, ""},
-		"comment after the query":          {">>> HOLD ORDERS: holds # all\na\n", 0, ""},
-		"identical block twice":            {">>> HOLD ORDERS: holds\na\n\n>>> HOLD ORDERS\na\n", 0, ""},
-		"two queue managers":               {">>> HOLD ORDERS: holds\na\n>>> HOLD QM01: holds\nb\n", 0, ""},
-		"MQSC block of an undeclared name": {">>> MQSC orders: DISPLAY QMSTATUS\na\n", 0, ""},
-		"misspelt holds query":             {">>> HOLD ORDERS: hold\na\n", 4, `unknown query HOLD ORDERS: hold would be ignored; the query must be "holds"`},
-		"comment without space":            {">>> HOLD ORDERS: holds #all\na\n", 4, `unknown query HOLD ORDERS: holds #all`},
-		"query of another language":        {">>> STORE ORDERS: notes\na\n", 4, `the query must be "manifests"`},
-		"misspelt notes query":             {">>> NOTE ORDERS: note\na\n", 4, `the query must be "notes"`},
-		"wrong history query":              {">>> HISTORY ORDERS: receivers\na\n", 4, `the query must be "segments"`},
-		"misspelt query in an ERROR block": {">>> ERROR HOLD ORDERS: hold\na\n", 4, `the query must be "holds"`},
-		"name in the wrong case":           {">>> HOLD orders: holds\na\n", 4, "HOLD of orders, which no QMGR, QSG or MEMBER line declares, would be ignored; did you mean ORDERS?"},
-		"undeclared queue manager":         {">>> STORE PAYROLL\na\n", 4, "STORE of PAYROLL, which no QMGR"},
-		"two different blocks":             {">>> HOLD ORDERS: holds\na\n>>> HOLD ORDERS: holds\nb\n", 6, "HOLD ORDERS appears twice"},
-		"two blocks, one empty":            {">>> HOLD ORDERS\n>>> HOLD ORDERS: holds\nb\n", 5, "HOLD ORDERS appears twice"},
-		"two blocks, one failed":           {">>> HOLD ORDERS: holds\na\n>>> ERROR HOLD ORDERS: holds\na\n", 6, "HOLD ORDERS appears twice"},
-		"third block differs":              {">>> NOTE ORDERS\na\n>>> NOTE ORDERS\na\n>>> NOTE ORDERS: notes\nb\n", 8, "NOTE ORDERS appears twice"},
-		"two different BASE64 blocks":      {">>> HOLD ORDERS BASE64\nYQo=\n>>> HOLD ORDERS BASE64\nYgo=\n", 6, "HOLD ORDERS appears twice"},
-		"same body as text and BASE64":     {">>> HOLD ORDERS\na\n>>> HOLD ORDERS BASE64\nYQo=\n", 0, ""},
+		"query spelled out":                          {">>> HOLD ORDERS: holds\na\n", 0, ""},
+		"query in other case and spacing":            {">>> HOLD ORDERS:   Holds \na\n", 0, ""},
+		"query omitted":                              {">>> HOLD ORDERS\n>>> NOTE ORDERS\n>>> STORE ORDERS\n>>> HISTORY ORDERS\n", 0, ""},
+		"STORE, NOTE and HISTORY with their queries": {">>> STORE ORDERS: manifests\n>>> NOTE ORDERS: notes\n>>> HISTORY ORDERS: segments\n", 0, ""},
+		"hold on a member":                           {">>> HOLD QM01: holds\na\n", 0, ""},
+		"hold on a group":                            {">>> HOLD QSG1: holds\na\n", 0, ""},
+		"comment after the query":                    {">>> HOLD ORDERS: holds # all\na\n", 0, ""},
+		"identical block twice":                      {">>> HOLD ORDERS: holds\na\n\n>>> HOLD ORDERS\na\n", 0, ""},
+		"two queue managers":                         {">>> HOLD ORDERS: holds\na\n>>> HOLD QM01: holds\nb\n", 0, ""},
+		"MQSC block of an undeclared name":           {">>> MQSC orders: DISPLAY QMSTATUS\na\n", 0, ""},
+		"misspelt holds query":                       {">>> HOLD ORDERS: hold\na\n", 4, `unknown query HOLD ORDERS: hold would be ignored; the query must be "holds"`},
+		"comment without space":                      {">>> HOLD ORDERS: holds #all\na\n", 4, `unknown query HOLD ORDERS: holds #all`},
+		"query of another language":                  {">>> STORE ORDERS: notes\na\n", 4, `the query must be "manifests"`},
+		"misspelt notes query":                       {">>> NOTE ORDERS: note\na\n", 4, `the query must be "notes"`},
+		"wrong history query":                        {">>> HISTORY ORDERS: receivers\na\n", 4, `the query must be "segments"`},
+		"misspelt query in an ERROR block":           {">>> ERROR HOLD ORDERS: hold\na\n", 4, `the query must be "holds"`},
+		"name in the wrong case":                     {">>> HOLD orders: holds\na\n", 4, "HOLD of orders, which no QMGR, QSG or MEMBER line declares, would be ignored; did you mean ORDERS?"},
+		"undeclared queue manager":                   {">>> STORE PAYROLL\na\n", 4, "STORE of PAYROLL, which no QMGR"},
+		"two different blocks":                       {">>> HOLD ORDERS: holds\na\n>>> HOLD ORDERS: holds\nb\n", 6, "HOLD ORDERS appears twice"},
+		"two blocks, one empty":                      {">>> HOLD ORDERS\n>>> HOLD ORDERS: holds\nb\n", 5, "HOLD ORDERS appears twice"},
+		"two blocks, one failed":                     {">>> HOLD ORDERS: holds\na\n>>> ERROR HOLD ORDERS: holds\na\n", 6, "HOLD ORDERS appears twice"},
+		"third block differs":                        {">>> NOTE ORDERS\na\n>>> NOTE ORDERS\na\n>>> NOTE ORDERS: notes\nb\n", 8, "NOTE ORDERS appears twice"},
+		"two different BASE64 blocks":                {">>> HOLD ORDERS BASE64\nYQo=\n>>> HOLD ORDERS BASE64\nYgo=\n", 6, "HOLD ORDERS appears twice"},
+		"same body as text and BASE64":               {">>> HOLD ORDERS\na\n>>> HOLD ORDERS BASE64\nYQo=\n", 0, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -81,10 +84,10 @@ func TestRecorderKeepsOneAgentResponse(t *testing.T) {
 		replies []reply
 		want    []string
 	}{
-		"holds changed":           {[]reply{respond("a\n"), respond("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
-		"holds did not change":    {[]reply{respond("a\n"), respond("a\n")}, []string{`HOLD QM1: holds "a\n"`, `HOLD QM1: holds "a\n"`}},
-		"one query failed":        {[]reply{respond("a\n"), failed, respond("b\n")}, []string{`ERROR HOLD QM1: holds "gone\n"`}},
-		"empty third-party query": {[]reply{{q: other}, respond("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
+		"holds changed":        {[]reply{respond("a\n"), respond("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
+		"holds did not change": {[]reply{respond("a\n"), respond("a\n")}, []string{`HOLD QM1: holds "a\n"`, `HOLD QM1: holds "a\n"`}},
+		"one query failed":     {[]reply{respond("a\n"), failed, respond("b\n")}, []string{`ERROR HOLD QM1: holds "gone\n"`}},
+		"empty response to an unknown query is dropped": {[]reply{{q: other}, respond("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := NewRecorder(&fakeQuerier{replies: test.replies}, []mq.Target{{Name: "QM1", Platform: mq.IBMi}})

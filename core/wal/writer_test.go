@@ -13,8 +13,9 @@ import (
 )
 
 // These tests run on a simulated disk: Fault injects I/O errors, Kill ends the process
-// but keeps unsynced data, and Crash loses unsynced data. The helpers segmentLayout(n,
-// size, grow), readLog and openLog are in log_test.go.
+// but keeps unsynced data, and Crash loses unsynced data. To force a record is to make it
+// durable. First is the position of the first record of a log. The helpers
+// segmentLayout(n, size, grow), readLog and openLog are in log_test.go.
 
 // failFromNth returns a disk fault that fails the n-th operation of one kind (counted
 // from 0) on the named file, and all later ones. An empty name matches all files.
@@ -157,6 +158,7 @@ func TestFullSegment(t *testing.T) {
 // A full disk rejects the record but leaves the writer usable.
 func TestDiskFull(t *testing.T) {
 	d, w := newLog(t, 512, 512, Options{})
+	// bytes: enough for the first segment, but not for it to grow
 	d.Limit(recordsOffset + 600)
 	_, err := w.Append(make([]byte, 100))
 	must(t, err)
@@ -256,6 +258,7 @@ func TestReusedSegmentHasNoOldRecords(t *testing.T) {
 		must(t, err)
 		after, err := d.Contents(reused.Name)
 		must(t, err)
+		// Start is 0 if the file has no valid header.
 		if s.Start != 0 && !bytes.Equal(after[recordsOffset:], before[recordsOffset:]) {
 			t.Fatalf("seed %d: the old header is valid but the records changed", seed)
 		}
@@ -306,7 +309,7 @@ func TestForceErrors(t *testing.T) {
 	cancel()
 	at, err := w.Append(nil)
 	must(t, err)
-	<-w.token // simulate a write in progress
+	<-w.token // take the write token, as a write in progress would
 	if err := w.Force(ctx, at); !errors.Is(err, context.Canceled) {
 		t.Errorf("Force with a canceled context: got %v, want context.Canceled", err)
 	}

@@ -21,8 +21,13 @@ import (
 // of that queue manager's log. A trigger is a function that a test polls to find the
 // moment for the interruption.
 //
-// The policies "images", "saves" and "least" are described in fixture_linux_test.go, and
-// intents and the audit log in auditlog_linux_test.go.
+// The tests use three policies (see fixture_linux_test.go). "images" deletes unneeded
+// receivers without a copy, "saves" copies them first, and "least" copies and deletes
+// even those that a restart needs.
+//
+// An apply writes these rows to the ledger's audit log: a "claim" when it takes the lease
+// on the target, an intent before an action, an outcome after it, and a "finish" at the
+// end. See auditlog_linux_test.go.
 
 // crashTest is a fixture (see fixture_linux_test.go) on which applies are killed or
 // suspended. It tracks what is needed to check the result afterwards.
@@ -122,6 +127,8 @@ func (ct *crashTest) ledgerGrowthTrigger(n int64) func() bool {
 func (ct *crashTest) killPhase(p *process) string {
 	ct.t.Helper()
 	if p.ProcessState.Exited() {
+		// After an earlier kill, an apply may rightly report an action with an unknown
+		// outcome.
 		if code := p.ProcessState.ExitCode(); code != 0 && !(code == cliutil.ExitCritical && strings.Contains(p.out.String(), "outcome-unknown")) {
 			ct.t.Errorf("the apply exited with %d before it was killed: %s", code, &p.out)
 		}
@@ -131,7 +138,7 @@ func (ct *crashTest) killPhase(p *process) string {
 	phase := "before the lease"
 	for _, r := range rows {
 		switch {
-		case r.seq <= ct.startSeq || r.run == takeoverRun: // the row is not from this apply
+		case r.seq <= ct.startSeq || r.run == takeoverRun: // the row is from an earlier apply or from expireLeases
 		case r.kind == "claim" && phase == "before the lease":
 			phase = "while planning"
 		case r.kind == "finish":
@@ -141,6 +148,7 @@ func (ct *crashTest) killPhase(p *process) string {
 	for _, intent := range checkAuditLog(ct.t, rows).intents {
 		if intent.row.seq > ct.startSeq {
 			phase = "between actions"
+			// no outcome was recorded
 			if len(intent.states) == 0 {
 				return "in: " + string(intent.kind)
 			}
@@ -149,8 +157,9 @@ func (ct *crashTest) killPhase(p *process) string {
 	return phase
 }
 
-// restartAndCheck restarts the queue manager if it crashed, and checks that all committed
-// messages are there and that no receiver recorded as deleted still exists.
+// restartAndCheck restarts the queue manager if it crashed. It checks that all committed
+// messages are there, and that no receiver recorded as deleted since the latest restore
+// still exists.
 func (ct *crashTest) restartAndCheck() {
 	ct.t.Helper()
 	if state := ct.managerState(); state == string(qmgr.Crashed) {

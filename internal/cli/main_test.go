@@ -49,6 +49,8 @@ func TestMain(m *testing.M) {
 	if sum := os.Getenv(envSelfHash); sum != "" {
 		pluginhost.SelfHash = func() (string, error) { return sum, nil }
 	}
+	// Tests start the binary as these helpers: a harmless third-party plugin ("tidy"), a
+	// hostile one, a process that archives extents, and a journal plugin that misbehaves.
 	if isTidyPlugin() {
 		serveTidyPlugin()
 		return
@@ -65,6 +67,7 @@ func TestMain(m *testing.M) {
 		serve.Plugin(compromisedJournal{journal.Plugin{Version: cliutil.Version("")}, mode})
 		fastexit.Exit(0)
 	}
+	// plugin-serve is the hidden command with which mqhk starts a built-in plugin.
 	if len(os.Args) > 1 && os.Args[1] == "plugin-serve" {
 		fastexit.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
 	}
@@ -90,7 +93,8 @@ func (i isolatedRunner) Run() int {
 	if sum, err := pluginhost.SelfHash(); err == nil && !testrun.Nightly() {
 		os.Setenv(envSelfHash, sum)
 	}
-	defer fakemq.Prepare()()
+	removeFakeCommands := fakemq.Prepare()
+	defer removeFakeCommands()
 	return i.m.Run()
 }
 

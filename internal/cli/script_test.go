@@ -36,6 +36,8 @@ func TestScripts(t *testing.T) {
 			env.Setenv(name, os.Getenv(name))
 		}
 		env.Setenv("OTHER", thirdParty) // a third-party plugin
+		// EXAMPLES is the examples directory. CASES and EXTENTS hold the transcripts for
+		// IBM i and for Multiplatforms.
 		env.Setenv("EXAMPLES", filepath.Join(root, "examples"))
 		env.Setenv("CASES", filepath.Join(root, "plugins", "journal", "testdata"))
 		env.Setenv("EXTENTS", filepath.Join(root, "plugins", "archive", "testdata"))

@@ -11,8 +11,10 @@ import (
 )
 
 // This file turns the readiness checks (readiness.go) and the backup schedule
-// (schedule.go) into findings. An image is the copy of a structure that a backup writes
-// to a member's log. The dedicated member is the one configured to take the backups (see
+// (schedule.go) into findings. The readiness of a coupling facility structure says
+// whether RECOVER CFSTRUCT would succeed: its answer is yes, no or notKnown. An image is
+// the copy of a structure that a backup writes to the log of a member (a queue manager of
+// the group). The dedicated member is the one configured to take the backups (see
 // member.go).
 
 // findings returns all findings of the plugin about the group.
@@ -74,6 +76,7 @@ func (pl planner) structureFindings(plan structurePlan) []finding.Finding {
 // keeps showing the previous backup. A failure message without a date is reported unless
 // the same member later logged a completed backup (CSQE121I).
 func (pl planner) backupFailureFindings(s zos.Structure) []finding.Finding {
+	// The newest failure message with a date, and the last one without.
 	var dated, undated zos.Event
 	for _, e := range pl.group.EventsOf("CSQE106", "CSQE121") {
 		switch {
@@ -89,6 +92,7 @@ func (pl planner) backupFailureFindings(s zos.Structure) []finding.Finding {
 		}
 	}
 	last, when := dated, "at "+dated.At.String()
+	// Ignore the dated failure if a backup has succeeded since.
 	if dated.ID == "" || s.Backup.Taken() && !dated.At.After(s.Backup.EndedAt.Time) {
 		last, when = undated, "on an unknown date"
 	}
@@ -181,6 +185,7 @@ func (pl planner) memberFindings(sched schedule) []finding.Finding {
 		return append(found, pl.newFinding(finding.NoBackupMember, "%s", pl.explainNoMember(sched)))
 	}
 	for _, member := range sched.candidates {
+		// the member takes no backup in this run
 		if sched.imageBytes[member.name] == 0 {
 			continue
 		}
@@ -253,10 +258,12 @@ func (pl planner) intervalAdvice() string {
 }
 
 // recoverySetFindings reports on the recovery set that was last shipped to the disaster
-// recovery site, and on the set that this run creates (see recoveryset.go).
+// recovery site, and on the set that this run creates. A recovery set consists of the
+// backups and logs that the other site needs to recover the group; see recoveryset.go.
 func (pl planner) recoverySetFindings(sched schedule) []finding.Finding {
 	var found []finding.Finding
 	if set, ok := pl.shippedSet(); ok && set.valid == no {
+		// The first 16 characters of the layout omit the seconds.
 		found = append(found, pl.newFinding(finding.RecoverySetInvalid, "copied at %s: %s", set.copied.In(pl.clock.zone).Format(timestampLayout[:16]), set.reason))
 	}
 	if !pl.request.Config.Bool("recovery_set") {

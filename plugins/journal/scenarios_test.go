@@ -40,7 +40,9 @@ func planFile(t *testing.T, file string, rule recovery.RetentionRule) plugins.Pl
 // of a published article on MQ journal housekeeping.
 //
 // Verdicts name receivers by their last three digits: "006-007 delete". "***" stands for
-// missing receivers whose names are unknown.
+// missing receivers whose names are unknown. "keep" means that a receiver is retained for
+// recovery, and "hold" that something else blocks its deletion. wantCodes lists the codes
+// of the expected findings.
 func TestScenarios(t *testing.T) {
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
 	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}

@@ -14,8 +14,9 @@ import (
 
 var now = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
-// hourlySamples returns hourly samples of the used blocks in a data set of the structure
-// APPSTR1. The last sample is taken at now.
+// hourlySamples returns hourly samples of the used blocks in a shared message data set
+// (SMDS) of the structure APPSTR1. owner is the queue manager that owns the data set. The
+// last sample is taken at now.
 func hourlySamples(owner string, hours int, value func(hour int) int64) []zos.Sample {
 	all := make([]zos.Sample, 0, hours)
 	for h := range hours {
@@ -48,6 +49,7 @@ func TestForecastDataSet(t *testing.T) {
 	}
 }
 
+// leadTimes returns how far ahead each forecast value lies. None is beyond the horizon.
 func TestLeadTimes(t *testing.T) {
 	for horizon, want := range map[time.Duration]string{
 		6 * time.Hour: "[6h0m0s]", day: "[6h0m0s 24h0m0s]", 7 * day: "[6h0m0s 24h0m0s 48h0m0s 168h0m0s]",
@@ -59,9 +61,9 @@ func TestLeadTimes(t *testing.T) {
 }
 
 // exampleWithHistory returns the example transcript with its recorded samples replaced by
-// a series of the given kind. The series covers the given number of days and ends at the
-// value current. daily is its growth per day.
-func exampleWithHistory(t *testing.T, kind, owner string, current, daily int64, days int) string {
+// a series of the given kind, one sample every four hours. The series covers the given
+// number of days, grows by growthPerDay, and ends near the value current.
+func exampleWithHistory(t *testing.T, kind, owner string, current, growthPerDay int64, days int) string {
 	t.Helper()
 	text := exampleText(t)
 	from := strings.Index(text, ">>> HISTORY")
@@ -69,7 +71,7 @@ func exampleWithHistory(t *testing.T, kind, owner string, current, daily int64, 
 	var b strings.Builder
 	b.WriteString(">>> HISTORY QSG1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n")
 	for h := days * 24; h > 0; h -= 4 {
-		fmt.Fprintf(&b, "%s,%s,APPSTR1,%s,%d\n", now.Add(-time.Duration(h+2)*time.Hour).Format(time.RFC3339), kind, owner, current-daily*int64(h)/24)
+		fmt.Fprintf(&b, "%s,%s,APPSTR1,%s,%d\n", now.Add(-time.Duration(h+2)*time.Hour).Format(time.RFC3339), kind, owner, current-growthPerDay*int64(h)/24)
 	}
 	return text[:from] + b.String() + text[to:]
 }
@@ -86,8 +88,9 @@ func TestForecastGrowthFindings(t *testing.T) {
 	if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != "expands" {
 		t.Errorf("verdict %s (%s), want expands", o.Verdict, o.Reason)
 	}
-	// The data set has 11 extents, and one expansion can take five. With a limit of 16
-	// extents, only one more expansion is certain, which is not enough.
+	// A data set grows by adding disk extents. This one has 11, and one expansion can
+	// take five. With a limit of 16 extents, only one more expansion is certain, which is
+	// not enough.
 	plan = planText(t, growing, map[string]any{"extents": int64(16)})
 	if got := findingTexts(plan, finding.DataSetCapacityLow); len(got) != 1 || !strings.Contains(got[0], "its remaining extents allow 1 expansion (16 in total without extent constraint removal); copy it") {
 		t.Errorf("DataSetCapacityLow findings: %q", got)
@@ -104,7 +107,9 @@ func TestForecastGrowthFindings(t *testing.T) {
 }
 
 // A structure that is 43% full and grows by 4 percentage points a day gets a finding that
-// says when it will reach the threshold of its next offload rule.
+// says when it will reach the threshold of its next offload rule. Such a rule moves
+// messages above a size (OFFLD1SZ) to the data sets once the structure is a certain
+// percentage full (OFFLD1TH).
 func TestStructureForecast(t *testing.T) {
 	plan := planText(t, exampleWithHistory(t, zos.StructureUsed, "", 43, 4, 8), nil)
 	got := findingTexts(plan, finding.OffloadRules)
@@ -144,6 +149,7 @@ func TestCharts(t *testing.T) {
 	if len(chart.Limits) != 2 || chart.Limits[0] != (plugins.ChartLimit{Name: "expands", Value: 6561}) || chart.Limits[1].Value != 7291 {
 		t.Errorf("limits: %+v", chart.Limits)
 	}
+	// With a sample of the extent count in the history, the second chart shows extents.
 	rows := "2026-05-27T02:00:00+02:00,smds-extents,APPSTR1,QMA1,10\n"
 	plan = planText(t, edit(t, exampleText(t), "AT,KIND,LIBRARY,SEGMENT,POSITION\n", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows), map[string]any{"pictures": int64(1)})
 	if len(plan.Charts) != 2 || plan.Charts[1].Unit != "extents" || len(plan.Charts[1].Values) != 6 || plan.Charts[1].Limits[0].Value != 123 {

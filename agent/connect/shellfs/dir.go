@@ -30,9 +30,11 @@ const (
 const (
 	changeDir = `cd -- "$1" || exit 61; `
 
+	// verifyScript checks that the file $2, which identifies a log directory, is in the
+	// directory or its parent.
 	verifyScript = changeDir + `test -f "$2" || test -f "$1/../$2" || test -f "../$2" || exit 61`
 
-	// $3 is the output that stat must print; see expectedStat.
+	// removeScript deletes the file if stat prints exactly $3; see expectedStat.
 	removeScript = changeDir + `found=$(stat -c '%F|%h|%s|%.9Y' -- "$2") || exit 1
 test "$found" = "$3" || { printf '%s\n' "$2 is $found, expected $3" >&2; exit 62; }
 exec unlink "$2"`
@@ -43,6 +45,7 @@ exec unlink "$2"`
 
 	readScript = changeDir + `exec cat -- "$2"`
 
+	// discardScript deletes the temporary file of a restore, if it exists.
 	discardScript = changeDir + `test ! -e "$2" && exit 0; test -f "$2" && exec rm -- "$2"; exit 62`
 
 	// restoreScript reads the content from standard input. $3 is the temporary name, $4
@@ -113,7 +116,8 @@ func (d *logDir) Names(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// fingerprintPattern matches a [connect.FileFingerprint].
+// fingerprintPattern matches a [connect.FileFingerprint], such as "bytes=4096
+// modified=2026-05-28T02:00:00Z".
 var fingerprintPattern = regexp.MustCompile(`^bytes=([0-9]+) modified=(\S+)$`)
 
 // expectedStat returns what stat in removeScript prints for a file with the fingerprint.
@@ -155,6 +159,7 @@ func (d *logDir) Restore(ctx context.Context, name, sibling string, size int64, 
 	if err := d.Discard(ctx, name); err != nil {
 		return err
 	}
+	// Read one byte too many, so that the script also detects content that is too long.
 	reader := &holdbackReader{source: io.LimitReader(content, size+1)}
 	_, err := d.runScript(ctx, restoreScript, reader, name, connect.TempName(name), sibling, strconv.FormatInt(size, 10))
 	if err != nil {
@@ -206,6 +211,7 @@ func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error)
 	if err != nil {
 		return connect.Content{}, err
 	}
+	// The fields are type, size, inode and modification time; see statScript.
 	fields := strings.Split(string(before.Stdout), "|")
 	if len(fields) != 4 || fields[0] != "regular file" {
 		return connect.Content{}, fmt.Errorf("%w: %s is not a regular file: stat printed %q", connect.ErrFileChanged, name, before.Stdout)

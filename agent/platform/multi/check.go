@@ -45,23 +45,22 @@ type checker struct {
 	ctx     context.Context
 	target  mq.Target
 	querier mq.Querier
-	needs   platform.Needs
+	// what the operator wants to use mqhk for; selects the checks
+	needs platform.Needs
 
 	results []platform.CheckResult
 	cache   map[mq.Query]cachedResponse
 
-	user    identity
-	status  mqsc.Object // from DISPLAY QMSTATUS; empty if that failed
-	dataDir string
-	// from qm.ini
-	logSettings mqini.LogSettings
-	// qm.ini could be read
-	hasQMIni    bool
-	logDir      string     // the directory of the extents
-	extents     []dirEntry // the log extents (Snnnnnnn.LOG) in logDir
-	logDirEntry dirEntry   // logDir as listed in its parent
-	// the log control file, amqhlctl.lfh, was found
-	hasControlFile bool
+	// the user that runs the commands, according to id(1)
+	user           identity
+	status         mqsc.Object // from DISPLAY QMSTATUS; empty if that failed
+	dataDir        string
+	logSettings    mqini.LogSettings // from qm.ini
+	hasQMIni       bool              // qm.ini could be read
+	logDir         string            // the directory of the extents
+	extents        []dirEntry        // the log extents (Snnnnnnn.LOG) in logDir
+	logDirEntry    dirEntry          // logDir as listed in its parent
+	hasControlFile bool              // the log control file, amqhlctl.lfh, was found
 }
 
 type cachedResponse struct {
@@ -69,8 +68,8 @@ type cachedResponse struct {
 	err  error
 }
 
-// query sends a query and lists it in result. Responses are cached, so each distinct
-// query is sent only once.
+// query sends a query and appends its text to result.Queries. Responses are cached, so
+// each distinct query is sent only once.
 func (c *checker) query(result *platform.CheckResult, language mq.Language, text string) ([]byte, error) {
 	q := mq.Query{Language: language, QueueManager: c.target.Name, Text: text}
 	result.Queries = append(result.Queries, q.String())
@@ -82,8 +81,9 @@ func (c *checker) query(result *platform.CheckResult, language mq.Language, text
 	return response.Body, err
 }
 
-// add runs check and appends its result, unless none of the given uses was selected. See
-// [platform.CheckResult.Optional] for the meaning of isOptional.
+// add runs check and appends its result. uses lists the uses of mqhk that depend on the
+// check; if c.needs has none of them, the check is skipped. isOptional means that mqhk
+// can work although the check fails.
 func (c *checker) add(description string, isOptional bool, uses []platform.Use, check func(*platform.CheckResult)) {
 	result := platform.CheckResult{Description: description, Uses: c.needs.Filter(uses...), Optional: isOptional, Verdict: platform.Unknown}
 	if len(result.Uses) == 0 {
@@ -95,7 +95,7 @@ func (c *checker) add(description string, isOptional bool, uses []platform.Use, 
 
 // gather collects the data that several checks share.
 func (c *checker) gather() {
-	// these queries are listed later, by the checks that use them
+	// The checks that use these responses repeat the queries, and report them then.
 	var discard platform.CheckResult
 	if body, err := c.query(&discard, mq.CTL, "id"); err == nil {
 		c.user = parseIdentity(string(body))

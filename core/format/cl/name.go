@@ -23,6 +23,8 @@ func isWordChar(c rune) bool { return isNameChar(c) || strings.ContainsRune("*/&
 
 // isWord reports whether the parser would read text as a single word, unchanged.
 func isWord(text string) bool {
+	// A word has no lower case outside double quotes, only printable non-blank ASCII
+	// inside them, and no /* that would open a comment.
 	quoted := false
 	for i, c := range text {
 		switch {

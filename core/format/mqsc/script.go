@@ -33,12 +33,12 @@ var controlCommands = []string{"SETMQAUT", "GRTMQMAUT"}
 // a final error.
 //
 // Each line may be UTF-8 or Windows-1252 (a superset of ISO 8859-1), and the file may
-// start with a byte order mark. A duplicate keyword is an error ("Repeated parameters are
-// not allowed"). Verbs are not validated.
+// start with a byte order mark. A duplicate keyword is an error, as in MQ. Verbs are not
+// validated.
 func Script(body []byte) iter.Seq2[Statement, error] {
 	return func(yield func(Statement, error) bool) {
 		ended := false
-		for _, line := range joinLines(decodeScript(body), true) {
+		for _, line := range joinLines(decodeScript(body), true /* script */) {
 			if !line.yieldStatements(&ended, yield) {
 				return
 			}
@@ -46,8 +46,8 @@ func Script(body []byte) iter.Seq2[Statement, error] {
 	}
 }
 
-// yieldStatements yields the commands in a logical line and reports whether to continue.
-// It sets *ended when it reads END.
+// yieldStatements yields the commands in a logical line (a line joined with its
+// continuation lines) and reports whether to continue. It sets *ended when it reads END.
 func (l logicalLine) yieldStatements(ended *bool, yield func(Statement, error) bool) bool {
 	parser := &commandParser{logicalLine: l, script: true}
 	for parser.next() || l.err != nil {
@@ -126,6 +126,7 @@ func (p *commandParser) checkDuplicates(command Command, start int) *Error {
 func (p *commandParser) skipCommand(start int) {
 	quoted := false
 	for p.pos = start; p.pos < len(p.text) && (quoted || p.text[p.pos] != ';'); p.pos++ {
+		// each apostrophe opens or closes a quoted string
 		quoted = quoted != (p.text[p.pos] == '\'')
 	}
 }

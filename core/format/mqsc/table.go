@@ -8,7 +8,15 @@ import (
 
 // Table is a table in a z/OS message, such as those of DISPLAY USAGE. Columns are
 // identified by their headings, which may span several lines, rather than by position or
-// order.
+// order. This table has the columns "PAGE SET" and "TOTAL PAGES":
+//
+//	Page  Total
+//	set   pages
+//	----  -----
+//	   0   1078
+//	   1    538
+//
+// The line of dashes is called the ruler. Not every table has one.
 type Table struct {
 	columns []tableColumn
 	Rows    []TableRow
@@ -25,19 +33,21 @@ type tableColumn struct {
 }
 
 var (
+	// dashes matches a line of dashes, with or without gaps.
 	dashes = regexp.MustCompile(`^[ \t]*-{2,}[- \t]*$`)
 	// frameLine matches the unbroken line of dashes above and below the table of DISPLAY
-	// GROUP. It differs from a ruler, which is the line of dashes under the headings and
-	// has gaps between the columns.
+	// GROUP. Unlike a ruler, it has no gaps.
 	frameLine = regexp.MustCompile(`^[ \t]*-{2,}[ \t]*$`)
-	tableEnd  = regexp.MustCompile(`(?i)^[ \t]*END OF\b`)
+	// tableEnd matches the line after the last row, which starts with "End of".
+	tableEnd = regexp.MustCompile(`(?i)^[ \t]*END OF\b`)
 	// rowMarker matches the underscore that precedes a row in the samples of IBM's
-	// documentation.
+	// documentation, as in "_ 0 1078".
 	rowMarker = regexp.MustCompile(`^( *)_(\S| )`)
 	// groupHeading matches a heading such as "--- Buffers ---", which spans several
 	// columns and is not part of any column's name.
 	groupHeading = regexp.MustCompile(`-{2,} *[A-Za-z][A-Za-z ]*-{2,}`)
-	// numericCell matches a number with an optional unit, which cannot be a heading.
+	// numericCell matches a number with an optional unit, such as 1,078, 32K or 12%. Such
+	// a word cannot be a heading.
 	numericCell = regexp.MustCompile(`^[-+]?[0-9][0-9,.]*[KMG%]?$`)
 )
 
@@ -57,6 +67,8 @@ func (m Message) ReadTable() (Table, bool) {
 	if len(t.columns) == 0 {
 		return Table{}, false
 	}
+	// Only the last heading line, directly above the rows, has to line up with the
+	// columns.
 	aligned := true
 	for i, line := range headings {
 		fits := t.addHeading(line)
@@ -101,7 +113,7 @@ func isRow(line string) bool {
 	return slices.ContainsFunc(strings.Fields(line), numericCell.MatchString)
 }
 
-// wordSpans returns the start and end of each word in a line.
+// wordSpans returns the start and end offset of each word in a line.
 func wordSpans(line string) [][2]int {
 	var spans [][2]int
 	end := 0
@@ -113,6 +125,7 @@ func wordSpans(line string) [][2]int {
 	return spans
 }
 
+// columnsFromRuler returns one column for each run of dashes in the ruler.
 func columnsFromRuler(ruler *string) []tableColumn {
 	var columns []tableColumn
 	for _, span := range wordSpans(*ruler) {
@@ -121,7 +134,8 @@ func columnsFromRuler(ruler *string) []tableColumn {
 	return columns
 }
 
-// columnsFromRows derives the columns from the rows with the most cells.
+// columnsFromRows derives the columns from the rows with the most cells. Each column is
+// made wide enough for its cell in all of those rows.
 func columnsFromRows(rows []string) []tableColumn {
 	var columns []tableColumn
 	maxCells := 0
@@ -143,9 +157,10 @@ func columnsFromRows(rows []string) []tableColumn {
 	return columns
 }
 
-// addHeading assigns the words of a heading line to the columns below them and reports
-// whether they are aligned. A word above no column joins the next word if a single blank
-// separates them; otherwise it goes to the nearest column and the line is not aligned.
+// addHeading assigns each word of a heading line to the column below it. A word with no
+// column below it shares the column of the word to its right, if a single blank separates
+// them, as in a long heading "TOTAL PAGES" above right-aligned numbers. Failing that, the
+// word goes to the nearest column, and addHeading reports that the line is not aligned.
 func (t *Table) addHeading(line string) (aligned bool) {
 	spans := wordSpans(line)
 	next := -1 // column of the word to the right
@@ -230,8 +245,9 @@ func (t *Table) nearestColumn(start, end int) int {
 
 func abs(n int) int { return max(n, -n) }
 
-// splitRow returns the cells of a row by column. It returns false if two cells fall in
-// one column.
+// splitRow returns the cells of a row, one for each column. If the row has too few words,
+// their positions decide which cells are empty. It returns false if two words fall in one
+// column.
 func (t *Table) splitRow(row string) ([]string, bool) {
 	spans := wordSpans(row)
 	cells := make([]string, len(t.columns))

@@ -41,20 +41,21 @@ type Journal struct {
 
 // Notices holds relevant messages other than recovery points.
 type Notices struct {
-	Damaged []string     // AMQ7472 (object damaged) messages since the newest recovery points
-	Clash   mq.Timestamp // time of the newest CPI70E3 (no new receiver could be attached); zero if none
-	// text of that message
-	ClashText string
-	// message queue on which it was found
-	ClashQueue string
+	Damaged    []string     // AMQ7472 (object damaged) messages since the newest recovery points
+	Clash      mq.Timestamp // time of the newest CPI70E3 (the next receiver's name is taken); zero if none
+	ClashText  string       // text of that message
+	ClashQueue string       // message queue on which it was found
 }
 
 // ReadJournal observes the journal of a queue manager.
 //
-// It reads the recovery points, lists the receivers, and then reads one source of
-// recovery points again: the user space (a data object) AMQJRNINF. The first reading is
-// used; the second must not be older. Missing data becomes a critical finding in the
-// inventory, which blocks deletion. An error is returned only if ctx is done.
+// It reads the recovery points and then lists the receivers. To detect a change during
+// the listing, it then reads one source of recovery points again: the user space (an IBM
+// i data object) AMQJRNINF. The first reading is used; the point in the second must not
+// be older.
+//
+// Missing data becomes a critical finding in the inventory, which blocks deletion. An
+// error is returned only if ctx is done.
 func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (JournalState, error) {
 	jr := &journalReader{Observer: observe.NewObserver(ctx, querier, target)}
 	jr.state.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true}
@@ -69,7 +70,7 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 			jr.state.PastPoints = jr.PastPoints
 			jr.buildInventory()
 			jr.readOperatorMessages()
-			jr.pinForRemotes()
+			jr.blockDeletionForRemotes()
 			jr.reportUnchecked()
 		} else {
 			jr.readOperatorMessages() // a damaged journal may be why the list failed
@@ -85,14 +86,14 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 // journalReader holds the working state of [ReadJournal].
 type journalReader struct {
 	observe.Observer
-	clock        wallClock
+	clock        wallClock // compares the system's local times
 	state        JournalState
 	points       []recoveryPoint
-	firstReading recoveryPoint // AMQJRNINF before the listing
-	pointsSentAt mq.Timestamp  // when the newest recovery point message was sent; zero if unknown
-	chain        receiverChain
-	listed       map[recovery.SegmentID]Receiver
-	archive      *archiveIndex
+	firstReading recoveryPoint                   // AMQJRNINF before the listing
+	pointsSentAt mq.Timestamp                    // when the newest recovery point message was sent; zero if unknown
+	chain        receiverChain                   // the receivers on the system, in attach order
+	listed       map[recovery.SegmentID]Receiver // the receivers in the system's listing
+	archive      *archiveIndex                   // the receivers that have a copy in a store
 
 	statusMissing bool // DISPLAY QMSTATUS returned no STATUS
 	remotesSeen   bool // REMOTE_JOURNAL_INFO was read
@@ -177,6 +178,7 @@ func (jr *journalReader) agreesWithIni(configured string) bool {
 func iniLibrary(body []byte, queueManager string) (string, error) {
 	var stanza, name, library string
 	var found []string
+	// A stanza is evaluated when the next one begins, so add a dummy after the last.
 	for line := range strings.Lines(string(body) + "\n\nend:\n") {
 		line = strings.TrimSpace(line)
 		key, value, isSetting := strings.Cut(line, "=")
@@ -207,8 +209,8 @@ func iniLibrary(body []byte, queueManager string) (string, error) {
 
 var journalName = regexp.MustCompile(`^AMQ[A-Z]JRN$`)
 
-// findJournal finds the queue manager's local journal. Its letter is not always A, and
-// the library may also hold a remote journal.
+// findJournal finds the queue manager's local journal, AMQxJRN. The letter x is not
+// always A, and the library may also hold a remote journal.
 func (jr *journalReader) findJournal() bool {
 	library, ok := jr.findLibrary()
 	if !ok {
@@ -237,8 +239,8 @@ func (jr *journalReader) findJournal() bool {
 	return jr.readJournalRow(local[0], library)
 }
 
-// specialValue returns a cell in upper case without the leading asterisk of a special
-// value such as *LOCAL, which the services may omit.
+// specialValue returns a cell in upper case and without a leading asterisk. IBM i's SQL
+// services report a special value such as *LOCAL with or without it.
 func specialValue(row mq.Row, column string) string {
 	return strings.TrimPrefix(strings.ToUpper(row.Text(column)), "*")
 }
@@ -251,6 +253,8 @@ var nonNullColumns = []string{
 	"NUMBER_JOURNAL_RECEIVERS", "NUMBER_REMOTE_JOURNALS",
 }
 
+// readJournalRow stores the journal's row of JOURNAL_INFO in jr.state. If the row is
+// invalid, it adds a finding and returns false.
 func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 	for _, column := range nonNullColumns {
 		if _, hasValue := row.Get(column); !hasValue && row.Has(column) {
@@ -286,11 +290,11 @@ func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 	return true
 }
 
-// pinForRemotes sets Segment.Pin, which prevents deletion, on every receiver while a
+// blockDeletionForRemotes sets Segment.Pin, which prevents deletion, on every receiver while a
 // remote journal (a replica on another system) is inactive, lagging or in an unknown
 // state. The system would refuse the delete, or wait for an operator to answer message
 // CPA705E.
-func (jr *journalReader) pinForRemotes() {
+func (jr *journalReader) blockDeletionForRemotes() {
 	reason := jr.remoteLagReason()
 	segments := jr.state.Inventory.Segments
 	for i := range segments {
@@ -351,8 +355,8 @@ func rowLagReason(row mq.Row) string {
 	return ""
 }
 
-// optionalChecks maps the prefix of each optional query to a description of what it
-// checks.
+// optionalChecks lists the optional queries, each by the start of its text, with a
+// description of what goes unchecked if the query fails.
 var optionalChecks = []struct{ prefix, description string }{
 	{"DISPLAY QMSTATUS", "whether the queue manager is running (DISPLAY QMSTATUS)"},
 	{"QSYS2.MESSAGE_QUEUE_INFO", "AMQ7460 and AMQ7462, and whether a recovery missed an entry (AMQ7432), no " +

@@ -12,10 +12,22 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// The user space AMQJRNINF holds a recovery point: a receiver name (asterisks if the
-// receiver was deleted), a library and the time of a journal entry. It is read twice, and
-// deletion is blocked if the point moved back in between. See journalCase for the
-// notation of the expected results.
+// The cases in this file modify fullSystem. It has the receivers AMQA000006 to
+// AMQA000010, written 006 to 010 in the expected results; the store has copies of 004 to
+// 006. They were attached on 2026-05-27 at these times:
+//
+//	006 10:15   007 12:20   008 13:59   009 15:00   010 17:12
+//
+// The media recovery point is in 008 and the restart point in 009. The current time is
+// 2026-05-28 02:00. "Listed" receivers are those on the system. In a case, an empty
+// deletes means that deletion is blocked; see journalCase for the other fields.
+//
+// The user space (an IBM i data object) AMQJRNINF holds the "published" recovery point,
+// which is the older of the two. In "AMQA000008LIBA 20260527140535123", the first 10
+// characters are the receiver (asterisks if it was deleted), the next 10 its library, and
+// the rest is the time of a journal entry: 2026-05-27 14:05:35.123.
+
+// AMQJRNINF is read twice, and deletion is blocked if the point moved back in between.
 func TestUserSpaceReadTwice(t *testing.T) {
 	secondReading := func(space string) *fakeSystem { return fullSystem().with("user space, second reading", space) }
 	runCases(t, []journalCase{
@@ -24,13 +36,13 @@ func TestUserSpaceReadTwice(t *testing.T) {
 		{name: "moved forward in the same receiver", system: secondReading("AMQA000008LIBA      20260527140535124"), deletes: defaultDeletes, findings: "recovery-point-moved"},
 		{name: "moved back", system: secondReading("AMQA000008LIBA      20260527140535122"), findings: "recovery-point-went-back"},
 		{name: "moved back to another receiver", system: secondReading("AMQA000007LIBA      20260527130000000"), findings: "recovery-point-went-back"},
-		{name: "turned to asterisks", system: secondReading("**********LIBA      20260527140535123"), findings: "recovery-point-went-back"},
-		{name: "turned to asterisks and forward", system: secondReading("**********LIBA      20260527160000500"), findings: "recovery-point-went-back"},
+		{name: "receiver name changed to asterisks", system: secondReading("**********LIBA      20260527140535123"), findings: "recovery-point-went-back"},
+		{name: "receiver name changed to asterisks, with a later time", system: secondReading("**********LIBA      20260527160000500"), findings: "recovery-point-went-back"},
 		{name: "another receiver at the same time", system: secondReading("AMQA000009LIBA      20260527140535123"), findings: "recovery-point-went-back"},
 		{name: "another library at the same time", system: secondReading("AMQA000008LIBB      20260527140535123"), findings: "recovery-point-went-back"},
 		{name: "unreadable the second time", system: secondReading("AMQA000008LIBA      2026052714053512"), findings: "recovery-point-invalid"},
 		{name: "asterisks both times", system: archivedSystem(), strategy: recovery.FastStartup, deletes: "006 delete"},
-		{name: "asterisks, and then a receiver", system: archivedSystem().with("user space, second reading", "AMQA000005LIBA      20260527090000000"), strategy: recovery.FastStartup, findings: "recovery-point-went-back"},
+		{name: "asterisks first, a receiver name the second time", system: archivedSystem().with("user space, second reading", "AMQA000005LIBA      20260527090000000"), strategy: recovery.FastStartup, findings: "recovery-point-went-back"},
 	})
 }
 
@@ -45,18 +57,18 @@ func TestLocateRecoveryPoint(t *testing.T) {
 		{name: "by name and time", system: userSpace("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes, points: "published 008"},
 		{name: "a tie keeps the previous receiver too", system: userSpace("AMQA000008LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-tie", points: "published 007"},
 		{name: "a tie with the oldest listed receiver needs its archived predecessor", system: userSpace("AMQA000006LIBA      20260527101500500"), findings: "recovery-point-tie", points: "published 005"},
-		{name: "name older than the time", system: userSpace("AMQA000007LIBA      20260527140535123"), deletes: "006 delete", findings: "recovery-points-disagree", points: "published 007"},
-		{name: "time older than the name", system: userSpace("AMQA000009LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-points-disagree", points: "published 008"},
+		{name: "name says 007, time says 008", system: userSpace("AMQA000007LIBA      20260527140535123"), deletes: "006 delete", findings: "recovery-points-disagree", points: "published 007"},
+		{name: "name says 009, time says 008", system: userSpace("AMQA000009LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-points-disagree", points: "published 008"},
 		{name: "time older than all receivers", system: userSpace("AMQA000009LIBA      20260520140535123"), findings: "recovery-points-disagree"},
-		{name: "a missing receiver", system: userSpace("AMQA000003LIBA      20260527040535123"), findings: "receiver-not-listed", timeline: "[003] [004] [005] 006 007 008 009 010"},
+		{name: "the named receiver is not on the system", system: userSpace("AMQA000003LIBA      20260527040535123"), findings: "receiver-not-listed", timeline: "[003] [004] [005] 006 007 008 009 010"},
 		{name: "the name in another library", system: userSpace("AMQA000008LIBB      20260527140535123"), findings: "receiver-not-listed"},
 		{name: "no library", system: userSpace("AMQA000008          20260527140535123"), deletes: defaultDeletes},
-		{name: "by time", system: userSpace("          LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-point-by-time", points: "published 008"},
-		{name: "by time, a tie", system: userSpace("          LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-by-time recovery-point-tie", points: "published 007"},
-		{name: "by time, older than all receivers", system: userSpace("          LIBA      20260526140535123"), findings: "recovery-point-by-time"},
-		{name: "in the future", system: userSpace("AMQA000010LIBA      20260528030000001"), findings: "recovery-point-invalid"},
+		{name: "no name: located by time", system: userSpace("          LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-point-by-time", points: "published 008"},
+		{name: "no name, and the time is a tie", system: userSpace("          LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-by-time recovery-point-tie", points: "published 007"},
+		{name: "no name, and the time is older than all receivers", system: userSpace("          LIBA      20260526140535123"), findings: "recovery-point-by-time"},
+		{name: "more than an hour in the future", system: userSpace("AMQA000010LIBA      20260528030000001"), findings: "recovery-point-invalid"},
 		{name: "an hour in the future is accepted, as the clock may have gone back", system: userSpace("AMQA000010LIBA      20260528030000000"), deletes: "006 delete, 007 delete, 008 delete, 009 archive+delete"},
-		{name: "asterisks, and the time points to the store", system: userSpace("**********LIBA      20260527090000000"), findings: "", points: "published 005"},
+		{name: "asterisks, and the time is in a receiver that is only in the store", system: userSpace("**********LIBA      20260527090000000"), findings: "", points: "published 005"},
 		{name: "asterisks, and the time points to a listed receiver", system: userSpace("**********LIBA      20260527140535123"), findings: "recovery-point-not-in-chain"},
 		{name: "asterisks, older than all receivers", system: userSpace("**********LIBA      20260401080000000"), findings: ""},
 		{name: "asterisks, but the receiver has been restored and is on hold", strategy: recovery.Conservative,
@@ -64,14 +76,14 @@ func TestLocateRecoveryPoint(t *testing.T) {
 	})
 }
 
-// The messages AMQ7460 and AMQ7462 report the restart and media recovery points. The
-// fast-startup strategy needs a restart point, from AMQ7460 or from RECLOG of DISPLAY
-// QMSTATUS.
+// MQ sends the messages AMQ7460 and AMQ7462 as a pair; they report the restart and media
+// recovery points. The fast-startup strategy needs a restart point, from AMQ7460 or from
+// RECLOG of DISPLAY QMSTATUS.
 func TestPointsFromMessages(t *testing.T) {
 	fastStartup := recovery.FastStartup
 	fastDeletes := "006 delete, 007 delete, 008 archive+delete"
 	runCases(t, []journalCase{
-		{name: "the newest pair", system: fullSystem(), strategy: fastStartup, deletes: fastDeletes},
+		{name: "the newest pair of messages is used", system: fullSystem(), strategy: fastStartup, deletes: fastDeletes},
 		{name: "RECLOG is enough", system: fullSystem().without("messages"), strategy: fastStartup, deletes: fastDeletes},
 		{name: "AMQ7460 is enough", system: fullSystem().without("status"), strategy: fastStartup, deletes: fastDeletes},
 		{name: "no source of the restart point", system: fullSystem().without("status").without("messages"), strategy: fastStartup},
@@ -79,10 +91,10 @@ func TestPointsFromMessages(t *testing.T) {
 			deletes: "006 delete", findings: "recovery-points-disagree"},
 		{name: "message newer than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000009LIBA      20260527153500000").without("status").without("history"),
 			deletes: defaultDeletes, findings: "recovery-points-disagree"},
-		{name: "two receivers in one text", system: fullSystem().edited(t, "messages", "20260527140535123", "AMQA000007"), findings: "recovery-point-invalid"},
-		{name: "a message without a time of its own", system: fullSystem().edited(t, "messages", "2026-05-27-17.30.00.200000", ""), findings: "response-invalid"},
-		{name: "in the future", system: fullSystem().edited(t, "messages", "20260527160000500", "20260529160000500"), findings: "recovery-point-invalid"},
-		{name: "no pair at all", system: fullSystem().with("messages", messageHeader+
+		{name: "a message names two receivers", system: fullSystem().edited(t, "messages", "20260527140535123", "AMQA000007"), findings: "recovery-point-invalid"},
+		{name: "a message lacks the time at which it was sent", system: fullSystem().edited(t, "messages", "2026-05-27-17.30.00.200000", ""), findings: "response-invalid"},
+		{name: "the restart point is in the future", system: fullSystem().edited(t, "messages", "20260527160000500", "20260529160000500"), findings: "recovery-point-invalid"},
+		{name: "the two messages were sent an hour apart", system: fullSystem().with("messages", messageHeader+
 			"LIBA,QMQMMSG,AMQ7460,2026-05-27-17.30.00.100000,AMQA000009LIBA\nLIBA,QMQMMSG,AMQ7462,2026-05-27-16.30.00.200000,AMQA000008LIBA\n"), findings: "recovery-point-invalid"},
 	})
 }
@@ -94,7 +106,7 @@ func TestQueueManagerStatus(t *testing.T) {
 	fastDeletes := "006 delete, 007 delete, 008 archive+delete"
 	status := func(text string) *fakeSystem { return fullSystem().without("messages").with("status", text) }
 	runCases(t, []journalCase{
-		{name: "one attribute a line", strategy: fastStartup, deletes: fastDeletes, system: status("     1 : DISPLAY QMSTATUS ALL\nAMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)                             STATUS(RUNNING)\n   RECLOG(AMQA000009)\n   MEDIALOG(AMQA000008)\n")},
+		{name: "full runmqsc output on several lines", strategy: fastStartup, deletes: fastDeletes, system: status("     1 : DISPLAY QMSTATUS ALL\nAMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)                             STATUS(RUNNING)\n   RECLOG(AMQA000009)\n   MEDIALOG(AMQA000008)\n")},
 		{name: "blank RECLOG", strategy: fastStartup, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG( ) MEDIALOG( )")},
 		{name: "extent names instead of receiver names", strategy: fastStartup, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(S0000000.LOG) MEDIALOG(S0000000.LOG)")},
 		{name: "no attributes of the log", strategy: fastStartup, system: status("QMNAME(QM1) STATUS(RUNNING)")},
@@ -103,14 +115,14 @@ func TestQueueManagerStatus(t *testing.T) {
 		{name: "quiescing", strategy: fastStartup, findings: "queue-manager-not-running", system: status("QMNAME(QM1) STATUS(QUIESCING) RECLOG(AMQA000009)")},
 		{name: "another queue manager", strategy: fastStartup, findings: "response-invalid", system: status("QMNAME(QM2) STATUS(STARTING) RECLOG(AMQA000009)")},
 		{name: "the response is only an error message", strategy: fastStartup, findings: "queue-manager-not-running", system: status("AMQ8146E: IBM MQ queue manager not available.\n")},
-		{name: "nothing at all", strategy: fastStartup, findings: "response-invalid", system: status("")},
+		{name: "empty response", strategy: fastStartup, findings: "response-invalid", system: status("")},
 		{name: "truncated", strategy: fastStartup, findings: "response-invalid", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000")},
-		{name: "a version without the command", strategy: fastStartup, system: status("AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS\n")},
+		{name: "the MQ version lacks DISPLAY QMSTATUS", strategy: fastStartup, system: status("AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS\n")},
 		{name: "not authorized", strategy: fastStartup, system: fullSystem().without("messages").failing("status", "AMQ8135")},
 		{name: "RECLOG is older than the other sources", strategy: fastStartup, deletes: "006 delete", system: fullSystem().without("history").edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
-		{name: "RECLOG is older than an earlier run saw the restart point", strategy: fastStartup, findings: "recovery-point-went-back", system: fullSystem().edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
+		{name: "RECLOG moved back since an earlier run", strategy: fastStartup, findings: "recovery-point-went-back", system: fullSystem().edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
 		{name: "the queue manager is not available", findings: "queue-manager-not-running", system: fullSystem().failing("status", "AMQ8146E: IBM MQ queue manager not available.")},
-		{name: "the media point is older than an earlier run saw it", findings: "recovery-point-went-back", system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000009,x\n")},
+		{name: "the media point moved back since an earlier run", findings: "recovery-point-went-back", system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000009,x\n")},
 		{name: "the media point moved forward", deletes: defaultDeletes, system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000007,x\n")},
 		{name: "AMQJRNINF is older than both messages: it may be the restart point", strategy: fastStartup, deletes: "006 delete", findings: "recovery-points-disagree", system: fullSystem().without("history").with("user space", "AMQA000007LIBA      20260527130000000\n")},
 		{name: "RECLOG names an unlisted receiver", strategy: fastStartup, findings: "receiver-not-listed", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000099)").without("history")},
@@ -119,7 +131,7 @@ func TestQueueManagerStatus(t *testing.T) {
 
 // AMQ7432 reports that a recovery failed for lack of a journal entry. It blocks deletion
 // unless MQ has sent a newer pair of recovery point messages (AMQ7460 and AMQ7462).
-func TestNotices(t *testing.T) {
+func TestRecoveryFailedAndDamageMessages(t *testing.T) {
 	notice := func(line string) *fakeSystem {
 		s := fullSystem()
 		return s.with("messages", s.responses["messages"]+line)
@@ -128,7 +140,7 @@ func TestNotices(t *testing.T) {
 		{name: "AMQ7432 after the newest pair", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), findings: "recovery-failed"},
 		{name: "AMQ7432 at the same time", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.30.00.200000,entry not available,\n"), findings: "recovery-failed"},
 		{name: "AMQ7432 before the newest pair", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.29.00.000000,entry not available,\n"), deletes: defaultDeletes},
-		{name: "AMQ7432 of another queue", system: notice("LIBB,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), deletes: defaultDeletes},
+		{name: "AMQ7432 on the message queue of another library", system: notice("LIBB,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), deletes: defaultDeletes},
 		{name: "AMQ7472 (object damaged) does not block deletion", system: notice("LIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n"), deletes: defaultDeletes},
 		{name: "AMQ7432 and no recovery point", system: fullSystem().with("messages", messageHeader+"LIBA,QMQMMSG,AMQ7432,2026-05-27-10.00.00.000000,x\n"), findings: "recovery-failed"},
 	})
@@ -139,8 +151,9 @@ func TestNotices(t *testing.T) {
 }
 
 // When daylight saving ends, a message with an earlier local time may have been sent
-// later. A failed recovery (AMQ7432) at 02:10 therefore still counts after recovery
-// points sent at 02:50, unless the zone rules that out.
+// later. A failed recovery (AMQ7432) at 02:10 therefore still blocks deletion after
+// recovery points sent at 02:50, unless the time zone is known and the hour was not
+// repeated in it.
 func TestMissingEntryInRepeatedHour(t *testing.T) {
 	s := fullSystem().with("messages", messageHeader+
 		"LIBA,QMQMMSG,AMQ7460,2026-05-27-02.50.00.000000,AMQA000009LIBA\nLIBA,QMQMMSG,AMQ7462,2026-05-27-02.50.00.000000,AMQA000008LIBA\n"+
@@ -148,6 +161,7 @@ func TestMissingEntryInRepeatedHour(t *testing.T) {
 	if state := s.read(t); !hasCode(state, finding.RecoveryFailed) {
 		t.Errorf("unknown zone: findings %s", findingCodes(state))
 	}
+	// reset the fake system for a second observation
 	s.userSpaceReads = 0
 	berlin := testTarget
 	berlin.Zone = "Europe/Berlin" // no hour repeats there in May
@@ -175,8 +189,8 @@ func TestParseUserSpace(t *testing.T) {
 	tests := []struct {
 		name, body    string
 		receiver, lib string
-		deleted       bool
-		entry         string
+		deleted       bool   // the receiver's name is asterisks
+		entry         string // time of the journal entry
 	}{
 		{"text", "AMQA000008QMMP1     20030527140535123", "AMQA000008", "QMMP1", false, "2003-05-27 14:05:35.123"},
 		{"line end after it", "AMQA000008LIBA      20260527140535123\r\n", "AMQA000008", "LIBA", false, "2026-05-27 14:05:35.123"},
@@ -268,25 +282,30 @@ func TestRecoveryPointString(t *testing.T) {
 // If an earlier run saw a recovery point in a receiver that has since been deleted, that
 // is normal. If it saw one in a receiver that is not yet attached, the journal was
 // reverted to an older state and deletion is blocked.
+//
+// The last five digits of a receiver's name count up and wrap around. A name therefore
+// counts as ahead of the attached AMQA000010 only if it is less than 50000, half the
+// range, ahead. The digit before those five is the "restore digit", which goes up when a
+// journal is restored from a backup.
 func TestCompareWithEarlierRuns(t *testing.T) {
 	withPastPoint := func(at, name string) *fakeSystem {
 		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+at+",media,LIBA,"+name+",2026-05-27 14:05:35.123\n")
 	}
-	const before, later = "2026-05-27T20:00:00Z", "2026-06-27T20:00:00Z"
+	const pastTime, futureTime = "2026-05-27T20:00:00Z", "2026-06-27T20:00:00Z"
 	runCases(t, []journalCase{
-		{name: "in a deleted receiver", system: withPastPoint(before, "AMQA000003"), deletes: defaultDeletes},
-		{name: "in a deleted receiver, clock set back since", system: withPastPoint(later, "AMQA000003"), deletes: defaultDeletes},
-		{name: "in a listed receiver, clock set back since", system: withPastPoint(later, "AMQA000007"), deletes: defaultDeletes},
-		{name: "in the receiver after the attached one", system: withPastPoint(before, "AMQA000011"), findings: "recovery-point-went-back"},
-		{name: "just under half the number range ahead", system: withPastPoint(before, "AMQA050009"), findings: "recovery-point-went-back"},
-		{name: "half the number range ahead counts as behind", system: withPastPoint(before, "AMQA050010"), deletes: defaultDeletes},
-		{name: "before the names wrapped", system: withPastPoint(before, "AMQA099990"), deletes: defaultDeletes},
-		{name: "before all six digits wrapped", system: withPastPoint(before, "AMQA999990"), deletes: defaultDeletes},
-		{name: "the name has a higher restore digit", system: withPastPoint(before, "AMQA100003"), findings: "recovery-point-went-back"},
-		{name: "another journal's receiver, observed in the past", system: withPastPoint(before, "AMQC000011"), deletes: defaultDeletes},
-		{name: "another journal's receiver, observed in the future", system: withPastPoint(later, "AMQC000003"), findings: "recovery-point-went-back"},
+		{name: "in a deleted receiver", system: withPastPoint(pastTime, "AMQA000003"), deletes: defaultDeletes},
+		{name: "in a deleted receiver, clock set back since", system: withPastPoint(futureTime, "AMQA000003"), deletes: defaultDeletes},
+		{name: "in a listed receiver, clock set back since", system: withPastPoint(futureTime, "AMQA000007"), deletes: defaultDeletes},
+		{name: "in the receiver after the attached one", system: withPastPoint(pastTime, "AMQA000011"), findings: "recovery-point-went-back"},
+		{name: "just under half the number range ahead", system: withPastPoint(pastTime, "AMQA050009"), findings: "recovery-point-went-back"},
+		{name: "half the number range ahead counts as behind", system: withPastPoint(pastTime, "AMQA050010"), deletes: defaultDeletes},
+		{name: "before the names wrapped", system: withPastPoint(pastTime, "AMQA099990"), deletes: defaultDeletes},
+		{name: "before all six digits wrapped", system: withPastPoint(pastTime, "AMQA999990"), deletes: defaultDeletes},
+		{name: "the name has a higher restore digit", system: withPastPoint(pastTime, "AMQA100003"), findings: "recovery-point-went-back"},
+		{name: "another journal's receiver, observed in the past", system: withPastPoint(pastTime, "AMQC000011"), deletes: defaultDeletes},
+		{name: "another journal's receiver, observed in the future", system: withPastPoint(futureTime, "AMQC000003"), findings: "recovery-point-went-back"},
 		{name: "another journal's receiver, current time unknown", system: func() *fakeSystem {
-			s := withPastPoint(later, "AMQC000003")
+			s := withPastPoint(futureTime, "AMQC000003")
 			s.at = time.Time{}
 			return s
 		}(), deletes: defaultDeletes},

@@ -17,9 +17,16 @@ import (
 
 // This file reads the queue manager's error logs (AMQERRnn.LOG and AMQERRnn.json). They
 // supply the recovery points if DISPLAY QMSTATUS does not, and they report logging
-// failures. An [errlog.Mark] is the newest message about one recovery point: AMQ7467 for
-// restart, AMQ7468 for media recovery. [errlog.Marks] holds both, together with the
-// latest creation, start and end of the queue manager.
+// failures.
+//
+// Each record of an error log holds one message. An [errlog.Mark] is a recovery point,
+// and its Source is the newest message that reports it: AMQ7467 for restart, AMQ7468 for
+// media recovery. [errlog.Marks] holds both points, together with the messages about the
+// latest creation, start and end of the queue manager. A record's Clock says whether its
+// time is in UTC or in local time.
+//
+// The reasons that the functions return follow the words "the error log cannot be used:",
+// so "it" in them is the error log.
 
 // maxLoggedPointAge limits the age of a recovery point taken from the error log. An
 // active queue manager logs its recovery points far more often.
@@ -61,15 +68,16 @@ func (r *logReader) noPointsReason() string {
 	}
 }
 
+// loggedPoint converts a recovery point from the error log to an extentPoint.
 func loggedPoint(m *errlog.Mark) extentPoint {
 	_, number, err := mq.ParseExtent(m.Extent)
 	return extentPoint{known: err == nil, number: number, source: m.Source.ID + " " + m.Source.Time.Format(time.RFC3339), fromErrorLog: true}
 }
 
 // readErrorLogs reads the text error logs, which cannot be disabled, and the optional
-// JSON logs. If they cannot be used, it returns the reason. They are unusable if a file
-// is missing while an older one exists, or if a file is unreadable, because that file may
-// hold the newest recovery point.
+// JSON logs. If they cannot be used, it returns the reason: a file is unreadable and may
+// hold the newest recovery point, qm.ini suppresses messages that are needed, or the two
+// formats disagree.
 func (r *logReader) readErrorLogs() (errlog.Marks, string) {
 	if r.settings.dataDir == "" {
 		return errlog.Marks{}, "its location is unknown"
@@ -104,12 +112,14 @@ func (r *logReader) readErrorLogs() (errlog.Marks, string) {
 // reason if an existing file could not be read.
 func (r *logReader) readErrorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
 	for _, suffix := range []string{textSuffix, jsonSuffix} {
+		// MQ rotates through three files; 01 is the newest.
 		for n := 1; n <= 3; n++ {
 			path := mq.JoinPath(dir, fmt.Sprintf("AMQERR%02d%s", n, suffix))
 			q := mq.Query{Language: mq.File, QueueManager: r.Target.Name, Text: path}
 			paths = append(paths, path)
 			response, err := r.Querier.Query(r.Context, q)
 			switch {
+			// the file may simply not exist
 			case errors.As(err, new(*mq.NoResponseError)):
 				r.RecordFailure(q, err)
 			case err != nil:
@@ -162,10 +172,11 @@ func (r *logReader) whyPointsUnusable(marks errlog.Marks) string {
 }
 
 // whyRecordUnreliable returns the reason why the message that reports one recovery point
-// may not be the current one, or "" if it is.
+// may be out of date, or "" if it is current.
 func (r *logReader) whyRecordUnreliable(marks errlog.Marks, mark *errlog.Mark) string {
 	record := mark.Source
 	switch {
+	// other messages, with other extents, could be the newest
 	case len(mark.Alternatives) > 0:
 		return fmt.Sprintf("cannot determine whether %s or %s is newer", record, mark.Alternatives[0].Source)
 	case mark.Damaged:
@@ -175,6 +186,7 @@ func (r *logReader) whyRecordUnreliable(marks errlog.Marks, mark *errlog.Mark) s
 	case record.Clock != errlog.UTC && record.Clock != errlog.Local:
 		return fmt.Sprintf("%s has no readable timestamp", record)
 	}
+	// The queue manager may have been created, started or ended since.
 	if mark.LaterLifecycleEvent != nil {
 		return fmt.Sprintf("%s may not be newer than %s", record, *mark.LaterLifecycleEvent)
 	}
@@ -192,26 +204,31 @@ func (r *logReader) whyRecordTimeInvalid(record errlog.FileRecord) string {
 	if record.Clock == errlog.UTC && !r.Observed.IsZero() {
 		logged = r.WallTime(record.Time)
 	}
-	day, _ := r.status.attribute("STARTDA")
-	clock, _ := r.status.attribute("STARTTI")
-	start, err := mq.ParseTimestamp(day + " " + clock)
+	startDate, _ := r.status.attribute("STARTDA")
+	startTime, _ := r.status.attribute("STARTTI")
+	start, err := mq.ParseTimestamp(startDate + " " + startTime)
+	// The start is in local time. A UTC time can be converted to that only if the time of
+	// the observation is known.
 	hasLocalTime := record.Clock == errlog.Local || !r.Observed.IsZero()
 	switch {
-	case day != "" && (err != nil || !hasLocalTime || logged.Before(start.Time)):
-		return fmt.Sprintf("%s may predate the start of the queue manager at %s %s", record, day, clock)
+	case startDate != "" && (err != nil || !hasLocalTime || logged.Before(start.Time)):
+		return fmt.Sprintf("%s may predate the start of the queue manager at %s %s", record, startDate, startTime)
 	case r.Observed.IsZero():
 		return ""
 	case r.Now.Sub(logged.Time) > maxLoggedPointAge:
 		return fmt.Sprintf("%s is older than %s (current time %s)", record, maxLoggedPointAge, r.Now)
+	// up to an hour is accepted, as the clock may have gone back
 	case logged.Sub(r.Now.Time) > time.Hour:
 		return fmt.Sprintf("%s is in the future (current time %s)", record, r.Now)
 	}
 	return ""
 }
 
-// recheckErrorLog repeats, after the directory listing, the queries that replaced DISPLAY
-// QMSTATUS: dspmq and the error log. It also checks whether DISPLAY QMSTATUS responds
-// now. Recovery points may move forward, because the first reading is the one used.
+// recheckErrorLog detects changes that happened while the extents were being listed. It
+// repeats the two sources that were used instead of DISPLAY QMSTATUS: dspmq, for the
+// state of the queue manager, and the error log. It also checks whether DISPLAY QMSTATUS
+// responds now. A recovery point that moved forward does not block deletion, because the
+// first, older reading is the one used.
 func (r *logReader) recheckErrorLog() {
 	if state, _, reason := r.readDspmq(); reason != "" || state != r.dspmqState {
 		r.AddFinding(finding.NotRunningOnThisHost, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, r.dspmqState, colonSuffix(reason))
@@ -228,6 +245,7 @@ func (r *logReader) recheckErrorLog() {
 		r.AddFinding(finding.RecoveryPointMissing, "cannot read the recovery points from the error log after the directory listing: %s", reason)
 		return
 	}
+	// Each pair holds one event as found in the first and in the second reading.
 	for _, events := range [][2]*errlog.FileRecord{{r.loggedMarks.Created, marks.Created}, {r.loggedMarks.Started, marks.Started}, {r.loggedMarks.Ended, marks.Ended}} {
 		if before, after := events[0], events[1]; after != nil && (before == nil || !after.Time.Equal(before.Time) || after.Date != before.Date) {
 			r.AddFinding(finding.RecoveryPointWentBack, "%s was logged while the extents were being listed: the queue manager was stopped or restarted", after)
@@ -262,13 +280,15 @@ var logFailureCodes = map[errlog.Meaning]finding.Code{
 	errlog.LogUnavailable:  finding.LogDamageReported,
 }
 
-// logFailureWindow is how long a failure is still reported after the queue manager works
-// again. It is long enough for a daily run to see the failure even if the run is late.
+// logFailureWindow is how long after it occurred a failure is still reported, even if the
+// queue manager works again. It is long enough for a daily run to see the failure even if
+// the run is late.
 const logFailureWindow = 48 * time.Hour
 
-// reportLogFailures reports the logging failures in the error log. Like the collector
-// script, which records transcripts, it reads these large files only if DISPLAY QMSTATUS
-// names no recovery points. That includes ended queue managers and circular logs.
+// reportLogFailures reports the logging failures in the error log. The files are large,
+// so it reads them only if DISPLAY QMSTATUS names no recovery points, for example because
+// the queue manager has ended or has a circular log. The collector script, which records
+// transcripts, follows the same rule.
 func (r *logReader) reportLogFailures() {
 	if r.errorLog == nil && r.settings.dataDir != "" && !r.status.hasAny("RECLOG", "MEDIALOG") {
 		r.readTextErrorLog()
@@ -306,8 +326,9 @@ func (r *logReader) readTextErrorLog() {
 	r.errorLog = &marks
 }
 
-// failureExpired reports whether a failure is known to be old, and the queue
-// manager is running or was started after it.
+// failureExpired reports whether a failure no longer needs to be reported: it is known to
+// be older than logFailureWindow, and the queue manager is running or was started after
+// it.
 func (r *logReader) failureExpired(record errlog.FileRecord) bool {
 	now := r.Now.Time
 	if record.Clock == errlog.UTC {

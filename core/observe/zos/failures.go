@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// FailureData selects the data that [Group.Failures] uses.
+// FailureData selects the parts of a group that must have been read for [Group.Failures].
 const FailureData = Messages | Logs | Structures
 
 // recentFailureAge is the age at which the finding for an error message drops from
@@ -22,7 +22,7 @@ const recentFailureAge = 24 * time.Hour
 func (g *Group) Failures() []finding.Finding {
 	type key struct{ member, id, structure, owner string }
 	var keys []key
-	newest := map[key]int{} // index in g.Events
+	newest := map[key]int{} // index in g.Events, the console messages
 	for i, e := range g.Events {
 		if failureCode(e) == "" {
 			continue
@@ -62,8 +62,8 @@ func (g *Group) Follows(i, j int) bool {
 }
 
 // failureCode returns the finding code for a message, or "" if the message reports no
-// failure. Unless the message is listed here, the last letter of its ID decides: I means
-// information, and any other letter means a failure.
+// failure. For the CSQJ and CSQE messages that are not named here, the last letter of the
+// ID decides: I means information, and any other letter means a failure.
 func failureCode(e Event) finding.Code {
 	switch {
 	case e.Is("CSQJ008", "CSQE041"): // routine: a prompt to allow an offload; a reminder that a backup is old
@@ -71,8 +71,8 @@ func failureCode(e Event) finding.Code {
 	case e.Is("CSQJ004", "CSQJ114", "CSQJ151"): // only one active log copy left; only one archive copy made; read error
 		return finding.LoggingError
 	case e.Is("CSQE142", "CSQE143", "CSQI034"), // connection to the structure lost; inconsistent data block
-		e.Is("CSQE241") && e.Values["STATUS"] == string(Failed),
-		e.Is("CSQE007") && (strings.Contains(e.Text, "EEPLSTRFAILURE") || strings.Contains(e.Text, "EEPLLOSSCONN")):
+		e.Is("CSQE241") && e.Values["STATUS"] == string(Failed),                                                     // a shared message data set has failed
+		e.Is("CSQE007") && (strings.Contains(e.Text, "EEPLSTRFAILURE") || strings.Contains(e.Text, "EEPLLOSSCONN")): // structure failed; connectivity lost
 		return finding.StructureError
 	case strings.HasSuffix(e.ID, "I"):
 		return ""
@@ -96,12 +96,14 @@ func (g *Group) isUnresolved(i int) bool {
 		if m, ok := g.Member(e.Member); ok && statusIsNewer && m.Log.ToOffload == KnownNumber(0) {
 			return false
 		}
+		// CSQJ003 and CSQJ033 report that an archive log was written.
 		resolves = func(later Event) bool { return later.Member == e.Member && later.Is("CSQJ003", "CSQJ033") }
 	case e.Is("CSQE035"): // structure in failed state
 		s, ok := g.Structure(e.Structure)
 		if !ok || statusIsNewer && slices.Contains([]Status{Active, InBackup, NotFound}, s.Status) {
 			return false
 		}
+		// CSQE131 reports that the recovery of a structure has completed.
 		resolves = func(later Event) bool { return later.Structure == e.Structure && later.Is("CSQE131") }
 	default:
 		return false
@@ -120,12 +122,14 @@ func (g *Group) fullLogFindings() []finding.Finding {
 	var findings []finding.Finding
 	for _, m := range g.Members {
 		waiting, total := m.Log.ToOffload.Value, m.Log.Total.Value
-		// Each copy of the log has one data set that is being written. DISPLAY LOG may
-		// leave those data sets out of the waiting count even if all logs are full.
+		// Each copy of the log has one data set that is being written, which DISPLAY LOG
+		// may leave out of the waiting count. With 8 logs in 2 copies, 6 waiting logs
+		// therefore already mean that none is free.
 		if waiting == 0 || waiting < total-int64(len(m.Log.Copies)) {
 			continue
 		}
 		f := finding.ForTarget(g.Name, finding.ActiveLogsFull, "%s: %d of %d active logs are full and not offloaded", m.Name, waiting, total)
+		// It is only a warning while a data set that is being written still has space.
 		if waiting < total && slices.ContainsFunc(m.Log.Copies, func(c LogCopy) bool { return c.Full.Value < 100 }) {
 			f.Severity = finding.Warning
 		}

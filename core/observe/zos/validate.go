@@ -16,7 +16,9 @@ import (
 // This file detects responses that are truncated or contradict themselves.
 
 // objectCountPattern matches the number and type of objects in CSQM293I, the message that
-// announces how many objects a DISPLAY command found.
+// announces how many objects a DISPLAY command found. It matches "1 CFSTATUS" in:
+//
+//	CSQM293I !QMA1 CSQMDRTC 1 CFSTATUS FOUND MATCHING REQUEST CRITERIA
 var objectCountPattern = regexp.MustCompile(`(?i)(?:^|[ ])([0-9]+) +([A-Z]+)\b`)
 
 // mustBeComplete reports whether a truncated response to a query is an error. DISPLAY
@@ -48,6 +50,7 @@ func incompleteReason(replies *mqsc.ZOSResponse) string {
 		}
 		for _, o := range reply.Objects {
 			if !isCommandEcho(o) {
+				// The first attribute gives the object's type, as in CFSTRUCT(APP1).
 				shown[strings.ToUpper(o.Attributes[0].Name)]++
 			}
 		}
@@ -56,7 +59,7 @@ func incompleteReason(replies *mqsc.ZOSResponse) string {
 }
 
 // parseObjectCount parses CSQM293I. It uses the last match, because the member's command
-// prefix at the start of the message can look like a count.
+// prefix at the start of the message (!QMA1 in the sample) can itself look like a count.
 func parseObjectCount(message mqsc.Message) (n int, kind string, ok bool) {
 	all := objectCountPattern.FindAllStringSubmatch(message.Text, -1)
 	if len(all) == 0 {
@@ -116,8 +119,9 @@ func (r *reader) checkDuplicateAttributes(query string, response mqsc.Response) 
 	}
 }
 
-// checkListingConsistent reports a data set that is both listed and not found, which
-// happens if listings from different times were concatenated.
+// checkListingConsistent reports a data set that a catalog listing (IDCAMS LISTCAT) shows
+// as both present and not found. That happens if listings from different times were
+// concatenated.
 func (r *reader) checkListingConsistent(queueManager string, listing idcams.Listing) {
 	missing := slices.Sorted(slices.Values(listing.Missing))
 	for _, entry := range listing.NonVSAM {
@@ -133,6 +137,8 @@ func (r *reader) checkListingConsistent(queueManager string, listing idcams.List
 // parseUsageRows.
 func (r *reader) checkReportsComplete(name, command string, response mqsc.Response) {
 	for _, m := range response.Messages {
+		// These reports end with a closing line. The log status report (CSQJ370) ends
+		// with its totals.
 		hasEndLine := slices.ContainsFunc([]string{"CSQE280", "CSQE285", "CSQJ322", "CSQ5102"}, m.Is)
 		if hasEndLine && !m.Ended() || m.Is("CSQJ370") && m.LogStatus().Total == "" {
 			r.addFinding(finding.ReportIncomplete, "%s: %s: report %s lacks its last line, so rows may be missing", name, command, m.ID)

@@ -25,8 +25,8 @@ type Ref struct {
 
 func (r Ref) String() string { return string(r.Kind) + " " + r.Name }
 
-// maxNameLength is IBM's MQ_OBJECT_NAME_LENGTH. The platform enforces the shorter limit
-// for channels.
+// maxNameLength is IBM's MQ_OBJECT_NAME_LENGTH. The simulator of each platform enforces
+// the shorter limit for channels.
 const maxNameLength = 48
 
 func (r Ref) validate() error {
@@ -65,8 +65,8 @@ type Object struct {
 	Current int
 	// Uncommitted is the number of uncommitted puts and gets.
 	Uncommitted int
-	// Hardened is the log position up to which the object's file is current, or 0 if the
-	// object has no file yet.
+	// Hardened is the log position up to which the object's changes have been written to
+	// its file, or 0 if the object has no file yet.
 	Hardened wal.LSN
 	// FileBytes is the size of the object's file, or 0 if it has none yet.
 	FileBytes int64
@@ -76,9 +76,10 @@ type Object struct {
 // attributes but keeps its name, its media recovery point and its next message sequence
 // number.
 type object struct {
+	// its messages; empty unless the object is a queue
 	queue
 
-	id         uint64 // LSN of its define record
+	id         uint64 // the log position (LSN) of the record that defined it
 	ref        Ref
 	attrs      map[string]string
 	mediaPoint LogPoint // see Object.Media

@@ -14,7 +14,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// snapshot is the state that Engine.Suspend and Resume must preserve.
+// Suspend saves the complete state of a running queue manager to disk, so that Resume can
+// continue it without a restart. The saved state is called a suspension.
+
+// snapshot is the state that Suspend and Resume must preserve.
 type snapshot struct {
 	RecoveryPoints RecoveryPoints
 	Records        uint64
@@ -111,6 +114,7 @@ func TestSuspendPreservesState(t *testing.T) {
 			t.Fatalf("put to a suspended queue manager: got %v, want ErrStopped", err)
 		}
 		f.disk.Crash() // loses nothing, because Suspend has synced all data
+		// the recovery points last reported to the platform
 		published := f.platform.published
 		f.must(f.resume())
 		f.checkUnchanged(before)
@@ -193,6 +197,7 @@ func TestSuspensionDamaged(t *testing.T) {
 			}
 			err = f.resume()
 			var file *FileError
+			// The error must name a corrupt file. It need not name a removed one (b == nil).
 			if !errors.Is(err, ErrNotSuspended) || errors.As(err, &file) && file.Name != name || file == nil && b != nil {
 				t.Fatalf("%s damaged: Resume returned %v, want ErrNotSuspended with the file's name", name, err)
 			}
@@ -235,6 +240,7 @@ func TestPowerFailureDuringSuspendOrResume(t *testing.T) {
 	}
 	for mode, crash := range crashes {
 		for _, resuming := range []bool{false, true} {
+			// Let one more disk operation succeed each time, until the step completes.
 			for opsLeft, failed := 0, true; failed; opsLeft++ {
 				f := newBusyFixture(t)
 				before := f.snapshot()

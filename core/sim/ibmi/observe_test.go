@@ -17,8 +17,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// agentQuerier queries a Machine. For queries about the agent's own data, such as holds,
-// which a Machine cannot answer, it returns an empty response.
+// agentQuerier queries a Machine, which is a simulated IBM i system. For queries about
+// the agent's own data, such as holds, which a Machine cannot answer, it returns an empty
+// response.
 type agentQuerier struct{ *Machine }
 
 func (a agentQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
@@ -90,9 +91,9 @@ func (fx *fixture) checkObserved(m *qmgr.Manager) {
 }
 
 // ReadJournal reports three problems, which the test introduces one after the other: an
-// inactive remote journal, which pins every receiver (blocks its deletion); a name clash,
-// where a receiver already has the name that the system would generate next; and a
-// crashed queue manager.
+// inactive remote journal, which blocks the deletion of every receiver (Segment.Pin); a
+// name clash, where a receiver already has the name that the system would generate next;
+// and a crashed queue manager.
 func TestReadJournalProblems(t *testing.T) {
 	fx := newFixture(t)
 	fx.clock.step = 1500 * time.Millisecond
@@ -127,9 +128,9 @@ func TestReadJournalProblems(t *testing.T) {
 	}
 }
 
-// ReadPins reports the reasons why receivers must be kept ("pins"): an open unit of work
-// needs its first receiver for restart, and each queue needs the receiver with its media
-// image.
+// ReadPins reports the units of work and queues that keep a recovery point from advancing
+// ("pins"): an open unit of work needs its first receiver for restart, and each queue
+// needs the receiver with its media image.
 func TestReadPins(t *testing.T) {
 	fx := newFixture(t)
 	m := fx.startManager("TEST")

@@ -8,8 +8,8 @@ import (
 )
 
 // mqscCommands are runmqsc, which runs commands in MQSC (IBM MQ's administration
-// language), and dmpmqcfg, which prints the configuration as MQSC. See [command] for the
-// fields.
+// language), and dmpmqcfg, which prints the configuration as MQSC. Flags are listed
+// without the dash, and "f=" means that -f takes a value.
 var mqscCommands = map[string]command{
 	"runmqsc": {
 		usage: "runmqsc [-e] [-v] [-f File] [QMgrName]", supported: []string{"e", "v", "f="}, usageCode: runmqsc.ExitNotRun, run: runScript,
@@ -42,6 +42,7 @@ func runScript(inv *invocation) int {
 			return runmqsc.ExitNotRun
 		}
 	}
+	// Without a name, use the default queue manager. AMQ8118 says that it does not exist.
 	if name == "" {
 		m, _ := inv.queueManager("", "AMQ8118", runmqsc.ExitNotRun)
 		if m == nil {
@@ -49,6 +50,8 @@ func runScript(inv *invocation) int {
 		}
 		name = m.Name()
 	}
+	// The interface must stay nil, not hold a nil pointer, if the queue manager does not
+	// exist.
 	var manager runmqsc.Manager
 	if m := inv.Manager(name); m != nil {
 		manager = m

@@ -10,12 +10,14 @@ import (
 )
 
 // These tests cover shared message data sets (SMDS), which hold the bodies of large
-// messages. See helpers_test.go for the fixture. putMessages takes a member, a count and
-// a size in bytes. In mustRun, the strings after the command must appear in its output.
+// messages. Each member (queue manager) has its own. An extent here is one piece of disk
+// space allocated to a data set, not a log file.
+//
+// See helpers_test.go for the fixture. putMessages takes a member, a count and a size in
+// bytes. In mustRun, the strings after the command must appear in its output.
 
 // oneBlock is the size of a message that fills exactly one SMDS block. With smallSpec,
-// each shared message data set (SMDS) starts with 22 data blocks. It expands when it is
-// 90% full.
+// each SMDS starts with 22 data blocks. It expands when it is 90% full.
 const oneBlock = 64 << 10
 
 // Puts that need a full data set fail until its expansion has finished. The data set
@@ -58,6 +60,7 @@ func TestFailedExpansionTurnsDSEXPANDOff(t *testing.T) {
 	fx.check(fx.FillVolumes("APP1"))
 	fx.putMessages("QM01", 20, oneBlock) // 20 of 22 blocks, which starts an expansion
 	fx.advanceMinutes(3)
+	// the expansion failed
 	fx.wantSyslog("QM01", "CSQE218E")
 	fx.check(fx.AddVolume("APP1"))
 	fx.advanceMinutes(3)
@@ -153,6 +156,7 @@ func TestRestoredSMDSIsDetected(t *testing.T) {
 	fx.check(fx.Connect("QM01").Put(t.Context(), "Q", engine.Message{}))
 	fx.reopenAfter(restore)
 	fx.mustRun("QM02", "DISPLAY CFSTATUS(APP1) TYPE(SMDS) SMDS(QM01)", "STATUS(FAILED)", "ACCESS(SUSPENDED)")
+	// the data set cannot be used
 	fx.mustRun("QM02", "RESET SMDS(QM01) CFSTRUCT(APP1) STATUS(RECOVERED)", "CSQE232E")
 	if _, err := fx.Connect("QM02").Get(t.Context(), "Q"); !errors.Is(err, ErrSMDSUnavailable) {
 		t.Errorf("get from a failed SMDS: got %v, want ErrSMDSUnavailable", err)

@@ -9,12 +9,16 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// In these tests, writeReceivers(n) creates n detached receivers with two entries each
-// and writes one entry to the attached receiver. See fixture.directory for the notation
-// of wantDirectory.
+// A journal writes its entries to one receiver at a time, the attached one. ONLINE is the
+// status of a detached receiver that has not been saved. The receiver "*GEN" means a new
+// one with a generated name.
+//
+// writeReceivers(n) creates n detached receivers with two entries each and writes one
+// entry to the attached receiver. wantDirectory checks the list of the journal's
+// receivers: "000001:ATTACHED" is receiver AMQA000001 and its status. wantEscape checks
+// that an error is the IBM i message with the given ID.
 
-// Receivers stay in attach order when their names wrap around to 000000. Each item of
-// want is a receiver's name without the AMQA prefix, and its status.
+// Receivers stay in attach order when their names wrap around to 000000.
 func TestDirectoryOrderSurvivesNameWrap(t *testing.T) {
 	for _, c := range []struct {
 		first     string
@@ -30,7 +34,7 @@ func TestDirectoryOrderSurvivesNameWrap(t *testing.T) {
 		fx.reopen()
 		fx.wantDirectory(c.want)
 		for i, r := range fx.sys.Receivers(testJournal) {
-			if r.Number != (Number{0, i + 1}) {
+			if r.Number != (Number{Chain: 0, Place: i + 1}) {
 				t.Errorf("%s has number %v", r.Name, r.Number)
 			}
 		}
@@ -147,6 +151,7 @@ func TestNextReceiverNameTaken(t *testing.T) {
 				t.Errorf("journal %+v, CPI70E3 sent %d times", j, fx.countMessages(notified, "CPI70E3"))
 			}
 			fx.wantDirectory("000000:ATTACHED")
+			// the generated name exists
 			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "*GEN"}), "CPF7010")
 			fx.must(fx.sys.CreateReceiver(receiverID("AMQA000100"), 64))
 			fx.must(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000100", Library: library}))
@@ -156,7 +161,9 @@ func TestNextReceiverNameTaken(t *testing.T) {
 			}
 			fx.switchReceiver()
 			fx.wantDirectory("000000:ONLINE 000100:ONLINE 000101:ATTACHED")
+			// it was attached before
 			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000100"}), "CPF701A")
+			// it does not exist
 			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "NONE"}), "CPF9801")
 		})
 	}
@@ -237,6 +244,7 @@ func TestSequenceNumbers(t *testing.T) {
 	if r := fx.receiver("AMQA000003"); r.First != 1 || r.Last != 1 {
 		t.Errorf("receiver after the reset: %+v, want entries 1 to 1", r)
 	}
+	// CPF7018 says that the sequence number cannot be set.
 	fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Reset: true}), "CPF7018")
 	fx.wantEscape(fx.sys.SetSequence(testJournal, 1), "CPF7018")
 	// Start one below the journal's maximum sequence number.
@@ -248,6 +256,7 @@ func TestSequenceNumbers(t *testing.T) {
 	fx.wantEscape(fx.writer.log.CheckSequence(), "CPA7090")
 	fx.switchReceiver()
 	fx.wantEscape(fx.writer.log.CheckSequence(), "CPA7090")
+	// CPI70E7 warns that the sequence numbers are near their maximum.
 	if fx.countMessages(operatorQueue, "CPI70E7") != 1 {
 		t.Error("CPI70E7 was not sent exactly once")
 	}
@@ -264,7 +273,9 @@ func TestIPL(t *testing.T) {
 	fx.must(fx.sys.CreateJournal(JournalSpec{ID: other, First: receiverID("USER000000"), Threshold: 64, UserManaged: true}))
 	fx.must(fx.sys.CreateJournal(JournalSpec{ID: ID{library, "BIG"}, First: receiverID("BIG0000000"), Threshold: 64, SizeOption: "MAXOPT3"}))
 	fx.writeReceivers(1)
+	// the journal has a writer
 	fx.wantEscape(fx.sys.IPL(t.Context()), "SIM0101")
+	// A/B/C is a job name
 	fx.must(fx.sys.Lock(receiverID("AMQA000000"), "A/B/C"))
 	fx.stopWriter()
 	fx.must(fx.sys.IPL(t.Context()))

@@ -42,8 +42,8 @@ func (id ID) check() error {
 }
 
 // NextName returns the name that the system generates for the successor of a receiver, in
-// the same library. [Settings.SixDigits] determines how many digits count and so where
-// the name wraps.
+// the same library: AMQA000007 is followed by AMQA000008. The last five digits are the
+// counter, so AMQA099999 wraps to AMQA000000. With [Settings.SixDigits], all six are.
 func (s *System) NextName(id ID) ID {
 	width := 5
 	if s.state().Settings.SixDigits {
@@ -53,8 +53,8 @@ func (s *System) NextName(id ID) ID {
 }
 
 // incrementName increments the number in the last width digits of name, wrapping to zero.
-// A name without trailing digits gets 0001, because the system's basic rule counts in the
-// last four characters.
+// A name without trailing digits is cut to six characters and gets 0001: RECEIVER becomes
+// RECEIV0001.
 func incrementName(name string, width int) string {
 	first := len(name)
 	for first > 0 && len(name)-first < width && name[first-1] >= '0' && name[first-1] <= '9' {

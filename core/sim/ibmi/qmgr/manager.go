@@ -44,7 +44,9 @@ type Spec struct {
 	NoSync bool
 }
 
-// Manager is a queue manager. Only one process may use it at a time.
+// Manager is a simulated queue manager. Only one process may use it at a time. Between
+// processes, a running queue manager is suspended: its state is saved to disk, and the
+// next process resumes it without a restart.
 type Manager struct {
 	sys       *os400.System
 	spec      Spec   // with the defaults filled in
@@ -117,6 +119,7 @@ func (m *Manager) qualifiedJobName(name string, unitNumber uint64) string {
 	if unitNumber != 0 {
 		jobUser = "QUSER"
 	}
+	// Job numbers have six digits, from 100000 to 999999.
 	base := uint64(crc32.ChecksumIEEE([]byte(m.Name()))) % 400_000
 	return fmt.Sprintf("%06d/%s/%s", 100_000+(base+unitNumber)%900_000, jobUser, sanitizeJobName(name))
 }
@@ -166,8 +169,9 @@ func Open(sys *os400.System, name string) (*Manager, error) {
 type Status struct {
 	Name  string
 	State string // a [State]
-	// CurrLog is the attached receiver. RecLog and MediaLog are the receivers of the last
-	// published startup and media recovery points, or empty if none were published.
+	// CurrLog is the attached receiver. RecLog and MediaLog are the receivers of the
+	// startup and media recovery points that the queue manager last reported, or empty if
+	// it has reported none.
 	CurrLog, RecLog, MediaLog string
 	// LogPath is blank on IBM i.
 	LogPath string
@@ -224,6 +228,7 @@ func checkName(name string) error {
 		return fmt.Errorf("%w: %q", ErrName, name)
 	}
 	for _, c := range []byte(name) {
+		// setting bit 0x20 makes a letter lower case
 		isLetter := c|0x20 >= 'a' && c|0x20 <= 'z'
 		if !isLetter && !strings.ContainsRune("0123456789./_%", rune(c)) {
 			return fmt.Errorf("%w: %q", ErrName, name)

@@ -13,9 +13,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 
-// This file prints single log records. An LSN (log sequence number) is the position of a
-// record. A global unit of work is one that spans several resource managers (RMs), such as
-// the queue manager and a database, using the XA protocol. Its ID is called an XID.
+// This file prints single log records, each given as an [engine.Entry]. An LSN (log
+// sequence number) is the position of a record. A global unit of work is one that spans
+// several resource managers (RMs), such as the queue manager and a database, using the XA
+// protocol. Its ID is called an XID.
 
 // recordType describes how a type of record is printed.
 type recordType struct {
@@ -103,6 +104,7 @@ func (p *printer) printTransaction(e *engine.Entry) {
 
 // xidOf returns the XID of the record's global unit of work, or nil.
 func (p *printer) xidOf(e *engine.Entry) []byte {
+	// The record is not part of one of the engine's units of work.
 	if e.Unit == 0 {
 		return xidFromKey(e)
 	}
@@ -280,8 +282,8 @@ func (p *printer) printParticipant(e *engine.Entry) {
 	p.printField("XACloseString  . : ", r.CloseString)
 }
 
-// printPrepared prints the IDs of the resource managers that must commit. ID 0 is the
-// queue manager.
+// printPrepared prints the IDs of the resource managers that must commit. The record's
+// value lists them, as in "[0,1]". ID 0 is the queue manager.
 func (p *printer) printPrepared(e *engine.Entry) {
 	for id := range bytes.SplitSeq(bytes.Trim(e.Value, "[] \n"), []byte(",")) {
 		p.printField("RMID . . . . . . : ", string(bytes.TrimSpace(id)))

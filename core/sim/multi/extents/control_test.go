@@ -13,8 +13,11 @@ import (
 )
 
 // These tests cover the log control file, amqhlctl.lfh, and the creation and opening of a
-// log. See fixture_test.go for the helpers. The numbers passed to linearSettings and
-// circularSettings are those of the primary and secondary files.
+// log. The control file has two slots, each with a copy of the log's state. An LSN (log
+// sequence number) is a position in the log.
+//
+// See fixture_test.go for the helpers. The numbers passed to linearSettings and
+// circularSettings are the counts of primary and secondary files.
 
 func TestControlFileRoundTrip(t *testing.T) {
 	settings := linearSettings(Archive, 3, 2)
@@ -42,7 +45,7 @@ func TestUnusableControlFile(t *testing.T) {
 		"file is missing":       {func(t *testing.T, fx *fixture) { must(t, fx.disk.Remove(fx.log.file.name)) }, fs.ErrNotExist},
 		"file is empty":         {func(_ *testing.T, fx *fixture) { writeControlFile(fx, nil) }, ErrTorn},
 		"file holds only zeros": {func(_ *testing.T, fx *fixture) { writeControlFile(fx, make([]byte, 2*minSlotSize)) }, ErrTorn},
-		"both copies of the state are corrupt": {func(t *testing.T, fx *fixture) {
+		"both slots are corrupt": {func(t *testing.T, fx *fixture) {
 			b := readControlFile(t, fx)
 			b[slotHeaderSize+20]++
 			b[minSlotSize+slotHeaderSize+20]++
@@ -78,9 +81,8 @@ func readControlFile(t *testing.T, fx *fixture) []byte {
 	return b
 }
 
-// The control file has two slots that are written in turn. If the newer slot is torn
-// (partly written), the log uses the state in the other and finds the newer extents by
-// scanning its directory.
+// The two slots are written in turn. If the newer slot is torn (partly written), the log
+// uses the state in the other and finds the newer extents by scanning its directory.
 func TestOneSlotTorn(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 3, 2))
 	fx.fillExtents(t, 3)
@@ -141,7 +143,7 @@ func TestInvalidSettings(t *testing.T) {
 	}
 }
 
-// An extent file is two pages larger than LogFilePages.
+// An extent file is two pages larger than LogFilePages. A page has 4096 bytes.
 func TestExtentFileSize(t *testing.T) {
 	for pages, want := range map[int]int{64: 270336, 1024: 4202496} {
 		d := crashtest.New()
@@ -230,8 +232,9 @@ func TestExtentOfLSN(t *testing.T) {
 		want string
 		ok   bool
 	}{
-		{0, "", false},
+		{lsn: 0, ok: false}, // before the first extent
 		{segments[0].Start, "S0000000.LOG", true},
+		// the last position in the first extent
 		{segments[1].Start - wal.Align, "S0000000.LOG", true},
 		{segments[1].Start, "S0000001.LOG", true},
 		{fx.writer.End(), "S0000002.LOG", true},

@@ -1,8 +1,15 @@
 package objects
 
-// The helpers that build the tables in this file are in attribute.go. Their arguments are
-// number(name, default, min, max, keywords...), text(name, maxLength) and
-// enum(name, default, otherKeywords...). since gives the first release with the attribute.
+// The helpers that build the tables in this file are in attribute.go. Their arguments
+// are:
+//
+//	number(name, default, min, max, keywords...)
+//	text(name, maxLength)
+//	enum(name, default, otherKeywords...)
+//	flag(defaultKeyword, oppositeKeyword)
+//	readOnly(name, initialValue)
+//
+// since(9, 3, 1) means that the attribute exists from MQ 9.3.1 on.
 
 const (
 	maxNumber    = 999999999

@@ -47,6 +47,7 @@ func TestStartChecksPermissions(t *testing.T) {
 		return info, err
 	}
 	_, err := fx.manager.Start(fx.ctx)
+	// nil on platforms without Unix user IDs
 	if otherUserStat != nil {
 		fx.wantError(err, ErrAccess)
 	}

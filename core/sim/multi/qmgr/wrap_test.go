@@ -22,6 +22,9 @@ func TestCrashesWhileLogWraps(t *testing.T) {
 			fx := newMemoryFixture(t, Spec{Log: settings})
 			fx.start()
 			fx.define("FILL", "KEPT")
+			// FILL only serves to advance the log. kept lists the messages that must be
+			// on queue KEPT, and inDoubt those of a unit of work that is prepared but not
+			// yet committed.
 			var kept, inDoubt []string
 			seenExtents := map[string]bool{}
 			for round := range 16 {
@@ -34,6 +37,7 @@ func TestCrashesWhileLogWraps(t *testing.T) {
 				fx.must(err)
 				fx.advanceLog(1)
 				if settings.Kind == extents.Linear {
+					// record media images of all objects
 					_, err = fx.manager.Image(fx.ctx, Selection{"all", "*"})
 					fx.must(err)
 					seenExtents[fx.manager.Status().CurrLog], seenExtents[fx.manager.Status().RecLog] = true, true

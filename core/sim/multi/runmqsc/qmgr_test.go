@@ -19,7 +19,8 @@ import (
 
 // simManager is a complete simulated queue manager, QM1, in a temporary directory. The
 // tests in this file use it instead of the fakeManager of helpers_test.go. The texts of
-// the message IDs that they expect are in the catalog of package amqerr.
+// the message IDs that they expect are in the catalog of package amqerr. got.attribute(i,
+// name) returns an attribute of the i-th displayed object.
 type simManager struct {
 	*testing.T
 	root    string
@@ -209,6 +210,7 @@ func TestLogCommandsByLogType(t *testing.T) {
 	manual.mustFail("AMQ3175E", "RESET QMGR TYPE(REDUCELOG)")
 	circular := newSimManager(t, "9.4.0.0", extents.Settings{Kind: extents.Circular, Primary: 3, Secondary: 2, FilePages: 64})
 	circular.mustFail("AMQ3175E", "RESET QMGR TYPE(ADVANCELOG)")
+	// the attribute needs a linear log
 	circular.mustFail("AMQ8518E", "ALTER QMGR LOGGEREV(ENABLED)")
 	if got := circular.mustRun("DISPLAY QMSTATUS ALL"); got.attribute(0, "CURRLOG") != "" || got.attribute(0, "LOGTYPE") != "CIRCULAR" || !strings.Contains(got.text, "MEDIALOG( )") {
 		t.Errorf("want a circular log with blank extent names, got:\n%s", got.text)

@@ -13,10 +13,11 @@ import (
 )
 
 // Confirm reports whether the media images planned by [Plan] have been recorded. It
-// compares the current state of the log with the [imageBaseline] in the action, because
-// the action is all that remains if the run that planned it has crashed. A zero exit code
-// from rcdmqimg is no proof: an object may have been busy or damaged, and the new
-// recovery point appears only at the next checkpoint. The result is:
+// compares the current state of the log with its state at planning time, the
+// [imageBaseline]. That is kept in the action, because the action is all that remains if
+// the run that planned it has crashed. A zero exit code from rcdmqimg is no proof: an
+// object may have been busy or damaged, and the new recovery point appears only at the
+// next checkpoint. The result is:
 //
 //   - done, if the media recovery point is in a later extent than at planning time;
 //   - failed, if it has not moved and the queue manager is not running on this host;
@@ -25,6 +26,7 @@ import (
 //
 // Confirm returns an error for any other action.
 func Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
+	// The first word is the name of the control command.
 	if words, err := classify.ControlArgs(action.Command.Text); action.Kind != plugins.KindCommand || err != nil || words[0] != imageCommand {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, action.Command.Text)
 	}
@@ -58,6 +60,7 @@ func (b imageBaseline) checkImages(media string) (plugins.State, string) {
 		return plugins.Unknown, "the media recovery point is unknown"
 	case !precedes(b.media, media):
 		return plugins.Pending, evidence
+	// A new image cannot be older than the extent that was current at planning time.
 	case precedes(media, b.current):
 		evidence += ": at least one object has no new image"
 	}
