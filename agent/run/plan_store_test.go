@@ -60,8 +60,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 	if got, want := extentOutcomes(applied), forExtents(100, 111, "archive N skipped", "delete N skipped"); got != want {
 		t.Errorf("actions\n%s\nwant\n%s", got, want)
 	}
-	// no extent was deleted
-	fixture.checkExtents(100, 130)
+	fixture.checkExtents(100, 130) // no extent was deleted
 	if entries, err := os.ReadDir(fixture.storeDir); err == nil {
 		t.Errorf("the store's directory was created, with entries %v", entries)
 	}

@@ -227,8 +227,7 @@ func (c *calculation) fileCounts(usable int64) (primary, secondary int) {
 // computeSpace calculates the required file system space.
 func (c *calculation) computeSpace() {
 	s := &c.size
-	// see ruleFile
-	fileBytes := int64(s.FilePages+2) * PageSize
+	fileBytes := int64(s.FilePages+2) * PageSize // see ruleFile
 	extentBytes := int64(s.FilePages) * PageSize
 	s.ExtentsPerDay = float64(s.AverageRate) * (24 * time.Hour).Seconds() / float64(extentBytes)
 	s.Files = int64(s.Primary + s.Secondary)

@@ -158,8 +158,7 @@ func TestFullSegment(t *testing.T) {
 // A full disk rejects the record but leaves the writer usable.
 func TestDiskFull(t *testing.T) {
 	d, w := newLog(t, 512, 512, Options{})
-	// bytes: enough for the first segment, but not for it to grow
-	d.Limit(recordsOffset + 600)
+	d.Limit(recordsOffset + 600) // bytes: enough for the first segment, but not for it to grow
 	_, err := w.Append(make([]byte, 100))
 	must(t, err)
 	if _, err := w.Append(make([]byte, 800)); !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFailed) {

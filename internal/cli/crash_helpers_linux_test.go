@@ -148,8 +148,7 @@ func (ct *crashTest) killPhase(p *process) string {
 	for _, intent := range checkAuditLog(ct.t, rows).intents {
 		if intent.row.seq > ct.startSeq {
 			phase = "between actions"
-			// no outcome was recorded
-			if len(intent.states) == 0 {
+			if len(intent.states) == 0 { // no outcome was recorded
 				return "in: " + string(intent.kind)
 			}
 		}

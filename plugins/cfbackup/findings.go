@@ -185,8 +185,7 @@ func (pl planner) memberFindings(sched schedule) []finding.Finding {
 		return append(found, pl.newFinding(finding.NoBackupMember, "%s", pl.explainNoMember(sched)))
 	}
 	for _, member := range sched.candidates {
-		// the member takes no backup in this run
-		if sched.imageBytes[member.name] == 0 {
+		if sched.imageBytes[member.name] == 0 { // the member takes no backup in this run
 			continue
 		}
 		if member.name != pl.dedicatedMember() {

@@ -45,14 +45,12 @@ type checker struct {
 	ctx     context.Context
 	target  mq.Target
 	querier mq.Querier
-	// what the operator wants to use mqhk for; selects the checks
-	needs platform.Needs
+	needs   platform.Needs // what the operator wants to use mqhk for; selects the checks
 
 	results []platform.CheckResult
 	cache   map[mq.Query]cachedResponse
 
-	// the user that runs the commands, according to id(1)
-	user           identity
+	user           identity    // the user that runs the commands, according to id(1)
 	status         mqsc.Object // from DISPLAY QMSTATUS; empty if that failed
 	dataDir        string
 	logSettings    mqini.LogSettings // from qm.ini

@@ -126,8 +126,7 @@ func (p *commandParser) checkDuplicates(command Command, start int) *Error {
 func (p *commandParser) skipCommand(start int) {
 	quoted := false
 	for p.pos = start; p.pos < len(p.text) && (quoted || p.text[p.pos] != ';'); p.pos++ {
-		// each apostrophe opens or closes a quoted string
-		quoted = quoted != (p.text[p.pos] == '\'')
+		quoted = quoted != (p.text[p.pos] == '\'') // each apostrophe opens or closes a quoted string
 	}
 }
 

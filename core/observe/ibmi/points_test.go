@@ -23,9 +23,12 @@ import (
 // deletes means that deletion is blocked; see journalCase for the other fields.
 //
 // The user space (an IBM i data object) AMQJRNINF holds the "published" recovery point,
-// which is the older of the two. In "AMQA000008LIBA 20260527140535123", the first 10
-// characters are the receiver (asterisks if it was deleted), the next 10 its library, and
-// the rest is the time of a journal entry: 2026-05-27 14:05:35.123.
+// which is the older of the two. For example:
+//
+//	AMQA000008LIBA      20260527140535123
+//
+// The first 10 characters are the receiver (asterisks if it was deleted), the next 10 its
+// library, and the rest is the time of a journal entry: 2026-05-27 14:05:35.123.
 
 // AMQJRNINF is read twice, and deletion is blocked if the point moved back in between.
 func TestUserSpaceReadTwice(t *testing.T) {
@@ -161,8 +164,7 @@ func TestMissingEntryInRepeatedHour(t *testing.T) {
 	if state := s.read(t); !hasCode(state, finding.RecoveryFailed) {
 		t.Errorf("unknown zone: findings %s", findingCodes(state))
 	}
-	// reset the fake system for a second observation
-	s.userSpaceReads = 0
+	s.userSpaceReads = 0 // reset the fake system for a second observation
 	berlin := testTarget
 	berlin.Zone = "Europe/Berlin" // no hour repeats there in May
 	if state := s.readAs(t, berlin); hasCode(state, finding.RecoveryFailed) {

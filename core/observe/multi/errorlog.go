@@ -119,8 +119,7 @@ func (r *logReader) readErrorLogFiles(dir string) (files []errlog.File, paths []
 			paths = append(paths, path)
 			response, err := r.Querier.Query(r.Context, q)
 			switch {
-			// the file may simply not exist
-			case errors.As(err, new(*mq.NoResponseError)):
+			case errors.As(err, new(*mq.NoResponseError)): // the file may simply not exist
 				r.RecordFailure(q, err)
 			case err != nil:
 				r.RecordFailure(q, err)
@@ -176,8 +175,7 @@ func (r *logReader) whyPointsUnusable(marks errlog.Marks) string {
 func (r *logReader) whyRecordUnreliable(marks errlog.Marks, mark *errlog.Mark) string {
 	record := mark.Source
 	switch {
-	// other messages, with other extents, could be the newest
-	case len(mark.Alternatives) > 0:
+	case len(mark.Alternatives) > 0: // other messages, with other extents, could be the newest
 		return fmt.Sprintf("cannot determine whether %s or %s is newer", record, mark.Alternatives[0].Source)
 	case mark.Damaged:
 		return fmt.Sprintf("it is damaged after %s", record)
@@ -217,8 +215,7 @@ func (r *logReader) whyRecordTimeInvalid(record errlog.FileRecord) string {
 		return ""
 	case r.Now.Sub(logged.Time) > maxLoggedPointAge:
 		return fmt.Sprintf("%s is older than %s (current time %s)", record, maxLoggedPointAge, r.Now)
-	// up to an hour is accepted, as the clock may have gone back
-	case logged.Sub(r.Now.Time) > time.Hour:
+	case logged.Sub(r.Now.Time) > time.Hour: // up to an hour is accepted, as the clock may have gone back
 		return fmt.Sprintf("%s is in the future (current time %s)", record, r.Now)
 	}
 	return ""

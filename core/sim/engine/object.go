@@ -76,8 +76,7 @@ type Object struct {
 // attributes but keeps its name, its media recovery point and its next message sequence
 // number.
 type object struct {
-	// its messages; empty unless the object is a queue
-	queue
+	queue // its messages; empty unless the object is a queue
 
 	id         uint64 // the log position (LSN) of the record that defined it
 	ref        Ref

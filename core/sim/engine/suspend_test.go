@@ -113,9 +113,8 @@ func TestSuspendPreservesState(t *testing.T) {
 		if _, err := f.engine.Put(t.Context(), "A", Message{}); !errors.Is(err, ErrStopped) {
 			t.Fatalf("put to a suspended queue manager: got %v, want ErrStopped", err)
 		}
-		f.disk.Crash() // loses nothing, because Suspend has synced all data
-		// the recovery points last reported to the platform
-		published := f.platform.published
+		f.disk.Crash()                    // loses nothing, because Suspend has synced all data
+		published := f.platform.published // the recovery points last reported to the platform
 		f.must(f.resume())
 		f.checkUnchanged(before)
 		if now := f.engine.Status().End; now != end || f.platform.published != published {

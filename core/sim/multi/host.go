@@ -54,14 +54,12 @@ const (
 
 // Host is a simulated machine with its queue managers. It is not safe for concurrent use.
 type Host struct {
-	opts Options
-	disk *quota.Disk
-	// the parsed Settings.Release
-	level    mqversion.Level
-	state    hostState
-	managers []*qmgr.Manager
-	// queue managers in mqs.ini that could not be opened
-	unreadable []unreadableManager
+	opts       Options
+	disk       *quota.Disk
+	level      mqversion.Level // the parsed Settings.Release
+	state      hostState
+	managers   []*qmgr.Manager
+	unreadable []unreadableManager // queue managers in mqs.ini that could not be opened
 	// NameInUse, if not nil, reports whether a queue manager on another host has the
 	// name. Set it before using the host.
 	NameInUse func(name string) bool
@@ -252,8 +250,7 @@ func (h *Host) DiskSpace() (size, free int64, limited bool) {
 // SetFreeSpace resizes the file system so that free bytes remain. A negative value
 // removes the limit.
 func (h *Host) SetFreeSpace(free int64) error {
-	// 0 means no limit
-	size := int64(0)
+	size := int64(0) // 0 means no limit
 	if free >= 0 {
 		size = max(1, h.disk.Used()+free)
 	}

@@ -60,8 +60,7 @@ func TestFailedExpansionTurnsDSEXPANDOff(t *testing.T) {
 	fx.check(fx.FillVolumes("APP1"))
 	fx.putMessages("QM01", 20, oneBlock) // 20 of 22 blocks, which starts an expansion
 	fx.advanceMinutes(3)
-	// the expansion failed
-	fx.wantSyslog("QM01", "CSQE218E")
+	fx.wantSyslog("QM01", "CSQE218E") // the expansion failed
 	fx.check(fx.AddVolume("APP1"))
 	fx.advanceMinutes(3)
 	if d := fx.observeSMDS("QM01"); d.DSExpand != observezos.No || d.Connections[0].Expansion != "FAILED" || d.Catalog.Extents.Value != 1 {
@@ -156,8 +155,7 @@ func TestRestoredSMDSIsDetected(t *testing.T) {
 	fx.check(fx.Connect("QM01").Put(t.Context(), "Q", engine.Message{}))
 	fx.reopenAfter(restore)
 	fx.mustRun("QM02", "DISPLAY CFSTATUS(APP1) TYPE(SMDS) SMDS(QM01)", "STATUS(FAILED)", "ACCESS(SUSPENDED)")
-	// the data set cannot be used
-	fx.mustRun("QM02", "RESET SMDS(QM01) CFSTRUCT(APP1) STATUS(RECOVERED)", "CSQE232E")
+	fx.mustRun("QM02", "RESET SMDS(QM01) CFSTRUCT(APP1) STATUS(RECOVERED)", "CSQE232E") // the data set cannot be used
 	if _, err := fx.Connect("QM02").Get(t.Context(), "Q"); !errors.Is(err, ErrSMDSUnavailable) {
 		t.Errorf("get from a failed SMDS: got %v, want ErrSMDSUnavailable", err)
 	}

@@ -151,8 +151,7 @@ func TestNextReceiverNameTaken(t *testing.T) {
 				t.Errorf("journal %+v, CPI70E3 sent %d times", j, fx.countMessages(notified, "CPI70E3"))
 			}
 			fx.wantDirectory("000000:ATTACHED")
-			// the generated name exists
-			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "*GEN"}), "CPF7010")
+			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "*GEN"}), "CPF7010") // the generated name exists
 			fx.must(fx.sys.CreateReceiver(receiverID("AMQA000100"), 64))
 			fx.must(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000100", Library: library}))
 			fx.wantDirectory("000000:ONLINE 000100:ATTACHED")
@@ -161,10 +160,8 @@ func TestNextReceiverNameTaken(t *testing.T) {
 			}
 			fx.switchReceiver()
 			fx.wantDirectory("000000:ONLINE 000100:ONLINE 000101:ATTACHED")
-			// it was attached before
-			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000100"}), "CPF701A")
-			// it does not exist
-			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "NONE"}), "CPF9801")
+			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000100"}), "CPF701A") // it was attached before
+			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "NONE"}), "CPF9801")       // it does not exist
 		})
 	}
 }
@@ -273,10 +270,8 @@ func TestIPL(t *testing.T) {
 	fx.must(fx.sys.CreateJournal(JournalSpec{ID: other, First: receiverID("USER000000"), Threshold: 64, UserManaged: true}))
 	fx.must(fx.sys.CreateJournal(JournalSpec{ID: ID{library, "BIG"}, First: receiverID("BIG0000000"), Threshold: 64, SizeOption: "MAXOPT3"}))
 	fx.writeReceivers(1)
-	// the journal has a writer
-	fx.wantEscape(fx.sys.IPL(t.Context()), "SIM0101")
-	// A/B/C is a job name
-	fx.must(fx.sys.Lock(receiverID("AMQA000000"), "A/B/C"))
+	fx.wantEscape(fx.sys.IPL(t.Context()), "SIM0101")       // the journal has a writer
+	fx.must(fx.sys.Lock(receiverID("AMQA000000"), "A/B/C")) // A/B/C is a job name
 	fx.stopWriter()
 	fx.must(fx.sys.IPL(t.Context()))
 	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")

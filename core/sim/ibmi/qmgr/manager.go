@@ -228,8 +228,7 @@ func checkName(name string) error {
 		return fmt.Errorf("%w: %q", ErrName, name)
 	}
 	for _, c := range []byte(name) {
-		// setting bit 0x20 makes a letter lower case
-		isLetter := c|0x20 >= 'a' && c|0x20 <= 'z'
+		isLetter := c|0x20 >= 'a' && c|0x20 <= 'z' // setting bit 0x20 makes a letter lower case
 		if !isLetter && !strings.ContainsRune("0123456789./_%", rune(c)) {
 			return fmt.Errorf("%w: %q", ErrName, name)
 		}

@@ -234,8 +234,7 @@ func TestExtentOfLSN(t *testing.T) {
 	}{
 		{lsn: 0, ok: false}, // before the first extent
 		{segments[0].Start, "S0000000.LOG", true},
-		// the last position in the first extent
-		{segments[1].Start - wal.Align, "S0000000.LOG", true},
+		{segments[1].Start - wal.Align, "S0000000.LOG", true}, // the last position in the first extent
 		{segments[1].Start, "S0000001.LOG", true},
 		{fx.writer.End(), "S0000002.LOG", true},
 	} {

@@ -47,8 +47,7 @@ func TestStartChecksPermissions(t *testing.T) {
 		return info, err
 	}
 	_, err := fx.manager.Start(fx.ctx)
-	// nil on platforms without Unix user IDs
-	if otherUserStat != nil {
+	if otherUserStat != nil { // nil on platforms without Unix user IDs
 		fx.wantError(err, ErrAccess)
 	}
 	fx.manager.site.Stat = stat

@@ -37,8 +37,7 @@ func TestCrashesWhileLogWraps(t *testing.T) {
 				fx.must(err)
 				fx.advanceLog(1)
 				if settings.Kind == extents.Linear {
-					// record media images of all objects
-					_, err = fx.manager.Image(fx.ctx, Selection{"all", "*"})
+					_, err = fx.manager.Image(fx.ctx, Selection{"all", "*"}) // record media images of all objects
 					fx.must(err)
 					seenExtents[fx.manager.Status().CurrLog], seenExtents[fx.manager.Status().RecLog] = true, true
 				}

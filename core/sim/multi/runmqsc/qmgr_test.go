@@ -210,8 +210,7 @@ func TestLogCommandsByLogType(t *testing.T) {
 	manual.mustFail("AMQ3175E", "RESET QMGR TYPE(REDUCELOG)")
 	circular := newSimManager(t, "9.4.0.0", extents.Settings{Kind: extents.Circular, Primary: 3, Secondary: 2, FilePages: 64})
 	circular.mustFail("AMQ3175E", "RESET QMGR TYPE(ADVANCELOG)")
-	// the attribute needs a linear log
-	circular.mustFail("AMQ8518E", "ALTER QMGR LOGGEREV(ENABLED)")
+	circular.mustFail("AMQ8518E", "ALTER QMGR LOGGEREV(ENABLED)") // the attribute needs a linear log
 	if got := circular.mustRun("DISPLAY QMSTATUS ALL"); got.attribute(0, "CURRLOG") != "" || got.attribute(0, "LOGTYPE") != "CIRCULAR" || !strings.Contains(got.text, "MEDIALOG( )") {
 		t.Errorf("want a circular log with blank extent names, got:\n%s", got.text)
 	}
