@@ -11,10 +11,10 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// A run's key is derived from its scheduled time, but its ledger row stores only the time
-// at which the run was claimed (started). If the claim precedes the next run,
-// handledUntil recovers the scheduled time from the key, in any zone and across clock
-// changes. A run that never ended is due again.
+// The ledger stores a scheduled run's key, such as "2000-01-03T01:00", and the time at
+// which the run was claimed (started), but not its scheduled time. handledUntil must find
+// the scheduled time from those two, in any zone and across clock changes, as long as the
+// run was claimed before the next one was due. A run that never ended must be due again.
 func TestHandledUntil(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		expression := rapid.SampledFrom([]string{"30 2 * * *", "0 0 * * *", "*/20 * * * *", "15 1,2,3 * * *", "0 3 * * 0", "@every 90m", "0 0 29 2 *", "* * * * *"}).Draw(t, "cron")
@@ -42,9 +42,10 @@ func TestHandledUntil(t *testing.T) {
 	})
 }
 
-// loadHistory finds the scheduled time up to which a task was handled on both of its
-// targets, ORDERS and STOCK, and any run that never ended. The task runs daily at 01:00,
-// and the current time is 4 January 2000.
+// loadHistory finds the latest scheduled time up to which a task's runs were completed or
+// recorded as missed on both of its targets, ORDERS and STOCK. It also lists the keys of
+// runs that never ended. The task runs daily at 01:00, and the current time is 4 January
+// 2000.
 func TestLoadHistory(t *testing.T) {
 	at := func(day, hour int) time.Time { return time.Date(2000, 1, day, hour, 0, 0, 0, time.UTC) }
 	row := func(key string, claimed time.Time, state string) ledger.ScheduledRunStatus {
@@ -52,9 +53,9 @@ func TestLoadHistory(t *testing.T) {
 	}
 	done := row("2000-01-03T01:00", at(3, 1), ledger.StateDone)
 	for name, test := range map[string]struct {
-		rows       fakeLedger
-		last       time.Time
-		unfinished string
+		rows           fakeLedger
+		wantLast       time.Time
+		wantUnfinished string
 	}{
 		"no history":                                             {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}, ""},
 		"a target without rows is ignored":                       {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1), ""},
@@ -62,7 +63,7 @@ func TestLoadHistory(t *testing.T) {
 		"a row from the future is ignored":                       {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done}, "STOCK": {}}, at(3, 1), ""},
 		"only rows from the future":                              {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)}, "STOCK": {}}, time.Time{}, ""},
 		"a key from an old schedule gives the time of the claim": {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.StateDone)}, "STOCK": {}}, at(3, 2), ""},
-		"run never ended":                                        {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.StateRunning)}, "STOCK": {}}, at(3, 1).Add(-1), "2000-01-03T01:00"},
+		"run never ended":                                        {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.StateRunning)}, "STOCK": {}}, at(3, 1).Add(-time.Nanosecond), "2000-01-03T01:00"},
 	} {
 		sched, err := schedule.Parse("0 1 * * *", "UTC")
 		if err != nil {
@@ -76,8 +77,8 @@ func TestLoadHistory(t *testing.T) {
 		if len(history.unfinished) > 0 {
 			unfinished = history.unfinished[0]
 		}
-		if err != nil || !history.last.Equal(test.last) || unfinished != test.unfinished || len(history.unfinished) > 1 {
-			t.Errorf("%s: got last %s, unfinished %q, error %v; want last %s, unfinished %q", name, history.last, history.unfinished, err, test.last, test.unfinished)
+		if err != nil || !history.last.Equal(test.wantLast) || unfinished != test.wantUnfinished || len(history.unfinished) > 1 {
+			t.Errorf("%s: got last %s, unfinished %q, error %v; want last %s, unfinished %q", name, history.last, history.unfinished, err, test.wantLast, test.wantUnfinished)
 		}
 	}
 }

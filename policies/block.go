@@ -62,7 +62,8 @@ func (b *block) argument(name string, want valueKind) (value, bool) {
 	return v, v.kind == want
 }
 
-// hintFor describes the syntax of a value of the given kind. It returns "" for a string.
+// hintFor returns the advice to show when the named argument has invalid syntax, such as
+// "NAME must be true or false". It returns "" for a string.
 func hintFor(name string, want valueKind) string {
 	switch want {
 	case numberValue:
@@ -163,8 +164,8 @@ func (b *block) count(name string, low, high int64) int {
 	return int(v.number)
 }
 
-// duration reads a string with a unit, between low and high. A bare number is an error.
-// It returns fallback if the argument is absent.
+// duration reads a duration such as "30m", which must be between low and high. A number
+// without a unit is an error. It returns fallback if the argument is absent.
 func (b *block) duration(name string, fallback, low, high time.Duration) time.Duration {
 	b.knownArgs = append(b.knownArgs, name)
 	if !b.has(name) {
@@ -183,8 +184,8 @@ func (b *block) duration(name string, fallback, low, high time.Duration) time.Du
 	return d
 }
 
-// size reads a string with a unit, between low and high bytes. It returns 0 if the
-// argument is absent. A bare number is an error.
+// size reads a size such as "100MiB", which must be between low and high bytes. A number
+// without a unit is an error. It returns 0 if the argument is absent.
 func (b *block) size(name string, low, high int64) int64 {
 	b.knownArgs = append(b.knownArgs, name)
 	if !b.has(name) {

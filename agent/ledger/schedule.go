@@ -11,15 +11,16 @@ import (
 // ErrAlreadyRun reports that a scheduled run with the same key has completed.
 var ErrAlreadyRun = errors.New("this scheduled run has already completed")
 
-// ScheduledRun identifies one execution of a task on a target. Its state is stored in the
-// SQL table "firing".
+// ScheduledRun identifies one execution of a task on a target. It also describes a manual
+// run, which has no Key. The state of a run with a Key is stored in the SQL table
+// "firing", an older name for a scheduled run.
 type ScheduledRun struct {
 	Target string
 	Task   string        // unique name of the task
 	Policy string        // for display
 	Key    string        // identifies the occurrence in the schedule, such as by its due time; empty for a manual run
 	Run    string        // run ID
-	Holder string        // host and process, for display
+	Holder string        // host and process that claims the lease, for display
 	TTL    time.Duration // lease duration; should be several times the renewal interval
 }
 

@@ -74,6 +74,8 @@ func TestStartHonoursContext(t *testing.T) {
 	}
 }
 
+// Start fails for a program that is not a plugin, a file with the wrong SHA-256, a file
+// that cannot be executed, and a missing file.
 func TestStartRejectsNonPlugins(t *testing.T) {
 	t.Parallel()
 	script := filepath.Join(t.TempDir(), "script")
@@ -160,10 +162,10 @@ func TestCallTimeout(t *testing.T) {
 	}
 }
 
-// lateCheck is a plugin client whose Check succeeds only after its deadline has expired.
-type lateCheck struct{ wire.PluginClient }
+// lateCheckClient is a plugin client whose Check succeeds only after its deadline has expired.
+type lateCheckClient struct{ wire.PluginClient }
 
-func (lateCheck) Check(ctx context.Context, _ *wire.CheckRequest, _ ...grpc.CallOption) (*wire.CheckReply, error) {
+func (lateCheckClient) Check(ctx context.Context, _ *wire.CheckRequest, _ ...grpc.CallOption) (*wire.CheckReply, error) {
 	<-ctx.Done()
 	return &wire.CheckReply{}, nil
 }
@@ -171,7 +173,7 @@ func (lateCheck) Check(ctx context.Context, _ *wire.CheckRequest, _ ...grpc.Call
 func TestLateCheckResultIsRejected(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "hang in check", Settings{CallTimeout: 10 * time.Millisecond})
-	p.service = lateCheck{p.service}
+	p.service = lateCheckClient{p.service}
 	if _, err := p.Check(t.Context(), testRequest); !errors.As(err, new(*DeadlineError)) {
 		t.Errorf("got %v, want a DeadlineError", err)
 	}
@@ -282,58 +284,16 @@ func TestStderrRateLimit(t *testing.T) {
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	if lines > 2000+10*200 { // the initial burst plus ten seconds at the default rate
+	// The default limit allows a burst of 2000 lines and then 200 lines per second. The
+	// test is assumed to take less than ten seconds.
+	if lines > 2000+10*200 {
 		t.Errorf("%d lines were logged, more than the rate limit allows", lines)
 	}
 }
 
-// A plugin inherits only the allowed variables, has empty standard input, and gets a
-// private socket directory.
-func TestPluginEnvironment(t *testing.T) {
-	t.Setenv("MQHK_SECRET", "sesame")
-	t.Setenv("LANG", "de_DE.UTF-8")
-	p := startPlugin(t, "environment", Settings{})
-	plan, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	env := plan.Objects[0].Attributes
-	// The plugin reports reading its standard input as "stdin": the byte count and the
-	// error.
-	if _, leaked := env["MQHK_SECRET"]; leaked || env["LANG"] != "de_DE.UTF-8" || env["stdin"] != "0 <nil>" {
-		t.Errorf("plugin environment = %v, want LANG, no MQHK_SECRET and empty standard input", env)
-	}
-	if env["PLUGIN_UNIX_SOCKET_DIR"] != p.socketDir {
-		t.Errorf("socket directory = %q, want %q", env["PLUGIN_UNIX_SOCKET_DIR"], p.socketDir)
-	}
-	if info, err := os.Stat(p.socketDir); err != nil || info.Mode().Perm() != 0o700 {
-		t.Errorf("socket directory has mode %v (error %v), want 0700", info.Mode(), err)
-	}
-}
-
-func TestTooLongSocketDirectory(t *testing.T) {
-	t.Parallel()
-	base := filepath.Join(t.TempDir(), strings.Repeat("x", 120))
-	_, err := Start(t.Context(), fakeSource("nothing"), Settings{SocketBase: base})
-	if err == nil || !strings.Contains(err.Error(), base) || !strings.Contains(err.Error(), "and the limit is") {
-		t.Errorf("got %v, want an error that names the directory and the length limit", err)
-	}
-}
-
-func TestLongTemporaryDirectoryIsAvoided(t *testing.T) {
-	t.Setenv("TMPDIR", "/tmp/"+strings.Repeat("x", 120))
-	dir, err := makeSocketDir("")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Remove(dir); err != nil {
-		t.Error(err)
-	}
-}
-
 // A plugin uses its own timer and may report a timeout just before the host's timer
-// fires. The host must wait for its own contexts, which show whether the call or the
-// whole run timed out.
+// fires. The host must then wait until its own context expires, because only that tells
+// whether this call or the whole run timed out.
 func TestPluginSeesDeadlineFirst(t *testing.T) {
 	p := &Process{lifetime: t.Context(), source: Source{Name: "early"}, settings: Settings{CallTimeout: time.Hour}}
 	timeout := status.Error(codes.DeadlineExceeded, "context deadline exceeded")

@@ -33,19 +33,21 @@ import (
 )
 
 // This file tests dry runs. Most tests plan with fakePlugin against a transcript, a
-// recording of a target's responses. A starter is an implementation of the Plugins
-// interface.
+// recording of a target's responses. A starter implements the Plugins interface: a run
+// calls it to start its plugins.
 
-// fakePlugin is a plugin named "keeper" that needs no simulator. Its Plan method queries
-// the user space AMQJRNINF twice and reports both responses, joined by " then ", as the
-// source of the restart point. It also sends one query that gets no response. The plan
-// covers two invented receivers, of which the older one is not required. The plugin has
-// one setting, "least".
+// fakePlugin is a plugin named "keeper" that needs no simulator. Its only setting is the
+// integer "least", which has no effect.
+//
+// Its Plan method queries AMQJRNINF, an IBM i object (user space), twice. So that tests
+// can see the two responses, it returns them in the Source field of the restart point, as
+// in "first then second". It also sends one query that gets no response. The plan covers
+// two invented receivers, of which the older one is not required.
 type fakePlugin struct {
-	queries    *atomic.Int64   // counts the queries of the user space
-	crashes    *atomic.Int64   // the number of Plan calls that fail as if the process had died
-	diagnostic string          // returned by Check
-	barrier    *sync.WaitGroup // if set, Plan waits for it before querying
+	queries     *atomic.Int64   // counts the queries of the user space
+	crashesLeft *atomic.Int64   // the number of further Plan calls that fail as if the process had died
+	diagnostic  string          // returned by Check
+	barrier     *sync.WaitGroup // if set, Plan waits for it before querying
 }
 
 func (p fakePlugin) Describe() plugins.Description {
@@ -76,7 +78,7 @@ func (p fakePlugin) Check(context.Context, plugins.Request) ([]plugins.Diagnosti
 }
 
 func (p fakePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
-	if p.crashes.Add(-1) >= 0 {
+	if p.crashesLeft.Add(-1) >= 0 {
 		return plugins.Plan{}, &pluginhost.CrashError{Plugin: "keeper", Call: "Plan", Exit: "signal: killed"}
 	}
 	progress("asking")
@@ -128,7 +130,7 @@ func (starter fakeStarter) Start(context.Context, string) (Plugin, error) {
 }
 
 func newFakeStarter() fakeStarter {
-	return fakeStarter{fakePlugin: fakePlugin{queries: new(atomic.Int64), crashes: new(atomic.Int64)}, starts: new(atomic.Int64)}
+	return fakeStarter{fakePlugin: fakePlugin{queries: new(atomic.Int64), crashesLeft: new(atomic.Int64)}, starts: new(atomic.Int64)}
 }
 
 // changingTranscript gives a different response each time the user space AMQJRNINF (an
@@ -144,12 +146,12 @@ second
 third
 `
 
-// transcriptOptions returns the options to plan the policies in text on
+// transcriptOptions returns the options to plan the policies in policyText against
 // changingTranscript.
-func transcriptOptions(t *testing.T, text string, starter fakeStarter) Options {
+func transcriptOptions(t *testing.T, policyText string, starter fakeStarter) Options {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "site.hcl")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(policyText), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	configuration, err := policies.Load(policies.Checks{Allow: defaultAllow}, file)
@@ -213,8 +215,9 @@ func TestPoliciesShareResponses(t *testing.T) {
 		}
 	}
 	one, two := rec.Targets[0], rec.Targets[1]
-	// The plugin invented its receivers, so the deletion guard finds nothing eligible in
-	// the responses and refuses the delete.
+	// Policy "one" would delete the older receiver. But the plugin invented it, so the
+	// deletion guard does not find it in the target's responses and refuses the delete.
+	// Policy "two" holds the receiver because it was never saved.
 	if one.Totals.Delete != 0 || one.Totals.Hold != 1 || two.Totals.Delete != 0 || two.Totals.Hold != 1 {
 		t.Errorf("totals %+v and %+v", one.Totals, two.Totals)
 	}
@@ -229,8 +232,8 @@ func TestPoliciesShareResponses(t *testing.T) {
 	}
 }
 
-// Plugins that plan in parallel also share responses. The barrier makes each plugin wait
-// until the other has begun to plan.
+// Plugins that plan in parallel also share responses. The first policy is given a second
+// plugin, "other", and the barrier makes each plugin wait until both have begun to plan.
 func TestParallelPluginsShareResponses(t *testing.T) {
 	starter := newFakeStarter()
 	starter.barrier = new(sync.WaitGroup)
@@ -278,7 +281,7 @@ func TestPluginIsRestartedOnce(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(test.crashCount), func(t *testing.T) {
 			starter := newFakeStarter()
-			starter.crashes.Store(int64(test.crashCount))
+			starter.crashesLeft.Store(int64(test.crashCount))
 			rec, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, starter))
 			if err != nil {
 				t.Fatal(err)
@@ -356,7 +359,8 @@ func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Querier
 	return plugins.Plan{Decision: recovery.Decision{Rule: request.Retention}}, nil
 }
 
-// A task's record has NoLog set exactly if the plan contains no log.
+// The field NoLog of a task's record is true if, and only if, the plan contains no log
+// segments.
 func TestRecordSetsNoLog(t *testing.T) {
 	starter := newFakeStarter()
 	opts := transcriptOptions(t, policyWithPlugins("a", "b"), starter)
@@ -372,20 +376,21 @@ func TestRecordSetsNoLog(t *testing.T) {
 	}
 }
 
-// planStartMinutes runs Plan with the named plugins, each of which takes one minute per
-// task and then returns the error failure. It returns, for each plugin, the minutes after
-// the start at which its Plan calls began.
+// planStartMinutes runs Plan with the named plugins. Each plugin takes one minute of fake
+// time per task and then returns failure. The result maps each plugin to the minutes at
+// which its Plan calls began: {"a": {0, 1}} means that plugin "a" was called at the start
+// and one minute later.
 func planStartMinutes(t *testing.T, opts Options, failure error, names ...string) map[string][]int {
 	t.Helper()
 	minutes := map[string][]int{}
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
-		starter, start := newFakeStarter(), time.Now()
+		starter, startTime := newFakeStarter(), time.Now()
 		slow := namedStarter{starter, map[string]Plugin{}}
 		for _, name := range names {
 			slow.plugins[name] = failingPlugin{fakePlugin: starter.fakePlugin, plan: func() error {
 				mu.Lock()
-				minutes[name] = append(minutes[name], int(time.Since(start).Minutes()))
+				minutes[name] = append(minutes[name], int(time.Since(startTime).Minutes()))
 				mu.Unlock()
 				time.Sleep(time.Minute)
 				return failure

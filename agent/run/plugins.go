@@ -42,8 +42,9 @@ type runningPlugin struct {
 	wasRestarted bool
 }
 
-// startPlugins starts each plugin of the jobs once, in parallel because starting is
-// mostly waiting. A plugin that cannot be started fails only its own jobs.
+// startPlugins starts each plugin that the jobs use, once. A job is one task on one
+// target. The plugins start in parallel, because starting is mostly waiting. A plugin
+// that cannot be started fails only its own jobs.
 func (r *runner) startPlugins(ctx context.Context, jobs []job) {
 	var names []string
 	for _, j := range jobs {

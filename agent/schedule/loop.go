@@ -40,10 +40,13 @@ type Handler interface {
 	OnPanic(due Due, err error)
 }
 
-// Loop starts runs when they are due until ctx is cancelled, and then waits for the runs
-// in progress. It first handles the occurrences (scheduled times) that were missed since
-// each entry's [Entry.Last]. After cancellation, a queued run is neither started nor
-// reported; the next call of Loop counts that run as missed.
+// Loop starts the runs of the entries, which are named schedules, when they are due. When
+// ctx is cancelled, it waits for the runs in progress and returns. It first handles the
+// occurrences (scheduled times) that were missed since each entry's [Entry.Last].
+//
+// A run that is due while the entry's previous run is in progress may be queued (see
+// [Entry.Overlap]). After cancellation, a queued run is neither started nor reported; the
+// next call of Loop counts that run as missed.
 func Loop(ctx context.Context, entries []Entry, clock Clock, handler Handler) {
 	l := &loop{clock: clock, handler: handler, finished: make(chan *entryState), lastNow: clock.Now()}
 	for _, e := range entries {
@@ -120,7 +123,9 @@ func (l *loop) start(ctx context.Context, state *entryState, due Due) {
 	}
 }
 
-// handleOverlap queues or skips a run, according to the entry's Overlap.
+// handleOverlap queues or skips a run that is due while the entry's previous run is in
+// progress. The queue holds one run: a newer run replaces the queued one, which is then
+// reported as skipped.
 func (l *loop) handleOverlap(state *entryState, due Due) {
 	skipped := due
 	if state.Overlap == Queue {

@@ -8,9 +8,10 @@ import (
 )
 
 // This file converts between instants and wall-clock times, and warns about schedules
-// that a clock change affects. A wall-clock time is what a clock in some zone shows. It is
-// stored as a time in UTC, because in the real zone it may not exist (the clock jumps
-// forward over a gap) or may exist twice (the clock is set back and makes two passes).
+// that a clock change affects. A wall-clock time is what a clock in some zone shows. It
+// is stored as a time in UTC, because in the real zone it may not exist or may exist
+// twice. For example, Berlin skips 02:30 when summer time begins (a gap), and shows it
+// twice when summer time ends (the first and the second pass).
 
 // maxOffsetChange exceeds the largest difference between two offsets of one zone, which
 // is a day for places that moved across the date line.
@@ -65,7 +66,7 @@ func maxWallClock(t time.Time, zone *time.Location) time.Time {
 		if start.IsZero() || t.Sub(start) > maxOffsetChange {
 			return latest
 		}
-		at = start.Add(-1)
+		at = start.Add(-time.Nanosecond) // the last instant before that clock change
 		if shown := wallClock(at, zone); shown.After(latest) {
 			latest = shown
 		}
@@ -83,14 +84,15 @@ func (s Schedule) Warnings(from time.Time) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
 }
 
-// ClockChangeWarning describes the scheduled times in the year after from that a clock
-// change skips or repeats. A skipped time runs as soon as the clock has jumped, and a
-// repeated time runs the first time only. It returns "" if there are none or the schedule
-// has no fixed hours.
+// ClockChangeWarning describes the scheduled times that a clock change skips or repeats
+// within about a year after the time "from". A skipped time runs as soon as the clock has
+// jumped, and a repeated time runs the first time only. It returns "" if there are none,
+// or if the schedule has no fixed hours: "30 2 * * *" has fixed hours, but "30 * * * *"
+// does not.
 func (s Schedule) ClockChangeWarning(from time.Time) string {
 	var parts []string
 	for _, change := range s.clockChanges(from) {
-		occurrence, ok := s.Next(change.Add(-day - 1))
+		occurrence, ok := s.Next(change.Add(-day - time.Nanosecond))
 		for ; ok && !occurrence.At.After(change.Add(day)); occurrence, ok = s.Next(occurrence.At) {
 			if part := s.describeClockChange(occurrence); part != "" {
 				parts = append(parts, part)
@@ -125,6 +127,8 @@ func (s Schedule) clockChanges(from time.Time) []time.Time {
 
 // describeClockChange describes how a clock change affects an occurrence, or returns "".
 func (s Schedule) describeClockChange(occurrence Occurrence) string {
+	// The key is the scheduled wall-clock time. It differs from the time shown if the
+	// clock skipped it.
 	if shown := occurrence.At.Format(nominalKeyLayout); shown != occurrence.Key {
 		return fmt.Sprintf("%s does not exist, runs at %s", occurrence.Key, occurrence.At.Format("15:04 MST"))
 	}

@@ -97,10 +97,10 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 			return result, failedError(err)
 		}
 		for _, name := range storeNames {
-			storeUses = append(storeUses, storeUse{name, logDir})
+			storeUses = append(storeUses, storeUse{store: name, logDir: logDir})
 		}
 		responded := slices.ContainsFunc(checks, func(c platform.CheckResult) bool { return c.Verdict != platform.Unknown })
-		result.Targets = append(result.Targets, TargetCheck{target.String(), !responded, checks})
+		result.Targets = append(result.Targets, TargetCheck{Name: target.String(), Unresponsive: !responded, Checks: checks})
 	}
 	result.Host, err = s.checkHost(ctx, config, targets.list, storeUses)
 	return result, err
@@ -164,7 +164,8 @@ func (s *Service) requirements(config *policies.Configuration, target mq.Target)
 // empty unless the log is on this machine.
 type storeUse struct{ store, logDir string }
 
-// checkHost checks the directories of the ledger and the stores.
+// checkHost checks the directories of the ledger and the stores on this machine, and that
+// no store shares a file system with a log that is archived to it.
 func (s *Service) checkHost(ctx context.Context, config *policies.Configuration, targets []mq.Target, storeUses []storeUse) ([]platform.CheckResult, error) {
 	dir, err := s.ledgerDir()
 	if err != nil {
@@ -182,7 +183,8 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 	checked := map[storeUse]bool{}
 	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
 	defer s.closeLedger(state.Ledger)
-	// Report lost stores first, including stores that no task uses any more.
+	// First report each store that the ledger lists as holding archived segments but
+	// whose directory is gone, even if no task uses that store any more.
 	for _, block := range config.Stores {
 		for _, t := range targets {
 			if err := state.CheckStore(ctx, block.Name, t.Name); err != nil {

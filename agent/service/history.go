@@ -131,6 +131,7 @@ func (r *RunSummary) addResults(ctx context.Context, l *ledger.Ledger) error {
 
 // CountRestored counts the segments in the record of a restore.
 func CountRestored(targets ...record.Target) *RestoreCounts {
+	// An empty platform has the generic term for a segment.
 	counts := &RestoreCounts{Noun: mq.Platform("").SegmentNoun()}
 	for i, t := range targets {
 		if noun := mq.Platform(t.Platform).SegmentNoun(); i == 0 || noun == counts.Noun {

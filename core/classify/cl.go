@@ -21,8 +21,9 @@ func classifyCL(text string) (classification, error) {
 }
 
 // clClass returns the class of a parsed CL command. The classes [Release] (deletes
-// journal receivers) and [Never] (only for an operator) are checked first, whichever
-// library qualifies the command.
+// journal receivers) and [Never] (only for an operator) are checked first, even if the
+// command name is qualified with a library that is not allowed, as in MYLIB/DLTJRNRCV.
+// Next, it rejects wrappers, which are commands that run another command.
 func clClass(command cl.Command, text string) (Class, error) {
 	name := command.Name
 	switch {
@@ -114,8 +115,9 @@ func valueIs(value cl.Value, word string) bool {
 	return value.Is(word) || value.Kind == cl.Text && strings.EqualFold(strings.TrimSpace(value.Text), word)
 }
 
-// checkLiteralValues rejects variables, expressions and hexadecimal values, whose meaning
-// cannot be checked.
+// checkLiteralValues rejects values whose meaning cannot be checked: hexadecimal values
+// such as X'C1C2', variables such as &NAME, and built-in functions such as %SST(...),
+// which have the kind cl.Keyed.
 func checkLiteralValues(command cl.Command) error {
 	var err error
 	walkValues(command, func(value cl.Value) {
@@ -126,7 +128,8 @@ func checkLiteralValues(command cl.Command) error {
 	return err
 }
 
-// checkKeywords rejects positional parameters and keywords that are not listed.
+// checkKeywords rejects positional parameters, and parameters whose keyword is not in
+// keywords.
 func checkKeywords(command cl.Command, keywords []string) error {
 	for _, param := range command.Params {
 		if !slices.Contains(keywords, param.Keyword) {

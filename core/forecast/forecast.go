@@ -31,8 +31,9 @@ type Options struct {
 type Step struct {
 	At                time.Time
 	Low, Middle, High float64
-	// Trials is the number of backtests at this horizon. It is zero if the history was
-	// too short and the interval was extrapolated.
+	// Trials is the number of backtests for this step. A backtest predicts a past
+	// measurement from older ones, equally far ahead, and measures the error. Trials is
+	// zero if the history was too short for that and Low and High were extrapolated.
 	Trials int
 }
 
@@ -64,16 +65,16 @@ func (e *ShortHistoryError) Error() string {
 func Predict(history []Point, horizons []time.Duration, options Options) (Forecast, error) {
 	s := newSeries(history)
 	if len(s.at) < minPoints || s.span() < MinSpan.Hours() {
-		return Forecast{}, &ShortHistoryError{time.Duration(s.span() * float64(time.Hour)), len(s.at)}
+		return Forecast{}, &ShortHistoryError{Span: time.Duration(s.span() * float64(time.Hour)), Points: len(s.at)}
 	}
 	horizons = s.roundHorizons(horizons)
 	best := s.chooseMethod(horizons)
 	forecast := Forecast{From: Point{s.time(len(s.at) - 1), s.value[len(s.at)-1]}, Method: best.method.name}
-	for i, duration := range horizons {
-		predicted, _ := best.method.predict(s, len(s.at)-1, duration.Hours())
+	for i, horizon := range horizons {
+		predicted, _ := best.method.predict(s, len(s.at)-1, horizon.Hours())
 		low, middle, high := best.bands[i].interval(predicted)
 		forecast.Steps = append(forecast.Steps, Step{
-			At: forecast.From.At.Add(duration), Low: options.clamp(low), Middle: options.clamp(middle), High: options.clamp(high), Trials: best.bands[i].trials,
+			At: forecast.From.At.Add(horizon), Low: options.clamp(low), Middle: options.clamp(middle), High: options.clamp(high), Trials: best.bands[i].trials,
 		})
 	}
 	return forecast, nil
@@ -87,8 +88,9 @@ func (o Options) clamp(value float64) float64 {
 	return value
 }
 
-// Reaches returns the first times at which the interval's upper end and the expected
-// value reach limit. A time is zero if no step reaches it.
+// Reaches returns when the series reaches limit: earliest is the time of the first step
+// whose High does, and expected that of the first step whose Middle does. A time is zero
+// if there is no such step.
 func (f Forecast) Reaches(limit float64) (earliest, expected time.Time) {
 	for _, step := range f.Steps {
 		if earliest.IsZero() && step.High >= limit {
@@ -138,7 +140,8 @@ func newSeries(history []Point) *series {
 }
 
 // roundHorizons rounds horizons to the measurement interval of a sparse series and
-// removes duplicates. Nightly values, for example, cannot be backtested for noon.
+// removes duplicates. If a series is measured only at midnight, for example, there are no
+// measurements against which a prediction for noon could be tested.
 func (s *series) roundHorizons(horizons []time.Duration) []time.Duration {
 	gap := min(s.medianGap(), day)
 	if gap <= maxTolerance {
@@ -146,8 +149,8 @@ func (s *series) roundHorizons(horizons []time.Duration) []time.Duration {
 	}
 	interval := 24 * time.Hour / time.Duration(math.Round(day/gap))
 	rounded := make([]time.Duration, len(horizons))
-	for i, distance := range horizons {
-		rounded[i] = max(distance.Round(interval), interval)
+	for i, horizon := range horizons {
+		rounded[i] = max(horizon.Round(interval), interval)
 	}
 	return slices.Compact(rounded)
 }
@@ -173,8 +176,9 @@ func (s *series) time(i int) time.Time {
 	return s.first.Add(time.Duration(s.at[i] * float64(time.Hour)))
 }
 
-// valueAt returns the value at a time, interpolated from the measurements up to index
-// last. It reports false if no measurement is within the tolerance of that time.
+// valueAt returns the value "at" hours after the first measurement, interpolated from the
+// measurements up to index last. It reports false if no measurement is within the
+// tolerance of that time.
 func (s *series) valueAt(at float64, last int) (float64, bool) {
 	i, exact := slices.BinarySearch(s.at[:last+1], at)
 	switch {
@@ -195,7 +199,8 @@ func (s *series) valueAt(at float64, last int) (float64, bool) {
 	return s.value[i], after <= s.tolerance
 }
 
-// window returns the measurements in the given hours that end at index last.
+// window returns the measurement with index last and those taken up to the given number
+// of hours before it.
 func (s *series) window(hours float64, last int) (at, value []float64) {
 	from, _ := slices.BinarySearch(s.at[:last+1], s.at[last]-hours)
 	return s.at[from : last+1], s.value[from : last+1]

@@ -26,9 +26,8 @@ func readGroup(t *testing.T, source *transcript.Transcript) zos.Group {
 	return g
 }
 
-// valuesWithoutNames returns the sorted statuses, log positions, times and sizes observed
-// in a queue-sharing group. Anonymising must not change these. cmp.Diff against a zero
-// value serves only to format a value.
+// valuesWithoutNames returns the statuses, log positions, times and sizes observed in a
+// queue-sharing group, as sorted lines of text. Anonymising must not change these.
 func valuesWithoutNames(g zos.Group) []string {
 	var all []string
 	add := func(parts ...string) { all = append(all, strings.Join(parts, " ")) }
@@ -45,6 +44,8 @@ func valuesWithoutNames(g zos.Group) []string {
 		}
 	}
 	for _, d := range g.DataSets {
+		// Nothing is compared here: the difference from the zero value is used as the
+		// text form of a value.
 		add("data set", cmp.Diff(zos.SpaceUsage{}, d.Usage), cmp.Diff(zos.BufferUsage{}, d.Buffers), cmp.Diff(int64(0), d.Catalog.Extents.Value))
 	}
 	for _, s := range g.History {

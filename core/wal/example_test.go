@@ -14,7 +14,7 @@ import (
 // segment.
 func Example() {
 	ctx := context.Background()
-	d := crashtest.New() // use fsys.Dir(dir) for a real disk
+	disk := crashtest.New() // use fsys.Dir(dir) for a real disk
 	id := wal.ID{1, 2, 3}
 	check := func(err error) {
 		if err != nil {
@@ -23,18 +23,18 @@ func Example() {
 	}
 
 	// Create the log. The start position 0 selects wal.First.
-	w, err := wal.Create(d, wal.Layout{Name: "log/S0000000.LOG", Size: 64 << 10}, id, 0, wal.Options{})
+	w, err := wal.Create(disk, wal.Layout{Name: "log/S0000000.LOG", Size: 64 << 10}, id, 0, wal.Options{})
 	check(err)
 	_, err = w.Commit(ctx, []byte("put 1"))
 	check(err)
 
-	// Add a second segment: prepare it, list it, rotate, and then record its start
-	// position.
+	// Add a second segment: create its file, add it to the caller's list of segments,
+	// switch the writer to it, and then record its start position in the list.
 	next := wal.Layout{Name: "log/S0000001.LOG", Size: 64 << 10}
-	check(wal.Prepare(d, next))
-	list := []wal.Segment{{Name: "log/S0000000.LOG", Start: wal.First}, {Name: next.Name}}
+	check(wal.Prepare(disk, next))
+	segments := []wal.Segment{{Name: "log/S0000000.LOG", Start: wal.First}, {Name: next.Name}}
 	check(w.Rotate(ctx, next))
-	list[1], _ = w.Current()
+	segments[1], _ = w.Current()
 
 	checkpoint, err := w.Commit(ctx, []byte("checkpoint"))
 	check(err)
@@ -42,14 +42,14 @@ func Example() {
 	check(err)
 	_, err = w.Append([]byte("put 3, never forced"))
 	check(err)
-	d.Crash()
+	disk.Crash()
 
 	// Restart: read from the checkpoint to the end. The first segment is not opened.
 	open := func(name string) (wal.Source, error) {
 		fmt.Println("opening", name)
-		return d.Open(name)
+		return disk.Open(name)
 	}
-	r, err := wal.NewReader(open, list, wal.ReadOptions{ID: id, Durable: checkpoint})
+	r, err := wal.NewReader(open, segments, wal.ReadOptions{ID: id, Durable: checkpoint})
 	check(err)
 	check(r.Seek(checkpoint))
 	for {
@@ -63,7 +63,7 @@ func Example() {
 	tail, _ := r.Tail()
 	fmt.Println("end", tail.LSN, "torn", tail.Torn)
 	// Continue writing where the log ends.
-	w, err = wal.Resume(d, tail, wal.Options{})
+	w, err = wal.Resume(disk, tail, wal.Options{})
 	check(err)
 	_, err = w.Commit(ctx, []byte("put 3"))
 	check(err)

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// newTornLog returns a log with a torn tail: one acknowledged record, followed by a
-// record of several sectors of which only the first tornBytes bytes survived a crash.
+// newTornLog returns a log with a torn tail, which is a last record that a crash left
+// incomplete. The log has one acknowledged record, followed by a record of several
+// sectors of which only the first tornBytes bytes survived.
 func newTornLog(t *testing.T, tornBytes int64) (*crashtest.Disk, []Segment, Tail) {
 	t.Helper()
 	d, w := newLog(t, 8192, 0, Options{})
@@ -39,8 +40,9 @@ func newTornLog(t *testing.T, tornBytes int64) (*crashtest.Disk, []Segment, Tail
 	return d, segments, tail
 }
 
-// While Resume erases a torn tail, the power fails at each of its steps in turn, which
-// leaves the tail partly erased. The log must still end at the same position.
+// Resume erases a torn tail before it continues a log. Here the power fails at each of
+// its disk operations (steps) in turn, which leaves the tail partly erased. The log must
+// still end at the same position.
 //
 // A partly erased record can look completely written but corrupt, which a reader would
 // report as damage. To prevent that, Resume stores the end of the log in the segment's
@@ -60,13 +62,13 @@ func TestCrashWhileErasingTornTail(t *testing.T) {
 		crashes[fmt.Sprintf("%d bytes", survivingBytes)] = func(d *crashtest.Disk) { d.CrashAfter(survivingBytes) }
 	}
 	for _, tornBytes := range []int64{20, 400, 600, 1200} {
-		for step, done := 0, false; !done; step++ {
+		for step, resumed := 0, false; !resumed; step++ {
 			for name, crash := range crashes {
 				d, segments, tail := newTornLog(t, tornBytes)
 				d.Fault(crashtest.FailAfter(step, crashtest.ErrPower))
 				_, err := Resume(d, tail, Options{})
 				d.Fault(nil)
-				if done = err == nil; !done && !errors.Is(err, crashtest.ErrPower) {
+				if resumed = err == nil; !resumed && !errors.Is(err, crashtest.ErrPower) {
 					t.Fatal(err)
 				}
 				crash(d)
@@ -93,7 +95,8 @@ func checkResumable(t *testing.T, d *crashtest.Disk, segments []Segment, end LSN
 }
 
 // A log can be resumed after each of 20 crashes without losing a record. Resuming fails
-// if the log was not read to its end, has another ID, or the tail is invented.
+// if the log was not read to its end, if it has another ID, or if the Tail value did not
+// come from a Reader.
 func TestResumeRepeatedly(t *testing.T) {
 	d, w := newLog(t, 8192, 0, Options{})
 	must(t, w.Close())

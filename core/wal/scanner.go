@@ -7,12 +7,13 @@ import (
 )
 
 // scanner reads the records of one segment in order. It reads the file in chunks of
-// chunkSize bytes. The payloads that it returns point into its buffer.
+// chunkSize bytes. The payloads that it returns point into its buffer. See doc.go for the
+// format of segments and records.
 type scanner struct {
 	src   Source
-	head  header
-	seed  checksumSeed
-	limit int64 // offset after the last byte that can belong to a record
+	head  header       // the header of the segment
+	seed  checksumSeed // gives the initial checksum value of each record
+	limit int64        // offset after the last byte that can belong to a record
 
 	pool     bufferPool
 	prefetch *prefetcher // nil until a second chunk is needed
@@ -24,9 +25,11 @@ type scanner struct {
 	eof  bool
 }
 
+// newScanner returns a scanner that starts at offset off of a segment file of the given
+// size.
 func newScanner(src Source, h header, size, off int64, pool bufferPool) *scanner {
 	s := &scanner{src: src, head: h, seed: h.ID.seed(), limit: size, pool: pool, base: off}
-	if h.Grow == 0 {
+	if h.Grow == 0 { // the segment has a fixed size
 		s.limit = recordsOffset + h.Size
 	}
 	return s
@@ -45,7 +48,7 @@ func (s *scanner) close() error {
 // offset returns the file offset of the next record.
 func (s *scanner) offset() int64 { return s.base + int64(s.pos) }
 
-// lsn returns the LSN of the next record.
+// lsn returns the log position (log sequence number) of the next record.
 func (s *scanner) lsn() LSN { return s.head.lsn(s.offset()) }
 
 // next returns the next payload, and the position up to which the log was durable when
@@ -53,7 +56,7 @@ func (s *scanner) lsn() LSN { return s.head.lsn(s.offset()) }
 // not advance. err reports only I/O errors.
 func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
 	if len(s.buf)-s.pos < recordHeaderSize {
-		if enough, err := s.fill(recordHeaderSize); !enough {
+		if filled, err := s.fill(recordHeaderSize); !filled {
 			return nil, 0, false, err
 		}
 	}
@@ -62,6 +65,7 @@ func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
 	seed := s.seed.at(lsn)
 	rec := s.buf[s.pos:]
 	n := payloadLen(rec)
+	// A record header ends with a fixed marker byte.
 	if rec[markerOffset] != marker || n > MaxPayload {
 		return nil, 0, false, nil
 	}
@@ -74,7 +78,7 @@ func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
 		if !headerValid(rec, seed) {
 			return nil, 0, false, nil
 		}
-		if enough, err := s.fill(int(size)); !enough {
+		if filled, err := s.fill(int(size)); !filled {
 			return nil, 0, false, err
 		}
 		rec = s.buf[s.pos:]
@@ -83,6 +87,8 @@ func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
 	if !sumValid(rec, seed) {
 		return nil, 0, false, nil
 	}
+	// On disk, the last byte of each sector within a record is a marker. Put back the
+	// payload bytes that those markers replaced.
 	unseal(rec, off, n)
 	s.pos += int(size)
 	return rec[recordHeaderSize : recordHeaderSize+n], durableBefore(rec, lsn), true, nil

@@ -29,8 +29,8 @@ func Plugins(version string) service.Builtins {
 		},
 		cfbackup.Name: {
 			Plugin: cfbackup.Plugin{Version: version},
-			// ARCHIVE LOG is used only by tasks that make a recovery set for disaster
-			// recovery.
+			// ARCHIVE LOG is used only by tasks that prepare backups and archive logs for
+			// disaster recovery.
 			Allow: policies.Commands("BACKUP CFSTRUCT", "ARCHIVE LOG"),
 		},
 		smdsexpand.Name: {

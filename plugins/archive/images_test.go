@@ -22,9 +22,9 @@ import (
 // the restart recovery point in 128. images_after.mqt is the same queue manager after the
 // images were recorded.
 
-// replaceRequired replaces all occurrences of old in text. It fails the test if there is
+// mustReplace replaces all occurrences of old in text. It fails the test if there is
 // none.
-func replaceRequired(t *testing.T, text, old, replacement string) string {
+func mustReplace(t *testing.T, text, old, replacement string) string {
 	t.Helper()
 	if !strings.Contains(text, old) {
 		t.Fatalf("transcript does not contain %q", old)
@@ -56,7 +56,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 	for name, value := range settings {
 		allSettings[name] = value
 	}
-	request := plantest.Bundled[0]
+	request := plantest.Bundled[conservativePolicy]
 	request.Retention.MaxPercent = 0 // max_percent is not under test
 	request.Round, request.PreviousResults = round, previousResults
 	return planTranscript(t, plantest.Parse(t, text), request, allSettings)
@@ -125,7 +125,7 @@ func TestNoImagesInSecondRound(t *testing.T) {
 func TestImagesSkipped(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
 	const emptyUOWLog = "UOWLOG( )"
-	withoutQueueSizes := replaceRequired(t, replaceRequired(t, withoutBlock(t, text, "MQSC QM1: DISPLAY QLOCAL"), "CURFSIZE(40)", ""), "CURFSIZE(1)", "")
+	withoutQueueSizes := mustReplace(t, mustReplace(t, withoutBlock(t, text, "MQSC QM1: DISPLAY QLOCAL"), "CURFSIZE(40)", ""), "CURFSIZE(1)", "")
 	// In withHistory, earlier runs saw the media recovery point move to extent 104 when
 	// the log had reached extent 128, two before the current extent.
 	withHistory := text + ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n" +
@@ -139,17 +139,19 @@ func TestImagesSkipped(t *testing.T) {
 		want     string
 	}{
 		{"record_images is false", text, map[string]any{"record_images": false}, "", ""},
+		// "Lag" is the number of extents by which the media recovery point is behind the
+		// current extent. The setting images_when_behind is the threshold for it.
 		{"lag below the threshold", text, map[string]any{"images_when_behind": int64(27)}, finding.NoImages, "the media recovery point is 26 extents behind the current extent, 26 of them new since it last moved; images_when_behind is 27"},
-		{"lag caused by the previous images", withHistory, map[string]any{"images_when_behind": int64(3)}, finding.NoImages, "26 extents behind the current extent, 2 of them new since"},
-		{"the images are up to date", replaceRequired(t, text, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000130.LOG)"), nil, finding.NoImages, "the media recovery point is 0 extents behind"},
-		{"the restart recovery point is older", replaceRequired(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.NoImages, "the restart recovery point is older than the media recovery point (S0000103.LOG,"},
-		{"a unit of work needs the same extent", replaceRequired(t, replaceRequired(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000104.LOG)"), emptyUOWLog, "UOWLOG(S0000104.LOG)"), nil,
+		{"too few extents written since the previous images", withHistory, map[string]any{"images_when_behind": int64(3)}, finding.NoImages, "26 extents behind the current extent, 2 of them new since"},
+		{"the images are up to date", mustReplace(t, text, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000130.LOG)"), nil, finding.NoImages, "the media recovery point is 0 extents behind"},
+		{"the restart recovery point is older", mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.NoImages, "the restart recovery point is older than the media recovery point (S0000103.LOG,"},
+		{"a unit of work needs the same extent", mustReplace(t, mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000104.LOG)"), emptyUOWLog, "UOWLOG(S0000104.LOG)"), nil,
 			finding.NoImages, "the restart recovery point is as old as the media recovery point and is held by unit of work of connection A1B2C3D4"},
 		{"a hold keeps the oldest needed extent", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.NoImages, "hold 7 case 4711 is at least as old as"},
 		{"there is a critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.NoImages, " first ("},
-		{"the log is nearly full", replaceRequired(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), nil, finding.NoImages, "resolve log-filling first"},
-		{"the log is replicated", replaceRequired(t, replaceRequired(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.NoImages, "the log is REPLICATED"},
-		{"not enough space", replaceRequired(t, text, "free 85899345920", "free 10738000000"), nil, finding.ImageWouldNotFit,
+		{"the log is nearly full", mustReplace(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), nil, finding.NoImages, "resolve log-filling first"},
+		{"the log is replicated", mustReplace(t, mustReplace(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.NoImages, "the log is REPLICATED"},
+		{"not enough space", mustReplace(t, text, "free 85899345920", "free 10738000000"), nil, finding.ImageWouldNotFit,
 			"they would write up to 55.1 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
 		{"images_leave_free reserves the free space", text, map[string]any{"images_leave_free": int64(80)}, finding.ImageWouldNotFit, "80.0 GiB is reserved"},
 		{"queue depths are unknown", withoutBlock(t, text, "MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
@@ -182,7 +184,7 @@ func TestImagesSkipped(t *testing.T) {
 // Images are also planned if the queue manager removes extents itself, but the finding
 // then has no estimate of the space freed.
 func TestImagesUnderAutomaticLogManagement(t *testing.T) {
-	plan := planWithImages(t, replaceRequired(t, readTestdata(t, "images.mqt"), "LogManagement=Manual", "LogManagement=Automatic"), 1, nil)
+	plan := planWithImages(t, mustReplace(t, readTestdata(t, "images.mqt"), "LogManagement=Manual", "LogManagement=Automatic"), 1, nil)
 	found := imageFindings(plan)
 	if plantest.Actions(plan) != "command-1" || len(found) != 1 || found[0].Code != finding.AfterImages || !strings.Contains(found[0].Text, "the queue manager itself removes") {
 		t.Errorf("got actions %s and findings %v; want only the image command and its finding", plantest.Actions(plan), found)
@@ -205,7 +207,7 @@ func TestConfirm(t *testing.T) {
 // The finding that estimates how many extents the images would free is also reported
 // under the fast-startup strategy: up to 31 after the images, 28 without them.
 func TestImagesUnderFastStartup(t *testing.T) {
-	request := plantest.Bundled[1]
+	request := plantest.Bundled[fastStartupPolicy]
 	plan := planTranscript(t, openTestdata(t, "images.mqt"), request, map[string]any{"record_images": true})
 	if !plan.Replan || plan.Decision.Rule.Strategy != recovery.FastStartup {
 		t.Fatalf("no images: %v", imageFindings(plan))

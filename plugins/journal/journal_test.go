@@ -24,7 +24,7 @@ const (
 )
 
 // ordersTranscript describes a queue manager with six receivers. The media recovery point
-// is in the third, the startup recovery point in the fifth.
+// is in the third, the restart recovery point in the fifth.
 const ordersTranscript = `>>> CLOCK 2026-05-28T02:00:00+02:00
 >>> QMGR QM1 ibmi
 >>> SQL QM1: QSYS2.JOURNAL_INFO
@@ -89,8 +89,8 @@ func TestActions(t *testing.T) {
 		rule recovery.RetentionRule
 		want string
 	}{
-		{"conservative, unsaved held", recovery.RetentionRule{Strategy: recovery.Conservative}, "delete-1 001"},
-		{"conservative, unsaved deleted", recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved},
+		{"conservative, unsaved receivers are kept", recovery.RetentionRule{Strategy: recovery.Conservative}, "delete-1 001"},
+		{"conservative, unsaved receivers are deleted", recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved},
 			"delete-1 001; delete-2 002 after delete-1"},
 		{"fast-startup", recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved},
 			"delete-1 001; archive-2 002 to vault; delete-3 002 after archive-2 delete-1; archive-4 003 to vault; delete-5 003 after archive-4 delete-3; " +
@@ -103,7 +103,7 @@ func TestActions(t *testing.T) {
 			var got []string
 			seen := map[string]bool{}
 			for _, a := range plan.Actions {
-				text := a.ID + " " + a.Segment.Name[7:]
+				text := a.ID + " " + a.Segment.Name[len("AMQA000"):]
 				if a.Store != "" {
 					text += " to " + a.Store
 				}
@@ -236,6 +236,8 @@ func TestMissingSQLServiceBlocksDeletion(t *testing.T) {
 // is therefore not deleted.
 func TestSavedWhileAttached(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
+	// In images.mqt, receiver 043 was detached at 2026-05-19-18.00.00. Each case replaces
+	// its save time, which is the next column.
 	for _, saved := range []string{"2026-05-19-17.00.00", "2026-05-19-18.00.00", ""} {
 		plan := planText(t, edit(t, text, "2026-05-19-18.00.00,2026-05-20-01.00.00", "2026-05-19-18.00.00,"+saved), recovery.RetentionRule{Strategy: recovery.Conservative}, nil)
 		if got := plantest.Verdicts(plan); got != "043 hold, 044-050 keep" || !strings.Contains(plantest.Codes(plan), "not-saved save-doubtful") || len(plan.Actions) > 0 {

@@ -8,7 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// offloadRules builds three rules from pairs of size in KB and threshold.
+// offloadRules builds three rules. Its arguments are the message size in KB and the
+// threshold in percent of the first rule, then of the second and of the third.
 func offloadRules(values ...int64) [3]zos.OffloadRule {
 	var all [3]zos.OffloadRule
 	for i := range all {
@@ -90,10 +91,10 @@ func TestStructureUsage(t *testing.T) {
 func TestOffloadRulesInOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(label string, limit int64) int64 { return rapid.Int64Range(0, limit).Draw(t, label) }
-		all := offloadRules(draw("s1", 64), draw("t1", 100), draw("s2", 64), draw("t2", 100), draw("s3", 64), draw("t3", 100))
-		s := zos.Structure{SizeUsed: zos.KnownNumber(draw("fill", 100)), Defined: zos.Definition{Offload: "SMDS", Rules: all}}
+		all := offloadRules(draw("size 1", 64), draw("threshold 1", 100), draw("size 2", 64), draw("threshold 2", 100), draw("size 3", 64), draw("threshold 3", 100))
+		s := zos.Structure{SizeUsed: zos.KnownNumber(draw("percent used", 100)), Defined: zos.Definition{Offload: "SMDS", Rules: all}}
 		o := offloadStateOf(s)
-		smallest := int64(unusedSize)
+		smallest := int64(unusedSize) // 64 KB, the size of a disabled rule; remains if no threshold is reached
 		for _, r := range enabledRules(s.Defined) {
 			if r.threshold <= s.SizeUsed.Value {
 				smallest = min(smallest, r.size)

@@ -17,8 +17,9 @@ const adminGroup = "mqm"
 // suggests for giving the user a missing permission.
 const userPlaceholder = "PROFILE"
 
-// groupPlaceholder replaces the group in a grant if the user has no private group. Naming
-// a shared group would give the permission to all of its members.
+// groupPlaceholder replaces the group in a grant if the user has no private group, which
+// is a primary group with the user's own name. Naming a shared group would give the
+// permission to all of its members.
 const groupPlaceholder = "GROUP"
 
 // identity is the user of the connection, as id(1) reports it.
@@ -30,7 +31,8 @@ type identity struct {
 	primaryGroup string
 }
 
-// idPattern matches a numeric ID and its optional name in the output of id.
+// idPattern matches a numeric ID and its optional name in the output of id, such as
+// "1001(mqm)" or "1001". Submatch 1 is the ID, and submatch 2 the name.
 var idPattern = regexp.MustCompile(`([0-9]+)(?:\(([^()]*)\))?`)
 
 // parseIdentity parses "uid=N(name) gid=N(name) groups=N(name),...", which is never

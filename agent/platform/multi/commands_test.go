@@ -19,20 +19,20 @@ func extentAction(kind plugins.Kind, object, name string) plugins.Action {
 // It returns none for an archive action: a manual copy would have no manifest, so the
 // next plan would report the extent as missing.
 func TestCommands(t *testing.T) {
-	disk := connect.Store{Kind: "directory"}
+	directoryStore := connect.Store{Kind: "directory"}
 	const path = "/var/mqm/log/QM!1/active/S0000127.LOG"
 	for name, test := range map[string]struct {
 		action plugins.Action
 		store  connect.Store
 		want   string
 	}{
-		"delete": {extentAction(plugins.KindDelete, path, "S0000127.LOG"), disk, "CTL rm -- '" + path + "'"},
-		"mark-archived": {extentAction(plugins.KindMarkArchived, "S0000127.LOG", "S0000127.LOG"), disk,
+		"delete": {extentAction(plugins.KindDelete, path, "S0000127.LOG"), directoryStore, "CTL rm -- '" + path + "'"},
+		"mark-archived": {extentAction(plugins.KindMarkArchived, "S0000127.LOG", "S0000127.LOG"), directoryStore,
 			"MQSC SET LOG ARCHIVED(S0000127.LOG)"},
-		"archive":                      {extentAction(plugins.KindArchive, path, "S0000127.LOG"), disk, ""},
+		"archive":                      {extentAction(plugins.KindArchive, path, "S0000127.LOG"), directoryStore, ""},
 		"archive to an external store": {extentAction(plugins.KindArchive, path, "S0000127.LOG"), connect.Store{Kind: "external"}, ""},
 	} {
-		commands, err := (Driver{}).Commands(test.action, false, test.store)
+		commands, err := (Driver{}).Commands(test.action, false /* unsaved */, test.store)
 		var lines []string
 		for _, c := range commands {
 			lines = append(lines, string(c.Language)+" "+c.Text)
@@ -58,7 +58,7 @@ func TestCommandsRejectInvalidActions(t *testing.T) {
 		extentAction(plugins.KindMarkArchived, "", "R0000127.LOG"), // an R prefix marks an extent that the queue manager keeps for reuse
 		extentAction(plugins.KindMarkArchived, "", "S0000127.LOG) X("),
 	} {
-		if commands, err := (Driver{}).Commands(action, false, connect.Store{Kind: "directory"}); err == nil || len(commands) > 0 {
+		if commands, err := (Driver{}).Commands(action, false /* unsaved */, connect.Store{Kind: "directory"}); err == nil || len(commands) > 0 {
 			t.Errorf("%s %q: got commands %v, want an error", action.Kind, action.Object, commands)
 		}
 	}

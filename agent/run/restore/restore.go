@@ -37,10 +37,11 @@ type Options struct {
 	// Segments are given as NAME, LIBRARY/NAME, or a range FIRST..LAST in the order in
 	// which they were written.
 	Segments []string
-	// Needed adds all segments that a recovery requires and that are not on the system.
+	// Needed, if set, also restores every segment that a recovery requires and that is
+	// not on the system.
 	Needed bool
-	// For limits Needed to recovery.Restart or recovery.Media. The zero value means every
-	// kind of recovery.
+	// For limits the segments that Needed selects to those for one kind of recovery:
+	// recovery.Restart or recovery.Media. The zero value means every kind.
 	For recovery.RangeKind
 	// Store limits the restore to one store. If it is empty, all stores are used.
 	Store string
@@ -53,7 +54,7 @@ type Options struct {
 // Result is the outcome of restoring one segment.
 type Result struct {
 	Segment    recovery.SegmentID
-	Last       recovery.SegmentID // set if the result covers a range of missing segments
+	Last       recovery.SegmentID // set only if the result reports missing segments, from Segment to Last
 	Copy       recovery.Copy      // the stored copy that is restored
 	Statements []string           // the commands that restore it; on IBM i, the first creates a save file, which mqhk then fills
 	Path       string             // the file that mqhk writes, if any
@@ -147,6 +148,8 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	if why := snap.NotLocal; why != "" {
 		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.Target, connect.ErrNotLocal, why)
 	}
+	// A store may also hold segments of other logs with the same names, for example from
+	// before the queue manager was re-created.
 	storedOfAllLogs := sortStored(listStored(ctx, r.Backends, r.Store, r.Target.Name, r.Log), snap)
 	restorable, err := restorableExtents(storedOfAllLogs, snap, r.Segments)
 	if err != nil {
@@ -155,6 +158,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	wanted, err := selectByName(restorable, r.Segments)
 	storeErr := r.checkStoresExist(ctx)
 	if errors.Is(err, ErrNoCopy) {
+		// A missing store explains a missing copy, so report that instead.
 		err = cmp.Or(storeErr, err)
 	}
 	if err != nil {
@@ -196,7 +200,7 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 	for _, c := range commands {
 		result.Statements = append(result.Statements, c.Text)
 	}
-	if snap.Directory != "" {
+	if snap.Directory != "" { // the segments are extents, which are files in a log directory
 		result.Path = mq.JoinPath(snap.Directory, seg.id().Name)
 	}
 	return result
@@ -226,6 +230,7 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	}
 	for _, seg := range wanted {
 		result := r.plannedResult(snap, seg)
+		// An extent that is already in the log directory is compared with its copy.
 		if result.State == plugins.Skipped && snap.Directory != "" {
 			result.State, result.Evidence = r.compareExtent(ctx, writer, result.Copy)
 		}
@@ -235,6 +240,7 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	r.tryLedger(func() error { return r.Ledger.BeginRun(ctx, rec) })
 	// Hold the whole log first, in case this process dies halfway.
 	r.tryLedger(func() error { return r.replaceHold(ctx, snap, recovery.SegmentID{QueueManager: r.Target.Name}) })
+	// The last len(wanted) results correspond to wanted.
 	err = r.restoreInOrder(ctx, writer, wanted, results[len(results)-len(wanted):])
 	ctx = context.WithoutCancel(ctx)
 	if err == nil {
@@ -386,8 +392,9 @@ func (r *errorRecordingReader) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
-// replaceHold holds the log from a segment onwards, or all of it if id has no name, and
-// then lifts this restore's previous hold.
+// replaceHold places a hold on the log from segment id onwards, or on the whole log if id
+// has no name. It then lifts the hold that this restore placed before, if any. Times are
+// taken from the target's clock if it is known.
 func (r *restorer) replaceHold(ctx context.Context, snap snapshot.Snapshot, id recovery.SegmentID) error {
 	now := r.Now()
 	for _, inv := range snap.Inventories {

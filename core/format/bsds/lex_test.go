@@ -16,7 +16,7 @@ func TestCharSet(t *testing.T) {
 		chars := rapid.StringOf(rapid.SampledFrom([]rune(" ,\t-=A"))).Draw(t, "set")
 		text := rapid.StringOf(rapid.SampledFrom([]rune(characters))).Draw(t, "text")
 		s := newCharSet(chars)
-		if got, want := s.matchesAll(text), strings.Trim(text, chars) == "" && chars != "" || text == ""; got != want {
+		if got, want := s.matchesAll(text), (strings.Trim(text, chars) == "" && chars != "") || text == ""; got != want {
 			t.Errorf("set %q: matchesAll(%q) = %t, want %t", chars, text, got, want)
 		}
 		if got, want := s.matchesAny(text), strings.ContainsAny(text, chars); got != want {

@@ -10,13 +10,13 @@ import (
 // A message service is a destination for a queue manager's diagnostic messages. qmIni
 // (log_test.go) configures two: the error log, which excludes and suppresses some
 // messages, and a JSON log for the severities E, S and T only. A service "hides" a
-// message that it may not write.
+// message if its settings can keep that message from being written.
 func TestMessageServices(t *testing.T) {
 	services := MessageServices(Parse([]byte(qmIni)))
 	if len(services) != 2 {
 		t.Fatalf("got services %+v, want 2", services)
 	}
-	errorLog, json := services[0], services[1]
+	errorLog, jsonLog := services[0], services[1]
 	if diff := cmp.Diff([]string{"7234"}, errorLog.Exclude); diff != "" || errorLog.FileSize.Value != 262144 || errorLog.SuppressInterval.Value != 30 {
 		t.Errorf("error log service: %+v", errorLog)
 	}
@@ -29,17 +29,17 @@ func TestMessageServices(t *testing.T) {
 		{errorLog, "AMQ7467I", ""},
 		{errorLog, "AMQ7234", "ExcludeMessage lists 7234"},
 		{errorLog, "AMQ9002I", "SuppressMessage lists 9002"},
-		{json, "AMQ7467I", "DiagnosticMessages: Severities=E,S,T excludes it"},
-		{json, "AMQ7468", "excludes it"},
-		{json, "AMQ6709E", ""},
-		{json, "S0000001.LOG", "is not a message ID"},
+		{jsonLog, "AMQ7467I", "DiagnosticMessages: Severities=E,S,T excludes it"},
+		{jsonLog, "AMQ7468", "excludes it"},
+		{jsonLog, "AMQ6709E", ""},
+		{jsonLog, "S0000001.LOG", "is not a message ID"},
 	} {
 		why, hides := test.service.Hides(test.id)
 		if hides != (test.reason != "") || !strings.Contains(why, test.reason) {
 			t.Errorf("%s hides %s: %v, %s; want %s", test.service.Stanza, test.id, hides, why, test.reason)
 		}
 	}
-	files, ok := json.Files("/var/mqm/qmgrs/ORDERS!PROD/", "/var/mqm")
+	files, ok := jsonLog.Files("/var/mqm/qmgrs/ORDERS!PROD/", "/var/mqm")
 	if diff := cmp.Diff([]string{"/var/mqm/qmgrs/ORDERS!PROD/errors/json/AMQERR01.json", "/var/mqm/qmgrs/ORDERS!PROD/errors/json/AMQERR02.json", "/var/mqm/qmgrs/ORDERS!PROD/errors/json/AMQERR03.json"}, files); diff != "" || !ok {
 		t.Error(diff, ok)
 	}
@@ -49,9 +49,9 @@ func TestMessageServices(t *testing.T) {
 // informational message AMQ7467I, and which file it writes to.
 func TestMessageServiceVariants(t *testing.T) {
 	tests := map[string]struct {
-		text  string
-		hides string // part of the reason why AMQ7467I is hidden
-		file  string // the first file; "" for none, "?" for unknown
+		text       string
+		hideReason string // part of the reason why AMQ7467I is hidden
+		file       string // the first file; "" for none, "?" for unknown
 	}{
 		"no stanza":                       {"Log:\n", "", "/qm/errors/AMQERR01.LOG"},
 		"message is excluded":             {"QMErrorLog:\n  ExcludeMessage = 7467 , AMQ7468I\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
@@ -74,8 +74,8 @@ func TestMessageServiceVariants(t *testing.T) {
 			services := MessageServices(Parse([]byte(test.text)))
 			last := services[len(services)-1]
 			why, hides := last.Hides("AMQ7467I")
-			if hides != (test.hides != "") || !strings.Contains(why, test.hides) {
-				t.Errorf("Hides() = %v with reason %q; want reason %q", hides, why, test.hides)
+			if hides != (test.hideReason != "") || !strings.Contains(why, test.hideReason) {
+				t.Errorf("Hides() = %v with reason %q; want reason %q", hides, why, test.hideReason)
 			}
 			files, ok := last.Files("/qm", "/mq/")
 			got := "?"

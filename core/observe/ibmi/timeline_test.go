@@ -3,7 +3,6 @@ package ibmi
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -13,9 +12,10 @@ import (
 
 const manifestHeader = "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED\n"
 
-// manifestRow formats a manifest from a spec such as "005 08.00 10.15 NO": the last three
-// digits of the name, the attach and detach time of day ("-" for none), and optionally
-// VERIFIED.
+// manifestRow returns one row of a store's response, which describes one archived copy.
+// In the spec "005 08.00 10.15 NO", the copy is of receiver AMQA000005, which was
+// attached at 08:00 and detached at 10:15 ("-" if it was not), and the copy is not
+// verified. The last field is optional and defaults to YES.
 func manifestRow(spec string) string {
 	fields := strings.Fields(spec)
 	timestamp := func(clock string) string {
@@ -24,18 +24,18 @@ func manifestRow(spec string) string {
 		}
 		return "2026-05-27-" + clock + ".00.000000"
 	}
-	numbers := "1,2"
-	switch fields[0] { // match the receiver list
+	sequenceRange := "1,2"
+	switch fields[0] { // use the first and last sequence numbers that these receivers have in fullSystem
 	case "007":
-		numbers = "501,900"
+		sequenceRange = "501,900"
 	case "008":
-		numbers = "901,1200"
+		sequenceRange = "901,1200"
 	}
 	verified := "YES"
 	if len(fields) > 3 {
 		verified = fields[3]
 	}
-	return "vault,QM1,LIBA,AMQA000" + fields[0] + "," + timestamp(fields[1]) + "," + timestamp(fields[2]) + "," + numbers + ",1000,6f1e," + verified + "\n"
+	return "vault,QM1,LIBA,AMQA000" + fields[0] + "," + timestamp(fields[1]) + "," + timestamp(fields[2]) + "," + sequenceRange + ",1000,6f1e," + verified + "\n"
 }
 
 // withCopies sets the store's manifests; see manifestRow for the specs.
@@ -47,8 +47,8 @@ func withCopies(s *fakeSystem, specs ...string) *fakeSystem {
 	return s.with("store", body)
 }
 
-// withoutReceivers returns fullSystem without the given receivers, with the journal's
-// count adjusted.
+// withoutReceivers returns fullSystem without the given receivers. The number of
+// receivers that the journal reports, 5 in fullSystem, is reduced to match.
 func withoutReceivers(t *testing.T, names ...string) *fakeSystem {
 	s := fullSystem()
 	for _, name := range names {
@@ -65,19 +65,25 @@ func deletedMediaPoint() *fakeSystem {
 }
 
 // Required receivers that are no longer on the system must be matched with their copies
-// in the store. A break is a place where receivers are missing between two that are on
-// the system, and MQ reports asterisks for a deleted receiver. See manifestRow for the
-// notation of the copies, and journalCase and formatTimeline for that of the expected
-// results.
+// in the store.
+//
+// fullSystem has the receivers 006 to 010, and 006 was attached at 10:15. Receiver 008
+// was attached from 13:59 to 15:00 and holds the media recovery point, at 14:05. A break
+// is a place where receivers are missing between two that are on the system. MQ reports
+// asterisks instead of the name of a deleted receiver.
+//
+// See manifestRow for the notation of the copies. In a timeline, "[005]" is a receiver
+// that is not on the system, and "[***]" is one whose name is unknown. A case without a
+// "deletes" field expects that nothing is deleted.
 func TestArchivedReceivers(t *testing.T) {
 	fastStartup := recovery.FastStartup
 	archiveAll := "006 archive+delete, 007 archive+delete, 008 archive+delete"
 	runCases(t, []journalCase{
 		{name: "needed and archived", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
 		{name: "attached and detached in one second", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 10.15", "005 10.15 10.15"), deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010"},
-		{name: "name known from an earlier run, entry in the second of an attach", strategy: fastStartup, deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010",
+		{name: "an earlier run named the receiver; the recovery point is at the second when it was attached", strategy: fastStartup, deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010",
 			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:00:00\n")},
-		{name: "asterisks with an older entry than an earlier run saw", strategy: fastStartup, timeline: "[004] [005] 006 007 008 009 010", findings: "recovery-point-went-back",
+		{name: "the recovery point in a deleted receiver is older than an earlier run saw", strategy: fastStartup, timeline: "[004] [005] 006 007 008 009 010", findings: "recovery-point-went-back",
 			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:40:00\n")},
 		{name: "needed and archived, conservative", system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), timeline: "[005] 006 007 008 009 010"},
 		{name: "needed and in no store", strategy: fastStartup, system: withCopies(deletedMediaPoint()), timeline: "[***] 006 007 008 009 010"},
@@ -85,7 +91,7 @@ func TestArchivedReceivers(t *testing.T) {
 		{name: "not verified", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 NO"), timeline: "[005] 006 007 008 009 010", findings: "copy-damaged"},
 		{name: "VERIFIED is 1 instead of YES", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 1"), deletes: archiveAll},
 		{name: "no detach time, so possibly incomplete", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 -"), timeline: "[***] 006 007 008 009 010"},
-		{name: "a gap before the listed receivers", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 09.50"), timeline: "[004] [005] 006 007 008 009 010"},
+		{name: "a gap before the receivers on the system", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 09.50"), timeline: "[004] [005] 006 007 008 009 010"},
 		{name: "a gap between two copies", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 09.50", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
 		{name: "a wide gap between two copies", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "003 08.00 09.00", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
 		{name: "a gap before the needed range", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "003 05.00 06.00", "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
@@ -101,7 +107,7 @@ func TestArchivedReceivers(t *testing.T) {
 		{name: "same name, different attach time", strategy: fastStartup, system: withCopies(fullSystem(), "008 03.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete"},
 		{name: "copied before it was detached", strategy: fastStartup, system: withCopies(fullSystem(), "008 13.59 14.30"), deletes: "006 delete, 007 delete, 008 archive+delete"},
 		{name: "copied while it was attached", strategy: fastStartup, system: withCopies(fullSystem(), "008 13.59 -"), deletes: "006 delete, 007 delete, 008 archive+delete"},
-		{name: "other sequence numbers", strategy: fastStartup, system: fullSystem().with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "901,1200", "901,1199")), deletes: "006 delete, 007 delete, 008 archive+delete"},
+		{name: "the copy has other sequence numbers", strategy: fastStartup, system: fullSystem().with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "901,1200", "901,1199")), deletes: "006 delete, 007 delete, 008 archive+delete"},
 		{name: "two copies, one of another receiver", strategy: fastStartup, system: withCopies(fullSystem(), "008 13.59 16.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 delete"},
 		{name: "two copies that match equally", strategy: fastStartup, system: withCopies(fullSystem(), "008 03.59 15.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete", findings: "copy-ambiguous"},
 
@@ -140,81 +146,6 @@ func TestUnrelatedCopiesIgnored(t *testing.T) {
 	}
 }
 
-// A hold is an operator's request to keep receivers. One that names a receiver keeps it
-// and all later ones. One that names none, or an unknown one, keeps all.
-func TestHolds(t *testing.T) {
-	held := func(rows string) *fakeSystem {
-		return fullSystem().with("holds", "ID,UNTIL,LIBRARY,SEGMENT,REASON\n"+rows)
-	}
-	runCases(t, []journalCase{
-		{name: "the whole target", system: held("7,,,,case 4711\n"), points: "published 008, restart 009, media 008, restart 009, media 008, hold 006"},
-		{name: "one receiver", system: held("7,,LIBA,AMQA000007,x\n"), deletes: "006 delete"},
-		{name: "one receiver, no library", system: held("7,,,AMQA000007,x\n"), deletes: "006 delete"},
-		{name: "qualified name in lower case", system: held("7,,,liba/amqa000007,x\n"), deletes: "006 delete", points: "published 008, restart 009, media 008, restart 009, media 008, hold 007"},
-		{name: "one receiver of another library: a mistake holds everything", system: held("7,,LIBB,AMQA000007,x\n"), findings: "on-hold"},
-		{name: "unlisted receiver: a mistake holds everything", system: held("7,,LIBA,AMQA000003,x\n"), findings: "on-hold"},
-		{name: "a special value", system: held("7,,,*ALL,x\n"), findings: "on-hold"},
-		{name: "expires in one second", system: held("7,2026-05-28T00:00:01Z,,,x\n")},
-		{name: "expires now", system: held("7,2026-05-28T00:00:00Z,,,x\n"), deletes: defaultDeletes},
-		{name: "one expired, one not", system: held("7,2026-05-27T00:00:00Z,,,x\n8,2026-05-29T00:00:00Z,LIBA,AMQA000007,x\n"), deletes: "006 delete"},
-		{name: "invalid expiry time", system: held("7,tomorrow,LIBA,AMQA000009,x\n"), findings: "response-invalid"},
-		{name: "expiry time without a UTC offset", system: held("7,2026-05-27T00:00:00,LIBA,AMQA000009,x\n"), findings: "response-invalid"},
-		{name: "a column is missing", system: fullSystem().with("holds", "ID,LIBRARY,SEGMENT,REASON\n"), findings: "response-invalid"},
-		{name: "a hold does not expire if the current time is unknown", system: func() *fakeSystem {
-			s := held("7,2026-05-27T00:00:00Z,,,x\n")
-			s.at = minimalSystem().at
-			return s
-		}()},
-	})
-}
-
-// The history of earlier runs gives the time since which a receiver has been unneeded,
-// and the earlier recovery points.
-func TestHistory(t *testing.T) {
-	history := func(rows string) *fakeSystem {
-		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows)
-	}
-	tests := []struct{ name, rows, unneeded string }{
-		{"seen once", "2026-05-27T20:00:00Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
-		{"the earliest row counts, whatever the order", "2026-05-27T22:00:00Z,unneeded,LIBA,AMQA000006,\n2026-05-27T20:00:00Z,UNNEEDED,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
-		{"earlier receiver with the same name", "2026-05-27T08:14:59Z,unneeded,LIBA,AMQA000006,\n", ""},
-		{"just after it was attached, by the system's clock", "2026-05-27T08:15:01Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T08:15:01Z"},
-		{"row for another library", "2026-05-27T20:00:00Z,unneeded,LIBB,AMQA000006,\n", ""},
-		{"row of another kind", "2026-05-27T20:00:00Z,restart,LIBA,AMQA000006,\n", ""},
-	}
-	for _, test := range tests {
-		state := history(test.rows).read(t)
-		got := ""
-		if at := state.Inventory.Segments[0].UnneededSince; !at.IsZero() {
-			got = at.UTC().Format("2006-01-02T15:04:05Z")
-		}
-		if got != test.unneeded || findingCodes(state) != "" {
-			t.Errorf("%s: %q, want %q; findings %s", test.name, got, test.unneeded, findingCodes(state))
-		}
-	}
-	if state := history("yesterday,unneeded,LIBA,AMQA000006,\n").read(t); findingCodes(state) != "response-invalid" {
-		t.Errorf("invalid time: findings %s", findingCodes(state))
-	}
-	seen := history("2026-05-27T20:00:00Z,media,LIBA,AMQA000008,p\n2026-05-26T20:00:00Z,restart,LIBA,AMQA000007,q\n").read(t).PastPoints
-	if len(seen) != 2 || seen[0].Kind != recovery.Restart || seen[0].Segment != "AMQA000007" || seen[0].Position != "q" || seen[1].Kind != recovery.Media {
-		t.Errorf("past points: %+v", seen)
-	}
-}
-
-// A receiver is eligible for deletion only once it has been unneeded for the minimum age.
-// In fullSystem, the oldest receiver has been unneeded for exactly four hours.
-func TestMinAge(t *testing.T) {
-	rule := recovery.RetentionRule{Strategy: recovery.Conservative, MinAge: 4 * time.Hour}
-	verdicts := recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts
-	if verdicts[0].Kind != recovery.Delete || verdicts[1].Reason != "min-age" {
-		t.Errorf("at the minimum age: %+v", verdicts[:2])
-	}
-	rule.MinAge++
-	if verdicts = recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts; verdicts[0].Reason != "min-age" {
-		t.Errorf("just below the minimum age: %+v", verdicts[:2])
-	}
-}
-
 // withNumberedCopies sets the store's manifests. Each spec has the name, the attach and
 // detach time on 27 May, the first and last sequence number, and optionally VERIFIED.
 func withNumberedCopies(s *fakeSystem, specs ...string) *fakeSystem {
@@ -228,29 +159,30 @@ func withNumberedCopies(s *fakeSystem, specs ...string) *fakeSystem {
 
 // After a restore to an older state, the store has copies from two incarnations of the
 // journal: its history before and after the restore. They reuse receiver names, and two
-// of the receivers also have the same attach time. "listed" means that the receiver is on
-// the system, and "absent" that it is not.
+// of the receivers also have the same attach time. Each case name starts with the state
+// of the receiver whose copies are in question.
 func TestCopiesOfTwoIncarnations(t *testing.T) {
+	// Receiver 006 starts at sequence number 301, which leaves room for the older copies.
 	mediaDeleted := func() *fakeSystem { return deletedMediaPoint().edited(t, "receivers", ",1,500,", ",301,500,") }
 	runCases(t, []journalCase{
-		{name: "listed, and the copy is of the other incarnation", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 14.40 901 1100"),
+		{name: "on the system, and the copy is of the other incarnation", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 14.40 901 1100"),
 			deletes: "006 delete, 007 delete, 008 archive+delete, 009 archive+delete"},
-		{name: "listed, with both copies", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 14.40 901 1100", "008 13.59 15.00 901 1200"),
+		{name: "on the system, with both copies", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 14.40 901 1100", "008 13.59 15.00 901 1200"),
 			deletes: "006 delete, 007 delete, 008 delete, 009 archive+delete"},
-		{name: "listed, and only the sequence numbers differ", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 15.00 901 1300"),
+		{name: "on the system, and only the sequence numbers differ", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 15.00 901 1300"),
 			deletes: "006 delete, 007 delete, 008 archive+delete, 009 archive+delete"},
 		{name: "attached, but detached in the other incarnation", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "010 17.12 18.00 2001 2400"),
 			deletes: "006 delete, 007 delete, 008 archive+delete, 009 archive+delete"},
-		{name: "absent, with both copies", strategy: recovery.FastStartup,
+		{name: "deleted, with both copies", strategy: recovery.FastStartup,
 			system:  withNumberedCopies(mediaDeleted(), "004 08.00 09.00 101 200", "005 09.00 10.15 201 300", "005 09.00 11.00 201 300"),
 			deletes: "006 archive+delete, 007 archive+delete, 008 archive+delete", timeline: "[005] 006 007 008 009 010"},
-		{name: "absent, and the copy is of the other incarnation", strategy: recovery.FastStartup,
+		{name: "deleted, and the copy is of the other incarnation", strategy: recovery.FastStartup,
 			system: withNumberedCopies(mediaDeleted(), "004 08.00 09.00 101 200", "005 09.00 11.00 201 300"), timeline: "[005] 006 007 008 009 010"},
-		{name: "absent, and the numbers are those of the other incarnation", strategy: recovery.FastStartup,
+		{name: "deleted, and the numbers are those of the other incarnation", strategy: recovery.FastStartup,
 			system: withNumberedCopies(mediaDeleted(), "004 08.00 09.00 101 200", "005 09.00 10.15 201 290"), timeline: "[005] 006 007 008 009 010"},
-		{name: "absent, and two copies match equally", strategy: recovery.FastStartup,
+		{name: "deleted, and two copies match equally", strategy: recovery.FastStartup,
 			system: withNumberedCopies(mediaDeleted(), "005 09.00 10.15 201 300", "005 08.40 10.15 191 300"), timeline: "[***] 006 007 008 009 010"},
-		{name: "absent, queue manager re-created", strategy: recovery.FastStartup,
+		{name: "deleted, queue manager re-created", strategy: recovery.FastStartup,
 			system:  withNumberedCopies(mediaDeleted(), "004 01.00 02.00 301 400", "005 02.00 03.00 401 500", "005 09.00 10.15 201 300"),
 			deletes: "006 archive+delete, 007 archive+delete, 008 archive+delete", timeline: "[005] 006 007 008 009 010"},
 		{name: "in a break, with both copies", strategy: recovery.FastStartup, system: withNumberedCopies(withoutReceivers(t, "008"), "008 13.59 14.40 901 1200", "008 13.59 15.00 901 1200"),
@@ -284,34 +216,36 @@ func TestLostReceiverNamedByDamagedCopy(t *testing.T) {
 }
 
 // olderSlots must order the archived copies that precede the oldest receiver on the
-// system (number 4 here), even if the clock was changed. Each slot that it returns is one
-// copy or one gap. Times are written as "hh.mm", and the numbers after them are journal
-// sequence numbers.
+// system (AMQA000004 here), even if the clock was changed. Each slot that it returns is
+// one copy or one gap.
+//
+// The copy "1 01.00 02.00 1 10" is of AMQA000001, which was attached at 01:00, was
+// detached at 02:00, and holds the journal sequence numbers 1 to 10.
 func TestOlderSlots(t *testing.T) {
 	tests := []struct {
 		name   string
-		oldest string   // attach, detach or -, first number
-		copies []string // name, attach, detach, first and last number
+		oldest string   // the oldest receiver on the system: attach time, detach time or "-", first sequence number
+		copies []string // last digit of the name, attach time, detach time, first and last sequence number
 		// last digit of each slot's name, or *** for a gap
 		want string
 	}{
 		{"in order", "03.00 - 31", []string{"1 01.00 02.00 1 10", "2 02.00 02.30 11 20", "3 02.30 03.00 21 30"}, "1 2 3"},
 		{"a gap", "03.00 - 31", []string{"1 01.00 02.00 1 10", "3 02.30 03.00 21 30"}, "1 *** 3"},
-		{"a gap before the oldest listed receiver", "03.00 - 31", []string{"1 01.00 02.00 1 10", "2 02.00 02.30 11 20"}, "1 2 ***"},
+		{"a gap before the oldest receiver on the system", "03.00 - 31", []string{"1 01.00 02.00 1 10", "2 02.00 02.30 11 20"}, "1 2 ***"},
 		{"summer time ends", "02.10 - 31", []string{"1 01.00 02.30 1 10", "2 02.30 02.50 11 20", "3 02.50 02.10 21 30"}, "1 2 3"},
 		{"summer time ends, and a gap", "02.10 - 31", []string{"1 01.00 02.00 1 10", "3 02.50 02.10 21 30"}, "1 *** 3"},
 		{"several receivers were attached in one second", "03.00 - 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30"}, "1 2 3"},
-		{"the oldest listed receiver was attached in that second too", "03.00 03.00 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30", "5 03.00 03.00 41 50"}, "1 2 3"},
+		{"the oldest receiver on the system was attached in that second too", "03.00 03.00 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30", "5 03.00 03.00 41 50"}, "1 2 3"},
 		{"numbers are not known", "03.00 - 0", []string{"1 01.00 03.00 0 0", "2 03.00 03.00 0 0", "3 03.00 03.00 0 0"}, "1 2 3"},
 		{"names wrap", "03.00 - 31", []string{"1 01.00 03.00 1 10", "9 03.00 03.00 11 20", "0 03.00 03.00 21 30"}, "1 9 0"},
 		{"sequence numbers restart", "03.00 - 1", []string{"2 01.00 02.00 1 10", "3 02.00 03.00 11 20"}, "2 3"},
 		{"time matches, name does not", "03.00 - 1", []string{"2 02.00 03.00 11 20"}, ""},
 		{"sequence numbers restart between copies", "03.00 - 11", []string{"1 01.00 02.00 90 99", "2 02.00 03.00 1 10"}, "1 2"},
 		{"sequence numbers do not match", "03.00 - 11", []string{"1 01.00 02.00 1 10", "2 02.00 03.00 50 60"}, ""},
-		{"the copy is newer than the oldest listed receiver", "03.00 04.00 31", []string{"5 04.00 05.00 41 50"}, ""},
+		{"the copy is newer than the oldest receiver on the system", "03.00 04.00 31", []string{"5 04.00 05.00 41 50"}, ""},
 		{"no copies", "03.00 - 31", nil, ""},
 	}
-	stamp := func(clock string) string {
+	timestamp := func(clock string) string {
 		if clock == "-" {
 			return ""
 		}
@@ -320,11 +254,11 @@ func TestOlderSlots(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			fields := strings.Fields(test.oldest)
-			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: mq.TimestampOrZero(stamp(fields[0])), Detach: mq.TimestampOrZero(stamp(fields[1])), First: observe.KeyOf(recovery.Copy{From: fields[2]}).First}
+			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: mq.TimestampOrZero(timestamp(fields[0])), Detach: mq.TimestampOrZero(timestamp(fields[1])), First: observe.KeyOf(recovery.Copy{From: fields[2]}).First}
 			var copies []recovery.Copy
 			for _, text := range test.copies {
 				fields := strings.Fields(text)
-				copies = append(copies, recovery.Copy{Segment: recovery.SegmentID{Library: "LIB", Name: "AMQA00000" + fields[0]}, Opened: stamp(fields[1]), Closed: stamp(fields[2]), From: fields[3], To: fields[4], Verified: true})
+				copies = append(copies, recovery.Copy{Segment: recovery.SegmentID{Library: "LIB", Name: "AMQA00000" + fields[0]}, Opened: timestamp(fields[1]), Closed: timestamp(fields[2]), From: fields[3], To: fields[4], Verified: true})
 			}
 			jr := &journalReader{Observer: observe.Observer{Copies: copies, Inventory: new(recovery.Inventory)}, chain: receiverChain{receivers: []Receiver{oldest}}, listed: map[recovery.SegmentID]Receiver{oldest.ID: oldest}}
 			jr.indexArchive()

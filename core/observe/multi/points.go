@@ -30,13 +30,13 @@ func (p extentPoint) name() string {
 }
 
 // readPoints reads the recovery points from DISPLAY QMSTATUS. It falls back to the error
-// log only if the command was not run, not authorized, or does not report them in this MQ
-// version. A blank, missing or truncated point is unknown; it never means that no extent
-// is needed.
+// log only if the command was not run, was not authorized, or does not report them in
+// this MQ version. A recovery point that is blank, missing or truncated is unknown; it
+// never means that no extent is needed.
 func (r *logReader) readPoints() {
 	r.current = r.statusPoint("CURRLOG")
 	switch {
-	case r.status.kind == statusDown, r.status.kind == statusInvalid, r.status.kind == statusFailed:
+	case r.status.kind == statusDown, r.status.kind == statusInvalid, r.status.kind == statusFailed: // the recovery points stay unknown
 	case r.status.hasPoints():
 		r.restart, r.media = r.statusPoint("RECLOG"), r.statusPoint("MEDIALOG")
 		r.reportMissingPoint("CURRLOG", r.current, finding.CurrentSegmentUnknown)
@@ -78,7 +78,8 @@ func (r *logReader) reportMissingPoint(name string, p extentPoint, code finding.
 }
 
 // rejectIfAhead discards a recovery point, with a finding, unless it is clearly in the
-// current extent or an older one.
+// current extent or an older one. Extent numbers wrap around, so a point that seems more
+// than maxOffsetBehind extents older may really be newer.
 func (r *logReader) rejectIfAhead(name string, p *extentPoint) {
 	if !p.known || !r.current.known {
 		return
@@ -101,10 +102,10 @@ func (r *logReader) addRequired(kind recovery.RangeKind, offset int, source stri
 	}})
 }
 
-// addPointRanges adds the ranges that the recovery points require. An unknown point is
-// replaced by its last observation: points only move forward, so the range covers all
-// that a recovery can read. This never permits a deletion, because an unknown point is a
-// critical finding.
+// addPointRanges adds the ranges that the recovery points require. If a recovery point is
+// unknown, the position at which an earlier run last saw it is used instead. Recovery
+// points only move forward, so that range covers all that a recovery can read. This never
+// permits a deletion, because an unknown recovery point is a critical finding.
 func (r *logReader) addPointRanges() {
 	historyInvalid := r.historyIsAhead()
 	for _, p := range r.points() {
@@ -130,7 +131,8 @@ func (r *logReader) points() []recoveryPoint {
 // later extent than any on disk, and adds a finding if so. The log was then reverted to
 // an older state, and the earlier observations do not apply to it.
 func (r *logReader) historyIsAhead() bool {
-	newest := r.origin
+	newest := r.origin // the number of the current extent, or an estimate of it
+	// r.listed holds the extents in the log directory.
 	if !r.isCurrentKnown && len(r.listed) == 0 {
 		return false // no extent contradicts the history
 	}

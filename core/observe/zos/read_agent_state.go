@@ -92,21 +92,26 @@ func (r *reader) readHolds() {
 	}
 }
 
-// Kinds of [Sample] for z/OS. The history table is shared with other platforms, so its
-// column names do not fit z/OS: KIND holds the kind, LIBRARY the structure, SEGMENT the
-// owner of the data set, and POSITION the value.
+// Kinds of [Sample] for z/OS. The first four measure a shared message data set (SMDS),
+// which holds large messages for a coupling facility structure and is owned by one
+// member.
+//
+// The history table is shared with other platforms, so its column names do not fit z/OS:
+// KIND holds the kind, LIBRARY the structure, SEGMENT the member that owns the data set,
+// and POSITION the value.
 const (
 	UsedBlocks    = "smds-used"      // data blocks that hold messages
 	TotalBlocks   = "smds-total"     // data blocks
 	AllocatedSize = "smds-allocated" // bytes, from the catalog
 	ExtentCount   = "smds-extents"   // number of extents of the data set
-	StructureUsed = "structure-used" // percent
-	BackupSize    = "backup-size"    // MB
+	StructureUsed = "structure-used" // percentage of the structure that is in use
+	BackupSize    = "backup-size"    // size of a structure backup in MB
 )
 
-// ReadSamples returns an unordered sequence of the selected history samples. Each
-// iteration runs the query again. If the querier replays a transcript, it ignores the
-// selections and returns all samples. Problems are added to g.Findings.
+// ReadSamples returns the history samples that match the selections, in no particular
+// order. Each loop over the result runs the query again. A querier that replays a
+// transcript ignores the selections and returns all samples. Problems are added to
+// g.Findings.
 func (g *Group) ReadSamples(ctx context.Context, querier mq.Querier, selections ...mq.Selection) iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
 		if len(selections) == 0 {
@@ -153,8 +158,8 @@ func (r *reader) querySamples(query string) iter.Seq[Sample] {
 	}
 }
 
-// Series returns the samples of one kind for a structure or one of its data sets, oldest
-// first.
+// Series returns the samples of one kind, oldest first. owner is the member whose data
+// set was measured, or empty for samples of the structure itself.
 func (g *Group) Series(kind, structure, owner string) []Sample {
 	var result []Sample
 	for _, s := range g.History {

@@ -38,7 +38,7 @@ func TestCosts(t *testing.T) {
 	ctx := t.Context()
 	f := newMultiplatformsFixture(t, 4<<20)
 	f.define("A", "DEEP", "OPEN")
-	a := Ref{Queue, "A"}
+	queueA := Ref{Queue, "A"}
 	put := func(bytes int) func() error {
 		return func() error {
 			_, err := f.engine.Put(ctx, "A", Message{Persistent: true, Priority: 4, Body: []byte(strings.Repeat("a", bytes))})
@@ -91,7 +91,7 @@ func TestCosts(t *testing.T) {
 	if report := f.restart(); len(report.BackedOut) != 3 || len(report.Damaged)+len(report.Recovered) != 0 {
 		t.Errorf("restart report = %+v, want 3 units of work backed out and no damage", report)
 	}
-	if o, err := f.engine.Object(a); err != nil || o.Depth != 5 {
+	if o, err := f.engine.Object(queueA); err != nil || o.Depth != 5 {
 		t.Errorf("queue A after the restart = %+v, %v; want 5 messages", o, err)
 	}
 }

@@ -55,18 +55,20 @@ func appendMessage(b []byte, m *Message) []byte {
 	return appendText(appendTime(binary.AppendUvarint(b, m.Sequence), m.PutTime), m.Body)
 }
 
-// appendFileMessage encodes m preceded by its priority.
+// appendFileMessage encodes m for a queue's file. Unlike a log record, the file has no
+// header for the priority, so the priority precedes the message.
 func appendFileMessage(b []byte, m *Message) []byte {
 	return appendMessage(append(b, byte(m.Priority)), m)
 }
 
-// message decodes a persistent message.
+// message decodes the output of appendMessage. Only persistent messages are encoded.
 func (d *decoder) message() Message {
 	m := Message{Sequence: d.number(), Persistent: true, PutTime: d.time()}
 	m.Body = d.ownedBytes()
 	return m
 }
 
+// fileMessage decodes the output of appendFileMessage.
 func (d *decoder) fileMessage() Message {
 	priority := d.priority()
 	m := d.message()

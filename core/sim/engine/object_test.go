@@ -10,7 +10,7 @@ import (
 func TestObjects(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	ctx := t.Context()
-	a := Ref{Queue, "A"}
+	queueA := Ref{Queue, "A"}
 	f.define("A")
 	f.must(f.engine.Define(ctx, Ref{"channel", "to.B"}, nil))
 	f.put("A", "1")
@@ -21,12 +21,12 @@ func TestObjects(t *testing.T) {
 		err  error
 		want error
 	}{
-		{"defining an existing queue", f.engine.Define(ctx, a, nil), ErrExists},
+		{"defining an existing queue", f.engine.Define(ctx, queueA, nil), ErrExists},
 		{"defining a name with a space", f.engine.Define(ctx, Ref{Queue, "A B"}, nil), ErrInvalidName},
 		{"defining a kind with a capital letter", f.engine.Define(ctx, Ref{"Queue", "A"}, nil), ErrInvalidName},
 		{"altering an undefined queue", f.engine.Alter(ctx, Ref{Queue, "B"}, nil), ErrNoObject},
 		{"clearing a queue with an uncommitted put", f.engine.Clear(ctx, "A"), ErrInUse},
-		{"deleting a queue with an uncommitted put", f.engine.Delete(ctx, a, true /* purge */), ErrInUse},
+		{"deleting a queue with an uncommitted put", f.engine.Delete(ctx, queueA, true /* purge */), ErrInUse},
 		{"putting to the name of a channel", func() error { _, err := f.engine.Put(ctx, "to.B", Message{}); return err }(), ErrNoObject},
 	} {
 		if !errors.Is(c.err, c.want) {
@@ -34,22 +34,22 @@ func TestObjects(t *testing.T) {
 		}
 	}
 	f.must(u.Commit(ctx))
-	if err := f.engine.Delete(ctx, a, false /* purge */); !errors.Is(err, ErrNotEmpty) {
+	if err := f.engine.Delete(ctx, queueA, false /* purge */); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("deleting a queue with messages, without purge: got %v, want ErrNotEmpty", err)
 	}
-	f.must(f.engine.Alter(ctx, a, map[string]string{"GET": "DISABLED"}))
+	f.must(f.engine.Alter(ctx, queueA, map[string]string{"GET": "DISABLED"}))
 	f.must(f.engine.Clear(ctx, "A"))
 	f.restart()
 	f.wantMessages("A")
-	o, err := f.engine.Object(a)
+	o, err := f.engine.Object(queueA)
 	f.must(err)
 	if o.Attributes["GET"] != "DISABLED" || len(o.Attributes) != 1 {
 		t.Errorf("attributes after the restart = %v, want only GET=DISABLED", o.Attributes)
 	}
-	f.must(f.engine.Delete(ctx, a, false /* purge */))
+	f.must(f.engine.Delete(ctx, queueA, false /* purge */))
 	f.define("A") // another object of the same name
 	f.restart()
-	o, err = f.engine.Object(a)
+	o, err = f.engine.Object(queueA)
 	f.must(err)
 	if o.Attributes["DESCR"] != "A" || len(f.engine.Objects()) != 2 {
 		t.Errorf("redefined queue = %+v with %d objects in total, want DESCR=A and 2 objects", o, len(f.engine.Objects()))

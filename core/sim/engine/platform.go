@@ -12,9 +12,12 @@ import (
 // available.
 var ErrNoNextSegment = errors.New("the platform has no next log segment now")
 
-// Platform is implemented by each simulated system. It names and lists the log segments
-// and publishes the recovery points. Its methods run with the engine locked and must not
-// call the engine.
+// Platform is implemented by each simulated system. It names and lists the log segments,
+// and is told of new recovery points so that it can report them as MQ does. Its methods
+// run with the engine locked and must not call the engine.
+//
+// A new segment is added in two steps. NextSegment lists it without a start position, and
+// SegmentStarted supplies that position once the engine has switched to the segment.
 type Platform interface {
 	// Now returns the queue manager's time, in any zone. It may go backwards.
 	Now() time.Time
@@ -43,7 +46,8 @@ type Platform interface {
 	ImageRecorded(object Ref, points RecoveryPoints)
 }
 
-// LogPoint is the position and time of a log record.
+// LogPoint is the position and time of a log record. The position is a log sequence
+// number (LSN), a byte offset counted across all segments.
 type LogPoint struct {
 	LSN wal.LSN
 	// Time is the platform's time, in UTC with nanosecond precision.

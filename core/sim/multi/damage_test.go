@@ -15,8 +15,9 @@ import (
 
 // These tests damage real files and recover with the control commands alone, as an
 // administrator would. See helpers_test.go for testHost. Each test starts with a running
-// queue manager QM1 whose queue Q holds the message "kept". The tests expect these
-// messages:
+// queue manager QM1 whose queue Q holds the message "kept". The first argument of
+// wantLogged and loggedIDs is the number of error log entries to skip. The tests expect
+// these messages:
 //
 //	AMQ6767  log file not available
 //	AMQ7017  log not available
@@ -24,7 +25,8 @@ import (
 //	AMQ7472  object damaged (in the error log)
 //	AMQ8149  object damaged (from runmqsc)
 
-// After a power failure, restart keeps committed work and backs out the rest.
+// After a power failure, restart keeps committed work and backs out uncommitted work. A
+// unit of work that is in doubt (prepared) stays open until rsvmqtrn commits it.
 func TestPowerFailure(t *testing.T) {
 	forEachLogKind(t, func(host *testHost, _ extents.Kind) {
 		host.beginActive("Q", "uncommitted")

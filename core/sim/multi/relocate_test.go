@@ -13,8 +13,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// rebase rewrites absolute paths for a moved host. Applying it twice changes nothing more,
-// and rebasing back restores the original text.
+// A host is a simulated machine whose files are under one root directory. When that
+// directory is moved, rebase rewrites the absolute paths in its configuration files.
+// Applying it twice changes nothing more, and rebasing back restores the original text.
 func TestRebase(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		dir := rapid.StringMatching(`(/[a-c]{1,3}){1,4}`)
@@ -27,6 +28,8 @@ func TestRebase(t *testing.T) {
 		if again := rebase(moved, from, to); !bytes.Equal(again, moved) {
 			t.Errorf("a second rebase from %s to %s changed the text:\n%s", from, to, again)
 		}
+		// If the path of "Other" happens to be under the new root, rebasing back rewrites
+		// it too.
 		if reverted := rebase(moved, to, from); !bytes.Equal(reverted, content) && !strings.HasPrefix(from+"x", to+"/") {
 			t.Errorf("rebasing back from %s to %s did not restore the text:\n%s", to, from, reverted)
 		}
@@ -34,13 +37,14 @@ func TestRebase(t *testing.T) {
 }
 
 // Opening a moved host rewrites the absolute paths in its files. A read-only open sees
-// the new paths but writes nothing.
+// the new paths but writes nothing. newRunningHost starts QM1 with the message "kept" on
+// queue Q.
 func TestMovedHost(t *testing.T) {
-	for _, to := range []string{"elsewhere", "elsewhere/below"} {
+	for _, newDir := range []string{"elsewhere", "elsewhere/below"} {
 		host := newRunningHost(t, extents.Linear)
 		host.mustRun("crtmqm", "-lf", "64", "-ld", host.root+"/logs", "-md", host.root+"/data", "QM2")
 		oldRoot := host.root
-		host.root = filepath.ToSlash(filepath.Join(t.TempDir(), to))
+		host.root = filepath.ToSlash(filepath.Join(t.TempDir(), newDir))
 		host.must(os.MkdirAll(filepath.Dir(host.root), 0o700))
 		host.must(os.Rename(oldRoot, host.root))
 		ini := filepath.Join(host.root, "var/mqm/mqs.ini")

@@ -1,13 +1,9 @@
 package zos
 
 import (
-	"bytes"
-	"encoding/binary"
-	"encoding/gob"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"maps"
 	"slices"
@@ -68,7 +64,7 @@ type state struct {
 	Structures map[string]*structure
 
 	Units map[uint64]*unit `json:"-"` // open units of work by ID; IBM MQ keeps them in the administration structure
-	Turn  int              `json:"-"` // index of the member that served the last call on a group connection
+	Turn  int              `json:"-"` // index of the member that served the last call addressed to the whole group
 }
 
 // Create creates a group on an empty disk and starts its members. A group gets
@@ -88,7 +84,7 @@ func Create(opts Options, spec Spec) (*Group, error) {
 	for _, name := range spec.QueueManagers() {
 		g.Members = append(g.Members, &member{Name: name})
 	}
-	g.link()
+	g.restorePointers()
 	for _, m := range g.Members {
 		if err := m.create(); err != nil {
 			return nil, fmt.Errorf("creating %s: %w", m.Name, err)
@@ -122,7 +118,7 @@ func Open(opts Options) (*Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.link()
+	g.restorePointers()
 	for _, m := range g.Members {
 		m.log.loadBSDS()
 	}
@@ -139,8 +135,8 @@ func Open(opts Options) (*Group, error) {
 	return g, nil
 }
 
-// link restores the pointers, indexes and counters that are not stored.
-func (g *Group) link() {
+// restorePointers restores the pointers, indexes and counters that are not stored.
+func (g *Group) restorePointers() {
 	g.messages = map[uint64]*message{}
 	if g.Units == nil {
 		g.Units = map[uint64]*unit{}
@@ -150,18 +146,20 @@ func (g *Group) link() {
 	}
 	for _, m := range g.Members {
 		m.group, m.log = g, &memberLog{member: m}
-		m.Queues = g.linkQueues(m.Queues, nil)
+		m.Queues = g.restoreQueuePointers(m.Queues, nil)
 	}
 	for _, s := range g.Structures {
 		s.group = g
 		for _, d := range s.DataSets {
 			d.structure, d.refCounts = s, make([]int32, d.Tracks*trackSize/s.DSBlock)
 		}
-		s.Queues = g.linkQueues(s.Queues, s)
+		s.Queues = g.restoreQueuePointers(s.Queues, s)
 	}
 }
 
-func (g *Group) linkQueues(queues map[string]*queue, s *structure) map[string]*queue {
+// restoreQueuePointers points the queues at their structure s, which is nil for a
+// member's private queues, and indexes their messages. It never returns a nil map.
+func (g *Group) restoreQueuePointers(queues map[string]*queue, s *structure) map[string]*queue {
 	if queues == nil {
 		return map[string]*queue{}
 	}
@@ -181,8 +179,9 @@ func (g *Group) Suspended() bool {
 	return !g.resumed
 }
 
-// Resume opens the group for changes. A member fails if its current active log is
-// unreadable. A shared message data set fails if its file was replaced.
+// Resume opens the group for changes. It removes the memory file, so that the next Open
+// sees a power failure unless Suspend is called first. A member fails if its current
+// active log is unreadable. A shared message data set fails if its file was replaced.
 func (g *Group) Resume() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -328,65 +327,4 @@ func sortedValues[V any](m map[string]V) []V {
 		values = append(values, m[key])
 	}
 	return values
-}
-
-// A log record sequence number (LRSN) is a time stamp: the six high-order bytes of the
-// z/OS time-of-day clock, which count units of 16 µs since 1900.
-const (
-	maxLRSN           = 1<<48 - 1
-	secondsBefore1970 = 2208988800
-)
-
-func lrsnAt(t time.Time) uint64 { return uint64(t.UnixMicro()+secondsBefore1970*1e6) / 16 }
-
-func lrsnTime(lrsn uint64) time.Time {
-	return time.UnixMicro(int64(lrsn*16) - secondsBefore1970*1e6).UTC()
-}
-
-// nextLRSN assigns a new LRSN. It is higher than the previous one even if the simulated
-// clock has not advanced.
-func (g *Group) nextLRSN() uint64 {
-	g.LRSN = max(g.LRSN+1, lrsnAt(g.now()))
-	return g.LRSN
-}
-
-var errChecksum = errors.New("checksum mismatch")
-
-// writeGob replaces a file with the gob encoding of value, followed by its CRC-32.
-func writeGob(d fsys.FS, name string, value any) error {
-	var b bytes.Buffer
-	if err := gob.NewEncoder(&b).Encode(value); err != nil {
-		return fmt.Errorf("encoding %s: %w", name, err)
-	}
-	return fsys.Replace(d, name, binary.LittleEndian.AppendUint32(b.Bytes(), crc32.ChecksumIEEE(b.Bytes())))
-}
-
-func readGob(d fsys.FS, name string, value any) error {
-	content, err := fsys.ReadAll(d, name)
-	if err != nil {
-		return err
-	}
-	n := len(content) - crc32.Size
-	if n < 0 || crc32.ChecksumIEEE(content[:n]) != binary.LittleEndian.Uint32(content[n:]) {
-		return fmt.Errorf("%s: %w", name, errChecksum)
-	}
-	return gob.NewDecoder(bytes.NewReader(content[:n])).Decode(value)
-}
-
-func readJSON(d fsys.FS, name string, value any) error {
-	content, err := fsys.ReadAll(d, name)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(content, value); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return nil
-}
-
-func removeIfExists(d fsys.FS, name string) error {
-	if err := d.Remove(name); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }

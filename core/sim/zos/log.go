@@ -19,6 +19,9 @@ import (
 // before it is reused. The bootstrap data set (BSDS, see bsds.go) lists all of them. An
 // RBA is a byte position in one member's log. An LRSN is a time stamp that orders the log
 // records of all members.
+//
+// Each data set is stored as a segment of package wal, the simulator's write-ahead log.
+// That package calls a position an LSN, and the end of the log its tail.
 
 // ErrLogFull is returned while every active log waits for offload. IBM MQ would
 // suspend the application instead.
@@ -57,6 +60,8 @@ type memberLog struct {
 	encoded, fragment []byte // reused buffers
 }
 
+// id returns the wal ID of the log, which is derived from the member's name and the
+// group's creation time.
 func (l *memberLog) id() wal.ID {
 	sum := sha256.Sum256(fmt.Append(nil, l.Name, l.group.Created.UnixNano()))
 	return wal.ID(sum[:len(wal.ID{})])
@@ -71,6 +76,7 @@ func (l *memberLog) usedBytes() int64 { return int64(l.EndRBA - l.current().Star
 // create allocates the ring of active logs and starts writing to the first one.
 func (l *memberLog) create() error {
 	l.bsds.Active = make([]activeLog, l.group.Spec.ActiveLogs)
+	// startActiveLog allocates the data sets with index 0.
 	for i := 1; i < len(l.bsds.Active); i++ {
 		for c := 1; c <= bsds.Copies; c++ {
 			if err := allocateDataSet(l.group.disk, l.activeName(c, i), nil, headerSize+l.group.Spec.LogSize); err != nil {
@@ -111,11 +117,11 @@ func (l *memberLog) open() error {
 	}
 	longer, other := l.activeName(1, l.bsds.Current), l.activeName(2, l.bsds.Current)
 	tail, err := l.findTail(longer)
-	switch tail2, err2 := l.findTail(other); {
-	case err != nil && err2 != nil:
-		return fmt.Errorf("%w; %w", err, err2)
-	case tail2.LSN > tail.LSN:
-		longer, other, tail = other, longer, tail2
+	switch otherTail, otherErr := l.findTail(other); {
+	case err != nil && otherErr != nil:
+		return fmt.Errorf("%w; %w", err, otherErr)
+	case otherTail.LSN > tail.LSN:
+		longer, other, tail = other, longer, otherTail
 	}
 	if err := syncCopy(l.group.disk, longer, other); err != nil {
 		return err
@@ -271,6 +277,7 @@ func (l *memberLog) force() error {
 	if l.writer == nil {
 		return wal.ErrClosed
 	}
+	// Force takes a position within the last record, not the position after it.
 	if err := l.writer.Force(context.Background(), l.writer.End()-wal.Align); err != nil {
 		return err
 	}
@@ -338,6 +345,8 @@ func (l *memberLog) archive(from *activeLog, content []byte) error {
 	bsdsCopy, err := json.Marshal(&l.bsds)
 	written := content[:min(len(content), headerSize+int(a.End-a.Start))]
 	for c := 1; c <= bsds.Copies && err == nil; c++ {
+		// The last qualifier of the name starts with B for the BSDS copy, and with A for
+		// the log.
 		err = errors.Join(
 			allocateDataSet(d, l.archiveName(c, a, 'B'), bsdsCopy, int64(len(bsdsCopy))),
 			allocateDataSet(d, l.archiveName(c, a, 'A'), written, int64(len(content))))

@@ -14,6 +14,9 @@ import (
 const (
 	defaultGCPercent = 100
 
+	// minGCPercent is the lowest GOGC that tuneGCForTranscript sets.
+	minGCPercent = 10
+
 	// pluginGCPercent is GOGC for built-in plugins. Lower values cost more time than
 	// the memory is worth.
 	pluginGCPercent = 40
@@ -32,7 +35,7 @@ func tuneGCForTranscript() {
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
 	if used := stats.HeapAlloc; used > maxGarbage {
-		setGCPercent(max(10, int(100*maxGarbage/used)))
+		setGCPercent(max(minGCPercent, int(100*maxGarbage/used)))
 	}
 }
 

@@ -76,21 +76,22 @@ type DataSet struct {
 	Tape      idcams.YesNo
 	Migrated  bool // moved to secondary storage by DFSMShsm
 	Expires   idcams.Expiration
-	// Needed reports whether a recovery may read the data set. While Inventory.Findings has
-	// findings, other data sets may be needed too.
+	// Needed reports whether a recovery may read the data set. If Inventory.Findings is
+	// not empty, a data set may be needed even though Needed is false.
 	Needed bool
 }
 
 // Build returns the archive log inventories of a group. It performs no I/O. Missing data
 // becomes a finding that blocks the deletion of all logs it might affect.
 //
-// The inventories are evaluated under [recovery.Conservative], because mqhk has no store
-// to which it could copy z/OS logs. What a weaker strategy would delete is only reported
-// (see Inventory.WeakestStrategy).
+// The inventories permit only the strategy [recovery.Conservative]. The other strategies
+// move required logs to a store, and mqhk has no store for z/OS logs. What they would
+// delete is only reported (see Inventory.WeakestStrategy).
 func Build(g *zos.Group, rules Rules) Facts {
 	b := newBuilder(g, rules)
 	b.addStructureRanges()
 	for _, l := range b.members {
+		// A stopped member cannot report with DISPLAY USAGE which log it needs.
 		if l.logMap != nil && l.member.Status.Down() && !l.member.Usage.Known {
 			l.requireRestartWhileStopped(g)
 			continue
@@ -156,7 +157,7 @@ func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 		}
 	}
 	for i := firstNeeded; i < len(l.dataSets); i++ {
-		l.dataSets[i].Needed = l.dataSets[i].Copy > 0
+		l.dataSets[i].Needed = l.dataSets[i].Copy > 0 // archive data sets only, not gaps or the active logs
 	}
 	return log
 }

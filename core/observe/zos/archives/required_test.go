@@ -10,8 +10,11 @@ import (
 )
 
 // Each log position (RBA) that DISPLAY USAGE reports must keep the member's log from that
-// RBA on. Each case changes the report of QMA1 in defaultGroup; see fixture_test.go for
-// the group, its numbered log ranges and the notation of the expected results.
+// RBA on. Each case changes the report of QMA1 in defaultGroup (see fixture_test.go).
+//
+// The log is divided into numbered ranges, one per data set, and rbaIn(2) is a position
+// in range 2. The expected result "QMA1 2, QMBK -" means that QMA1's archive logs before
+// range 2 are deleted, and none of QMBK's.
 func TestUsageRanges(t *testing.T) {
 	usage := func(change func(u *zos.LogUsage)) func(*zos.Group) {
 		return func(g *zos.Group) { change(&g.Members[0].Usage) }
@@ -92,7 +95,7 @@ func TestStoppedMember(t *testing.T) {
 		{name: "the RBA in the note is older", change: stop(func(*zos.Group, *zos.Member) {}), kept: "QMA1 4, QMBK 9"},
 		{name: "the last checkpoint is older", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = m.BSDS.Checkpoints[1:] }), kept: "QMA1 1, QMBK 9"},
 		{name: "no checkpoint", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = nil }), kept: "QMA1 -, QMBK 9", findings: missing},
-		{name: "only notes given by hand", change: stop(func(g *zos.Group, _ *zos.Member) { g.Notes[2].Text = "" }), kept: "QMA1 -, QMBK 9", findings: missing},
+		{name: "no note has a restart RBA", change: stop(func(g *zos.Group, _ *zos.Member) { g.Notes[2].Text = "" }), kept: "QMA1 -, QMBK 9", findings: missing},
 		{name: "running, but no DISPLAY USAGE response", change: stop(func(_ *zos.Group, m *zos.Member) { m.Status = zos.MemberActive }), kept: "QMA1 -, QMBK 9", findings: missing},
 	} {
 		test.rules = archives.Rules{Generations: 1}

@@ -14,9 +14,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// editArchive changes the entries for range k in QMA1's log inventory (BSDS). copyNum is
-// 1, 2 or bothCopies. An entry is removed if change returns false. See fixture_test.go
-// for the numbered log ranges and the default group.
+// editArchive changes the entries for range k in QMA1's log inventory (BSDS). A range is
+// the part of the log that one data set holds; see fixture_test.go for the numbered
+// ranges and the default group. MQ archives each range twice, and copyNum selects the
+// copy: 1, 2 or bothCopies. An entry is removed if change returns false.
 func editArchive(g *zos.Group, copyNum, k int, change func(log *bsds.Log) bool) {
 	for c := range bsds.Copies {
 		if copyNum != bothCopies && copyNum != c+1 {
@@ -40,8 +41,10 @@ func removeEntry(*bsds.Log) bool { return false }
 // A recovery can read a range of the log from either archive copy or from an active log.
 // If none of them has a required range, deletion is blocked.
 //
-// The last arguments of uncatalogue and editArchive give the copy and the range. See
-// retentionCase for the notation of the expected results.
+// The two numbers passed to uncatalogue and editArchive are the copy and the range:
+// uncatalogue(g, "QMA1", 1, 7) removes copy 1 of range 7 from the catalog. The expected
+// result "QMA1 5, QMBK -" means that QMA1's archive logs before range 5 are deleted, and
+// none of QMBK's. In the default group, ranges 5 and later are required.
 func TestMissingArchives(t *testing.T) {
 	// stopActiveLog marks QMA1's active log for range k as STOPPED (unreadable) in the
 	// given copies.
@@ -160,12 +163,13 @@ func TestSegments(t *testing.T) {
 	if got, want := formatSegments(log), "0.1:saved 0.2:saved absent 1.1:saved* 1.2:absent* 2.1:saved* 2.2:saved* current"; got != want {
 		t.Errorf("segments\n%s\nwant\n%s", got, want)
 	}
-	var others []int
+	var otherCopyIndexes []int
 	for _, dataSet := range log.DataSets {
-		others = append(others, dataSet.OtherCopy)
+		otherCopyIndexes = append(otherCopyIndexes, dataSet.OtherCopy)
 	}
-	if want := []int{1, 0, -1, -1, 3, 6, 5, -1}; !slices.Equal(others, want) {
-		t.Errorf("other copies %v, want %v", others, want)
+	// For each segment, the index of the readable other copy of its range, or -1.
+	if want := []int{1, 0, -1, -1, 3, 6, 5, -1}; !slices.Equal(otherCopyIndexes, want) {
+		t.Errorf("other copies %v, want %v", otherCopyIndexes, want)
 	}
 	var uncatalogued []string
 	for _, u := range log.Uncatalogued {
@@ -224,14 +228,14 @@ func TestVolumes(t *testing.T) {
 // entry or the BSDS entry must change the segment's fingerprint.
 func TestCatalogEntry(t *testing.T) {
 	g := defaultGroup()
-	day := time.Date(2026, 6, 11, 0, 0, 0, 0, time.UTC)
+	expirationDate := time.Date(2026, 6, 11, 0, 0, 0, 0, time.UTC)
 	entry := &g.Members[0].Archives.NonVSAM[0]
-	entry.Expiration = idcams.Expiration{Known: true, Day: day}
+	entry.Expiration = idcams.Expiration{Known: true, Day: expirationDate}
 	entry.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "00000000"}}
 	g.Members[0].Archives.NonVSAM[1].Volumes = []idcams.Volume{{Serial: "T00001", Device: "78008080"}}
 	log := archives.Build(g, archives.Rules{}).Logs[0]
 	dataSet := log.DataSets[0]
-	if !dataSet.Migrated || !dataSet.Expires.Day.Equal(day) || dataSet.Entry == nil || dataSet.Copy != 1 || log.DataSets[2].Tape != idcams.Yes || log.DataSets[1].Tape != idcams.No {
+	if !dataSet.Migrated || !dataSet.Expires.Day.Equal(expirationDate) || dataSet.Entry == nil || dataSet.Copy != 1 || log.DataSets[2].Tape != idcams.Yes || log.DataSets[1].Tape != idcams.No {
 		t.Errorf("got data set %+v, and Tape = %s for range 1; want range 0 migrated with an expiration date, and only range 1 on tape", dataSet, log.DataSets[2].Tape)
 	}
 	previous := log.Inventory.Segments[0].Fingerprint
@@ -254,8 +258,9 @@ func TestCatalogEntry(t *testing.T) {
 }
 
 // A stray is a catalogued data set that is named like an archive log but is in no
-// member's BSDS. A copy of the BSDS (Bnnnnnnn) is not a stray if the archive log with the
-// same number (Annnnnnn) is in a BSDS.
+// member's BSDS. With each archive log (Annnnnnn), MQ also writes a copy of the BSDS
+// (Bnnnnnnn). Such a copy is not a stray if the archive log with the same number is in a
+// BSDS.
 func TestStrays(t *testing.T) {
 	g := defaultGroup()
 	m := &g.Members[0]

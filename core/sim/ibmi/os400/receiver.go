@@ -81,9 +81,9 @@ func (s *System) MarkDamaged(id ID) error {
 	return nil
 }
 
-// Remove injects a fault: it removes a receiver, bypassing the deletion rules. It fails
-// with CPF7022 for the attached receiver and for the receiver reserved to follow it,
-// because a real journal always has an attached receiver.
+// Remove injects a fault: it removes a receiver without the checks that DLTJRNRCV makes.
+// It fails with CPF7022 for the attached receiver and for the receiver reserved to follow
+// it, because a real journal always has an attached receiver.
 func (s *System) Remove(id ID) error {
 	err := s.update(func(st *state) error {
 		r, ok := st.receivers.find(id)
@@ -113,15 +113,15 @@ func (s *System) CountEntries(id ID) (uint64, error) {
 	if r.Start == 0 {
 		return 0, nil
 	}
-	n, err := s.scan(&r)
+	n, err := s.scanEntryCount(&r)
 	if err != nil {
 		return 0, fmt.Errorf("counting the entries of receiver %s: %w", id, err)
 	}
 	return n, nil
 }
 
-// scan counts the entries of r by reading it. On error it returns the count so far.
-func (s *System) scan(r *receiver) (uint64, error) {
+// scanEntryCount counts the entries of r by reading it. On error it returns the count so far.
+func (s *System) scanEntryCount(r *receiver) (uint64, error) {
 	chain := []wal.Segment{{Name: s.FileOf(r.ID), Start: r.Start}}
 	reader, err := wal.NewReader(s.openReceiver, chain, wal.ReadOptions{Until: r.End})
 	if err != nil {
@@ -154,9 +154,10 @@ func (s *System) openReceiver(name string) (wal.Source, error) {
 	return s.opts.Disk.Open(name)
 }
 
-// countAttached counts the entries of the attached receiver of a journal without a
-// writer. The count is not marked exact, because a system crash may still lose entries.
-func (s *System) countAttached(st *state, j *journal) {
+// recountAttached updates the stored entry count of a journal's attached receiver. The
+// journal must have no writer. The count is not marked exact, because a system crash may
+// still lose entries.
+func (s *System) countAttached /*rename:countAttached:recountAttached*/ (st *state, j *journal) {
 	r := st.receivers.get(j.Attached)
 	if r.IsCountExact || r.Start == 0 {
 		return
@@ -168,14 +169,15 @@ func (s *System) countAttached(st *state, j *journal) {
 // countOrEstimate counts the entries of a receiver that is not being written. If the
 // receiver is unreadable, it returns the best known count and false.
 func (s *System) countOrEstimate(r *receiver) (uint64, bool) {
-	n, err := s.scan(r)
+	n, err := s.scanEntryCount(r)
 	if err != nil {
 		return max(n, r.Count), false
 	}
 	return n, true
 }
 
-// liveCounts maps attached receivers to the entry counts reported by their writers.
+// liveCounts maps each attached receiver that is open for writing to the entry count that
+// its log writer reports.
 type liveCounts map[ID]uint64
 
 // queryWriters asks each writer for its entry count, with no lock held during the call.
@@ -202,7 +204,7 @@ func (s *System) entryCount(r *receiver, live liveCounts) uint64 {
 	case r.IsCountExact || r.Start == 0:
 		return r.Count
 	}
-	n, err := s.scan(r)
+	n, err := s.scanEntryCount(r)
 	if err != nil {
 		return r.Count // unreadable: use the last known count
 	}

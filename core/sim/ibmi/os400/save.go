@@ -85,17 +85,18 @@ type saver struct {
 	skipped []string // receivers that were not saved or not freed
 }
 
-// collect selects and opens the objects to save. It ignores remote journals and receivers
-// that were never attached.
+// collect selects the objects to save and opens the receivers among them. It ignores
+// remote journals and receivers that were never attached. Of a journal, it saves only the
+// attributes and the number of the attached receiver.
 func (sa *saver) collect(st *state, names []string, types ObjectTypes) {
 	wanted := func(id ID) bool {
 		return id.Library == sa.index.Library && slices.ContainsFunc(names, func(p string) bool { return MatchGeneric(p, id.Name) })
 	}
 	for _, j := range sortedValues(st.journals) {
 		if types.Journals && !j.Remote && wanted(j.ID) {
-			last := st.receivers.get(j.Attached).Number
+			attachedNumber := st.receivers.get(j.Attached).Number
 			j.Remotes, j.Directory, j.Pending = nil, nil, pendingReceiver{}
-			sa.index.Objects = append(sa.index.Objects, saveEntry{Journal: &j, Last: last})
+			sa.index.Objects = append(sa.index.Objects, saveEntry{Journal: &j, Last: attachedNumber})
 		}
 	}
 	for r := range st.receivers.all() {
@@ -105,6 +106,8 @@ func (sa *saver) collect(st *state, names []string, types ObjectTypes) {
 	}
 }
 
+// add opens a receiver and adds it to the save, or lists it as skipped if it cannot be
+// read.
 func (sa *saver) add(r receiver) {
 	src, err := sa.sys.openReceiver(sa.sys.FileOf(r.ID))
 	if errors.Is(err, fs.ErrNotExist) && r.Start == 0 && r.Status != Freed {
@@ -177,7 +180,7 @@ func (sa *saver) markSaved(st *state, opts SaveOptions) {
 		}
 		r, ok := st.receivers.find(object.Receiver.ID)
 		if !ok || r.Start != object.Receiver.Start || !r.Attach.Equal(object.Receiver.Attach) {
-			continue // deleted in the meantime
+			continue // deleted, or replaced by another receiver, during the save
 		}
 		detached := object.Receiver.Status == Online || object.Receiver.Status == Saved
 		free := opts.Free && detached && len(st.locks[r.ID]) == 0
@@ -193,6 +196,7 @@ func (sa *saver) markSaved(st *state, opts SaveOptions) {
 		}
 		if free {
 			r.Status, r.Size = Freed, 0
+			// Reclaim lists the files that are still to be removed from the disk.
 			st.Reclaim = append(st.Reclaim, sa.sys.FileOf(r.ID))
 		}
 		st.receivers.put(r)

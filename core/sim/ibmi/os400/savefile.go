@@ -71,6 +71,7 @@ func readIndex(f io.ReaderAt, size int64) (saveIndex, int64, error) {
 	}
 	var length int64
 	var sum uint32
+	// The shortest JSON index, "{}", has two bytes.
 	if _, err := fmt.Sscanf(string(head), "%08x %08x\n", &length, &sum); err != nil || length < 2 || length > min(maxIndexSize, size) {
 		return index, 0, errBadSaveFile
 	}
@@ -83,6 +84,7 @@ func readIndex(f io.ReaderAt, size int64) (saveIndex, int64, error) {
 	}
 	end := saveHeaderSize + length
 	for _, entry := range index.Objects {
+		// An entry must describe either a receiver or a journal, but not both.
 		if entry.Size < 0 || entry.Size > size || (entry.Receiver == nil) == (entry.Journal == nil) {
 			return saveIndex{}, 0, errBadSaveFile
 		}
@@ -208,9 +210,10 @@ func (f *saveFileReader) section(i int) *io.SectionReader {
 	return io.NewSectionReader(f, offset, f.Objects[i].Size)
 }
 
-// find returns the indexes of the matching objects in restore order: journals first, so
-// that receivers can join their directories, then receivers from newest to oldest, so
-// that each finds its successor.
+// find returns the positions in f.Objects of the matching objects, in the order in which
+// they are restored. Journals come first, so that restored receivers can be added to
+// their journal's receiver directory (its list of receivers). Receivers follow from
+// newest to oldest, so that each can be linked to the next newer one.
 func (f *saveFileReader) find(names []string, types ObjectTypes) []int {
 	var journals, receivers []int
 	for i, entry := range f.Objects {
@@ -225,8 +228,9 @@ func (f *saveFileReader) find(names []string, types ObjectTypes) []int {
 	return append(journals, receivers...)
 }
 
-// compareSaved orders two receivers of one save file by their directory numbers at the
-// time of the save. Receivers that were in no directory come first.
+// compareSaved orders two receivers of one save file by the numbers that they had in
+// their journal's receiver directory at the time of the save. Receivers that were in no
+// directory have no number and come first.
 func compareSaved(a, b *receiver) int {
 	if a.Number == (Number{}) && b.Number == (Number{}) {
 		return compareAge(a, b)

@@ -19,16 +19,17 @@ func (p *printer) collectXIDs(ctx context.Context, log *Source, from wal.LSN) {
 		if err != nil {
 			break
 		}
+		// Some records list several open units of work.
 		for i := range e.Units {
 			if u := &e.Units[i]; len(u.XID) > 0 {
 				p.rememberXID(u.ID, u.XID)
 			}
 		}
 		switch {
-		case e.Unit == 0:
+		case e.Unit == 0: // the record belongs to no unit of work
 		case len(e.XID) > 0:
 			p.rememberXID(e.Unit, e.XID)
-		case e.Prev != 0 && e.Prev < from && !searched[e.Unit]:
+		case e.Prev != 0 && e.Prev < from && !searched[e.Unit]: // the unit's previous record precedes the dump
 			searched[e.Unit] = true
 			p.findEarlierXID(ctx, log, &e)
 		}
@@ -55,7 +56,7 @@ func (p *printer) findEarlierXID(ctx context.Context, log *Source, e *engine.Ent
 				return
 			}
 			prev = earlier.Prev
-			break
+			break // read only the record at lsn
 		}
 		lsn = prev
 	}

@@ -13,7 +13,8 @@ import (
 )
 
 // These tests restore the data or the log of a queue manager from a backup and then start
-// it. See engine_test.go for testManager.
+// it. See engine_test.go for testManager. Its start method also checks that the queue
+// holds exactly the messages in wantBodies.
 
 const dataDir = "var/mqm/qmgrs/QM1"
 
@@ -117,26 +118,27 @@ func TestRollForwardOverRestoredExtents(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
 	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
 	m.workAndEnd(t, rng)
-	data := m.snapshot(t, dataDir)
+	dataBackup := m.snapshot(t, dataDir)
 	for range 3 {
 		m.start(t)
 		must(t, m.engine.RecordImages(t.Context(), queue))
 		m.workAndEnd(t, rng)
 	}
-	archive := m.snapshot(t, logDir)
+	logBackup := m.snapshot(t, logDir)
 	m.start(t)
 	must(t, m.engine.RecordImages(t.Context(), queue))
 	_, err := m.engine.Checkpoint(t.Context())
 	must(t, err)
+	// Delete the extents that the new image and checkpoint made unnecessary.
 	m.prune(t)
 	must(t, m.engine.End(t.Context()))
 	restored := 0
 	current := m.snapshot(t, logDir)
-	m.restore(t, dataDir, data)
+	m.restore(t, dataDir, dataBackup)
 	if err := m.tryStart(t); err == nil {
 		t.Fatal("started with old data although required extents are missing")
 	}
-	for name, content := range archive {
+	for name, content := range logBackup {
 		if _, exists := current[name]; !exists {
 			m.disk.Put(name, content)
 			restored++

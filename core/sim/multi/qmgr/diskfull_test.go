@@ -56,6 +56,7 @@ func TestLogFileSystemFull(t *testing.T) {
 	if depth, err := fx.manager.Depth("Q"); err != nil || depth != putCount+1 {
 		t.Errorf("depth = %d (error %v), want every successful put", depth, err)
 	}
+	// A little space may be left, so one large put may succeed, but not two.
 	if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(200_000))); err == nil {
 		_, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(200_000)))
 	}
@@ -133,7 +134,7 @@ func TestLogFullWithFreeDiskSpace(t *testing.T) {
 		fx.must(err)
 		_, err = u.Put(fx.ctx, "OLD", persistent("old"))
 		fx.must(err)
-		for range 200 { // five fit in an extent
+		for range 200 { // five messages fit in an extent, so these overflow the log's six extents
 			fx.put("Q", payload(50_000))
 		}
 		_, err = u.Put(fx.ctx, "OLD", persistent("more"))

@@ -4,7 +4,8 @@ import (
 	"errors"
 )
 
-// spaceReporter is a disk that can report the size of a file system.
+// spaceReporter is a disk that can report the size and usage of the file system that
+// holds a file. limited is false if that file system has no size limit.
 type spaceReporter interface {
 	Space(name string) (size, used int64, limited bool)
 }
@@ -35,7 +36,7 @@ func (m *Manager) diskUsage(name string) (size, used int64) {
 	return 0, 0
 }
 
-// Values of the argument of logDiskUsage.
+// Values for the parameter "always" of logDiskUsage.
 const (
 	evenIfUnchanged = true
 	onlyIfChanged   = false
@@ -56,6 +57,7 @@ func (m *Manager) logDiskUsage(always bool) error {
 			continue
 		}
 		errs = errors.Join(errs,
+			// A1 is the percentage used, A2 the free space in MiB, and C1 the directory.
 			m.logMessage("AMQ5782", Inserts{
 				A1: int64(percent), Percent: float64(used) * 100 / float64(size),
 				A2: max(0, size-used) >> 20, C1: m.site.Path(dir),

@@ -21,6 +21,7 @@ import (
 // to an [engine.Engine], which holds the objects and messages. Only one process may use a
 // queue manager at a time.
 type Manager struct {
+	// site describes the simulated system and MQ installation.
 	site Site
 	// the MQ release
 	level mqversion.Level
@@ -35,9 +36,9 @@ type Manager struct {
 	// lifecycleMu is held exclusively to start or end the queue manager, and shared by
 	// operations that need it running.
 	lifecycleMu       sync.RWMutex
-	engine            *engine.Engine // nil if ended or suspended
-	logOwner          *logOwner      // nil whenever engine is nil
-	suspendedSnapshot *snapshot      // set only while suspended
+	engine            *engine.Engine // nil if ended or suspended; see Suspend
+	logOwner          *logOwner      // manages the log for the engine; nil whenever engine is nil
+	suspendedSnapshot *snapshot      // status data for queries; set only while suspended
 
 	checkpointMu   sync.Mutex // serializes checkpoints and attempts to free log space
 	channelTableMu sync.Mutex // guards the client channel definition table
@@ -57,10 +58,10 @@ type Manager struct {
 
 	mu             sync.Mutex
 	state          savedState
-	damageReported map[engine.Ref]bool // objects for which AMQ7472 was written
-	resources      map[string]ResourceManager
-	globals        map[uint64]*globalUnit // by unit of work number
-	stepHook       func(string) error     // for tests; see runStepHook
+	damageReported map[engine.Ref]bool        // objects for which AMQ7472 was written
+	resources      map[string]ResourceManager // participants in global units of work, such as databases
+	globals        map[uint64]*globalUnit     // XA units of work that the queue manager coordinates, by number
+	stepHook       func(string) error         // for tests; see runStepHook
 }
 
 func newManager(site Site, name, dataDir string) (*Manager, error) {
@@ -126,8 +127,8 @@ func (m *Manager) Engine() *engine.Engine {
 	return m.engine
 }
 
-// withEngine calls fn with the running engine. The description op is used in the error if
-// the queue manager is not running.
+// withEngine calls fn with the running engine. op describes the operation, for the error
+// that is returned if the queue manager is not running.
 func (m *Manager) withEngine(op string, fn func(*engine.Engine) error) error {
 	m.lifecycleMu.RLock()
 	defer m.lifecycleMu.RUnlock()

@@ -24,8 +24,9 @@ import (
 // older extents eligible for deletion.
 const imageCommand = "rcdmqimg"
 
-// imagePlan plans media images in the first round of a run. In later rounds, which follow
-// the actions of the first, it only reports whether the images failed.
+// imagePlan returns the plan for recording media images. A run plans in rounds: round 1
+// may plan images, and a later round plans again after they were recorded. In later
+// rounds, imagePlan only reports whether the images failed.
 func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) recoverypoint.ImagePlan {
 	if p.request.Config.Bool("record_images") && p.request.Round > 1 {
 		return recoverypoint.ImagePlan{Findings: p.imageFailureFindings()}
@@ -51,11 +52,12 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 	return images.Plan(ctx, decision, p.request, p.host)
 }
 
-// extentsSinceMoved counts the extents started since the media recovery point last moved.
-// PastPoints holds the recovery points that earlier runs observed. The function finds the
-// first run that saw the media recovery point at its present position, and uses that
-// run's restart recovery point as an estimate of where the log ended then. If no run saw
-// the media recovery point move, all extents count.
+// extentsSinceMoved counts the extents that were started since the media recovery point
+// last moved. If no earlier run saw it move, all extents count.
+//
+// The end of the log at the time of the move is not recorded. It is estimated from
+// PastPoints, the recovery points that earlier runs observed: it is the restart recovery
+// point of the first run that saw the media recovery point at its present position.
 func (p planner) extentsSinceMoved(media recovery.RequiredRange) int {
 	since, known := recoverypoint.UnchangedSince(p.facts.PastPoints, media)
 	if !known || !p.hasMoved(media) {
@@ -73,9 +75,10 @@ func (p planner) extentsSinceMoved(media recovery.RequiredRange) int {
 	return max(0, mq.ExtentDistance(from, to))
 }
 
-// imageAction returns the action that runs rcdmqimg. The action carries the
-// [imageBaseline] that [Confirm] needs. The asterisk is quoted to keep a shell from
-// expanding it.
+// imageAction returns the action that runs rcdmqimg. The action carries an
+// [imageBaseline], the state of the log before the images, from which [Confirm] later
+// tells whether they were recorded. The asterisk is quoted to keep a shell from expanding
+// it.
 func (p planner) imageAction(reason string) plugins.Action {
 	name := p.request.Target.Name
 	baseline := imageBaseline{media: p.facts.Log.Media, current: p.facts.Log.Current, zone: p.request.Target.Zone}
