@@ -147,6 +147,7 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	for _, s := range external.Stores {
 		diags.add(s.At, "a store in a policy file", "stores must be defined in the configuration directory")
 	}
+	// A plugins block has a line number only if the file contains one.
 	if at := external.Plugins.At; at.Line > 0 {
 		diags.add(at, "plugins in a policy file", "the plugins block must be in the configuration directory")
 	}
@@ -154,6 +155,7 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	if len(policies)+len(diags) == 0 {
 		diags.add(Position{File: path}, "no policy in this file", "%s", `write policy "name" { ... }`)
 	}
+	// Store names can be checked only if the configuration defines any stores.
 	for _, p := range policies {
 		if len(c.Stores) > 0 {
 			diags = append(diags, c.checkStoreReferences(p)...)

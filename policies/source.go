@@ -63,6 +63,7 @@ func newSource(name string, text []byte) (*source, *Diagnostic) {
 	if utf8.Valid(text) {
 		return s, nil
 	}
+	// Find the first invalid byte, to report its position.
 	offset := 0
 	for r, size := rune(0), 0; offset < len(text); offset += size {
 		if r, size = utf8.DecodeRune(text[offset:]); r == utf8.RuneError && size == 1 {
@@ -103,8 +104,9 @@ func (p Position) String() string {
 	return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
 }
 
-// secretLike matches arguments whose values must be hidden in messages, in case a
-// password was written into the file.
+// secretLike matches a line that sets an argument whose value must be hidden in messages,
+// in case a password was written into the file. For the line `db_password = "x"`, the
+// first group is `db_password = `.
 var secretLike = regexp.MustCompile(`(?i)^(\s*[\w-]*(?:pass|pwd|secret|token|credential|key)[\w-]*\s*=\s*)\S.*$`)
 
 // line returns the source line at p, the text of that line before p, and the text that p
@@ -121,10 +123,10 @@ func (p Position) line() (line, before, marked string) {
 	}
 	line = string(text[start:end])
 	before, marked = string(text[start:p.from]), string(text[p.from:min(p.to, end)])
-	if hidden := secretLike.FindStringSubmatch(line); hidden != nil {
-		line = hidden[1] + "(hidden)"
-		if len(before) >= len(hidden[1]) {
-			before, marked = hidden[1], "(hidden)"
+	if match := secretLike.FindStringSubmatch(line); match != nil {
+		line = match[1] + "(hidden)"
+		if len(before) >= len(match[1]) {
+			before, marked = match[1], "(hidden)"
 		}
 	}
 	return line, before, marked
@@ -134,8 +136,9 @@ func (p Position) line() (line, before, marked string) {
 // needs four levels.
 const maxNesting = 32
 
-// maxOperators is the number of operators above which a file is rejected without parsing.
-// The language allows none anyway.
+// maxOperators is the number of operators (such as !, - and ?) above which a file is
+// rejected without parsing, because the parser recurses on them too. Policies may not use
+// operators at all, so this rejects no valid file.
 const maxOperators = 1000
 
 // parse parses s. After a syntax error it still returns the partial tree, so that one

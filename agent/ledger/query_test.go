@@ -37,6 +37,9 @@ func segmentID(name string) recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: name}
 }
 
+// dayOfMonth returns the "02" of a time such as "2026-05-02T03:00:00Z".
+func dayOfMonth(rfc3339 string) string { return rfc3339[8:10] }
+
 // The responses have the format documented in docs/transcript.md.
 func TestQueryResponses(t *testing.T) {
 	ctx := context.Background()
@@ -89,7 +92,7 @@ func unneededSegments(t *testing.T, l *Ledger) string {
 	var all []string
 	for _, row := range table.Rows() {
 		if row.Text("KIND") == "unneeded" {
-			all = append(all, row.Text("SEGMENT")+"@"+row.Text("AT")[8:10])
+			all = append(all, row.Text("SEGMENT")+"@"+dayOfMonth(row.Text("AT")))
 		}
 	}
 	slices.Sort(all)
@@ -151,7 +154,7 @@ func TestRecoveryPointHistory(t *testing.T) {
 	must(t, err)
 	for _, row := range table.Rows() {
 		// Each element is the segment followed by the day of the month, such as "A01".
-		got = append(got, row.Text("SEGMENT")+row.Text("AT")[8:10])
+		got = append(got, row.Text("SEGMENT")+dayOfMonth(row.Text("AT")))
 	}
 	if want := "A01 B03 A05"; strings.Join(got, " ") != want {
 		t.Errorf("got recovery points %v, want %s", got, want)
@@ -269,10 +272,11 @@ func TestHoldReasonRoundTrip(t *testing.T) {
 	})
 }
 
-// A log reversion means that the queue manager's log was replaced by an older state. Dry
-// runs (RecordPendingReversion) record it once, as "put-back-seen", and leave the recovery
-// points unchanged. The apply that stops because of it (an observation with Reverted set)
-// records it as "put-back", together with the new recovery points.
+// A log reversion means that the queue manager's log was replaced by an older state, as
+// when a disk backup is restored. Dry runs (RecordPendingReversion) record it once, as a
+// row of kind "put-back-seen", and leave the recovery points unchanged. The apply run
+// that stops because of it (an observation with Reverted set) records it as "put-back",
+// together with the new recovery points. Both kinds of row name the current segment.
 func TestLogReversion(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{Clock: newClock().Now})
 	ctx := t.Context()
@@ -287,6 +291,8 @@ func TestLogReversion(t *testing.T) {
 	reverted.Reverted = true
 	must(t, l.RecordObservation(ctx, reverted))
 	must(t, l.RecordObservation(ctx, reverted)) // another task on the same observation
+	// A second reversion, in which the clock also went back to day 2. Its row is dated
+	// one nanosecond after the latest row, to keep the rows in order.
 	must(t, l.RecordPendingReversion(ctx, observation(2, "S0000090.LOG")))
 	response, err := l.Query(ctx, mq.Query{Language: mq.History, QueueManager: "QM1", Text: observe.SegmentsQuery})
 	must(t, err)

@@ -23,9 +23,10 @@ var (
 // Unfinished is the outcome of a run that is in progress or whose process died.
 const Unfinished = "unfinished"
 
-// runRow is a row of the run table. The audit log holds the full record of a run twice:
-// in a begin row and in a finish row. The tables run and run_target index those rows. The
-// columns "begun" and "ended" hold beginSeq and finishSeq.
+// runRow is a row of the run table. The ledger's audit log (see appendRow) holds the full
+// record of a run twice: in a begin row and in a finish row. The tables run and
+// run_target are indexes for finding those rows. The columns "begun" and "ended" hold
+// beginSeq and finishSeq.
 type runRow struct {
 	id                  string
 	beginSeq, finishSeq int64 // sequence numbers of audit log rows; finishSeq is 0 if unfinished
@@ -81,7 +82,7 @@ func (l *Ledger) BeginRun(ctx context.Context, rec record.Record) error {
 // begun and ErrRunFinished if it has finished. For an interrupted run, pass a context
 // that is not canceled.
 //
-// It then updates the head file (see head.go). If that step fails with an
+// It then updates the head file, which identifies the last audit log row (see head.go). If that step fails with an
 // *IntegrityError, the record has been stored nevertheless.
 func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
 	id := rec.Run.ID
@@ -156,7 +157,10 @@ func indexRowsOf(rec record.Record) (runRow, []targetRow, error) {
 		if err != nil {
 			return run, nil, err
 		}
-		targets[i] = targetRow{t.Name, t.Task, t.Policy, observedNanos(t), succeededOn(t, rec.DryRun), string(totals)}
+		targets[i] = targetRow{
+			target: t.Name, task: t.Task, policy: t.Policy,
+			observed: observedNanos(t), succeeded: succeededOn(t, rec.DryRun), totals: string(totals),
+		}
 	}
 	return run, targets, nil
 }

@@ -25,12 +25,13 @@ import (
 )
 
 // These variables make the test binary act as a helper process instead of running tests:
-// as a plugin, or as a host (the process that starts a plugin).
+// as a plugin, or as a host (the process that starts a plugin). The benchmarks add
+// envStartMode; see bench_test.go.
 const (
 	envPlugin     = "MQHK_TEST_PLUGIN"  // act as a fakePlugin with this behaviour
 	envHost       = "MQHK_TEST_HOST"    // act as a host of this plugin; see runHost
 	envSocketBase = "MQHK_TEST_BASE"    // the host's Settings.SocketBase
-	envCommand    = "MQHK_TEST_COMMAND" // act as a host that also runs this shell command
+	envCommand    = "MQHK_TEST_COMMAND" // act as a host that also runs this shell command; see runHostWithCommand
 )
 
 func TestMain(m *testing.M) {
@@ -66,7 +67,8 @@ func TestMain(m *testing.M) {
 var cleanups []func()
 
 // runPlugin serves the fake plugin. It implements the behaviours that take effect before
-// the plugin is served or after it is told to stop.
+// the plugin is served or after it is told to stop. The methods of fakePlugin implement
+// the others.
 func runPlugin(behaviour string) {
 	switch behaviour {
 	case "exit before handshake":
@@ -160,7 +162,7 @@ func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 			return plugins.Plan{}, err
 		}
 		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(child.Process.Pid)}}}, nil
-	case "environment":
+	case "environment": // reports what the process inherited
 		return plugins.Plan{Objects: []plugins.Object{{Attributes: describeEnvironment()}}}, nil
 	case "fail in plan":
 		_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"})
@@ -173,13 +175,13 @@ func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 				return plugins.Plan{}, err
 			}
 		}
-	case "query in CL":
+	case "query in CL": // a language that Describe does not list
 		_, err := host.Query(ctx, mq.Query{Language: mq.CL, Text: "DSPJRN"})
 		return plugins.Plan{}, err
-	case "change as a query":
+	case "change as a query": // a modifying command, which the host must refuse
 		_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "ALTER QLOCAL(A) PUT(DISABLED)"})
 		return plugins.Plan{}, err
-	case "nonsense as a query":
+	case "nonsense as a query": // not an MQSC command
 		_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "please"})
 		return plugins.Plan{}, err
 	case "cancel":
@@ -191,9 +193,9 @@ func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 		host.Progress(2, 2, "all \x1b[2J")
 	case "huge plan":
 		return hugePlan(50_000), nil
-	case "inventory":
+	case "inventory": // a large plan for the benchmark
 		return inventoryPlan(), nil
-	case "unlisted action":
+	case "unlisted action": // a kind of action that Describe does not list
 		return plugins.Plan{Actions: []plugins.Action{{ID: "1", Kind: plugins.KindDelete}}}, nil
 	case "many previous results":
 		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(len(r.PreviousResults))}}}, nil
@@ -247,9 +249,10 @@ func cancelFirstQuery(ctx context.Context, host plugins.Host) (plugins.Plan, err
 // inventoryPlan is built once, so that the benchmark measures only the transfer.
 var inventoryPlan = sync.OnceValue(func() plugins.Plan { return hugePlan(100_000) })
 
-func hugePlan(segments int) plugins.Plan {
+// hugePlan returns a plan that deletes the given number of receivers.
+func hugePlan(segmentCount int) plugins.Plan {
 	m := recovery.ManagerDecision{Inventory: recovery.Inventory{QueueManager: "ORDERS"}}
-	for i := range segments {
+	for i := range segmentCount {
 		m.Inventory.Segments = append(m.Inventory.Segments, recovery.Segment{
 			ID:   recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: fmt.Sprintf("AMQA%06d", i)},
 			From: recovery.Position(i * 1000), To: recovery.Position(i*1000 + 999), Bytes: 100412, State: recovery.Saved,
@@ -269,7 +272,7 @@ func (p fakePlugin) Confirm(ctx context.Context, a plugins.Action, host plugins.
 
 func (p fakePlugin) Perform(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	command := a.Command
-	if p.behaviour == "another command" {
+	if p.behaviour == "another command" { // not the action's command, so the host must refuse it
 		command.Text = "DELETE QLOCAL(PAYROLL)"
 	}
 	response, err := executor.Do(ctx, command)

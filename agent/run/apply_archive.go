@@ -20,6 +20,8 @@ import (
 // queue manager that an extent has been copied, so that the queue manager may delete it.
 //
 // A fingerprint distinguishes a segment from a later segment with the same name.
+// a.guard.snapshot is the agent's latest observation of the target. Its Directory is the
+// log directory if the segments are files, and empty otherwise.
 
 // archive copies a segment to the task's store. It succeeds once the copy is durable and
 // verified, and has a manifest (the file that describes the copy).
@@ -38,6 +40,7 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if err := a.lease.Check(ctx); err != nil {
 		return failedResult("not saved: %v", err)
 	}
+	// Ignore the cancellation of ctx, so that an interrupt does not stop a copy halfway.
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
 	content, err := a.writer.Save(actionCtx, action.Segment, a.Stores[action.Store])
@@ -79,8 +82,9 @@ func (a *applier) canRunInParallel(action plugins.Action) bool {
 	return action.Kind == plugins.KindArchive && a.guard.snapshot.Directory != ""
 }
 
-// archiveParallel archives several segments at the same time. It records all intents
-// first and all results afterwards.
+// archiveParallel archives several segments at the same time. It first records in the
+// ledger the intent to perform each action, and records all results afterwards. If an
+// intent cannot be recorded, nothing is archived.
 func (a *applier) archiveParallel(ctx context.Context, actions []plugins.Action) error {
 	switch len(actions) {
 	case 0:
@@ -143,19 +147,22 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 	if err := a.guard.refreshIfOld(ctx); err != nil {
 		return skippedResult(err)
 	}
-	if a.isMarked(action.Segment) {
+	if a.isMarkedArchived(action.Segment) {
 		return resultAlreadyMarked, nil
 	}
 	if err := a.guard.segmentGuard.AllowNotify(action.Segment, action.Fingerprint); err != nil {
 		return skippedResult(stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err))
 	}
+	// The copy is read again, unless that was done recently. If it is bad, that only
+	// matters if the queue manager still waits for the segment.
 	if !a.isRecentlyVerified(action.Segment) {
-		if err := a.verifyCopy(ctx, action.Segment); err != nil && a.isMarkedNow(ctx, action.Segment) {
+		if err := a.verifyCopy(ctx, action.Segment); err != nil && a.refreshAndCheckMarked(ctx, action.Segment) {
 			return resultAlreadyMarked, nil
 		} else if err != nil {
 			return skippedResult(err)
 		}
 	}
+	// The command must end before this run's lease (its lock on the target) expires.
 	remaining := a.lease.Remaining()
 	if remaining <= 0 {
 		return skippedResult(stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
@@ -163,7 +170,7 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Timeout, deleteTimeout)))
 	defer cancel()
 	response, state, err := a.writer.MarkArchived(actionCtx, action.Segment)
-	if state != plugins.Done && a.isMarkedNow(ctx, action.Segment) {
+	if state != plugins.Done && a.refreshAndCheckMarked(ctx, action.Segment) {
 		return resultAlreadyMarked, nil
 	}
 	return plugins.Result{State: state, Evidence: cmp.Or(formatEvidence(response, err), "accepted by the queue manager")}, nil
@@ -171,15 +178,15 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 
 var resultAlreadyMarked = plugins.Result{State: plugins.Done, Evidence: "checked again: the queue manager no longer waits for it to be archived"}
 
-// isMarked reports whether the latest snapshot shows a segment as marked, that is, the
-// queue manager no longer waits for the segment to be archived. A segment that is gone
-// counts as marked, unless the snapshot is incomplete or left out the file as foreign
-// (for example, because of its owner).
+// isMarkedArchived reports whether the latest snapshot shows that the queue manager no
+// longer waits for a segment to be archived. A segment that is gone counts as marked,
+// unless the snapshot is incomplete or left out the file as foreign, that is, not the
+// queue manager's (for example, because of its owner).
 //
-// The queue manager's status (ARCHLOG) names only the oldest waiting extent. An extent
-// that a crashed run has marked therefore appears to be waiting until all older extents
-// are marked.
-func (a *applier) isMarked(id recovery.SegmentID) bool {
+// The queue manager's status (ARCHLOG) names only the oldest waiting extent. If a run
+// marked extent 7 and crashed before it marked extent 6, both therefore appear to be
+// waiting until extent 6 is marked.
+func (a *applier) isMarkedArchived(id recovery.SegmentID) bool {
 	if a.guard.snapshot.IncompleteReason() != "" || a.guard.snapshot.Foreign[id.Name] {
 		return false
 	}
@@ -187,10 +194,10 @@ func (a *applier) isMarked(id recovery.SegmentID) bool {
 	return !ok || segment.State == recovery.Saved
 }
 
-// isMarkedNow is like isMarked, but takes a fresh snapshot.
-func (a *applier) isMarkedNow(ctx context.Context, id recovery.SegmentID) bool {
+// refreshAndCheckMarked takes a new snapshot and then calls isMarkedArchived.
+func (a *applier) refreshAndCheckMarked(ctx context.Context, id recovery.SegmentID) bool {
 	a.guard.invalidate()
-	return a.guard.refresh(ctx) == nil && a.isMarked(id)
+	return a.guard.refresh(ctx) == nil && a.isMarkedArchived(id)
 }
 
 // verifyCopy reads a segment's copy and, if the segment is a file, compares the copy with

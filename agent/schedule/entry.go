@@ -124,8 +124,8 @@ func occurrences(due []Due) []Occurrence {
 func Name(policy, task string) string { return policy + "/" + task }
 
 // Jitter returns the start delay of an occurrence, in whole seconds between 0 and
-// maxDelay. It is a uniform hash of name and key, so all agents compute the same delay,
-// also after a restart.
+// maxDelay. name is Entry.Name and key is Occurrence.Key. The delay is a uniform hash of
+// both, so all agents compute the same delay, also after a restart.
 func Jitter(name, key string, maxDelay time.Duration) time.Duration {
 	seconds := maxDelay / time.Second
 	if seconds < 1 {

@@ -17,7 +17,7 @@ type HoldRequest struct {
 	Source
 	Target  string
 	Segment string // oldest segment to hold; by default all segments are held
-	Until   string // a duration such as 7d, or an RFC 3339 time; default until lifted
+	Until   string // a duration such as 7d, or an RFC 3339 time; if empty, the hold lasts until it is lifted
 	Reason  string
 }
 
@@ -65,6 +65,8 @@ func (s *Service) AddHold(ctx context.Context, request HoldRequest) (result Adde
 	if err != nil {
 		return result, err
 	}
+	// The driver is nil if the target could not be resolved; the segment name is then not
+	// validated.
 	segment := strings.ToUpper(strings.TrimSpace(request.Segment))
 	if target.driver != nil {
 		if segment, err = platform.ParseOptionalSegment(target.driver, request.Segment); err != nil {
@@ -98,6 +100,7 @@ func (s *Service) resolveHoldTarget(ctx context.Context, source Source, name str
 		return target, err
 	}
 	defer s.closeLedger(l)
+	// The ledger knows targets without the platform prefix: "ibmi/ORDERS" is "ORDERS".
 	if prefix, rest, ok := strings.Cut(name, "/"); ok {
 		if parsed, _ := mq.ParsePlatform(prefix); parsed != "" && string(parsed) == prefix {
 			name = rest

@@ -34,7 +34,7 @@ func ParseExtent(name string) (ExtentKind, int, error) {
 	number := 0
 	for _, digit := range []byte(name[1:8]) {
 		if digit < '0' || digit > '9' {
-			kind = 0
+			kind = 0 // invalid; rejected below
 		}
 		number = number*10 + int(digit-'0')
 	}

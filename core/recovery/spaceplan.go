@@ -7,12 +7,18 @@ import (
 )
 
 // This file shows an operator how to free more space than the retention rule allows. The
-// plan is a series of steps, each of which relaxes one more setting of the rule.
+// plan is a series of steps, each of which relaxes one more setting of the rule. For
+// example, the first step lists what the rule already deletes, the second what could also
+// be deleted without MinAge, and so on.
+//
+// A weaker strategy keeps fewer segments on the system and has a higher value:
+// Conservative < FastStartup < Aggressive.
 
 // Cost is what a step of [PlanSpace] gives up. Higher values give up more.
 type Cost uint8
 
-// Costs. Those up to CostMargin do not affect any recovery.
+// Costs. Those up to CostMargin do not affect any recovery. MaxDeletes, MinAge and the
+// other settings are fields of [RetentionRule].
 const (
 	CostNothing       Cost = iota // the rule already allows the deletion
 	CostStrategy                  // the platform does not allow the rule's strategy, so Conservative is used
@@ -21,8 +27,8 @@ const (
 	CostKeepNewest                // KeepNewest is lifted
 	CostMargin                    // Margin is lifted
 	CostUnsaved                   // unneeded segments that were never saved are archived first
-	CostMediaRecovery             // media recovery needs a restore first
-	CostRestart                   // restart needs a restore first
+	CostMediaRecovery             // FastStartup: media recovery first needs segments restored from a store
+	CostRestart                   // Aggressive: a restart first needs segments restored from a store
 )
 
 // costNames appear in JSON output, where "rebuild" stands for media recovery.
@@ -38,22 +44,22 @@ func (c Cost) String() string {
 
 // Step lists the additional segments that become deletable at a given cost.
 type Step struct {
-	Cost     Cost
-	Rule     RetentionRule // the least relaxed rule that allows this step and all earlier ones
-	Segments []SegmentID   // oldest first within each inventory; each is in only one step
-	Save     int           // how many of Segments must be archived first
-	Bytes    int64         // bytes freed; unknown sizes count as 0
-	Total    int64         // bytes freed including earlier steps
-	Enough   int           // how many of Segments must be deleted to reach the goal; 0 unless this step reaches it
-	Outlook  []Outlook     // per inventory, after this step and the earlier ones
+	Cost                                            Cost
+	Rule                                            RetentionRule // the least relaxed rule that allows this step and all earlier ones
+	Segments                                        []SegmentID   // oldest first within each inventory; each is in only one step
+	Save/*rename:Save:ToArchive*/ int               // how many of Segments must be archived first
+	Bytes                                           int64 // bytes freed; unknown sizes count as 0
+	Total                                           int64 // bytes freed including earlier steps
+	Enough/*rename:Enough:SegmentsToReachGoal*/ int // how many of Segments must be deleted to reach the goal; 0 unless this step reaches it
+	Outlook                                         []Outlook // for each inventory, which recoveries can start after this step and the earlier ones
 }
 
 // Retained is a group of segments that no step frees, all for the same reason.
 type Retained struct {
 	Verdict     Verdict // verdict of the first segment, under the weakest rule that the platform supports
-	Needed      bool    // a recovery reads them; always false for holds
+	Needed      bool    // a recovery reads these segments; always false if an operator's hold keeps them
 	First, Last SegmentID
-	Segments    int
+	Segments    int // number of segments
 	Bytes       int64
 }
 
@@ -100,11 +106,11 @@ func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64) SpacePla
 
 // spacePlanner holds the working state of [PlanSpace].
 type spacePlanner struct {
-	inventories []Inventory
-	goal, total int64
-	freed       [][]bool   // by inventory and segment: already in a step
-	last        []*decider // results for the last rule that was not blocked
-	plan        SpacePlan
+	inventories  []Inventory
+	goal, total  int64      // bytes to free, and bytes freed by the steps so far
+	freed        [][]bool   // by inventory and segment: already in a step
+	lastDeciders []*decider // for each inventory, the verdicts under the latest rule that did not block deletion
+	plan         SpacePlan
 }
 
 // relaxedRule is a rule with the cost of its latest relaxation.
@@ -136,7 +142,8 @@ func relaxations(rule RetentionRule, weakest Strategy) []relaxedRule {
 }
 
 // weakestStrategy returns the weakest strategy that all inventories support. If a queue
-// manager removes segments itself, a weaker strategy would free nothing.
+// manager removes segments itself, instead of mqhk (the "housekeeper"), the result is no
+// weaker than the rule's strategy, because a weaker one would free nothing.
 func weakestStrategy(inventories []Inventory, rule RetentionRule) Strategy {
 	weakest := Aggressive
 	for _, inv := range inventories {
@@ -152,8 +159,8 @@ func weakestStrategy(inventories []Inventory, rule RetentionRule) Strategy {
 	return weakest
 }
 
-// decideAll evaluates one rule on all inventories. It also returns why deletion is
-// blocked, or "" if it is not.
+// decideAll evaluates one rule on all inventories and returns a decider, which holds the
+// verdicts, for each. It also returns why deletion is blocked, or "" if it is not.
 func decideAll(inventories []Inventory, rule RetentionRule) ([]*decider, string) {
 	deciders := make([]*decider, len(inventories))
 	blockedReason := ""
@@ -227,7 +234,7 @@ func (p *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
 		}
 		step.Outlook = append(step.Outlook, d.outlook())
 	}
-	p.last, p.total = deciders, step.Total
+	p.lastDeciders, p.total = deciders, step.Total
 	if len(step.Segments) > 0 {
 		p.plan.Steps = append(p.plan.Steps, step)
 	}
@@ -241,7 +248,7 @@ func (p *spacePlanner) collectRetained() {
 		needed                bool
 	}
 	groups := make(map[key]int)
-	for manager, d := range p.last {
+	for manager, d := range p.lastDeciders {
 		for i, s := range p.inventories[manager].Segments {
 			if p.freed[manager][i] || s.State == Absent {
 				continue

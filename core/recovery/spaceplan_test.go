@@ -143,7 +143,7 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 		inv.Segments[i].Bytes = int64(100 * (i + 1))
 	}
 	// The first step frees segment 0 (100 bytes), and the second segments 1 to 4 (200,
-	// 300, 400 and 500 bytes). Step.Enough is the number of a step's segments that must
+	// 300, 400 and 500 bytes). Step.SegmentsToReachGoal is the number of a step's segments that must
 	// be deleted to reach the goal, or 0 if the goal is not reached in that step. The map
 	// gives its value in the two steps for each goal in bytes.
 	for goal, wantEnough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {

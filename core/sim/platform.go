@@ -25,11 +25,12 @@ type platform interface {
 	managers() []manager
 	// unreadable returns the read error of each queue manager whose files cannot be read.
 	unreadable() map[string]error
-	// tick runs the background work that is due.
+	// tick runs the background work that is due by the system's clock.
 	tick(context.Context) error
 	// suspend saves and unloads the running queue managers.
 	suspend(context.Context) error
-	// force makes the changes of [Estate.CLDeferred] durable.
+	// force syncs to disk the changes of IBM i commands that were run without a sync; see
+	// [Estate.CLDeferred].
 	force() error
 	// query runs a query with a user's authority; an empty user has full authority.
 	query(ctx context.Context, user string, q mq.Query) (mq.Response, error)
@@ -43,7 +44,8 @@ type manager interface {
 	Suspended() bool
 	Resume(context.Context) error
 	Crash(context.Context) error
-	// Engine returns the engine, or nil if it is not loaded.
+	// Engine returns the queue manager's engine (its queues and recovery logic), or nil
+	// if that is not loaded.
 	Engine() *engine.Engine
 	// countNonPersistent returns the number of messages that a crash would lose.
 	countNonPersistent() int

@@ -38,6 +38,9 @@ second signal, the agent exits immediately. See docs/agent.md.`,
 // runAgent runs the scheduler until a signal stops it.
 func (a *app) runAgent(ctx context.Context, selection service.Selection) error {
 	err := a.Service().WithAgent(ctx, selection, func(daemon *agent.Agent) error {
+		// A signal is the normal way to stop the agent, so it must not cause a failure
+		// exit status, and running tasks get extra time to finish before the process
+		// ends.
 		a.SetStopsBySignal()
 		a.ExtendGrace(agent.DefaultStopTimeout)
 		return daemon.Serve(ctx)

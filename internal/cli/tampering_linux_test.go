@@ -16,9 +16,10 @@ import (
 )
 
 // These tests move or edit a store, the ledger or the configuration without mqhk's
-// knowledge, and check that mqhk notices. They use the fixture in fixture_linux_test.go,
-// whose policy "least" copies journal receivers to the store "vault" and then deletes
-// them.
+// knowledge, and check that mqhk notices. They use the fixture in fixture_linux_test.go.
+// newFixture(t, "least", 1) simulates one hour of work and selects the policy "least",
+// which copies journal receivers to the store "vault" and then deletes them. f.expect
+// runs mqhk and checks its exit code and a part of its output.
 
 // If the directory of a store is missing, a plan says so instead of reporting the
 // receivers archived there as lost.
@@ -40,7 +41,7 @@ func TestMissingStoreIsNotLostReceivers(t *testing.T) {
 func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 	skipIfShort(t)
 	for name, statement := range map[string]string{
-		"hold deleted":  "DELETE FROM trail WHERE kind = 'hold'",
+		"hold deleted":  "DELETE FROM trail WHERE kind = 'hold'", // "trail" is the table of the audit log
 		"index changed": "UPDATE run SET host = 'other'",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -103,14 +104,14 @@ func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
 	f.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(daemon *agent.Agent) error {
 		const wantBlocked, wantDeleted = true, false
 		before := len(f.receivers())
-		runTask := func(key string, shouldBlock bool) {
+		runTask := func(scenario string, shouldBlock bool) {
 			t.Helper()
-			record, err := daemon.Run(t.Context(), agent.ScheduledRun{Task: daemon.Tasks[0], Key: key})
+			record, err := daemon.Run(t.Context(), agent.ScheduledRun{Task: daemon.Tasks[0], Key: scenario})
 			f.must(err)
 			findings := record.Targets[0].Findings
 			blocked := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
 			if after := len(f.receivers()); blocked != shouldBlock || (after == before) != shouldBlock {
-				t.Fatalf("%s: %d of %d receivers left; findings: %v", key, after, before, findings)
+				t.Fatalf("%s: %d of %d receivers left; findings: %v", scenario, after, before, findings)
 			}
 		}
 

@@ -142,7 +142,7 @@ func TestOverdueBackup(t *testing.T) {
 		time.Hour: "", 119 * time.Minute: "", 2 * time.Hour: finding.BackupLate, 23*time.Hour + 59*time.Minute: finding.BackupLate, day: finding.BackupDayOld,
 	} {
 		g := newGroup()
-		setBackupAge(&g, 0, age)
+		setBackupAge(&g, 0, age) // structure 0 is APP1
 		pl := plannerFor(t, &g, withBackupMember(nil))
 		var got finding.Code
 		for _, f := range pl.findings(pl.buildSchedule()) {
@@ -173,6 +173,8 @@ func TestCancelledOrStandalone(t *testing.T) {
 	}
 }
 
+// The task's setting backup_queue_manager takes precedence over the backup member that is
+// configured for the target.
 func TestTaskOverridesBackupMember(t *testing.T) {
 	g := newGroup()
 	pl := plannerFor(t, &g, nil)

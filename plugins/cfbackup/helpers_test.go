@@ -24,9 +24,9 @@ import (
 const examplePath = "../../examples/qsg1.mqt"
 
 // withBackupMember returns the given settings plus backup_queue_manager = "QMBK".
-func withBackupMember(more map[string]any) map[string]any {
+func withBackupMember(otherSettings map[string]any) map[string]any {
 	settings := map[string]any{"backup_queue_manager": "QMBK"}
-	for name, value := range more {
+	for name, value := range otherSettings {
 		settings[name] = value
 	}
 	return settings
@@ -146,8 +146,8 @@ func dumpPlan(plan plugins.Plan) string {
 	return b.String()
 }
 
-// bsdsWithRate returns a BSDS (a member's log inventory) whose archive logs were written
-// at the given hourly rate.
+// bsdsWithRate returns a BSDS (a member's log inventory) with 300 archive logs of 1 MiB
+// each, of which perHour were written every hour.
 func bsdsWithRate(perHour int) *bsds.Report {
 	report := &bsds.Report{Version: 2}
 	period := time.Hour / time.Duration(perHour)

@@ -96,7 +96,9 @@ func (t *Transport) commandLine(ctx context.Context, argv []string) []string {
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = time.Until(deadline)
 	}
+	// Expire a tenth of the time early, but at most one second.
 	timeout -= min(time.Second, timeout/10)
+	// Never pass 0, which timeout(1) takes to mean no limit.
 	seconds := strconv.FormatFloat(max(timeout.Seconds(), 0.001), 'f', 3, 64)
 	killAfter := strconv.FormatFloat(killDelay.Seconds(), 'f', -1, 64)
 	return slices.Concat(t.settings.Prefix, []string{"timeout", "-k", killAfter, seconds, "env"}, cLocaleEnv, argv)

@@ -16,12 +16,15 @@ import (
 )
 
 // An extent that was saved and deleted is restored with its original content, even if the
-// queue manager is stopped and an earlier restore left a temporary file. See
-// fixture_test.go for the fake host.
+// queue manager is stopped and an earlier restore left a temporary file.
+//
+// In this file, numbers such as 105 are extent numbers (S0000105.LOG). defaultManager has
+// the extents 100 to 130, of which 130 is the current one; see fixture_test.go.
 func TestSaveRemoveRestore(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		want, err := os.ReadFile(fx.path(105))
 		fx.must(err)
+		// The restored file takes its permissions from another extent in the directory.
 		fx.must(os.Chmod(fx.path(106), 0o640))
 		w := fx.gatedWriter()
 		store := connect.Store{Kind: "directory"}
@@ -50,7 +53,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 		info, err := os.Stat(fx.path(105))
 		fx.must(err)
 		if !bytes.Equal(got, want) || info.Mode().Perm() != 0o640 && info.Mode().Perm() != 0o660 {
-			t.Errorf("restored extent has %d bytes and mode %s; want the original content and a neighbour's mode", len(got), info.Mode())
+			t.Errorf("restored extent has %d bytes and mode %s; want the original content and the mode of another extent", len(got), info.Mode())
 		}
 		if _, err := os.Stat(leftover); !errors.Is(err, os.ErrNotExist) {
 			t.Error("the temporary file still exists")
@@ -68,11 +71,11 @@ func TestRestoreRefuses(t *testing.T) {
 		id   recovery.SegmentID
 		want string
 	}{
-		"current extent":      {fx.extentID(130), "CURRLOG"},
-		"not an extent":       {recovery.SegmentID{QueueManager: fx.name, Name: "x"}, "not a log extent name"},
-		"other queue manager": {recovery.SegmentID{QueueManager: "QM2", Name: "S0000105.LOG"}, "another target"},
-		"kept for reuse":      {recovery.SegmentID{QueueManager: fx.name, Name: "R0000105.LOG"}, "reuse"},
-		"wrong size":          {fx.extentID(105), "extent size"},
+		"current extent":              {fx.extentID(130), "CURRLOG"},
+		"not an extent":               {recovery.SegmentID{QueueManager: fx.name, Name: "x"}, "not a log extent name"},
+		"other queue manager":         {recovery.SegmentID{QueueManager: "QM2", Name: "S0000105.LOG"}, "another target"},
+		"empty extent awaiting reuse": {recovery.SegmentID{QueueManager: fx.name, Name: "R0000105.LOG"}, "reuse"},
+		"wrong size":                  {fx.extentID(105), "extent size"},
 	} {
 		_, err := w.Restore(t.Context(), recovery.Copy{Segment: test.id, Bytes: 100}, connect.Store{}, bytes.NewReader(make([]byte, 100)))
 		if !errorContains(err, test.want) {
@@ -84,7 +87,8 @@ func TestRestoreRefuses(t *testing.T) {
 	}
 }
 
-// Discard deletes the temporary file and nothing else.
+// Discard deletes the temporary file of an interrupted restore and nothing else. It
+// succeeds again when the file is gone.
 func TestDiscard(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		before := fx.listLogDir()

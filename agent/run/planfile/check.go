@@ -21,7 +21,7 @@ const (
 	IncarnationChanged Reason = "incarnation-changed"      // the queue manager or its journal was re-created
 	PointRegressed     Reason = "recovery-point-went-back" // a recovery point moved backwards, or may have
 	SegmentMissing     Reason = "segment-vanished"         // a segment in the plan no longer exists
-	SegmentChanged     Reason = "segment-changed"          // a segment in the plan has a different fingerprint
+	SegmentChanged     Reason = "segment-changed"          // a segment in the plan was modified or replaced
 	CommandOutdated    Reason = "command-outdated"         // z/OS: the plugin no longer plans one of its commands
 )
 
@@ -52,7 +52,9 @@ type State struct {
 	PolicyDigest string
 	Plugin       record.Plugin
 	Inventories  []recovery.Inventory // from a fresh snapshot of the target
-	Identity     platform.LogIdentity // compares the saved identity of a log (its incarnation) with the current one
+	// Identity decides whether a log is still the one for which the plan was made. It
+	// compares their incarnations: identifiers that change when a log is re-created.
+	Identity platform.LogIdentity
 }
 
 // Check returns a [*RejectedError] with the first reason why a task of the plan must not
@@ -116,8 +118,9 @@ func describePlugin(p record.Plugin) string {
 	return fmt.Sprintf("%s %s (SHA-256 %s)", p.Name, p.Version, p.SHA256)
 }
 
-// checkSegments checks the segments that the task's actions refer to. A missing segment
-// is reported in preference to a changed one.
+// checkSegments returns a reason and its details if a segment that the task's actions
+// refer to is missing or has changed, and empty strings otherwise. A missing segment is
+// reported in preference to a changed one.
 func (t Task) checkSegments(inventories []recovery.Inventory) (Reason, string) {
 	existing := make(map[recovery.SegmentID][]recovery.Segment)
 	for _, inv := range inventories {
@@ -132,7 +135,7 @@ func (t Task) checkSegments(inventories []recovery.Inventory) (Reason, string) {
 	for _, a := range t.Actions {
 		id := recovery.SegmentID(a.Segment)
 		switch found := existing[id]; {
-		case !a.hasSegment():
+		case !a.hasSegment(): // nothing to check
 		case len(found) == 0:
 			return SegmentMissing, fmt.Sprintf("%s is no longer on the system", id)
 		case reason != "": // keep the first change, but continue to look for a missing segment

@@ -17,7 +17,7 @@ import (
 // to 9, with the restart point in receiver 8 and the media recovery point in receiver 5.
 // The plan deletes receivers 1 to 4. In the journal's inventory, Required[0] is the
 // restart point, Required[1] is the media recovery point, and Segments[i] is receiver
-// i+1.
+// i+1. A point's Entry is its time, and its Source says how it was observed.
 var plannedJournal = logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}
 
 // A plan stays valid if recovery points move forward, and for up to 24 hours.
@@ -50,7 +50,7 @@ func TestCheckIgnoresUnrelatedChanges(t *testing.T) {
 		"restart point has another source": func(inv *recovery.Inventory) {
 			inv.Required[0].Source, inv.Required[0].Entry = "RECLOG of DISPLAY QMSTATUS", ""
 		},
-		"ranges reordered": func(inv *recovery.Inventory) { inv.Required[0], inv.Required[1] = inv.Required[1], inv.Required[0] },
+		"recovery points listed in reverse order": func(inv *recovery.Inventory) { inv.Required[0], inv.Required[1] = inv.Required[1], inv.Required[0] },
 		"a hold was added": func(inv *recovery.Inventory) {
 			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Hold, From: 1})
 		},
@@ -161,9 +161,9 @@ func TestCheckPointInDeletedReceiver(t *testing.T) {
 	}
 }
 
-// A recovery point can lie in a missing receiver whose name is unknown. It has a position
-// in the chain, but the receiver cannot be recognised later, so the plan is accepted only
-// if the point has moved on to a named receiver.
+// A recovery point can lie in a missing receiver whose name is unknown. Its position
+// among the other receivers is known, but the receiver cannot be recognised later, so the
+// plan is accepted only if the point has moved on to a named receiver.
 func TestCheckPointInUnnamedReceiver(t *testing.T) {
 	unnamed := func(l logtest.Journal) recovery.Inventory {
 		inv := l.Inventory()
@@ -203,15 +203,15 @@ func drawJournal(t *rapid.T, label string) logtest.Journal {
 }
 
 // drawLaterState generates a random state of the target, some time after a plan was made
-// from the journal before.
-func drawLaterState(t *rapid.T, before logtest.Journal) laterState {
-	later := laterState{log: before, changed: map[int]bool{}}
-	if rapid.Bool().Draw(t, "anything") {
+// from the planned journal.
+func drawLaterState(t *rapid.T, planned logtest.Journal) laterState {
+	later := laterState{log: planned, changed: map[int]bool{}}
+	if rapid.Bool().Draw(t, "unrelated journal") {
 		later.log = drawJournal(t, "later")
 	} else { // normal operation
 		later.log.To += rapid.IntRange(0, 4).Draw(t, "attached")
-		later.log.Restart = rapid.IntRange(before.Restart, later.log.To).Draw(t, "restart moved")
-		later.log.Media = rapid.IntRange(before.Media, later.log.To).Draw(t, "media moved")
+		later.log.Restart = rapid.IntRange(planned.Restart, later.log.To).Draw(t, "restart moved")
+		later.log.Media = rapid.IntRange(planned.Media, later.log.To).Draw(t, "media moved")
 	}
 	// rarely returns one of the choices in about one of ten calls, and otherwise "".
 	rarely := func(label string, choices ...string) string {
@@ -220,8 +220,8 @@ func drawLaterState(t *rapid.T, before logtest.Journal) laterState {
 		}
 		return rapid.SampledFrom(choices).Draw(t, label)
 	}
-	later.missing = rarely("lacks", "restart", "media", "orders")
-	later.replaced = rarely("other", "policy", "plugin", "journal")
+	later.missing = rarely("missing", "restart", "media", "orders")
+	later.replaced = rarely("replaced", "policy", "plugin", "journal")
 	if rarely("changed", "one") != "" {
 		later.changed[rapid.IntRange(1, later.log.To).Draw(t, "which")] = true
 	}
@@ -254,9 +254,9 @@ func (l laterState) state(saved Plan) State {
 	return state
 }
 
-// reasons returns every reason to reject a plan that was made from the journal before and
-// deletes the receivers with the given numbers.
-func (l laterState) reasons(before logtest.Journal, deletes []int) []Reason {
+// reasons returns every reason to reject a plan that was made from the planned journal
+// and deletes the receivers with the given numbers.
+func (l laterState) reasons(planned logtest.Journal, deletes []int) []Reason {
 	var list []Reason
 	add := func(reason Reason, applies bool) {
 		if applies {
@@ -269,28 +269,32 @@ func (l laterState) reasons(before logtest.Journal, deletes []int) []Reason {
 	add(PolicyDiffers, l.replaced == "policy")
 	add(PluginDiffers, l.replaced == "plugin")
 	add(IncarnationChanged, l.replaced == "journal")
-	add(PointRegressed, l.missing == "restart" || l.missing == "media" || l.mayHaveRegressed(before, before.Restart, l.log.Restart) || l.mayHaveRegressed(before, before.Media, l.log.Media))
+	add(PointRegressed, l.missing == "restart" || l.missing == "media" || l.mayHaveRegressed(planned, planned.Restart, l.log.Restart) || l.mayHaveRegressed(planned, planned.Media, l.log.Media))
 	add(SegmentMissing, slices.ContainsFunc(deletes, func(n int) bool { return !exists(n) }))
 	add(SegmentChanged, slices.ContainsFunc(deletes, func(n int) bool {
-		// A receiver's fingerprint changes when it is detached.
-		return exists(n) && (l.changed[n] || (n == before.To) != (n == l.log.To))
+		// A receiver's fingerprint also changes when it stops or starts being the newest
+		// (attached) receiver, whose number is To.
+		return exists(n) && (l.changed[n] || (n == planned.To) != (n == l.log.To))
 	}))
 	return list
 }
 
-// mayHaveRegressed reports whether a recovery point that was in receiver saved and is now
-// in receiver current has moved back or cannot be compared. It cannot be compared if the
-// old receiver is no longer listed, the new receiver was not in the plan, and no listed
-// receiver of the plan precedes the new receiver.
-func (l laterState) mayHaveRegressed(before logtest.Journal, saved, current int) bool {
-	if current < saved {
+// mayHaveRegressed reports whether a recovery point that was in oldReceiver and is now in
+// newReceiver has moved back or cannot be compared.
+//
+// Check does not use receiver numbers. It can order the two only through a receiver that
+// both the plan and the current journal list: oldReceiver, newReceiver, or one that
+// precedes newReceiver. For example, if the plan lists receivers 5 to 9 and the journal
+// now lists 12 to 14, a move from 5 to 13 cannot be compared.
+func (l laterState) mayHaveRegressed(planned logtest.Journal, oldReceiver, newReceiver int) bool {
+	if newReceiver < oldReceiver {
 		return true
 	}
-	inPlan := func(n int) bool { return n >= min(before.Restart, before.Media) && n <= before.To }
-	isListed := func(n int) bool { return n >= l.log.Oldest() && n <= l.log.To }
-	isComparable := isListed(saved) || inPlan(current)
-	for n := 1; n < current; n++ {
-		isComparable = isComparable || inPlan(n) && isListed(n)
+	inPlan := func(n int) bool { return n >= min(planned.Restart, planned.Media) && n <= planned.To }
+	inJournal := func(n int) bool { return n >= l.log.Oldest() && n <= l.log.To }
+	isComparable := inJournal(oldReceiver) || inPlan(newReceiver)
+	for n := 1; n < newReceiver; n++ {
+		isComparable = isComparable || inPlan(n) && inJournal(n)
 	}
 	return !isComparable
 }
@@ -299,23 +303,23 @@ func (l laterState) mayHaveRegressed(before logtest.Journal, saved, current int)
 // and must give one of those reasons.
 func TestCheckAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		before := drawJournal(t, "planned")
-		saved := planFor(t, before)
+		planned := drawJournal(t, "planned")
+		saved := planFor(t, planned)
 		var deletes []int
-		for n := before.From; n <= before.To; n++ {
+		for n := planned.From; n <= planned.To; n++ {
 			if slices.ContainsFunc(saved.Tasks[0].Actions, func(a Action) bool { return a.Segment.Name == logtest.ReceiverName(n) }) {
 				deletes = append(deletes, n)
 			}
 		}
-		later := drawLaterState(t, before)
+		later := drawLaterState(t, planned)
 		err := saved.Check(logtest.ObservedAt.Add(later.after), saved.Tasks[0], later.state(saved))
-		want := later.reasons(before, deletes)
+		want := later.reasons(planned, deletes)
 		var rejected *RejectedError
 		switch {
 		case err == nil && len(want) > 0:
-			t.Fatalf("planned on %+v, then %+v: accepted, want rejection with one of %v", before, later, want)
+			t.Fatalf("planned on %+v, then %+v: accepted, want rejection with one of %v", planned, later, want)
 		case err != nil && (!errors.As(err, &rejected) || !slices.Contains(want, rejected.Reason)):
-			t.Fatalf("planned on %+v, then %+v: %v, want one of %v", before, later, err, want)
+			t.Fatalf("planned on %+v, then %+v: %v, want one of %v", planned, later, err, want)
 		}
 	})
 }

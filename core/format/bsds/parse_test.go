@@ -19,10 +19,12 @@ var ignoreLineNumbers = cmp.Options{
 	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }), cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
 }
 
-// Each key names a sample report in testdata. The samples have the known layouts of MQ's
-// print log map utility (CSQJU004) and of Db2's (DSNJU004). An entry has a range of RBAs
-// (byte positions in the log) and may have a range of LRSNs (log timestamps); newLog,
-// below, shows the order of the expected values.
+// Each key names a sample report in testdata. A report lists the contents of a BSDS
+// (bootstrap data set), the inventory of a queue manager's active and archive logs.
+// Active[0] and Archive[0] are the first of the two copies of the log. The samples have
+// the known layouts of MQ's print log map utility (CSQJU004) and of Db2's (DSNJU004). An
+// entry has a range of RBAs (byte positions in the log) and may have a range of LRSNs
+// (log timestamps); newLog, below, shows the order of the expected values.
 //
 //   - labelled: every value is printed as NAME=value
 //   - twolines: two lines per entry, with printer control characters
@@ -185,6 +187,8 @@ func TestParseTruncated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The section CONDITIONAL RESTART follows the last log table. The leading "0" is a
+	// printer control character.
 	end := strings.Index(string(body), "0    CONDITIONAL RESTART")
 	for i := 0; i < end; i += truncationStep() {
 		if _, err := bsds.Parse(body[:i]); err == nil {

@@ -7,8 +7,11 @@ import (
 )
 
 // This file defines [Watermarks] and its result. A "mark" (or watermark) is a recovery
-// point that the queue manager wrote to its error log: the oldest log extent that a restart
-// needs (AMQ7467) or that media recovery needs (AMQ7468).
+// point that the queue manager wrote to its error log: the oldest log extent that a
+// restart needs (AMQ7467) or that media recovery needs (AMQ7468).
+//
+// In this file "log" means an error log, and a record is one message in it. "Damage" is a
+// part of an error log that cannot be parsed, not a damaged MQ object.
 
 // maxListed limits how many damaged parts and rejected messages are listed individually.
 // All are counted.
@@ -37,9 +40,9 @@ func (r FileRecord) String() string { return fmt.Sprintf("%s in %s, line %d", r.
 type Mark struct {
 	Extent string
 	Source FileRecord
-	// Alternatives are messages with other extents that could also be the newest, because
-	// a clock was set back or two files cannot be ordered. Only the oldest of all these
-	// extents is safe in every case.
+	// Alternatives are messages that name other extents and could also be the newest
+	// message, because a clock was set back or two files cannot be ordered. A caller must
+	// keep the log extents from the oldest of Extent and these alternatives onwards.
 	Alternatives []Alternative
 	// Damaged is set if the log is damaged after the message, so a newer message may have
 	// been lost.
@@ -47,10 +50,11 @@ type Mark struct {
 	// NewerRejected is set if a message of the same kind that may be newer was rejected,
 	// for example because it names no extent or two.
 	NewerRejected bool
-	// LaterLifecycleEvent is a message that the queue manager was created, started or
-	// ended, and that may be newer than the mark. If it is set, the mark may come from an
-	// earlier run of the queue manager. A message only counts as older if both its
-	// position and its time say so, because a clock may have been set back.
+	// LaterLifecycleEvent is a message that reports the creation, start or end of the
+	// queue manager and may be newer than the mark. If it is set, the mark may come from
+	// an earlier run of the queue manager. Such a message is ruled out only if it
+	// precedes the mark both by its position and by its time, because a clock may have been
+	// set back.
 	LaterLifecycleEvent *FileRecord
 }
 
@@ -117,7 +121,7 @@ type Marks struct {
 	// DamageCount is the number of damaged parts, including those not listed.
 	DamageCount  int
 	Complete     bool     // the logs go back to the very first record; nothing was rotated away
-	MissingFiles []string // files that were not passed, but must exist because an older file does
+	MissingFiles []string // gaps in the files passed: AMQERR02, if AMQERR03 was passed without it
 	Unfinished   bool     // the newest file of a log ends inside a record
 }
 

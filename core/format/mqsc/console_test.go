@@ -10,8 +10,8 @@ import (
 )
 
 // These tests parse responses as they appear on a z/OS console or in a log, where each
-// line has a prefix. Except for the LOGS lists, the layouts are those of published output
-// (docs/evidence.md). Names and values are invented.
+// line has a prefix. The layouts are those of published output (docs/evidence.md), except
+// for those in TestLogsListAcrossLines. Names and values are invented.
 
 // singleReply parses text and returns its only reply.
 func singleReply(t *testing.T, text string) mqsc.Reply {

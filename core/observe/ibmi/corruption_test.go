@@ -19,23 +19,28 @@ import (
 // exempt:
 //   - missing rows in the holds, in a message queue (operators clear messages), or in a
 //     list of remote journals without a count;
-//   - a value changed to another valid value that nothing else confirms: on the minimal
-//     system, an attach time, the recovery point's time or a status code;
-//   - a missing agent response, which means no rows (docs/transcript.md).
+//   - a value changed to another valid value that no other response can contradict: on
+//     the minimal system, a receiver's attach time or status code, or the recovery
+//     point's time;
+//   - a missing response to a query that mqhk answers itself ("holds", "store" and
+//     "history"), which means no rows (docs/transcript.md).
 func testSystems() map[string]*fakeSystem {
 	return map[string]*fakeSystem{"full": fullSystem(), "minimal": minimalSystem(), "archived": archivedSystem()}
 }
 
 var strategies = []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}
 
-// plans holds the deletions of each strategy.
-type plans map[recovery.Strategy]map[recovery.SegmentID]recovery.VerdictKind
+// deletionsByStrategy holds, for each strategy, the segments that its plan would delete
+// and the kind of verdict on each.
+type deletionsByStrategy map[recovery.Strategy]map[recovery.SegmentID]recovery.VerdictKind
 
-func planAll(t *testing.T, s *fakeSystem) (plans, JournalState) {
+// planAll reads the journal of s and returns the deletions under every strategy, and the
+// state that it read.
+func planAll(t *testing.T, s *fakeSystem) (deletionsByStrategy, JournalState) {
 	t.Helper()
 	s.userSpaceReads = 0
 	state := s.read(t)
-	all := make(plans)
+	all := make(deletionsByStrategy)
 	for _, strategy := range strategies {
 		all[strategy] = deletions(state, strategy)
 	}
@@ -45,7 +50,7 @@ func planAll(t *testing.T, s *fakeSystem) (plans, JournalState) {
 // extraDeletion compares p, the plans for a healthy system, with those for a corrupted
 // one. It describes a deletion that only corruptedPlans has, or that skips the archiving
 // that p requires. It returns "" if there is none.
-func (p plans) extraDeletion(corruptedPlans plans) string {
+func (p deletionsByStrategy) extraDeletion(corruptedPlans deletionsByStrategy) string {
 	for _, strategy := range strategies {
 		for id, kind := range corruptedPlans[strategy] {
 			if was, ok := p[strategy][id]; !ok || kind == recovery.Delete && was != recovery.Delete {
@@ -56,7 +61,7 @@ func (p plans) extraDeletion(corruptedPlans plans) string {
 	return ""
 }
 
-func (p plans) isEmpty() bool {
+func (p deletionsByStrategy) isEmpty() bool {
 	for _, strategy := range strategies {
 		if len(p[strategy]) > 0 {
 			return false
@@ -120,7 +125,8 @@ func TestQueryFails(t *testing.T) {
 	}
 }
 
-// A failed second reading of AMQJRNINF blocks deletion too.
+// AMQJRNINF is read twice. If the second read fails, or its response is empty or
+// incomplete, deletion is blocked too.
 func TestSecondReadingBroken(t *testing.T) {
 	for name, s := range testSystems() {
 		for _, system := range []*fakeSystem{s.failing("user space, second reading", "CPF9801"), s.with("user space, second reading", ""), s.with("user space, second reading", "AMQA000008LIBA")} {
@@ -141,6 +147,8 @@ func TestResponseTruncated(t *testing.T) {
 				continue
 			}
 			for i := 0; i < len(body); i += stride {
+				// Skip cuts that leave a valid list: nothing, whole lines, or the header
+				// without its line break.
 				if key == "holds" && (i == 0 || body[i-1] == '\n' || body[i] == '\n' && strings.Count(body[:i], "\n") == 0) {
 					continue
 				}
@@ -173,11 +181,11 @@ func TestResponseMissingLine(t *testing.T) {
 			lines := strings.SplitAfter(strings.TrimSuffix(body, "\n"), "\n")
 			for i := range lines {
 				if key == "holds" && i > 0 {
-					continue
+					continue // a list of holds without one row is a valid list
 				}
 				rest := strings.Join(slices.Concat(lines[:i], lines[i+1:]), "")
 				if i == 0 && slices.Contains([]string{"holds", "store", "history"}, key) && rest == "" {
-					continue // an empty agent response means no rows
+					continue // for these queries, an empty response means no rows
 				}
 				corruptedPlans, state := planAll(t, s.with(key, rest))
 				if extra := healthy.extraDeletion(corruptedPlans); extra != "" {
@@ -188,9 +196,9 @@ func TestResponseMissingLine(t *testing.T) {
 	}
 }
 
-// unconfirmedResponses lists the responses of minimalSystem whose values cannot be
+// uncheckableResponses lists the responses of minimalSystem whose values cannot be
 // checked against any other response.
-var unconfirmedResponses = []string{"user space", "receivers"}
+var uncheckableResponses = []string{"user space", "receivers"}
 
 // bitsToFlip returns all bits for responses that contain recovery points, and one random
 // bit for the others.
@@ -202,12 +210,12 @@ func bitsToFlip(key string, random *rand.Rand) []int {
 }
 
 // A flipped bit in a response must not cause additional deletions. The
-// unconfirmedResponses are covered by TestMinimalResponseBitFlip instead.
+// uncheckableResponses are covered by TestMinimalResponseBitFlip instead.
 func TestResponseBitFlip(t *testing.T) {
 	for name, s := range testSystems() {
 		healthy, _ := planAll(t, s)
 		for key, body := range s.responses {
-			if key == "holds" || isCoveredByFullSystem(name, key, body) || name == "minimal" && slices.Contains(unconfirmedResponses, key) {
+			if key == "holds" || isCoveredByFullSystem(name, key, body) || name == "minimal" && slices.Contains(uncheckableResponses, key) {
 				continue
 			}
 			random := testrun.Rand(len(body)) // independent of the map order
@@ -225,13 +233,14 @@ func TestResponseBitFlip(t *testing.T) {
 	}
 }
 
-// A flipped bit in an unconfirmed response never deletes the attached receiver or one
-// with an unknown status, and deletes nothing under fast-startup, which has no restart
-// point here. It causes extra deletions only if the result is another valid value.
+// A flipped bit in one of the uncheckableResponses never deletes the attached (current)
+// receiver or one with an unknown status. It deletes nothing under the strategy
+// fast-startup, which needs the restart point that minimalSystem lacks. It causes extra
+// deletions only if the result is another valid value.
 func TestMinimalResponseBitFlip(t *testing.T) {
 	s := minimalSystem()
 	healthy, _ := planAll(t, s)
-	for _, key := range unconfirmedResponses {
+	for _, key := range uncheckableResponses {
 		body := s.responses[key]
 		for i := 0; i < len(body); i += stride {
 			for bit := range 8 {
@@ -248,7 +257,9 @@ func TestMinimalResponseBitFlip(t *testing.T) {
 						}
 					}
 				}
-				if healthy.extraDeletion(corruptedPlans) != "" && !(isValueChar(body[i]) && (isValueChar(corrupted[i]) || corrupted[i] == '\f' || corrupted[i] == '\v')) {
+				isTrimmed := corrupted[i] == '\f' || corrupted[i] == '\v' // white space, which leaves a shorter name
+				stillValid := isValueChar(body[i]) && (isValueChar(corrupted[i]) || isTrimmed)
+				if healthy.extraDeletion(corruptedPlans) != "" && !stillValid {
 					t.Errorf("%s: %q for %q at %d: %s", key, corrupted[i], body[i], i, healthy.extraDeletion(corruptedPlans))
 				}
 			}
@@ -256,8 +267,7 @@ func TestMinimalResponseBitFlip(t *testing.T) {
 	}
 }
 
-// isValueChar reports whether b can occur in a name, time or code. The caller also allows
-// form feeds, which are trimmed and leave a shorter name.
+// isValueChar reports whether b can occur in a name, time or code.
 func isValueChar(b byte) bool {
 	return b >= '0' && b <= '9' || b >= 'A' && b <= 'Z' || strings.IndexByte("$#@_.", b) >= 0
 }
@@ -275,11 +285,11 @@ func TestResponseGarbage(t *testing.T) {
 				for i := range body {
 					body[i] = byte(random.Uint32())
 				}
-				if n < len(keys) {
+				if n < len(keys) { // the first rounds use each of the real responses instead
 					body = []byte(s.responses[keys[n]])
 				}
 				if key == "holds" && len(strings.TrimSpace(string(body))) == 0 {
-					continue
+					continue // an empty response means no holds
 				}
 				corruptedPlans, state := planAll(t, s.with(key, string(body)))
 				if extra := healthy.extraDeletion(corruptedPlans); extra != "" {

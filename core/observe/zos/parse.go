@@ -31,6 +31,7 @@ func parseBytes(text string) Number {
 		unit = 1 << 20
 	}
 	number := parseNumber(strings.TrimRight(text, "KM"))
+	// Reject implausibly large numbers, which could overflow when multiplied by the unit.
 	if number.Value < 0 || number.Value > 1<<40 {
 		return Number{}
 	}
@@ -38,6 +39,7 @@ func parseBytes(text string) Number {
 	return number
 }
 
+// parsePosition parses an RBA (relative byte address), a position in a member's log.
 func parsePosition(text string) Position {
 	position, err := bsds.ParseRBA(text)
 	if err != nil {
@@ -46,6 +48,8 @@ func parsePosition(text string) Position {
 	return position
 }
 
+// parseLRSN parses a log record sequence number, which orders the log records of all
+// members by time.
 func parseLRSN(text string) bsds.LRSN {
 	lrsn, err := bsds.ParseLRSN(text)
 	if err != nil {
@@ -55,20 +59,20 @@ func parseLRSN(text string) bsds.LRSN {
 }
 
 // parseDateTime parses a date and a time in MQ's format: "2005-06-01" and "15.56.15".
-func parseDateTime(day, clock string) mq.Timestamp {
-	day, clock = strings.TrimSpace(day), strings.TrimSpace(clock)
-	if day == "" || clock == "" {
+func parseDateTime(date, timeOfDay string) mq.Timestamp {
+	date, timeOfDay = strings.TrimSpace(date), strings.TrimSpace(timeOfDay)
+	if date == "" || timeOfDay == "" {
 		return mq.Timestamp{}
 	}
-	stamp, err := mq.ParseTimestamp(day + " " + clock)
+	stamp, err := mq.ParseTimestamp(date + " " + timeOfDay)
 	if err != nil {
 		return mq.Timestamp{}
 	}
 	return stamp
 }
 
-// Time converts a local time stamp of the group to a point in time. It returns zero
-// if the stamp or the group's clock is unknown.
+// Time converts a time stamp without a zone, as MQ prints it, to a point in time in the
+// group's time zone. It returns zero if the time stamp or the group's clock is unknown.
 func (g *Group) Time(s mq.Timestamp) time.Time {
 	if g.Observed.IsZero() {
 		return time.Time{}

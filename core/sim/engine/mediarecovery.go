@@ -7,9 +7,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Damage simulates a disk fault: it overwrites the object's file and discards its
-// in-memory content. Units of work that have changed the object continue, and their
-// commits are logged.
+// Damage simulates a disk fault in an MQ object, such as a queue: it overwrites the
+// object's file and discards its in-memory content. Units of work that have changed the
+// object continue, and their commits are logged.
 func (e *Engine) Damage(ctx context.Context, ref Ref) error {
 	var o *object
 	err := e.updateDurably(ctx, func() (_ *record, err error) {
@@ -17,7 +17,7 @@ func (e *Engine) Damage(ctx context.Context, ref Ref) error {
 			return nil, fmt.Errorf("damaging: %w", err)
 		}
 		return &record{kind: recDamage, object: o.id}, nil
-	}, func(LogPoint) { o.markDamaged() })
+	}, func(LogPoint) { o.markDamaged() }) // runs once the record has been written
 	if err != nil {
 		return err
 	}
@@ -52,6 +52,7 @@ func (e *Engine) RecoverObject(ctx context.Context, ref Ref) (bool, error) {
 	if !e.isRecoverable(o) {
 		return false, fmt.Errorf("media recovery of %s: %w", ref, ErrNotRecoverable)
 	}
+	// Flush the log to disk, so that the recovery can read every record written so far.
 	if err := e.force(ctx, e.lastLSN); err != nil {
 		return false, err
 	}
@@ -75,26 +76,28 @@ func (e *Engine) RecoverObject(ctx context.Context, ref Ref) (bool, error) {
 // recoverFromLog reconstructs a damaged object by reading the log up to end, and replaces
 // the object in memory. It writes nothing, and changes nothing on failure.
 func (e *Engine) recoverFromLog(ctx context.Context, damaged *object, end wal.LSN) (*object, error) {
-	state := &mediaReplay{objectID: damaged.id, mediaPoint: damaged.mediaPoint}
-	state.tracker = unitTracker{
-		units: map[uint64]*trackedUnit{}, tracksObject: func(id uint64) bool { return id == state.objectID },
+	replay := &mediaReplay{objectID: damaged.id, mediaPoint: damaged.mediaPoint}
+	replay.tracker = unitTracker{
+		units: map[uint64]*trackedUnit{}, tracksObject: func(id uint64) bool { return id == replay.objectID },
 		redo: func(at wal.LSN, change *op) error {
-			if change.object != state.objectID {
+			if change.object != replay.objectID {
 				return nil
 			}
-			return state.object.redo(at, change)
+			return replay.object.redo(at, change)
 		},
 	}
 	errInfo := LogError{Purpose: ForMediaRecovery, Object: damaged.ref, From: damaged.mediaPoint}
-	if _, err := e.readLog(ctx, errInfo, wal.ReadOptions{Until: end}, state.process); err != nil {
+	if _, err := e.readLog(ctx, errInfo, wal.ReadOptions{Until: end}, replay.process); err != nil {
 		return nil, err
 	}
-	if !state.imageComplete {
+	if !replay.imageComplete {
 		return nil, fmt.Errorf("%w: the image of %s at %s has no end", ErrFormat, damaged.ref, damaged.mediaPoint.LSN)
 	}
-	recovered := state.object
+	recovered := replay.object
 	recovered.nextSequence = max(recovered.nextSequence, damaged.nextSequence)
-	for _, logged := range state.tracker.active() {
+	// Restore the uncommitted changes of the units of work that are still active. Each op
+	// is one put or get.
+	for _, logged := range replay.tracker.active() {
 		for i := range logged.ops {
 			u := e.units[logged.id]
 			if u == nil {
@@ -109,17 +112,19 @@ func (e *Engine) recoverFromLog(ctx context.Context, damaged *object, end wal.LS
 	return recovered, nil
 }
 
-// mediaReplay is the state of a media recovery, which reads from an object's image or
-// definition to the end of the log.
+// mediaReplay is the state of a media recovery while it reads the log. It reads in two
+// phases. First it restores the object from its last image or, if there is none, from the
+// record that defined the object. Then it applies all later changes.
 type mediaReplay struct {
-	objectID      uint64   // ID of the object being recovered
-	mediaPoint    LogPoint // position of its image or definition
-	object        *object  // nil before the first record
-	imageComplete bool
-	pendingPut    *op // split message whose remaining parts have not been read
-	tracker       unitTracker
+	objectID      uint64      // ID of the object being recovered
+	mediaPoint    LogPoint    // position of its image or definition
+	object        *object     // nil before the first record
+	imageComplete bool        // the first phase is over
+	pendingPut    *op         // split message whose remaining parts have not been read
+	tracker       unitTracker // holds each unit of work's changes until its commit is read
 }
 
+// process handles the next log record, which is at the log position (LSN) at.
 func (m *mediaReplay) process(at wal.LSN, payload []byte) error {
 	r, err := decodeRecord(payload)
 	if err != nil {
@@ -145,9 +150,9 @@ func (m *mediaReplay) process(at wal.LSN, payload []byte) error {
 // of the object's image or its definition.
 func (m *mediaReplay) processFirstRecord(at LogPoint, r *record) error {
 	switch {
-	case r.kind == recDefine && uint64(at.LSN) == m.objectID:
+	case r.kind == recDefine && uint64(at.LSN) == m.objectID: // an object's ID is the position of its definition
 		m.imageComplete = true
-	case r.kind == recImage && r.object == m.objectID:
+	case r.kind == recImage && r.object == m.objectID: // the content follows in later records
 	default:
 		return fmt.Errorf("%w: expected the object's image or definition", ErrFormat)
 	}
@@ -193,13 +198,13 @@ func (m *mediaReplay) processImageRecord(r *record) error {
 // unchanged.
 func (m *mediaReplay) reassemble(change *op) (*op, error) {
 	switch {
-	case change.continuation != (m.pendingPut != nil):
+	case change.continuation != (m.pendingPut != nil): // a later part without a first part, or the reverse
 		return nil, fmt.Errorf("%w: incomplete message in image", ErrFormat)
-	case change.continuation:
+	case change.continuation: // a later part
 		m.pendingPut.message.Body = append(m.pendingPut.message.Body, change.message.Body...)
-	case change.totalLength > 0:
+	case change.totalLength > 0: // the first part
 		m.pendingPut = change
-	default:
+	default: // not split
 		return change, nil
 	}
 	put := m.pendingPut

@@ -17,15 +17,20 @@ import (
 )
 
 // These tests check how Resume handles changes to the log and the files while the queue
-// manager is suspended. A snapshot (see suspend_test.go) is the state that must be
-// preserved. The restart point is the log position from which a Start would read.
+// manager is suspended. Suspend saves a running queue manager's state to disk, so that
+// Resume can continue it later without a restart.
+//
+// f.snapshot (see suspend_test.go) captures the state that must be preserved. The restart
+// point is the log position (LSN) from which a Start would read. A segment is one file of
+// the log; it is "listed" if it is in f.platform.segments, the list from which the engine
+// learns which segments exist.
 
-// newPinnedFixture returns the queue manager of newBusyFixture (see suspend_test.go) with
-// three log segments. An open unit of work keeps ("pins") the restart point in the first
-// segment. Queue A has the persistent messages "1" to "4" and two more, both with the
-// body "4+". Units of work have uncommitted puts of "5" to "7" on queue B, and an
-// uncommitted get of "1".
-func newPinnedFixture(t *testing.T) *fixture {
+// newThreeSegmentFixture returns the queue manager of newBusyFixture (see
+// suspend_test.go) with three log segments. An open unit of work keeps the restart point
+// in the first segment. Queue A has the persistent messages "1" to "4" and two more, both
+// with the body "4+". Units of work have uncommitted puts of "5" to "7" on queue B, and
+// an uncommitted get of "1". Queue D is damaged.
+func newThreeSegmentFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := newBusyFixture(t)
 	for range 2 {
@@ -38,11 +43,11 @@ func newPinnedFixture(t *testing.T) *fixture {
 	return f
 }
 
-// Resume opens only the current segment. If the platform has listed a next segment,
-// Resume also opens that one to see whether it was started.
+// Resume opens only the current segment. If the platform has already prepared and listed
+// the next segment, Resume also opens that one, to see whether writing has begun in it.
 func TestResumeOpensOneSegment(t *testing.T) {
 	for _, nextListed := range []bool{false, true} {
-		f := newPinnedFixture(t)
+		f := newThreeSegmentFixture(t)
 		before := f.snapshot()
 		f.must(f.engine.Suspend(t.Context()))
 		want := []string{f.platform.segments[2].Name}
@@ -76,6 +81,8 @@ func TestRequiredSegmentLostWhileSuspended(t *testing.T) {
 			return func() { f.platform.segments = slices.Insert(f.platform.segments, 0, first) }
 		},
 		"damaged": func(f *fixture, first wal.Segment, restartPoint wal.LSN) func() {
+			// flip inverts one bit of the record at the restart point; a second call
+			// undoes that.
 			flip := func() {
 				f.modifyFile(first.Name, func(b []byte) { b[firstRecordOffset+restartPoint-first.Start] ^= 1 })
 			}
@@ -85,7 +92,7 @@ func TestRequiredSegmentLostWhileSuspended(t *testing.T) {
 	}
 	for name, lose := range losses {
 		t.Run(name, func(t *testing.T) {
-			f := newPinnedFixture(t)
+			f := newThreeSegmentFixture(t)
 			before := f.snapshot()
 			first, restartPoint := f.platform.segments[0], before.RecoveryPoints.Restart.LSN
 			f.must(f.engine.Suspend(t.Context()))
@@ -116,7 +123,7 @@ func TestRequiredSegmentLostWhileSuspended(t *testing.T) {
 // A lost segment does not affect the restart if a checkpoint first moves the restart
 // point past it.
 func TestRestartPointMovesPastLostSegment(t *testing.T) {
-	f := newPinnedFixture(t)
+	f := newThreeSegmentFixture(t)
 	f.must(f.engine.Suspend(t.Context()))
 	for _, seg := range f.platform.segments[:2] {
 		f.removeFile(seg.Name)
@@ -141,7 +148,7 @@ func TestRestartPointMovesPastLostSegment(t *testing.T) {
 // Resume fails if the current segment is missing, unlisted or damaged, and works once it
 // is restored.
 func TestResumeNeedsCurrentSegment(t *testing.T) {
-	f := newPinnedFixture(t)
+	f := newThreeSegmentFixture(t)
 	before := f.snapshot()
 	for range 2 { // the second suspension follows a Resume with no record written in between
 		f.must(f.engine.Suspend(t.Context()))
@@ -172,7 +179,8 @@ func TestResumeNeedsCurrentSegment(t *testing.T) {
 		f.platform.segments = list
 		f.disk.Put(last, slices.Clone(content))
 	}
-	// Data after the recorded end of the log means that the suspension is out of date.
+	// Data after the recorded end of the log means that the state saved by Suspend is out
+	// of date.
 	f.modifyFile(last, func(b []byte) { b[firstRecordOffset+end-list[2].Start] = 1 })
 	if err := f.resume(); !errors.Is(err, ErrNotSuspended) {
 		t.Fatalf("Resume with data after the end of the log: got %v, want ErrNotSuspended", err)
@@ -188,38 +196,39 @@ func TestResumeNeedsCurrentSegment(t *testing.T) {
 func TestLogDamagedWhileSuspended(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(rt *rapid.T) {
-		v := drawVersionedHistory(t, rt)
-		before, restartPoint, lastSegment := v.snapshot(), v.engine.control.restart.LSN, v.engine.Status().Segment.Name
-		v.must(v.engine.Suspend(t.Context()))
-		all := v.recordLocations()
+		written := drawVersionedHistory(t, rt)
+		before, restartPoint, lastSegment := written.snapshot(), written.engine.control.restart.LSN, written.engine.Status().Segment.Name
+		written.must(written.engine.Suspend(t.Context()))
+		all := written.recordLocations()
 		rec, lastRecord := rapid.SampledFrom(all).Draw(rt, "record"), all[len(all)-1]
 		truncate := rapid.Bool().Draw(rt, "truncate")
 		offset := rec.offset + rapid.IntRange(0, int(rec.next-rec.lsn)-1).Draw(rt, "byte")
-		v.modifyFile(rec.segment, func(b []byte) {
+		written.modifyFile(rec.segment, func(b []byte) {
 			if truncate {
 				clear(b[offset:])
 			} else {
 				b[offset] ^= 1
 			}
 		})
-		var damaged *LogError
-		err := v.resume()
+		var logErr *LogError
+		err := written.resume()
+		// Truncating any record of the last segment also erases the last record.
 		if rec.segment == lastSegment && (truncate || rec.lsn == lastRecord.lsn) {
-			if !errors.As(err, &damaged) || damaged.Segment != lastSegment || damaged.At != lastRecord.lsn {
-				v.fail("last record, at %s, is damaged: Resume returned %v, want a LogError at that record", lastRecord.lsn, err)
+			if !errors.As(err, &logErr) || logErr.Segment != lastSegment || logErr.At != lastRecord.lsn {
+				written.fail("last record, at %s, is damaged: Resume returned %v, want a LogError at that record", lastRecord.lsn, err)
 			}
 			return
 		}
-		v.must(err)
-		v.checkUnchanged(before)
-		v.crash()
-		report, err := v.start()
-		switch restartPointErased := truncate && rec.segment == v.segmentAt(restartPoint); {
-		case rec.lsn < restartPoint && !restartPointErased:
-			v.must(err)
-			v.checkRestarted(report, []model{v.model})
-		case !errors.As(err, &damaged) || damaged.Segment != rec.segment || rec.lsn >= restartPoint && damaged.Offset != int64(rec.offset):
-			v.fail("corrupted record at %s in %s, restart point %s: start returned %v, want a LogError at that record", rec.lsn, rec.segment, restartPoint, err)
+		written.must(err)
+		written.checkUnchanged(before)
+		written.crash()
+		report, err := written.start()
+		switch restartPointErased := truncate && rec.segment == written.segmentAt(restartPoint); {
+		case rec.lsn < restartPoint && !restartPointErased: // a restart does not read the damaged record
+			written.must(err)
+			written.checkRestarted(report, []model{written.model})
+		case !errors.As(err, &logErr) || logErr.Segment != rec.segment || rec.lsn >= restartPoint && logErr.Offset != int64(rec.offset):
+			written.fail("corrupted record at %s in %s, restart point %s: start returned %v, want a LogError at that record", rec.lsn, rec.segment, restartPoint, err)
 		}
 	})
 }

@@ -14,12 +14,14 @@ import (
 )
 
 // store manages the directory with the object files (see objectfile.go) and the control
-// file (see controlfile.go).
+// file (see controlfile.go). Each MQ object, such as a queue, has one file, which is a
+// sequence of batches. A batch holds the committed changes since the previous batch. To
+// harden an object is to write such a batch.
 type store struct {
 	disk   fsys.FS
 	dir    string
 	layout FileLayout
-	noSync bool
+	noSync bool // never sync to disk; see Options.NoSync
 	// unsyncedDirs holds the subdirectories that need a sync.
 	unsyncedDirs map[string]bool
 }
@@ -51,7 +53,9 @@ func (s *store) harden(o *object, upTo wal.LSN) error {
 			changes.added = append(changes.added, m.Message)
 		}
 	}
-	rewrite := o.file.hardened == 0 || o.needsRewrite || o.file.size > compactThreshold && o.file.size > 2*liveBytes
+	isNew := o.file.hardened == 0 // no file has been written yet
+	mostlyObsolete := o.file.size > compactThreshold && o.file.size > 2*liveBytes
+	rewrite := isNew || o.needsRewrite || mostlyObsolete
 	if rewrite {
 		changes.added = nil
 		for m := range o.committed {
@@ -60,6 +64,8 @@ func (s *store) harden(o *object, upTo wal.LSN) error {
 	} else {
 		changes.removed = o.removedFromFile
 	}
+	// Include the object's name and attributes if the file is rewritten or they have
+	// changed.
 	if changes.hasDefinition = rewrite || o.attrsDirty; changes.hasDefinition {
 		changes.ref, changes.attrs = o.ref, o.attrs
 	}
@@ -86,7 +92,7 @@ func (s *store) rewriteObjectFile(ref Ref, state fileState, changes *batch) (fil
 	if len(b) > maxBatchSize {
 		return state, errors.New("the queue is too long for a file")
 	}
-	sum := fillBatchHeader(b[len(objectFileMagic):], 0)
+	sum := fillBatchHeader(b[len(objectFileMagic):], 0) // 0: there is no previous batch whose checksum could seed this one
 	if err := s.writeFile(s.objectFileName(ref), b); err != nil {
 		return state, err
 	}
@@ -120,7 +126,7 @@ func (s *store) appendBatch(ref Ref, state fileState, changes *batch) (fileState
 
 // writeFile atomically replaces a file. The rename is durable after the next syncDirs.
 func (s *store) writeFile(name string, content []byte) error {
-	if dir := s.privateDir(name); dir != "" {
+	if dir := s.dedicatedDir(name); dir != "" {
 		if err := s.disk.MkdirAll(s.path(dir)); err != nil {
 			return err
 		}
@@ -195,7 +201,7 @@ func (s *store) removeObjectFiles(ref Ref) error {
 	if err := errors.Join(s.removeTempFiles(name), s.remove(name)); err != nil {
 		return fmt.Errorf("removing the file of %s: %w", ref, err)
 	}
-	if dir := s.privateDir(name); dir != "" && s.disk.Remove(s.path(dir)) == nil {
+	if dir := s.dedicatedDir(name); dir != "" && s.disk.Remove(s.path(dir)) == nil {
 		delete(s.unsyncedDirs, dir)
 		s.markUnsynced(dir)
 	}
@@ -228,7 +234,8 @@ func (flatLayout) Control() string { return controlFileName }
 
 func (flatLayout) Dirs() []string { return nil }
 
-// Object returns a portable file name. Lower-case letters are hex-encoded for
+// Object returns a portable file name, such as "queue-APP.IN.obj". Lower-case letters and
+// special characters are hex-encoded ("a" becomes "%61"), so that names stay distinct on
 // case-insensitive file systems.
 func (flatLayout) Object(r Ref) string {
 	var b strings.Builder
@@ -268,9 +275,9 @@ func (s *store) checkDirs() error {
 	return nil
 }
 
-// privateDir returns the directory of a file, or "" if the directory is shared with other
-// objects.
-func (s *store) privateDir(name string) string {
+// dedicatedDir returns the directory of a file if the file has that directory to itself,
+// or "" if the directory is shared with other objects.
+func (s *store) dedicatedDir(name string) string {
 	dir := path.Dir(name)
 	if dir == "." {
 		return ""

@@ -18,21 +18,23 @@ var objectTypes = []string{"*CMD", "*FILE", "*JRN", "*JRNRCV", "*LIB", "*MSGQ", 
 // authorityCommands returns the commands that grant, revoke, show and test authority to
 // objects.
 func authorityCommands() []command {
-	name := parameter{keyword: "OBJ", kind: kindObject, required: true}
-	names := parameter{keyword: "OBJ", kind: kindGeneric, specials: []string{"*ALL"}, required: true}
-	kind := parameter{keyword: "OBJTYPE", kind: kindSpecial, specials: objectTypes, required: true}
+	object := parameter{keyword: "OBJ", kind: kindObject, required: true}
+	objects := parameter{keyword: "OBJ", kind: kindGeneric, specials: []string{"*ALL"}, required: true}
+	objectType := parameter{keyword: "OBJTYPE", kind: kindSpecial, specials: objectTypes, required: true}
 	users := parameter{keyword: "USER", kind: kindName, specials: []string{publicUser}, maxValues: 50, required: true}
 	authority := parameter{keyword: "AUT", kind: kindSpecial, specials: os400.AuthorityNames(), maxValues: 10, required: true}
-	// The AUT parameter of CHKOBJ is optional. It accepts *NONE, but not *EXCLUDE, which
-	// is at index 3 of authority.specials.
+
+	// The AUT parameter of CHKOBJ is optional. It accepts *NONE, but not *EXCLUDE.
+	withoutExclude := slices.DeleteFunc(os400.AuthorityNames(), func(name string) bool { return name == "*EXCLUDE" })
 	checkedAuthority := authority
-	checkedAuthority.required, checkedAuthority.specials, checkedAuthority.defaultValue = false, append([]string{"*NONE"}, authority.specials[:3]...), "*NONE"
-	checkedAuthority.specials = append(checkedAuthority.specials, authority.specials[4:]...)
+	checkedAuthority.required = false
+	checkedAuthority.defaultValue = "*NONE"
+	checkedAuthority.specials = append([]string{"*NONE"}, withoutExclude...)
 	return []command{
-		{"GRTOBJAUT", 4, []parameter{names, kind, users, authority}, grantAuthority},
-		{"RVKOBJAUT", 4, []parameter{names, kind, users, authority}, revokeAuthority},
-		{"DSPOBJAUT", 2, []parameter{name, kind, outputParam}, showAuthority},
-		{"CHKOBJ", 2, []parameter{name, kind, checkedAuthority}, checkObject},
+		{name: "GRTOBJAUT", positional: 4, params: []parameter{objects, objectType, users, authority}, run: grantAuthority},
+		{name: "RVKOBJAUT", positional: 4, params: []parameter{objects, objectType, users, authority}, run: revokeAuthority},
+		{name: "DSPOBJAUT", positional: 2, params: []parameter{object, objectType, outputParam}, run: showAuthority},
+		{name: "CHKOBJ", positional: 2, params: []parameter{object, objectType, checkedAuthority}, run: checkObject},
 	}
 }
 
@@ -40,7 +42,7 @@ func authorityCommands() []command {
 // are none. Only receivers can be selected by a generic name such as AMQA*. The library
 // qualifier is ignored for libraries, profiles and commands.
 func (c *call) selectedObjects() ([]os400.Object, error) {
-	kind := c.args.text("OBJTYPE")[1:]
+	kind := c.objectType()
 	id := c.args.object("OBJ", defaultLib)
 	if name := c.args.text("OBJ"); name == "*ALL" || kind != "JRNRCV" {
 		o := resolveObject(kind, id)
@@ -57,6 +59,9 @@ func (c *call) selectedObjects() ([]os400.Object, error) {
 	}
 	return found, nil
 }
+
+// objectType returns the value of OBJTYPE without its leading asterisk: "JRN" for *JRN.
+func (c *call) objectType() string { return c.args.text("OBJTYPE")[1:] }
 
 // resolveObject returns the object with its actual library filled in.
 func resolveObject(kind string, id os400.ID) os400.Object {
@@ -90,6 +95,7 @@ func (c *call) changeAuthority(msgID string, apply func(os400.Object, string, os
 	}
 	authority, err := os400.ParseAuthority(c.args.texts("AUT")...)
 	if err != nil {
+		// The values are invalid together: *EXCLUDE was combined with another authority.
 		c.send(Diagnostic, "CPD0084", "AUT", strings.Join(c.args.texts("AUT"), " "), "*EXCLUDE alone")
 		return escape("CPF0006", os400.ID{}, "*N")
 	}
@@ -125,7 +131,7 @@ func (c *call) canGrant(o os400.Object, authority os400.Authority) bool {
 // showAuthority implements DSPOBJAUT. A user without *OBJMGT sees only their own
 // authority.
 func showAuthority(_ context.Context, c *call) error {
-	o := resolveObject(c.args.text("OBJTYPE")[1:], c.args.object("OBJ", defaultLib))
+	o := resolveObject(c.objectType(), c.args.object("OBJ", defaultLib))
 	if err := c.checkReachable(o); err != nil {
 		return err
 	}
@@ -162,7 +168,7 @@ func (c *call) checkReachable(o os400.Object) error {
 // or CPF9810 if the object does not exist, and with CPF9802 or CPF9820 if the user lacks
 // authority.
 func checkObject(_ context.Context, c *call) error {
-	o := resolveObject(c.args.text("OBJTYPE")[1:], c.args.object("OBJ", defaultLib))
+	o := resolveObject(c.objectType(), c.args.object("OBJ", defaultLib))
 	if err := c.checkReachable(o); err != nil {
 		return err
 	}
@@ -183,6 +189,8 @@ func checkObject(_ context.Context, c *call) error {
 // special authorities (SPCAUT) and the group profile (GRPPRF) are modelled.
 func profileCommands() []command {
 	name := parameter{keyword: "USRPRF", kind: kindName, required: true}
+	// In both functions, the first of extraValues is the default. *SAME leaves a value
+	// unchanged.
 	specialParam := func(extraValues ...string) parameter {
 		return parameter{keyword: "SPCAUT", kind: kindSpecial, maxValues: 8, specials: append(extraValues, os400.SpecialAuthorities()...), defaultValue: extraValues[0]}
 	}
@@ -191,11 +199,11 @@ func profileCommands() []command {
 	}
 	ignored := ignoredParams("PASSWORD", "STATUS", "USRCLS", "INLPGM", "INLMNU", "LMTCPB", "TEXT", "CCSID", "HOMEDIR", "JOBD", "MSGQ")
 	return []command{
-		{"CRTUSRPRF", 1, append([]parameter{name, specialParam("*NONE"), groupParam("*NONE")}, ignored...), createProfile},
-		{"CHGUSRPRF", 1, append([]parameter{name, specialParam("*SAME", "*NONE"), groupParam("*SAME", "*NONE")}, ignored...), changeProfile},
-		{"DSPUSRPRF", 2, []parameter{
+		{name: "CRTUSRPRF", positional: 1, params: append([]parameter{name, specialParam("*NONE"), groupParam("*NONE")}, ignored...), run: createProfile},
+		{name: "CHGUSRPRF", positional: 1, params: append([]parameter{name, specialParam("*SAME", "*NONE"), groupParam("*SAME", "*NONE")}, ignored...), run: changeProfile},
+		{name: "DSPUSRPRF", positional: 2, params: []parameter{
 			{keyword: "USRPRF", kind: kindName, required: true, specials: []string{"*CURRENT"}}, choiceParam("TYPE", "*BASIC"), outputParam,
-		}, showProfile},
+		}, run: showProfile},
 	}
 }
 

@@ -30,10 +30,12 @@ func TestDisplays(t *testing.T) {
 		{"DISPLAY QMGR", 1, map[string]string{"QMNAME": "TEST", "PLATFORM": "OS400"}, ""},
 		{"DISPLAY QLOCAL(A)", 1, map[string]string{"QUEUE": "A", "DESCR": "orders (of the day)", "MAXDEPTH": "5000"}, ""},
 		{"DISPLAY QUEUE(A.*) TYPE(QLOCAL)", 1, map[string]string{"QUEUE": "A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE"}, ""},
+		// MQSC converts unquoted values to upper case, so this filter matches nothing.
 		{"DISPLAY QLOCAL(A*) WHERE(DESCR LK orders*)", 0, nil, ""},
 		{"DISPLAY QLOCAL(A*) WHERE(DESCR LK 'orders*')", 1, map[string]string{"QUEUE": "A"}, ""},
 		{"DISPLAY QSTATUS(A*) TYPE(QUEUE) WHERE(CURDEPTH LT 10)", 2, map[string]string{"UNCOM": "NO", "CURDEPTH": "0"}, ""},
 		{"DISPLAY QSTATUS(A*) WHERE(CURDEPTH GT 9)", 0, nil, ""},
+		// Likewise, the unquoted name a selects queue A, but the quoted name does not.
 		{"DISPLAY QLOCAL(a)", 1, map[string]string{"QUEUE": "A"}, ""},
 		{"DISPLAY QLOCAL('a')", 0, nil, ""},
 		{"DISPLAY CONN(*) ALL", 0, nil, ""},
@@ -83,6 +85,7 @@ func TestDisplaySyntaxErrors(t *testing.T) {
 // quotes or parentheses are excluded because runmqsc prints them ambiguously.
 func TestLayoutRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
+		// Each value has up to 46 characters and no leading or trailing blank.
 		values := rapid.SliceOfN(rapid.StringMatching(`([A-Za-z0-9*.,/-]([A-Za-z0-9 *.,/-]{0,44}[A-Za-z0-9*.,/-])?)?`), 1, 8).Draw(t, "values")
 		d := display{headline: "AMQ8409I: Display Queue details."}
 		selected := make([]bool, len(values))

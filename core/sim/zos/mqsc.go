@@ -32,6 +32,7 @@ var structureKeywords = []string{
 	"OFFLD1SZ", "OFFLD1TH", "OFFLD2SZ", "OFFLD2TH", "OFFLD3SZ", "OFFLD3TH",
 }
 
+// commands holds the supported commands other than DISPLAY, by verb and object type.
 var commands = map[string]command{
 	"ARCHIVE LOG":      {csect: "CSQJC005", run: archiveLogCommand},
 	"START QMGR":       {csect: "CSQYASCP", run: startQueueManager},
@@ -91,8 +92,9 @@ func (g *Group) mqsc(name, text string, console bool) (Result, error) {
 		return m.route(cmd, console)
 	}
 	if !g.resumed {
-		return Result{}, ErrSuspended
+		return Result{}, ErrSuspended // the group is not open for changes; see Resume
 	}
+	// While the command runs, g.console collects the console messages that it causes.
 	g.console, g.recoveryFailed = []string{}, false
 	defer func() { g.console = nil }()
 	result, err := m.route(cmd, console)
@@ -137,9 +139,12 @@ func (m *member) route(cmd mqsc.Command, console bool) (Result, error) {
 }
 
 // commandScope removes the CMDSCOPE keyword from cmd. It returns the keyword's value and
-// the members on which the command must run.
+// the members on which the command must run. The scope is "" if the command runs on m
+// without being routed.
 func (m *member) commandScope(cmd *mqsc.Command) (scope string, targets []*member, _ *rejection) {
 	g := m.group
+	// Params[0] is the command's object, such as CFSTRUCT(APP1), so it cannot be the
+	// keyword.
 	if i := slices.IndexFunc(cmd.Params, func(p mqsc.Param) bool { return p.Keyword == "CMDSCOPE" }); i > 0 {
 		scope = strings.TrimSpace(strings.Join(cmd.Params[i].Values, ","))
 		cmd.Params = slices.Delete(cmd.Params, i, i+1)
@@ -206,6 +211,8 @@ func badValue(keyword, value string) *rejection {
 	return reject("CSQ9015E", "Parameter '%s' is unacceptable for '%s'", value, keyword)
 }
 
+// rejectionReply formats the reply to a rejected command. Messages whose IDs start with
+// CSQ9 come from the command parser, so they name its module instead of csect.
 func (m *member) rejectionReply(cmd mqsc.Command, csect string, r *rejection) output.Reply {
 	if strings.HasPrefix(r.id, "CSQ9") {
 		csect = parserCsect
@@ -252,6 +259,7 @@ func (c *call) value(keyword string) string {
 	return ""
 }
 
+// required is like value, but records an error if the keyword is absent.
 func (c *call) required(keyword string) string {
 	if !c.has(keyword) {
 		c.fail(reject("CSQ9009E", "'%s' not specified", keyword))
@@ -259,7 +267,8 @@ func (c *call) required(keyword string) string {
 	return c.value(keyword)
 }
 
-// requireNoName checks that the command's object has no value, as in ARCHIVE LOG.
+// requireNoName checks that the command's object has no name in parentheses: ARCHIVE LOG
+// is valid, ARCHIVE LOG(X) is not.
 func (c *call) requireNoName() {
 	if c.cmd.Params[0].Values != nil {
 		c.fail(reject("CSQ9011E", "Parameter(s) not allowed for '%s'", c.cmd.Object()))
@@ -279,6 +288,7 @@ func (c *call) choice(keyword, fallback string, choices ...string) string {
 	return value
 }
 
+// flag returns the value of a YES or NO keyword, or fallback if the keyword is absent.
 func (c *call) flag(keyword string, fallback bool) bool {
 	return c.choice(keyword, flagOf(fallback).String(), "YES", "NO") == "YES"
 }

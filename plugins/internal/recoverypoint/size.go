@@ -17,11 +17,11 @@ import (
 // document how many bytes images take in addition to the message bodies, so these
 // estimates are deliberately high.
 const (
-	perMessage    = 1 << 10 // message descriptor and transmission header
-	perQueue      = 8 << 10 // the queue's definition and the log records around its image
-	perFile       = 1 << 20 // messages that are in memory but not yet in the queue file
-	fixedOverhead = 1 << 20 // channels, processes, the object catalogue and the checkpoint
-	marginDivisor = 4       // adds 25% for journal entry headers and concurrent puts
+	perMessageBytes   = 1 << 10 // message descriptor and transmission header
+	perQueueBytes     = 8 << 10 // the queue's definition and the log records around its image
+	perQueueFileBytes = 1 << 20 // messages that are in memory but not yet in the queue file
+	fixedOverhead     = 1 << 20 // channels, processes, the object catalogue and the checkpoint
+	marginDivisor     = 4       // adds 25% for journal entry headers and concurrent puts
 )
 
 const (
@@ -54,7 +54,7 @@ func EstimateImageSize(ctx context.Context, querier mq.Querier, target mq.Target
 		return ImageSize{}, fmt.Errorf("neither queue file sizes (CURFSIZE) nor maximum message lengths (MAXMSGL) are "+
 			"available, and some %ss since the media recovery point are missing or have no size", noun)
 	}
-	bytes = saturatingSum(bytes, fixedOverhead, saturatingProduct(int64(len(loads)), perQueue))
+	bytes = saturatingSum(bytes, fixedOverhead, saturatingProduct(int64(len(loads)), perQueueBytes))
 	size := ImageSize{Bytes: saturatingSum(bytes, bytes/marginDivisor)}
 	for _, q := range loads {
 		if q.Depth > 0 {
@@ -75,10 +75,10 @@ func queueBound(loads []observe.QueueLoad) int64 {
 		}
 		bound := unknownSize
 		if q.FileBytes >= 0 {
-			bound = saturatingSum(q.FileBytes, perFile)
+			bound = saturatingSum(q.FileBytes, perQueueFileBytes)
 		}
 		if q.MaxMsgLen >= 0 {
-			bound = minKnown(bound, saturatingProduct(q.Depth, saturatingSum(q.MaxMsgLen, perMessage)))
+			bound = minKnown(bound, saturatingProduct(q.Depth, saturatingSum(q.MaxMsgLen, perMessageBytes)))
 		}
 		if bound == unknownSize {
 			return unknownSize
@@ -156,6 +156,7 @@ func (s ImageSize) String() string {
 	for _, q := range s.queues[:min(len(s.queues), maxListed)] {
 		names = append(names, fmt.Sprintf("%s (depth %d)", q.Name, q.Depth))
 	}
+	// After the named queues comes an item such as "2 more queues", if any were left out.
 	return text + strings.Join(append(names, countItem(len(s.queues)-len(names), "more queue", "")...), ", ")
 }
 
@@ -168,7 +169,8 @@ type imageSpace struct {
 	reserve int64 // bytes that must stay free
 }
 
-// newImageSpace reserves a percentage of the total size.
+// newImageSpace reserves a percentage of the total size. It divides before it multiplies,
+// to avoid an overflow.
 func newImageSpace(space observe.PoolSpace, percent int64) imageSpace {
 	return imageSpace{space, space.Size/100*percent + space.Size%100*percent/100}
 }
@@ -194,6 +196,8 @@ func BytesRoundedUp(n int64) string {
 	for len(units) > 1 && n/base >= 1<<10 {
 		units, base = units[1:], base<<10
 	}
+	// The size in tenths of the unit, rounded up. The remainder is scaled separately to
+	// avoid an overflow.
 	tenths := n/base*10 + (n%base*10+base-1)/base
 	return fmt.Sprintf("%d.%d %s", tenths/10, tenths%10, units[0])
 }

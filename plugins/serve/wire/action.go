@@ -84,6 +84,7 @@ func actionSize(a *plugins.Action) int {
 		len(a.Segment.QueueManager) + len(a.Segment.Library) + len(a.Segment.Name) +
 		len(a.Fingerprint) + len(a.Store) + len(a.Reason)
 	for _, list := range [][]string{a.Items, a.DependsOn} {
+		// Each element needs a reference in the list and an entry in the string table.
 		for _, text := range list {
 			size += len(text) + 2*refSize
 		}

@@ -90,9 +90,9 @@ func (p Profile) check() error {
 	if err := checkName(p.Name); err != nil {
 		return fmt.Errorf("user profile: %w", err)
 	}
-	for _, word := range p.Special {
-		if !slices.Contains(SpecialAuthorities(), word) {
-			return fmt.Errorf("profile %s: unknown special authority %q", p.Name, word)
+	for _, authority := range p.Special {
+		if !slices.Contains(SpecialAuthorities(), authority) {
+			return fmt.Errorf("profile %s: unknown special authority %q", p.Name, authority)
 		}
 	}
 	return nil
@@ -182,6 +182,7 @@ func (s *System) ChangeProfile(p Profile) error {
 	return s.putProfile(p)
 }
 
+// putProfile validates p and saves it, replacing any profile of the same name.
 func (s *System) putProfile(p Profile) error {
 	if err := p.check(); err != nil {
 		return err
@@ -204,8 +205,8 @@ func (s *System) putProfile(p Profile) error {
 	return nil
 }
 
-// principals returns the user and its group, if it has one.
-func (s *System) principals(user string) []string {
+// userAndGroup returns the name of the user and of its group, if it has one.
+func (s *System) principals /*rename:principals:userAndGroup*/ (user string) []string {
 	names := []string{user}
 	if p, err := s.Profile(user); err == nil && p.Group != "" {
 		names = append(names, p.Group)
@@ -214,10 +215,10 @@ func (s *System) principals(user string) []string {
 }
 
 // HasSpecialAuthority reports whether a user or its group has a special authority.
-func (s *System) HasSpecialAuthority(user, word string) bool {
+func (s *System) HasSpecialAuthority(user, authority string) bool {
 	return slices.ContainsFunc(s.principals(user), func(name string) bool {
 		p, err := s.Profile(name)
-		return err == nil && slices.Contains(p.Special, word)
+		return err == nil && slices.Contains(p.Special, authority)
 	})
 }
 

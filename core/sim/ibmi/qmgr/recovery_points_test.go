@@ -11,8 +11,15 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
+// These tests check when the queue manager takes a checkpoint and when it publishes its
+// recovery points. There are two: the oldest journal entry that a restart needs (Startup,
+// which the engine calls Restart) and the oldest that media recovery needs (Media). The
+// engine always knows the true points. To publish them is to send them in the messages
+// AMQ7460 (Startup) and AMQ7462 (Media), and to write the older one to AMQJRNINF, a user
+// space (an IBM i object that holds raw bytes).
+
 // checkpointState holds the position of the last checkpoint and the number of times the
-// recovery points were published, that is, sent in AMQ7460 and AMQ7462.
+// recovery points were published.
 type checkpointState struct {
 	checkpoint engine.LogPoint
 	published  int
@@ -91,14 +98,13 @@ func TestCommandCheckpoints(t *testing.T) {
 		// whether a checkpoint and a publication are expected
 		want bool
 	}{
-		// The fields of a Selection are Name, Type and Checkpoint.
-		{Selection{"*ALL", "*ALL", true}, true},
-		{Selection{"*ALL", "*ALL", false}, false},
-		{Selection{"*ALL", "*Q", true}, false},
-		{Selection{"A", "*ALL", true}, false},
-		{Selection{"S*", "*LCLQ", true}, false},
-		{Selection{"*ALL", "*CTLG", true}, false},
-		{Selection{"*ALL", "*CHL", true}, false},
+		{Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true}, true},
+		{Selection{Name: "*ALL", Type: "*ALL", Checkpoint: false}, false},
+		{Selection{Name: "*ALL", Type: "*Q", Checkpoint: true}, false},
+		{Selection{Name: "A", Type: "*ALL", Checkpoint: true}, false},
+		{Selection{Name: "S*", Type: "*LCLQ", Checkpoint: true}, false},
+		{Selection{Name: "*ALL", Type: "*CTLG", Checkpoint: true}, false},
+		{Selection{Name: "*ALL", Type: "*CHL", Checkpoint: true}, false},
 	} {
 		before := fx.checkpointState()
 		_, err := fx.manager.RecordImages(ctx, c.Selection)
@@ -141,6 +147,7 @@ func TestAutomaticReceiverChangePublishes(t *testing.T) {
 	fx.wantEvents("automatic change of receivers", before, expectedEvents{checkpoint: true, publication: true})
 }
 
+// A new queue manager has no recovery points, and no AMQJRNINF until it is first started.
 func TestUserSpaceCreatedAtFirstStart(t *testing.T) {
 	fx := newDefaultFixture(t)
 	m, err := Create(t.Context(), fx.sys, Spec{Name: "pluto.queue.manager"})
@@ -192,6 +199,8 @@ func TestPublishedPointsMatchEngine(t *testing.T) {
 		for id, point := range map[string]Point{"AMQ7460": published.Startup, "AMQ7462": published.Media} {
 			sent := fx.sentMessages(id)
 			newest := sent[len(sent)-1]
+			// Tokens is the message data: receiver and library, 10 characters each, then
+			// the time.
 			if newest.Tokens != char10(point.Receiver)+char10(point.Library)+point.Time.Format("20060102150405")+milliseconds(point.Time) {
 				t.Errorf("%s: %s carries %q", desc, id, newest.Tokens)
 			}

@@ -92,6 +92,8 @@ func (m *testManager) checkQueue(t *testing.T) {
 	}
 }
 
+// checkpointIfNearlyFull takes a checkpoint if the log is nearly full. That frees log
+// space, because it advances the restart point: the oldest record that a restart needs.
 func (m *testManager) checkpointIfNearlyFull(t *testing.T) {
 	t.Helper()
 	restart, _ := m.owner.RecoveryPoints()

@@ -42,7 +42,8 @@ const largeRecordSize = 3000
 
 // fixture is a log, its writer and a copy of every record written. Like a queue manager,
 // it keeps the restart and media recovery points itself and reports them to the log at a
-// checkpoint.
+// checkpoint. Each point is the LSN (log position) of the oldest record that this kind of
+// recovery needs. Package wal calls an extent a segment.
 type fixture struct {
 	disk     fsys.FS
 	settings Settings
@@ -118,6 +119,7 @@ func (fx *fixture) rotate() error {
 
 // writeRecord writes and forces a record of n bytes.
 func (fx *fixture) writeRecord(n int) error {
+	// The payload repeats the record's four-digit number, so that records differ.
 	payload := bytes.Repeat([]byte(fmt.Sprintf("%04d", len(fx.acked))), (n+3)/4)[:n]
 	lsn, err := fx.writer.Append(payload)
 	if errors.Is(err, wal.ErrFull) {
@@ -184,13 +186,15 @@ func (fx *fixture) reopen() error {
 		return err
 	}
 	current, _ := fx.writer.Current()
+	// A Start of 0 means that the log has not been told where its newest extent starts.
 	if list := fx.log.Segments(); list[len(list)-1].Name == current.Name && list[len(list)-1].Start == 0 {
 		return fx.recordStart()
 	}
 	return nil
 }
 
-// read reads the log from an LSN and checks the acknowledged records.
+// read reads the log from an LSN and checks the acknowledged records. It returns the end
+// of the log, where writing can resume.
 func (fx *fixture) read(from wal.LSN) (wal.Tail, error) {
 	reader, err := wal.NewReader(fx.log.Open, fx.log.Segments(), wal.ReadOptions{ID: fx.log.ID(), Durable: fx.restart})
 	if err != nil {

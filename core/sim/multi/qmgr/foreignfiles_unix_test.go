@@ -19,12 +19,12 @@ import (
 // removed.
 func TestForeignFileAtNextExtent(t *testing.T) {
 	// Each function creates a foreign file at name. outside is a file outside the log.
-	for name, create := range map[string]func(fx *fixture, name, outside string) error{
+	for scenario, create := range map[string]func(fx *fixture, name, outside string) error{
 		"pipe":          func(_ *fixture, name, _ string) error { return syscall.Mkfifo(name, 0o600) },
 		"directory":     func(_ *fixture, name, _ string) error { return os.Mkdir(name, 0o700) },
 		"link":          func(_ *fixture, name, outside string) error { return os.Symlink(outside, name) },
 		"dangling link": func(_ *fixture, name, outside string) error { return os.Symlink(outside+".none", name) },
-		"link to an empty file of the right length": func(_ *fixture, name, outside string) error { // 64 pages plus two of overhead
+		"link to an empty file of the right length": func(_ *fixture, name, outside string) error { // an extent here has 64 pages plus two of overhead
 			if err := os.Truncate(outside, 66*4096); err != nil {
 				return err
 			}
@@ -41,7 +41,7 @@ func TestForeignFileAtNextExtent(t *testing.T) {
 			return os.WriteFile(name, content, 0o600)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(scenario, func(t *testing.T) {
 			fx := newDiskFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 3, Secondary: 20, FilePages: 64}})
 			fx.start()
 			fx.define("Q")
@@ -53,6 +53,7 @@ func TestForeignFileAtNextExtent(t *testing.T) {
 			fx.must(err)
 			info, err := os.Lstat(foreign)
 			fx.must(err)
+			// Write until the log needs the extent whose name is taken.
 			for range 40 {
 				if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(60_000))); err != nil {
 					break

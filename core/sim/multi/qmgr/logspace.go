@@ -43,8 +43,8 @@ func (m *Manager) releaseSpace(size int64) {
 
 // reserveSpace reserves size bytes of log space, freeing space if necessary: first by a
 // checkpoint, then by rolling back the oldest unit of work. If neither helps, it fails
-// with reason 2102 (and AMQ6708 if the file system is full). Commits and backouts pass 0
-// because minFreeSpace covers them.
+// with MQ reason code 2102, ResourceProblem (and AMQ6708 if the file system is full).
+// Commits and backouts pass a size of 0, because minFreeSpace covers them.
 func (m *Manager) reserveSpace(ctx context.Context, e *engine.Engine, size int64) error {
 	if size == 0 {
 		return nil
@@ -53,7 +53,7 @@ func (m *Manager) reserveSpace(ctx context.Context, e *engine.Engine, size int64
 		ok, wasFull := m.tryReserveSpace(e, size)
 		if ok {
 			if wasFull {
-				return m.logMessage("AMQ7464", Inserts{C1: m.name})
+				return m.logMessage("AMQ7464", Inserts{C1: m.name}) // the log is no longer full
 			}
 			return nil
 		}
@@ -111,15 +111,15 @@ const decisionBytes = 2048
 func (m *Manager) minFreeSpace(e *engine.Engine) int64 {
 	costs := m.costs
 	units := e.Units()
-	var endCosts int64
+	var commitOrBackoutBytes int64
 	for _, u := range units {
-		endCosts += int64(max(costs.Commit, costs.Backout+costs.BackoutEach*u.Changes)) + wal.Align
-		if len(u.XID) > 0 {
-			endCosts += int64(2*costs.Commit) + decisionBytes // the prepare and decision records of a two-phase commit
+		commitOrBackoutBytes += int64(max(costs.Commit, costs.Backout+costs.BackoutEach*u.Changes)) + wal.Align
+		if len(u.XID) > 0 { // part of a global transaction
+			commitOrBackoutBytes += int64(2*costs.Commit) + decisionBytes // the prepare and decision records of a two-phase commit
 		}
 	}
-	checkpoint := int64(costs.Checkpoint + costs.CheckpointUnit*len(units))
-	return endCosts + 2*checkpoint + safetyMargin
+	checkpointBytes := int64(costs.Checkpoint + costs.CheckpointUnit*len(units))
+	return commitOrBackoutBytes + 2*checkpointBytes + safetyMargin
 }
 
 // hasSpace reports whether size bytes can be reserved.
@@ -141,7 +141,7 @@ func (m *Manager) reclaimSpace(ctx context.Context, e *engine.Engine, size int64
 		return m.logFullError(extents.ErrFull)
 	}
 	if m.logOwner.isDiskLimited() && !m.checkpointWouldFree(e) {
-		if occupiedErr := m.logOwner.log.OccupiedErr(); occupiedErr != nil {
+		if occupiedErr := m.logOwner.log.OccupiedErr(); occupiedErr != nil { // another file has the next extent's name
 			return m.logFullError(occupiedErr)
 		}
 		return m.logFullError(fmt.Errorf("the log file system is full: %w", syscall.ENOSPC))
@@ -160,7 +160,7 @@ func (m *Manager) reclaimSpace(ctx context.Context, e *engine.Engine, size int64
 func (m *Manager) checkpointWouldFree(e *engine.Engine) bool {
 	oldest := e.Position()
 	for _, u := range e.Units() {
-		if u.First.LSN != 0 {
+		if u.First.LSN != 0 { // 0 if the unit has not written a log record
 			oldest = min(oldest, u.First.LSN)
 		}
 	}
@@ -188,7 +188,7 @@ func (m *Manager) rollBackOldest(ctx context.Context, e *engine.Engine) error {
 	if err := e.BackoutByManager(ctx, oldest.ID); err != nil && !errors.Is(err, engine.ErrUnitEnded) {
 		return m.translateError(e, err)
 	}
-	return m.logMessage("AMQ7469", Inserts{C1: m.name})
+	return m.logMessage("AMQ7469", Inserts{C1: m.name}) // transactions were rolled back to release log space
 }
 
 // longRunningAge is the age at which a unit of work is blamed for a full log (AMQ7465).
@@ -211,6 +211,7 @@ func (m *Manager) reportLogFull(oldest *engine.UnitInfo) error {
 		causeID = "AMQ7465"
 	}
 	err := errors.Join(m.logMessage("AMQ7463", inserts), m.logMessage(causeID, inserts))
+	// AMQ7486 names the oldest unit of work, and AMQ7487 its application.
 	if oldest != nil {
 		err = errors.Join(err,
 			m.logMessage("AMQ7486", Inserts{C1: fmt.Sprintf("0.%d", oldest.ID)}), m.logMessage("AMQ7487", Inserts{C1: m.applications.Name(oldest.ID)}))
@@ -245,14 +246,15 @@ func (m *Manager) logFullError(err error) error {
 func (m *Manager) extentNameOccupiedError(occupied *extents.OccupiedError, err error) error {
 	inserts := Inserts{C1: m.site.Path(occupied.Name), C2: m.name}
 	mqErr := &Error{ID: "AMQ6767", Reason: ResourceProblem, Inserts: inserts, Err: err}
-	if !m.markRejectionLogged() {
+	// Log the error only if it has not been logged since the log filled.
+	if !m.swapRejectionLogged() {
 		return errors.Join(mqErr, m.logMessage(mqErr.ID, inserts))
 	}
 	return mqErr
 }
 
-// markRejectionLogged sets rejectionLogged and returns its previous value.
-func (m *Manager) markRejectionLogged() bool {
+// swapRejectionLogged sets rejectionLogged and returns its previous value.
+func (m *Manager) swapRejectionLogged() bool {
 	m.logSpace.mu.Lock()
 	defer m.logSpace.mu.Unlock()
 	logged := m.logSpace.rejectionLogged
@@ -264,7 +266,7 @@ func (m *Manager) markRejectionLogged() bool {
 // The first time, it also writes AMQ6709 and a failure report (see fdc.go).
 func (m *Manager) noLogSpaceError(err error) error {
 	mqErr := &Error{ID: "AMQ7463", Reason: ResourceProblem, Inserts: Inserts{C1: m.name}, Err: err}
-	if m.markRejectionLogged() {
+	if m.swapRejectionLogged() {
 		return mqErr
 	}
 	return errors.Join(mqErr, m.logMessage("AMQ6709", mqErr.Inserts), m.writeFDC(probeLogFull, mqErr.Inserts))

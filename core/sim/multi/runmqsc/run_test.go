@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// A session matches runmqsc 9.x: commands are numbered, comments and continuation lines
-// get a colon, and END is numbered but not counted.
+// The output of a session matches runmqsc 9.x: each command is echoed with its number,
+// comments and continuation lines are echoed with only a colon, and END gets a number but
+// is not counted in the summary.
 func TestSessionOutput(t *testing.T) {
 	fake := newFakeManager("9.4.0.0")
 	out, code := Options{}.Run(t.Context(), fake, "QM1", []byte(strings.Join([]string{

@@ -9,9 +9,13 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// In this file an object is a list of alternating attribute names and values. The first
-// pair holds the object's kind and name, as in {"QUEUE", "APP.IN", "CURDEPTH", "10"}. A
-// prefix is a member's command prefix, which appears in each of its messages.
+// This file formats the replies to MQSC DISPLAY commands that list objects, such as
+// DISPLAY QUEUE(APP.*).
+//
+// An object is a list of alternating attribute names and values. The first pair holds the
+// object's kind and name, as in {"QUEUE", "APP.IN", "CURDEPTH", "10"}, so the other
+// attributes start at index 2. A prefix is a member's command prefix, which appears in
+// each of its messages.
 
 // objectCsect is the name of the IBM MQ module that appears in the replies about objects.
 const objectCsect = "CSQMDRTC"
@@ -46,19 +50,20 @@ func Objects(prefix string, cmd mqsc.Command, objects [][]string) (lines []strin
 // schema describes the keywords of one DISPLAY command.
 type schema struct {
 	attributes []string // attributes that can be requested or used in WHERE
-	selectors  []string // keywords whose value the attribute of the same name must match
+	selectors  []string // keywords that filter: QSGDISP(SHARED) selects the objects whose QSGDISP is SHARED
 	always     []string // attributes that are shown without being requested
 }
 
 // selection is a parsed DISPLAY command.
 type selection struct {
-	name      string // the pattern that the object's name must match
-	selectors map[string]string
+	name      string            // the pattern that the object's name must match
+	selectors map[string]string // the required value of each attribute, such as QSGDISP: SHARED
 	where     *mqsc.Filter
 	all       bool     // show all attributes
 	shown     []string // the attributes to show unless all is set
 }
 
+// parse validates a DISPLAY command against the schema and returns what it selects.
 func (s schema) parse(cmd mqsc.Command) (selection, *rejection) {
 	sel := selection{selectors: map[string]string{}, shown: slices.Clone(s.always)}
 	err := checkKeywords(cmd, slices.Concat(s.attributes, s.selectors, []string{"ALL", "WHERE"})...)
@@ -68,7 +73,7 @@ func (s schema) parse(cmd mqsc.Command) (selection, *rejection) {
 	if sel.name, err = singleValue(cmd.Object(), cmd.Params[0].Values); err != nil {
 		return sel, err
 	}
-	requested := false
+	hasRequestedAttributes := false
 	for _, p := range cmd.Params[1:] {
 		switch {
 		case p.Keyword == "WHERE":
@@ -77,8 +82,8 @@ func (s schema) parse(cmd mqsc.Command) (selection, *rejection) {
 				return sel, invalidValue(p.Keyword, strings.Join(p.Values, " "))
 			}
 			sel.shown = append(sel.shown, sel.where.Attribute)
-		case p.Values == nil:
-			requested = true
+		case p.Values == nil: // a bare keyword, such as CURDEPTH or ALL, requests attributes
+			hasRequestedAttributes = true
 			sel.all = sel.all || p.Keyword == "ALL"
 		case !slices.Contains(s.selectors, p.Keyword):
 			return sel, unexpectedValue(p.Keyword)
@@ -90,10 +95,12 @@ func (s schema) parse(cmd mqsc.Command) (selection, *rejection) {
 		sel.shown = append(sel.shown, p.Keyword)
 	}
 	// A command that names one object and requests no attributes shows all of them.
-	sel.all = sel.all || !requested && !strings.HasSuffix(sel.name, "*")
+	sel.all = sel.all || !hasRequestedAttributes && !strings.HasSuffix(sel.name, "*")
 	return sel, nil
 }
 
+// matches reports whether an object passes the name pattern, the selectors and the WHERE
+// filter. kind is the object type in the command, such as QUEUE.
 func (sel selection) matches(kind string, object []string) bool {
 	if !mqsc.MatchName(sel.name, object[1]) {
 		return false
@@ -102,6 +109,8 @@ func (sel selection) matches(kind string, object []string) bool {
 	for i := 2; i < len(object); i += 2 {
 		name, value := object[i], strings.Trim(object[i+1], " '")
 		wanted, selected := sel.selectors[name]
+		// TYPE(ALL), QSGDISP(ALL) and a TYPE that repeats the kind, as in DISPLAY
+		// QUEUE(*) TYPE(QUEUE), exclude no object.
 		matchesAny := name == "TYPE" && wanted == kind || (name == "TYPE" || name == "QSGDISP") && wanted == "ALL"
 		if selected && !matchesAny && !mqsc.MatchName(wanted, value) {
 			return false

@@ -30,8 +30,9 @@ const (
 // Layouts returns all layouts.
 func Layouts() []Layout { return []Layout{CommandServer, Console, HardCopy, ByMember} }
 
-// Transcript formats a group as a transcript (recorded queries and their responses) that
-// [zos.Read] can read back. It omits the commands DISPLAY CONN and D XCF.
+// Transcript formats a queue-sharing group as a transcript (recorded queries and their
+// responses; see docs/transcript.md) that [zos.Read] can read back. It omits the commands
+// DISPLAY CONN and D XCF.
 func Transcript(g zos.Group, layout Layout) []byte {
 	w := writer{group: &g, layout: layout}
 	fmt.Fprintf(&w.out, ">>> CLOCK %s\n>>> QSG %s zos\n", g.Observed.Format(time.RFC3339), g.Name)
@@ -48,15 +49,16 @@ func Transcript(g zos.Group, layout Layout) []byte {
 	return w.out.Bytes()
 }
 
+// writer builds the transcript of a group in out.
 type writer struct {
 	group  *zos.Group
 	layout Layout
-	active []*zos.Member
+	active []*zos.Member // the members that are running and can reply
 	out    bytes.Buffer
 }
 
-// writeBlock writes one transcript block: a header line that names the query, then the
-// response lines.
+// writeBlock writes one transcript block: a header line such as ">>> MQSC QSG1: DISPLAY
+// GROUP", then the response lines. name is the group or member that was queried.
 func (w *writer) writeBlock(language, name, query string, lines []string) {
 	fmt.Fprintf(&w.out, ">>> %s\n", strings.TrimSuffix(language+" "+name+": "+query, ": "))
 	for _, line := range lines {
@@ -65,26 +67,28 @@ func (w *writer) writeBlock(language, name, query string, lines []string) {
 	}
 }
 
+// writeDisplays writes the replies to the MQSC DISPLAY commands.
 func (w *writer) writeDisplays() {
 	if len(w.active) == 0 {
 		return
 	}
-	w.displayOnce("DISPLAY GROUP")
-	w.displayOnce("DISPLAY CFSTRUCT(*) ALL")
+	w.writeGroupDisplay("DISPLAY GROUP")
+	w.writeGroupDisplay("DISPLAY CFSTRUCT(*) ALL")
 	for _, kind := range []string{"SUMMARY", "BACKUP", "CONNECT", "SMDS"} {
-		w.displayOnce("DISPLAY CFSTATUS(*) TYPE(" + kind + ")")
+		w.writeGroupDisplay("DISPLAY CFSTATUS(*) TYPE(" + kind + ")")
 	}
 	for _, s := range w.group.Structures {
 		if s.Offloads() {
-			w.displayOnce("DISPLAY SMDS(*) CFSTRUCT(" + s.Name + ") ALL")
-			w.displayOnAll("DISPLAY SMDSCONN(*) CFSTRUCT(" + s.Name + ")")
+			w.writeGroupDisplay("DISPLAY SMDS(*) CFSTRUCT(" + s.Name + ") ALL")
+			w.writeMemberDisplays("DISPLAY SMDSCONN(*) CFSTRUCT(" + s.Name + ")")
 		}
 	}
 	for _, object := range []string{"USAGE TYPE(SMDS)", "USAGE TYPE(DATASET)", "LOG", "ARCHIVE", "SYSTEM"} {
-		w.displayOnAll("DISPLAY " + object)
+		w.writeMemberDisplays("DISPLAY " + object)
 	}
 }
 
+// replies returns the parsed command and the reply of each of the members.
 func (w *writer) replies(command string, members []*zos.Member) (mqsc.Command, []output.Reply) {
 	cmd, err := mqsc.ParseCommand(command)
 	if err != nil {
@@ -98,8 +102,8 @@ func (w *writer) replies(command string, members []*zos.Member) (mqsc.Command, [
 	return cmd, replies
 }
 
-// displayOnce writes one member's reply to a command that covers the whole group.
-func (w *writer) displayOnce(command string) {
+// writeGroupDisplay writes one member's reply to a command that covers the whole group.
+func (w *writer) writeGroupDisplay(command string) {
 	_, replies := w.replies(command, w.active[:1])
 	name := w.group.Name
 	if w.layout == ByMember {
@@ -108,8 +112,8 @@ func (w *writer) displayOnce(command string) {
 	w.writeBlock("MQSC", name, command, w.addConsoleFraming(output.Direct(replies[0], w.layout != CommandServer)))
 }
 
-// displayOnAll writes the replies of all active members.
-func (w *writer) displayOnAll(command string) {
+// writeMemberDisplays writes the replies of all active members.
+func (w *writer) writeMemberDisplays(command string) {
 	cmd, replies := w.replies(command, w.active)
 	if w.layout != ByMember {
 		w.writeBlock("MQSC", w.group.Name, command+" CMDSCOPE(*)", w.addConsoleFraming(output.Routed(replies[0].Prefix, cmd, "*", replies, w.layout != CommandServer)))
@@ -121,14 +125,15 @@ func (w *writer) displayOnAll(command string) {
 }
 
 // addConsoleFraming changes lines for the Console and HardCopy layouts. In both, the
-// first line of a multi-line message ends in a three-digit connect ID, which links it to
-// the following lines. In HardCopy, each line also gets a SYSLOG record prefix: N starts
-// a message, D continues it and E ends it.
+// first line of a multi-line message ends in a three-digit number (z/OS calls it the
+// connect ID). In HardCopy, each line also gets a SYSLOG record prefix, whose first
+// letter is N if the line starts a message, D if it continues one and E if it ends one.
+// The prefix of a D or E line repeats the number, followed by a constant flags field.
 func (w *writer) addConsoleFraming(lines []string) []string {
 	if w.layout != Console && w.layout != HardCopy {
 		return lines
 	}
-	const firstID, idCount = 100, 900
+	const firstID, idCount = 100, 900 // connect IDs run from 100 to 999
 	startsMessage := func(line string) bool { return strings.HasPrefix(line, "CSQ") }
 	id := firstID
 	for i, line := range lines {
@@ -152,6 +157,9 @@ func (w *writer) addConsoleFraming(lines []string) []string {
 	return lines
 }
 
+// writeUtilities writes the responses that do not come from MQSC: the catalog listings
+// (LISTCAT), the Db2 table of structure backups, and each member's log inventory (printed
+// by CSQJU004) and SYSLOG messages.
 func (w *writer) writeUtilities() {
 	g := w.group
 	var catalog idcams.Listing
@@ -207,11 +215,14 @@ func (w *writer) writeAgentState() {
 		}
 		holds[h.On] = append(holds[h.On], []string{h.ID, until, "", h.Segment, h.Reason})
 	}
+	// In HISTORY rows, the columns LIBRARY, SEGMENT and POSITION hold the structure, the
+	// owning member and the measured value.
 	w.writeTables("HISTORY", "segments", "AT,KIND,LIBRARY,SEGMENT,POSITION", history)
 	w.writeTables("NOTE", "notes", "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT", notes)
 	w.writeTables("HOLD", "holds", "ID,UNTIL,LIBRARY,SEGMENT,REASON", holds)
 }
 
+// writeTables writes one block with a CSV table for each target.
 func (w *writer) writeTables(language, query, header string, rowsByTarget map[string][][]string) {
 	for _, name := range slices.Sorted(maps.Keys(rowsByTarget)) {
 		w.writeBlock(language, name, query, []string{header})

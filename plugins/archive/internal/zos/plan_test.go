@@ -19,15 +19,17 @@ import (
 )
 
 // These tests plan whole simulated queue-sharing groups; see fixture_test.go for the
-// helpers. Each archive log exists as two data sets, copy 1 and copy 2.
-// zostest.NotePageSets(g, n) records a page set backup that was taken n archive logs ago.
+// helpers. Each archive log exists as two data sets, copy 1 and copy 2. An entry is the
+// catalog entry of such a data set. zostest.NotePageSets(g, n) records a backup of the
+// page sets (the data sets that hold the queues) that was taken n archive logs ago; only
+// logs older than a backup can be deleted.
 
 // The plan must be the same for every layout in which the simulated z/OS commands and
 // utilities can print their output.
 func TestOutputLayouts(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 4})
 	zostest.NotePageSets(&g, 4)
-	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
+	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} }) // no expiration date
 	want := plantest.ArchiveLogs(planGroup(t, &g, newGroupRequest(t, recovery.Conservative, nil)))
 	for _, layout := range zostest.Layouts() {
 		tr := plantest.Parse(t, string(zostest.Transcript(g, layout)))
@@ -47,8 +49,8 @@ func TestOutputLayouts(t *testing.T) {
 // yet expired or missing from the catalog.
 func drawGroup(rt *rapid.T) *observezos.Group {
 	g := zostest.Group(zostest.Size{Members: 3, Archives: 10})
-	logsSinceNewestBackup := rapid.IntRange(0, 4).Draw(rt, "noted")
-	for older := range rapid.IntRange(1, 3).Draw(rt, "copies") {
+	logsSinceNewestBackup := rapid.IntRange(0, 4).Draw(rt, "logs since newest backup")
+	for older := range rapid.IntRange(1, 3).Draw(rt, "backups") {
 		zostest.NotePageSets(&g, logsSinceNewestBackup+older)
 	}
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
@@ -56,9 +58,9 @@ func drawGroup(rt *rapid.T) *observezos.Group {
 	forEachEntry(&g, func(e *idcams.NonVSAM) {
 		e.Expiration = idcams.Expiration{Known: true}
 		switch rapid.IntRange(0, 20).Draw(rt, "variant") {
-		case 0: // on tape
+		case 0: // on tape; 78048083 is the device type of a tape drive
 			e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}}
-		case 1: // migrated
+		case 1: // migrated: moved to secondary storage
 			e.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "78048083"}}
 		case 2: // volumes unknown
 			e.Volumes = nil
@@ -97,18 +99,22 @@ func TestPlanNeverDeletesTooMuch(t *testing.T) {
 		actions += len(plan.Actions)
 		checkActions(rt, g, facts, plan, strategy)
 	})
+	// Require an average of at least one action per four rounds, so that the checks are
+	// not vacuous.
 	if actions*4 < rounds {
 		t.Errorf("insufficient coverage: %d actions in %d rounds", actions, rounds)
 	}
 }
 
-// checkActions checks the properties listed at TestPlanNeverDeletesTooMuch.
+// checkActions checks the properties listed at TestPlanNeverDeletesTooMuch. A data set is
+// "pruned" if the plan has an action for it: an archive action under FastStartup, and a
+// delete action otherwise.
 func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan plugins.Plan, strategy recovery.Strategy) {
 	type logRange struct {
 		member string
 		from   bsds.RBA
 	}
-	pruned, prunedCopies := map[logRange]bool{}, map[int]bool{}
+	pruned, prunedCopyNumbers := map[logRange]bool{}, map[int]bool{}
 	for _, a := range plan.Actions {
 		if (a.Kind == plugins.KindArchive) != (strategy == recovery.FastStartup) || a.Kind != plugins.KindArchive && a.Kind != plugins.KindDelete {
 			rt.Fatalf("%s under %s", a.Kind, strategy)
@@ -117,25 +123,25 @@ func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan p
 		i := slices.IndexFunc(facts.Logs[logIndex].DataSets, func(d archives.DataSet) bool { return d.DataSet == a.Segment.Name })
 		d := facts.Logs[logIndex].DataSets[i]
 		kind := plan.Decision.Managers[logIndex].Verdicts[i].Kind
-		onTape := d.Entry == nil || !d.Entry.Migrated() && d.Entry.OnTape() != idcams.No
-		retained := d.Entry == nil || !d.Entry.Expiration.Known || d.Entry.Expiration.Never || d.Entry.Expiration.Day.After(g.Now.Time)
+		mayBeOnTape := d.Entry == nil || !d.Entry.Migrated() && d.Entry.OnTape() != idcams.No
+		mayBeUnexpired := d.Entry == nil || !d.Entry.Expiration.Known || d.Entry.Expiration.Never || d.Entry.Expiration.Day.After(g.Now.Time)
 		switch key := (logRange{a.Segment.QueueManager, d.Start}); {
 		case pruned[key]:
 			rt.Fatalf("both copies of %s are pruned", d.DataSet)
 		case d.Needed:
 			rt.Fatalf("%s is pruned but needed", d.DataSet)
-		case onTape:
+		case mayBeOnTape:
 			rt.Fatalf("%s is pruned but may be on tape", d.DataSet)
-		case retained && a.Kind == plugins.KindDelete:
+		case mayBeUnexpired && a.Kind == plugins.KindDelete:
 			rt.Fatalf("%s is deleted but under retention", d.DataSet)
 		case kind != recovery.Delete && kind != recovery.Archive:
 			rt.Fatalf("%s has an action although its verdict keeps it", d.DataSet)
 		default:
-			pruned[key], prunedCopies[d.Copy] = true, true
+			pruned[key], prunedCopyNumbers[d.Copy] = true, true
 		}
 	}
-	if len(prunedCopies) > 1 {
-		rt.Fatal("the run prunes both copies")
+	if len(prunedCopyNumbers) > 1 {
+		rt.Fatal("the plan prunes copy 1 of one log and copy 2 of another")
 	}
 }
 
