@@ -13,9 +13,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// These tests modify the files of a ledger directly and expect [Ledger.Verify] to notice. The audit
-// log is the SQL table "trail", whose rows are chained by hashes. The head file records the
-// end of that log outside the database. The tables run, run_target and open_intent index it.
+// These tests modify the files of a ledger directly and expect [Ledger.Verify] to notice.
+// The audit log is the SQL table "trail", whose rows are chained by hashes. The head
+// file, outside the database, holds the number of rows and the hash of the last row. The
+// tables run, run_target and open_intent are indexes that are derived from the audit log.
+// An intent is the record of an action that is about to run; it is open until its outcome
+// is known.
 
 // populatedLedger returns a ledger with three runs, their intents and outcomes, and a hold.
 // It also returns the ledger's directory.

@@ -19,10 +19,10 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// This file implements the calls to a running plugin. Check is a single gRPC request. Plan,
-// Confirm and Perform each open a bidirectional stream, on which the plugin sends queries,
-// progress and log records, and finally its plan or result. Package wire defines the
-// messages.
+// This file implements the calls from the host (mqhk) to a running plugin. Check is a
+// single gRPC request. Plan, Confirm and Perform each open a bidirectional stream, on
+// which the plugin sends queries, progress and log records, and finally its plan or
+// result. Package wire defines the messages.
 
 // Check validates a configuration. It returns no diagnostics if the plugin does not
 // implement Check.
@@ -69,7 +69,7 @@ func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.
 	for _, action := range plan.Actions {
 		if !slices.Contains(p.description.Actions, action.Kind) {
 			return plugins.Plan{}, planCall.pluginError(fmt.Errorf("action %q has kind %q, which the plugin does not declare",
-				sanitize(action.ID, 100), sanitize(string(action.Kind), 100)))
+				sanitize(action.ID, maxQuotedName), sanitize(string(action.Kind), maxQuotedName)))
 		}
 	}
 	return plan, nil
@@ -118,10 +118,14 @@ func (c *call) runAction(ctx context.Context, open streamOpener, action plugins.
 	case c.result.Action == "":
 		c.result.Action = action.ID
 	case c.result.Action != action.ID:
-		return plugins.Result{}, c.pluginError(fmt.Errorf("the result is for action %q, not %q", sanitize(c.result.Action, 100), action.ID))
+		return plugins.Result{}, c.pluginError(fmt.Errorf("the result is for action %q, not %q", sanitize(c.result.Action, maxQuotedName), action.ID))
 	}
 	return *c.result, nil
 }
+
+// maxQuotedName is the maximum number of bytes that an error message shows of a name or
+// ID that a plugin sent.
+const maxQuotedName = 100
 
 // rowCost is the number of bytes counted against Settings.MaxPlanSize for each row of a
 // plan (a segment, verdict, action and so on), in addition to the row's encoded size. An
@@ -133,15 +137,19 @@ type callStream = grpc.BidiStreamingClient[wire.FromHost, wire.FromPlugin]
 
 // call is one streaming call to a plugin.
 type call struct {
-	process    *Process
-	name       string
-	stream     callStream
-	sendMu     sync.Mutex
+	process *Process
+	// "Plan", "Confirm" or "Perform"
+	name   string
+	stream callStream
+	sendMu sync.Mutex
+	// handles the plugin's queries and commands
 	dispatcher *dispatcher
 	events     *eventForwarder
-	plan       wire.PlanDecoder
-	planSize   int64 // bytes counted against Settings.MaxPlanSize so far
-	result     *plugins.Result
+	// assembles the plan from its parts
+	plan     wire.PlanDecoder
+	planSize int64 // bytes counted against Settings.MaxPlanSize so far
+	// set by Confirm and Perform
+	result *plugins.Result
 }
 
 // callContext returns a context that also ends at the call timeout or when the process is
@@ -173,6 +181,8 @@ func (c *call) run(ctx context.Context, open streamOpener, start *wire.Start, pr
 	return err
 }
 
+// exchange sends start, followed by the parts of the results of earlier actions
+// (previous), and handles the plugin's messages until the call is complete.
 func (c *call) exchange(ctx context.Context, open streamOpener, start *wire.Start, previous []*wire.PreviousResults) (err error) {
 	if c.stream, err = open(ctx); err != nil {
 		return err
@@ -264,8 +274,8 @@ func failIfLate(ctx context.Context, err error) error {
 	return err
 }
 
-// pastDeadline compares the deadline of ctx with the clock. On a busy machine, the
-// context's timer may fire later than the plugin's.
+// pastDeadline reports whether the deadline of ctx has passed, even if ctx is not done
+// yet. On a busy machine, the context's timer may fire later than the plugin's.
 func pastDeadline(ctx context.Context) bool {
 	deadline, ok := ctx.Deadline()
 	return ok && !time.Now().Before(deadline)

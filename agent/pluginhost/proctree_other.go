@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-// processTree is a stub. On Linux it tracks all descendants of a plugin, in order to
-// measure and kill them (see proctree_linux.go). Other platforms cannot track processes
-// that leave the plugin's process group (see docs/limits.md).
+// processTree is a stub whose methods do nothing, except that launch starts the plugin.
+// On Linux it tracks the plugin's process (the "leader") and all its descendants, in
+// order to measure and kill them; see proctree_linux.go for the methods. Other platforms
+// cannot track processes that leave the plugin's process group (see docs/limits.md).
 type processTree struct{}
 
 func newProcessTree(marker) *processTree { return &processTree{} }
@@ -30,7 +31,7 @@ func (*processTree) scan() []struct{} { return nil }
 
 func (*processTree) killDescendants(time.Duration) error { return nil }
 
-// hostID identifies this host process.
+// hostID identifies this mqhk process, which is the host of its plugins.
 func hostID() string { return strconv.Itoa(os.Getpid()) }
 
 // killOrphans does nothing, because this platform cannot find the plugins of mqhk

@@ -22,25 +22,26 @@ import (
 // and the next host to start a plugin removes it; see sweep.
 
 // Maximum lengths of the last two elements of a socket path, each with its leading slash.
-// go-plugin names the socket "plugin" plus up to ten digits.
+// Both the directory name and the socket name, which the library go-plugin chooses, end
+// in up to ten random digits.
 const (
-	socketNameLen = 17
+	socketNameLen = len("/plugin") + 10
 	dirNameLen    = len("/mqhk-") + 10
 )
 
 // maxSocketPath is the maximum length of a socket path: 107 on Linux, 103 on macOS.
 const maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
-// makeSocketDir creates a private directory for one plugin's socket. It checks the
-// worst-case path length first, because the random digits would otherwise make a long
-// path fail only intermittently.
+// makeSocketDir creates a private directory for one plugin's socket, in base or, if base
+// is empty, in a temporary directory. It checks the worst-case path length first, because
+// the random digits would otherwise make a long path fail only intermittently.
 func makeSocketDir(base string) (string, error) {
-	explicit := base != ""
+	isBaseConfigured := base != ""
 	base, err := filepath.Abs(cmp.Or(base, os.TempDir())) // the path is passed to the plugin
 	if err != nil {
 		return "", fmt.Errorf("creating a socket directory: %w", err)
 	}
-	if !explicit && !fitsSocketPath(base) && runtime.GOOS != "windows" { // Windows has no /tmp
+	if !isBaseConfigured && !fitsSocketPath(base) && runtime.GOOS != "windows" { // Windows has no /tmp
 		base = "/tmp"
 	}
 	if !fitsSocketPath(base) {
@@ -48,7 +49,7 @@ func makeSocketDir(base string) (string, error) {
 			base, dirNameLen+socketNameLen, len(base)+dirNameLen+socketNameLen, maxSocketPath)
 	}
 	dir, err := os.MkdirTemp(base, "mqhk-") // 0700
-	if !explicit && runtime.GOOS == "linux" && errors.Is(err, syscall.ENOSPC) {
+	if !isBaseConfigured && runtime.GOOS == "linux" && errors.Is(err, syscall.ENOSPC) {
 		return makeSocketDir("/dev/shm") // an operator must be able to run mqhk to free space on a full disk
 	}
 	if err != nil {
@@ -65,9 +66,9 @@ const (
 	// renamed once it is locked.
 	lockName     = "owner"
 	tempLockName = "owner.new"
-	// sweepAfter is the minimum age at which a directory is removed if its host may
-	// simply not have locked it yet. That applies to a directory without a lock file, and
-	// to every directory on a platform that cannot rename open files.
+	// sweepAfter is the age below which sweep leaves a directory whose host may be alive
+	// but may not have locked it yet. That applies to a directory without a lock file,
+	// and to every directory on a platform that cannot rename open files.
 	sweepAfter = time.Minute
 )
 
@@ -95,7 +96,8 @@ func lockSocketDir(dir string) (*flock.Flock, error) {
 var socketDirName = regexp.MustCompile(`^mqhk-[0-9]+$`)
 
 // sweep removes the socket directories of dead hosts that are next to ownDir, and kills
-// the processes whose [marker] names one of those directories. Errors are ignored,
+// the plugin processes that those hosts left behind. It recognizes them by their
+// [marker], environment variables that name the socket directory. Errors are ignored,
 // because a leftover directory is harmless.
 func sweep(ownDir string, now time.Time) {
 	base, ownName := filepath.Split(ownDir)

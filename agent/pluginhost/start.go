@@ -61,6 +61,7 @@ func (p *Process) prepare() (err error) {
 	if want := p.source.SHA256; want != "" && want != p.binary.sha256 {
 		return &HashError{Path: p.binary.path, Got: p.binary.sha256, Want: want}
 	}
+	// openSource leaves the hash empty if the plugin is the running executable.
 	if p.binary.sha256 == "" {
 		p.launching.Go(func() { _, _ = SelfHash() }) // hash in the background; Start needs the result later
 	}
@@ -73,6 +74,8 @@ func (p *Process) prepare() (err error) {
 	// Remove the directories and processes that dead mqhk processes left behind.
 	sweep(p.socketDir, time.Now())
 	p.orphansKilled = killOrphansOnce()
+	// The marker is passed in the plugin's environment, and identifies the plugin's
+	// processes and their descendants.
 	p.marker = marker{dir: p.socketDir, host: hostID()}
 	p.tree = newProcessTree(p.marker)
 	p.watching.Go(p.watchMemory)
@@ -88,7 +91,9 @@ func (p *Process) clientConfig() *goplugin.ClientConfig {
 			env := pluginEnvironment(p.settings.Env, slices.Concat(p.source.Env, cmd.Env, p.marker.environment())...)
 			c := newChild(p.source, p.binary, env, p.socketDir, p.log, p.tree)
 			p.child.Store(c)
-			return c, context.Cause(p.lifetime) // if the plugin is already being stopped, stop may have missed this child, so refuse to start it
+			// If the plugin is already being stopped, stop may have missed this child. The error
+			// keeps go-plugin from starting it.
+			return c, context.Cause(p.lifetime)
 		},
 		UnixSocketConfig: &goplugin.UnixSocketConfig{TempDir: p.socketDir},
 		StartTimeout:     p.settings.StartTimeout + time.Second, // longer than the timeout that launch enforces
@@ -154,7 +159,7 @@ func (p *Process) connect(ctx context.Context) error {
 		return fmt.Errorf("decoding the description: %w", err)
 	}
 	if p.source.Name != "" && description.Name != p.source.Name {
-		return fmt.Errorf("the plugin reports its name as %q", sanitize(description.Name, 100))
+		return fmt.Errorf("the plugin reports its name as %q", sanitize(description.Name, maxQuotedName))
 	}
 	p.service, p.description = client, description
 	p.hasCheck, p.hasConfirm, p.hasPerform = reply.GetHasCheck(), reply.GetHasConfirm(), reply.GetHasPerform()
@@ -168,7 +173,7 @@ func (p *Process) abortStart(ctx context.Context, err error) error {
 		// If the process is exiting by itself, its status is the most useful detail.
 		failure.Exit, _ = c.waitExit(startExitWait)
 	}
-	p.stopOnce.Do(func() { p.stopErr = p.stop(0) }) //nolint:contextcheck // cleanup must run even if ctx is done
+	p.stopOnce.Do(func() { p.stopErr = p.stop(0 /* grace period */) }) //nolint:contextcheck // cleanup must run even if ctx is done
 	if limitErr := p.limitErr.Load(); limitErr != nil {
 		failure.Err = limitErr
 	}

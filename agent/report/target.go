@@ -76,8 +76,9 @@ func addCriticalNotice(d *document, target record.Target) {
 	}
 }
 
-// noneManagesLog reports whether none of the plans manages a log. Failed plans are
-// ignored, but at least one plan must be known not to manage a log.
+// noneManagesLog reports whether none of the plans manages a log. (A record.Target holds
+// the plan of one task on one target.) Failed plans are ignored, but at least one plan
+// must be known not to manage a log.
 func noneManagesLog(plans []record.Target) bool {
 	return slices.ContainsFunc(plans, summary.HasNoLog) &&
 		!slices.ContainsFunc(plans, func(p record.Target) bool { return p.Error == "" && !summary.HasNoLog(p) })
@@ -96,7 +97,8 @@ func addFindings(d *document, target record.Target) {
 	var items [][]cell
 	var uncataloguedCodes []string
 	for _, found := range sorted {
-		severityTone := []tone{toneDim, toneWarning, toneError}[min(found.Severity, finding.Critical)]
+		tonesBySeverity := []tone{finding.Info: toneDim, finding.Warning: toneWarning, finding.Critical: toneError}
+		severityTone := tonesBySeverity[min(found.Severity, finding.Critical)]
 		item := []cell{styled(severityTone, fmt.Sprintf("%s %s: %s", strings.ToUpper(found.Severity.String()), found.Code, found.Text))}
 		if entry, ok := finding.Lookup(found.Code); ok {
 			item = append(item, plain("Remedy: "+entry.Remedy))

@@ -12,10 +12,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// This file checks the target after the actions have run. For each kind of recovery, the
-// readiness says whether the recovery is possible at once, only after a restore, or not
-// at all. An outlook holds the readiness of all kinds, and the guarantee is the worst
-// readiness that the policy permits.
+// This file checks the target after the actions have run. It uses three terms:
+//   - The readiness of a kind of recovery (such as restart or media recovery) says
+//     whether it is possible immediately, only after archived segments are restored, or
+//     not at all.
+//   - The outlook holds the current readiness of every kind of recovery.
+//   - The guarantee holds, for every kind, the worst readiness that the policy permits.
 
 // readBack takes a final snapshot to verify that the deleted segments are gone and that
 // the policy's recovery guarantee holds. It stores the snapshot in the ledger for later
@@ -31,6 +33,7 @@ func (a *applier) readBack(ctx context.Context) error {
 	result := &record.ReadBack{}
 	result.Segments, result.Bytes = snap.Totals()
 	for id, bytes := range a.deletedBytes {
+		// If the fingerprint differs, the listed segment is a new one with the same name.
 		if current, ok := snap.Segment(id); ok && current.Fingerprint == a.deletedFingerprints[id] {
 			a.record.Findings = append([]finding.Finding{finding.New(finding.RunStopped,
 				"%s: %s was deleted but is still listed", a.job.target.Name, id)}, a.record.Findings...)
@@ -43,6 +46,7 @@ func (a *applier) readBack(ctx context.Context) error {
 		if !inv.Observed.IsZero() {
 			result.Observed = inv.Observed.Format(time.RFC3339)
 		}
+		// Only the outlook of the decision is used, so an empty retention rule suffices.
 		result.Outlook = outlookRecord(recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook)
 		if guaranteeViolation(a.record.Recovery.Guarantee, result.Outlook) != "" {
 			break // in a queue-sharing group, report the first member that violates the guarantee
@@ -81,6 +85,8 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Outlook) string
 func (a *applier) reassess(ctx context.Context) {
 	rec := a.record
 	notDone := func(action record.Action) bool { return action.Outcome != string(plugins.Done) }
+	// Plan again only on a platform that reads the log on demand (z/OS), and only in the
+	// situation described above. A saved plan is never planned again.
 	if !a.job.info().ObserveOnDemand || !rec.NoLog || !hasCriticalFinding(*rec) || a.job.saved != nil ||
 		len(rec.Actions) == 0 || slices.ContainsFunc(rec.Actions, notDone) {
 		return
@@ -94,6 +100,9 @@ func (a *applier) reassess(ctx context.Context) {
 	if hasNewMissingData(*rec, planned.record) {
 		return // a finding may be absent only because its source did not respond
 	}
+	// Report the new findings, and add each earlier finding whose code no longer occurs.
+	// Such a finding is marked as resolved, unless it is only informational or reports an
+	// action whose outcome is unknown.
 	findings := planned.record.Findings
 	for _, f := range rec.Findings {
 		if slices.ContainsFunc(planned.record.Findings, func(current finding.Finding) bool { return current.Code == f.Code }) {

@@ -15,8 +15,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// planTarget plans all jobs of one target from one query cache, and stores the record of
-// jobs[i] in out[i]. Planning changes nothing, so different plugins can run in parallel.
+// planTarget plans all jobs of one target, and stores the record of jobs[i] in out[i]. A
+// job is one task on one target. The jobs share a query cache, so they see the same
+// responses. Planning changes nothing, so different plugins can run in parallel.
 func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target) {
 	if !slices.ContainsFunc(jobs, func(j job) bool { return j.pluginErr == nil }) {
 		for i, j := range jobs {
@@ -46,17 +47,17 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 type jobGroup []int
 
 // groupByPlugin groups the jobs of one target by plugin, or returns a single group if
-// o.Sequential is set. The tasks of a plugin share its process, its single restart and
-// its limit on timeouts. If they ran in parallel, one task could fail because of another,
-// and the results would depend on timing.
+// o.Sequential is set. The tasks of a plugin share its process. They also share its
+// allowance of one restart and of a limited number of timeouts. If they ran in parallel,
+// one task could fail because of another, and the results would depend on timing.
 func (o Options) groupByPlugin(jobs []job) []jobGroup {
 	var groups []jobGroup
 	for i, j := range jobs {
-		n := slices.IndexFunc(groups, func(group jobGroup) bool { return o.Sequential || jobs[group[0]].task.Plugin == j.task.Plugin })
-		if n < 0 {
-			n, groups = len(groups), append(groups, nil)
+		groupIndex := slices.IndexFunc(groups, func(group jobGroup) bool { return o.Sequential || jobs[group[0]].task.Plugin == j.task.Plugin })
+		if groupIndex < 0 {
+			groupIndex, groups = len(groups), append(groups, nil)
 		}
-		groups[n] = append(groups[n], i)
+		groups[groupIndex] = append(groups[groupIndex], i)
 	}
 	return groups
 }
@@ -86,6 +87,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 
 // planWithPlugin has the plugin make a plan, and checks it.
 func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Cache) (jobPlan, error) {
+	// this plugin's access to the cache, which notes its failed and refused queries
 	var view *querycache.View
 	var plan plugins.Plan
 	plugin, err := r.callPlugin(ctx, j, func(p *runningPlugin) error {
@@ -97,12 +99,16 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 	if err != nil {
 		return jobPlan{}, err
 	}
+	// An external store is the operator's own backup. mqhk cannot archive to it, so
+	// segments must wait for that backup. A platform that migrates segments (z/OS) uses
+	// no stores.
 	if r.Stores[j.task.Store].Kind == externalStore && !j.info().Migrates {
 		retainForExternalStore(j, &plan)
 	}
 	planned := jobPlan{plan: plan, record: r.planRecord(j, plan, view.Unanswered())}
-	// The observation time normally comes from the log. Where a task may not read the log
-	// at all, use the time of the newest response.
+	// The observation time normally comes from reading the log. On a platform that reads
+	// the log only on demand, the task may not have read it, so use the time of the
+	// newest response.
 	if planned.record.Observed == "" && j.info().ObserveOnDemand {
 		planned.record.Observed = formatTime(view.Newest())
 	}

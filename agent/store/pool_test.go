@@ -167,10 +167,10 @@ func memoryChild(args []string) int {
 	if err != nil {
 		return 1
 	}
-	page := make([]byte, 1<<20) // incompressible, for the largest frames
+	randomMiB := make([]byte, 1<<20) // incompressible, for the largest frames
 	rng := rand.New(rand.NewPCG(3, 3))
-	for i := range page {
-		page[i] = byte(rng.Uint32())
+	for i := range randomMiB {
+		randomMiB[i] = byte(rng.Uint32())
 	}
 	var wg sync.WaitGroup
 	var failed atomic.Bool
@@ -178,7 +178,7 @@ func memoryChild(args []string) int {
 		wg.Go(func() {
 			var parts []io.Reader
 			for range 8 {
-				parts = append(parts, bytes.NewReader(page))
+				parts = append(parts, bytes.NewReader(randomMiB))
 			}
 			_, err := repo.Put(context.Background(), extent(fmt.Sprintf("S%07d.LOG", i)), Metadata{LogPath: "."}, io.MultiReader(parts...))
 			if err != nil {

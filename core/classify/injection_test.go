@@ -89,6 +89,8 @@ func findSeparator(language mq.Language, text string) string {
 	for i, c := range text {
 		after := text[i+len(string(c)):]
 		switch {
+		// A newline in a one-line language, a carriage return that is not part of CRLF,
+		// any other control character except tab, or a Unicode line separator.
 		case c == '\n' && (language == mq.CTL || language == mq.MVS), c == '\r' && !strings.HasPrefix(after, "\n"),
 			c < ' ' && c != '\n' && c != '\r' && c != '\t', 0x7f <= c && c <= 0x9f, c == '\u2028', c == '\u2029':
 			return "a control character"

@@ -35,7 +35,8 @@ type ManagerStatus struct {
 	// Free is the system's free disk space in bytes, or nil if it is unlimited.
 	Free *int64 `json:"free,omitempty"`
 
-	// Work is nil unless the queue manager is running.
+	// Work counts the queues, messages and units of work. It is nil unless the queue
+	// manager is running.
 	Work *WorkStatus `json:"work,omitempty"`
 	// Waiting lists the IBM i jobs that wait for an operator's reply.
 	Waiting []string `json:"waiting,omitempty"`
@@ -46,7 +47,7 @@ type ManagerStatus struct {
 // JournalStatus describes the journal of an IBM i queue manager.
 type JournalStatus struct {
 	Journal string `json:"journal"`
-	// Attached names the attached receiver; Receivers counts all receivers.
+	// Attached names the receiver that is being written; Receivers counts all receivers.
 	Attached  string `json:"attached"`
 	Receivers int    `json:"receivers"`
 	// Unsaved counts the receivers that have not been saved since they were detached.
@@ -75,7 +76,7 @@ type LogStatus struct {
 type WorkStatus struct {
 	Queues      int `json:"queues"`
 	Messages    int `json:"messages"`
-	Damaged     int `json:"damaged"`
+	Damaged     int `json:"damaged"` // number of damaged queues
 	UnitsOfWork int `json:"units_of_work"`
 	// Oldest is the start of the oldest logged unit of work, or zero if there is none.
 	Oldest time.Time `json:"oldest_unit_of_work,omitzero"`
@@ -134,8 +135,8 @@ func (e *Estate) managerStatus(s *system, m manager) ManagerStatus {
 	return st
 }
 
-// Targets returns the queue managers as plan targets. Those whose files cannot be read
-// come last.
+// Targets returns the queue managers and queue-sharing groups as targets for a policy.
+// Those whose files cannot be read come last.
 func (e *Estate) Targets() []mq.Target {
 	var all []mq.Target
 	for _, s := range e.systems {

@@ -49,6 +49,8 @@ func drawSecrets(t *rapid.T) secrets {
 		short: rapid.StringMatching(`[B-WZ][0-9][A-Z][B-WZ]`).Draw(t, "short"),
 	}
 	for _, name := range s.list() {
+		// Anonymise keeps a name that consists only of X and dots, and the names
+		// described in the message below.
 		if strings.Trim(name, "X.") == "" || vocabulary[name] || numberTimeOrMessageID.MatchString(name) || newPseudonymTable(nil).isExempt(name) || segmentNameLength([]rune("AMQ"+name)) > 0 {
 			t.Skip("name is an MQ keyword or message ID, or forms a receiver name after AMQ")
 		}
@@ -78,6 +80,8 @@ func drawText(t *rapid.T, s secrets) string {
 			forms = append(append([]string{}, forms...), inWordEmbeddings...)
 		}
 		form := rapid.SampledFrom(forms).Draw(t, "form")
+		// Replace each %s separately, so that each gets its own letter case. NUL stands
+		// in for %s, which a replacement could otherwise form again.
 		filled := strings.ReplaceAll(form, "%s", "\x00")
 		for strings.Contains(filled, "\x00") {
 			filled = strings.Replace(filled, "\x00", randomCase(t, secret), 1)
@@ -139,7 +143,7 @@ func TestAnonymiseLeaksNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawSecrets(t)
 		text := leakyTranscript(t, s)
-		transcript, err := parseText(strings.ReplaceAll(text, "\n\\", "\n\\\\"), nil) // body lines that begin with a backslash
+		transcript, err := parseText(strings.ReplaceAll(text, "\n\\", "\n\\\\"), nil) // a backslash at the start of a body line must be doubled
 		if err != nil {
 			t.Fatalf("parsing failed: %v\n%s", err, text)
 		}
@@ -178,6 +182,7 @@ func allText(t interface{ Fatal(...any) }, transcript *Transcript) string {
 // installation holds the randomly generated names of an MQ for Multiplatforms
 // installation.
 type installation struct {
+	// queue manager name, its directory name, the top-level data directory, the log path
 	manager, dir, data, log        string
 	user, group, host, application string
 	queue, channel, file           string
@@ -195,10 +200,12 @@ func drawInstallation(t *rapid.T) installation {
 		data:    word("data"), user: word("user"), group: word("group"), host: word("host") + ".example.org",
 		application: word("application"), queue: strings.ToUpper(word("queue")) + ".IN", channel: "TO." + strings.ToUpper(word("channel")), file: word("file"),
 	}
+	// MQ derives the directory name from the queue manager name.
 	s.dir = strings.NewReplacer(".", "!", "/", "&").Replace(s.manager) + rapid.SampledFrom([]string{"", ".000"}).Draw(t, "ending")
 	s.log = "/" + s.data + "/log/" + s.dir + "/active"
 	for _, name := range s.secrets() {
 		folded := strings.ToUpper(name)
+		// A name may occur twice among the names, because dir can contain manager.
 		if vocabulary[folded] || numberTimeOrMessageID.MatchString(folded) || attributeNames[folded] || standardPathParts[folded] || newPseudonymTable(nil).isExempt(folded) || strings.Count(strings.ToUpper(strings.Join(s.secrets(), " ")), folded) > 2 {
 			t.Skip("name is an MQ keyword or part of another name")
 		}
@@ -210,6 +217,8 @@ func drawInstallation(t *rapid.T) installation {
 // commands and files print it.
 func (s installation) transcript(t *rapid.T) string {
 	var out strings.Builder
+	// writeBlock writes a query and its response. It inserts the queue manager name after
+	// the query's first word: "CTL id" becomes ">>> CTL QM1: id".
 	writeBlock := func(query, format string, args ...any) {
 		fmt.Fprintf(&out, ">>> %s\n%s\n", strings.Replace(query, " ", " "+s.manager+": ", 1), strings.TrimSuffix(fmt.Sprintf(format, args...), "\n"))
 	}

@@ -6,10 +6,15 @@ import (
 	"hash/crc32"
 )
 
-// This file encodes log records; doc.go specifies the format. The last byte of a record,
-// and of every disk sector within it, is a non-zero marker, which shows a reader how much
-// was written before a crash. The payload bytes that markers replace are "displaced" and
-// saved after the payload. To seal a record is to add its markers and checksums.
+// This file encodes log records and defines their positions ([LSN]). doc.go specifies the
+// format. A record consists of:
+//
+//	header | payload | displaced bytes | one or more marker bytes
+//
+// A marker is a fixed non-zero byte. It also replaces the last byte of every disk sector
+// within the record, so that a reader can see which sectors were written completely
+// before a crash. The payload bytes that markers replace are "displaced" and are saved
+// after the payload. To seal a record is to add its markers and checksums.
 
 const (
 	// Align is the alignment of LSNs in bytes. It equals the size of a record header, so
@@ -28,9 +33,10 @@ const (
 const (
 	sumOffset       = 0  // CRC-32C of the rest of the record
 	lengthOffset    = 4  // length of the payload
-	lagOffset       = 8  // the lag: how far before the record the log was durable when it was written
+	lagOffset       = 8  // the lag: the record's LSN minus the LSN up to which the log was durable when the record was written
 	headerSumOffset = 12 // three-byte checksum of the length and the lag
-	markerOffset    = 15
+	// a marker, the last byte of the header
+	markerOffset = 15
 )
 
 var byteOrder = binary.LittleEndian
@@ -45,13 +51,16 @@ func recordSize(off int64, n int) int64 {
 	if displaced := sectorEnds(off+recordHeaderSize, end); displaced != 0 {
 		end += displacedSize(end, displaced)
 	}
+	// Round up to the next greater multiple of Align, which leaves room for a marker.
 	return (end+Align)&^(Align-1) - off
 }
 
-// displacedSize returns the space needed to store displaced bytes at an offset. Each
-// sector holds 511 of them, because its last byte is a marker.
-func displacedSize(off, displaced int64) int64 {
-	last := off%sectorSize + displaced - 1
+// displacedSize returns the space needed to store count displaced bytes from file offset
+// off on. Each sector holds 511 of them, because its last byte is a marker.
+func displacedSize(off, count int64) int64 {
+	// last is the index of the last byte, counted from the start of off's sector without
+	// markers. The result converts it to an index with markers.
+	last := off%sectorSize + count - 1
 	return last/(sectorSize-1)*sectorSize + last%(sectorSize-1) + 1 - off%sectorSize
 }
 
@@ -59,7 +68,8 @@ func displacedSize(off, displaced int64) int64 {
 // fits in size bytes, rounded up to Align. It returns 0 if no payload fits.
 func paddedPayloadLen(off int64, size int) int {
 	want := (int64(size) + Align - 1) &^ (Align - 1)
-	// Start from a low estimate: each sector end costs at most two bytes.
+	// Start from a low estimate: each sector end costs at most two bytes, the displaced
+	// byte and a marker among the displaced bytes.
 	n := int(want - recordHeaderSize - 1 - 2*(sectorEnds(off, off+want)+1))
 	if n < 0 {
 		n = 0
@@ -73,8 +83,8 @@ func paddedPayloadLen(off int64, size int) int {
 	return n
 }
 
-// putPayload stores the length n and the payload, zero-padded to n bytes, in rec. The
-// record is not complete until [seal] is called.
+// putPayload stores the length n and the payload, zero-padded to n bytes, in the record
+// rec. The record is not complete until [seal] is called.
 func putPayload(rec, payload []byte, n int) {
 	byteOrder.PutUint32(rec[lengthOffset:], uint32(n))
 	clear(rec[recordHeaderSize+copy(rec[recordHeaderSize:], payload) : recordHeaderSize+n])
@@ -94,11 +104,14 @@ func seal(rec []byte, off int64, lag, seed uint32) {
 		rec[index] = marker
 	})
 	byteOrder.PutUint32(rec[lagOffset:], lag)
+	// The three bytes of the header checksum and the header's marker are written
+	// together.
 	byteOrder.PutUint32(rec[headerSumOffset:], headerSum(rec, seed)|marker<<24)
 	byteOrder.PutUint32(rec[sumOffset:], crc32.Update(seed, castagnoli, rec[lengthOffset:]))
 }
 
-// unseal restores the payload bytes that markers displaced.
+// unseal restores the payload bytes that markers displaced. The record is at file offset
+// off and has n payload bytes.
 func unseal(rec []byte, off int64, n int) {
 	end := recordHeaderSize + n
 	if sectorEnds(off, off+int64(end)) == 0 {
@@ -112,10 +125,11 @@ func unseal(rec []byte, off int64, n int) {
 // record's file offset, and end is the index after its payload.
 func forEachDisplaced(off int64, end int, swap func(index, savedIndex int)) {
 	savedIndex := end
+	// index of the first payload byte that ends a sector
 	first := int(sectorSize-1-(off+recordHeaderSize)%sectorSize) + recordHeaderSize
 	for index := first; index < end; index += sectorSize {
 		if (off+int64(savedIndex))%sectorSize == sectorSize-1 {
-			savedIndex++
+			savedIndex++ // skip the marker at the end of the sector
 		}
 		swap(index, savedIndex)
 		savedIndex++
@@ -142,7 +156,7 @@ func sumValid(rec []byte, seed uint32) bool {
 // unknownLag is stored when the lag does not fit in four bytes.
 const unknownLag = 1<<32 - 1
 
-// durableLag returns the distance from a record back to the durable position.
+// durableLag returns the lag to store in a record at lsn (see lagOffset).
 func durableLag(lsn, durable LSN) uint32 { return uint32(min(lsn-durable, unknownLag)) }
 
 // durableBefore returns the position up to which the log was durable when the record with
@@ -175,13 +189,11 @@ func (id ID) String() string { return fmt.Sprintf("%X", id[:]) }
 // castagnoli is used for all checksums because CPUs compute it in hardware.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checksumSeed derives the initial checksum values of a log's records.
+// checksumSeed is a hash of a log's ID, from which the initial checksum value of each
+// record is derived.
 type checksumSeed uint32
 
 func (id ID) seed() checksumSeed { return checksumSeed(crc32.Checksum(id[:], castagnoli)) }
 
-// at returns the initial checksum value for a record at position l. Positions less than
-// 32 GiB apart get different values, and different initial values give different CRCs for
-// the same data. A record in the wrong position or log can therefore be valid only by
-// chance.
+// l/Align supplies bits 4 to 35 of the position, and l>>36 the higher bits.
 func (s checksumSeed) at(l LSN) uint32 { return uint32(s) ^ uint32(l/Align) ^ uint32(l>>36) }

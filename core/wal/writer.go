@@ -38,16 +38,18 @@ type Writer struct {
 	// all goroutines and then puts the value back.
 	token chan struct{}
 
-	mu       sync.Mutex
+	mu sync.Mutex
+	// the segment being written
 	seg      *segment
 	buf      []byte // records not yet passed to a write
 	spare    []byte // buffer of the previous write, for reuse
 	bufStart LSN    // position of the first record in buf
 	durable  LSN    // all records before this position are durable
-	err      error
+	// why the writer has stopped; nil while it is usable
+	err error
 
-	// Force waits for the running sync if it includes the record, and otherwise for the
-	// next one.
+	// A goroutine in Force waits on currentSync if the running sync includes its record,
+	// and otherwise on nextSync.
 	currentSync    chan struct{} // closed when the running sync completes; nil if there is none
 	currentSyncEnd LSN           // the running sync covers the records before this position
 	nextSync       chan struct{} // closed when the next sync completes
@@ -113,24 +115,25 @@ func (w *Writer) AppendPadded(payload []byte, minSize int) (LSN, error) {
 		if w.err != nil {
 			return 0, w.err
 		}
-		n := max(len(payload), paddedPayloadLen(w.seg.head.offset(w.end()), minSize))
-		size, err := w.seg.reserve(w.end(), n)
+		paddedLen := max(len(payload), paddedPayloadLen(w.seg.head.offset(w.end()), minSize))
+		size, err := w.seg.reserve(w.end(), paddedLen)
 		if err != nil {
 			return 0, err
 		}
 		if len(w.buf) == 0 || int64(len(w.buf))+size <= int64(w.opts.Buffer) {
-			return w.add(payload, n, int(size)), nil
+			return w.add(payload, paddedLen, int(size)), nil
 		}
 		w.writeBuffer()
 	}
 }
 
-// add buffers a record whose payload is padded to n bytes.
-func (w *Writer) add(payload []byte, n, size int) LSN {
+// add buffers a record whose payload is padded to paddedLen bytes. size is the size of
+// the whole record.
+func (w *Writer) add(payload []byte, paddedLen, size int) LSN {
 	lsn := w.end()
 	buffered := len(w.buf)
 	w.buf = grow(w.buf, size)
-	putPayload(w.buf[buffered:], payload, n)
+	putPayload(w.buf[buffered:], payload, paddedLen)
 	w.counts.Records++
 	w.counts.Bytes += uint64(size)
 	return lsn
@@ -248,8 +251,9 @@ func (w *Writer) waitChannels(lsn LSN) (wait, token <-chan struct{}, err error) 
 	}
 }
 
-// forceAsLeader writes and syncs on behalf of all goroutines in Force. The caller holds
-// the token, which forceAsLeader releases.
+// forceAsLeader writes and syncs on behalf of all goroutines in Force, unless the record
+// at lsn has become durable in the meantime. The caller holds the token, which
+// forceAsLeader releases.
 func (w *Writer) forceAsLeader(lsn LSN) {
 	// Yield, so that the goroutines woken by the last sync can append their next records
 	// in time for this sync. Without other waiters, yielding would only add latency.
@@ -279,10 +283,12 @@ func (w *Writer) flush(force bool) {
 	w.mu.Unlock()
 }
 
-// takeBatch turns the buffered records into a batch.
+// takeBatch turns the buffered records into a batch and empties the buffer. If force is
+// set, the next sync becomes the running sync. The caller holds the token and w.mu.
 func (w *Writer) takeBatch(force bool) batch {
 	b := batch{seg: w.seg, start: w.bufStart, records: w.buf, durable: w.durable, force: force && !w.opts.NoSync}
 	if w.opts.NoSync {
+		// unknown: without syncs, the records must not claim that anything is durable
 		b.durable = 0
 	}
 	w.bufStart, w.buf, w.spare = w.end(), w.spare[:0], nil
@@ -300,6 +306,7 @@ func (w *Writer) takeBatch(force bool) batch {
 
 // finishBatch records the result of writing a batch and wakes its waiters.
 func (w *Writer) finishBatch(b *batch, err error) {
+	// Reuse the buffer, unless a long record has made it much larger than configured.
 	if cap(b.records) <= 2*w.opts.Buffer {
 		w.spare = b.records[:0]
 	}

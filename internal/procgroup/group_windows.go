@@ -18,4 +18,5 @@ func configure(cmd *exec.Cmd, _ int) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}
 }
 
+// kill does nothing. On Unix it kills the command's whole process group.
 func kill(*exec.Cmd) {}

@@ -31,10 +31,10 @@ func checkPlan(run *checkRun) {
 	})
 }
 
-// The determinism check starts the plugin processCount times and runs totalRounds rounds
-// in all. Each round computes concurrentPlans plans at once. So many plans are needed
-// because Go iterates over a map with two keys in a different order only about one time
-// in eight.
+// The determinism check starts the plugin processCount times and, by default, runs
+// totalRounds rounds in all. Each round computes concurrentPlans plans in parallel. That
+// many plans are needed to catch a plugin that depends on map order: Go iterates over a
+// map with two keys in a different order only about one time in eight.
 const (
 	totalRounds     = 20
 	processCount    = 4
@@ -78,9 +78,9 @@ type encodedPlan struct {
 	err  error
 }
 
-// compareRound plans a request several times and compares each plan with first, which it
-// sets if it is still empty. Error messages need not be deterministic and are not
-// compared.
+// compareRound plans a request several times and compares each plan with first, the first
+// plan for that request. If first is still empty, compareRound sets it. Error messages
+// need not be deterministic and are not compared.
 func (run *checkRun) compareRound(instance Instance, request plugins.Request, first *encodedPlan) {
 	for _, plan := range run.planConcurrently(instance, request) {
 		if first.text == nil && first.err == nil {
@@ -124,7 +124,8 @@ func firstDifference(first, second []byte) string {
 	return "the length differs"
 }
 
-// findingCodePattern matches finding codes, which alerts and tickets use as keys.
+// findingCodePattern matches a valid finding code, such as "queue-filling". Alerts and
+// tickets use the codes as keys.
 var findingCodePattern = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
 
 // checkFindings implements the check "findings": the findings and objects of every plan
@@ -133,10 +134,10 @@ func checkFindings(run *checkRun) {
 	if !run.requireRequests() {
 		return
 	}
-	count := 0
+	checkedCount := 0
 	run.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
 		for _, f := range allFindings(plan) {
-			count++
+			checkedCount++
 			if !findingCodePattern.MatchString(string(f.Code)) {
 				run.failf("%s: finding code %q must be lower-case words joined by hyphens, such as queue-filling", requestLabel(request), f.Code)
 			}
@@ -148,13 +149,13 @@ func checkFindings(run *checkRun) {
 			}
 		}
 		for _, o := range plan.Objects {
-			count++
+			checkedCount++
 			if o.Kind == "" || o.Name == "" {
 				run.failf("%s: an object needs a kind and a name, but has %q and %q", requestLabel(request), o.Kind, o.Name)
 			}
 		}
 	})
-	if count == 0 && len(run.problems) == 0 {
+	if checkedCount == 0 && len(run.problems) == 0 {
 		run.skipf("no plan had a finding or an object")
 		return
 	}

@@ -138,8 +138,8 @@ func parseSampleTranscript(t *testing.T) *transcript.Transcript {
 	return parsed
 }
 
-// withPlanHook returns a samplePlugin that calls modify on its plan. The other with
-// functions do the same for their part of the plugin.
+// withPlanHook returns a samplePlugin that calls modify on its plan. withPlan and
+// withDescription are similar.
 func withPlanHook(modify func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error) samplePlugin {
 	return samplePlugin{plan: modify}
 }
@@ -168,12 +168,15 @@ type faultyPlugin struct {
 	want   string // substring of the reported problem
 }
 
-// faultyPlugins returns all faulty plugins. tree is the directory that the "tree" check
-// watches.
+// faultyPlugins returns all faulty plugins. tree is a directory that the plugin must not
+// change; the check named "tree" watches it.
 func faultyPlugins(tree string) []faultyPlugin {
 	return slices.Concat(descriptionFaults(), planFaults(tree), queryFaults(), actionFaults(), shutdownFaults())
 }
 
+// descriptionFaults returns the plugins with faults in their description or settings.
+// Here and below, each row is the check that must fail, the fault, the plugin and the
+// expected problem text.
 func descriptionFaults() []faultyPlugin {
 	return []faultyPlugin{
 		{"start", "panics", withDescription(func(*plugins.Description) { panic("who am I") }), "who am I"},
@@ -273,6 +276,9 @@ func withQuery(language mq.Language, text string) samplePlugin {
 	})
 }
 
+// queryFaults returns the plugins that mishandle queries. The check "questions" tests the
+// queries that a plugin sends. In "no-answers" every query fails, and in
+// "one-answer-missing" one query at a time fails.
 func queryFaults() []faultyPlugin {
 	ignoreError := func(error) error { return nil }
 	return []faultyPlugin{

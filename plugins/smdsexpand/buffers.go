@@ -9,8 +9,9 @@ import (
 // maxBuffers is the highest number of buffers (DSBUFS) that ALTER SMDS accepts.
 const maxBuffers = 9999
 
-// bufferPool describes a queue manager's buffers for one structure, through which it
-// accesses all of the structure's data sets.
+// bufferPool describes a queue manager's buffers for one coupling facility structure,
+// through which it accesses all of the structure's shared message data sets (SMDS). A
+// zos.Number is a value that MQ may not have reported.
 type bufferPool struct {
 	buffers         zos.Number // number of buffers (DSBUFS)
 	measuredBuffers zos.Number // number of buffers when lowestFree was measured
@@ -21,9 +22,9 @@ type bufferPool struct {
 	waitPercent zos.Number // percentage of requests that had to wait
 }
 
-// poolOf returns the buffer pool of the queue manager that owns a data set. The number of
-// buffers in the definition takes precedence over the number in DISPLAY USAGE, which may
-// be older. s is nil if the structure was not reported.
+// poolOf returns the buffer pool of the queue manager that owns data set d of structure
+// s. The number of buffers in the definition takes precedence over the number in DISPLAY
+// USAGE, which may be older. s is nil if the structure was not reported.
 func poolOf(s *zos.Structure, d zos.DataSet) bufferPool {
 	p := bufferPool{buffers: d.Buffers.Total, measuredBuffers: d.Buffers.Total, blockSize: d.Buffers.BlockBytes, lowestFree: d.Buffers.LowestFree, waitPercent: d.Buffers.WaitRate}
 	if s == nil {
@@ -49,16 +50,17 @@ func (p bufferPool) storage() zos.Number {
 // poolResize is a recommended number of buffers.
 type poolResize struct {
 	buffers   int64
-	shortfall int64 // buffers that are needed but exceed the limit
+	shortfall int64 // buffers that are needed but would exceed maxBuffers or the storage limit
 }
 
-// recommendResize recommends one more buffer for each request that waited, as far as
-// maxStorage bytes allow. It returns false if no request waited, the data is missing, or
-// DSBUFS has already been raised enough.
+// recommendResize recommends one more buffer for each request that was waiting at the
+// busiest moment, as long as the pool stays within maxStorage bytes. It returns false if
+// no request waited, the data is missing, or DSBUFS has already been raised enough.
 func (p bufferPool) recommendResize(maxStorage int64) (poolResize, bool) {
 	if !p.buffers.Known || !p.blockSize.Known || p.blockSize.Value <= 0 || !p.lowestFree.Known || p.lowestFree.Value >= 0 {
 		return poolResize{}, false
 	}
+	// lowestFree is negative here, so this adds the waiting requests.
 	wanted := cmp.Or(p.measuredBuffers.Value, p.buffers.Value) - p.lowestFree.Value
 	if wanted <= p.buffers.Value {
 		return poolResize{}, false
@@ -79,7 +81,7 @@ const minBlockSize = 64 << 10
 const mapHeader = 4 << 10
 
 // mapBlockCoverage returns the bytes of data that one space map block covers: 63 GB for
-// 256 KB blocks (APAR PI40571).
+// 256 KB blocks (see IBM's defect report APAR PI40571).
 func mapBlockCoverage(blockSize int64) int64 { return max(0, blockSize-mapHeader) * blockSize }
 
 // exceedsOneMapBlock reports whether a data set has small blocks and needs more than one

@@ -21,7 +21,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// simHost is a plugin host on a simulated group whose only member is QM01.
+// simHost implements plugins.Host on a simulated queue-sharing group whose only member is
+// QM01. The tests fill that member's shared message data set (SMDS) for structure APP1
+// through the queue BACKLOG.
 type simHost struct {
 	*sim.Estate
 	t       *testing.T
@@ -63,6 +65,8 @@ func (h *simHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.History {
 		return h.Estate.Query(ctx, q)
 	}
+	// The history query has generic columns. For these samples, LIBRARY holds the
+	// structure, SEGMENT the member and POSITION the number of used blocks.
 	body := []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n")
 	for _, s := range h.samples {
 		if h.Now().Sub(s.at) <= 2*day || s.at.UTC().Hour() == 12 {
@@ -91,12 +95,14 @@ func (h *simHost) planWarns() bool {
 // (MQRC_STORAGE_MEDIUM_FULL). Each is zero if it did not happen.
 func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warnedAfter, fullAfter time.Duration) {
 	ctx, app := h.t.Context(), h.Group("QSG1").Connect("QM01")
+	// Messages above 63 KiB are stored in the data set, not in the structure.
 	message := engine.Message{Body: make([]byte, 63<<10+1)}
 	depth := 0
 	for hour := 1; hour <= days*24; hour++ {
 		elapsed := time.Duration(hour) * time.Hour
 		_, err := h.Advance(ctx, time.Hour, nil)
 		h.must(err)
+		// Steady growth, plus a daily peak at noon, plus noise.
 		want := perDay*hour/24 + min(hour%24, 24-hour%24) + r.IntN(4)
 		for ; depth > want; depth-- {
 			_, err := app.Get(ctx, "BACKLOG")
@@ -116,8 +122,9 @@ func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warnedAfter, fullA
 	return warnedAfter, 0
 }
 
-// smallDataSet initially holds 160 blocks. It reaches the limit of 123 extents on its
-// single volume at about 520 blocks.
+// smallDataSet initially holds 160 blocks. Each expansion adds one extent (a contiguous
+// area of disk) of 3 blocks. The data set reaches the limit of 123 extents on its single
+// volume at about 520 blocks.
 var smallDataSet = simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 10 << 20, Secondary: 192 << 10, Volumes: 1}
 
 // The plugin must warn at least a day before a growing backlog fills the data set and
@@ -146,7 +153,7 @@ func TestNoWarningWithoutGrowth(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long and sequential")
 	}
-	if warned, full := newSimHost(t, smallDataSet).runBacklog(testrun.Rand(0), 0, testrun.Pick(7, 60)); warned != 0 || full != 0 {
+	if warned, full := newSimHost(t, smallDataSet).runBacklog(testrun.Rand(0), 0 /* perDay */, testrun.Pick(7, 60)); warned != 0 || full != 0 {
 		t.Errorf("warning after %s, full after %s; want neither (0s)", warned, full)
 	}
 }
@@ -169,7 +176,7 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 		worst, _ := finding.MaxSeverity(plan.Findings)
 		return worst
 	}
-	severityAfter("fill-volumes", "APP1")
+	severityAfter("fill-volumes", "APP1") // leaves no disk space to expand into
 	// Put 100 messages of 64 KB on the queue.
 	if got := severityAfter("spike", "BACKLOG", "100", "64"); got != finding.Critical {
 		t.Errorf("full and unable to expand: severity %s, want critical", got)

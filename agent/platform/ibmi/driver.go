@@ -69,8 +69,9 @@ func formatSequence(n uint64) string {
 	return strconv.FormatUint(n, 10)
 }
 
-// Commands returns the CL commands that delete a receiver, or save it to a save file. It
-// returns no save commands if the store has no library for save files.
+// Commands returns the CL commands that delete a receiver, or save it to a save file (an
+// IBM i archive file). unsaved is set if the receiver was never saved. It returns no save
+// commands if the store is external or has no library for save files.
 func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([]plugins.Command, error) {
 	switch action.Kind {
 	case plugins.KindDelete:
@@ -104,7 +105,8 @@ func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]plug
 	return []plugins.Command{savf.create, savf.restore, savf.delete}, nil
 }
 
-// Preflight tests the user profile, the queries of a plan and the object authorities.
+// Preflight checks that the connection's user profile can run the queries that planning
+// needs and has the required authorities to objects.
 func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
 	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs}
 	return c.run()

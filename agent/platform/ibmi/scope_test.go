@@ -13,8 +13,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A CL command is in the scope of queue manager ORDERS only if it provably acts on that
-// queue manager, on objects in its library QMORDERS, or on an ordinary save file.
+// A CL (IBM i control language) command is in the scope of queue manager ORDERS only if
+// it provably acts on that queue manager, on objects in its library QMORDERS, or on a
+// save file that is outside the system and MQ libraries and does not have a name reserved
+// for mqhk. QMPAY is the library of another queue manager.
 func TestCheckScope(t *testing.T) {
 	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	tests := []struct {
@@ -118,6 +120,7 @@ func TestLibraryLookup(t *testing.T) {
 		t.Errorf("command on the target's journal: state %s, error %v; want done", state, err)
 	}
 	fx.must(w.Close())
+	// receivers lists the number and state of each receiver. CHGJRN attaches a new one.
 	if fx.receivers("PAY") != "0:online 1:online 2:online 3:attached" || fx.receivers("ORDERS") != "0:online 1:online 2:online 3:online 4:attached" {
 		t.Errorf("receivers of PAY: %s; of ORDERS: %s; want a new receiver only in ORDERS", fx.receivers("PAY"), fx.receivers("ORDERS"))
 	}

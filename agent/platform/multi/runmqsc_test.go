@@ -9,29 +9,29 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// "Not found" is a valid response. A syntax error is not, although its message ID ends in
-// I (informational).
+// parseDisplay accepts "not found" as a valid response of runmqsc. It rejects a syntax
+// error, although that message's ID ends in I (informational).
 func TestParseDisplay(t *testing.T) {
-	framed := func(text string) string {
+	withBannerAndTrailer := func(text string) string {
 		return "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : X\n" + text + "\nOne MQSC command read.\n"
 	}
 	for name, test := range map[string]struct {
-		code int
-		text string
-		want string // part of the error; empty if the response is valid
+		exitCode int
+		text     string
+		want     string // part of the error; empty if the response is valid
 	}{
-		"nothing found":                      {10, framed("AMQ8147E: IBM MQ object NONE not found."), ""},
-		"nothing found, ID without severity": {10, framed("AMQ8147: WebSphere MQ object NONE not found."), ""},
-		"syntax error":                       {0, framed("AMQ8405I: Syntax error detected at or near end of command segment below:-\nLOGTYPE"), "AMQ8405I"},
-		"refused, ID without severity":       {10, framed("AMQ8135: Not authorized."), "exit code 10"},
-		"severe error":                       {0, framed("AMQ6004S: An error occurred."), "AMQ6004S"},
-		"another queue manager":              {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM2)       STATUS(RUNNING)"), `"QM2"`},
-		"malformed":                          {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)       LOGPATH(/var\n\n"), "malformed"},
-		"no trailer":                         {0, strings.TrimSuffix(framed("AMQ8005I: done."), "One MQSC command read.\n"), "incomplete"},
-		"channel to another queue manager":   {0, framed("AMQ8417I: Display Channel Status details.\n   CHANNEL(A)    RQMNAME(QM2)"), ""},
+		"nothing found":                      {10, withBannerAndTrailer("AMQ8147E: IBM MQ object NONE not found."), ""},
+		"nothing found, ID without severity": {10, withBannerAndTrailer("AMQ8147: WebSphere MQ object NONE not found."), ""},
+		"syntax error":                       {0, withBannerAndTrailer("AMQ8405I: Syntax error detected at or near end of command segment below:-\nLOGTYPE"), "AMQ8405I"},
+		"refused, ID without severity":       {10, withBannerAndTrailer("AMQ8135: Not authorized."), "exit code 10"},
+		"severe error":                       {0, withBannerAndTrailer("AMQ6004S: An error occurred."), "AMQ6004S"},
+		"another queue manager":              {0, withBannerAndTrailer("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM2)       STATUS(RUNNING)"), `"QM2"`},
+		"malformed":                          {0, withBannerAndTrailer("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)       LOGPATH(/var\n\n"), "malformed"},
+		"no trailer":                         {0, strings.TrimSuffix(withBannerAndTrailer("AMQ8005I: done."), "One MQSC command read.\n"), "incomplete"},
+		"channel to another queue manager":   {0, withBannerAndTrailer("AMQ8417I: Display Channel Status details.\n   CHANNEL(A)    RQMNAME(QM2)"), ""},
 		"Japanese":                           {0, "キュー・マネージャー QM1 に対して MQSC を開始中です。\nAMQ8705I: x\n   QMNAME(QM1)\n1 つの MQSC コマンドが読み取られました。\n", "English"},
 	} {
-		_, err := parseDisplay("QM1", connect.ExecResult{Stdout: []byte(test.text), ExitCode: test.code})
+		_, err := parseDisplay("QM1", connect.ExecResult{Stdout: []byte(test.text), ExitCode: test.exitCode})
 		if test.want == "" && err != nil || test.want != "" && !errorContains(err, test.want) {
 			t.Errorf("%s: got error %v, want %q", name, err, test.want)
 		}
@@ -52,7 +52,7 @@ func FuzzParseDisplay(f *testing.F) {
 // When the queue manager rejects a command, the error's output holds only its messages.
 // When runmqsc itself fails, the output holds everything except the banner.
 func TestRejectionOutput(t *testing.T) {
-	framed := func(text string) []byte {
+	withBannerAndTrailer := func(text string) []byte {
 		return []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : SET LOG ARCHIVED(S0000120.LOG)\n" + text +
 			"\n       : \nOne MQSC command read.\nNo commands have a syntax error.\nOne valid MQSC command could not be processed.\n")
 	}
@@ -60,9 +60,9 @@ func TestRejectionOutput(t *testing.T) {
 		result connect.ExecResult
 		want   string
 	}{
-		"one message":            {connect.ExecResult{Stdout: framed("AMQ7998E: The log extent is not known."), ExitCode: 10}, "AMQ7998E: The log extent is not known.\n"},
-		"two messages":           {connect.ExecResult{Stdout: framed("AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax."), ExitCode: 10}, "AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax.\n"},
-		"with stderr":            {connect.ExecResult{Stdout: framed("AMQ7998E: No."), Stderr: []byte("beside\n"), ExitCode: 10}, "AMQ7998E: No.\nbeside\n"},
+		"one message":            {connect.ExecResult{Stdout: withBannerAndTrailer("AMQ7998E: The log extent is not known."), ExitCode: 10}, "AMQ7998E: The log extent is not known.\n"},
+		"two messages":           {connect.ExecResult{Stdout: withBannerAndTrailer("AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax."), ExitCode: 10}, "AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax.\n"},
+		"with stderr":            {connect.ExecResult{Stdout: withBannerAndTrailer("AMQ7998E: No."), Stderr: []byte("beside\n"), ExitCode: 10}, "AMQ7998E: No.\nbeside\n"},
 		"runmqsc cannot connect": {connect.ExecResult{Stdout: []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\r\nStarting MQSC for queue manager QM1.\r\n\r\nAMQ8146E: not available.\r\n"), ExitCode: 20}, "AMQ8146E: not available.\r\n"},
 	} {
 		for kind, parse := range map[string]func(string, connect.ExecResult) (mqsc.Response, error){"display": parseDisplay, "change": parseChange} {

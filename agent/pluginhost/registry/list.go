@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Entry describes a plugin in a listing. A plugin is locked if the lock file, which lists
-// the approved plugins, has its version and hash.
+// Entry describes a plugin in a listing. The lock file lists the approved plugins, each
+// with its version and hash. A plugin is "locked" if it is listed there.
 type Entry struct {
 	Name    string `json:"name"`    // the file name without "mqhk-plugin-"; may be an invalid plugin name
 	Version string `json:"version"` // the version in the lock file; empty if unknown
@@ -91,17 +91,18 @@ func pluginName(file string) (string, bool) {
 // installedEntry returns the entry for a file in the plugin directory.
 func (r *Registry) installedEntry(name string, lock policies.Lock, lockErr error) Entry {
 	entry := Entry{Name: name, Origin: filepath.Join(r.Settings.Directory, FileName(name))}
-	problem := plugins.CheckName(name)
-	state, reason := checkFile(entry.Origin)
+	nameProblem := plugins.CheckName(name)
+	// both empty if the file may be run
+	fileState, fileReason := checkFile(entry.Origin)
 	var hashErr error
 	entry.SHA256, hashErr = pluginhost.Hash(entry.Origin)
 	switch {
 	case r.isBuiltin(name):
 		entry.State, entry.Reason = ShadowsBuiltIn, reasonReservedName
-	case problem != "":
-		entry.State, entry.Reason = Broken, problem
-	case state != "":
-		entry.State, entry.Reason = state, reason
+	case nameProblem != "":
+		entry.State, entry.Reason = Broken, nameProblem
+	case fileState != "":
+		entry.State, entry.Reason = fileState, fileReason
 	case hashErr != nil:
 		entry.State, entry.Reason = Broken, hashErr.Error()
 	case lockErr != nil:
@@ -112,8 +113,8 @@ func (r *Registry) installedEntry(name string, lock policies.Lock, lockErr error
 	return entry
 }
 
-// compareWithLock sets the state of e, whose file is usable, by comparing its hash with
-// the lock file.
+// compareWithLock sets the state of e by comparing its hash with the lock file. The
+// plugin's name and file have passed all other checks.
 func (r *Registry) compareWithLock(e *Entry, lock policies.Lock) {
 	locked, refused := r.findEntry(e.Name, lock)
 	want := locked.SHA256[Platform()]

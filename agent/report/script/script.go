@@ -73,10 +73,10 @@ func planBlocker(g summary.Group, plan record.Target) string {
 }
 
 // isRemedial reports whether a plan only runs commands and deletes no log: its task does
-// not manage a log, and all its actions are commands in the planned state. Critical
+// not manage a log, and all its actions are commands whose outcome is "planned". Critical
 // findings do not block such a plan, because its commands resolve them, for example by
 // taking the first backup of a structure. A plan with a command that the agent refused
-// (state skipped) is not remedial.
+// (outcome "skipped") is not remedial.
 func isRemedial(plan record.Target) bool {
 	return summary.HasNoLog(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
 		return plugins.Kind(a.Kind) != plugins.KindCommand || summary.Outcome(a) != plugins.Planned
@@ -172,6 +172,8 @@ func (wr *writer) writeInstructions(plan record.Target) {
 	if drivers.Info(plan.Platform).Script != platform.CLScript {
 		return
 	}
+	// DLTJRNRCV deletes a journal receiver. AMQJRNINF is the object in which MQ names the
+	// oldest receiver that it needs.
 	for _, action := range plan.Actions {
 		if strings.HasPrefix(action.Command, "DLTJRNRCV") {
 			wr.writeComment("First check that AMQJRNINF has not moved back since it was observed. In a CL " +
@@ -190,12 +192,13 @@ func (wr *writer) writeInstructions(plan record.Target) {
 	}
 }
 
-// writeActions writes the reason and the commands of each action. The commands of a
-// blocked action are commented out, with an explanation.
+// writeActions writes the reason and the commands of each action, in dependency order.
+// The commands of a blocked action are commented out, with an explanation. So are those
+// of the actions that depend on it; see [sequence].
 func (wr *writer) writeActions(plan record.Target, planBlockedReason string) {
 	seq := newSequence(plan)
-	for n, i := range seq.order() {
-		action := plan.Actions[i]
+	for written, actionIndex := range seq.order() {
+		action := plan.Actions[actionIndex]
 		language := cmp.Or(mq.Language(action.Language), planLanguage(plan))
 		if action.Command != "" && !wr.isShell && wr.syntax != commentSyntaxFor(language) {
 			wr.syntax = commentSyntaxFor(language)
@@ -203,23 +206,25 @@ func (wr *writer) writeActions(plan record.Target, planBlockedReason string) {
 			wr.writeComment(fmt.Sprintf("The following commands are %s, for %s.", language, action.QueueManager))
 		}
 		wr.writeBlankLine()
-		wr.writeComment(fmt.Sprintf("%d of %d: %s %s: %s", n+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given")))
-		reason := seq.blocker(i)
-		if reason == "" && wr.isShell {
-			reason = shellBlocker(action)
+		wr.writeComment(fmt.Sprintf("%d of %d: %s %s: %s", written+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given")))
+		blockedReason := seq.blocker(actionIndex)
+		if blockedReason == "" && wr.isShell {
+			blockedReason = shellBlocker(action)
 		}
-		if reason == "" && wr.isPowerShell {
-			reason = powerShellBlocker(action)
+		if blockedReason == "" && wr.isPowerShell {
+			blockedReason = powerShellBlocker(action)
 		}
 		switch {
-		case planBlockedReason == "" && reason == "":
+		case planBlockedReason == "" && blockedReason == "":
 			wr.writeStatements(language, action)
-			seq.setDone(i, true)
+			seq.setDone(actionIndex, true)
 			continue
 		case planBlockedReason == "":
-			wr.writeComment("DO NOT RUN: " + reason)
+			wr.writeComment("DO NOT RUN: " + blockedReason)
 		}
-		seq.setDone(i, summary.Outcome(action) == plugins.Done)
+		// The commands are commented out, so the action is done only if mqhk has already
+		// run it.
+		seq.setDone(actionIndex, summary.Outcome(action) == plugins.Done)
 		for _, text := range statements(action) {
 			if text != "" {
 				wr.writeComment(text)

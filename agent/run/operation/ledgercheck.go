@@ -75,24 +75,24 @@ func describeUnknownRuns(runs []string) string {
 }
 
 // UnknownRuns returns the IDs of the runs that made copies in the stores but are not in
-// the ledger. It ignores runs that ended before an operator accepted the ledger as
-// complete (see [ledger.Ledger.LastAccepted]). An empty queueManager selects all queue
-// managers. With a nil ledger, all runs are unknown. An unreadable store is skipped,
-// because the query for its copies fails and that already blocks deletion.
+// the ledger. It ignores runs whose last copy was made before an operator accepted the
+// ledger as complete (see [ledger.Ledger.LastAccepted]). An empty queueManager selects
+// all queue managers. With a nil ledger, all runs are unknown. An unreadable store is
+// skipped, because the query for its copies fails and that already blocks deletion.
 func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, queueManager string) ([]string, error) {
 	lastCopyByRun, err := archivingRuns(ctx, backends, queueManager)
 	if err != nil || len(lastCopyByRun) == 0 {
 		return nil, err
 	}
-	var accepted time.Time
+	var acceptedAt time.Time
 	if l != nil {
-		if accepted, err = l.LastAccepted(ctx); err != nil {
+		if acceptedAt, err = l.LastAccepted(ctx); err != nil {
 			return nil, err
 		}
 	}
 	var unknown []string
 	for _, run := range slices.Sorted(maps.Keys(lastCopyByRun)) {
-		known := lastCopyByRun[run].Before(accepted)
+		known := lastCopyByRun[run].Before(acceptedAt)
 		if l != nil && !known {
 			if known, err = l.HasRun(ctx, run); err != nil {
 				return nil, err
@@ -138,6 +138,8 @@ func archivingRuns(ctx context.Context, backends map[string]store.Store, queueMa
 // selects all queue managers. A store that was never used need not exist.
 func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, name, queueManager string) error {
 	catalog, ok := backends[name].(store.Catalog)
+	// There is nothing to check if the store cannot be inspected, there is no ledger, or
+	// the queue manager's directory exists.
 	if !ok || l == nil || queueManager != "" && catalog.CheckExists(queueManager) == nil {
 		return nil
 	}

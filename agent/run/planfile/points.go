@@ -16,6 +16,11 @@ import (
 // of them has moved back. A recovery point is the oldest log entry that one kind of
 // recovery needs. If it has moved back, the segments that the plan deletes may be needed
 // again.
+//
+// An inventory gives each recovery point as the start of a recovery.RequiredRange. A
+// [Point] locates it by Position, an index into a list of segments, oldest first. For a
+// saved point that list is QueueManager.Segments. For a current point it is the result of
+// writtenSegments. The two kinds of index cannot be compared directly.
 
 // NewQueueManager returns the state that a plan saves for one queue manager: the recovery
 // points of its inventory, and the names of the segments from the oldest point onwards.
@@ -25,18 +30,19 @@ func NewQueueManager(inv recovery.Inventory) QueueManager {
 		m.Observed = inv.Observed.Format(time.RFC3339)
 	}
 	written := writtenSegments(inv.Segments)
-	oldest := len(written)
+	oldestIndex := len(written)
 	for _, required := range inv.Required {
 		if isRecoveryPoint(required.Kind) {
 			index := segmentIndex(written, required)
-			oldest = min(oldest, max(index, 0))
-			m.Points = append(m.Points, Point{required.Kind.String(), required.Name, required.Entry, required.Source, index})
+			oldestIndex = min(oldestIndex, max(index, 0))
+			m.Points = append(m.Points, Point{Kind: required.Kind.String(), Segment: required.Name, Entry: required.Entry, Source: required.Source, Position: index})
 		}
 	}
+	// The segments before the oldest point are not saved, so shift the indexes to match.
 	for i := range m.Points {
-		m.Points[i].Position -= oldest
+		m.Points[i].Position -= oldestIndex
 	}
-	for _, s := range written[oldest:] {
+	for _, s := range written[oldestIndex:] {
 		m.Segments = append(m.Segments, segmentName(s.ID))
 	}
 	return m
@@ -54,8 +60,9 @@ func isRecoveryPoint(k recovery.RangeKind) bool {
 	}
 }
 
-// writtenSegments returns the segments that contain log data. It omits empty segments,
-// which an inventory lists after the newest segment in no particular order.
+// writtenSegments returns the segments that contain log data. It omits those that are
+// empty or waiting for reuse, which an inventory lists after the newest segment in no
+// particular order.
 func writtenSegments(segments []recovery.Segment) []recovery.Segment {
 	return slices.DeleteFunc(slices.Clone(segments), func(s recovery.Segment) bool {
 		return s.State == recovery.Empty || s.State == recovery.Reuse
@@ -69,6 +76,7 @@ func writtenSegments(segments []recovery.Segment) []recovery.Segment {
 // The named segment can be newer than the one in which the range begins: if several
 // segments match the time of a recovery point, the range begins in the oldest of them.
 func segmentIndex(segments []recovery.Segment, required recovery.RequiredRange) int {
+	// the last segment that starts at or before the range
 	from := sort.Search(len(segments), func(i int) bool { return segments[i].From > required.From }) - 1
 	if required.Name != "" {
 		for i := max(from, 0); i < len(segments); i++ {
@@ -95,6 +103,7 @@ func segmentName(id recovery.SegmentID) string {
 // plan is approved. Every saved kind of point must therefore still be known, and must be
 // shown not to have moved back.
 func (m QueueManager) regression(current recovery.Inventory) string {
+	// On z/OS, log positions can be compared directly.
 	if m.Restart != nil {
 		return snapshot.RestartRegression(*m.Restart, current)
 	}
@@ -152,16 +161,17 @@ func oldestOfKind(segments []recovery.Segment, ranges []recovery.RequiredRange, 
 			continue
 		}
 		if index := segmentIndex(segments, required); !found || index < oldest.Position {
-			oldest, found = Point{kind, required.Name, required.Entry, required.Source, index}, true
+			oldest, found = Point{Kind: kind, Segment: required.Name, Entry: required.Entry, Source: required.Source, Position: index}, true
 		}
 	}
 	return oldest, found
 }
 
 // isBefore reports whether p and other are in the same segment, were reported by the same
-// message or command, and p has the earlier time. It is also true if the system's clock
-// was set back between the two points; the operator must then make a new plan.
+// message or command, and p has the earlier time. If the system's clock was set back, a
+// point that has advanced also looks earlier; the operator must then make a new plan.
 func (p Point) isBefore(other Point) bool {
+	// The first word of Source names the message or command.
 	source, _, _ := strings.Cut(p.Source, " ")
 	otherSource, _, _ := strings.Cut(other.Source, " ")
 	at, err := mq.ParseTimestamp(p.Entry)
@@ -174,28 +184,30 @@ func (p Point) isBefore(other Point) bool {
 // saved point, or in a newer one. currentPoint.Position is an index into segments, the
 // current list, and saved.Position is an index into m.Segments, the saved list.
 //
-// If the saved point's segment still exists, the order of the current list decides. If
-// that segment has been deleted, which is normal once it is no longer required, the order
-// of the saved list decides. If currentPoint's segment is not in the saved list but
-// follows a segment that is, it must be newer than all saved segments.
+// For example, let the saved list be A B C, with the saved point in B:
+//   - If B still exists, the current point must be in B or after it in the current list.
+//   - If B has been deleted, which is normal once it is no longer required, the current
+//     point may be in C, which follows B in the saved list.
+//   - It may also be in a segment D that is not in the saved list, provided that A or C
+//     still exists and precedes D. D is then newer than all saved segments.
 func (m QueueManager) isAtOrAfter(saved Point, segments []recovery.Segment, currentPoint Point) bool {
 	if currentPoint.Position < 0 || saved.Position < 0 {
 		return false
 	}
-	index := make(map[string]int, len(segments)) // by name; -1 for an empty or duplicate name, which identifies no segment
+	currentIndexByName := make(map[string]int, len(segments)) // by name; -1 for an empty or duplicate name, which identifies no segment
 	for i, s := range segments {
 		name := segmentName(s.ID)
-		if _, duplicate := index[name]; duplicate || name == "" {
-			index[name] = -1
+		if _, duplicate := currentIndexByName[name]; duplicate || name == "" {
+			currentIndexByName[name] = -1
 			continue
 		}
-		index[name] = i
+		currentIndexByName[name] = i
 	}
-	if savedIndex, ok := index[m.nameAt(saved.Position)]; ok && savedIndex >= 0 {
+	if savedIndex, ok := currentIndexByName[m.nameAt(saved.Position)]; ok && savedIndex >= 0 {
 		return currentPoint.Position >= savedIndex
 	}
 	currentName := segmentName(segments[currentPoint.Position].ID)
-	if index[currentName] < 0 {
+	if currentIndexByName[currentName] < 0 {
 		return false
 	}
 	followsSaved := false // a segment from the saved list precedes currentPoint
@@ -203,7 +215,7 @@ func (m QueueManager) isAtOrAfter(saved Point, segments []recovery.Segment, curr
 		if name == currentName {
 			return i > saved.Position
 		}
-		if currentIndex, ok := index[name]; ok && currentIndex >= 0 && currentIndex < currentPoint.Position {
+		if currentIndex, ok := currentIndexByName[name]; ok && currentIndex >= 0 && currentIndex < currentPoint.Position {
 			followsSaved = true
 		}
 	}

@@ -9,43 +9,76 @@ import (
 	"time"
 )
 
-// This file parses the entries of a log table. An entry describes one log data set: its
-// name, its times, its attributes and up to four log positions ("addresses"), which are the
-// start and end [RBA] and, optionally, the start and end [LRSN]. A value is "labelled" if it
-// is printed as NAME=value. testdata has a sample of each layout.
+// This file parses the entries of a log table in the printed report of a BSDS (a queue
+// manager's list of its log data sets). An entry describes one log data set. For example:
+//
+//	START RBA/LRSN/TIME   END RBA/LRSN/TIME     DATE     LTIME
+//	00000003C000          000000048FFF          2026.028 08:02
+//	E4B190000000          E4B1A0000000                   DSN=QMA2.ARCLOG1.A0000006
+//	2026.028 06:00:10.0   2026.028 07:01:19.4            VOL=ARC001 CATALOGUED=YES
+//
+// This entry has four log positions, called addresses here: the start and end [RBA] (byte
+// address) and the start and end [LRSN] (timestamp). The LRSNs are optional, and look
+// just like RBAs. The entry also has a start and end time, a creation time (DATE and
+// LTIME), a name (DSN) and attributes. A value is "labelled" if it is printed as
+// NAME=value. testdata has a sample of each layout.
 
 // pendingEntry is a log entry that is being parsed. Depending on the release, an entry
 // takes one or several lines: RBAs first, then times and LRSNs in either order, with
 // attributes beside any of them. Values are therefore recognized by their format.
 type pendingEntry struct {
 	log          Log
-	addresses    [4]string // start RBA, end RBA, start LRSN, end LRSN
-	addressCount int       // number of addresses read so far
-	namePosition int       // number of addresses read before the data set name, plus 1; 0 until the name is read
-	// number of the line that has the data set name
-	nameLine    int
-	shifted     bool // the entry's RBAs were first mistaken for the LRSNs of the previous entry; see split
-	times       []time.Time
-	pendingDate string // a date whose time has not been read yet
+	addresses    [allAddresses]string // indexed by startRBAIndex and the following constants
+	addressCount int                  // number of addresses read so far
+	hasName      bool                 // the data set name has been read
+	// addressesBeforeName is the number of addresses that preceded the data set name, and
+	// nameLine is the number of the line that has the name.
+	addressesBeforeName int
+	nameLine            int
+	shifted             bool        // the entry's RBAs were first mistaken for the LRSNs of the previous entry; see split
+	times               []time.Time // start and end time, as far as they have been read
+	pendingDate         string      // a date whose time has not been read yet
+	// beforeLRSNs holds log.Created and len(times) as they were before the third address,
+	// so that split can tell which values came after it.
 	beforeLRSNs struct {
 		created   time.Time
 		timeCount int
-	} // state before the third address, which split needs
+	}
 }
+
+// Indexes in pendingEntry.addresses, in the order in which the addresses are printed.
+const (
+	startRBAIndex = iota
+	endRBAIndex
+	startLRSNIndex
+	endLRSNIndex
+)
+
+// The number of addresses in a complete entry.
+const (
+	rbasOnly     = 2 // without LRSNs
+	allAddresses = 4 // with LRSNs
+)
 
 var (
 	// prosePattern matches a line of only words, which is a remark on the table.
-	prosePattern   = regexp.MustCompile(`^[* ]*[A-Z]{2,}([ ,:.]+[A-Z]+)+[* .]*$`)
+	prosePattern = regexp.MustCompile(`^[* ]*[A-Z]{2,}([ ,:.]+[A-Z]+)+[* .]*$`)
+	// emptyTableLine matches a line such as "NONE" or "NO ARCHIVE DATA SETS DEFINED".
 	emptyTableLine = regexp.MustCompile(`^[* ]*(NONE|EMPTY|(THERE ARE )?NO [A-Z ]+)[* .]*$`)
+	// spacedEquals and negatedKeyword match values that contain blanks, such as "DSN = A"
+	// and "NOT REUSABLE". parseLogLine joins them into one word.
 	spacedEquals   = regexp.MustCompile(`\s*=\s*`)
 	negatedKeyword = regexp.MustCompile(`\bNOT[ -](REUSABLE|CATALOGU?ED)\b`)
 )
 
-// bareLabels may precede their value without an equals sign.
+// bareLabels may precede their value without an equals sign, as in "STATUS REUSABLE".
 var bareLabels = map[string]bool{"STARTRBA": true, "ENDRBA": true, "STARTLRSN": true, "STRTLRSN": true, "ENDLRSN": true, "STATUS": true}
 
 // addressIndex maps a label to an index in pendingEntry.addresses.
-var addressIndex = map[string]int{"STARTRBA": 0, "ENDRBA": 1, "STARTLRSN": 2, "STRTLRSN": 2, "ENDLRSN": 3}
+var addressIndex = map[string]int{
+	"STARTRBA": startRBAIndex, "ENDRBA": endRBAIndex,
+	"STARTLRSN": startLRSNIndex, "STRTLRSN": startLRSNIndex, "ENDLRSN": endLRSNIndex,
+}
 
 // parseLogLine parses a line of a log table: the column headings, a remark or a part of
 // an entry.
@@ -71,6 +104,7 @@ func (p *parser) parseLogLine(text string) error {
 	}
 	p.words = wordSeparators.appendFields(text, p.words[:0])
 	words := p.words
+	// A line of plain words, without values, ends the table.
 	if !hasEquals && !digits.matchesAny(text) && !slices.ContainsFunc(words, isKeyword) {
 		switch {
 		case emptyTableLine.MatchString(text):
@@ -143,7 +177,7 @@ func (p *parser) addLabelledAddress(index int, value string) error {
 	if !isAddress(value) {
 		return p.errorAtLine(strconv.Quote(value) + " is not a valid RBA or LRSN")
 	}
-	if index == 0 && p.entry != nil && p.entry.addresses[0] != "" {
+	if index == startRBAIndex && p.entry != nil && p.entry.addresses[startRBAIndex] != "" {
 		if err := p.flush(); err != nil {
 			return err
 		}
@@ -161,7 +195,7 @@ func (p *parser) addLabelledAddress(index int, value string) error {
 // entry has all the addresses that it can have, or if the line has a data set name and
 // the current entry already got its name from an earlier line.
 func (p *parser) addAddress(value string, lineHasName bool) error {
-	if e := p.entry; e != nil && (e.addressCount == 4 || e.addressCount == 2 && !p.mayHaveLRSNs || lineHasName && e.namePosition > 0 && e.nameLine < p.lineNumber) {
+	if e := p.entry; e != nil && (e.addressCount == allAddresses || e.addressCount == rbasOnly && !p.mayHaveLRSNs || lineHasName && e.hasName && e.nameLine < p.lineNumber) {
 		if err := p.flush(); err != nil {
 			return err
 		}
@@ -170,7 +204,7 @@ func (p *parser) addAddress(value string, lineHasName bool) error {
 	if e.addresses[e.addressCount] != "" {
 		return p.errorAtLine("entry mixes labelled and unlabelled addresses")
 	}
-	if e.addressCount == 2 {
+	if e.addressCount == rbasOnly {
 		e.saveStateBeforeLRSNs()
 	}
 	e.addresses[e.addressCount] = value
@@ -230,6 +264,7 @@ func (p *parser) parseAttribute(label, value string) error {
 		return p.parseName(value)
 	}
 	set := attributeSetters[label]
+	// Volumes and units repeat in many entries, so share one copy of each string.
 	if label == "VOL" || label == "UNIT" || label == "VOLUME" || strings.HasPrefix(label, "COPY") {
 		value = p.intern(value)
 	}
@@ -252,7 +287,7 @@ func (p *parser) parseName(value string) error {
 	if !isDataSetName(value) {
 		return p.errorAtLine(strconv.Quote(value) + " is not a valid data set name")
 	}
-	if e := p.entry; e != nil && e.namePosition > 0 {
+	if e := p.entry; e != nil && e.hasName {
 		next := e.split(p.lineNumber)
 		p.sawShifted = p.sawShifted || next.shifted
 		if err := p.flush(); err != nil {
@@ -261,7 +296,8 @@ func (p *parser) parseName(value string) error {
 		p.entry = next
 	}
 	e := p.ensureEntry()
-	e.log.DataSet, e.namePosition, e.nameLine = strings.Clone(value), e.addressCount+1, p.lineNumber
+	e.log.DataSet, e.hasName = strings.Clone(value), true
+	e.addressesBeforeName, e.nameLine = e.addressCount, p.lineNumber
 	return nil
 }
 
@@ -275,28 +311,36 @@ func (e *pendingEntry) saveStateBeforeLRSNs() {
 	e.log.Created = time.Time{}
 }
 
-// split returns the next entry, whose name has just been read.
+// split returns the entry that follows e. The name of that entry has just been read.
 //
-// Some layouts print the name on the line below the RBAs. If such a table has LRSN
-// columns but e has no LRSNs, the RBAs of the next entry have been mistaken for the LRSNs
-// of e. split then moves everything from the third address on to the new entry and marks
-// that entry as shifted.
+// Some layouts print the name on the line below the RBAs:
+//
+//	000000049000  000000055FFF
+//	                            DSN=QMA1.LOGCOPY1.DS01
+//	000000056000  000000062FFF
+//	                            DSN=QMA1.LOGCOPY1.DS02
+//
+// If the headings of such a table announce LRSNs but e has none, the third line has been
+// mistaken for the LRSNs of e. split then moves everything from the third address on to
+// the new entry and marks that entry as shifted.
 func (e *pendingEntry) split(line int) *pendingEntry {
 	next := &pendingEntry{log: Log{Line: line}}
 	// The mistake is only possible if the name of e came after exactly two addresses, on
 	// a later line, and e now has four addresses.
-	if e.namePosition != 3 || e.addressCount != 4 || e.nameLine == e.log.Line {
+	if e.addressesBeforeName != rbasOnly || e.addressCount != allAddresses || e.nameLine == e.log.Line {
 		return next
 	}
 	next.shifted = true
-	next.addresses[0], next.addresses[1], next.addressCount = e.addresses[2], e.addresses[3], 2
-	e.addresses[2], e.addresses[3], e.addressCount = "", "", 2
+	next.addresses[startRBAIndex], next.addresses[endRBAIndex] = e.addresses[startLRSNIndex], e.addresses[endLRSNIndex]
+	e.addresses[startLRSNIndex], e.addresses[endLRSNIndex] = "", ""
+	next.addressCount, e.addressCount = rbasOnly, rbasOnly
 	next.pendingDate, e.pendingDate = e.pendingDate, ""
 	next.log.Created, e.log.Created = e.log.Created, time.Time{}
 	e.times, next.times = e.times[:e.beforeLRSNs.timeCount], e.times[e.beforeLRSNs.timeCount:]
 	return next
 }
 
+// parseStatus handles STATUS=value. Any keyword is valid, except those about cataloguing.
 func (e *pendingEntry) parseStatus(value string) bool {
 	set := keywordSetters[value]
 	if set == nil || strings.Contains(value, "CATALOG") {
@@ -318,8 +362,9 @@ func (e *pendingEntry) parseCatalogued(value string) bool {
 	return true
 }
 
-// addDate stores a date whose time may follow. If another date follows instead, the
-// earlier date is the creation date, whose time is on the next line.
+// addDate stores a date until its time is read. If the previous date is still waiting for
+// a time, it is the creation date, whose time is on the next line. It is recorded with
+// the time 00:00, which setCreated replaces later.
 func (e *pendingEntry) addDate(value string) {
 	if e.pendingDate != "" {
 		e.setCreated("00:00")
@@ -343,18 +388,19 @@ func (e *pendingEntry) addTime(value string) {
 // setCreated sets the creation time from a time of day and the pending date, or from the
 // date of the creation time that was set earlier.
 func (e *pendingEntry) setCreated(timeOfDay string) {
-	day := e.pendingDate
-	if earlier := cmp.Or(e.log.Created, e.beforeLRSNs.created); day == "" && !earlier.IsZero() {
-		day = earlier.Format("2006.002")
+	date := e.pendingDate
+	if earlier := cmp.Or(e.log.Created, e.beforeLRSNs.created); date == "" && !earlier.IsZero() {
+		// year and day of the year, as the report prints it
+		date = earlier.Format("2006.002")
 	}
-	if at, ok := parseTimestamp(day, timeOfDay); ok {
+	if at, ok := parseTimestamp(date, timeOfDay); ok {
 		e.log.Created = at.Truncate(time.Minute)
 	}
 	e.pendingDate = ""
 }
 
-// flush validates the pending entry and appends it to the current table.
-func (p *parser) flush() error {
+// flushEntry validates the pending entry and appends it to the current table.
+func (p *parser) flush /*rename:flush:flushEntry*/ () error {
 	e := p.entry
 	if e == nil {
 		return nil
@@ -370,7 +416,7 @@ func (p *parser) flush() error {
 		problem = "ambiguous layout: addresses could be the LRSNs of one data set or the RBAs of the next"
 	}
 	if problem != "" {
-		return &Error{e.log.Line, problem}
+		return &Error{Line: e.log.Line, Text: problem}
 	}
 	*p.logs = append(*p.logs, e.log)
 	return nil

@@ -18,7 +18,7 @@ func Parse(text string) (Command, error) {
 	}
 	switch len(lines) {
 	case 0:
-		return Command{}, &Error{1, 1, "no command found"}
+		return Command{}, &Error{Line: 1, Column: 1, Text: "no command found"}
 	case 1:
 		return parseLine(lines[0])
 	}
@@ -105,9 +105,11 @@ func (c *Command) add(param Param) (problem string) {
 	return ""
 }
 
-// parseLabelAndName parses the optional label and the command name.
+// parseLabelAndName parses the optional label and the command name with its optional
+// library, as in "LABEL: QSYS/DSPLIB".
 func (p *parser) parseLabelAndName() (command Command, err error) {
 	p.skipBlanks()
+	// A leading ? asks the system to prompt for the parameters.
 	if p.peek() == '?' {
 		return command, p.errorHere("prompting requires an interactive session")
 	}
@@ -122,7 +124,7 @@ func (p *parser) parseLabelAndName() (command Command, err error) {
 		command.Label = first
 		p.pos++
 		p.skipBlanks()
-		if first, err = p.parseWord(0); err != nil {
+		if first, err = p.parseWord(noStop); err != nil {
 			return command, err
 		}
 	}
@@ -188,7 +190,7 @@ func (p *parser) errorHere(text string) error {
 	if p.pos < len(p.positions) {
 		at = p.positions[p.pos]
 	}
-	return &Error{at.line, at.column, text}
+	return &Error{Line: at.line, Column: at.column, Text: text}
 }
 
 // parseValue parses one value. depth is the number of enclosing parentheses.
@@ -203,13 +205,13 @@ func (p *parser) parseValue(depth int) (Value, error) {
 		text, err := p.parseQuoted()
 		return Value{Kind: Text, Text: text}, err
 	}
-	word, err := p.parseWord(0)
+	word, err := p.parseWord(noStop)
 	switch {
 	case err != nil:
 		return Value{}, err
 	case word == "X" && p.peek() == '\'':
 		return p.parseHex()
-	case p.peek() == '(' && isKeyword(strings.TrimPrefix(word, "%")):
+	case p.peek() == '(' && isKeyword(strings.TrimPrefix(word, "%")): // KEYWORD(...), or a built-in function such as %SST(...)
 		values, err := p.parseList(depth)
 		return Value{Kind: Keyed, Text: word, Values: values}, err
 	}
@@ -273,7 +275,10 @@ func (p *parser) parseHex() (Value, error) {
 	return Value{Kind: Hex, Text: digits}, nil
 }
 
-// parseWord parses a word up to stop (0 for none) or the first non-word character,
+// noStop makes parseWord read up to the first non-word character.
+const noStop rune = 0
+
+// parseWord parses a word up to the character stop or the first non-word character,
 // converting text outside double quotes to upper case.
 func (p *parser) parseWord(stop rune) (string, error) {
 	start := p.pos

@@ -10,7 +10,8 @@ import (
 )
 
 // formatFile formats each stanza (a section of the file) as "first-last
-// Name{Key=Value|...}", where first-last is its range of lines. The problems follow the
+// Name{Key=Value|...}", where first-last is its range of lines. If the text ends with a
+// newline, the last stanza includes the empty line after it. The problems follow the
 // stanzas.
 func formatFile(f File) string {
 	var b strings.Builder
@@ -81,6 +82,8 @@ func TestFileAccessors(t *testing.T) {
 // Blanks, comments and line endings do not change the result.
 func TestParseIgnoresLayout(t *testing.T) {
 	name := rapid.StringMatching(`[A-Z][A-Za-z0-9]{0,9}`)
+	// Up to 14 printable characters, without leading or trailing blanks or enclosing
+	// quotes.
 	value := rapid.StringMatching(`([!-~äß]([ -~äß]{0,12}[!-~äß])?)?`).Filter(func(v string) bool { return v == unquote(v) })
 	rapid.Check(t, func(t *rapid.T) {
 		blanks := func() string { return rapid.StringMatching(`[ \t]{0,4}`).Draw(t, "blanks") }

@@ -62,7 +62,7 @@ type Log struct {
 	Host             HostState // where the queue manager runs
 	NotRunningReason string    // why it is not considered running on this host; empty if it is running
 
-	Current, Restart, Media string // CURRLOG, RECLOG, MEDIALOG
+	Current, Restart, Media string // The extent being written (CURRLOG), and the oldest extents needed for restart (RECLOG) and for media recovery (MEDIALOG).
 	OldestUnarchived        string // ARCHLOG: the oldest extent waiting to be archived, if any
 
 	Primary, Secondary int   // numbers of log files, from DISPLAY QMSTATUS or qm.ini
@@ -94,12 +94,13 @@ func (e Extent) Fingerprint() string {
 
 // ReadExtents observes the log of one queue manager.
 //
-// It reads the recovery points, lists the directory and reads the points again. The first
-// reading is used; the second must not be older. Missing data becomes a critical finding
-// in Inventory.Findings, which blocks deletion. An error is returned only if ctx is done.
+// It reads the recovery points (the oldest extents that restart and media recovery need),
+// lists the directory and reads the points again. The first reading is used; the second
+// must not be older. Missing data becomes a critical finding in Inventory.Findings, which
+// blocks deletion. An error is returned only if ctx is done.
 //
-// A circular log has no segments. If the queue manager is not running on this host, the
-// recovery points come from earlier runs and deletion is blocked.
+// The inventory of a circular log has no segments. If the queue manager is not running on
+// this host, the recovery points come from earlier runs and deletion is blocked.
 func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (ExtentFacts, error) {
 	reader := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
 	reader.facts.Inventory = recovery.Inventory{QueueManager: target.Name, SegmentKind: recovery.Extents, Ordered: true, WeakestStrategy: recovery.FastStartup}
@@ -140,7 +141,7 @@ func (r *logReader) readLinearLog() {
 }
 
 // logReader holds the state of one call to ReadExtents. An offset is the distance of an
-// extent from the current one; see offset.go.
+// extent from the current one; see offset.go. Copies are archived extents in a store.
 type logReader struct {
 	observe.Observer
 	facts ExtentFacts
@@ -153,14 +154,14 @@ type logReader struct {
 
 	current, restart, media extentPoint // from the first reading
 
-	loggedMarks errlog.Marks // set if the recovery points come from the error log
-	dspmqState  string       // STATUS of the first dspmq
+	loggedMarks errlog.Marks // the recovery points in the error log, if they are used instead of DISPLAY QMSTATUS
+	dspmqState  string       // the STATUS that the command dspmq showed when it was first run
 
 	errorLog *errlog.Marks // the latest reading of the error log, even if incomplete; nil if not read
 
 	listed          []Extent          // log extents in the directory
 	indexByNumber   map[int]int       // extent number to index in listed
-	stored          []storedExtent    // usable copies, sorted by offset
+	stored          []storedExtent    // copies that can replace an extent of this log, sorted by offset
 	otherLogCopies  []int             // offsets of copies of another log with the same name
 	preRevertCopies []int             // offsets of copies made before this log was reverted
 	notes           []note            // operators' records of backups, replays and saved extents
@@ -202,6 +203,7 @@ func (r *logReader) readFileSystem() {
 		total, _ = r.status.attribute("QMFSSZ")
 		used, _ = r.status.attribute("QMFSUSE")
 	}
+	// At most 40 bits, so that the conversion from megabytes to bytes cannot overflow.
 	size, errSize := strconv.ParseInt(total, 10, 40)
 	percent, errUsed := strconv.ParseInt(used, 10, 8)
 	if errSize == nil && errUsed == nil && size > 0 && percent >= 0 && percent <= 100 {

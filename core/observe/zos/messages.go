@@ -12,10 +12,15 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Event is a message that a member wrote to the z/OS system log (SYSLOG) or to its job
-// log, other than a response to a command.
+// Event is a message that a member of a queue-sharing group wrote to the z/OS system log
+// (SYSLOG) or to its job log, other than a response to a command. For example:
+//
+//	CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=000000529193
+//
+// The first word is the message ID. The second is the command prefix, which identifies
+// the member.
 type Event struct {
-	Member    string       // the member whose command prefix the message has, or else the owner of the log
+	Member    string       // the member that the command prefix identifies, or else the member whose log was read
 	At        mq.Timestamp // local time; zero if not printed
 	ID        string       // such as CSQE217I
 	Structure string       // empty if the message names none
@@ -43,38 +48,48 @@ func (e Event) When() string {
 }
 
 var (
-	// eventIDPattern matches the ID and text of the messages of interest: those of the
-	// coupling facility manager, log manager, data manager, Db2 manager and restart, and
-	// z/OS messages about structures (IXC5nn).
+	// eventIDPattern captures the ID and text of the messages of interest: those of MQ's
+	// coupling facility manager (CSQE), log manager (CSQJ), data manager (CSQI), Db2
+	// manager (CSQ5), recovery manager (CSQR) and startup (CSQY), and z/OS messages about
+	// structures (IXC5nn). Up to 40 characters may precede the ID, but no lower-case
+	// letters, parentheses or quotes, so that an ID quoted in another message does not
+	// match.
 	eventIDPattern = regexp.MustCompile(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z])\b[ ]*(.*)$`)
-	// otherIDPattern matches the start of any other message.
+	// otherIDPattern matches the ID at the start of any other message, such as "IEF403I"
+	// or "$HASP373".
 	otherIDPattern = regexp.MustCompile(`^[*@]?[A-Z]{3,5}[A-Z0-9]{0,2}[0-9]{3,5}[A-Z]\b|^\$HASP`)
 	// connectIDPattern matches a connect ID: the three-digit number that z/OS appends to
-	// the first line of a multi-line message and repeats on its continuation lines. A job
-	// log has two blanks before the number, SYSLOG one.
+	// the first line of a multi-line message and repeats on its continuation lines. It
+	// captures the blanks before the number (two in a job log, one in SYSLOG) and the
+	// number.
 	connectIDPattern = regexp.MustCompile(`(  ?)([0-9]{3})$`)
 
 	// jobLogDatePattern matches the date line that precedes each day's messages in a job
-	// log. The messages themselves have only a time.
+	// log, such as "---- THURSDAY, 28 MAY 2026 ----". The messages themselves have only a
+	// time.
 	jobLogDatePattern = regexp.MustCompile(`^-{4} [A-Z]+, +([0-9]{1,2} [A-Z]{3} [0-9]{4}) -{4}`)
 
-	// These patterns extract values from the text of a message.
-	eventStructure   = regexp.MustCompile(`(?i)\bSTRUCTURE ([A-Z][A-Z0-9_]{0,11})\b`)
-	eventEqualsValue = regexp.MustCompile(`\b([A-Za-z][A-Za-z0-9]*) ?= ?([^\s,;()]+)`)
-	eventParenValue  = regexp.MustCompile(`\b([A-Z][A-Z0-9]+)\(([^()]*)\)`)
-	eventDataSet     = regexp.MustCompile(`(?i)\bDATA SET(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
-	eventPercent     = regexp.MustCompile(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
-	eventSize        = regexp.MustCompile(`(?i)\bSIZE ([0-9]+) ?MB\b`)
+	// These patterns extract values from the text of a message. In order, they match
+	// "structure APPSTR1", "RBA=000000529193", "SMDS(QMA1)", "data set
+	// MQP.QMA1.APPSTR1.SMDS", "80%" or "80 percent", and "size 3 MB".
+	eventStructure  = regexp.MustCompile(`(?i)\bSTRUCTURE ([A-Z][A-Z0-9_]{0,11})\b`)
+	nameEqualsValue = regexp.MustCompile(`\b([A-Za-z][A-Za-z0-9]*) ?= ?([^\s,;()]+)`)
+	nameParenValue  = regexp.MustCompile(`\b([A-Z][A-Z0-9]+)\(([^()]*)\)`)
+	eventDataSet    = regexp.MustCompile(`(?i)\bDATA SET(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
+	eventPercent    = regexp.MustCompile(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
+	eventSize       = regexp.MustCompile(`(?i)\bSIZE ([0-9]+) ?MB\b`)
 	// CSQE217I and similar messages print the page count either before its label ("180
 	// PAGES ADDED") or after it ("PAGES ADDED 180").
 	countThenLabel = regexp.MustCompile(`(?i)(-?[0-9]+) PAGES ADDED`)
 	labelThenCount = regexp.MustCompile(`(?i)\bPAGES ADDED[ :=]*(-?[0-9]+)`)
-	pagesTotal     = regexp.MustCompile(`(?i)\bTOTAL PAGES[ :=]*([0-9]+)|\bTOTAL(?: OF)?[ :=]*([0-9]+)(?: PAGES)?`)
+	// "TOTAL PAGES 1980" or "TOTAL OF 1980 PAGES"
+	pagesTotal = regexp.MustCompile(`(?i)\bTOTAL PAGES[ :=]*([0-9]+)|\bTOTAL(?: OF)?[ :=]*([0-9]+)(?: PAGES)?`)
 )
 
-// noStructureName lists the messages in which the word after STRUCTURE is not a name.
-// They concern the administration structure or a whole RECOVER command.
-var noStructureName = []string{"CSQE018", "CSQE019", "CSQE031", "CSQE032", "CSQE036", "CSQE037", "CSQE132", "CSQE133", "CSQE134"}
+// idsWithoutStructureName lists the messages in which the word after STRUCTURE is not a
+// name. They concern the administration structure or a whole RECOVER command. The IDs
+// lack their last letter, the severity.
+var idsWithoutStructureName = []string{"CSQE018", "CSQE019", "CSQE031", "CSQE032", "CSQE036", "CSQE037", "CSQE132", "CSQE133", "CSQE134"}
 
 // eventKey identifies a message. Members on the same z/OS image share a SYSLOG, so a
 // message can be read more than once.
@@ -87,7 +102,8 @@ type eventKey struct {
 func (r *reader) readMessages() {
 	var missing []mq.Query
 	var lastErr error
-	seen := map[eventKey]bool{}
+	// inEarlierLogs holds the messages of the logs read earlier. Repeats within one log are kept.
+	inEarlierLogs := map[eventKey]bool{}
 	for _, name := range r.memberNames() {
 		body, err := r.query(mq.Syslog, name, "")
 		if err != nil {
@@ -98,14 +114,14 @@ func (r *reader) readMessages() {
 		inThisLog := map[eventKey]bool{}
 		for _, event := range r.parseEvents(body, name) {
 			key := eventKey{event.Member, event.ID, event.Text, event.At.Time}
-			if !event.At.IsZero() && seen[key] {
+			if !event.At.IsZero() && inEarlierLogs[key] {
 				continue
 			}
 			inThisLog[key] = true
 			r.group.Events = append(r.group.Events, event)
 		}
 		for key := range inThisLog {
-			seen[key] = true
+			inEarlierLogs[key] = true
 		}
 	}
 	r.reportUnanswered(finding.NotChecked, "console messages", missing, lastErr)
@@ -113,8 +129,8 @@ func (r *reader) readMessages() {
 
 // firstLine locates the first line of a multi-line message.
 type firstLine struct {
-	event int // index of its event; -1 if the message is not kept
-	line  int
+	event int // index in the events parsed so far; -1 if the message is not of interest
+	line  int // line number
 }
 
 // maxContinuationDistance is the largest number of lines between the first line of a
@@ -125,25 +141,29 @@ const maxContinuationDistance = 50
 // belongs to the message with the same connect ID, or else to the message above it.
 func (r *reader) parseEvents(body []byte, logOwner string) []Event {
 	var events []Event
-	current := -1                        // index of the event being continued
+	current := -1                        // index of the event being continued; -1 if none
 	firstLines := map[string]firstLine{} // by connect ID
-	day := ""                            // date of a job log, with a trailing blank
+	datePrefix := ""                     // from the last date line of a job log, with a trailing blank
 	for _, line := range mqsc.ConsoleLines(body) {
 		if match := jobLogDatePattern.FindStringSubmatch(line.Text); match != nil {
-			day, current = "", -1
+			datePrefix, current = "", -1
 			if date, err := time.Parse("2 Jan 2006", match[1]); err == nil {
-				day = date.Format(time.DateOnly) + " "
+				datePrefix = date.Format(time.DateOnly) + " "
 			}
 		}
+		// A timestamp with a date has a blank or a T between the date and the time.
 		if !strings.ContainsAny(line.Stamp, " T") {
-			line.Stamp = day + line.Stamp
+			line.Stamp = datePrefix + line.Stamp
 		}
 		if first, ok := firstLines[line.Connect]; ok && line.Line-first.line <= maxContinuationDistance {
 			current = first.event
 		}
-		text, connect := line.Text, connectIDPattern.FindStringSubmatch(line.Text)
-		if len(connect) > 1 && connect[1] == "  " {
-			text = strings.TrimSuffix(text, connect[0])
+		text, connectMatch := line.Text, connectIDPattern.FindStringSubmatch(line.Text)
+		// After two blanks, the number is certainly a connect ID and is removed. After
+		// one blank it could be part of the text, so it is removed only when a
+		// continuation line repeats it.
+		if len(connectMatch) > 1 && connectMatch[1] == "  " {
+			text = strings.TrimSuffix(text, connectMatch[0])
 		}
 		switch match := eventIDPattern.FindStringSubmatch(text); {
 		case match != nil:
@@ -156,8 +176,8 @@ func (r *reader) parseEvents(body []byte, logOwner string) []Event {
 		default:
 			current = -1
 		}
-		if connect != nil && line.Connect == "" {
-			firstLines[connect[2]] = firstLine{current, line.Line}
+		if connectMatch != nil && line.Connect == "" {
+			firstLines[connectMatch[2]] = firstLine{event: current, line: line.Line}
 		}
 	}
 	for i := range events {
@@ -174,17 +194,17 @@ func (r *reader) parseEventText(e *Event) {
 		e.Member = r.prefixes[first]
 	}
 	e.Values = map[string]string{}
-	for _, match := range eventEqualsValue.FindAllStringSubmatch(e.Text, -1) {
+	for _, match := range nameEqualsValue.FindAllStringSubmatch(e.Text, -1) {
 		e.Values[strings.ToUpper(match[1])] = strings.TrimRight(match[2], ".")
 	}
-	for _, match := range eventParenValue.FindAllStringSubmatch(e.Text, -1) {
+	for _, match := range nameParenValue.FindAllStringSubmatch(e.Text, -1) {
 		e.Values[match[1]] = strings.TrimSpace(match[2])
 	}
 	e.Structure, e.Owner = e.Values["CFSTRUCT"], e.Values["SMDS"]
 	if e.Owner == "" {
 		e.Owner = e.Values["SMDSCONN"]
 	}
-	if match := eventStructure.FindStringSubmatch(e.Text); match != nil && e.Structure == "" && !slices.Contains(noStructureName, e.ID[:len("CSQE132")]) {
+	if match := eventStructure.FindStringSubmatch(e.Text); match != nil && e.Structure == "" && !slices.Contains(idsWithoutStructureName, e.ID[:len("CSQE132")]) {
 		e.Structure = strings.ToUpper(match[1])
 	}
 	if match := eventDataSet.FindStringSubmatch(e.Text); match != nil {
@@ -197,6 +217,7 @@ func (r *reader) parseEventText(e *Event) {
 	} {
 		for _, pattern := range patterns {
 			if match := pattern.FindStringSubmatch(e.Text); match != nil {
+				// only one group of a pattern matches; the others are empty
 				e.Values[name] = strings.Join(match[1:], "")
 				break
 			}
@@ -208,26 +229,29 @@ func (r *reader) parseEventText(e *Event) {
 // 148), "2026148 02:00:01.10" or "2026-05-28 02:00:01". It returns zero if there is no
 // date.
 func parseLogTime(text string) mq.Timestamp {
-	day, clock, ok := strings.Cut(strings.Replace(text, "T", " ", 1), " ")
+	dateText, clock, ok := strings.Cut(strings.Replace(text, "T", " ", 1), " ")
 	if !ok {
 		return mq.Timestamp{}
 	}
-	if len(day) == 5 {
-		day = "20" + day
+	// YYDDD
+	if len(dateText) == 5 {
+		dateText = "20" + dateText
 	}
-	if len(day) == 7 && strings.Trim(day, "0123456789") == "" {
-		year, _ := strconv.Atoi(day[:4])
-		dayOfYear, _ := strconv.Atoi(day[4:])
+	// Convert YYYYDDD to YYYY-MM-DD.
+	if len(dateText) == 7 && strings.Trim(dateText, "0123456789") == "" {
+		year, _ := strconv.Atoi(dateText[:4])
+		dayOfYear, _ := strconv.Atoi(dateText[4:])
 		date := time.Date(year, time.January, dayOfYear, 0, 0, 0, 0, time.UTC)
 		if dayOfYear < 1 || date.Year() != year {
 			return mq.Timestamp{}
 		}
-		day = date.Format(time.DateOnly)
+		dateText = date.Format(time.DateOnly)
 	}
+	// mq.ParseTimestamp expects the time as 02.00.01.
 	if seconds := len("02:00:01"); len(clock) >= seconds {
 		clock = strings.ReplaceAll(clock[:seconds], ":", ".") + clock[seconds:]
 	}
-	stamp, err := mq.ParseTimestamp(day + " " + clock)
+	stamp, err := mq.ParseTimestamp(dateText + " " + clock)
 	if err != nil {
 		return mq.Timestamp{}
 	}

@@ -35,11 +35,11 @@ func TestBodiesStayInLogAndQueueFiles(t *testing.T) {
 	f.must(f.engine.Define(t.Context(), Ref{"queue-manager", "QM"}, map[string]string{"DEADQ": "D"}))
 	f.define("A", "B")
 	f.put("A", secret)
-	open, u := f.begin(), f.begin()
-	f.putInUnit(open, "A", secret)
-	f.putNonPersistent(open, "B", secret)
-	f.putInUnit(u, "A", secret)
-	f.must(u.Prepare(t.Context(), []byte("xid")))
+	activeUnit, preparedUnit := f.begin(), f.begin()
+	f.putInUnit(activeUnit, "A", secret)
+	f.putNonPersistent(activeUnit, "B", secret)
+	f.putInUnit(preparedUnit, "A", secret)
+	f.must(preparedUnit.Prepare(t.Context(), []byte("xid")))
 	// checkFiles checks that the body is in exactly the given files, ignoring the log.
 	checkFiles := func(state string, want ...string) {
 		t.Helper()
@@ -96,8 +96,8 @@ func TestEachFileDeleted(t *testing.T) {
 		if err != nil {
 			var file *FileError
 			var log *LogError
-			named := errors.As(err, &file) && file.Name == name || errors.As(err, &log) && log.Segment == name
-			if !named || !errors.Is(err, fs.ErrNotExist) {
+			errNamesFile := errors.As(err, &file) && file.Name == name || errors.As(err, &log) && log.Segment == name
+			if !errNamesFile || !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("start without %s: got %v, want a not-exist error that names the file", name, err)
 			}
 			startFailedWithout[name] = true
@@ -108,8 +108,9 @@ func TestEachFileDeleted(t *testing.T) {
 				t.Errorf("without %s: RecoverObject(%s) = %v, %v; want true, nil", name, ref, recovered, err)
 			}
 		}
-		lost := len(report.Damaged) + len(report.Recovered)
-		if want := strings.HasSuffix(name, ".obj"); want && lost != 1 || !want && lost != 0 {
+		// Recovered lists the damaged objects that the start itself repaired.
+		damagedCount := len(report.Damaged) + len(report.Recovered)
+		if isObjectFile := strings.HasSuffix(name, ".obj"); isObjectFile && damagedCount != 1 || !isObjectFile && damagedCount != 0 {
 			t.Errorf("without %s: start report = %+v, want one damaged object only if an object file was deleted", name, report)
 		}
 		if n := len(f.bodies("A")) + len(f.bodies("B")); n != 12 || len(f.engine.Objects()) != 4 {
@@ -234,7 +235,7 @@ func TestFileLayout(t *testing.T) {
 	f.wantTree(root, append(all, "queues/A/amqalias")...)
 	f.wantMessages("A", "1", "2")
 	f.must(f.engine.End(t.Context()))
-	// The final checkpoint has removed the last two entries, those of queue B.
+	// The final checkpoint has removed queue B, whose paths are all[4:].
 	f.wantTree(root, append(all[:4], "queues/A/amqalias")...)
 	_, err = f.start()
 	f.must(err)

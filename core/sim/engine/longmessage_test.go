@@ -29,6 +29,9 @@ func newSplittingFixture(t *testing.T, configure func(*Options)) *fixture {
 }
 
 // A message that spans segments survives restart and media recovery, committed or not.
+// The test runs with three log formats: the default, records padded to their
+// Multiplatforms sizes (Costs), and longer records for media images. Detail adds the
+// records and fields that log dumps need.
 func TestLongMessages(t *testing.T) {
 	for _, configure := range []func(*Options){
 		func(*Options) {},
@@ -55,6 +58,8 @@ func TestLongMessages(t *testing.T) {
 		f.must(err)
 		f.restart()
 		check("read from the file")
+		// The first recovery replays the log from the queue's definition, because there
+		// is no media image yet. Each pass ends by recording one.
 		for _, stage := range []string{"recovered from the definition", "recovered from an image"} {
 			f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
 			recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
@@ -93,20 +98,21 @@ func TestPutWithoutAllParts(t *testing.T) {
 			if before+keptRecords >= len(all) {
 				break
 			}
-			end := all[before+keptRecords]
+			// the first record to be lost
+			firstLost := all[before+keptRecords]
 			// Remove the later segments, as if they were never started.
-			i := slices.IndexFunc(f.platform.segments, func(seg wal.Segment) bool { return seg.Name == end.segment })
+			i := slices.IndexFunc(f.platform.segments, func(seg wal.Segment) bool { return seg.Name == firstLost.segment })
 			for _, seg := range f.platform.segments[i+1:] {
 				f.must(f.disk.Remove(seg.Name))
 			}
 			f.platform.segments = f.platform.segments[:i+1]
-			f.modifyFile(end.segment, func(b []byte) { clear(b[end.offset:]) })
+			f.modifyFile(firstLost.segment, func(b []byte) { clear(b[firstLost.offset:]) })
 			// The second start reads the log that the first start continued.
 			for i := range 2 {
 				report, err := f.start()
 				f.must(err)
-				if i == 0 && report.End > end.lsn {
-					t.Fatalf("the log ends at %s, want at most %s, where it was cut", report.End, end.lsn)
+				if i == 0 && report.End > firstLost.lsn {
+					t.Fatalf("the log ends at %s, want at most %s, where it was cut", report.End, firstLost.lsn)
 				}
 				f.wantMessages("A", "1")
 				f.crash()

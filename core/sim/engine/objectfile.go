@@ -12,18 +12,18 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// An object file is a magic string followed by batches. A batch is appended each time
-// committed changes are written to the file ("hardened"), and holds the changes since the
-// previous batch:
+// An object file holds the state of one object, such as a queue and its messages. It is a
+// magic string followed by batches. A batch is appended each time committed changes are
+// written to the file ("hardened"), and holds the changes since the previous batch:
 //
 //	offset 0, 4 bytes: n, the length of the payload
 //	offset 4, 4 bytes: CRC-32C of n and payload, seeded with the previous batch's CRC
 //	offset 8, n bytes: payload
 //
-// Numbers are little-endian. An invalid batch ends the file. Either it was partly written
-// ("torn") in a crash, before any checkpoint relied on it, or the file now ends earlier
-// than the last checkpoint requires and the object is damaged. Chained checksums keep the
-// remains of a torn batch from being read as the successor of another batch.
+// Numbers are little-endian. Reading stops at the first invalid batch. That is harmless
+// if the batch was partly written ("torn") in a crash, before any checkpoint relied on
+// it. If the last checkpoint does rely on it, the object is damaged. Chained checksums
+// keep the remains of a torn batch from being read as the successor of another batch.
 const (
 	objectFileMagic  = "mqhkobj\x02"
 	batchHeaderSize  = 8
@@ -35,7 +35,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // fileState is the expected state of an object's file.
 type fileState struct {
-	hardened   wal.LSN // the file has all changes committed before this LSN; 0 if there is no file
+	hardened   wal.LSN // the file has all changes committed before this log position; 0 if there is no file
 	size       int64   // bytes up to the end of the last valid batch
 	checksum   uint32  // checksum of the last valid batch
 	lastOffset int64   // offset of the last valid batch
@@ -55,6 +55,7 @@ type batch struct {
 	added         []Message
 }
 
+// encode appends the payload of the batch to b. One byte, 1 or 0, encodes hasDefinition.
 func (ba *batch) encode(b []byte) []byte {
 	b = appendNumbers(b, uint64(ba.hardened), ba.id, ba.nextSequence)
 	if ba.hasDefinition {
@@ -105,6 +106,7 @@ func decodeObjectFile(content []byte) (*object, error) {
 	if len(content) < len(objectFileMagic) || string(content[:len(objectFileMagic)]) != objectFileMagic {
 		return nil, fmt.Errorf("%w: not an object file", ErrFormat)
 	}
+	// The first batch supplies the ID, name and attributes.
 	o := newObject(0, Ref{}, nil, LogPoint{})
 	o.file.size = int64(len(objectFileMagic))
 	for {
@@ -147,6 +149,8 @@ func nextBatch(b []byte, prevSum uint32) (payload []byte, sum uint32, ok bool) {
 // applyBatch applies the changes in the next batch of a file to o.
 func (o *object) applyBatch(b *batch) error {
 	first := o.file.hardened == 0
+	// The first batch must define the object, and later batches must have the same ID.
+	// Every batch must have a log position, which never decreases.
 	if first && !b.hasDefinition || !first && o.id != b.id || b.hardened < o.file.hardened || b.hardened == 0 {
 		return fmt.Errorf("%w: the batch does not continue the file", ErrFormat)
 	}

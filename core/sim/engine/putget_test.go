@@ -36,7 +36,7 @@ func newRulesFixture(t *testing.T) *fixture {
 // Limits and inhibited puts and gets are enforced. As with MQ's CurrentQDepth attribute,
 // the depth includes uncommitted puts and excludes uncommitted gets. Limits do not apply
 // to commit or restart.
-func TestRules(t *testing.T) {
+func TestPutAndGetLimits(t *testing.T) {
 	f := newRulesFixture(t)
 	q := Ref{Queue, "Q"}
 	f.must(f.engine.Define(t.Context(), q, map[string]string{"depth": "2", "length": "4"}))
@@ -63,6 +63,8 @@ func TestRules(t *testing.T) {
 	put(nil, "3", ErrQueueFull)
 	f.getInUnit(getter, "Q", "2")
 	put(nil, "3", nil)
+	// Current counts "1" (uncommitted put) and "3". Depth counts the committed puts, "2"
+	// and "3".
 	if o, err := f.engine.Object(q); err != nil || o.Current != 2 || o.Depth != 2 {
 		t.Errorf("queue = %+v, %v; want Current and Depth to be 2", o, err)
 	}
@@ -77,7 +79,7 @@ func TestRules(t *testing.T) {
 	f.must(putter.Commit(t.Context()))
 	f.restart()
 	put(nil, "6", ErrPutInhibited)
-	alter(nil)
+	alter(nil) // removes the queue's limits; those of the queue manager remain
 	f.wantMessages("Q", "1", "2", "3")
 	put(nil, "1234567890", ErrTooLongForManager)
 	putter = f.begin()
@@ -145,6 +147,7 @@ func (f *fixture) putPriority(u *Unit, queue string, priority int, body string, 
 // Delivery is by priority, then age, also after a restart, media recovery, suspension or
 // backout.
 func TestPriority(t *testing.T) {
+	// PartSize and Detail only change how puts are recorded in the log.
 	f := newFixtureWith(t, 64<<10, func(o *Options) { o.PartSize, o.Detail = 1000, true })
 	f.define("A")
 	// Each body is the priority followed by the index of the put.

@@ -37,8 +37,16 @@ func TestCommandDefinitions(t *testing.T) {
 	}
 }
 
-// Each case is a CL command, the errors that parseArgs must report for it, and the
-// arguments that it must return, defaults included.
+// Each case is a CL (IBM i control language) command, the errors that parseArgs must
+// report for it, and the arguments that it must return, defaults included. A silent error
+// is one for which the job sees only a general error message. The cases expect:
+//
+//	CPD0031  too many positional parameters
+//	CPD0038  too many or too few values
+//	CPD0041  parameter given twice
+//	CPD0043  unknown keyword
+//	CPD0071  required parameter missing
+//	CPD0084  invalid value
 func TestParseArgs(t *testing.T) {
 	for _, test := range []struct {
 		text string

@@ -13,7 +13,8 @@ import (
 
 // These tests lose or mix up whole directories and log files, and then recover. See
 // helpers_test.go for testHost. Each test starts with a running queue manager QM1 whose
-// queue Q holds the message "kept". The tests expect these messages:
+// queue Q holds the message "kept". host.backup returns the paths of copies of
+// QM1's data directory and log directory. The tests expect these error messages:
 //
 //	AMQ7017  log not available
 //	AMQ7018  queue manager directory not available
@@ -186,6 +187,7 @@ func TestRequiredExtentDeletedWhileRunning(t *testing.T) {
 		// The running queue manager must not have noticed a missing log file or a damaged
 		// object.
 		for _, id := range host.loggedIDs(loggedBefore) {
+			// These IDs report a missing log file or a damaged object.
 			if id == "AMQ6767" || id == "AMQ7017" || id == "AMQ7472" {
 				t.Errorf("unexpected %s in the error log", id)
 			}

@@ -16,6 +16,8 @@ import (
 // backed out. It is internally coordinated if the queue manager decides its outcome and
 // delivers that outcome to other resource managers, such as databases. It is externally
 // coordinated if another transaction manager decides.
+//
+// In the lists of flags, "=" marks a flag that takes a value.
 var transactionCommands = map[string]command{
 	"dspmqtrn": {
 		usage: "dspmqtrn [-a] [-e] [-i] [-q] -m QMgrName", supported: []string{"m=", "a", "e", "i", "q"}, usageCode: exitBadArguments, run: dspmqtrn,
@@ -30,9 +32,9 @@ var transactionCommands = map[string]command{
 }
 
 // dspmqtrn shows in-doubt units of work: externally coordinated ones with -e, internally
-// coordinated ones with -i, and both by default. With -a it shows all units of work,
-// including an old active one that keeps RECLOG (the oldest extent needed for restart)
-// from advancing. The output format has not been verified against a real IBM MQ
+// coordinated ones with -i or -q, and both by default. With -a it shows all units of
+// work, including an old active one that keeps RECLOG (the oldest extent needed for
+// restart) from advancing. The output format has not been verified against a real IBM MQ
 // installation.
 func dspmqtrn(inv *invocation) int {
 	if len(inv.operands) > 0 {
@@ -42,19 +44,19 @@ func dspmqtrn(inv *invocation) int {
 	if manager == nil {
 		return code
 	}
-	all := inv.flags.has("a")
-	internal, external := inv.flags.has("i") || inv.flags.has("q"), inv.flags.has("e")
-	if !all && !internal && !external {
-		internal, external = true, true
+	showAll := inv.flags.has("a")
+	showInternal, showExternal := inv.flags.has("i") || inv.flags.has("q"), inv.flags.has("e")
+	if !showAll && !showInternal && !showExternal {
+		showInternal, showExternal = true, true
 	}
 	shown := 0
 	for _, t := range manager.Transactions() {
-		if all || t.Prepared && (t.Internal && internal || !t.Internal && external) {
+		if showAll || t.Prepared && (t.Internal && showInternal || !t.Internal && showExternal) {
 			shown++
 			inv.printTransaction(t)
 		}
 	}
-	if all || internal {
+	if showAll || showInternal {
 		pending, err := manager.Undelivered()
 		if err != nil && !errors.Is(err, qmgr.ErrNotRunning) {
 			return inv.reportError(err)
@@ -73,6 +75,7 @@ func (inv *invocation) printTransaction(t qmgr.Transaction) {
 	if t.Prepared {
 		state = "PREPARED"
 	}
+	// Message AMQ7056 gives the transaction number, as its high and low 32 bits.
 	inv.printLine("%s", amqerr.Format(inv.level, "AMQ7056", amqerr.Inserts{A1: int64(t.Number >> 32), A2: int64(uint32(t.Number))}))
 	inv.printLine("   Status(%s) ApplTag(%s)", state, t.Application)
 	if !t.Started.IsZero() {
@@ -83,8 +86,9 @@ func (inv *invocation) printTransaction(t qmgr.Transaction) {
 	}
 }
 
-// printUndelivered prints transactions that the queue manager (resource manager 0) has
-// committed while other resource managers are still prepared.
+// printUndelivered prints the transactions whose outcome has not reached all resource
+// managers. For each, it reports that the queue manager, which is resource manager 0,
+// took part (AMQ7107), and which resource managers are still prepared (AMQ7104).
 func (inv *invocation) printUndelivered(all []qmgr.Undelivered) {
 	for _, u := range all {
 		inv.printLine("XID(%X)", u.XID)

@@ -84,7 +84,7 @@ type countedFile struct {
 // WriteAt fails if the write needs more space than is free. Writes that extend
 // a file are serialized; overwrites run concurrently.
 func (f *countedFile) WriteAt(b []byte, off int64) (n int, err error) {
-	if f.disk.Size() == 0 {
+	if f.disk.Size() == 0 { // the disk has no limit
 		return f.File.WriteAt(b, off)
 	}
 	size, err := f.Size()

@@ -11,9 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// See helpers_test.go for the fixture: a group with the members QM01, QM02 and QMBK, and
-// the queue Q in structure APP1. putMessages takes a member, a count and a size in bytes.
-// In mustRun and expectFailure, the strings after the command must appear in its output.
+// See helpers_test.go for the fixture: a queue-sharing group with the members QM01, QM02
+// and QMBK, and the queue Q in structure APP1. putMessages takes a member, a count and a
+// size in bytes. In mustRun and expectFailure, the strings after the command must appear
+// in its output.
 
 // The parsers that read real systems must read all of the simulator's responses, and the
 // values that they parse must match the simulator's status.
@@ -28,6 +29,7 @@ func TestProductionParsersReadEveryResponse(t *testing.T) {
 	}
 	for i, want := range fx.Status().Members {
 		m := g.Members[i]
+		// the second copy of each archive log
 		archives := m.BSDS.Archive[1]
 		// Each archive log has four catalog entries: two copies, each with a copy of the
 		// bootstrap data set (BSDS).
@@ -42,9 +44,10 @@ func TestProductionParsersReadEveryResponse(t *testing.T) {
 	}
 }
 
-// Each CFLEVEL of a structure adds features. Level 2 rejects persistent messages, and its
-// failure ends all members. Level 3 accepts messages of up to 63 KiB. Level 4 offloads
-// larger ones to Db2, and level 5 can offload them to a shared message data set (SMDS).
+// Each CFLEVEL (functional level) of a coupling facility structure adds features. At
+// level 2, a structure rejects persistent messages, and its failure ends all members.
+// Level 3 accepts persistent messages of up to 63 KiB. Level 4 offloads larger ones to
+// Db2, and level 5 can offload them to a shared message data set (SMDS).
 func TestEachCFLevelAddsFeatures(t *testing.T) {
 	fx := newFixture(t, smallSpec())
 	const persistent, nonpersistent = true, false
@@ -138,6 +141,7 @@ func TestBadCommandsChangeNothing(t *testing.T) {
 	}
 	before := state()
 	for command, message := range badCommands {
+		// CSQ9023E is the message for abnormal completion.
 		fx.expectFailure("QM01", command, message, "CSQ9023E")
 		if state() != before {
 			t.Fatalf("%s changed the group", command)
@@ -185,7 +189,7 @@ func TestQueriesCannotChangeTheGroup(t *testing.T) {
 // where a recovery can still read it.
 func TestDeleteAndMigrate(t *testing.T) {
 	spec := smallSpec()
-	spec.Retention = 1
+	spec.Retention = 1 // days
 	fx := newFixture(t, spec)
 	fx.putMessages("QM01", 100, 4000)
 	submit := func(language mq.Language, text string, want string) {

@@ -182,7 +182,7 @@ func TestFaults(t *testing.T) {
 	must(t, f.Sync())
 	must(t, d.SyncDir("."))
 
-	injectError(d, Write, &ShortWrite{2, errInjected})
+	injectError(d, Write, &ShortWrite{2, errInjected}) // write two bytes, then fail
 	if n, err := f.WriteAt([]byte("new"), 0); n != 2 || !errors.Is(err, errInjected) {
 		t.Errorf("short write: got %d, %v; want 2 and the injected error", n, err)
 	}
@@ -193,7 +193,7 @@ func TestFaults(t *testing.T) {
 	d.Fault(nil)
 	// the short write replaced two bytes of "old"
 	checkContent(t, d, "a", "ned")
-	must(t, f.Sync()) // succeeds, but the data was discarded
+	must(t, f.Sync()) // succeeds, but the failed sync has dropped the write, so it never becomes durable
 	d.Crash()
 	checkContent(t, d, "a", "old")
 
@@ -272,14 +272,14 @@ func TestPowerFailureDuringSync(t *testing.T) {
 		d.Put("a", []byte("old"))
 		f, err := d.OpenWrite("a")
 		must(t, err)
-		d.Fault(FailAfter(1, cause))
+		d.Fault(FailAfter(1, cause)) // the write succeeds and the sync fails
 		_, err = f.WriteAt([]byte("new"), 0)
 		must(t, err)
 		if err := f.Sync(); !errors.Is(err, cause) {
 			t.Errorf("sync: %v, want %v", err, cause)
 		}
 		d.Fault(nil)
-		d.CrashAfter(d.Unsynced())
+		d.CrashAfter(d.Unsynced()) // keep all writes that are still pending
 		checkContent(t, d, "a", want)
 	}
 }

@@ -9,28 +9,33 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// A note is an operator's record that a member's page sets were backed up at some log
-// position (RBA). The log must be kept from that RBA, together with the three log data
-// sets before it. Rules.Generations limits how many of the newest backups are protected
-// (0 means all), and Rules.Spare protects one more.
+// A note is an operator's record that a member's page sets (its data files) were backed
+// up at some log position (RBA). The log must be kept from that RBA, together with the
+// three log data sets before it. Each backup is one "generation". Rules.Generations
+// limits how many of the newest backups are protected (0 means all), and Rules.Spare
+// protects one more, the spare.
 //
-// The numeric arguments of pageSetNote are the note's ID and the log range of the backup.
-// See fixture_test.go for the ranges, and for retentionCase, which explains the notation
-// of the expected results.
+// In these tests, a member's log is divided into numbered ranges, one per log data set
+// (see fixture_test.go). pageSetNote("QMA1", 3, 6) is the note with ID 3 on a backup of
+// QMA1 in range 6. Each case changes defaultGroup, whose members QMA1 and QMBK have a
+// backup in range 8 and therefore keep the log from range 5. kept: "QMA1 3, QMBK -" means
+// that QMA1 keeps the log from range 3 and that QMBK deletes nothing. The BSDS is a
+// member's list of its log data sets.
 func TestPageSetNotes(t *testing.T) {
 	addNotes := func(notes ...zos.Note) func(*zos.Group) {
 		return func(g *zos.Group) { g.Notes = append(g.Notes, notes...) }
 	}
+	// setNotedRBA changes the RBA in QMA1's default note.
 	setNotedRBA := func(text string) func(*zos.Group) { return func(g *zos.Group) { g.Notes[0].Position = text } }
 	tests := []retentionCase{
-		{name: "every note counts", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), kept: "QMA1 3, QMBK 4"},
-		{name: "with one generation only the newest backup counts", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
-		{name: "the newest backup and a spare count", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMA1", 4, 4), pageSetNote("QMBK", 5, 9)), rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 3, QMBK 5"},
-		{name: "Spare changes nothing if all backups count", change: addNotes(pageSetNote("QMA1", 3, 6)), rules: archives.Rules{Spare: true}, kept: "QMA1 3, QMBK 5"},
-		{name: "a note from the future is not a generation", change: addNotes(func() zos.Note { n := pageSetNote("QMA1", 3, 9); n.At = logStart.Add(30 * 24 * time.Hour); return n }()),
+		{name: "by default every noted backup is protected", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), kept: "QMA1 3, QMBK 4"},
+		{name: "with one generation only the newest backup is protected", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
+		{name: "the newest backup and a spare are protected", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMA1", 4, 4), pageSetNote("QMBK", 5, 9)), rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 3, QMBK 5"},
+		{name: "Spare changes nothing if all backups are protected", change: addNotes(pageSetNote("QMA1", 3, 6)), rules: archives.Rules{Spare: true}, kept: "QMA1 3, QMBK 5"},
+		{name: "a note dated in the future does not replace the newest backup", change: addNotes(func() zos.Note { n := pageSetNote("QMA1", 3, 9); n.At = logStart.Add(30 * 24 * time.Hour); return n }()),
 			rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
 		{name: "fewer than three ranges precede the backup", change: addNotes(pageSetNote("QMA1", 3, 2)), kept: "QMA1 -, QMBK 5"},
-		{name: "no note", change: func(g *zos.Group) { g.Notes = g.Notes[1:] }, kept: "QMA1 -, QMBK 5", findings: "page-set-backup-not-noted"},
+		{name: "QMA1 has no note", change: func(g *zos.Group) { g.Notes = g.Notes[1:] }, kept: "QMA1 -, QMBK 5", findings: "page-set-backup-not-noted"},
 		{name: "no RBA", change: setNotedRBA(""), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "invalid RBA", change: setNotedRBA("yesterday"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "an RBA of eight bytes where the BSDS has six", change: setNotedRBA(rbaIn(8).Wide().String()), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
@@ -39,7 +44,7 @@ func TestPageSetNotes(t *testing.T) {
 		{name: "the oldest of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
 		{name: "the middle of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "log-data-set-missing"},
 		{name: "note on a queue manager that left the group", change: addNotes(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
-		{name: "a kind that does not apply to z/OS", change: addNotes(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
+		{name: "a note of a kind that does not apply to z/OS", change: addNotes(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
 		{name: "a note of kind saved needs no log", change: addNotes(zos.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
 		{name: "note on the whole group", change: addNotes(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
 	}
@@ -72,9 +77,10 @@ func widenRBAs(m *zos.Member) {
 
 // A "shipped" note records that a set of backups was sent to a disaster recovery site.
 // Recovering from that set needs the member's log from the noted RBA, as for a page set
-// backup, and every member's log from the noted timestamp (LRSN) of the structure
-// backups.
-func TestShipped(t *testing.T) {
+// backup. It also needs every member's log from the timestamp (LRSN) of the structure
+// backups, which the note's text gives as "lrsn=...". rbaIn(k) and lrsnIn(k) are
+// positions in range k. See TestPageSetNotes for the notation.
+func TestShippedNotes(t *testing.T) {
 	// shipped returns a note on a member, with an RBA in range k.
 	shipped := func(on string, k int, text string) zos.Note {
 		return zos.Note{On: on, ID: "20", Kind: "shipped", At: logStart.Add(rangeTime), Position: rbaIn(k).String(), Text: text}
@@ -85,13 +91,13 @@ func TestShipped(t *testing.T) {
 	textWithLRSN := "restart=000000100000 lrsn=" + lrsnIn(4).String()
 	tests := []retentionCase{
 		{name: "the notes have RBAs and an LRSN", change: addNotes(shipped("QMA1", 6, textWithLRSN), shipped("QMBK", 11, textWithLRSN)), kept: "QMA1 3, QMBK 4", findings: "on-hold"},
-		{name: "the oldest of several LRSNs counts", change: addNotes(shipped("QMA1", 11, textWithLRSN), shipped("QMBK", 11, "lrsn="+lrsnIn(2).String())), kept: "QMA1 2, QMBK 2", findings: "on-hold"},
+		{name: "the oldest of several LRSNs is used", change: addNotes(shipped("QMA1", 11, textWithLRSN), shipped("QMBK", 11, "lrsn="+lrsnIn(2).String())), kept: "QMA1 2, QMBK 2", findings: "on-hold"},
 		{name: "no LRSN", change: addNotes(shipped("QMA1", 6, "")), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
 		{name: "no LRSN and no recoverable structure", change: func(g *zos.Group) {
 			g.Structures[0].Defined.Recover = zos.No
 			addNotes(shipped("QMA1", 6, ""))(g)
 		}, kept: "QMA1 3, QMBK 5", findings: "on-hold"},
-		{name: "an LRSN of another width", change: addNotes(shipped("QMA1", 6, "lrsn=0000"+lrsnIn(2).String())), kept: "QMA1 -, QMBK -", findings: "on-hold positions-not-comparable"},
+		{name: "an LRSN of eight bytes where the BSDS has six", change: addNotes(shipped("QMA1", 6, "lrsn=0000"+lrsnIn(2).String())), kept: "QMA1 -, QMBK -", findings: "on-hold positions-not-comparable"},
 		{name: "an LRSN before the oldest log", change: addNotes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "log-data-set-missing on-hold"},
 		{name: "a single shipped data set needs no log", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
 		{name: "neither RBA nor data set", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold recovery-point-invalid"},
@@ -101,9 +107,9 @@ func TestShipped(t *testing.T) {
 	}
 }
 
-// When a page set backup is superseded, its note gets the kind NoteEndedPageSets. With
-// Rules.Spare the log for that backup is still kept, unless part of it is already
-// missing.
+// When a page set backup is superseded by a newer one, its note gets the kind
+// NoteEndedPageSets. With Rules.Spare, the log for that backup (here, from range 2) is
+// still kept, unless part of it is already missing.
 func TestSpareGeneration(t *testing.T) {
 	addSupersededBackup := func(g *zos.Group) {
 		n := pageSetNote("QMA1", 3, 5)

@@ -10,23 +10,30 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// This file finds the point from which the recovery of a structure reads the logs. MQ
-// reports a structure backup by its byte address (RBA) in one member's log, but a recovery
-// reads the logs of all members from a timestamp (LRSN). The member's log inventory (BSDS)
-// relates the two: it has the first and last RBA and LRSN of each log data set.
+// This file finds the point from which the recovery of a coupling facility structure
+// reads the logs of a queue-sharing group.
+//
+// A log position has two forms. An RBA is a byte address in the log of one member. An
+// LRSN is a timestamp that is comparable across members. MQ reports a structure backup by
+// its RBA, but a recovery reads the logs of all members from an LRSN. The member's list
+// of log data sets (BSDS) relates the two: it has the first and last RBA and LRSN of each
+// data set. The "current" backup of a structure is its newest one.
+//
+// Before returns false if either position is unknown or the two differ in width (6 or 8
+// bytes). So !a.Before(b) means that a is at or after b, or that they cannot be compared.
 
 // MaxExclint is the largest value of EXCLINT, the BACKUP CFSTRUCT parameter that makes a
 // recovery read the log from some time before the backup. MQ does not display the value
 // that a backup used, so a recovery is assumed to start this long before the backup.
 const MaxExclint = 600 * time.Second
 
-// clockSkew is the difference allowed between a time stamp and the LRSN clock, which
-// may include leap seconds.
+// clockSkew is the difference allowed between a time that MQ prints and the clock behind
+// LRSNs, which may include leap seconds.
 const clockSkew = 2 * time.Minute
 
-// Start bounds the LRSN from which RECOVER CFSTRUCT reads the log of every member. The
-// log from Earliest on may be read; the log from Latest on is certainly read. Latest can
-// be unknown.
+// Start is the interval that contains the LRSN from which RECOVER CFSTRUCT reads the log
+// of every member; the exact LRSN is not known. The log from Earliest on may be read, and
+// the log from Latest on is certainly read. Latest can be unknown.
 type Start struct{ Earliest, Latest bsds.LRSN }
 
 // Group holds the log maps of a queue-sharing group.
@@ -62,11 +69,10 @@ func NewGroup(g *zos.Group) *Group {
 // RecoveryStart returns where the recovery of a structure from its current backup starts.
 // It returns false if the BSDS has no LRSN for the backup.
 //
-// The backup started within the LRSN range of the data set that holds it. That range can
-// span days on a dedicated backup member, whose log is mostly idle. Two facts narrow the
-// range, unless they contradict it: no current backup is older than the LRSN that DISPLAY
-// USAGE reports, and the start message of this backup shows how much later than the
-// oldest backup it started.
+// The backup started within the LRSN range of the log data set that holds it. That range
+// can span days if the member is used only for backups and its log is mostly idle, so
+// RecoveryStart narrows it with other facts. A fact that contradicts the range is
+// ignored.
 func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 	m := g.Members[s.Backup.QueueManager]
 	if m == nil {
@@ -76,10 +82,14 @@ func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 	if !low.Known() {
 		return Start{}, false
 	}
+	// Lower the upper bound: the backup started before it ended.
 	ended := g.group.Time(s.Backup.EndedAt)
 	if lrsn, ok := bsds.LRSNAt(ended.Add(clockSkew)); ok && lrsn.Width() == low.Width() && !high.Before(lrsn) {
 		high = lrsn
 	}
+	// Raise the lower bound: the backup is no older than the oldest current backup in the
+	// group. If its start message shows that it began, say, 10 minutes after the oldest
+	// one ended, its LRSN is also at least 10 minutes later.
 	for _, lrsn := range []bsds.LRSN{g.oldestLRSN, AddDuration(g.oldestLRSN, g.delayAfterOldest(s))} {
 		if low.Before(lrsn) && !high.Before(lrsn) {
 			low = lrsn
@@ -88,7 +98,9 @@ func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 	if high.Before(low) {
 		high = low
 	}
-	start := Start{AddDuration(low, -MaxExclint), high}
+	start := Start{Earliest: AddDuration(low, -MaxExclint), Latest: high}
+	// If this is the oldest backup, the LRSN that MQ reports is about this backup. Use it if
+	// it is even earlier than the estimate.
 	if g.oldestLRSN.Before(start.Earliest) && !ended.After(g.oldestEnded) {
 		start.Earliest = g.oldestLRSN
 	}
@@ -105,7 +117,7 @@ func (g *Group) delayAfterOldest(s *zos.Structure) time.Duration {
 			continue
 		}
 		if rba, err := bsds.ParseRBA(e.Values["RBA"]); err == nil && rba.Wide() == s.Backup.Start.Wide() && !g.oldestEnded.IsZero() {
-			return max(0, g.group.Time(e.At).Sub(g.oldestEnded)-time.Second) // stamps are truncated to seconds
+			return max(0, g.group.Time(e.At).Sub(g.oldestEnded)-time.Second) // printed times are truncated to seconds
 		}
 	}
 	return 0
@@ -119,8 +131,9 @@ func (m *Map) EarliestStart(backup bsds.RBA) bsds.LRSN {
 	return AddDuration(low, -MaxExclint)
 }
 
-// lrsnRange returns the widest LRSN range of the data sets that contain an RBA. The
-// result high is unknown for the current active log.
+// lrsnRange returns the lowest start LRSN and the highest end LRSN of the data sets that
+// contain an RBA. There can be several, because active and archive logs overlap and may
+// have two copies. high is unknown for the active log that is being written.
 func (m *Map) lrsnRange(rba bsds.RBA) (low, high bsds.LRSN) {
 	for _, place := range m.BSDS.Containing(rba) {
 		log := place.Log
@@ -144,8 +157,9 @@ func (m *Map) lrsnRange(rba bsds.RBA) (low, high bsds.LRSN) {
 func AddDuration(l bsds.LRSN, d time.Duration) bsds.LRSN {
 	micros := uint64(d.Abs().Microseconds()) //nolint:gosec // not negative
 	units := micros / 16
+	// A value that needs more than 6 bytes is a full clock value.
 	if l.Width() == bsds.Width8 && l.Value() > math.MaxUint64>>16 {
-		units = micros << 12
+		units = micros * 4096
 	}
 	move := l.Add
 	if d < 0 {
@@ -157,6 +171,8 @@ func AddDuration(l bsds.LRSN, d time.Duration) bsds.LRSN {
 	return l
 }
 
+// isValidLRSN reports whether l is a real position, and not one of the placeholders that
+// the BSDS uses: zero, or all ones for a data set that is still being written.
 func isValidLRSN(l bsds.LRSN) bool { return l.Known() && !l.Zero() && !l.IsOpenEnd() }
 
 // Errors returned by [Map.FirstRBA].
@@ -170,6 +186,8 @@ var (
 // (IBM topic csq849a). If a gap before that data set may contain the LRSN, the result is
 // the start of the gap.
 func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
+	// oldest is the first data set whose LRSNs are comparable with lrsn. firstNeeded is
+	// the first data set that is not known to end before lrsn. newest is the last of all.
 	var oldest, firstNeeded, newest *bsds.Log
 	for log := range m.BSDS.Logs {
 		if isValidLRSN(log.StartLRSN) && log.StartLRSN.Width() == lrsn.Width() && (oldest == nil || log.Start.Before(oldest.Start)) {
@@ -189,7 +207,7 @@ func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
 		return bsds.RBA{}, fmt.Errorf("%w: it begins at LRSN %s with %s, but the log is needed from %s", ErrTooOld, oldest.StartLRSN, oldest.DataSet, lrsn)
 	case firstNeeded == nil: // the member has written nothing since
 		return newest.Start, nil
-	case isValidLRSN(firstNeeded.StartLRSN) && firstNeeded.StartLRSN.Width() == lrsn.Width() && !lrsn.Before(firstNeeded.StartLRSN):
+	case isValidLRSN(firstNeeded.StartLRSN) && firstNeeded.StartLRSN.Width() == lrsn.Width() && !lrsn.Before(firstNeeded.StartLRSN): // lrsn lies within firstNeeded
 		return firstNeeded.Start, nil
 	}
 	// The LRSN may lie in a gap, so start right after the preceding data set.

@@ -16,7 +16,10 @@ import (
 // continue. Depending on [Job.Inquiries], the reply is the message's default, comes from
 // the system reply list (a table of automatic replies), or must be given by an operator.
 // In the last case, the inquiry is sent to the message queue QSYS/QSYSOPR and the job's
-// status is MSGW (message wait).
+// status is MSGW (message wait). A key is the number of a message on that queue.
+//
+// Only the deletion of a journal receiver makes a job wait here: see validReplies for its
+// inquiries, CPA7025 and CPA705E. Escape returns an IBM i error message as a Go error.
 
 // WaitError reports that a job is waiting for the reply to an inquiry. The job holds a
 // lock on the receiver.
@@ -40,8 +43,9 @@ type deleteRequest struct {
 	answered []string // IDs of the inquiries that were answered with I (ignore)
 }
 
-// inquire raises the inquiry with the given message ID if needed is true, the options do
-// not suppress it and it has not been answered yet. It returns nil if the deletion may
+// inquire raises the inquiry with the given message ID. It does nothing if the condition
+// that the inquiry is about does not hold (needed is false), the options suppress
+// inquiries, or the inquiry was already answered. It returns nil if the deletion may
 // proceed.
 func (s *System) inquire(req deleteRequest, message string, needed bool) error {
 	if !needed || req.options.IgnoreInquiry || slices.Contains(req.answered, message) {
@@ -58,7 +62,7 @@ func (s *System) inquire(req deleteRequest, message string, needed bool) error {
 	case replyIgnore:
 		return nil
 	case replyCancel:
-		return Escape("CPF7024", req.receiver, message)
+		return Escape("CPF7024", req.receiver, message) // the receiver was not deleted
 	}
 	return s.waitForReply(req, message)
 }
@@ -81,7 +85,7 @@ func (s *System) waitForReply(req deleteRequest, messageID string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, ok := s.state().receivers.find(req.receiver); !ok {
-		return Escape("CPF2105", req.receiver, "JRNRCV")
+		return Escape("CPF2105", req.receiver, "JRNRCV") // object not found
 	}
 	if err := s.state().checkNotLocked(req.receiver, req.job.Name); err != nil {
 		return err
@@ -95,7 +99,7 @@ func (s *System) waitForReply(req deleteRequest, messageID string) error {
 	err = s.updateLocked(func(st *state) error {
 		st.lock(req.receiver, req.job.Name)
 		w := WaitingJob{Job: req.job, Key: key, Receiver: req.receiver, Options: req.options}
-		st.Jobs = append(st.Jobs, waiter{w, messageID, req.answered})
+		st.Jobs = append(st.Jobs, waiter{WaitingJob: w, Message: messageID, Answered: req.answered})
 		return nil
 	})
 	if err != nil {
@@ -165,9 +169,10 @@ var validReplies = map[string][]string{
 	"CPA7090": {replyCancel, "R"},         // entry was not journaled
 }
 
-// Reply answers the inquiry with the given key on QSYS/QSYSOPR. A job waiting for it
-// resumes before Reply returns, and the job's error is returned: a *[WaitError] means
-// that it is waiting for another inquiry. The reply I applies to this inquiry only.
+// Reply answers the inquiry with the given key on QSYS/QSYSOPR. A job that is waiting for
+// it resumes its deletion before Reply returns, and the deletion's error is returned: a
+// *[WaitError] means that the job is now waiting for another inquiry. The reply "I"
+// (ignore) does not answer later inquiries.
 //
 // An inquiry that no job is waiting for, such as CPA7090 from a program that retries by
 // itself, is only marked as answered.

@@ -13,9 +13,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history runs a random sequence of actions on a fixture and tracks the expected queue
+// randomRun runs a random sequence of actions on a fixture and tracks the expected queue
 // contents.
-type history struct {
+type randomRun struct {
 	*fixture
 	rapid *rapid.T
 	// want holds the expected bodies of the committed messages, by queue.
@@ -26,13 +26,16 @@ type history struct {
 	messageCount int
 }
 
-// After any sequence of actions, committed messages survive, published recovery points
-// never move back, the receiver directory matches the receivers' contents, and receivers
-// before the older recovery point are not needed.
-func TestHistories(t *testing.T) {
+// After any sequence of actions:
+//   - committed messages survive;
+//   - the recovery points that the queue manager publishes (reports to operators) never
+//     move back;
+//   - the journal's list of receivers matches the receivers' contents;
+//   - the receivers before the older recovery point are not needed.
+func TestRandomActions(t *testing.T) {
 	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(rt *rapid.T) {
-		h := &history{fixture: newFixture(rt, t, Spec{}), rapid: rt, want: map[string][]string{}}
+		h := &randomRun{fixture: newFixture(rt, t, Spec{}), rapid: rt, want: map[string][]string{}}
 		h.must(h.manager.DefineQueue(t.Context(), "U", nil))
 		for range rapid.IntRange(1, 25).Draw(rt, "steps") {
 			before := h.manager.Points()
@@ -42,15 +45,16 @@ func TestHistories(t *testing.T) {
 	})
 }
 
-// actions lists what history.step can do. "put" appears twice to make it more likely.
+// actions lists what randomRun.step can do. "put" appears twice to make it more likely.
 // Small messages go to queue A, bursts of large messages to B, and messages in a unit of
-// work to U. "ipl" reboots the system.
+// work to U. "ipl" reboots the system. "commit later" commits without waiting for the
+// disk and then forces the log.
 var actions = []string{
 	"put", "put", "get", "burst", "put in unit", "commit", "back out", "record images", "change receiver",
 	"power failure", "end", "suspend", "ipl", "prune", "media recovery", "commit later",
 }
 
-func (h *history) step(action string) {
+func (h *randomRun) step(action string) {
 	ctx := h.outerT.Context()
 	switch action {
 	case "put":
@@ -83,7 +87,7 @@ func (h *history) step(action string) {
 }
 
 // putNext puts a message with a unique body and adds it to the expected contents.
-func (h *history) putNext(queue string, size int) {
+func (h *randomRun) putNext(queue string, size int) {
 	h.messageCount++
 	m := sizedMessage(size)
 	m.Body = append(m.Body, fmt.Sprint(h.messageCount)...)
@@ -92,7 +96,7 @@ func (h *history) putNext(queue string, size int) {
 }
 
 // putInUnit puts a message in a unit of work that stays open.
-func (h *history) putInUnit() {
+func (h *randomRun) putInUnit() {
 	if h.unit == nil {
 		h.unit, h.uncommitted = h.begin("LONG"), map[string][]string{}
 	}
@@ -104,7 +108,7 @@ func (h *history) putInUnit() {
 
 // endUnit ends the open unit of work, if any, with the action "commit", "commit later" or
 // "back out".
-func (h *history) endUnit(action string) {
+func (h *randomRun) endUnit(action string) {
 	if h.unit == nil {
 		return
 	}
@@ -125,7 +129,7 @@ func (h *history) endUnit(action string) {
 
 // stopAndRestart performs one of the actions "suspend", "end", "ipl", "prune" and "power
 // failure", all of which stop the queue manager, and then resumes or starts it.
-func (h *history) stopAndRestart(action string) {
+func (h *randomRun) stopAndRestart(action string) {
 	ctx := h.outerT.Context()
 	switch action {
 	case "suspend":
@@ -139,6 +143,7 @@ func (h *history) stopAndRestart(action string) {
 		}
 		return
 	case "end":
+		// About half of the shutdowns record media images.
 		h.must(h.manager.End(ctx, EndOptions{Images: h.messageCount%2 == 0, Immediate: true}))
 	case "ipl":
 		h.crash()
@@ -146,7 +151,7 @@ func (h *history) stopAndRestart(action string) {
 	case "prune":
 		h.prune()
 		h.powerFail()
-	default:
+	default: // "power failure": a random part of the unsynced data survives
 		h.disk.CrashAfter(rapid.Int64Range(0, h.disk.Unsynced()).Draw(h.rapid, "kept"))
 		h.powerFail()
 	}
@@ -157,7 +162,7 @@ func (h *history) stopAndRestart(action string) {
 // prune removes the receivers before the oldest required receiver. The queue manager
 // publishes that receiver's name, in EBCDIC, in the first ten bytes of the user space
 // AMQJRNINF.
-func (h *history) prune() {
+func (h *randomRun) prune() {
 	space, err := h.sys.ReadUserSpace(h.manager.Space())
 	h.must(err)
 	for _, receiver := range h.receivers() {
@@ -173,7 +178,7 @@ func (h *history) prune() {
 
 // check verifies the queue contents, the published recovery points and the receivers
 // after an action. before holds the recovery points from before the action.
-func (h *history) check(before Points) {
+func (h *randomRun) check(before Points) {
 	h.t.Helper()
 	for _, queue := range []string{"A", "B", "U"} {
 		if got := h.bodies(queue); !slices.Equal(got, h.want[queue]) {
@@ -181,9 +186,9 @@ func (h *history) check(before Points) {
 		}
 	}
 	current := h.manager.Points()
-	for _, pair := range [][2]Point{{before.Startup, current.Startup}, {before.Media, current.Media}} {
-		if pair[1].Time.Before(pair[0].Time) || pair[1].Receiver == MissingReceiver {
-			h.t.Fatalf("published recovery point %+v is missing its receiver or is older than the previous %+v", pair[1], pair[0])
+	for _, point := range []struct{ previous, current Point }{{before.Startup, current.Startup}, {before.Media, current.Media}} {
+		if point.current.Time.Before(point.previous.Time) || point.current.Receiver == MissingReceiver {
+			h.t.Fatalf("published recovery point %+v is missing its receiver or is older than the previous %+v", point.current, point.previous)
 		}
 	}
 	actual := h.enginePoints()

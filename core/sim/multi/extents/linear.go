@@ -10,9 +10,10 @@ import (
 )
 
 // A linear log gives each new extent the next number, in a file named Snnnnnnn.LOG. The
-// control file records the extents in the extent list. With Automatic or Archive
-// management, the file of an extent that no recovery needs is deleted, or is renamed to
-// Rnnnnnnn.LOG and waits to be reused for a later extent.
+// log's control file holds the "extent list" (l.state.extents): the extents in use,
+// oldest first. With Automatic or Archive log management, the file of an extent that no
+// recovery needs is deleted, or is renamed to Rnnnnnnn.LOG and waits to be reused for a
+// later extent.
 
 // ignoreNoSpace returns nil if err means that the file system is full. It is used for
 // files that can be created later.
@@ -32,7 +33,7 @@ func (l *Log) prepareNextLinear() (int, error) {
 	}
 	name := mq.ExtentName(number)
 	switch err := l.checkUsable(name, mustBeEmpty); {
-	case err == nil:
+	case err == nil: // the file was preallocated
 		return number, l.prepare(name, mustBeEmpty)
 	case !errors.Is(err, fs.ErrNotExist):
 		return 0, err
@@ -71,15 +72,18 @@ func (l *Log) reuse(name string) (bool, error) {
 // recovery needs ("superfluous extents" in IBM's documentation).
 func (l *Log) superfluousCount() int {
 	oldestRequired, n := min(l.state.restart, l.state.media), 0
+	// An extent is superfluous if the next one starts at or before the oldest required
+	// position. A start of 0 means that the next extent has no record yet.
 	for n+1 < len(l.state.extents) && l.state.extents[n+1].start != 0 && l.state.extents[n+1].start <= oldestRequired {
 		n++
 	}
 	return n
 }
 
-// release removes superfluous extents from the extent list, oldest first, as far as the
-// log management allows, and then deletes their files or keeps them for reuse. The
-// shortened list is saved before any file is changed.
+// release removes superfluous extents from the extent list, oldest first, and then
+// deletes their files or keeps them for reuse. It stops at the first extent whose file
+// must stay: with Manual management any existing file, and with Archive management a file
+// that is not marked as archived. The shortened list is saved before any file is changed.
 func (l *Log) release() error {
 	l.counts.valid = false
 	existing, err := l.listNumbers(mq.LogExtent)
@@ -91,10 +95,10 @@ func (l *Log) release() error {
 		present[n] = true
 	}
 	superfluous := l.superfluousCount()
-	n := 0
+	dropCount := 0
 	var released []entry
-	for ; n < superfluous; n++ {
-		e := l.state.extents[n]
+	for ; dropCount < superfluous; dropCount++ {
+		e := l.state.extents[dropCount]
 		switch {
 		case !present[e.number]: // deleted by the administrator
 			continue
@@ -102,10 +106,10 @@ func (l *Log) release() error {
 			released = append(released, e)
 			continue
 		}
-		break
+		break // this extent stays, and so do all later ones
 	}
 	before := l.state
-	l.state.extents, l.state.released = l.state.extents[n:], released
+	l.state.extents, l.state.released = l.state.extents[dropCount:], released
 	if err := l.save(); err != nil {
 		l.state.extents, l.state.released = before.extents, before.released
 		return err
@@ -113,8 +117,9 @@ func (l *Log) release() error {
 	return l.recycle(released)
 }
 
-// recycle renames the files of released extents for reuse until Primary-1 files are
-// waiting for reuse. It deletes the remaining files.
+// recycle renames the files of released extents for reuse, until the number of files
+// waiting for reuse is one less than the number of primary log files. It deletes the
+// remaining files.
 func (l *Log) recycle(released []entry) error {
 	if len(released) == 0 {
 		return nil

@@ -9,8 +9,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// queueStatusAttributes are the attributes of DISPLAY QSTATUS TYPE(QUEUE). See display.go
-// for attr, attrSince and constant.
+// queueStatusAttributes are the attributes that DISPLAY QSTATUS TYPE(QUEUE) prints, each
+// with the function that computes its value. attrSince(9, 1, 5, ...) declares an
+// attribute that exists from MQ 9.1.5 on, and constant one whose value is not simulated.
+// See display.go.
 var queueStatusAttributes = []attribute[qmgr.QueueStatus]{
 	attr("QUEUE", func(s qmgr.QueueStatus) string { return s.Name }),
 	attr("TYPE", constant[qmgr.QueueStatus]("QUEUE")),
@@ -48,9 +50,11 @@ func (e *executor) displayQueueStatus(command mqsc.Command) (string, error) {
 		}
 	}
 	matches := func(s qmgr.QueueStatus) bool { return !s.Damaged && objects.MatchName(q.name, s.Name) }
+	// Each queue is printed under message AMQ8450. QUEUE, TYPE and CURDEPTH are shown
+	// even if the command does not ask for them.
 	shown := formatMatching(e, q, "AMQ8450", attributes, e.manager.QueueStatus(), matches, "QUEUE", "TYPE", "CURDEPTH")
 	if shown == "" {
-		return "", &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})} // object not found
 	}
 	return shown, nil
 }
