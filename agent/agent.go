@@ -81,7 +81,8 @@ func (a *Agent) Serve(ctx context.Context) error {
 }
 
 // loadEntries returns a schedule entry for each task that has targets, with its last run
-// from the ledger. It also stores the keys of unfinished runs in h.unfinished.
+// from the ledger. It also stores the keys of unfinished runs in h.unfinished. (A handler
+// carries out the runs that [schedule.Loop] finds due.)
 func (h *handler) loadEntries(ctx context.Context) ([]schedule.Entry, error) {
 	var entries []schedule.Entry
 	now := h.Clock.Now()
@@ -111,7 +112,7 @@ type ScheduledRun struct {
 	Task Task
 	Key  string    // identifies the run in the ledger; see [schedule.Occurrence]
 	At   time.Time // scheduled time in the schedule's zone, without jitter
-	// Late is the delay after the planned start, or 0 if the run is on time.
+	// Late is the delay after At plus jitter, or 0 if the run is on time.
 	Late time.Duration
 	// Coalesced is the number of earlier missed runs that this run replaces.
 	Coalesced int

@@ -177,13 +177,13 @@ func (r *reader) readStore(raw *hclsyntax.Block) {
 	s.Kind = b.enum("kind", storeKinds...)
 	s.Path = r.readStorePath(b, s.Kind)
 	s.SameFilesystem = b.flag("same_filesystem")
-	if r.checks.Stores == nil {
+	if r.checks.Stores == nil { // no schemas were supplied
 		r.checkTypos(b)
 	}
 	s.Settings = b.remainingSettings("store")
 	b.finish()
 	valid := r.checkSettings(s.Settings, s.Kind, b.pos("kind"), "store", r.checks.Stores)
-	if valid && s.Path != "" && r.checks.Store != nil {
+	if valid && s.Path != "" && r.checks.Store != nil { // checks that a schema cannot express
 		if err := r.checks.Store(s); err != nil {
 			r.diags.add(s.At, "invalid store", "%v", err)
 		}
@@ -198,7 +198,8 @@ var pathHints = map[string]string{
 	"command":   "specify the directory for the manifests",
 }
 
-// readStorePath reads a store's path and resolves it against the file's directory.
+// readStorePath reads a store's path. A relative path is resolved against the directory
+// of the configuration file.
 func (r *reader) readStorePath(b *block, kind string) string {
 	path := b.text("path")
 	hint, required := pathHints[kind]
@@ -221,7 +222,8 @@ func (r *reader) readStorePath(b *block, kind string) string {
 }
 
 // checkTypos reports arguments that look like misspellings of the arguments common to all
-// stores. Without a schema, they would be accepted as kind-specific settings.
+// stores, such as "same_filesytem". Without a schema, they would be accepted as
+// kind-specific settings. Names of up to three characters are never reported.
 func (r *reader) checkTypos(b *block) {
 	known := slices.Clone(b.knownArgs)
 	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
@@ -229,7 +231,7 @@ func (r *reader) checkTypos(b *block) {
 			continue
 		}
 		if best, ok := closestWord(name, known); ok && len(name) > 3 {
-			b.knownArgs = append(b.knownArgs, name)
+			b.knownArgs = append(b.knownArgs, name) // so that it is not also taken for a setting
 			r.diags.add(b.source.pos(b.body.Attributes[name].NameRange), "unknown argument", "store has no argument %q; did you mean %q?", name, best)
 		}
 	}
@@ -269,7 +271,7 @@ const (
 // PluginSettings holds the directory of third-party plugins and the resource limits for
 // each plugin. A zero limit selects the plugin host's default.
 type PluginSettings struct {
-	Directory  string        // absolute or relative to the working directory; empty for built-in plugins only
+	Directory  string        // resolved by readPluginDirectory; empty if only built-in plugins are used
 	StartLimit time.Duration // handshake timeout
 	CallLimit  time.Duration // timeout for one call
 	StopLimit  time.Duration // grace period before the plugin is killed
@@ -281,8 +283,8 @@ type PluginSettings struct {
 	At         Position      // Line is 0 if there is no plugins block
 }
 
-// readPlugins reads the plugins block. There is at most one in a
-// configuration.
+// readPlugins reads the plugins block. There is at most one in a configuration. A limit
+// that is omitted is 0.
 func (r *reader) readPlugins(raw *hclsyntax.Block) {
 	b := openBlock(r.source, raw, r.diags)
 	if b == nil {
@@ -308,8 +310,8 @@ func (r *reader) readPlugins(raw *hclsyntax.Block) {
 }
 
 // readPluginDirectory reads the directory of third-party plugins. A relative path is
-// resolved against the file's directory, never the working directory; otherwise whoever
-// chooses the working directory could choose the plugins.
+// resolved against the directory of the configuration file, never the working directory;
+// otherwise whoever chooses the working directory could choose the plugins.
 func (r *reader) readPluginDirectory(b *block) string {
 	path := b.text("directory")
 	switch {

@@ -5,7 +5,8 @@ import "github.com/mqhk/mqhk/core/recovery"
 // LogIdentity tells whether two observations are of the same log. A queue manager that is
 // deleted and created again has a new log, whose segments reuse the old names. An
 // incarnation is the text that tells such logs apart in inventories, manifests and saved
-// plans; each platform defines its format.
+// plans. Each platform defines its format; on Multiplatforms it is like
+// "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1".
 type LogIdentity interface {
 	// SameLog reports whether two incarnations describe the same log. If there is no
 	// evidence either way, same is true and known is false.
@@ -20,8 +21,9 @@ type LogIdentity interface {
 	LogTitle(recovery.Inventory) string
 }
 
-// OpaqueIdentity is the [LogIdentity] of a platform whose incarnations have no parts to
-// compare. Such a platform matches a copy to a segment by the segment's own metadata.
+// OpaqueIdentity is the [LogIdentity] of a platform whose incarnations can only be
+// compared as whole strings. To tell whether a stored copy belongs to a segment, such a
+// platform uses the segment's own metadata instead.
 type OpaqueIdentity struct{}
 
 // SameLog reports that there is no evidence either way.

@@ -87,6 +87,8 @@ func (p *textPrinter) printParagraph(c cell) {
 	}
 }
 
+// printList writes a bulleted list. Each cell of an item starts a new line, and only the
+// item's first line has a bullet.
 func (p *textPrinter) printList(l list) {
 	for _, item := range l.items {
 		for i, c := range item {
@@ -102,7 +104,8 @@ func (p *textPrinter) printList(l list) {
 	}
 }
 
-// colorize adds colour to text that is already escaped and wrapped.
+// colorize adds the colour for a tone, such as warning or error, to text that is already
+// converted to ASCII and wrapped.
 func (p *textPrinter) colorize(text string, t tone) string {
 	// These are the ANSI codes for green, yellow, bold red and dim.
 	codes := map[tone]string{toneGood: "32", toneWarning: "33", toneError: "1;31", toneDim: "2"}
@@ -120,14 +123,14 @@ func (p *textPrinter) printProperties(props propertyList) {
 	p.prefix += indent
 	defer func() { p.prefix = outer }()
 
-	width, valueColumn := p.width-len(p.prefix), 0
+	lineWidth, valueColumn := p.width-len(p.prefix), 0
 	for _, prop := range props.properties {
 		valueColumn = max(valueColumn, len(plaintext.ASCII(prop.name))+gutter)
 	}
 	var short, long []string
 	for _, prop := range props.properties {
-		lines := formatProperty(plaintext.ASCII(prop.name), plaintext.ASCII(prop.value), valueColumn, width)
-		if len(lines) == 1 && len(lines[0])+gutter <= width/2 {
+		lines := formatProperty(plaintext.ASCII(prop.name), plaintext.ASCII(prop.value), valueColumn, lineWidth)
+		if len(lines) == 1 && len(lines[0])+gutter <= lineWidth/2 {
 			short = append(short, lines[0])
 		} else {
 			long = append(long, lines...)
@@ -135,7 +138,7 @@ func (p *textPrinter) printProperties(props propertyList) {
 	}
 	left, right := short[:(len(short)+1)/2], short[(len(short)+1)/2:]
 	for i := range right {
-		left[i] = appendAt(left[i], width/2, right[i])
+		left[i] = appendAt(left[i], lineWidth/2, right[i])
 	}
 	p.printLines(left)
 	p.printLines(long)

@@ -37,6 +37,10 @@ import (
 // extentPolicies are the policies that tests on an extentFixture run by name. The
 // "unsaved" setting says what happens to an extent without a copy: it is either deleted
 // as it is or saved to the store first.
+//
+// The first three policies all have the conservative strategy. "conservative" has no
+// store, "unsaved" has one but makes no copies, and "saved" makes copies. The other two
+// make copies and are named after their strategies.
 const extentPolicies = `
 policy "conservative" {
   task "archive" "extents" {
@@ -111,7 +115,7 @@ func newExtentFixture(t *testing.T, m fakemq.Manager) *extentFixture {
 	fixture := &extentFixture{journalFixture: &journalFixture{t: t, policyText: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
 	fixture.now = func() time.Time { return time.Now().Add(time.Duration(fixture.clockOffset.Load())) }
 	var err error
-	fixture.host, err = fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
+	fixture.host, err = fakemq.New(filepath.Join(t.TempDir(), "with blanks")) // paths with spaces must work
 	fixture.must(err)
 	if m.Bytes == 0 {
 		m.Bytes = 8192
@@ -196,7 +200,7 @@ func extentOutcomes(t record.Target) string {
 	for _, a := range t.Actions {
 		name := filepath.Base(a.Object)
 		if _, number, err := mq.ParseExtent(name); err == nil {
-			name = strings.TrimLeft(name[1:8], "0")
+			name = strings.TrimLeft(name[1:8], "0") // S0000100.LOG becomes 100
 			if number == 0 {
 				name = "0"
 			}
@@ -286,7 +290,8 @@ func (s *extentFixture) extentChecksums(from, to int) map[int]string {
 	return all
 }
 
-// archiveAdapter runs the archive plugin in the test process.
+// archiveAdapter runs the archive plugin in the test process. It has the methods that a
+// run expects of a plugin process.
 type archiveAdapter struct{ archive.Plugin }
 
 func (archiveAdapter) SHA256() string { return "00" }
@@ -448,6 +453,8 @@ func (s *extentFixture) manifestsOf(number int) []store.Manifest {
 // copyPath returns the path of an extent's copy in the store.
 func (s *extentFixture) copyPath(number int) string {
 	s.t.Helper()
+	// The name of the copy contains that of the extent without ".LOG". The .json file
+	// beside it is its manifest.
 	files, err := filepath.Glob(filepath.Join(s.storeDir, "QM1.qm", "*"+mq.ExtentName(number)[:8]+"*"))
 	s.must(err)
 	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, ".json") })

@@ -26,7 +26,9 @@ import (
 )
 
 // soakFixture is the state of one randomly generated sequence of days in TestJournalSoak
-// (see soak_journal_test.go).
+// (see soak_journal_test.go). During each day, a simulated IBM i queue manager runs a
+// workload and suffers random events. During each night, mqhk applies the policy to its
+// journal receivers.
 type soakFixture struct {
 	*journalFixture
 	receiverChain
@@ -34,12 +36,12 @@ type soakFixture struct {
 	policy           string
 	root             string // contains all other directories
 	storeDir         string
-	tally            *tally
+	tally            *tally           // the number of the night, and totals over all sequences
 	queue            string           // a queue that the workload uses
 	openUnits        map[int]int      // maps the number of each open unit of work to the night on which it ends
 	saves            int              // number of save files created by simulated operator backups
 	hasRemoteJournal bool             // the journal is replicated to another system
-	verified         map[wal.LSN]bool // receivers whose copy was verified, by start position
+	verified         map[wal.LSN]bool // receivers whose copy was verified, by the log position at which they start
 	occurrences      map[string]int   // how often each event and finding has occurred
 	estateTime       time.Time        // the estate's time when it was last read
 	estateTimeReadAt time.Time        // the real time at that moment
@@ -170,7 +172,9 @@ func (s *soakFixture) injectFault(name string, args ...string) (description stri
 	return description
 }
 
-// events are the things that may happen during a simulated day.
+// events are the things that may happen during a simulated day. changeReceiver is the CL
+// command that attaches a new receiver, and recordImages the one that records media
+// images.
 var events = []struct {
 	name  string
 	oneIn int // once it is drawn, the event happens with probability 1/oneIn
@@ -195,15 +199,16 @@ var events = []struct {
 	{"remote journal", 2, (*soakFixture).changeRemoteLag},
 }
 
-// simulateLastDay leaves the queue manager in a state in which each policy keeps exactly
-// what it guarantees: the media recovery point is a few receivers back, the restart point
-// is in the newest detached receiver, and nothing else retains a receiver.
+// simulateLastDay prepares the final check, in which only the policy's recovery guarantee
+// may retain receivers. Afterwards the media recovery point is a few receivers back, the
+// restart point is in the receiver before the current one, no unit of work is open, and
+// the remote journal has caught up.
 func (s *soakFixture) simulateLastDay() {
 	s.policyText = journalPolicies // turn record_images off, because new images would move both points
 	if s.hasRemoteJournal {
 		s.injectFault("remote", "active", "0")
 	}
-	s.endUnits(math.MaxInt)
+	s.endUnits(math.MaxInt) // all of them
 	s.passHours(2)
 	s.runCL(changeReceiver, recordImages)
 	s.passHours(1)
@@ -215,7 +220,8 @@ func (s *soakFixture) simulateLastDay() {
 	s.runCL(changeReceiver)
 }
 
-// simulateDay advances 24 hours with up to three random events.
+// simulateDay advances 24 hours with up to three random events, and then ends the units
+// of work that are due by the given night.
 func (s *soakFixture) simulateDay(night int) {
 	hoursLeft := 24
 	for range rapid.IntRange(1, 3).Draw(s.rt, "events") {
@@ -318,7 +324,7 @@ func (s *soakFixture) endUnits(night int) {
 // would.
 func (s *soakFixture) saveAll() { s.save("*ALL") }
 
-// saveOne saves the newest detached receiver.
+// saveOne saves the newest detached receiver, which is the one before the current one.
 func (s *soakFixture) saveOne() {
 	if receivers := s.receivers(); len(receivers) > 1 {
 		s.save(receivers[len(receivers)-2])

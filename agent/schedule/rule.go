@@ -38,7 +38,8 @@ func (fixedHours) repeats() bool { return false }
 
 // next finds the first nominal time that the clock has not reached yet. All nominal times
 // in a gap are merged into one occurrence at the end of the gap, whose key is the last of
-// those times.
+// those times. For example, if the clock jumps from 02:00 to 03:00, "15,45 2 * * *" runs
+// once at 03:00, with the key of 02:45.
 func (h fixedHours) next(after time.Time, zone *time.Location) (Occurrence, bool) {
 	nominal := h.firstMatchAfter(maxWallClock(after, zone))
 	if nominal.IsZero() {
@@ -59,20 +60,20 @@ func (wildcardHours) repeats() bool { return true }
 // does not jump within such a period.
 func (h wildcardHours) next(after time.Time, zone *time.Location) (Occurrence, bool) {
 	for from := after.In(zone); ; {
-		offset, until := offsetAt(from, zone)
+		offset, offsetEnd := offsetAt(from, zone)
 		nominal := h.firstMatchAfter(wallClock(from, zone))
 		if nominal.IsZero() {
 			return Occurrence{}, false
 		}
 		at := nominal.Add(-offset).In(zone)
-		if until.IsZero() || at.Before(until) {
+		if offsetEnd.IsZero() || at.Before(offsetEnd) {
 			return elapsedOccurrence(at), true
 		}
 		// The first minute of the new offset may match too.
-		if first := wallClock(until, zone); h.firstMatchAfter(first.Add(-1)).Equal(first) {
-			return elapsedOccurrence(until), true
+		if first := wallClock(offsetEnd, zone); h.firstMatchAfter(first.Add(-time.Nanosecond)).Equal(first) {
+			return elapsedOccurrence(offsetEnd), true
 		}
-		from = until
+		from = offsetEnd
 	}
 }
 

@@ -13,7 +13,8 @@ import (
 func Fold(text string) string { return asciiUpper(strings.Join(strings.Fields(text), " ")) }
 
 // Canonical returns a form that is equal for equivalent spellings of a query. It applies
-// [Fold] and, for MQSC, expands synonyms and drops a redundant ALL.
+// [Fold] and, for MQSC, expands synonyms and drops a redundant ALL. For example, "dis
+// cfstatus(*) all" and "DISPLAY CFSTATUS(*)" have the same form.
 func Canonical(language mq.Language, text string) string {
 	if language != mq.MQSC {
 		return Fold(text)
@@ -38,9 +39,9 @@ var allByDefault = []string{"CFSTATUS", "SMDS", "SMDSCONN"}
 //
 //   - MQSC: the full verb and object type, and TYPE unless it is the default: DISPLAY
 //     QMSTATUS, DISPLAY CFSTATUS TYPE(BACKUP)
-//   - SQL, DB2: the service with its schema, by default QSYS2 or CSQ
-//   - CL, CTL, IDCAMS: the command name
-//   - MVS: the verb and its first operand, as in DISPLAY XCF
+//   - SQL, DB2: the table or view with its schema, as in QSYS2.JOURNAL_INFO
+//   - CL (IBM i), CTL (MQ control commands), IDCAMS (z/OS): the command name
+//   - MVS (z/OS console): the verb and its first operand, as in DISPLAY XCF
 //
 // It returns "" for other languages and for text that cannot be parsed.
 func VerbObject(language mq.Language, text string) string {

@@ -12,7 +12,9 @@ import (
 
 // This file classifies the three z/OS languages other than MQSC: commands of IDCAMS (the
 // utility that manages data sets and their catalog), console commands, and requests for
-// the output of a batch utility. See [Class] for the classes.
+// the output of a batch utility. The classes used here are [Display] (read-only),
+// [Release] (deletes a log) and [Never] (only printed for an operator). An error means
+// that the command is refused.
 
 // classifyIDCAMS classifies an IDCAMS command. Every DELETE is assumed to delete a log
 // ([Release]), whichever data set it names.
@@ -82,7 +84,7 @@ func stripComments(line string) string {
 	for {
 		before, rest, opened := strings.Cut(line, "/*")
 		_, after, closed := strings.Cut(rest, "*/")
-		if !opened || !closed || strings.Count(before, "'")%2 == 1 {
+		if !opened || !closed || strings.Count(before, "'")%2 == 1 { // after an odd number of quotes, /* is inside a string
 			return line
 		}
 		line = before + " " + after
@@ -92,7 +94,7 @@ func stripComments(line string) string {
 var idcamsKeyword = regexp.MustCompile(`^[A-Z]+`)
 
 // idcamsKeywords returns the command name and its keywords, without their parenthesized
-// values.
+// values: LISTCAT ENTRIES(A.B) ALL gives LISTCAT, ENTRIES and ALL.
 func idcamsKeywords(text string) ([]string, error) {
 	var words []string
 	for rest := strings.TrimLeft(asciiUpper(text), " "); rest != ""; {
@@ -116,7 +118,8 @@ func idcamsKeywords(text string) ([]string, error) {
 	return words, nil
 }
 
-// consoleCommand captures the verb, the object and the rest of a console command.
+// consoleCommand captures the verb, the object and the rest of a console command. For "D
+// XCF,STR" these are "D", "XCF" and ",STR".
 var consoleCommand = regexp.MustCompile(`^[ ]*([A-Z]+)(?:[ ]+([A-Z0-9]*)(.*))?$`)
 
 // classifyConsole classifies a z/OS (MVS) console command. Only DISPLAY is allowed. MQ
@@ -144,7 +147,7 @@ func classifyConsole(text string) (classification, error) {
 		// A REPLY could confirm that a restart truncates the log (CSQJ245D), and SETXCF
 		// FORCE deletes a coupling facility structure or connection.
 		result.class = Never
-	case slices.Contains(consoleWrappers, verb):
+	case slices.Contains(consoleWrappers, verb): // commands that start a program or forward a command
 		return result, wrapperError(verb, text)
 	default:
 		return result, fmt.Errorf("console command %s is not on the allow-list", verb)
@@ -154,9 +157,10 @@ func classifyConsole(text string) (classification, error) {
 
 var jobWord = regexp.MustCompile(`[A-Z0-9]+`)
 
-// classifyJob classifies a request for a utility's output. It refuses utilities that
-// change a log data set or the BSDS (bootstrap data set, the inventory of the logs). The
-// most dangerous utility statements have the class [Never].
+// classifyJob classifies a request for the output of a batch utility. It refuses the
+// utilities CSQJU003, which changes the BSDS (bootstrap data set, the inventory of the
+// logs), and CSQJUFMT, which formats a log data set. A request with one of the most
+// dangerous utility keywords has the class [Never].
 func classifyJob(text string) (classification, error) {
 	result := classification{class: Display, verb: Verb(mq.Job)}
 	if err := checkOneLine(text); err != nil {

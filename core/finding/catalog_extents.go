@@ -1,6 +1,8 @@
 package finding
 
-// Codes for log extents (Multiplatforms).
+// Finding codes for log extents, the numbered log files of MQ on Multiplatforms.
+// extentCatalog below explains each. The strings appear in reports and ledgers, so some
+// keep an older wording than the names of their constants.
 const (
 	ReportOnly            Code = "report-only"
 	QueueManagerRemoves   Code = "queue-manager-removes"
@@ -53,7 +55,8 @@ const missingSegmentRemedy = "Keep the queue manager running until this is resol
 	"If no copy exists, record images of all objects: once the restart point has also moved past the gap, no recovery reads it. " +
 	"Until then recovery fails."
 
-// extentCatalog describes the codes for log extents; see [Entry] for the fields.
+// extentCatalog describes the codes for log extents. Each [Entry] has the code, its
+// severity, its meaning, the remedy and the documentation section.
 var extentCatalog = []Entry{
 	{ReportOnly, Info, "The policy would delete extents that a running queue manager must " +
 		"have on the system. The plan is reported but never applied.",

@@ -17,7 +17,8 @@ const (
 	defaultLockJob = "000000/QSECOFR/CDCREADER"
 )
 
-// ibmiFaultTarget is a [faultTarget] on IBM i.
+// ibmiFaultTarget is the IBM i queue manager, with its system, into which a fault is
+// injected. A fault is a failure that the simulator causes on request, such as a crash.
 type ibmiFaultTarget struct {
 	*ibmiSystem
 	estate     *Estate
@@ -25,7 +26,8 @@ type ibmiFaultTarget struct {
 	manager    *qmgr.Manager
 }
 
-// onIBMi adapts an IBM i fault to [faultFunc].
+// onIBMi adapts a function that injects an IBM i fault to [faultFunc]. Such a function
+// receives the fault's arguments, and returns a sentence that describes what it did.
 func onIBMi(inject func(context.Context, *ibmiFaultTarget, []string) (string, error)) faultFunc {
 	return func(ctx context.Context, target *faultTarget, args []string) (string, error) {
 		m, ok := target.manager.(ibmiManager)
@@ -186,10 +188,13 @@ func limitASP(_ context.Context, target *ibmiFaultTarget, args []string) (string
 	if err != nil {
 		return "", err
 	}
-	// Leave half of the int64 range for the space already in use.
-	if free > math.MaxInt64/2048 {
+	// The limit in bytes may take half of the int64 range. The other half is left for the
+	// space already in use.
+	const maxFreeKB = math.MaxInt64 / 2 / 1024
+	if free > maxFreeKB {
 		return "", fmt.Errorf("%w: FREE %d KB is too large", ErrUsage, free)
 	}
 	capacity := target.os.Storage().Used + int64(free)*1024
+	// A capacity of 0 would mean no limit.
 	return fmt.Sprintf("the ASP has %d KB, of which %d are free", capacity/1024, free), target.os.SetCapacity(max(1, capacity))
 }

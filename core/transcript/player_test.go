@@ -12,8 +12,8 @@ import (
 )
 
 // playerTranscript has repeated queries, queries with and without parameters, and CLOCK
-// lines between them. Each line that starts with >>> is a header, and the text after a
-// query is its response.
+// lines between them. Each line that starts with >>> is a header. A block is a header
+// with a query, followed by the text of its response.
 const playerTranscript = `>>> QMGR QM1 multiplatforms
 >>> MQSC QM1: DISPLAY QMSTATUS
 any form
@@ -37,8 +37,9 @@ noted
 `
 
 // The player returns the matching responses in order and then repeats the last. A query
-// without an exact match uses the block that has only its verb and object. A query for
-// agent state without a matching block gets an empty response.
+// without an exact match uses the block that has only its verb and object, here DISPLAY
+// QMSTATUS. A query for the agent's own data (holds, notes, stores and history) without a
+// matching block gets an empty response.
 func TestPlayer(t *testing.T) {
 	transcript, err := parseText(playerTranscript, nil)
 	if err != nil {

@@ -19,8 +19,9 @@ import (
 // torn tail (incomplete records left by a crash). A force writes and syncs records, which
 // acknowledges them. See "Torn or damaged" in doc.go, and log_test.go for the helpers.
 
-// drawLog returns a random log of up to three segments (see history_test.go). Some of its
-// records may not have been forced to disk, and so are not acknowledged.
+// drawLog returns a random log of up to three segments. A history (see history_test.go)
+// is a log on a simulated disk together with the records written to it. Some records may
+// not have been forced to disk; only the first h.acked are acknowledged.
 func drawLog(t *rapid.T) *history {
 	h := newHistory(t)
 	for range rapid.IntRange(1, 3).Draw(t, "segments") - 1 {
@@ -92,6 +93,8 @@ func TestTruncationAfterLastForceIsTorn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		// The zeros start after the last acknowledged record, or at the segment's first
+		// record if the last acknowledged one is in an earlier segment.
 		from := int64(recordsOffset)
 		if name := ""; h.acked > 0 {
 			if name, _, from = h.locate(h.acked - 1); name != last.Name {
@@ -100,7 +103,7 @@ func TestTruncationAfterLastForceIsTorn(t *testing.T) {
 		}
 		clear(b[rapid.Int64Range(from, int64(len(b))).Draw(t, "cut"):])
 		h.disk.Put(last.Name, b)
-		h.reopen(t)
+		h.reopen(t) // checks that all acknowledged records are there
 	})
 }
 
@@ -136,7 +139,9 @@ func TestTruncationBeforeLastForceIsDamage(t *testing.T) {
 }
 
 // Each kind of damage is detected even without ReadOptions.Durable. The log has three
-// segments with ten records each, and each record uses 320 bytes.
+// segments with ten records each, and each record uses 320 bytes. recordsOffset is the
+// file offset of a segment's first record. segmentLayout(7, ...) describes a new segment
+// whose name is not yet in use.
 func TestEachKindOfDamageIsReported(t *testing.T) {
 	const size = 16 << 10
 	cases := []struct {
@@ -152,7 +157,7 @@ func TestEachKindOfDamageIsReported(t *testing.T) {
 			must(t, d.Remove(segments[1].Name))
 			return segments
 		}, 1, 0, "missing"},
-		{"segment is not listed", func(_ *testing.T, _ *crashtest.Disk, segments []Segment) []Segment {
+		{"segment is left out of the segment list", func(_ *testing.T, _ *crashtest.Disk, segments []Segment) []Segment {
 			return slices.Delete(slices.Clone(segments), 1, 2)
 		}, 0, recordsOffset + 10*320, "next segment"},
 		{"preallocated segment is truncated", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
@@ -174,7 +179,7 @@ func TestEachKindOfDamageIsReported(t *testing.T) {
 			must(t, d.Rename(segmentLayout(7, 0, 0).Name, segments[1].Name))
 			return segments
 		}, 1, 0, "belongs to log"},
-		{"listed start is wrong", func(_ *testing.T, _ *crashtest.Disk, segments []Segment) []Segment {
+		{"the segment list has a wrong start position", func(_ *testing.T, _ *crashtest.Disk, segments []Segment) []Segment {
 			segments[0].Start += Align
 			return segments
 		}, 0, 0, "begins at"},
@@ -251,6 +256,7 @@ func TestLostSectorsInLastForceAreTorn(t *testing.T) {
 		must(t, err)
 		first, err := w.Commit(t.Context(), []byte("acknowledged"))
 		must(t, err)
+		// From here on, syncs have no effect, as if the crash came during the force.
 		d.Fault(func(op crashtest.Op) error {
 			if op.Kind == crashtest.Sync {
 				return crashtest.ErrSkipSync

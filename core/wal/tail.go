@@ -9,6 +9,10 @@ import (
 // This file decides what it means when no valid record follows: the clean end of the log,
 // a torn tail (incomplete records left by a crash, which are safe to erase), or damage
 // (the loss of durable records). The rules are under "Torn or damaged" in doc.go.
+//
+// An [LSN] is a byte position in the whole log, and an offset is a position in one
+// segment file. A record is durable once it has been synced to disk. Unwritten parts of a
+// segment read as zeros.
 
 // Tail is the end of a log, as found by a [Reader].
 type Tail struct {
@@ -20,24 +24,26 @@ type Tail struct {
 	// an interrupted [Resume] has already erased.
 	Torn    bool
 	Dropped int64
-	// Unstarted names the last listed segment if its header was never written. Its file
-	// may or may not exist. The name can be passed to [Writer.Rotate] again.
+	// Unstarted is the name of the last segment given to [NewReader], if the header of
+	// that segment was never written. Its file may or may not exist. The name can be
+	// passed to [Writer.Rotate] again.
 	Unstarted string
 
-	head    header
-	durable LSN // position known to be durable; at most LSN
+	head    header // header of Segment
+	durable LSN    // position known to be durable; at most LSN
 }
 
 // classifyEnd is called at the position where the last segment has no further valid
-// record. If the log ends there, cleanly or torn, classifyEnd sets r.tail and returns
-// io.EOF. Otherwise it adds a reason to damage, which holds the position, and returns it.
+// record. The caller passes that position in damage, without a reason. If the log ends
+// there, cleanly or torn, classifyEnd sets r.tail and returns io.EOF. Otherwise it fills
+// in the reason and returns damage.
 func (r *Reader) classifyEnd(damage DamageError) error {
 	knownDurable := max(r.opts.Durable, r.opts.Until)
 	switch {
 	case damage.LSN < knownDurable:
 		damage.Reason = fmt.Sprintf("no valid record, and the log is known to have been durable up to %s", knownDurable)
 		return &damage
-	case damage.LSN == r.seekLSN && damage.LSN != knownDurable:
+	case damage.LSN == r.seekLSN && damage.LSN != knownDurable: // Seek must go to a record or to the known end
 		damage.Reason = "the requested record does not exist"
 		return &damage
 	}
@@ -64,8 +70,8 @@ type trailingData struct {
 	damageReason string // empty if a crash can explain the bytes
 }
 
-// examineTail examines everything after the last valid record, using the rules under
-// "Torn or damaged" in the package comment.
+// examineTail examines everything from offset off, where the last valid record ends,
+// using the rules under "Torn or damaged" in the package comment.
 func examineTail(s *scanner, off int64) (trailingData, error) {
 	var found trailingData
 	lsn := s.head.lsn(off)
@@ -91,8 +97,9 @@ func examineTail(s *scanner, off int64) (trailingData, error) {
 		return found, err
 	}
 	if state.Kind == stateErasing && state.Value == uint64(lsn) && state.HeaderSum == s.head.Sum {
-		// The segment's stateRecord says that Resume was interrupted while it erased a
-		// torn tail here. Bytes that read as erased may not be erased on disk yet.
+		// The segment's header area has a stateRecord, which says that Resume was
+		// interrupted while it erased a torn tail here. Bytes that read as erased may not
+		// be erased on disk yet.
 		found.end = max(found.end, min(int64(state.End), s.limit))
 		return found, nil
 	}
@@ -122,19 +129,21 @@ func trimmedLen(b []byte) int {
 	return 0
 }
 
-// findLaterRecord searches data, which starts at file offset from, for the header of a
-// record that was written when the log was already durable beyond position at. Such a
-// record proves that the data at that position is damaged, not torn. findLaterRecord
-// returns the record's LSN and that durable position, or zeros. A header alone is
+// findLaterRecord looks for proof that the invalid record at position badLSN had been
+// durable, and so is damaged and not torn. Each record header says how far the log was
+// durable when the record was written. findLaterRecord searches data, which starts at
+// file offset dataOffset, for a header in which that position is beyond badLSN.
+//
+// It returns the LSN of that header and its durable position, or zeros. A header alone is
 // sufficient evidence, because its checksum covers its position and the log ID.
-func (s *scanner) findLaterRecord(data []byte, from int64, at LSN) (later, durable LSN) {
+func (s *scanner) findLaterRecord(data []byte, dataOffset int64, badLSN LSN) (later, durable LSN) {
 	for i := 0; i+recordHeaderSize <= len(data); i += Align {
 		head := data[i : i+recordHeaderSize]
 		if head[markerOffset] != marker {
 			continue
 		}
-		lsn := s.head.lsn(from + int64(i))
-		if durableEnd := durableBefore(head, lsn); durableEnd > at && headerValid(head, s.seed.at(lsn)) {
+		lsn := s.head.lsn(dataOffset + int64(i))
+		if durableEnd := durableBefore(head, lsn); durableEnd > badLSN && headerValid(head, s.seed.at(lsn)) {
 			return lsn, durableEnd
 		}
 	}

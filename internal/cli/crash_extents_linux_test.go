@@ -21,8 +21,8 @@ import (
 // These tests kill an apply ("mqhk run --apply") that deletes extents, the numbered log
 // files of a Multiplatforms queue manager, or run two applies at once. In fakemq.Manager,
 // Current is the extent being written; Restart and Media are the oldest extents that a
-// restart and media recovery need. A trigger is a function that a test polls to find the
-// moment for the kill.
+// restart and media recovery need. A trigger is a function that a test polls; a random
+// delay after it first returns true, the test kills the apply.
 
 // extentPolicies has one policy for each way to delete an extent: "deletes" makes no copy
 // and deletes only extents that no recovery needs; "saves" makes a copy and also deletes
@@ -54,7 +54,9 @@ policy "saves" {
 // next run completes the work, does nothing twice, and leaves an outcome for every extent
 // in the ledger.
 func TestExtentApplyKilled(t *testing.T) {
-	kills := testrun.Pick(9, 500) // 9 is three kills per case, one for each of the first three triggers in killApply
+	// The normal run has three kills per case, one for each of the first three triggers in
+	// killApply. The nightly run has many more.
+	kills := testrun.Pick(9, 500)
 	if testing.Short() {
 		kills = 6
 	}
@@ -67,7 +69,7 @@ func TestExtentApplyKilled(t *testing.T) {
 			ect := newExtentCrashTest(t, test.policy, test.management)
 			ect.rand = testrun.Rand(i)
 			ect.calibrate()
-			for n := range kills / 3 {
+			for n := range kills / 3 { // the three cases share the kills
 				ect.killApply(n)
 				if t.Failed() {
 					t.Fatalf("failed at kill %d", n)
@@ -170,8 +172,8 @@ func (ect *extentCrashTest) runWorkload() {
 	ect.closeDatabase()
 }
 
-// calibrate measures the duration and the ledger writes of one complete apply in a child
-// process.
+// calibrate measures how long one complete apply in a child process takes and how many
+// rows it adds to the ledger. killApply chooses its random moments within these limits.
 func (ect *extentCrashTest) calibrate() {
 	ect.t.Helper()
 	ect.applyAndCheck()
@@ -199,7 +201,7 @@ func (ect *extentCrashTest) killApply(n int) {
 		{ect.extentDeletedTrigger(), 2 * time.Millisecond},
 		{ect.copyStartedTrigger(), 20 * time.Millisecond},
 		{ect.ledgerGrowthTrigger(2 + ect.rand.Int64N(ect.rowsPerApply)), time.Millisecond},
-		{nil, ect.applyDuration},
+		{nil, ect.applyDuration}, // no trigger: kill at any time during the apply
 	}
 	trigger := triggers[n%len(triggers)]
 	p := ect.start(ect.applyArgs()...)
@@ -260,6 +262,7 @@ func (ect *extentCrashTest) checkExtents() {
 			ect.t.Errorf("%s is missing; a restart needs the extents from %d, media recovery from %d", name, m.Restart, m.Media)
 		}
 	}
+	// Reported lists the extents that mqhk has reported as archived.
 	for _, number := range m.Reported {
 		if name := mq.ExtentName(number); copies[name] != ect.digests[name] {
 			ect.t.Errorf("%s was reported to the queue manager as archived but has no matching copy", name)
@@ -321,8 +324,9 @@ func (ect *extentCrashTest) applyAndCheck() {
 	}
 }
 
-// Two applies start at the same time. One does the work; the other names the lease holder
-// or finds nothing to do.
+// Two applies start at the same time. One does the work. The other finds nothing to do,
+// or is refused with a message that names the holder of the lease (the lock on the
+// target).
 func TestConcurrentExtentApplies(t *testing.T) {
 	rounds := testrun.Pick(1, 20)
 	t.Parallel()

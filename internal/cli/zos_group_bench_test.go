@@ -25,11 +25,10 @@ import (
 // tasks of a bundled policy from a transcript, with the real binary and its plugins. The
 // goal is less than three seconds and 300 MB.
 //
-// Each member has 50 archive logs, or the default maximum of 500 (MAXARCH), in each of
-// its log copies. The history consists of earlier measurements of the group's data sets.
-// It is either in the transcript (one measurement per data set and run) or in the ledger
-// (five per data set and hourly run). The metrics are:
-//
+// A member writes its log in two copies, each of which has 50 archive logs or the default
+// maximum of 500 (MAXARCH). The history consists of earlier measurements of the group's
+// data sets. It is either in the transcript (one measurement per data set and run) or in
+// the ledger (five measurements per data set for each hourly run). The metrics are:
 //   - wall-s and cpu-s for all processes together; cpu-s depends less on other load
 //   - process-MB, the peak resident memory of a single process
 //   - all-MB, the peak for all processes together, with shared memory counted once
@@ -41,11 +40,11 @@ func BenchmarkGroup(b *testing.B) {
 	for _, archives := range []int{50, 500} {
 		for _, history := range []string{"transcript", "ledger"} {
 			b.Run(fmt.Sprintf("archives=%d/history=%s", archives, history), func(b *testing.B) {
-				g, state := largestGroup(archives), b.TempDir()
+				g, stateDir := largestGroup(archives), b.TempDir()
 				if history == "ledger" {
-					moveToLedger(b, &g, state)
+					moveToLedger(b, &g, stateDir)
 				}
-				measureGroup(b, binary, g, state)
+				measureGroup(b, binary, g, stateDir)
 			})
 		}
 	}
@@ -53,11 +52,11 @@ func BenchmarkGroup(b *testing.B) {
 
 // measureGroup runs "mqhk plan" on g with the given state directory and reports the
 // metrics of BenchmarkGroup.
-func measureGroup(b *testing.B, binary string, g zos.Group, state string) {
+func measureGroup(b *testing.B, binary string, g zos.Group, stateDir string) {
 	b.Helper()
-	config, size := writeGroupConfig(b, g)
+	config, transcriptSize := writeGroupConfig(b, g)
 	plan := func(watch func(pid int) func()) (time.Duration, *syscall.Rusage) {
-		command := exec.Command(binary, "plan", "--config", config, "--state", state, "--policy", "conservative", "--fail-on", "never")
+		command := exec.Command(binary, "plan", "--config", config, "--state", stateDir, "--policy", "conservative", "--fail-on", "never")
 		var stdout, stderr bytes.Buffer
 		command.Stdout, command.Stderr = &stdout, &stderr
 		start := time.Now()
@@ -87,7 +86,7 @@ func measureGroup(b *testing.B, binary string, g zos.Group, state string) {
 		wall += elapsed.Seconds()
 		cpu += time.Duration(used.Utime.Nano() + used.Stime.Nano()).Seconds()
 	}
-	b.ReportMetric(float64(size)/1e6, "transcript-MB")
+	b.ReportMetric(float64(transcriptSize)/1e6, "transcript-MB")
 	b.ReportMetric(wall/float64(b.N), "wall-s")
 	b.ReportMetric(cpu/float64(b.N), "cpu-s")
 	b.ReportMetric(float64(peak.process)/1e6, "process-MB")
@@ -102,7 +101,7 @@ func largestGroup(archives int) zos.Group {
 	zostest.NotePageSets(&g, archives*8/10)
 	for _, m := range g.Members {
 		for i := range m.Archives.NonVSAM {
-			m.Archives.NonVSAM[i].Expiration = idcams.Expiration{Known: true}
+			m.Archives.NonVSAM[i].Expiration = idcams.Expiration{Known: true} // no expiration date delays deletion
 		}
 	}
 	return g

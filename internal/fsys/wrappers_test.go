@@ -9,6 +9,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// Data written without syncing survives the death of the process (Kill), but not a power
+// failure (Crash).
 func TestNoSyncSurvivesKillButNotCrash(t *testing.T) {
 	disk := crashtest.New()
 	d := fsys.NoSync(disk)
@@ -34,18 +36,18 @@ func TestReadOnly(t *testing.T) {
 	if err := errors.Join(d.MkdirAll("a"), fsys.Replace(d, "a/state", []byte("kept"))); err != nil {
 		t.Fatal(err)
 	}
-	r := fsys.ReadOnly(d)
-	_, create := r.Create("a/other")
-	_, write := r.OpenWrite("a/state")
-	f, err := r.Open("a/state")
+	readOnly := fsys.ReadOnly(d)
+	_, createErr := readOnly.Create("a/other")
+	_, openWriteErr := readOnly.OpenWrite("a/state")
+	f, err := readOnly.Open("a/state")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, writeAt := f.WriteAt([]byte("y"), 0)
+	_, writeErr := f.WriteAt([]byte("y"), 0)
 	for op, err := range map[string]error{
-		"create": create, "open for writing": write, "write": writeAt, "truncate": f.Truncate(0), "sync": f.Sync(),
-		"rename": r.Rename("a/state", "b"), "remove": r.Remove("a/state"), "make folder": r.MkdirAll("c"), "sync folder": r.SyncDir("a"),
-		"replace": fsys.Replace(r, "a/state", []byte("z")),
+		"create": createErr, "open for writing": openWriteErr, "write": writeErr, "truncate": f.Truncate(0), "sync": f.Sync(),
+		"rename": readOnly.Rename("a/state", "b"), "remove": readOnly.Remove("a/state"), "make folder": readOnly.MkdirAll("c"), "sync folder": readOnly.SyncDir("a"),
+		"replace": fsys.Replace(readOnly, "a/state", []byte("z")),
 	} {
 		if !errors.Is(err, fsys.ErrReadOnly) {
 			t.Errorf("%s: got %v, want ErrReadOnly", op, err)
@@ -54,7 +56,7 @@ func TestReadOnly(t *testing.T) {
 	if err := f.Close(); err != nil {
 		t.Error(err)
 	}
-	if got, err := fsys.ReadAll(r, "a/state"); err != nil || string(got) != "kept" {
+	if got, err := fsys.ReadAll(readOnly, "a/state"); err != nil || string(got) != "kept" {
 		t.Errorf("content is %q, %v; want it unchanged", got, err)
 	}
 }

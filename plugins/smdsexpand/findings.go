@@ -13,14 +13,21 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// This file produces the findings about shared message data sets and their structures. A
-// data set's owner is the queue manager that writes to it. DSEXPAND says whether the data
-// set expands automatically, and EXPANDST whether an expansion has failed or reached the
-// limit. growth.go explains extents and expansion.
+// This file produces the findings about shared message data sets (SMDS) and their
+// structures. A structure holds the shared queues of a z/OS queue-sharing group in
+// memory, and offloads (moves) message data to its data sets on disk. It has one data set
+// per member; that member, the owner, is the only one that writes to it.
+//
+// A data set expands when it is 90% full (expandPercent). Each expansion takes one or
+// more extents, which are contiguous areas of disk, and their number is limited;
+// growth.go has the details. The attribute DSEXPAND says whether the data set expands
+// automatically, and EXPANDST whether an expansion has failed or reached the limit.
+//
+// The check methods return nothing; they add their findings to a findingList.
 
 // findingList collects the findings of one plan.
 type findingList struct {
-	group string
+	group string // name of the queue-sharing group
 	list  []finding.Finding
 }
 
@@ -60,17 +67,19 @@ func (fl *findingList) checkExpansions(s *dataSetState, history seriesMap, g *zo
 	for _, e := range s.events.expansions {
 		fl.add(finding.DataSetExpanded, dataSetKey(s.DataSet), "it expanded %s by %s pages to %s in all; %s", formatEventTime(e), formatNumber(e.Number("PAGES")), formatNumber(e.Number("TOTAL")), s.describeExtents())
 	}
-	if before, ok := history.lastBefore(zos.ExtentCount, s.DataSet, g.Observed); ok && s.headroom.known && len(s.events.expansions) == 0 && s.headroom.extents > before.value {
+	// If no message reports an expansion, a higher extent count than in the last run
+	// still reveals one.
+	if previous, ok := history.lastBefore(zos.ExtentCount, s.DataSet, g.Observed); ok && s.headroom.known && len(s.events.expansions) == 0 && s.headroom.extents > previous.value {
 		fl.add(finding.DataSetExpanded, dataSetKey(s.DataSet), "it had %d extents at %s and has %d now, although no expansion message was seen",
-			before.value, before.at.Format("2006-01-02 15:04"), s.headroom.extents)
+			previous.value, previous.at.Format("2006-01-02 15:04"), s.headroom.extents)
 	}
-	failures := 0
+	unresolvedFailures := 0
 	for _, e := range s.events.failures {
 		if s.expandedAfter(e) {
 			fl.addResolved(finding.ExpansionFailed, dataSetKey(s.DataSet), "an expansion failed %s (%s); a later one succeeded", formatEventTime(e), e.ID)
 			continue
 		}
-		failures++
+		unresolvedFailures++
 		advice := expandAgainAdvice(s.DataSet)
 		if e.ID == msgMaxExtents {
 			advice = reallocateAdvice(s.DataSet)
@@ -78,7 +87,7 @@ func (fl *findingList) checkExpansions(s *dataSetState, history seriesMap, g *zo
 		fl.add(finding.ExpansionFailed, dataSetKey(s.DataSet), "an expansion failed %s (%s); %s", formatEventTime(e), e.ID, advice)
 	}
 	switch status := s.expandStatus(); {
-	case failures > 0: // already reported from the console message
+	case unresolvedFailures > 0: // already reported from the console message
 	case status == "FAILED":
 		fl.add(finding.ExpansionFailed, dataSetKey(s.DataSet), "EXPANDST(FAILED); %s", expandAgainAdvice(s.DataSet))
 	case status == "MAXIMUM":
@@ -93,7 +102,8 @@ func (s *dataSetState) describeExtents() string {
 	return fmt.Sprintf("it has %d of %d extents", s.headroom.extents, s.headroom.maxExtents)
 }
 
-// checkUsage reports a data set that is full or filling up.
+// checkUsage reports a data set that is full or filling up, or whose automatic expansion
+// is turned off.
 func (fl *findingList) checkUsage(s *dataSetState, c config) {
 	advice := ""
 	if s.structure != nil {
@@ -129,9 +139,9 @@ func (s *dataSetState) describeNextExpansion() string {
 	if !s.hasGrowth || !s.size.Known {
 		return ""
 	}
-	step := s.growth.nextIncrement(s.size.Value)
-	text := fmt.Sprintf("the next expansion, at %d%%, adds %s", expandPercent, humanize.Bytes(step))
-	if s.growth.secondary == 0 {
+	increment := s.growth.nextIncrement(s.size.Value)
+	text := fmt.Sprintf("the next expansion, at %d%%, adds %s", expandPercent, humanize.Bytes(increment))
+	if s.growth.secondary == 0 { // the secondary quantity is the configured size of an expansion
 		text += ", a tenth of its size, since it has no secondary quantity"
 	}
 	return text
@@ -161,8 +171,9 @@ func (s *dataSetState) describeExpansionsLeft(l limits) string {
 	return fmt.Sprintf("%d to %d expansions", fewest, most)
 }
 
-// checkDemand reports the growth that is expected (see [demand]) and whether the data set
-// can grow that far.
+// checkDemand reports a data set that will need more space, according to the forecast or
+// to the task's "expect" setting. The finding depends on whether the data set can grow
+// that far.
 func (fl *findingList) checkDemand(s *dataSetState, c config) {
 	demand, ok := s.expectedDemand(c)
 	switch {
@@ -196,41 +207,41 @@ func (fl *findingList) checkAccess(s *dataSetState) {
 	} else if s.Access == "DISABLED" {
 		fl.add(finding.DataSetUnavailable, dataSetKey(s.DataSet), "ACCESS(DISABLED)")
 	}
-	members := map[string][]string{}
-	var order []string
+	membersByStatus := map[string][]string{}
+	var statuses []string
 	for _, c := range s.Connections {
 		if !c.IsUnusable() {
 			continue
 		}
 		status := fmt.Sprintf("STATUS(%s) AVAIL(%s)", c.Status, c.Available)
-		if members[status] == nil {
-			order = append(order, status)
+		if membersByStatus[status] == nil {
+			statuses = append(statuses, status)
 		}
-		members[status] = append(members[status], c.Member)
+		membersByStatus[status] = append(membersByStatus[status], c.Member)
 	}
-	for _, status := range order {
+	for _, status := range statuses {
 		fl.add(finding.DataSetUnavailable, dataSetKey(s.DataSet), "%s on %s; after removing the cause, issue on each of them: START SMDSCONN(%s) CFSTRUCT(%s)",
-			status, shortList(members[status]), s.Owner, s.Structure)
+			status, shortList(membersByStatus[status]), s.Owner, s.Structure)
 	}
 }
 
 // findings returns the findings for all data sets, their structures and the group.
-func findings(g *zos.Group, state groupState, c config) []finding.Finding {
+func findings(g *zos.Group, stateDir groupState, c config) []finding.Finding {
 	fl := &findingList{group: g.Name}
-	for _, s := range state.dataSets {
-		fl.checkDataSet(s, state.history.seriesMap, g, c)
-		if c.isListedInExpandAgain(s.DataSet) {
+	for _, s := range stateDir.dataSets {
+		fl.checkDataSet(s, stateDir.history.seriesMap, g, c)
+		if c.isListedInExpandAgain(s.DataSet) { // the task's expand_again setting asks to turn expansion on again
 			if reason := s.whyNotEnableExpansion(); reason != "" {
 				fl.add(finding.ExpansionOff, dataSetKey(s.DataSet), "it is listed in expand_again, but no command is issued: %s", reason)
 			}
 		}
 	}
-	for _, s := range state.structures {
+	for _, s := range stateDir.structures {
 		fl.checkStructure(s, c)
 	}
-	fl.checkInactiveOwners(g, state.dataSets)
-	fl.checkHistory(state.dataSets)
-	fl.checkEmptyRefreshes(state.emptyRefreshes)
+	fl.checkInactiveOwners(g, stateDir.dataSets)
+	fl.checkHistory(stateDir.dataSets)
+	fl.checkEmptyRefreshes(stateDir.emptyRefreshes)
 	return fl.list
 }
 
@@ -238,12 +249,14 @@ func findings(g *zos.Group, state groupState, c config) []finding.Finding {
 type structureState struct {
 	*zos.Structure
 	usedBytes        int64
-	hasLargeSpaceMap bool    // see exceedsOneMapBlock
+	hasLargeSpaceMap bool    // a data set has small blocks and a space map (its index of free blocks) of several blocks
 	outlook          outlook // forecast of the structure's usage
 }
 
-// describeNextRuleForecast describes when the next offload rule (see offload.go) may take
-// effect. It returns "" if the forecast does not reach the rule's threshold.
+// describeNextRuleForecast describes when the next offload rule may take effect. A rule
+// offloads messages above a certain size once the structure's usage reaches the rule's
+// threshold; see offload.go. The result is "" if the forecast does not reach that
+// threshold.
 func (s structureState) describeNextRuleForecast(o offloadState) string {
 	if o.next == nil || !s.outlook.hasForecast {
 		return ""
@@ -283,14 +296,14 @@ func (fl *findingList) checkStructure(s structureState, c config) {
 		}
 		fl.add(finding.BlockSizeSmall, s.Name, text, block.Value>>10, minBlockSize>>10)
 	}
-	o := offloadStateOf(*s.Structure)
+	offload := offloadStateOf(*s.Structure)
 	switch {
-	case o.active != nil || o.next != nil && o.next.threshold-o.percentUsed.Value <= c.offloadNear:
-		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; offloading %s; next rule: %s", o.percentUsed.Value, o.describeActive(), joinClauses(o.describeNext(), s.describeNextRuleForecast(o)))
-	case o.lacksRules(s.Defined):
-		fl.add(finding.OffloadRules, s.Name, "it is %d%% full, and no rule offloads messages of up to 63 KB; issue ALTER CFSTRUCT(%s) %s", o.percentUsed.Value, s.Name, defaultRules)
-	case s.describeNextRuleForecast(o) != "":
-		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; next rule: %s; %s", o.percentUsed.Value, o.describeNext(), s.describeNextRuleForecast(o))
+	case offload.active != nil || offload.next != nil && offload.next.threshold-offload.percentUsed.Value <= c.offloadNear: // a rule is in effect, or the next is close
+		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; offloading %s; next rule: %s", offload.percentUsed.Value, offload.describeActive(), joinClauses(offload.describeNext(), s.describeNextRuleForecast(offload)))
+	case offload.lacksRules(s.Defined):
+		fl.add(finding.OffloadRules, s.Name, "it is %d%% full, and no rule offloads messages of up to 63 KB; issue ALTER CFSTRUCT(%s) %s", offload.percentUsed.Value, s.Name, defaultRules)
+	case s.describeNextRuleForecast(offload) != "":
+		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; next rule: %s; %s", offload.percentUsed.Value, offload.describeNext(), s.describeNextRuleForecast(offload))
 	}
 	if s.usedBytes >= c.backupAdviceBytes && s.Defined.Recover == zos.Yes {
 		fl.add(finding.BackupLarge, s.Name, "its data sets hold %s; %s", humanize.Bytes(s.usedBytes), describeLastBackup(s.Backup))

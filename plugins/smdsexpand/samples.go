@@ -24,16 +24,17 @@ type sampleCache struct {
 }
 
 // loadSamples returns a cache that holds each data set's peak usage and last extent
-// count, and the full usage series of the structures.
+// count, and the full usage series of the structures. An mq.Selection asks the agent for
+// a subset of the samples of one kind.
 func loadSamples(ctx context.Context, querier mq.Querier, g *zos.Group) *sampleCache {
 	c := &sampleCache{group: g, querier: querier, loaded: map[seriesKey]bool{}}
-	extents := mq.Selection{Kind: zos.ExtentCount, Selector: mq.SelectBefore, Before: g.Observed}
+	lastExtentCount := mq.Selection{Kind: zos.ExtentCount, Selector: mq.SelectBefore, Before: g.Observed}
 	if g.Observed.IsZero() { // without an observation time, SelectBefore would match nothing
-		extents.Selector = mq.SelectLargest
+		lastExtentCount.Selector = mq.SelectLargest
 	}
 	c.seriesMap = groupSamples(g.ReadSamples(ctx, querier,
 		mq.Selection{Kind: zos.UsedBlocks, Selector: mq.SelectLargest},
-		extents,
+		lastExtentCount,
 		mq.Selection{Kind: zos.StructureUsed, Selector: mq.SelectAll},
 	))
 	// One sample per data set was requested. If there are more, the agent has ignored the
@@ -44,8 +45,8 @@ func loadSamples(ctx context.Context, querier mq.Querier, g *zos.Group) *sampleC
 	return c
 }
 
-// loadSeries loads the full series of the given data sets, unless they are empty or
-// already loaded.
+// loadSeries loads the full series of the given kinds for the given data sets. It skips a
+// series that is already loaded, or for which loadSamples found no sample.
 func (c *sampleCache) loadSeries(ctx context.Context, dataSets []*dataSetState, kinds ...string) {
 	var selections []mq.Selection
 	for _, s := range dataSets {

@@ -15,8 +15,12 @@ import (
 )
 
 // This file holds the preflight checks of the user's authorities to IBM i objects. An
-// authority is a permission such as *READ or *OBJEXIST. CHKOBJ tests it, and GRTOBJAUT
-// grants it. A use is a purpose for which mqhk needs an authority; see [platform.Use].
+// authority is a permission such as *READ or *OBJEXIST (delete or save the object).
+// CHKOBJ tests it, and GRTOBJAUT grants it. A receiver is one log file of a journal.
+//
+// A use is a purpose for which mqhk needs an authority, such as planning or deleting; see
+// [platform.Use]. It is unrelated to *USE, IBM's name for a predefined set of
+// authorities. [platform.Needs] says which uses are to be checked.
 
 // objectCheck lists the authorities that each use requires on one object.
 type objectCheck struct {
@@ -24,15 +28,16 @@ type objectCheck struct {
 	object      object
 	required    map[platform.Use][]string
 	optional    bool // mqhk works without the authorities, but observes less
-	// instances are tested instead of object if its name is generic (has a wildcard).
+	// instances are the objects to test if the name of object is generic, that is, has a
+	// wildcard, as in AMQA*.
 	instances []object
-	// grant is the command to suggest for a failure that GRTOBJAUT cannot fix, such as a
-	// missing library.
+	// grant is the command to suggest for a failure that GRTOBJAUT cannot fix: it creates
+	// a missing library, or adds the user to the group that may run a command.
 	grant string
 }
 
-// authoritiesFor returns the authorities that needs requires, and the uses that require
-// them.
+// authoritiesFor returns the authorities on the object that the uses in needs require,
+// and which of those uses require any.
 func (check objectCheck) authoritiesFor(needs platform.Needs) (authorities []string, uses []platform.Use) {
 	for _, use := range platform.SegmentUses() {
 		if list := check.required[use]; len(list) > 0 && needs.Includes(use) {
@@ -66,13 +71,15 @@ func newManagerObjects(target mq.Target, state ibmi.JournalState) managerObjects
 		journal:         cmp.Or(journal.Name, "AMQAJRN"),
 		listedReceivers: len(state.Receivers), journalReceivers: journal.Receivers,
 	}
-	objects.receiverPrefix = objects.journal[:min(4, len(objects.journal))]
+	objects.receiverPrefix = objects.journal[:min(4, len(objects.journal))] // the receivers of AMQAJRN are named AMQA000000 and so on
 	for _, r := range state.Receivers {
 		objects.receivers = append(objects.receivers, r.ID)
 	}
 	if n := len(objects.receivers); n > maxTestedReceivers {
 		objects.receivers = slices.Concat(objects.receivers[:maxTestedReceivers/2], objects.receivers[n-maxTestedReceivers/2:])
 	}
+	// These are the queue manager's message queue and the system operator's. The journal
+	// may name a third.
 	objects.messageQueues = []object{{objects.library, "QMQMMSG", "*MSGQ"}, {"QSYS", "QSYSOPR", "*MSGQ"}}
 	if q := (object{journal.MessageQueue.Library, journal.MessageQueue.Name, "*MSGQ"}); q.name != "" && !slices.Contains(objects.messageQueues, q) {
 		objects.messageQueues = append(objects.messageQueues, q)
@@ -80,8 +87,9 @@ func newManagerObjects(target mq.Target, state ibmi.JournalState) managerObjects
 	return objects
 }
 
-// objectChecks returns the authorities that mqhk requires. A user with the special
-// authority *SAVSYS needs fewer object authorities for saving and restoring.
+// objectChecks returns one check for each object to which mqhk needs authorities. A user
+// with the special (system-wide) authority *SAVSYS needs fewer object authorities for
+// saving and restoring.
 //
 // Sources: the IBM i Security Reference (tables "Journal commands", "Journal receiver
 // commands", "Common commands for most objects" and "File commands"), the QSYS2 services,
@@ -170,8 +178,8 @@ func mergeChecks(checks []objectCheck) []objectCheck {
 	return merged
 }
 
-// checkObjects runs one check. It returns false if none of the selected uses needs the
-// check.
+// checkObjects runs one check. It returns false if none of the uses in c.needs requires
+// an authority on the object.
 func (c *checker) checkObjects(check objectCheck, manager managerObjects) (platform.CheckResult, bool) {
 	authorities, uses := check.authoritiesFor(c.needs)
 	if len(uses) == 0 {
@@ -179,21 +187,22 @@ func (c *checker) checkObjects(check objectCheck, manager managerObjects) (platf
 	}
 	result := platform.CheckResult{Description: fmt.Sprintf("%s %s %s %s", check.description, check.object, check.object.kind, strings.Join(authorities, " ")), Uses: uses, Optional: check.optional, Verdict: platform.Yes}
 	objects := []object{check.object}
-	if check.object.kind == "*JRNRCV" {
+	if check.object.kind == "*JRNRCV" { // journal receivers
 		objects = check.instances
 		c.checkReceiverCount(&result, manager)
 	}
 	for _, o := range objects {
 		c.checkInstance(&result, check, o, authorities)
 	}
+	// If only checkReceiverCount has failed, no grant has been suggested yet.
 	if result.Verdict == platform.No && len(result.Grant) == 0 && check.object.kind == "*JRNRCV" {
 		c.setGrant(&result, check, authorities)
 	}
 	return result, true
 }
 
-// checkReceiverCount detects receivers that the user is not authorized to:
-// JOURNAL_RECEIVER_INFO silently omits them.
+// checkReceiverCount detects receivers to which the user has no authority. The SQL view
+// JOURNAL_RECEIVER_INFO silently omits them, so it lists fewer than the journal reports.
 func (c *checker) checkReceiverCount(result *platform.CheckResult, manager managerObjects) {
 	switch {
 	case manager.listedReceivers == 0:
@@ -208,7 +217,8 @@ func (c *checker) checkReceiverCount(result *platform.CheckResult, manager manag
 	}
 }
 
-// checkInstance runs CHKOBJ for one object and keeps the worst verdict in result.
+// checkInstance runs CHKOBJ for one object and keeps the worst verdict in result: No is
+// worse than Unknown, which is worse than Yes.
 func (c *checker) checkInstance(result *platform.CheckResult, check objectCheck, o object, authorities []string) {
 	if o.name == deleteCommand {
 		c.checkCommand(result, check, authorities)
@@ -253,16 +263,17 @@ func (c *checker) setGrant(result *platform.CheckResult, check objectCheck, auth
 	}
 }
 
-// deleteCommand is checked with the SQL view OBJECT_PRIVILEGES instead of CHKOBJ, because
-// [classify.Classify] rejects any CL query that contains its name.
+// deleteCommand is the command that deletes receivers. The authority to it is checked
+// with the SQL view OBJECT_PRIVILEGES instead of CHKOBJ, because [classify.Classify]
+// rejects any CL query that contains its name.
 const deleteCommand = "DLTJRNRCV"
 
 // sufficientForCommand lists the predefined authorities that allow a command to be run.
 var sufficientForCommand = []string{"*USE", "*CHANGE", "*ALL"}
 
-// checkCommand checks the authority to run a command. The user's private authority takes
-// precedence over that of the group QMQMADM, which takes precedence over the public
-// authority.
+// checkCommand checks the authority to run a command. An authority granted to the user
+// takes precedence over that of the MQ administrators' group, QMQMADM, which takes
+// precedence over the public authority.
 func (c *checker) checkCommand(result *platform.CheckResult, check objectCheck, authorities []string) {
 	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+check.object.name+"' AND OBJECT_TYPE='*CMD'")
 	if err != nil {
@@ -277,6 +288,7 @@ func (c *checker) checkCommand(result *platform.CheckResult, check objectCheck, 
 	}
 	for _, user := range []string{c.user.name, mqAdministrators, "*PUBLIC"} {
 		for _, privilege := range table.Rows() {
+			// The holder's name is in one of these two columns.
 			holder := privilege.Text("AUTHORIZATION_NAME") + privilege.Text("AUTHORIZATION_USER")
 			if holder != user || privilege.Text("SYSTEM_OBJECT_NAME") != check.object.name {
 				continue
@@ -289,7 +301,7 @@ func (c *checker) checkCommand(result *platform.CheckResult, check objectCheck, 
 		}
 	}
 	result.Verdict, result.Detail = platform.Unknown, "the user cannot see the command's authorities"
-	if slices.Contains(c.user.specialAuthorities, "*ALLOBJ") {
+	if slices.Contains(c.user.specialAuthorities, "*ALLOBJ") { // gives access to all objects
 		result.Verdict, result.Detail = platform.Yes, "*ALLOBJ"
 	}
 }
@@ -316,7 +328,8 @@ func commandAuthorityVerdict(privilege mq.Row) platform.Verdict {
 	return verdict
 }
 
-// authorityOrder lists the specific authorities in the order of GRTOBJAUT.
+// authorityOrder lists the individual authorities in the order in which they are
+// written in a GRTOBJAUT command.
 var authorityOrder = []string{
 	"*OBJOPR", "*OBJMGT", "*OBJEXIST", "*OBJALTER", "*OBJREF", "*READ", "*ADD", "*UPD", "*DLT", "*EXECUTE",
 }
@@ -357,7 +370,8 @@ type object struct {
 	kind          string // object type, such as *JRN
 }
 
-// command formats a CL command with the parameters OBJ, OBJTYPE, extra and AUT.
+// command formats a CL command on o, such as CHKOBJ OBJ(QSYS/SAVOBJ) OBJTYPE(*CMD)
+// AUT(*USE). The extra parameters go before AUT.
 func (o object) command(commandName string, extra []cl.Param, authorities []string) (string, error) {
 	prefix := o.name
 	if n := len(prefix); n > 1 && prefix[n-1] == '*' {

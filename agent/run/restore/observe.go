@@ -39,6 +39,9 @@ func (r *restorer) observe(ctx context.Context) (snap snapshot.Snapshot, err err
 }
 
 // hasRecoveryPoints reports whether it is known where the requested recoveries start.
+// r.For is the kind of recovery that the user asked for, if any. The Published point,
+// which IBM i reports, is the older of the restart and media recovery points and so
+// covers both.
 func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 	known := make(map[recovery.RangeKind]bool)
 	for _, required := range snap.Inventories[0].Required {
@@ -91,7 +94,8 @@ func (r restoreQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, err
 }
 
 // checkStoresExist returns an error if a store that may have the target's copies is
-// missing.
+// missing, for example because it is not mounted. The ledger shows which stores were
+// used; without a ledger, every store is expected to exist.
 func (r *restorer) checkStoresExist(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(r.Backends)) {
 		catalog, ok := r.Backends[name].(store.Catalog)
@@ -100,7 +104,7 @@ func (r *restorer) checkStoresExist(ctx context.Context) error {
 		}
 		err := operation.CheckStore(ctx, r.Ledger, r.Backends, name, r.Target.Name)
 		if r.Ledger == nil {
-			err = catalog.CheckExists("")
+			err = catalog.CheckExists("") // for any queue manager
 		}
 		if errors.Is(err, store.ErrMissing) {
 			return err

@@ -206,9 +206,10 @@ func (r *RBA) UnmarshalText(text []byte) error {
 // ==.
 type LRSN struct{ address }
 
-// lrsnUnit is the resolution of a six-byte LRSN. An LRSN is the high part of a value of
-// the store clock, the mainframe's 64-bit hardware clock, in which bit 51 is one
-// microsecond (IBM manual topic q116620_).
+// lrsnUnit is the resolution of a six-byte LRSN. Such an LRSN is the high 48 bits of the
+// store clock, the mainframe's 64-bit hardware clock. That clock counts 4096 per
+// microsecond, so dropping its low 16 bits leaves units of 16 microseconds (IBM manual
+// topic q116620_).
 const lrsnUnit = 16 * time.Microsecond
 
 // ParseLRSN parses 12 or 16 hexadecimal digits, optionally separated by blanks. The error

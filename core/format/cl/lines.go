@@ -64,7 +64,8 @@ func (j *lineJoiner) addLine(line []rune, lineNumber int) error {
 	body, sign := cutContinuation(line)
 	j.skipIndent, j.continued = sign == '+', sign != 0
 	commentStart := j.scan(body, min(start, len(body)), lineNumber)
-	// A continuation sign also counts if only comments follow it.
+	// A continuation sign also counts if only comments follow it, as in "CMD + /* why
+	// */". scan has already added that sign to the text, so remove it again.
 	if sign == 0 {
 		if signIndex, found := signBeforeComment(body, commentStart); found && !j.inQuotes && !j.inComment {
 			j.skipIndent, j.continued = body[signIndex] == '+', true
@@ -119,7 +120,8 @@ func signBeforeComment(line []rune, commentStart int) (int, bool) {
 	return end - 1, true
 }
 
-// truncate removes the characters added at or after from.
+// truncate removes the characters of the current logical line whose source position is
+// from or later.
 func (j *lineJoiner) truncate(from position) {
 	for n := len(j.current.positions); n > 0; n-- {
 		if at := j.current.positions[n-1]; at.line != from.line || at.column < from.column {
@@ -138,7 +140,8 @@ func (j *lineJoiner) scan(line []rune, start, lineNumber int) (commentStart int)
 		here := position{lineNumber, i + 1}
 		switch {
 		case j.inComment:
-			j.inComment, j.afterStar = !j.afterStar || line[i] != '/', line[i] == '*'
+			closesComment := j.afterStar && line[i] == '/'
+			j.inComment, j.afterStar = !closesComment, line[i] == '*'
 			continue
 		case !j.inQuotes && j.opensComment(line, i):
 			j.inComment, j.afterStar, j.openedAt = true, false, here
@@ -146,7 +149,7 @@ func (j *lineJoiner) scan(line []rune, start, lineNumber int) (commentStart int)
 			if commentStart < 0 {
 				commentStart = i
 			}
-			i++
+			i++ // skip the asterisk
 			continue
 		case line[i] == '\'':
 			j.inQuotes, j.openedAt = !j.inQuotes, here

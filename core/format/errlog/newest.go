@@ -5,35 +5,47 @@ import (
 	"time"
 )
 
-// This file finds the newest record of a kind, above all the newest recovery point
-// ("mark"). Records can be ordered by their position in the files, by their UTC time or by
-// their local date. These orders may disagree, because a clock can be set back and a local
-// date such as 01/02/2018 can be read in several ways (see dateOrder). Every record that is
-// the newest in one of the orders is therefore kept as a candidate.
+// This file finds the newest message with a given [Meaning] in a queue manager's error
+// logs. It matters most for the messages that report a recovery point, that is, the
+// oldest log extent that a recovery needs. The result for those is a [Mark].
+//
+// Each message is one record. A series is an error log with its rotated copies, such as
+// AMQERR01.LOG to AMQERR03.LOG. Records can be ordered in three ways:
+//   - by position (file and offset), but only within one series;
+//   - by UTC time, which not every record has;
+//   - by local date, that is, the date and time of day in the writer's locale.
+//
+// These orders may disagree, because a clock can be set back, and because a local date
+// such as 01/02/2018 can be read day first or month first (see dateOrder). Every record
+// that is the newest in one of the orders is therefore kept as a candidate. The field
+// Clock of a record says which kind of time it has: UTC, Local, Ambiguous or none.
 
-// candidate is a record with the data needed to order it. Records can be ordered by
-// position only within one series, that is, a log and its rotated copies.
+// candidate is a record that may be the newest, with the data needed to order it.
 type candidate struct {
 	FileRecord
 	series *series
 	pos    position
-	extent string // for recovery point messages
+	extent string // the extent that a recovery point message names
 
-	afterReplay bool // afterReplay is set for a "started" message (AMQ8003) that follows the log replay messages of the same start.
+	// afterReplay is set for a "started" message (AMQ8003) if the same start has already
+	// logged messages about replaying the log. See laterLifecycleEvent.
+	afterReplay bool
 }
 
 // newestTracker keeps the records of one series that could be the newest: by position, by
-// UTC time, and by local date in each date order.
+// UTC time, and by local date in each way of reading a date (day, month or year first).
 type newestTracker struct {
-	byPosition, byTime candidate // unset while series is nil
+	byPosition, byTime candidate // an empty slot has a nil series
 	byDate             [numDateOrders]datedCandidate
 }
 
+// datedCandidate is a candidate with the time that its local date means in one dateOrder.
 type datedCandidate struct {
 	candidate
 	date time.Time
 }
 
+// add tracks a record in every order that applies to it.
 func (t *newestTracker) add(record *candidate) {
 	t.addByPosition(record)
 	switch {
@@ -44,8 +56,9 @@ func (t *newestTracker) add(record *candidate) {
 	}
 }
 
-// addWithoutAlternatives is a cheaper form of add that tracks the record in only one
-// order: by UTC time if it has one, and otherwise by position.
+// addWithoutAlternatives is a cheaper form of add for callers that do not need
+// Mark.Alternatives. It tracks the record in only one order: by UTC time if it has one,
+// and otherwise by position.
 func (t *newestTracker) addWithoutAlternatives(record *candidate) {
 	if record.Clock == UTC {
 		t.addByTime(record)
@@ -93,7 +106,8 @@ func (t *newestTracker) candidates() []candidate {
 	return list
 }
 
-// candidates returns the candidates of all series.
+// candidates returns the candidates of all series. trackerOf selects one of the trackers
+// of a series.
 func (c *collector) candidates(trackerOf func(*series) *newestTracker) []candidate {
 	var list []candidate
 	for _, ser := range c.series {
@@ -102,7 +116,8 @@ func (c *collector) candidates(trackerOf func(*series) *newestTracker) []candida
 	return list
 }
 
-// resolveDate resolves an ambiguous local date using the other dates in its series.
+// resolveDate tries to resolve an ambiguous local date using the other dates in its
+// series. For example, 29/12/2018 shows that the day comes first.
 func resolveDate(record candidate) candidate {
 	if record.Clock == Ambiguous {
 		record.Time, record.Clock = record.series.resolveLocalDate(record.Date)
@@ -110,7 +125,8 @@ func resolveDate(record candidate) candidate {
 	return record
 }
 
-// compareTimes compares the times of a and b, if they are comparable.
+// compareTimes compares the UTC times of a and b if both have one, and otherwise their
+// local times. known is false if a local time is missing or ambiguous.
 func compareTimes(a, b candidate) (order int, known bool) {
 	if a.Clock == UTC && b.Clock == UTC {
 		return a.Time.Compare(b.Time), true
@@ -153,7 +169,10 @@ func isCertainlyOlder(a, b candidate) bool {
 
 // isCertainlyAfter reports whether a was unambiguously written after b. Within a series
 // it must be later by position and not earlier by time; across series it must be later by
-// time. It returns false if the clocks differ or a time is unknown.
+// time.
+//
+// It is stricter than isCertainlyOlder(b, a): it returns false unless both records have a
+// UTC time or both have a local time.
 func isCertainlyAfter(a, b candidate) bool {
 	order := a.Time.Compare(b.Time)
 	switch {
@@ -165,13 +184,17 @@ func isCertainlyAfter(a, b candidate) bool {
 	return order >= 0 && a.pos.after(b.pos)
 }
 
-// lifecycleEvents separate one run of a queue manager from the next.
+// lifecycleEvents are the messages that report the creation, start or end of a queue
+// manager.
 var lifecycleEvents = []Meaning{Created, Starting, Started, Ended}
 
-// laterLifecycleEvent returns a lifecycle event that may be newer than mark, or nil. MQ
-// writes its first recovery points after log replay but before the "started" message,
-// AMQ8003 (docs/evidence.md). If the replay messages were logged, they therefore count as
-// the start, and AMQ8003 is ignored.
+// laterLifecycleEvent returns a lifecycle event that may be newer than the recovery point
+// message mark, or nil. After such an event, mark may be out of date.
+//
+// During a start, MQ replays the log, then reports its recovery points, and only then
+// writes "started", AMQ8003 (docs/evidence.md). That AMQ8003 would make the fresh points
+// look out of date. If the replay messages were logged, they therefore count as the
+// start, and AMQ8003 is ignored.
 func (c *collector) laterLifecycleEvent(mark candidate) *FileRecord {
 	for _, meaning := range lifecycleEvents {
 		for _, event := range c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] }) {
@@ -203,7 +226,8 @@ func (c *collector) newest(meaning Meaning) *FileRecord {
 	return &newest
 }
 
-// newestMark returns the newest recovery point with the given meaning, or nil.
+// newestMark returns the newest recovery point with the given meaning, or nil. The result
+// also records every reason to doubt that it is the newest; see [Mark].
 func (c *collector) newestMark(meaning Meaning) *Mark {
 	list := c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] })
 	if len(list) == 0 {

@@ -8,14 +8,25 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// These tests edit the responses of a fake host (see fakehost_test.go) and check which
+// extents, the numbered log files, may then be deleted. They start from defaultLog, which
+// has the extents 100 to 132, each of 16785408 bytes. Media recovery needs those from 104
+// on (MEDIALOG), a restart needs those from 112 on (RECLOG), and 130 is being written
+// (CURRLOG). So 100 to 103 may be deleted, which is defaultDeleted.
+//
+// qmstatus, qmini, mqsini, activeDir and parentDir name the responses. activeDir is the
+// listing of the directory with the extents. An extentCase consists of a name, the host,
+// the extents that may be deleted, and the expected finding codes.
+
 // Extents are deleted only if the listed directory is verified to be this queue manager's
-// log directory. See fakehost_test.go for defaultLog, and extentCase there for the
-// columns of the table.
+// log directory. The evidence is the control file amqhlctl.lfh, the paths in QMSTATUS and
+// qm.ini, and the file of the current extent. Db2 and Domino use similar log file names.
+// The path of qm.ini is guessed if neither mqs.ini nor dspmqinf gives it.
 func TestVerifyDirectory(t *testing.T) {
 	base := defaultLog()
-	listed := base.body(t, activeDir)
+	listing := base.body(t, activeDir)
 	runExtentCases(t, []extentCase{
-		{"control file in the directory", base.without(parentDir).with(activeDir, listed+fileLine("amqhlctl.lfh")), defaultDeleted, ""},
+		{"control file in the directory", base.without(parentDir).with(activeDir, listing+fileLine("amqhlctl.lfh")), defaultDeleted, ""},
 		{"control file missing", base.edit(t, parentDir, "amqhlctl.lfh", "amqhlctl.old"), "", "directory-not-proven"},
 		{"control file is a directory", base.with(parentDir, "amqhlctl.lfh 4096 - mqm:mqm drwxrwx---\n"), "", "directory-not-proven"},
 		{"parent not listed", base.without(parentDir), defaultDeleted, "not-checked"},
@@ -34,9 +45,9 @@ func TestVerifyDirectory(t *testing.T) {
 		{"needed extent is a directory", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - mqm:mqm drwxrwxrwx\n"), "", "foreign-files directory-not-proven"},
 		{"unneeded extent is a link", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "S0000100-S0000101 S0000103", "foreign-files extent-gap"},
 		{"RECLOG file missing", base.edit(t, activeDir, fileLine("S0000112.LOG"), ""), "", ""},
-		{"the directory has a Db2 file", base.with(activeDir, listed+fileLine("SQLLPATH.TAG")), "", "directory-not-proven foreign-files"},
-		{"the directory has a file of an older Db2", base.with(activeDir, listed+fileLine("SQLOGCTL.LFH.1")), "", "directory-not-proven foreign-files"},
-		{"the directory has a Domino file", base.with(activeDir, listed+fileLine("S0000001.TXN")), "", "directory-not-proven foreign-files"},
+		{"the directory has a Db2 file", base.with(activeDir, listing+fileLine("SQLLPATH.TAG")), "", "directory-not-proven foreign-files"},
+		{"the directory has a file of an older Db2", base.with(activeDir, listing+fileLine("SQLOGCTL.LFH.1")), "", "directory-not-proven foreign-files"},
+		{"the directory has a Domino file", base.with(activeDir, listing+fileLine("S0000001.TXN")), "", "directory-not-proven foreign-files"},
 		{"dspmqinf instead of mqs.ini", base.without(mqsini).with(dspmqinf, mqsText), defaultDeleted, ""},
 		{"guessed qm.ini, paths agree", base.without(mqsini), defaultDeleted, ""},
 		{"guessed qm.ini, paths differ", base.without(mqsini).edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/QM2/"), "", "log-kind-unknown"},
@@ -46,12 +57,12 @@ func TestVerifyDirectory(t *testing.T) {
 		{"needed extent has another owner", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - root:root -rw-r-----\n"), "", "foreign-files"},
 		{"unneeded extent has another owner", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - root:root -rw-r-----\n"), "S0000100-S0000101", "foreign-files"},
 		{"the group does not matter", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - mqm:staff -rw-rw----\n"), defaultDeleted, ""},
-		{"needed extent also in lower case", base.with(activeDir, listed+fileLine("s0000115.log")), defaultDeleted, "foreign-files"},
-		{"link with a lower-case extent name", base.with(activeDir, listed+"s0000115.log 16785408 - mqm:mqm lrwxrwxrwx\n"), defaultDeleted, "foreign-files"},
+		{"needed extent also in lower case", base.with(activeDir, listing+fileLine("s0000115.log")), defaultDeleted, "foreign-files"},
+		{"link with a lower-case extent name", base.with(activeDir, listing+"s0000115.log 16785408 - mqm:mqm lrwxrwxrwx\n"), defaultDeleted, "foreign-files"},
 		{"needed extent only in lower case", base.edit(t, activeDir, fileLine("S0000115.LOG"), fileLine("s0000115.log")), "", "foreign-files"},
-		{"the listing shows no owners", base.with(activeDir, strings.ReplaceAll(listed, " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", "")), defaultDeleted, "not-checked"},
+		{"the listing shows no owners", base.with(activeDir, strings.ReplaceAll(listing, " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", "")), defaultDeleted, "not-checked"},
 		{"directory not listed", base.without(activeDir), "", "no-response"},
-		{"truncated listing", base.with(activeDir, listed+"S0000133.LOG\n"), "", "response-invalid"},
+		{"truncated listing", base.with(activeDir, listing+"S0000133.LOG\n"), "", "response-invalid"},
 		{"no extents", base.with(activeDir, "R0000001.LOG 16785408\n"), "", "directory-not-proven not-checked"},
 	})
 }
@@ -60,24 +71,27 @@ func TestVerifyDirectory(t *testing.T) {
 // required extent.
 func TestNamesOnWindows(t *testing.T) {
 	const logDir = `C:\ProgramData\IBM\MQ\log\QM1`
-	listed := strings.ReplaceAll(extentLines(100, 132), " mqm:mqm -rw-rw----", "")
-	host := linearLog(listed, "S0000130.LOG", "S0000112.LOG", "S0000104.LOG").edit(t, qmstatus, "/var/mqm/log/QM1/active/", logDir+`\active`).
+	listing := strings.ReplaceAll(extentLines(100, 132), " mqm:mqm -rw-rw----", "")
+	host := linearLog(listing, "S0000130.LOG", "S0000112.LOG", "S0000104.LOG").edit(t, qmstatus, "/var/mqm/log/QM1/active/", logDir+`\active`).
 		edit(t, qmini, "/var/mqm/log/QM1/", logDir)
 	withListing := func(listing string) fakeHost {
 		return host.without(activeDir, parentDir).with("LOGDIR QM1: "+logDir+`\active`, listing).with("LOGDIR QM1: "+logDir, "active 0\namqhlctl.lfh 4096\n")
 	}
-	if facts := withListing(strings.ReplaceAll(listed, "S0000102.LOG", "s0000102.log")).read(t); deletedExtents(facts) != defaultDeleted || findingCodes(facts) != "" {
+	if facts := withListing(strings.ReplaceAll(listing, "S0000102.LOG", "s0000102.log")).read(t); deletedExtents(facts) != defaultDeleted || findingCodes(facts) != "" {
 		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Findings)
 	}
-	withDirectory := strings.ReplaceAll(listed, fileLine("S0000115.LOG")[:len("S0000115.LOG 16785408 2026-05-27T20:00:00.123456789Z")], "s0000115.log 0 - - d---------")
+	// Replace the file S0000115.LOG with a directory whose name is in lower case.
+	withDirectory := strings.ReplaceAll(listing, fileLine("S0000115.LOG")[:len("S0000115.LOG 16785408 2026-05-27T20:00:00.123456789Z")], "s0000115.log 0 - - d---------")
 	if facts := withListing(withDirectory).read(t); deletedExtents(facts) != "" || findingCodes(facts) != "foreign-files directory-not-proven" {
 		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Findings)
 	}
 }
 
-// A damaged or misplaced extent blocks deletion only if a recovery may need it. Extent
-// numbers wrap after 9999999, so S9900100 is 100,000 extents older than S0000100. A
-// preformatted extent is an empty one after the current extent.
+// A damaged or misplaced extent blocks deletion only if a recovery may need it. Files
+// before a gap of more than 100,000 numbers are ignored as foreign, and a file that is
+// millions of numbers away may be impossible to order. Extent numbers wrap after 9999999,
+// so S9900100 is 100,000 extents older than S0000100. A preformatted extent is an empty
+// one after the current extent.
 func TestExtentSizesAndGaps(t *testing.T) {
 	base := defaultLog()
 	withSize := func(name, size string) fakeHost {
@@ -85,7 +99,7 @@ func TestExtentSizesAndGaps(t *testing.T) {
 	}
 	withExtent42 := linearLog(fileLine("S0000042.LOG")+extentLines(100, 130), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
 	runExtentCases(t, []extentCase{
-		{"needed extent is empty (IT24871)", withSize("S0000115.LOG", "0"), "", ""},
+		{"needed extent is empty (as IBM's defect IT24871 leaves it)", withSize("S0000115.LOG", "0"), "", ""},
 		{"needed extent is short", withSize("S0000115.LOG", "4096"), "", ""},
 		{"unneeded extent is short", withSize("S0000102.LOG", "4096"), "S0000100-S0000101 S0000103", "foreign-files extent-gap"},
 		{"unneeded extent is empty", withSize("S0000100.LOG", "0"), "S0000101-S0000103", "foreign-files"},
@@ -105,6 +119,7 @@ func TestExtentSizesAndGaps(t *testing.T) {
 		{"a single extent is 4.9 million newer", base.with(activeDir, extentLines(100, 132)+fileLine("S4900100.LOG")), "", "segment-order-unknown"},
 		{"extent listed twice", base.with(activeDir, extentLines(100, 132)+fileLine("S0000101.LOG")), "", "response-invalid"},
 	})
+	// The foreign file must not be listed with the 33 extents 100 to 132.
 	if n := len(base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")).read(t).Inventory.Segments); n != 33 {
 		t.Errorf("got %d segments, want 33", n)
 	}
@@ -112,7 +127,7 @@ func TestExtentSizesAndGaps(t *testing.T) {
 
 // A required extent that is not on disk gets the verdict Archived if a store has a copy,
 // and Lost otherwise. Media recovery needs the extents from 95 on, but the oldest on disk
-// is 110. A gap of millions of extents must produce only a few segments.
+// is 110. The inventory must summarize a gap of millions of extents in a few entries.
 func TestMissingNeededExtents(t *testing.T) {
 	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
 	base := defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000095.LOG)").with(activeDir, extentLines(110, 130))
@@ -155,9 +170,14 @@ func TestMissingNeededExtents(t *testing.T) {
 	}
 }
 
-// A copy counts only if it is verified and matches both the log and the file. Under
-// fast-startup, extent 105 is eligible for deletion only if it has such a copy. The
-// current extent is 130.
+// A copy counts only if it is verified and matches both the log and the file. Media
+// recovery needs extent 105 but a restart does not, so the strategy fast-startup may
+// delete it only if it has such a copy. The current extent is 130.
+//
+// Each case gives the store's manifest row for one copy; see manifestColumns. Its empty
+// columns OPENED and CLOSED can hold the file's modification time. Its last column, the
+// incarnation, identifies the log by the queue manager's ID (qmid), the log's path and
+// the log's start (begun). A cold start gives a queue manager a new log.
 func TestUsableCopies(t *testing.T) {
 	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
 	base := defaultLog().edit(t, activeDir, fileLine("S0000105.LOG"), "S0000105.LOG 16785408 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n")
@@ -189,8 +209,9 @@ func TestUsableCopies(t *testing.T) {
 }
 
 // A hold, which is an operator's request to keep logs, prevents deletion from the held
-// extent on. The history of earlier runs blocks deletion if a recovery point has moved
-// back, and provides the time since which an extent has been unneeded.
+// extent on. The history lists what earlier runs saw: the restart point, the media
+// recovery point, and the extents that were unneeded. It blocks deletion if a recovery
+// point has moved back.
 func TestHoldsAndHistory(t *testing.T) {
 	base := defaultLog()
 	history := func(rows string) fakeHost { return base.with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows) }
@@ -207,15 +228,18 @@ func TestHoldsAndHistory(t *testing.T) {
 		{"history predates the log", history("2023-05-27T02:00:00Z,media,,S0000105.LOG,\n"), defaultDeleted, ""},
 		{"before the numbers wrapped", history("2026-05-27T02:00:00Z,media,,S9999999.LOG,\n"), defaultDeleted, ""},
 	})
-	aged := conservative
-	aged.MinAge = 24 * time.Hour
+	// The minimum age counts from the time when an extent was first seen unneeded. The
+	// current time is 2026-05-28T00:00:00Z, and the files were last written on 27 May
+	// unless a test edits that.
+	withMinAge := conservative
+	withMinAge.MinAge = 24 * time.Hour
 	facts := history("2026-05-26T00:00:00Z,unneeded,,S0000100.LOG,\n2026-05-28T00:00:00Z,unneeded,,S0000100.LOG,\n2026-05-27T23:00:00Z,unneeded,,S0000101.LOG,\n").
 		edit(t, activeDir, "S0000100.LOG 16785408 2026-05-27", "S0000100.LOG 16785408 2026-05-20").read(t)
-	if got := extentsWithVerdict(facts, aged, recovery.Delete); got != "S0000100" {
+	if got := extentsWithVerdict(facts, withMinAge, recovery.Delete); got != "S0000100" {
 		t.Errorf("deleted %s, want only the extent that has reached the minimum age", got)
 	}
 	facts = history("2026-05-26T00:00:00Z,unneeded,,S0000100.LOG,\n").read(t)
-	if got := extentsWithVerdict(facts, aged, recovery.Delete); got != "" {
+	if got := extentsWithVerdict(facts, withMinAge, recovery.Delete); got != "" {
 		t.Errorf("deleted %s, which was written after it was last seen unneeded", got)
 	}
 }

@@ -52,14 +52,15 @@ func (s status) attribute(name string) (string, bool) {
 
 // hasPoints reports whether this MQ version reports the recovery points, RECLOG (restart)
 // and MEDIALOG (media recovery). Blank values count: they occur with a circular log and
-// during shutdown.
+// during shutdown. The result is also true for an invalid response.
 func (s status) hasPoints() bool {
 	_, restart := s.attribute("RECLOG")
 	_, media := s.attribute("MEDIALOG")
 	return restart || media || s.kind == statusInvalid
 }
 
-// readStatus tries the queries in order until one gets a response.
+// readStatus tries the queries in order. It goes on to the next only if a query gets no
+// response or is not authorized.
 func (r *logReader) readStatus(queries ...string) status {
 	for _, text := range queries {
 		q := mq.Query{Language: mq.MQSC, QueueManager: r.Target.Name, Text: text}
@@ -155,10 +156,12 @@ func findConflict(o mqsc.Object) (string, bool) {
 // restarted.
 var stableAttributes = []string{"STARTDA", "STARTTI", "LOGSTRDA", "LOGSTRTI", "LOGSTRL", "LOGTYPE", "LOGPATH"}
 
-// recheckPoints reads the recovery points again after the directory listing. They may
-// move forward, because the first reading is the one used. A point that moves back, or a
-// restart, blocks deletion.
+// recheckPoints reads the recovery points a second time, after the log directory has been
+// listed. A point that has moved forward is harmless, because the plan uses the first
+// reading, which keeps more extents. A point that has moved back, or a restart, blocks
+// deletion.
 func (r *logReader) recheckPoints() {
+	// The times of the observation remain those of the first reading.
 	observed, now := r.Observed, r.Now
 	defer func() { r.Observed, r.Now = observed, now }()
 	if r.restart.fromErrorLog {
@@ -195,7 +198,8 @@ func (r *logReader) compareStatus(second status) {
 	}
 }
 
-// comparePoint compares the two readings of one attribute that names an extent.
+// comparePoint compares the two readings of one attribute that names an extent: a
+// recovery point, or the current extent (CURRLOG), whose advance is not worth a finding.
 func (r *logReader) comparePoint(name string, second status) {
 	before, inFirst := r.status.attribute(name)
 	after, inSecond := second.attribute(name)

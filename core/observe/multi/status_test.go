@@ -10,23 +10,32 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// DISPLAY QMSTATUS reports the restart point (RECLOG), the media recovery point
-// (MEDIALOG) and the current extent (CURRLOG). A value that is blank, missing, truncated
-// or from another queue manager must block deletion. See fakehost_test.go for defaultLog,
-// and extentCase there for the columns of the table.
+// These tests edit the responses of a fake host (see fakehost_test.go). They start from
+// defaultLog, which has the extents (log files) 100 to 132. Its response to DISPLAY
+// QMSTATUS reports the media recovery point in 104 (MEDIALOG), the restart point in 112
+// (RECLOG) and the current extent 130 (CURRLOG). So 100 to 103 may be deleted, which is
+// defaultDeleted.
+//
+// qmstatus, qmini, dspmq and activeDir name the responses. Where with gets two bodies,
+// they answer the first and the second query. An extentCase consists of a name, the host,
+// the extents that may be deleted, and the expected finding codes. Some cases add an
+// attribute by replacing STANDBY(NOPERMIT), which does not affect the result.
+
+// A value of RECLOG, MEDIALOG or CURRLOG that is blank, missing, truncated or from
+// another queue manager must block deletion.
 func TestPointsFromStatus(t *testing.T) {
 	base := defaultLog()
 	editStatus := func(old, replacement string) fakeHost { return base.edit(t, qmstatus, old, replacement) }
 	runExtentCases(t, []extentCase{
 		{"complete", base, defaultDeleted, ""},
-		{"DISPLAY QMSTATUS LOG", base.without(qmstatus).with("MQSC QM1: DISPLAY QMSTATUS LOG", base.body(t, qmstatus)), defaultDeleted, ""},
+		{"only DISPLAY QMSTATUS LOG responds", base.without(qmstatus).with("MQSC QM1: DISPLAY QMSTATUS LOG", base.body(t, qmstatus)), defaultDeleted, ""},
 		{"RECLOG blank", editStatus("RECLOG(S0000112.LOG)", "RECLOG( )"), "", "recovery-point-missing"},
 		{"MEDIALOG blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )"), "", "recovery-point-missing"},
 		{"both blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", "recovery-point-missing recovery-point-missing"},
 		{"CURRLOG blank", editStatus("CURRLOG(S0000130.LOG)", "CURRLOG( )"), "", "current-segment-unknown"},
 		{"CURRLOG missing", editStatus("CURRLOG(S0000130.LOG)", ""), "", "current-segment-unknown"},
 		{"RECLOG missing", editStatus("RECLOG(S0000112.LOG)", ""), "", "recovery-point-missing"},
-		{"RECLOG names a reuse extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(R0000112.LOG)"), "", "recovery-point-invalid"},
+		{"RECLOG names an R file, which is kept for reuse", editStatus("RECLOG(S0000112.LOG)", "RECLOG(R0000112.LOG)"), "", "recovery-point-invalid"},
 		{"invalid extent name", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S112.LOG)"), "", "recovery-point-invalid"},
 		{"MEDIALOG names an IBM i receiver", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG(AMQA000104)"), "", "recovery-point-invalid"},
 		{"RECLOG is after the current extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S0000131.LOG)"), "", "recovery-point-invalid"},
@@ -34,6 +43,7 @@ func TestPointsFromStatus(t *testing.T) {
 		{"truncated", base.with(qmstatus, base.body(t, qmstatus)[:strings.Index(base.body(t, qmstatus), "0112.LOG")]), "", "response-invalid"},
 		{"first reading truncated between attributes", base.with(qmstatus, strings.Split(base.body(t, qmstatus), "   MEDIALOG")[0], base.body(t, qmstatus)), "", "recovery-point-missing recovery-point-went-back recovery-point-went-back response-invalid response-invalid"},
 		{"duplicate attribute", editStatus("STANDBY(NOPERMIT)", "RECLOG(S0000129.LOG)"), "", "response-invalid"},
+		// [48:] skips the AMQ8705I heading of the copied response.
 		{"two queue managers", base.with(qmstatus, base.body(t, qmstatus)+"AMQ8705I: Display Queue Manager Status Details.\n"+strings.ReplaceAll(base.body(t, qmstatus)[48:], "QM1", "QM2")), "", "response-invalid"},
 		{"another queue manager", editStatus("QMNAME(QM1)", "QMNAME(QM2)"), "", "response-invalid"},
 		{"name differs in case", editStatus("QMNAME(QM1)", "QMNAME(qm1)"), "", "response-invalid"},
@@ -106,7 +116,8 @@ func TestLogTypeAndManagement(t *testing.T) {
 	})
 }
 
-// A circular log has no segments and causes no planning findings.
+// A circular log has no segments, and recovery.Decide adds no findings. The queue manager
+// manages its files itself.
 func TestCircularLog(t *testing.T) {
 	base := defaultLog().edit(t, qmini, "LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)").
 		edit(t, qmstatus, "CURRLOG(S0000130.LOG)", "CURRLOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )")
@@ -122,9 +133,9 @@ func TestCircularLog(t *testing.T) {
 	}
 }
 
-// The log management mode determines who removes extents. With LogManagement=Archive, the
-// completed extents from ARCHLOG (the oldest one waiting to be archived) on must be
-// archived.
+// The log management mode determines who removes extents: mqhk (ByHousekeeper) or the
+// queue manager (ByManager). With LogManagement=Archive, the completed extents from
+// ARCHLOG (the oldest one waiting to be archived) on must be archived first.
 func TestRemoverAndArchiveLog(t *testing.T) {
 	base := defaultLog()
 	withManagement := func(mode string) fakeHost {
@@ -138,7 +149,7 @@ func TestRemoverAndArchiveLog(t *testing.T) {
 		name     string
 		log      fakeHost
 		remover  recovery.Remover
-		archives string
+		archives string // the extents that must be archived
 		findings string
 	}{
 		{"Manual", base, recovery.ByHousekeeper, "", ""},
@@ -164,7 +175,8 @@ func TestRemoverAndArchiveLog(t *testing.T) {
 }
 
 // Deletion is allowed only on the host where the queue manager is running, as shown by
-// DISPLAY QMSTATUS and the dspmq command.
+// the STATUS in DISPLAY QMSTATUS and in the output of the dspmq command. "Läuft" is
+// German for "Running", and mqhk does not recognize it.
 func TestDeleteOnlyOnActiveHost(t *testing.T) {
 	base := defaultLog()
 	withDspmq := func(state string) fakeHost { return base.edit(t, dspmq, "STATUS(Running)", "STATUS("+state+")") }
@@ -225,7 +237,7 @@ func TestHistoryAheadOfExtents(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		log      fakeHost
-		required int
+		required int // number of recovery points that are used
 		findings string
 	}{
 		{"both points within the extents", history("S0000105.LOG", "S0000104.LOG"), 2, "not-this-host"},
@@ -234,7 +246,7 @@ func TestHistoryAheadOfExtents(t *testing.T) {
 		{"both points are after the newest extent", history("S0000130.LOG", "S0000125.LOG"), 0, "not-this-host recovery-point-went-back recovery-point-went-back"},
 		{"both points are from before the numbers wrapped", history("S9999999.LOG", "S9999998.LOG"), 2, "not-this-host"},
 		{"the restart point is after the newest extent, across the wrap", history("S0000001.LOG", "S9999998.LOG").with(activeDir, extentLines(9999990, 9999999)), 0, "not-this-host recovery-point-went-back"},
-		{"the points are reported", defaultLog().with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n"), 2, ""},
+		{"the queue manager is running and reports the points itself", defaultLog().with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n"), 2, ""},
 	} {
 		facts := c.log.read(t)
 		if len(facts.Inventory.Required) != c.required || findingCodes(facts) != c.findings {
@@ -243,11 +255,14 @@ func TestHistoryAheadOfExtents(t *testing.T) {
 	}
 }
 
-// A pin is a unit of work or a queue that keeps a recovery point from advancing.
+// ReadPins finds the pins: the units of work and queues that keep a recovery point from
+// advancing. A connection's UOWLOG is the extent in which its unit of work began, and a
+// queue's MEDIALOG is the extent with its last media image. Values that name no extent
+// are ignored.
 func TestReadPins(t *testing.T) {
-	s := defaultLog().with("MQSC QM1: DISPLAY CONN(*) ALL", "CONN(A1) APPLTAG(amqsput) UOWLOG(S0000112.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(12.30.00)\nCONN(A2) UOWLOG( )\n").
+	host := defaultLog().with("MQSC QM1: DISPLAY CONN(*) ALL", "CONN(A1) APPLTAG(amqsput) UOWLOG(S0000112.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(12.30.00)\nCONN(A2) UOWLOG( )\n").
 		with("MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "QUEUE(DEEP.Q) CURDEPTH(500) MEDIALOG(S0000104.LOG)\nQUEUE(Q2) CURDEPTH(0) MEDIALOG( )\nQUEUE(Q3) CURDEPTH(0) MEDIALOG(AMQA000001)\n")
-	pins := observe.ReadPins(t.Context(), s.player(t), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+	pins := observe.ReadPins(t.Context(), host.player(t), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if len(pins) != 2 || pins[0].Segment != "S0000112.LOG" || pins[0].Kind != recovery.Restart || pins[1] != (observe.Pin{Kind: recovery.Media, Segment: "S0000104.LOG", Description: "queue DEEP.Q (depth 500)", Depth: 500}) {
 		t.Errorf("pins: %+v", pins)
 	}

@@ -33,6 +33,7 @@ N 4000000 SYSA     26148 01:14:00.00 STC00120 00000090  CSQJ002I !QMA1 END OF AC
 func TestMessages(t *testing.T) {
 	text := syslog + strings.Replace(syslog, "SYSLOG QMA1", "SYSLOG QMBK", 1)
 	g := readGroup(t, groupTranscript(text), zos.Messages)
+	// Owner is the member that owns the shared message data set (SMDS) in the message.
 	// Value is one expected entry of Event.Values, as NAME=value.
 	type event struct{ Member, ID, At, Structure, Owner, DataSet, Value string }
 	want := []event{

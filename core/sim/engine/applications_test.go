@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// The table supports adding, removing and retaining entries, and shares no map with its
-// callers.
+// An ApplicationTable maps the IDs of units of work to application names. It supports
+// adding, removing and retaining entries, and shares no map with its callers.
 func TestApplicationTable(t *testing.T) {
 	saved := map[uint64]string{1: "ONE", 2: "TWO"}
 	table := NewApplicationTable(saved)

@@ -13,7 +13,8 @@ import (
 
 // This file has the basic encoding shared by log records and the engine's files. Numbers
 // are unsigned varints. Strings and byte slices are length-prefixed. Times are Unix
-// nanoseconds in eight bytes, little-endian.
+// nanoseconds in eight bytes, little-endian. Each append function has a method of decoder
+// that reads its output.
 
 func appendText[T string | []byte](b []byte, text T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
@@ -77,7 +78,7 @@ func newFileDecoder(b []byte, magic string) *decoder {
 		d.fail("written by another version of the simulator")
 		return d
 	}
-	sumOffset := len(b) - 4
+	sumOffset := len(b) - crc32.Size
 	if sumOffset < len(magic) || string(b[:len(magic)]) != magic ||
 		binary.LittleEndian.Uint32(b[sumOffset:]) != crc32.Checksum(b[:sumOffset], castagnoli) {
 		d.fail("wrong file type or checksum")

@@ -120,7 +120,10 @@ func TestQueueManagerLifecycle(t *testing.T) {
 	host.mustFail(exitNameError, "AMQ7069S", "strmqm")
 }
 
-// A controlled shutdown waits for open units of work, even across a suspend and resume.
+// endmqm without -i is a controlled shutdown: the queue manager quiesces, that is, it
+// waits for open units of work to end. Host.Tick runs the background work that completes
+// the shutdown. The test host is suspended to disk and resumed between commands, and the
+// shutdown must survive that.
 func TestQuiesce(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
 	number := host.beginActive("Q", "late")

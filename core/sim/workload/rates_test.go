@@ -88,7 +88,7 @@ func TestDaylightSaving(t *testing.T) {
 	p.Hours[2] = 5 // skipped in March and repeated in October
 	zone := berlin(t)
 	// The profile has 30000 messages a day, and the hourly weights add up to 28.
-	perHour := 30000.0 / 28
+	perUnitWeight := 30000.0 / 28
 	cases := []struct {
 		day   time.Time
 		hours int
@@ -96,8 +96,8 @@ func TestDaylightSaving(t *testing.T) {
 		wantAtTwo float64
 	}{
 		{time.Date(2026, 3, 29, 0, 0, 0, 0, zone), 23, 0},
-		{time.Date(2026, 10, 25, 0, 0, 0, 0, zone), 25, 10 * perHour},
-		{time.Date(2026, 10, 24, 0, 0, 0, 0, zone), 24, 5 * perHour},
+		{time.Date(2026, 10, 25, 0, 0, 0, 0, zone), 25, 10 * perUnitWeight}, // the hour with weight 5 occurs twice
+		{time.Date(2026, 10, 24, 0, 0, 0, 0, zone), 24, 5 * perUnitWeight},
 	}
 	for _, c := range cases {
 		end := c.day.AddDate(0, 0, 1)
@@ -106,7 +106,7 @@ func TestDaylightSaving(t *testing.T) {
 		}
 		byHour := countPuts(t, p, c.day, end, time.Time.Hour)
 		checkNear(t, c.day, byHour[2], c.wantAtTwo, 0.08)
-		checkNear(t, c.day, byHour[3], perHour, 0.2)
+		checkNear(t, c.day, byHour[3], perUnitWeight, 0.2)
 		utc := countPuts(t, p, c.day, end, func(at time.Time) time.Time { return at.UTC().Truncate(time.Hour) })
 		if len(utc) != c.hours {
 			t.Errorf("%s: work in %d hours, want %d", c.day, len(utc), c.hours)

@@ -23,7 +23,8 @@ var reportFormats = map[string]report.Format{"txt": report.Text, "json": report.
 // every format. It also saves the plan of the policy "conservative" as a script of IBM i
 // (CL) commands.
 func (s *session) savePlans(ctx context.Context) error {
-	result, err := s.runAndShow(ctx, 0, comparisonOnly, s.withConfig("plan")...)
+	const wantStatus = 0
+	result, err := s.runAndShow(ctx, wantStatus, comparisonOnly, s.withConfig("plan")...)
 	if err != nil {
 		return err
 	}
@@ -39,8 +40,9 @@ func (s *session) savePlans(ctx context.Context) error {
 	return s.saveOutput(ctx, "conservative.cl", s.withConfig("plan", "--policy", "conservative", "--format", "script")...)
 }
 
-// comparisonOnly is an [outputFilter] that shows a report's policy comparison and omits
-// the sections for each policy.
+// comparisonOnly is an [outputFilter] that shows the start of a report, which compares
+// the policies. It omits everything from the first heading of a single policy's section,
+// which contains ": policy ".
 func comparisonOnly(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {

@@ -24,9 +24,11 @@ type file struct {
 	data []byte
 }
 
-// Fixture creates the directory dir. The first call with a key runs build to
-// create it; later calls write a copy of the result. The directory may contain
-// only directories and regular files. Paths inside the files are not updated.
+// Fixture creates the directory dir, and caches its content for other tests. The first
+// call with a key runs build, which must create dir. Later calls with that key copy the
+// cached content to their own dir instead. The directory may contain only directories and
+// regular files. Files are copied unchanged, so a path stored in one still refers to the
+// first call's dir.
 func Fixture(tb testing.TB, key, dir string, build func()) {
 	tb.Helper()
 	cached, _ := fixtures.LoadOrStore(key, new(fixture))

@@ -15,11 +15,12 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Snapshot is the agent's own observation of a target, indexed by segment.
+// Snapshot is the agent's own observation of a target, indexed by segment. It has one
+// inventory (the list of a log's segments and of what recovery needs) per queue manager.
 type Snapshot struct {
 	platform.Snapshot
 	Present         map[recovery.SegmentID]recovery.Segment // the segments on the system
-	Identity        platform.LogIdentity                    // compares incarnations, the texts that identify a queue manager's log
+	Identity        platform.LogIdentity                    // tells whether two snapshots show the same log
 	StablePositions bool                                    // whether log positions from different snapshots can be compared, as on z/OS
 	StartTime       string                                  // start time of the queue manager; empty if unknown or not queried
 }
@@ -58,8 +59,8 @@ func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Querier, tar
 	}
 }
 
-// IncompleteReason returns why the list of segments is unreliable, or "" if it is
-// complete.
+// IncompleteReason returns the text of the first critical finding, which means that the
+// list of segments is unreliable. It returns "" if there is none.
 func (snap Snapshot) IncompleteReason() string {
 	for _, inv := range snap.Inventories {
 		for _, f := range inv.Findings {
@@ -77,13 +78,16 @@ func (snap Snapshot) Segment(id recovery.SegmentID) (recovery.Segment, bool) {
 	return s, ok
 }
 
-// NotDeletedReason verifies a deletion. It returns why the segment with the given ID and
-// former fingerprint does not count as deleted, or "" if it is deleted.
+// NotDeletedReason verifies a deletion. It returns why the segment with the given ID does
+// not count as deleted, or "" if it is deleted. fingerprint is the segment's fingerprint
+// before the deletion, a text that tells it from other segments with the same name.
 //
-// IBM i reuses receiver names, so a receiver with another fingerprint is a new receiver,
-// and the old one counts as deleted. The name of an extent file reappears only through
-// outside interference, so any file with that name means that the extent does not count
-// as deleted.
+// If the name is still in use, the result depends on the platform:
+//   - On z/OS (StablePositions), the segment still exists, whatever its fingerprint.
+//   - IBM i reuses receiver names, so a receiver with another fingerprint is a new
+//     receiver, and the old one counts as deleted.
+//   - The name of an extent file reappears only through outside interference, so any file
+//     with that name means that the extent does not count as deleted.
 func (snap Snapshot) NotDeletedReason(id recovery.SegmentID, fingerprint string) string {
 	current, ok := snap.Segment(id)
 	switch {
@@ -131,8 +135,10 @@ func (snap Snapshot) Totals() (count int, bytes int64) {
 }
 
 // Discontinuity returns why a later snapshot is not a continuation of an earlier one, or
-// "" if it is. A continuation has the same queue managers and the same logs
-// (incarnations), with no restart in between, and no recovery point has moved back.
+// "" if it is. In a continuation:
+//   - the queue managers are the same and have not been restarted;
+//   - each has the same log, which is identified by the text in Inventory.Incarnation;
+//   - no recovery point (the log position at which a recovery starts) has moved back.
 func Discontinuity(earlier, later Snapshot) string {
 	if len(earlier.Inventories) != len(later.Inventories) {
 		return "the number of queue managers has changed"
@@ -151,7 +157,9 @@ func Discontinuity(earlier, later Snapshot) string {
 			return fmt.Sprintf("the identity of %s has changed from %q to %q", before.QueueManager, before.Incarnation, after.Incarnation)
 		}
 		why := recovery.MovedBack(before, after)
-		if later.StablePositions { // names do not identify positions: active log data sets are reused
+		// On z/OS the names of active log data sets are reused, so compare the log
+		// positions (RBAs) instead of the segment names.
+		if later.StablePositions {
 			why = RestartRegression(RestartPosition(before), after)
 		}
 		if why != "" {
@@ -172,13 +180,13 @@ func RestartPosition(inv recovery.Inventory) recovery.Position {
 	return 0
 }
 
-// RestartRegression returns a message if the current restart point lies before the
-// position earlier, and otherwise "". It also returns "" if the current restart point is
+// RestartRegression returns a message if the restart point in current lies before
+// earlierPoint, and otherwise "". It also returns "" if the current restart point is
 // unknown, because that already blocks deletion.
-func RestartRegression(earlier recovery.Position, current recovery.Inventory) string {
+func RestartRegression(earlierPoint recovery.Position, current recovery.Inventory) string {
 	for _, required := range current.Required {
-		if required.Kind == recovery.Restart && required.From < earlier {
-			return fmt.Sprintf("the restart point moved back from the log at RBA %X to the log at RBA %X", earlier, required.From)
+		if required.Kind == recovery.Restart && required.From < earlierPoint {
+			return fmt.Sprintf("the restart point moved back from the log at RBA %X to the log at RBA %X", earlierPoint, required.From)
 		}
 	}
 	return ""

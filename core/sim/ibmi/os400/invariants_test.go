@@ -15,9 +15,16 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// checkInvariants checks the receiver directory (see directory.go for its terms):
-// receivers are in attach order, neighbors are linked exactly when they are in the same
-// chain, and only the last receiver is attached.
+// checkInvariants checks the receiver directory, which is the list of a journal's
+// receivers (log files):
+//   - The receivers are in the order in which they were attached to the journal.
+//   - Neighbors are linked (they name each other as Next and Previous) exactly when their
+//     numbers are in the same chain, that is, the same unbroken run of receivers.
+//   - A linked receiver starts at the log position where the previous one ends. A
+//     position of 0 is not set yet.
+//   - Only the last receiver is attached, that is, being written.
+//
+// See directory.go for more on these terms.
 func (fx *fixture) checkInvariants() error {
 	st := fx.sys.state()
 	if err := st.check(); err != nil {
@@ -55,8 +62,8 @@ func (fx *fixture) checkInvariants() error {
 func (fx *fixture) checkReceiverAt(all []Receiver) error {
 	for _, r := range all {
 		got, ok := fx.sys.ReceiverAt(testJournal, r.Start)
-		want := r.Associated && r.Status != Freed && r.Start != 0 && r.Start != r.End
-		if want && (!ok || got.ID != r.ID) {
+		hasReadableEntries := r.Associated && r.Status != Freed && r.Start != 0 && r.Start != r.End
+		if hasReadableEntries && (!ok || got.ID != r.ID) {
 			return fmt.Errorf("first entry of %v was found in %v", r.ID, got.ID)
 		}
 	}
@@ -77,6 +84,8 @@ func TestRandomOperations(t *testing.T) {
 		}
 		must(fx.sys.CreateSaveFile(testSaveFile))
 		fx.startWriter()
+		// An *Error is an escape message, with which IBM i refuses an operation. Random
+		// operations are often refused, so that is not a failure.
 		failUnlessEscape := func(err error) {
 			var e *Error
 			if err != nil && !errors.As(err, &e) {
@@ -184,8 +193,9 @@ func TestConcurrentUse(t *testing.T) {
 	})
 	loopInBackground(func() error {
 		_, err := sys.Send(operatorQueue, Message{ID: "X"})
-		_, found := sys.ReceiverAt(testJournal, 16)
-		_, _ = sys.Storage(), found
+		// The results do not matter; these queries only have to run concurrently.
+		_, _ = sys.ReceiverAt(testJournal, 16)
+		_ = sys.Storage()
 		return err
 	})
 	for range 200 {

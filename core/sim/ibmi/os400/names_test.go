@@ -8,7 +8,8 @@ import (
 
 // incrementName generates the next receiver name by counting in the last five or six
 // digits. restoredName generates the name of the receiver that is attached when a journal
-// is restored.
+// is restored, by incrementing the sixth digit from the end (or the first digit of a
+// shorter number). Both append 0001 to a name without trailing digits.
 func TestNextName(t *testing.T) {
 	for _, c := range []struct {
 		name, wantFiveDigits, wantSixDigits string

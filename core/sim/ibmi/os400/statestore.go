@@ -11,18 +11,18 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// The state is stored in two files: a snapshot, and a change log with one checksummed
-// line per later change. Each checksum continues from the previous one, starting from
-// that of the snapshot. This invalidates lines that belong to an older snapshot or that
-// follow a change lost in a crash.
+// The state of the simulated system is stored in two files: a snapshot, and a change log
+// with one checksummed line per later change. Each checksum continues from the previous
+// one, starting from that of the snapshot. This invalidates lines that belong to an older
+// snapshot or that follow a change lost in a crash.
 //
 // A change is made in two steps: stage buffers it in memory, and flush makes all buffered
 // changes durable.
 const (
 	snapshotFileName = "system.json"
 	changesFileName  = "system.changes"
-	// maxChangesSize is the size in bytes at which the change log is compacted into a new
-	// snapshot, unless the snapshot is larger.
+	// maxChangesSize limits the change log, in bytes. When the log would exceed both this
+	// size and the size of the snapshot, a new snapshot replaces it.
 	maxChangesSize = 64 << 10
 )
 
@@ -98,7 +98,7 @@ func replay(st *state, content []byte, sum uint32) (size int64, last uint32, err
 		line, rest, hasNewline := bytes.Cut(content, []byte("\n"))
 		text, next, ok := verifyChecksum(sum, line)
 		if !hasNewline || !ok {
-			st.receivers.touched = nil
+			st.receivers.touched = nil // the replayed changes need not be written again
 			return size, sum, nil
 		}
 		delta, err := decodeDelta(text)
@@ -113,7 +113,8 @@ func replay(st *state, content []byte, sum uint32) (size int64, last uint32, err
 	}
 }
 
-// stage buffers the changes that lead to next. They become durable with flush.
+// stage buffers the difference between the staged state and next. It becomes durable with
+// flush.
 func (store *stateStore) stage(next *state) error {
 	if store.stale {
 		store.staged = next
@@ -136,8 +137,11 @@ func (store *stateStore) stage(next *state) error {
 	return nil
 }
 
-// rollback discards the staged changes after a failed flush.
-func (store *stateStore) rollback(to *state) { store.staged, store.buffer, store.stale = to, nil, true }
+// rollback discards the staged changes after a failed flush, and returns to the state
+// previous.
+func (store *stateStore) rollback(previous *state) {
+	store.staged, store.buffer, store.stale = previous, nil, true
+}
 
 // flush makes the staged changes durable.
 func (store *stateStore) flush() error {

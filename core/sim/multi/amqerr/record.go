@@ -14,8 +14,11 @@ import (
 )
 
 // A record is one message in an error log. In the text log it consists of a header, the
-// message, an explanation, an action and a separator line. In the JSON log it is one line.
-// The inserts of a message are its variable parts; see [Inserts].
+// message, an explanation, an action and a separator line. In the JSON log it is one
+// line.
+//
+// The inserts of a message are its variable parts; see [Inserts]. IBM calls the two
+// numbers arithmetic inserts, and the three texts (C1 to C3) comment inserts.
 
 // lineWidth is the maximum line length, and the length of the separator that ends a
 // record.
@@ -65,7 +68,9 @@ func (s Settings) formatText(m Message) []byte {
 	return []byte(strings.Join(lines, "\n"))
 }
 
-// header returns the lines that precede the message.
+// header returns the lines that precede the message. MQ 7.0 writes only one line. Later
+// releases add the host and the version (VRMF), and the 9.1 layout adds the UTC time and
+// the inserts.
 func (s Settings) header(m Message) []string {
 	lines := []string{fmt.Sprintf("%s - Process(%d.%d) User(%s) Program(%s)", m.At.Format(dateLayout), m.Process, threadID, s.User, m.origin.program)}
 	recordLayout := layoutOf(s.Release)
@@ -156,9 +161,9 @@ type jsonRecord struct {
 }
 
 // formatJSON returns the one-line record for the JSON log, in which message IDs have a
-// severity letter in every release. sequence is a unique time that becomes the record's
-// sequence number.
-func (s Settings) formatJSON(m Message, sequence time.Time) []byte {
+// severity letter in every release. sequenceTime must differ for each record, because it
+// becomes the record's sequence number.
+func (s Settings) formatJSON(m Message, sequenceTime time.Time) []byte {
 	t := Lookup(m.ID)
 	id := t.ID + string(rune(t.Severity))
 	arith := m.arithInserts()
@@ -174,7 +179,7 @@ func (s Settings) formatJSON(m Message, sequence time.Time) []byte {
 		ID: id, Arith1: json.Number(arith[0]), Arith2: json.Number(arith[1]),
 		Comment1: m.C1, Comment2: m.C2, Comment3: m.C3,
 		DateTime: utcTimestamp(m), ServerName: s.QueueManager, Type: "mq_log", Host: s.Host, LogLevel: logLevels[t.Severity],
-		Module: fmt.Sprintf("%s:%d", m.origin.module(), m.origin.line), Sequence: fmt.Sprintf("%d_%09d", sequence.Unix(), sequence.Nanosecond()),
+		Module: fmt.Sprintf("%s:%d", m.origin.module(), m.origin.line), Sequence: fmt.Sprintf("%d_%09d", sequenceTime.Unix(), sequenceTime.Nanosecond()),
 		QMID: s.QMID, ProcessID: fmt.Sprint(m.Process), ThreadID: fmt.Sprint(threadID), Version: s.Release.String(),
 		ProcessName: m.origin.program, UserName: s.User, InstallationName: s.Installation, InstallationDir: s.InstallationPath,
 		Message: id + ": " + expand(t.Text, s.Release, m.Inserts),

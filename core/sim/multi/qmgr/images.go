@@ -13,8 +13,7 @@ import (
 
 // Image records media images of the selected objects as the command rcdmqimg does. A
 // media image is a copy of an object in the log, from which the object can be recreated
-// if it is damaged. Image then takes a checkpoint, which publishes the new recovery
-// points.
+// if it is damaged. Image then takes a checkpoint, which advances the recovery points.
 //
 // It returns an outcome for each object; an object that cannot be recorded does not stop
 // the others. The error is [ErrLogType] for a circular log and [engine.ErrNoObject] if
@@ -37,6 +36,8 @@ func (m *Manager) Image(ctx context.Context, selection Selection) ([]ImageResult
 		if err := m.translateError(e, m.checkpoint(ctx, e)); err != nil {
 			return err
 		}
+		// A logger event is a message that tells applications about changes to the log.
+		// This one replaces any that was waiting to be sent.
 		m.logOwner.eventPending.Store(false)
 		m.putLoggerEvent(ctx, e)
 		return nil
@@ -60,8 +61,8 @@ func (m *Manager) imageEach(ctx context.Context, e *engine.Engine, found []engin
 	return results, nil
 }
 
-// imageOne records an image of one object. The outcome is empty if the object was deleted
-// in the meantime.
+// imageOne records an image of one object. The outcome is empty if the object has been
+// deleted since it was selected.
 func (m *Manager) imageOne(ctx context.Context, e *engine.Engine, object engine.Object) (Outcome, error) {
 	if object.Damaged {
 		return Damaged, nil
@@ -116,22 +117,22 @@ func needsShutdownImage(object engine.Object) bool {
 // isRecoverable reports whether an object can be recreated from a media image. That
 // requires a linear log and an object type that has images (channels do not). In
 // addition, the attribute IMGRCOVQ (for queues) or IMGRCOVO (for other objects) must not
-// turn media recovery off.
-func (m *Manager) isRecoverable(ref engine.Ref, attributes, manager map[string]string) bool {
+// turn media recovery off. attributes are those of the object.
+func (m *Manager) isRecoverable(ref engine.Ref, attributes, managerAttributes map[string]string) bool {
 	if !m.isLinear() || ref.Kind == objects.Queue && isTemporary(attributes) {
 		return false
 	}
-	return objects.Recoverable(ref, attributes, manager)
+	return objects.Recoverable(ref, attributes, managerAttributes)
 }
 
 // isTemporary reports whether a queue is a temporary dynamic queue. Such queues are not
 // logged.
 func isTemporary(attributes map[string]string) bool { return attributes["DEFTYPE"] == "TEMPDYN" }
 
-// imageAutomatically implements IMGSCHED(AUTO): it records an image of each object whose
-// last image is older than IMGINTVL minutes or IMGLOGLN MB of log. Both values are
-// targets, not guarantees: an image that does not fit in the log is postponed, and no
-// unit of work is rolled back for it.
+// imageAutomatically implements the queue manager attribute IMGSCHED(AUTO). It records an
+// image of each object for which IMGINTVL minutes have passed, or IMGLOGLN MB of log have
+// been written, since its last image. Neither limit is guaranteed: an image that does not
+// fit in the log is postponed, and no unit of work is rolled back to make space for it.
 func (m *Manager) imageAutomatically(ctx context.Context, e *engine.Engine) error {
 	if !m.isLinear() || m.attribute("IMGSCHED") != "AUTO" {
 		return nil
@@ -193,7 +194,9 @@ func (m *Manager) imageFits(ctx context.Context, e *engine.Engine, object engine
 	return false, m.reportLogFull(nil)
 }
 
-// isImageDue reports whether an automatic image of object is due.
+// isImageDue reports whether an automatic image of object is due. object.Media has the
+// time and the log position (LSN) of its last image. A limit that is not a number, such
+// as OFF, does not apply.
 func (m *Manager) isImageDue(object engine.Object, status engine.Status) bool {
 	if minutes, err := strconv.Atoi(m.attribute("IMGINTVL")); err == nil {
 		if m.site.Now().Sub(object.Media.Time) >= time.Duration(minutes)*time.Minute {

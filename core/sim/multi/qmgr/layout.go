@@ -13,8 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// fileLayout maps objects to files below the data directory. See the IBM topic "Directory
-// structure on AIX and Linux systems".
+// fileLayout maps MQ objects, such as queues and channels, to files below the queue
+// manager's data directory. See the IBM topic "Directory structure on AIX and Linux
+// systems".
 type fileLayout struct{}
 
 var _ engine.FileLayout = fileLayout{}
@@ -80,7 +81,7 @@ func (fileLayout) Object(ref engine.Ref) string {
 	return "queues/" + name + "/" + string(ref.Kind)
 }
 
-// Control returns the name of the checkpoint file.
+// Control returns the name of the engine's control file, which here is checkpointFile.
 func (fileLayout) Control() string { return checkpointFile }
 
 // Dirs returns the directories that must exist.
@@ -111,7 +112,7 @@ func checkName(name string) error {
 		return fmt.Errorf("%w: %q", ErrInvalidName, name)
 	}
 	for _, c := range []byte(name) {
-		letter := c|0x20 >= 'a' && c|0x20 <= 'z'
+		letter := c|0x20 >= 'a' && c|0x20 <= 'z' // bit 0x20 converts to lower case
 		if !letter && !strings.ContainsRune("0123456789./_%", rune(c)) {
 			return fmt.Errorf("%w: %q", ErrInvalidName, name)
 		}
@@ -186,7 +187,7 @@ func (m *Manager) listObjectFiles(kinds []engine.Kind, selection Selection) ([]O
 			return nil, err
 		}
 		for _, name := range names {
-			ref := engine.Ref{Kind: kind, Name: strings.NewReplacer("!", ".", "&", "/").Replace(name)}
+			ref := engine.Ref{Kind: kind, Name: strings.NewReplacer("!", ".", "&", "/").Replace(name)} // undo mqini.MangledName
 			if file := (fileLayout{}).Object(ref); selection.matchesName(ref) && m.fileExists(m.path(file)) {
 				files = append(files, ObjectFile{ref, file})
 			}

@@ -20,7 +20,9 @@ func (m *Manager) Begin(application string) (*Unit, error) {
 	return m.begin(application, nil, (*engine.Engine).Begin)
 }
 
-// begin starts a unit of work, which is coordinated by the queue manager if global is not nil.
+// begin starts a unit of work by calling start. global is nil unless the unit includes
+// other resource managers, such as a database, whose commit the queue manager
+// coordinates.
 func (m *Manager) begin(application string, global *globalUnit, start func(*engine.Engine) (*engine.Unit, error)) (*Unit, error) {
 	var u *engine.Unit
 	err := m.withEngine("beginning a unit of work", func(e *engine.Engine) (err error) {
@@ -83,7 +85,8 @@ func (u *Unit) Get(ctx context.Context, queue string) (engine.Message, error) {
 	return msg, err
 }
 
-// countOperation counts a successful persistent operation towards the next checkpoint.
+// countOperation counts a put or get if it succeeded and its message is persistent. The
+// number of such operations determines when the next checkpoint is taken.
 func (m *Manager) countOperation(err error, persistent bool) {
 	if err == nil && persistent {
 		m.operations.Add(1)
@@ -91,14 +94,16 @@ func (m *Manager) countOperation(err error, persistent bool) {
 }
 
 // Prepare performs the first phase of a two-phase commit for an external transaction
-// coordinator. It makes the unit of work and its application name durable. The unit stays
-// in doubt, even across crashes, until the coordinator commits it or backs it out.
+// coordinator, whose ID for the transaction is xid. It makes the unit of work and its
+// application name durable. The unit stays in doubt (prepared, with its outcome
+// undecided), even across crashes, until the coordinator commits it or backs it out.
 func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
 	return u.manager.withLogSpace(ctx, "preparing", int64(u.manager.costs.Commit), func(*engine.Engine) error {
 		if err := u.unit.Prepare(ctx, xid); err != nil {
 			return err
 		}
-		// Saving the state stores the application name.
+		// The update changes nothing, but it saves the state, which includes the
+		// application name.
 		return u.manager.updateState(func(*savedState) {})
 	})
 }
@@ -131,9 +136,11 @@ func (u *Unit) Backout(ctx context.Context) error {
 	return u.end(ctx, "backing out", func() error { return u.unit.Backout(ctx) })
 }
 
-// end ends the unit of work by calling fn. It reserves no log space, because minFreeSpace
-// keeps enough free. A unit that was already rolled back is ended too, although fn
-// returns an error.
+// end calls fn, which commits or backs out the unit of work, and forgets the application
+// name if the unit no longer exists. That can be so even if fn fails: committing a unit
+// that was already rolled back ends it with an error.
+//
+// end reserves no log space, because minFreeSpace keeps enough free.
 func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 	return u.manager.withLogSpace(ctx, op, 0, func(e *engine.Engine) error {
 		err := fn()
@@ -147,7 +154,8 @@ func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 // Force writes the log to disk, which makes the changes committed by [Unit.CommitAsync]
 // durable.
 func (m *Manager) Force(ctx context.Context) error {
-	return m.withEngine("forcing the log", func(e *engine.Engine) error { return m.translateError(e, e.Force(ctx, 0)) })
+	const latestRecord = 0 // the log position that Engine.Force takes to mean "everything"
+	return m.withEngine("forcing the log", func(e *engine.Engine) error { return m.translateError(e, e.Force(ctx, latestRecord)) })
 }
 
 // Resolve commits or backs out an in-doubt unit of work as the command rsvmqtrn does. It
@@ -168,8 +176,9 @@ func (m *Manager) Resolve(ctx context.Context, number uint64, commit bool) error
 	return u.Backout(ctx)
 }
 
-// resetUnits runs after a start. It keeps only the application names of in-doubt units of
-// work, and clears the active global units.
+// resetUnits is called after the queue manager has started. Only the in-doubt units of
+// work survive a restart, so it forgets the application names of all others. It also
+// empties m.globals.
 func (m *Manager) resetUnits(inDoubt []engine.UnitInfo) {
 	m.applications.Retain(inDoubt)
 	m.mu.Lock()

@@ -13,9 +13,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// This file implements DISPLAY for objects and for the queue manager; see display.go for
-// query and cell. The heading of an object is the attribute that shows its name: QUEUE for
-// all kinds of queue, CHANNEL for all channels, and so on.
+// This file implements the MQSC command DISPLAY for objects and for the queue manager. It
+// uses these terms:
+//   - A query is a parsed DISPLAY command, and a cell is one displayed attribute, such as
+//     CURDEPTH(5). See display.go for both.
+//   - A class describes one kind of object, such as local queues, and its attributes.
+//   - The heading of an object is the attribute that shows its name, as in QUEUE(Q1). It
+//     is QUEUE for all kinds of queue, CHANNEL for all channels, and so on.
 
 func classesOf(kinds ...engine.Kind) []*objects.Class {
 	all := make([]*objects.Class, len(kinds))
@@ -44,12 +48,13 @@ func (e *executor) displayObjects(command mqsc.Command, classes []*objects.Class
 	if err != nil {
 		return "", err
 	}
-	if index, ok := e.checkTypes(command, heading); !ok {
+	if index, ok := e.checkTypeValues(command, heading); !ok {
 		return "", &syntaxError{index}
 	}
 	var shown, damaged strings.Builder
 	for _, o := range e.matchingObjects(q, classes) {
 		if e.isDamaged(o) {
+			// AMQ8149 says that the object is damaged.
 			damaged.WriteString(e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedObjectLine(heading, o.Ref.Name))
 			continue
 		}
@@ -63,14 +68,14 @@ func (e *executor) displayObjects(command mqsc.Command, classes []*objects.Class
 	case damaged.Len() > 0:
 		return shown.String(), &commandError{damaged.String()}
 	case shown.Len() == 0:
-		return "", &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})} // object not found
 	}
 	return shown.String(), nil
 }
 
-// checkTypes reports whether the values of TYPE, CHLTYPE and so on are valid. If not, it
-// returns the index of the invalid parameter.
-func (e *executor) checkTypes(command mqsc.Command, heading string) (index int, ok bool) {
+// checkTypeValues reports whether the values of TYPE, CHLTYPE and so on are valid. If
+// not, it returns the index of the invalid parameter.
+func (e *executor) checkTypeValues(command mqsc.Command, heading string) (index int, ok bool) {
 	for _, keyword := range typeKeywords[heading] {
 		value, index, present := paramValue(command, keyword)
 		if present && command.Params[index].Values != nil && !slices.Contains(typeValues(heading), value) {
@@ -80,6 +85,7 @@ func (e *executor) checkTypes(command mqsc.Command, heading string) (index int, 
 	return 0, true
 }
 
+// typeValues returns the values that the typeKeywords of a heading accept.
 func typeValues(heading string) []string {
 	switch heading {
 	case "QUEUE":
@@ -89,10 +95,11 @@ func typeValues(heading string) []string {
 	case "AUTHINFO":
 		return append([]string{"ALL"}, objects.AuthTypes...)
 	}
-	return []string{"ALL", "LOCAL", "CLUSTER"}
+	return []string{"ALL", "LOCAL", "CLUSTER"} // TOPIC
 }
 
-// matchesType reports whether an object has the requested type.
+// matchesType reports whether an object has the type that the query selects, as in
+// TYPE(QLOCAL). The only options of the query are typeKeywords.
 func (q query) matchesType(objectCells []cell) bool {
 	for _, value := range q.options {
 		// The second cell holds the object's type.
@@ -131,7 +138,7 @@ func (e *executor) cells(class *objects.Class, o engine.Object) []cell {
 	switch {
 	case class.Heading == "QUEUE":
 		all = append(all, cell{name: "TYPE", value: class.MQSC})
-	case class.Selector != "":
+	case class.Selector != "": // Selector names the attribute that holds the type, such as CHLTYPE
 		all = append(all, cell{name: class.Selector, value: o.Attributes[class.Selector]})
 	case class.Kind == objects.ClientChannel:
 		all = append(all, cell{name: "CHLTYPE", value: class.MQSC})
@@ -149,8 +156,10 @@ func (e *executor) cells(class *objects.Class, o engine.Object) []cell {
 }
 
 // computedValue returns the value of an attribute that is not stored, and false for any
-// other attribute. The creation and alteration times of SYSTEM objects default to the
-// creation time of the queue manager.
+// other attribute. CURDEPTH is the number of messages on a queue, and NAMCOUNT the number
+// of names in a namelist. The dates and times at which SYSTEM objects were created
+// (CRDATE, CRTIME) and altered (ALTDATE, ALTTIME) default to those of the queue manager's
+// creation.
 func (e *executor) computedValue(name string, o engine.Object) (string, bool) {
 	switch name {
 	case "CURDEPTH":
@@ -162,7 +171,8 @@ func (e *executor) computedValue(name string, o engine.Object) (string, bool) {
 		return strconv.Itoa(strings.Count(o.Attributes["NAMES"], ",") + 1), true
 	case "ALTDATE", "ALTTIME", "CRDATE", "CRTIME":
 		if o.Attributes[name] == "" && strings.HasPrefix(o.Ref.Name, "SYSTEM.") {
-			return e.managerAttributes()["CR"+strings.TrimPrefix(strings.TrimPrefix(name, "ALT"), "CR")], true
+			creationAttribute := "CR" + strings.TrimPrefix(strings.TrimPrefix(name, "ALT"), "CR") // CRDATE or CRTIME
+			return e.managerAttributes()[creationAttribute], true
 		}
 	}
 	return "", false
@@ -180,7 +190,7 @@ func (e *executor) displayManager(command mqsc.Command) (string, error) {
 		return "", err
 	}
 	attributes := e.managerAttributes()
-	if attributes == nil {
+	if attributes == nil { // the queue manager object is damaged
 		return "", &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedObjectLine("QMGR", e.manager.Name())}
 	}
 	all := []cell{{name: class.Heading, value: e.manager.Name()}}
@@ -205,7 +215,7 @@ func (e *executor) managerDefault(name string) string {
 		return "ibmwebspheremq" + strings.ToLower(e.manager.Name())
 	case "SSLKEYR":
 		return e.manager.Status().DataPath + "/ssl/key"
-	case "ALTDATE", "ALTTIME":
+	case "ALTDATE", "ALTTIME": // never altered, so use CRDATE or CRTIME
 		return e.managerAttributes()["CR"+strings.TrimPrefix(name, "ALT")]
 	}
 	return ""

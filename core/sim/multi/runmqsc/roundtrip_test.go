@@ -21,7 +21,7 @@ func TestRoundTrip(t *testing.T) {
 		classes := slices.DeleteFunc(objects.Classes(), func(c *objects.Class) bool { return c.Kind == objects.QueueManager })
 		class := rapid.SampledFrom(classes).Draw(rt, "class")
 		subtype := ""
-		if class.Selector != "" {
+		if class.Selector != "" { // the class has subtypes, as channels have with CHLTYPE
 			subtype = rapid.SampledFrom(slices.Sorted(maps.Keys(class.Default))).Draw(rt, "type")
 		}
 		fake := newFakeManager("9.4.2")
@@ -39,7 +39,7 @@ func TestRoundTrip(t *testing.T) {
 			rt.Fatalf("want one displayed object, got: %v", shown)
 		}
 		redefinition := ""
-		for _, displayed := range shown.Objects[0].Attributes[1:] {
+		for _, displayed := range shown.Objects[0].Attributes[1:] { // the first attribute is the object's name
 			if value, set := want[displayed.Name]; set && (value != displayed.Value && !displayed.Bare) {
 				rt.Fatalf("%s is %q, not %q", displayed.Name, displayed.Value, value)
 			}
@@ -79,6 +79,7 @@ func definePrefix(class *objects.Class, subtype, name string) string {
 // as the values that DISPLAY must show.
 func drawAttributes(rt *rapid.T, class *objects.Class, subtype string) (string, map[string]string) {
 	params, want := "", map[string]string{}
+	// The text has no parentheses, except for an optional balanced pair at the end.
 	textGen := rapid.StringMatching(`[!-'*-~äß€ ]{0,32}(\([a-z ]{0,9}\))?`)
 	for _, a := range class.DisplayAttributes(defaultLevel, map[string]string{class.Selector: subtype}) {
 		if a.ReadOnly || !rapid.Bool().Draw(rt, a.Name) {
@@ -95,7 +96,7 @@ func drawAttributes(rt *rapid.T, class *objects.Class, subtype string) (string, 
 			value = rapid.SampledFrom(a.Keywords).Draw(rt, "value")
 		case a.Type == objects.Number:
 			value = rapid.SampledFrom([]string{"20", "7"}).Draw(rt, "value")
-			if a.Min > 7 || a.Max < 20 {
+			if a.Min > 7 || a.Max < 20 { // one of the sample values is out of range
 				continue
 			}
 		case a.Type == objects.List:

@@ -66,7 +66,7 @@ func Group(size Size) zos.Group {
 		}
 		cache.groups[simulated] = g
 	}
-	g := clone(cache.groups[simulated], "", "")
+	g := clone(cache.groups[simulated], "", "") // a deep copy without renaming
 	scaleUp(&g, members, structures)
 	if size.Days > 0 {
 		addUsageHistory(&g, size.Days)

@@ -16,12 +16,12 @@ import (
 )
 
 // These tests start from healthyGroup (see fixture_test.go), whose members each have 24
-// archive logs in two copies. The helpers identify a data set of the first member by copy
-// and number: (2, 3) is copy 2 of archive log 3.
+// archive logs in two copies. Each copy of an archive log is one data set (a z/OS file).
+// The helpers identify a data set of the first member by copy and number: (2, 3) is copy
+// 2 of archive log 3. plantest.ArchiveLogs writes the same as "2:3".
 
 // Archive logs that recovery does not need are deleted oldest first. A run deletes from
-// only one of the two log copies, and the next run from the other. In this file, "2:1" is
-// copy 2 of archive log 1 (see [plantest.ArchiveLogs]).
+// only one of the two log copies, and the next run from the other.
 func TestDeletesOneCopyPerRun(t *testing.T) {
 	g := healthyGroup(t)
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
@@ -55,17 +55,18 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 // An unneeded data set is kept if the catalog shows it on tape, on unknown volumes or
 // before its expiration date. Each case changes the catalog entry of copy 2 of archive
 // log 3. Device type 3010200F is a disk and 78048083 is a tape; the volume MIGRAT means
-// that DFSMShsm has migrated the data set.
+// that the storage manager DFSMShsm has migrated the data set (moved it to cheaper
+// storage).
 func TestCatalogEntryDecidesVerdict(t *testing.T) {
 	disk := []idcams.Volume{{Serial: "MQA001", Device: "3010200F"}}
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
 	expiresOn := func(date time.Time) idcams.Expiration { return idcams.Expiration{Known: true, Day: date} }
 	cases := map[string]struct {
 		change func(e *idcams.NonVSAM)
-		// use the fast-startup strategy, which migrates instead of deleting
-		migrate bool
-		kind    recovery.VerdictKind
-		reason  string
+		// fastStartup selects that strategy, which migrates instead of deleting.
+		fastStartup bool
+		kind        recovery.VerdictKind
+		reason      string
 		// substring of the verdict's explanation
 		why string
 	}{
@@ -94,7 +95,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 			g := healthyGroup(t)
 			c.change(catalogEntry(t, g, 2, 3))
 			strategy := recovery.Conservative
-			if c.migrate {
+			if c.fastStartup {
 				strategy = recovery.FastStartup
 			}
 			plan := planGroup(t, g, newGroupRequest(t, strategy, nil))
@@ -134,8 +135,8 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 // more eligible data sets.
 func TestChooseCopy(t *testing.T) {
 	for name, c := range map[string]struct {
-		retained int // the copy whose first archive log never expires; 0 for none
-		setting  int // delete_copy
+		retainedCopy int // the copy whose first archive log never expires; 0 for none
+		deleteCopy   int // the delete_copy setting; 0 for the default
 		// first data set deleted, as copy:number
 		want string
 	}{
@@ -147,18 +148,20 @@ func TestChooseCopy(t *testing.T) {
 		"configured copy has fewer eligible":     {2, 2, "2:2"},
 	} {
 		g := healthyGroup(t)
-		if c.retained > 0 {
-			catalogEntry(t, g, c.retained, 1).Expiration = idcams.Expiration{Known: true, Never: true}
+		if c.retainedCopy > 0 {
+			catalogEntry(t, g, c.retainedCopy, 1).Expiration = idcams.Expiration{Known: true, Never: true}
 		}
-		got := plantest.ArchiveLogs(planGroup(t, g, newGroupRequest(t, recovery.Conservative, map[string]any{deleteCopySetting: int64(c.setting)})))
+		got := plantest.ArchiveLogs(planGroup(t, g, newGroupRequest(t, recovery.Conservative, map[string]any{deleteCopySetting: int64(c.deleteCopy)})))
 		if !strings.HasPrefix(got, c.want+" ") {
 			t.Errorf("%s: %s, want %s first", name, got, c.want)
 		}
 	}
 }
 
-// The limits of the retention rule (max_deletes, max_percent, margin, keep_newest and
-// min_age) apply per member and count only data sets that this run can prune.
+// The limits of the retention rule apply per member and count only data sets that this
+// run can prune. max_deletes and max_percent limit the size of a run. margin keeps extra
+// logs before the oldest needed one, keep_newest keeps the newest logs, and min_age keeps
+// logs until they have been unneeded for that long.
 func TestLimits(t *testing.T) {
 	g := healthyGroup(t)
 	catalogEntry(t, g, 2, 1).Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}}
@@ -193,7 +196,7 @@ func TestLimits(t *testing.T) {
 		t.Errorf("margin: %s of %s", got, withoutLimits)
 	}
 	request.Retention.Margin, request.Retention.KeepNewest = 0, 23
-	if got := plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request)); got != "2:1" { // keeps 23 ranges in two copies each, including the active log
+	if got := plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request)); got != "2:1" { // keep_newest counts the active log too
 		t.Errorf("keep_newest: %s", got)
 	}
 	request.Retention.KeepNewest, request.Retention.MinAge = 0, time.Hour
