@@ -195,5 +195,8 @@ type checksumSeed uint32
 
 func (id ID) seed() checksumSeed { return checksumSeed(crc32.Checksum(id[:], castagnoli)) }
 
-// l/Align supplies bits 4 to 35 of the position, and l>>36 the higher bits.
+// at returns the initial checksum value for a record at position l. It mixes in bits 4 to
+// 35 of the position (l/Align) and the higher bits (l>>36). Positions less than 32 GiB
+// apart get different values, and different initial values give different CRCs for the
+// same data. A record in the wrong position or log can therefore be valid only by chance.
 func (s checksumSeed) at(l LSN) uint32 { return uint32(s) ^ uint32(l/Align) ^ uint32(l>>36) }

@@ -194,7 +194,7 @@ func (m QueueManager) isAtOrAfter(saved Point, segments []recovery.Segment, curr
 	if currentPoint.Position < 0 || saved.Position < 0 {
 		return false
 	}
-	currentIndexByName := make(map[string]int, len(segments)) // by name; -1 for an empty or duplicate name, which identifies no segment
+	currentIndexByName := make(map[string]int, len(segments)) // -1 for an empty or duplicate name, which identifies no segment
 	for i, s := range segments {
 		name := segmentName(s.ID)
 		if _, duplicate := currentIndexByName[name]; duplicate || name == "" {

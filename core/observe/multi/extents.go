@@ -62,7 +62,7 @@ type Log struct {
 	Host             HostState // where the queue manager runs
 	NotRunningReason string    // why it is not considered running on this host; empty if it is running
 
-	Current, Restart, Media string // The extent being written (CURRLOG), and the oldest extents needed for restart (RECLOG) and for media recovery (MEDIALOG).
+	Current, Restart, Media string // extent being written (CURRLOG); oldest needed for restart (RECLOG) and media recovery (MEDIALOG)
 	OldestUnarchived        string // ARCHLOG: the oldest extent waiting to be archived, if any
 
 	Primary, Secondary int   // numbers of log files, from DISPLAY QMSTATUS or qm.ini

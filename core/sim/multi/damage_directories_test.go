@@ -187,7 +187,6 @@ func TestRequiredExtentDeletedWhileRunning(t *testing.T) {
 		// The running queue manager must not have noticed a missing log file or a damaged
 		// object.
 		for _, id := range host.loggedIDs(loggedBefore) {
-			// These IDs report a missing log file or a damaged object.
 			if id == "AMQ6767" || id == "AMQ7017" || id == "AMQ7472" {
 				t.Errorf("unexpected %s in the error log", id)
 			}
