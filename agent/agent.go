@@ -101,7 +101,7 @@ func (h *handler) loadEntries(ctx context.Context) ([]schedule.Entry, error) {
 			Jitter:   t.Schedule.Jitter,
 			Overlap:  t.overlap(),
 			CatchUp:  t.Schedule.CatchUpWithin,
-			Last:     history.last,
+			Last:     history.handledUntil,
 		})
 	}
 	return entries, nil

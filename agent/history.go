@@ -33,7 +33,7 @@ type taskHistory struct {
 	// missed. For example, if the latest run was at 02:00 on one target and at 03:00 on
 	// another, it is 02:00. Targets without ledger rows are ignored. If no target has a
 	// row, it is zero and no run counts as missed.
-	last/*rename:last:handledUntil*/ time.Time
+	handledUntil time.Time
 	// unfinished holds the keys of runs that were started but did not end. Another agent
 	// is executing them, or their process died.
 	unfinished []string
@@ -52,8 +52,8 @@ func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHi
 			if row.At.After(now.Add(lateTolerance)) {
 				continue
 			}
-			if handled := handledUntil(t.parsed, row); history.last.IsZero() || handled.Before(history.last) {
-				history.last = handled
+			if handled := handledUntil(t.parsed, row); history.handledUntil.IsZero() || handled.Before(history.handledUntil) {
+				history.handledUntil = handled
 			}
 			if row.State == ledger.StateRunning {
 				history.unfinished = append(history.unfinished, row.Key)

@@ -77,8 +77,8 @@ func TestLoadHistory(t *testing.T) {
 		if len(history.unfinished) > 0 {
 			unfinished = history.unfinished[0]
 		}
-		if err != nil || !history.last.Equal(test.wantLast) || unfinished != test.wantUnfinished || len(history.unfinished) > 1 {
-			t.Errorf("%s: got last %s, unfinished %q, error %v; want last %s, unfinished %q", name, history.last, history.unfinished, err, test.wantLast, test.wantUnfinished)
+		if err != nil || !history.handledUntil.Equal(test.wantLast) || unfinished != test.wantUnfinished || len(history.unfinished) > 1 {
+			t.Errorf("%s: got last %s, unfinished %q, error %v; want last %s, unfinished %q", name, history.handledUntil, history.unfinished, err, test.wantLast, test.wantUnfinished)
 		}
 	}
 }

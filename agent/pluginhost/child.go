@@ -139,7 +139,7 @@ func (c *child) run(started chan<- error, childEnds []*os.File) {
 	// immediately after reaping.
 	exitedUnreaped := waitWithoutReaping(c.pid)
 	if exitedUnreaped {
-		c.killGroup()
+		c.killGroupIfUnreaped()
 	}
 	c.tree.leaderExited()
 	err = c.cmd.Wait()
@@ -180,7 +180,7 @@ func (c *child) markStarted() {
 
 // killGroupIfUnreaped kills the process group, unless the leader has been reaped. If the
 // process has not started yet, it is killed as soon as it starts.
-func (c *child) killGroup /*rename:killGroup:killGroupIfUnreaped*/ () {
+func (c *child) killGroupIfUnreaped() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -254,7 +254,7 @@ func (c *child) Wait(context.Context) error {
 
 // Kill kills the process group.
 func (c *child) Kill(context.Context) error {
-	c.killGroup()
+	c.killGroupIfUnreaped()
 	return nil
 }
 

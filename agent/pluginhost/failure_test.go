@@ -132,7 +132,7 @@ func TestKilledPluginReportsCrash(t *testing.T) {
 		_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 		errs <- err
 	}()
-	p.child.Load().killGroup()
+	p.child.Load().killGroupIfUnreaped()
 	err := <-errs
 	if crash := new(CrashError); !errors.As(err, &crash) || crash.Exit != "signal: killed" {
 		t.Errorf("got %v, want a CrashError that reports the kill signal", err)

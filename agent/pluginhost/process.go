@@ -43,9 +43,9 @@ type Process struct {
 	client        *goplugin.Client
 	child         atomic.Pointer[child] // the operating system process; nil until the go-plugin library launches the plugin
 
-	launching                                                sync.WaitGroup // goroutines that start the plugin
-	watching/*rename:watching:memoryWatcher*/ sync.WaitGroup // the watchMemory goroutine
-	service                                                  wire.PluginClient
+	launching     sync.WaitGroup // goroutines that start the plugin
+	memoryWatcher sync.WaitGroup // the watchMemory goroutine
+	service       wire.PluginClient
 
 	description                      plugins.Description
 	hasCheck, hasConfirm, hasPerform bool // the optional calls that the plugin implements
@@ -93,7 +93,7 @@ func (p *Process) Stop() error {
 // stop ends the plugin, killing it after the grace period, and releases its resources.
 func (p *Process) stop(grace time.Duration) error {
 	p.endLifetime(ErrStopped)
-	p.watching.Wait()
+	p.memoryWatcher.Wait()
 	var err error
 	if p.tree != nil {
 		err = p.terminate(grace)
@@ -130,7 +130,7 @@ func (p *Process) terminate(grace time.Duration) error {
 	if !waitFor(grace, done) {
 		p.tree.scan()
 		if c != nil {
-			c.killGroup()
+			c.killGroupIfUnreaped()
 		}
 		_ = p.tree.killDescendants(killTimeout) // a process outside the group may hold the pipes that Kill waits on
 	}
@@ -184,7 +184,7 @@ func (p *Process) watchMemory() {
 		}
 		p.limitErr.Store(&LimitError{Plugin: p.source.Name, Resource: "bytes of resident memory", Limit: p.settings.MaxMemory, Got: used})
 		if c := p.child.Load(); c != nil {
-			c.killGroup()
+			c.killGroupIfUnreaped()
 		}
 		_ = p.tree.killDescendants(killTimeout) // Stop reports survivors
 		return

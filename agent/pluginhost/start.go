@@ -78,7 +78,7 @@ func (p *Process) prepare() (err error) {
 	// processes and their descendants.
 	p.marker = marker{dir: p.socketDir, host: hostID()}
 	p.tree = newProcessTree(p.marker)
-	p.watching.Go(p.watchMemory)
+	p.memoryWatcher.Go(p.watchMemory)
 	p.client = goplugin.NewClient(p.clientConfig())
 	return nil
 }

@@ -36,11 +36,11 @@ type ReclaimStep struct {
 	// SegmentsToDelete is how many of the step's segments, oldest first, must be deleted
 	// to reach Reclaim.Bytes. It is 0 if even all of them free too little, or if the
 	// earlier steps suffice.
-	Enough/*rename:Enough:SegmentsToDelete*/ int          `json:"enough"`
-	Store                                        string   `json:"store,omitempty"`   // the task's store, if segments must be archived
-	Missing                                      []string `json:"missing,omitempty"` // unmet prerequisites
-	Instructions                                 string   `json:"do"`                // policy change and command for this step
-	Outlook                                      Outlook  `json:"outlook"`           // which recoveries can start at once after this and all earlier steps
+	SegmentsToDelete int      `json:"enough"`
+	Store            string   `json:"store,omitempty"`   // the task's store, if segments must be archived
+	Missing          []string `json:"missing,omitempty"` // unmet prerequisites
+	Instructions     string   `json:"do"`                // policy change and command for this step
+	Outlook          Outlook  `json:"outlook"`           // which recoveries can start at once after this and all earlier steps
 }
 
 // RetainedGroup describes segments that no step frees and that are all kept for the same

@@ -37,12 +37,12 @@ func reclaimSummary(reclaim record.Reclaim, target record.Target) cell {
 		return styled(toneError, "DELETION BLOCKED for every step: "+strings.TrimPrefix(reclaim.Blocked, "deletion blocked: "))
 	}
 	for _, step := range reclaim.Steps {
-		if step.Enough == 0 { // this step does not reach the requested amount
+		if step.SegmentsToDelete == 0 { // this step does not reach the requested amount
 			continue
 		}
 		text := fmt.Sprintf("Step %q frees enough space", label(step.Cost))
-		if step.Enough < step.Segments {
-			text += fmt.Sprintf(": it covers %s, of which the oldest %d would suffice", humanize.Count(step.Segments, segmentNoun(target.Platform)), step.Enough)
+		if step.SegmentsToDelete < step.Segments {
+			text += fmt.Sprintf(": it covers %s, of which the oldest %d would suffice", humanize.Count(step.Segments, segmentNoun(target.Platform)), step.SegmentsToDelete)
 		}
 		return styled(toneIf(step.Cost == "nothing", toneGood, toneWarning), text+".")
 	}

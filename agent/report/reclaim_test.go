@@ -17,7 +17,7 @@ func TestReclaimSummary(t *testing.T) {
 	// requested space, or 0 if even all of them do not.
 	step := func(givesUp string, segments, sufficient int) record.ReclaimStep {
 		return record.ReclaimStep{
-			Cost: givesUp, First: "S0000100.LOG", Last: "S0000111.LOG", Segments: segments, Enough: sufficient,
+			Cost: givesUp, First: "S0000100.LOG", Last: "S0000111.LOG", Segments: segments, SegmentsToDelete: sufficient,
 			Bytes:      1 << 20, // freed by this step
 			TotalBytes: 2 << 20, // freed by this step and the earlier ones
 		}

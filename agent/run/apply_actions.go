@@ -229,11 +229,11 @@ func (a *applier) setResult(action plugins.Action, state plugins.State, evidence
 	if state != plugins.Done {
 		log = a.Log.Warn
 	}
-	a.logResult(log, action, state, evidence)
+	a.setResultAndLog(log, action, state, evidence)
 }
 
 // setResultAndLog records an action's result and logs it with the given function.
-func (a *applier) logResult /*rename:logResult:setResultAndLog*/ (log func(string, ...any), action plugins.Action, state plugins.State, evidence string) {
+func (a *applier) setResultAndLog(log func(string, ...any), action plugins.Action, state plugins.State, evidence string) {
 	a.results[action.ID] = plugins.Result{Action: action.ID, State: state, Evidence: evidence}
 	if i, ok := a.actionIndex[action.ID]; ok {
 		a.record.Actions[i].Outcome, a.record.Actions[i].Evidence = string(state), evidence
@@ -256,7 +256,7 @@ func (a *applier) skipAll(actions []plugins.Action, why string) {
 		return
 	}
 	for _, action := range actions {
-		a.logResult(a.Log.Debug, action, plugins.Skipped, why)
+		a.setResultAndLog(a.Log.Debug, action, plugins.Skipped, why)
 	}
 	if len(actions) > 1 {
 		a.Log.Warn("actions skipped", "target", a.job.target.Name, "policy", a.job.policy.Name, "actions", len(actions), "first", actions[0].Object, "evidence", why)

@@ -60,7 +60,7 @@ func (r *runner) addFreeSpaceSteps(j job, planned *jobPlan, reclaim *record.Recl
 	others := r.otherPolicies(j, planned)
 	for _, step := range spacePlan.Steps {
 		entry := r.freeSpaceStep(j, step, others)
-		if step.Save > 0 {
+		if step.ToArchive > 0 {
 			entry.Store = j.task.Store
 			entry.Missing = append(r.storeProblems(j, planned.snapshot), entry.Missing...)
 		}
@@ -104,7 +104,7 @@ func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) 
 	entry := record.ReclaimStep{
 		Cost: step.Cost.String(), Explanation: describeCost(step.Cost),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
-		Segments: len(step.Segments), Save: step.Save, Bytes: step.Bytes, TotalBytes: step.Total, Enough: step.Enough,
+		Segments: len(step.Segments), Save: step.ToArchive, Bytes: step.Bytes, TotalBytes: step.Total, SegmentsToDelete: step.SegmentsToReachGoal,
 		Instructions: stepInstructions(j, step.Rule), Outlook: outlookRecord(worstOutlook(step.Outlook)),
 	}
 	for _, other := range others {

@@ -88,7 +88,7 @@ func (a *applier) skipArchivesWithoutStore(plan plugins.Plan) []plugins.Action {
 
 // deletesAwaitingArchive returns the number and size of the segments whose delete action
 // depends, directly or indirectly, on an archive action.
-func blockedByArchives /*rename:blockedByArchives:deletesAwaitingArchive*/ (plan plugins.Plan) (segments int, bytes int64) {
+func deletesAwaitingArchive(plan plugins.Plan) (segments int, bytes int64) {
 	sizes := make(map[recovery.SegmentID]int64)
 	for _, manager := range plan.Decision.Managers {
 		for _, s := range manager.Inventory.Segments {

@@ -120,7 +120,7 @@ func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) recor
 	// Without a usable store nothing can be archived. Report how many segments, and how
 	// many bytes, cannot be deleted for that reason.
 	if r.lacksStore(j, plan) {
-		rec.Totals.Waiting, rec.Totals.BytesWaiting = blockedByArchives(plan)
+		rec.Totals.Waiting, rec.Totals.BytesWaiting = deletesAwaitingArchive(plan)
 	}
 	return rec
 }

@@ -80,7 +80,7 @@ func (s *Service) AddHold(ctx context.Context, request HoldRequest) (result Adde
 		if err != nil {
 			return classifyEntryError(err)
 		}
-		check := entryCheck{segment: segment, ifUnlisted: "until it is, all segments of the target are held", retainsLog: true}
+		check := entryCheck{segment: segment, adviceIfMissing: "until it is, all segments of the target are held", retainsLog: true}
 		result = AddedHold{newHold(hold, target.now), target.checkEntry(ctx, l, dir, check)}
 		return nil
 	})

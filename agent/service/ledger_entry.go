@@ -92,11 +92,11 @@ type Receipt struct {
 	Warnings []string `json:"warnings"`
 }
 
-// if not empty, warn if this segment is neither on the target nor in a store
+// entryCheck selects the checks to make after a hold or note has been recorded.
 type entryCheck struct {
-	segment                                                string // if not empty, warn if this segment is neither on the target nor in a store
-	ifUnlisted/*rename:ifUnlisted:adviceIfMissing*/ string // advice to add to that warning
-	retainsLog                                             bool // the entry is meant to keep segments; warn if the queue manager removes them itself
+	segment         string // if not empty, warn if this segment is neither on the target nor in a store
+	adviceIfMissing string // advice to add to that warning
+	retainsLog      bool   // the entry is meant to keep segments; warn if the queue manager removes them itself
 }
 
 // checkEntry checks a recorded hold or note for likely mistakes and returns them as
@@ -128,7 +128,7 @@ func (t entryTarget) checkEntry(ctx context.Context, l *ledger.Ledger, ledgerDir
 	case err != nil:
 		warnf("cannot check whether %s lists %s: %v", t.Name, check.segment, err)
 	case !hasSegment(inventory, check.segment):
-		warnf("%s is not listed by %s: %s", check.segment, t.Name, check.ifUnlisted)
+		warnf("%s is not listed by %s: %s", check.segment, t.Name, check.adviceIfMissing)
 	}
 	if check.retainsLog && err == nil && inventory.Remover != recovery.ByHousekeeper {
 		condition := "(LogManagement=Automatic, or a REPLICATED log)"

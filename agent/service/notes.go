@@ -112,7 +112,7 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 	var check entryCheck
 	if !resolved.PerMember {
 		retainsLog := request.Kind == ledger.DataBackup || request.Kind == ledger.Replayed
-		check = entryCheck{segment: resolved.Notes[0].Segment, ifUnlisted: "is the name right?", retainsLog: retainsLog}
+		check = entryCheck{segment: resolved.Notes[0].Segment, adviceIfMissing: "is the name right?", retainsLog: retainsLog}
 	}
 	dir, err := s.ledgerDir()
 	result.Receipt = target.checkEntry(ctx, l, dir, check)

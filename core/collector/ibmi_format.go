@@ -124,7 +124,7 @@ func withoutColumns(columns []column, names string) []column {
 // command that runs the script, silently ignores everything after position 80 (IBM Docs,
 // RUNSQLSTM). A source member, the kind of file that holds the script, uses the last
 // eight of those positions for sequence numbers.
-const maxSQLColumn = /*rename:maxSQLColumn:maxLineLength*/ 72
+const maxLineLength = 72
 
 // literalPrefixWidth is the number of characters reserved on a literal's first line for
 // the text that precedes it, such as "SET V_SQL = ".
@@ -135,13 +135,13 @@ const literalPrefixWidth = 24
 // at indent. The script holds its statements in literals so that a missing view fails at
 // run time, where an error handler catches it, instead of when the script is compiled.
 func sqlLiteral(indent int, text string) string {
-	width := maxSQLColumn - max(indent, literalPrefixWidth) - len("'';")
+	width := maxLineLength - max(indent, literalPrefixWidth) - len("'';")
 	var literals []string
 	for first := true; first || text != ""; first = false {
 		n := breakPoint(text, width)
 		literals = append(literals, "'"+strings.ReplaceAll(text[:n], "'", "''")+"'")
 		text = text[n:]
-		width = maxSQLColumn - indent - len("CONCAT '';")
+		width = maxLineLength - indent - len("CONCAT '';")
 	}
 	return strings.Join(literals, "\n"+strings.Repeat(" ", indent)+"CONCAT ")
 }
@@ -180,7 +180,7 @@ func sqlComment(text string) string {
 	const head = "--   "
 	var lines []string
 	for text != "" {
-		n := min(len(text), maxSQLColumn-len(head))
+		n := min(len(text), maxLineLength-len(head))
 		lines = append(lines, head+text[:n])
 		text = text[n:]
 	}
@@ -195,7 +195,7 @@ func shellAssignment(name, value string) string {
 	var lines []string
 	for valueSoFar := ""; value != ""; valueSoFar = "${" + name + "}" {
 		head := "--     " + name + "=" + valueSoFar
-		n := min(len(value), maxSQLColumn-len(head))
+		n := min(len(value), maxLineLength-len(head))
 		lines = append(lines, head+value[:n])
 		value = value[n:]
 	}

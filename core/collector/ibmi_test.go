@@ -123,7 +123,7 @@ func TestScriptFitsMargins(t *testing.T) {
 	longestDefaultPath.Output = ""
 	for _, o := range []Options{{QueueManager: "ORDERS"}, longestOptions, longestDefaultPath} {
 		for i, line := range strings.Split(mustIBMiScript(t, o), "\n") {
-			if len(line) > maxSQLColumn {
+			if len(line) > maxLineLength {
 				t.Errorf("line %d has %d columns: %s", i+1, len(line), line)
 			}
 		}
@@ -232,7 +232,7 @@ func TestSQLLiteral(t *testing.T) {
 		got := ""
 		for literal := range strings.SplitSeq(sqlLiteral(indent, statement), "\n"+strings.Repeat(" ", indent)+"CONCAT ") {
 			inner := strings.TrimSuffix(strings.TrimPrefix(literal, "'"), "'")
-			if strings.Count(inner, "'")%2 != 0 || len(literal)+indent+len("CONCAT ;") > maxSQLColumn || got != "" && inner == "" {
+			if strings.Count(inner, "'")%2 != 0 || len(literal)+indent+len("CONCAT ;") > maxLineLength || got != "" && inner == "" {
 				t.Fatalf("malformed or overlong literal %s", literal)
 			}
 			got += strings.ReplaceAll(inner, "''", "'")

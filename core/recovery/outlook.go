@@ -71,7 +71,7 @@ func (d *decider) recoveryFrom(from int) Recovery {
 		if s := &d.Segments[i]; s.hasEntries() {
 			// z/OS can keep two archive logs with the same records. If this one is
 			// unreadable, only the other is counted.
-			if _, hasDuplicate := d.otherCopy(i); hasDuplicate && !s.State.Readable() {
+			if _, hasDuplicate := d.findDuplicate(i); hasDuplicate && !s.State.Readable() {
 				continue
 			}
 			r.Total++

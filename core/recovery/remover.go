@@ -34,7 +34,7 @@ func (d *decider) applyRemover() {
 		return
 	}
 	// Each span gives the verdict of the segments from index span.from on.
-	externalSpans := d.verdictRuns(d.externalCopyVerdict)
+	externalSpans := d.verdictSpans(d.externalCopyVerdict)
 	var externalVerdict *Verdict // set if an external range includes segment i
 	firstIncomplete := d.firstIncomplete()
 	delayVerdict := d.notifyDelay()

@@ -38,7 +38,7 @@ func (d *decider) checkNeededReadable() {
 		if !s.hasEntries() || s.State.Readable() {
 			continue
 		}
-		if _, hasDuplicate := d.otherCopy(i); hasDuplicate {
+		if _, hasDuplicate := d.findDuplicate(i); hasDuplicate {
 			continue
 		}
 		_, hasCopy := d.copies[s.ID]
@@ -189,7 +189,7 @@ func (d *decider) absentVerdict(i int) Verdict {
 	if i < d.firstNeeded {
 		return Verdict{Keep, "absent", "not on the system and not needed"}
 	}
-	if other, ok := d.otherCopy(i); ok {
+	if other, ok := d.findDuplicate(i); ok {
 		return Verdict{Keep, "absent", "not on the system; the same entries are in " + other.String()}
 	}
 	if c, ok := d.copies[d.Segments[i].ID]; ok {
@@ -210,14 +210,14 @@ type verdictSpan struct {
 
 // keptVerdictSpans returns the verdicts of the kept segments, by increasing index.
 func (d *decider) keptVerdictSpans() []verdictSpan {
-	return d.verdictRuns(d.keepVerdict, max(d.firstKept, 0))
+	return d.verdictSpans(d.keepVerdict, max(d.firstKept, 0))
 }
 
 // verdictSpans returns the verdicts that verdictAt gives, by increasing index. It calls
 // verdictAt only at the indexes in starts and at the start of each required range,
 // because the verdict cannot change anywhere else. An index for which verdictAt returns
 // false starts no span.
-func (d *decider) verdictRuns /*rename:verdictRuns:verdictSpans*/ (verdictAt func(i int) (Verdict, bool), starts ...int) []verdictSpan {
+func (d *decider) verdictSpans(verdictAt func(i int) (Verdict, bool), starts ...int) []verdictSpan {
 	for _, required := range d.Required {
 		starts = append(starts, d.segmentIndex(required.From))
 	}
@@ -302,7 +302,7 @@ func (s *Segment) sameRange(other *Segment) bool { return s.From == other.From &
 // findDuplicate returns another segment on the system that has the same entries as
 // segment i. Normally the duplicate must be readable. If segment i is absent, an
 // unreadable duplicate is accepted too, because it is checked and reported separately.
-func (d *decider) otherCopy /*rename:otherCopy:findDuplicate*/ (i int) (SegmentID, bool) {
+func (d *decider) findDuplicate(i int) (SegmentID, bool) {
 	s := &d.Segments[i]
 	for _, direction := range [...]int{-1, 1} {
 		for j := i + direction; j >= 0 && j < len(d.Segments) && d.Segments[j].sameRange(s); j += direction {
@@ -317,7 +317,7 @@ func (d *decider) otherCopy /*rename:otherCopy:findDuplicate*/ (i int) (SegmentI
 
 // firstDuplicateIndex returns the index of the first segment that starts at the same
 // position as segment i.
-func (d *decider) firstCopyIndex /*rename:firstCopyIndex:firstDuplicateIndex*/ (i int) int {
+func (d *decider) firstDuplicateIndex(i int) int {
 	for i > 0 && d.Segments[i-1].From == d.Segments[i].From {
 		i--
 	}

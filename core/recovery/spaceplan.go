@@ -44,14 +44,14 @@ func (c Cost) String() string {
 
 // Step lists the additional segments that become deletable at a given cost.
 type Step struct {
-	Cost                                            Cost
-	Rule                                            RetentionRule // the least relaxed rule that allows this step and all earlier ones
-	Segments                                        []SegmentID   // oldest first within each inventory; each is in only one step
-	Save/*rename:Save:ToArchive*/ int               // how many of Segments must be archived first
-	Bytes                                           int64 // bytes freed; unknown sizes count as 0
-	Total                                           int64 // bytes freed including earlier steps
-	Enough/*rename:Enough:SegmentsToReachGoal*/ int // how many of Segments must be deleted to reach the goal; 0 unless this step reaches it
-	Outlook                                         []Outlook // for each inventory, which recoveries can start after this step and the earlier ones
+	Cost                Cost
+	Rule                RetentionRule // the least relaxed rule that allows this step and all earlier ones
+	Segments            []SegmentID   // oldest first within each inventory; each is in only one step
+	ToArchive           int           // how many of Segments must be archived first
+	Bytes               int64         // bytes freed; unknown sizes count as 0
+	Total               int64         // bytes freed including earlier steps
+	SegmentsToReachGoal int           // how many of Segments must be deleted to reach the goal; 0 unless this step reaches it
+	Outlook             []Outlook     // for each inventory, which recoveries can start after this step and the earlier ones
 }
 
 // Retained is a group of segments that no step frees, all for the same reason.
@@ -226,10 +226,10 @@ func (p *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
 			step.Bytes += s.Bytes
 			step.Total += s.Bytes
 			if d.verdicts[i].Kind == ArchiveDelete {
-				step.Save++
+				step.ToArchive++
 			}
 			if !alreadyMet && step.Total >= p.goal {
-				step.Enough = len(step.Segments)
+				step.SegmentsToReachGoal = len(step.Segments)
 			}
 		}
 		step.Outlook = append(step.Outlook, d.outlook())

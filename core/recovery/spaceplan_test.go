@@ -34,7 +34,7 @@ func formatSteps(plan SpacePlan) string {
 		for _, id := range s.Segments {
 			names += id.Name
 		}
-		list = append(list, fmt.Sprintf("%s:%s/%d", s.Cost, names, s.Save))
+		list = append(list, fmt.Sprintf("%s:%s/%d", s.Cost, names, s.ToArchive))
 	}
 	text := strings.Join(list, " ")
 	if plan.Met {
@@ -152,10 +152,10 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 			t.Fatalf("steps = %s, want two steps", formatSteps(plan))
 		}
 		first, second := plan.Steps[0], plan.Steps[1]
-		if got := [2]int{first.Enough, second.Enough}; got != wantEnough || plan.Met != (goal <= 1500) {
-			t.Errorf("goal of %d bytes: Enough = %v, Met = %t; want Enough = %v, and Met up to 1500 bytes", goal, got, plan.Met, wantEnough)
+		if got := [2]int{first.SegmentsToReachGoal, second.SegmentsToReachGoal}; got != wantEnough || plan.Met != (goal <= 1500) {
+			t.Errorf("goal of %d bytes: SegmentsToReachGoal = %v, Met = %t; want SegmentsToReachGoal = %v, and Met up to 1500 bytes", goal, got, plan.Met, wantEnough)
 		}
-		if first.Bytes != 100 || first.Total != 100 || second.Bytes != 1400 || second.Total != 1500 || second.Save != 4 {
+		if first.Bytes != 100 || first.Total != 100 || second.Bytes != 1400 || second.Total != 1500 || second.ToArchive != 4 {
 			t.Errorf("steps = %+v, want 100 and 1400 bytes, with 4 segments to archive in the second", plan.Steps)
 		}
 		// Outlook[0] says whether each kind of recovery could start at once after the
@@ -284,15 +284,15 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, p
 			}
 			freed[id] = true
 			if total < goal && total+inv.Segments[i].Bytes >= goal {
-				wantEnough = k + 1
+				wantSegmentsToReachGoal = k + 1
 			}
 			total += inv.Segments[i].Bytes
 			if verdicts[i].Kind == ArchiveDelete {
 				wantSave++
 			}
 		}
-		if step.Bytes != total-before || step.Total != total || step.Save != wantSave || step.Enough != wantEnough {
-			t.Fatalf("step %s = %+v, want Bytes %d, Total %d, Save %d, Enough %d", step.Cost, step, total-before, total, wantSave, wantEnough)
+		if step.Bytes != total-before || step.Total != total || step.ToArchive != wantSave || step.SegmentsToReachGoal != wantEnough {
+			t.Fatalf("step %s = %+v, want Bytes %d, Total %d, ToArchive %d, SegmentsToReachGoal %d", step.Cost, step, total-before, total, wantSave, wantEnough)
 		}
 		for i, v := range verdicts { // the steps so far equal the deletions under this step's rule
 			if v.Kind.Deletes() != freed[inv.Segments[i].ID] {

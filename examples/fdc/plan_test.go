@@ -83,9 +83,9 @@ func TestPlanAndPerform(t *testing.T) {
 		{"default settings remove nothing", nil, nil}, // by default the newest ten files of each kind are kept
 		{"the newest file of each kind is kept", map[string]any{settingKeepNewest: int64(1)},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQ101.0.FDC", "trace/AMQ100.0.TRC", "trace/AMQ100.1.TRC"}},
-		{"all old failure reports are removed", map[string]any{settingKeepNewest: int64(0), settingKinds: []string{kindReport}},
+		{"all old failure reports are removed", map[string]any{settingKeepNewest: int64(0), settingKinds: []string{kindFDC}},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQ101.0.FDC", "qmgrs/QM1/errors/AMQ7.0.FDC"}},
-		{"error log copies and a higher min_age", map[string]any{settingKeepNewest: int64(0), settingMinAge: 80 * day, settingKinds: []string{kindCopy, kindReport}},
+		{"error log copies and a higher min_age", map[string]any{settingKeepNewest: int64(0), settingMinAge: 80 * day, settingKinds: []string{kindErrorLogCopy, kindFDC}},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQERR01.LOG.20260201"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

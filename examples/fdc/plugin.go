@@ -43,7 +43,7 @@ func (plugin) Describe() plugins.Description {
 					Doc: "Minimum time since a file was last modified."},
 				{Name: settingKeepNewest, Kind: schema.Int, Default: int64(10), Min: 0, Max: 100_000,
 					Doc: "Number of newest files of each kind to keep in each directory, whatever their age."},
-				{Name: settingKinds, Kind: schema.Strings, Default: []string{kindReport, kindTrace}, OneOf: []string{kindReport, kindTrace, kindCopy},
+				{Name: settingKinds, Kind: schema.Strings, Default: []string{kindFDC, kindTrace}, OneOf: []string{kindFDC, kindTrace, kindErrorLogCopy},
 					Doc: "Kinds of file to remove: fdc (AMQ*.FDC), trace (AMQ*.TRC, .TRS, " +
 						".FMT), error-log-copies (such as AMQERR01.LOG.20260501.gz)."},
 			},

@@ -92,9 +92,9 @@ func formatCount[N int | int64 | time.Duration](n N, noun string) string {
 
 // Kinds of removable file, as named in the kinds setting.
 const (
-	kindReport = /*rename:kindReport:kindFDC*/ "fdc"
-	kindTrace  = "trace"
-	kindCopy   = /*rename:kindCopy:kindErrorLogCopy*/ "error-log-copies"
+	kindFDC          = "fdc"
+	kindTrace        = "trace"
+	kindErrorLogCopy = "error-log-copies"
 )
 
 // kindPatterns maps file names to kinds. FDC stands for first failure data capture. The
@@ -110,9 +110,9 @@ var kindPatterns = []struct {
 	kind    string
 	pattern *regexp.Regexp
 }{
-	{kindReport, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.FDC$`)},                            // AMQ12345.0.FDC
-	{kindTrace, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.(TRC|TRS|FMT)$`)},                   // AMQ12345.0.TRC
-	{kindCopy, regexp.MustCompile(`^AMQERR0[1-3]\.(LOG|json)[.-][0-9]{1,14}(\.(gz|Z|bz2|xz|zst))?$`)}, // AMQERR01.LOG.20260501.gz
+	{kindFDC, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.FDC$`)},                                       // AMQ12345.0.FDC
+	{kindTrace, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.(TRC|TRS|FMT)$`)},                           // AMQ12345.0.TRC
+	{kindErrorLogCopy, regexp.MustCompile(`^AMQERR0[1-3]\.(LOG|json)[.-][0-9]{1,14}(\.(gz|Z|bz2|xz|zst))?$`)}, // AMQERR01.LOG.20260501.gz
 }
 
 // kindOf returns the kind of a file, or "" if it must not be removed.

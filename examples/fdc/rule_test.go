@@ -26,14 +26,14 @@ func listedFile(name string, age time.Duration) observe.ListedFile {
 // kindOf recognizes the names of removable files, and returns "" for all other names.
 func TestKinds(t *testing.T) {
 	for name, want := range map[string]string{
-		"AMQ12345.0.FDC":             kindReport,
-		"AMQ1.17.FDC":                kindReport,
+		"AMQ12345.0.FDC":             kindFDC,
+		"AMQ1.17.FDC":                kindFDC,
 		"AMQ12345.0.TRC":             kindTrace,
 		"AMQ12345.0.TRS":             kindTrace,
 		"AMQ12345.0.FMT":             kindTrace,
-		"AMQERR01.LOG.20260501":      kindCopy,
-		"AMQERR03.json-20260501.gz":  kindCopy,
-		"AMQERR02.LOG.1":             kindCopy,
+		"AMQERR01.LOG.20260501":      kindErrorLogCopy,
+		"AMQERR03.json-20260501.gz":  kindErrorLogCopy,
+		"AMQERR02.LOG.1":             kindErrorLogCopy,
 		"AMQERR01.LOG":               "", // live error log
 		"AMQERR02.LOG":               "",
 		"AMQERR03.LOG":               "",
@@ -64,7 +64,7 @@ func TestVerdicts(t *testing.T) {
 		return f
 	}
 	old := listedFile("AMQ1.0.FDC", 40*day)
-	reportsOnly := rule{kinds: []string{kindReport}, minAge: 30 * day}
+	reportsOnly := rule{kinds: []string{kindFDC}, minAge: 30 * day}
 	for _, test := range []struct {
 		name     string
 		rule     rule
@@ -75,7 +75,7 @@ func TestVerdicts(t *testing.T) {
 		{"older than min_age", reportsOnly, old, true, "40 days"},
 		{"exactly min_age", reportsOnly, listedFile("AMQ1.0.FDC", 30*day), true, "30 days"},
 		{"just under min_age", reportsOnly, listedFile("AMQ1.0.FDC", 30*day-1), false, "29 days ago; min_age is 30 days"},
-		{"among the newest", rule{kinds: []string{kindReport}, minAge: 30 * day, keepNewest: 1}, old, false, "number 1 of the newest 1"},
+		{"among the newest", rule{kinds: []string{kindFDC}, minAge: 30 * day, keepNewest: 1}, old, false, "number 1 of the newest 1"},
 		{"traces not selected", reportsOnly, listedFile("AMQ1.0.TRC", 40*day), false, "kind trace"},
 		{"copies not selected", reportsOnly, listedFile("AMQERR01.LOG.1", 40*day), false, "kind error-log-copies"},
 		{"written after it was listed", reportsOnly, listedFile("AMQ1.0.FDC", -time.Second), false, "in the future"},
@@ -101,7 +101,7 @@ func TestRule(t *testing.T) {
 		t.Fatal(err)
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		kinds := rapid.SliceOfDistinct(rapid.SampledFrom([]string{kindReport, kindTrace, kindCopy}), rapid.ID[string]).Draw(t, "kinds")
+		kinds := rapid.SliceOfDistinct(rapid.SampledFrom([]string{kindFDC, kindTrace, kindErrorLogCopy}), rapid.ID[string]).Draw(t, "kinds")
 		r := rule{
 			kinds:      kinds,
 			minAge:     time.Duration(rapid.Int64Range(int64(day), int64(100*day)).Draw(t, "age")),

@@ -98,9 +98,9 @@ type planner struct {
 func newPlanner(group *zos.Group, request plugins.Request) planner {
 	pl := planner{group: group, request: request, clock: newClock(group.Observed, request.Target.Zone), readiness: map[string]readiness{}}
 	checker := newReadinessChecker(group, pl.clock, checkOptions{
-		interval:   request.Config.Duration("interval"),
-		stuckAfter: request.Config.Duration("stuck_after"),
-		rate:       request.Config.Int("recovery_rate"),
+		interval:     request.Config.Duration("interval"),
+		stuckAfter:   request.Config.Duration("stuck_after"),
+		recoveryRate: request.Config.Int("recovery_rate"),
 	})
 	for _, s := range group.Structures {
 		if isRecoverable, known := s.Recoverable(); isRecoverable || !known {

@@ -261,9 +261,9 @@ func (pl planner) intervalAdvice() string {
 // backups and logs that the other site needs to recover the group; see recoveryset.go.
 func (pl planner) recoverySetFindings(sched schedule) []finding.Finding {
 	var found []finding.Finding
-	if set, ok := pl.shippedSet(); ok && set.valid == no {
+	if set, ok := pl.shippedSet(); ok && set.logsAvailable == no {
 		// The first 16 characters of the layout omit the seconds.
-		found = append(found, pl.newFinding(finding.RecoverySetInvalid, "copied at %s: %s", set.copied.In(pl.clock.zone).Format(timestampLayout[:16]), set.reason))
+		found = append(found, pl.newFinding(finding.RecoverySetInvalid, "copied at %s: %s", set.tableCopiedAt.In(pl.clock.zone).Format(timestampLayout[:16]), set.reason))
 	}
 	if !pl.request.Config.Bool("recovery_set") {
 		return append(found, pl.unarchivedImageFindings()...)

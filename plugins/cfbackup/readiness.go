@@ -43,9 +43,9 @@ type readiness struct {
 	age    time.Duration // age of the last backup
 	hasAge bool          // whether age is known
 
-	from/*rename:from:startLRSN*/ bsds.LRSN      // where recovery starts in every member's log; zero if unknown
-	requiredLogs                                 []requiredLog // the log that is required from each member, sorted by member
-	image/*rename:image:imageLogs*/ []bsds.Entry // the log data sets that hold the backup image
+	startLRSN    bsds.LRSN     // where recovery starts in every member's log; zero if unknown
+	requiredLogs []requiredLog // the log that is required from each member, sorted by member
+	imageLogs    []bsds.Entry  // the log data sets that hold the backup image
 
 	bytes    int64         // amount of log to read
 	duration time.Duration // time to read it, estimated from the recovery_rate setting
@@ -57,9 +57,9 @@ type readiness struct {
 
 // checkOptions holds the task settings used by a readinessChecker.
 type checkOptions struct {
-	interval                               time.Duration // time until the next backup
-	stuckAfter                             time.Duration // how long MQ must have refused commands before the structure counts as stuck; see stuckInUse
-	rate/*rename:rate:recoveryRate*/ int64 // bytes of log that a recovery reads per second
+	interval     time.Duration // time until the next backup
+	stuckAfter   time.Duration // how long MQ must have refused commands before the structure counts as stuck; see stuckInUse
+	recoveryRate int64         // bytes of log that a recovery reads per second
 }
 
 // problemList collects the reasons why an answer is no or unknown.
@@ -198,14 +198,14 @@ func (rc *readinessChecker) checkBackup(r *readiness, problems *problemList, s z
 		return
 	}
 	image := imageLog.CheckRange(b.Start, b.End)
-	r.image = slices.Concat(image.Archives, image.Actives)
+	r.imageLogs = slices.Concat(image.Archives, image.Actives)
 	problems.add(answerOf(image.State), "the image (%s to %s of %s): %s", b.Start, b.End, b.QueueManager, image.Reason)
 	from, ok := rc.logs.RecoveryStart(&s)
 	if !ok {
 		problems.add(notKnown, "the recovery's start LRSN is unknown: the BSDS of %s has no LRSN for %s", b.QueueManager, b.Start)
 		return
 	}
-	r.from, r.hasBytes = from.Earliest, true
+	r.startLRSN, r.hasBytes = from.Earliest, true
 	for _, name := range rc.requiredMembers(s) {
 		memberLog := rc.checkLog(name, from)
 		r.requiredLogs = append(r.requiredLogs, memberLog)
@@ -222,7 +222,7 @@ func (rc *readinessChecker) checkBackup(r *readiness, problems *problemList, s z
 			problems.add(state, "the log of %s: %s", name, memberLog.reason)
 		}
 	}
-	r.duration = time.Duration(float64(r.bytes) / float64(max(rc.options.rate, 1)) * float64(time.Second))
+	r.duration = time.Duration(float64(r.bytes) / float64(max(rc.options.recoveryRate, 1)) * float64(time.Second))
 }
 
 // checkBackupTable compares the last backup that DISPLAY CFSTATUS shows with the Db2

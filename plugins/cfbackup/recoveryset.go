@@ -66,35 +66,35 @@ func whyNotArchivable(m zos.Member) string {
 // recoverySet describes the page sets, archive logs and Db2 backup table that were
 // shipped to another site, according to the notes.
 type recoverySet struct {
-	valid/*rename:valid:logsAvailable*/ answer // whether the logs that the shipped backups need are still available
-	reason                                     string // why logsAvailable is not yes
+	logsAvailable answer // whether the logs that the shipped backups need are still available
+	reason        string // why logsAvailable is not yes
 
-	shipped/*rename:shipped:shippedNotes*/ map[string]zos.Note // the newest "shipped" note of each member
-	copied/*rename:copied:tableCopiedAt*/ time.Time            // when the backup table was copied: the time of the oldest of those notes
-	fromLRSN                                                   bsds.LRSN // the position from which the shipped backups need the members' logs
+	shippedNotes  map[string]zos.Note // the newest "shipped" note of each member
+	tableCopiedAt time.Time           // when the backup table was copied: the time of the oldest of those notes
+	fromLRSN      bsds.LRSN           // the position from which the shipped backups need the members' logs
 }
 
 // shippedSet checks the last shipped recovery set. It returns false if no note records a
 // shipment. A set becomes invalid when newer backups allow logs to be deleted that the
 // shipped backups still need. The operator must then ship a new set.
 func (pl planner) shippedSet() (recoverySet, bool) {
-	set := recoverySet{shipped: map[string]zos.Note{}}
+	set := recoverySet{shippedNotes: map[string]zos.Note{}}
 	pageSetNotes := map[string][]zos.Note{}
 	// n.On is the name of the member or group that a note is about.
 	for _, n := range pl.group.Notes {
 		switch {
 		case n.Kind == zos.NotePageSets:
 			pageSetNotes[n.On] = append(pageSetNotes[n.On], n)
-		case n.Kind == zos.NoteShipped && n.Position != "" && n.At.After(set.shipped[n.On].At):
-			set.shipped[n.On] = n
+		case n.Kind == zos.NoteShipped && n.Position != "" && n.At.After(set.shippedNotes[n.On].At):
+			set.shippedNotes[n.On] = n
 		}
 	}
 	var problems problemList
 	// Find the oldest time and the oldest LRSN among the shipped notes.
-	for _, member := range slices.Sorted(maps.Keys(set.shipped)) {
-		n := set.shipped[member]
-		if set.copied.IsZero() || n.At.Before(set.copied) {
-			set.copied = n.At
+	for _, member := range slices.Sorted(maps.Keys(set.shippedNotes)) {
+		n := set.shippedNotes[member]
+		if set.tableCopiedAt.IsZero() || n.At.Before(set.tableCopiedAt) {
+			set.tableCopiedAt = n.At
 		}
 		switch lrsn, err := n.LRSN(); {
 		case err != nil && !errors.Is(err, zos.ErrNoLRSN):
@@ -103,7 +103,7 @@ func (pl planner) shippedSet() (recoverySet, bool) {
 			set.fromLRSN = lrsn
 		}
 	}
-	if len(set.shipped) == 0 {
+	if len(set.shippedNotes) == 0 {
 		return set, false
 	}
 	if !set.fromLRSN.Known() {
@@ -112,7 +112,7 @@ func (pl planner) shippedSet() (recoverySet, bool) {
 	for i := range pl.group.Members {
 		set.checkMember(&pl.group.Members[i], pageSetNotes, &problems)
 	}
-	set.valid, set.reason = problems.answer(), strings.Join(append(problems.failures, problems.unknowns...), "; ")
+	set.logsAvailable, set.reason = problems.answer(), strings.Join(append(problems.failures, problems.unknowns...), "; ")
 	return set, true
 }
 
@@ -120,7 +120,7 @@ func (pl planner) shippedSet() (recoverySet, bool) {
 // before the shipment, and the log from both the RBA in the member's note and the set's
 // LRSN onwards. pageSetNotes holds, by member, the notes that record page set backups.
 func (s *recoverySet) checkMember(m *zos.Member, pageSetNotes map[string][]zos.Note, problems *problemList) {
-	note, ok := s.shipped[m.Name]
+	note, ok := s.shippedNotes[m.Name]
 	if !ok {
 		problems.add(notKnown, "there is no shipped note for %s", m.Name)
 		return

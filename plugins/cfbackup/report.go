@@ -121,7 +121,7 @@ func (pl planner) addBackupAttributes(attrs attributeMap, s zos.Structure, r rea
 	attrs.add("backup_end", b.End.String())
 	attrs.addNumber("backup_size", b.SizeMB)
 	attrs.add("image_in", imageLocation(r))
-	attrs.add("logs_from", r.from.String())
+	attrs.add("logs_from", r.startLRSN.String())
 	var names []string
 	for _, memberLog := range r.requiredLogs {
 		names = append(names, memberLog.member)
@@ -143,7 +143,7 @@ func formatMinutes(d time.Duration) string {
 // imageLocation returns the kinds of log that hold the image.
 func imageLocation(r readiness) string {
 	active, archived := false, false
-	for _, dataSet := range r.image {
+	for _, dataSet := range r.imageLogs {
 		active = active || !dataSet.Archived
 		archived = archived || dataSet.Archived
 	}
@@ -213,13 +213,13 @@ func (pl planner) memberObject(member candidate, isDedicated bool) plugins.Objec
 
 // object returns the report object of a shipped recovery set.
 func (s recoverySet) object(group string) plugins.Object {
-	attrs := attributeMap{"copied": s.copied.Format(time.RFC3339)}
+	attrs := attributeMap{"copied": s.tableCopiedAt.Format(time.RFC3339)}
 	attrs.add("logs_from", s.fromLRSN.String())
-	for name, note := range s.shipped {
+	for name, note := range s.shippedNotes {
 		attrs.add("from_"+name, note.Position)
 	}
 	object := plugins.Object{Kind: kindRecoverySet, Name: group, Attributes: attrs, Reason: s.reason}
-	object.Verdict = map[answer]string{yes: "valid", no: "invalid", notKnown: "not known"}[s.valid]
+	object.Verdict = map[answer]string{yes: "valid", no: "invalid", notKnown: "not known"}[s.logsAvailable]
 	if object.Reason == "" {
 		object.Reason = "the logs needed by the shipped backups are available"
 	}
@@ -277,7 +277,7 @@ func (pl planner) structureRow(s zos.Structure, r readiness) plugins.ChartRow {
 		}
 	}
 	row.Text += fmt.Sprintf(", image on %s", s.Backup.QueueManager)
-	neededFrom, known := r.from.Time()
+	neededFrom, known := r.startLRSN.Time()
 	if !known || neededFrom.After(started) {
 		neededFrom = started
 	}

@@ -76,7 +76,7 @@ func commandResult(state ibmi.JournalState, check func(recovery.Inventory) (stri
 
 // checkNewReceiver reports, with evidence, whether a receiver was attached after
 // planning.
-func (b imageBaseline) checkNewReceiver(inventory recovery.Inventory) (string, bool) {
+func (b journalBaseline) checkNewReceiver(inventory recovery.Inventory) (string, bool) {
 	for _, s := range inventory.Segments {
 		if s.State == recovery.Current {
 			return fmt.Sprintf("%s has been attached since %s", s.ID, s.Opened), b.precedes(inventory, s.From)
@@ -89,7 +89,7 @@ func (b imageBaseline) checkNewReceiver(inventory recovery.Inventory) (string, b
 // that was attached after planning. The preceding CHGJRN ensures that the images are
 // written to such a receiver. If the point is in an older one, some objects have no new
 // image yet.
-func (b imageBaseline) checkImages(inventory recovery.Inventory) (string, bool) {
+func (b journalBaseline) checkImages(inventory recovery.Inventory) (string, bool) {
 	media, _, known := recoverypoint.Oldest(inventory, recovery.Media)
 	if !known {
 		return "the media recovery point is unknown", false
@@ -107,15 +107,15 @@ func (b imageBaseline) checkImages(inventory recovery.Inventory) (string, bool) 
 // journalBaseline records which receiver was attached when a command was planned. It is
 // stored in the action's Items, a list of strings for the plugin's own use, so that
 // Confirm can tell what has changed since.
-type imageBaseline /*rename:imageBaseline:journalBaseline*/ struct {
+type journalBaseline struct {
 	journal    recovery.SegmentID // the journal's library and name
 	receiver   recovery.SegmentID // the attached receiver
 	attachedAt string             // its attach time, as in [recovery.Segment].Opened
 	zone       string             // time zone of the target; empty if unknown
 }
 
-func newBaseline(state ibmi.JournalState, target mq.Target) imageBaseline {
-	b := imageBaseline{journal: recovery.SegmentID{Library: state.Journal.Library, Name: state.Journal.Name}, zone: target.Zone}
+func newBaseline(state ibmi.JournalState, target mq.Target) journalBaseline {
+	b := journalBaseline{journal: recovery.SegmentID{Library: state.Journal.Library, Name: state.Journal.Name}, zone: target.Zone}
 	for _, s := range state.Inventory.Segments {
 		if s.State == recovery.Current {
 			b.receiver, b.attachedAt = s.ID, s.Opened
@@ -132,15 +132,15 @@ const (
 	itemZone     = "zone"
 )
 
-func (b imageBaseline) items() []string {
+func (b journalBaseline) items() []string {
 	return recoverypoint.EncodeItems(itemJournal, b.journal.String(), itemAttached, b.receiver.String(), itemSince, b.attachedAt, itemZone, b.zone)
 }
 
 // parseBaseline is the inverse of [journalBaseline.items]. Unknown keys are ignored; a
 // missing key is an error.
-func parseBaseline(items []string) (imageBaseline, error) {
+func parseBaseline(items []string) (journalBaseline, error) {
 	values := recoverypoint.DecodeItems(items)
-	b := imageBaseline{attachedAt: values[itemSince], zone: values[itemZone]}
+	b := journalBaseline{attachedAt: values[itemSince], zone: values[itemZone]}
 	var errJournal, errReceiver error
 	b.journal, errJournal = parseSegmentID(values[itemJournal])
 	b.receiver, errReceiver = parseSegmentID(values[itemAttached])
@@ -149,7 +149,7 @@ func parseBaseline(items []string) (imageBaseline, error) {
 		errSince = errors.New("the receiver's attach time is missing")
 	}
 	if err := errors.Join(errJournal, errReceiver, errSince); err != nil {
-		return imageBaseline{}, fmt.Errorf("parsing the journal state recorded in the action: %w", err)
+		return journalBaseline{}, fmt.Errorf("parsing the journal state recorded in the action: %w", err)
 	}
 	return b, nil
 }
@@ -162,14 +162,14 @@ func parseSegmentID(text string) (recovery.SegmentID, error) {
 	return recovery.SegmentID{Library: library, Name: name}, nil
 }
 
-func (b imageBaseline) target(queueManager string) mq.Target {
+func (b journalBaseline) target(queueManager string) mq.Target {
 	return mq.Target{Name: queueManager, Platform: mq.IBMi, Library: b.journal.Library, Zone: b.zone}
 }
 
 // precedes reports whether the baseline's receiver is older than the receiver at the
 // given log position. If the baseline's receiver has been deleted since, attach times are
 // compared instead.
-func (b imageBaseline) precedes(inventory recovery.Inventory, position recovery.Position) bool {
+func (b journalBaseline) precedes(inventory recovery.Inventory, position recovery.Position) bool {
 	attachedAt, _ := mq.ParseTimestamp(b.attachedAt)
 	attachedLater := false
 	for _, s := range inventory.Segments {

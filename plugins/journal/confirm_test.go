@@ -133,7 +133,7 @@ func TestBaselineRoundTrip(t *testing.T) {
 			return recovery.SegmentID{Library: name.Draw(t, label+" library"), Name: name.Draw(t, label)}
 		}
 		since := mq.LocalTimestamp(time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "since"), 0).UTC())
-		b := imageBaseline{journal: id("journal"), receiver: id("receiver"), attachedAt: since.String(), zone: rapid.SampledFrom([]string{"", "Europe/Berlin"}).Draw(t, "zone")}
+		b := journalBaseline{journal: id("journal"), receiver: id("receiver"), attachedAt: since.String(), zone: rapid.SampledFrom([]string{"", "Europe/Berlin"}).Draw(t, "zone")}
 		got, err := parseBaseline(b.items())
 		if err != nil || got != b {
 			t.Fatalf("%+v is read as %+v, %v", b, got, err)

@@ -61,7 +61,7 @@ func receiversSinceMoved(state ibmi.JournalState, mediaPoint recovery.RequiredRa
 }
 
 // imageActions returns two commands: CHGJRN attaches a new receiver, and RCDMQMIMG then
-// records the images in it. Both carry an [imageBaseline], which names the receiver that
+// records the images in it. Both carry an [journalBaseline], which names the receiver that
 // was attached at planning time. The plugin's Confirm method uses it to tell later
 // whether the commands took effect.
 func imageActions(state ibmi.JournalState, request plugins.Request, reason string) ([]plugins.Action, error) {

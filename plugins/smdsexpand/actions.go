@@ -16,7 +16,7 @@ import (
 
 // planActions returns the commands that the task's settings enable: raising the number of
 // buffers (DSBUFS) and turning on automatic expansion (DSEXPAND).
-func actions /*rename:actions:planActions*/ (g *zos.Group, dataSets []*dataSetState, c config) []plugins.Action {
+func planActions(g *zos.Group, dataSets []*dataSetState, c config) []plugins.Action {
 	var list []plugins.Action
 	add := func(s *dataSetState, attribute, value, reason string) {
 		text, member := alterSMDS(s.DataSet, attribute+"("+value+")"), commandMember(g, s.Owner)

@@ -73,7 +73,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	plan := plugins.Plan{
 		Decision: emptyDecision(&group, request),
 		Objects:  objects(state, settings),
-		Actions:  actions(&group, state.dataSets, settings),
+		Actions:  planActions(&group, state.dataSets, settings),
 		Findings: slices.Concat(group.Findings, group.Failures(), found),
 		Charts:   chartList,
 	}

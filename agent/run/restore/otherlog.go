@@ -55,7 +55,7 @@ const minChecksumDigits = 12
 
 // isNamedWithChecksum reports whether argument has the form NAME@CHECKSUM and names the
 // first copy of seg.
-func (seg storedSegment) selectedBy /*rename:selectedBy:isNamedWithChecksum*/ (argument string) bool {
+func (seg storedSegment) isNamedWithChecksum(argument string) bool {
 	name, checksum, _ := strings.Cut(argument, "@")
 	return name == seg.id().Name && len(checksum) >= minChecksumDigits && strings.HasPrefix(seg.copies[0].SHA256, strings.ToLower(checksum))
 }
@@ -70,7 +70,7 @@ func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[
 			return true
 		}
 	}
-	return slices.ContainsFunc(arguments, seg.selectedBy)
+	return slices.ContainsFunc(arguments, seg.isNamedWithChecksum)
 }
 
 // restorableExtents reduces the stored extents to one storedSegment per name. It holds
@@ -84,7 +84,7 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 	rangeStarts := make(map[string]recovery.Copy) // by argument FIRST@CHECKSUM..LAST
 	for _, argument := range arguments {
 		first, _, _ := strings.Cut(argument, "..")
-		if i := slices.IndexFunc(all, func(seg storedSegment) bool { return seg.selectedBy(first) }); i >= 0 {
+		if i := slices.IndexFunc(all, func(seg storedSegment) bool { return seg.isNamedWithChecksum(first) }); i >= 0 {
 			rangeStarts[argument] = all[i].copies[0]
 		}
 	}

@@ -209,7 +209,7 @@ func findByName(all []storedSegment, segment string) (int, error) {
 	}
 	var found, placed []int
 	for i, seg := range all {
-		if seg.byChecksum && seg.selectedBy(segment) {
+		if seg.byChecksum && seg.isNamedWithChecksum(segment) {
 			return i, nil
 		}
 		id := seg.id()

@@ -213,7 +213,7 @@ func (p *parser) openTable(heading string, archived, isCopy2 bool) error {
 
 // startSection completes the pending table entry, if any, and enters another section.
 func (p *parser) startSection(to section) error {
-	if err := p.flush(); err != nil {
+	if err := p.flushEntry(); err != nil {
 		return err
 	}
 	p.section, p.proseLine = to, 0
@@ -247,7 +247,7 @@ func (p *parser) finish() error {
 	if p.section == sectionLogs || p.proseLine > 0 && p.proseLine == p.lastNonBlank {
 		return p.errorAtLine("report is truncated in table " + p.table)
 	}
-	if err := p.flush(); err != nil {
+	if err := p.flushEntry(); err != nil {
 		return err
 	}
 	for _, heading := range []string{"ACTIVE LOG COPY 1 DATA SETS", "ARCHIVE LOG COPY 1 DATA SETS"} {

@@ -91,7 +91,7 @@ func (p *parser) parseLogLine(text string) error {
 	// Db2's print log map utility, DSNJU004, prints these words in place of the RBAs of
 	// an unused active log.
 	if rest, unused := strings.CutPrefix(text, "EMPTY DATA SET"); unused && hasEquals {
-		if err := p.flush(); err != nil {
+		if err := p.flushEntry(); err != nil {
 			return err
 		}
 		p.ensureEntry().log.Status, text = New, rest
@@ -178,7 +178,7 @@ func (p *parser) addLabelledAddress(index int, value string) error {
 		return p.errorAtLine(strconv.Quote(value) + " is not a valid RBA or LRSN")
 	}
 	if index == startRBAIndex && p.entry != nil && p.entry.addresses[startRBAIndex] != "" {
-		if err := p.flush(); err != nil {
+		if err := p.flushEntry(); err != nil {
 			return err
 		}
 	}
@@ -196,7 +196,7 @@ func (p *parser) addLabelledAddress(index int, value string) error {
 // the current entry already got its name from an earlier line.
 func (p *parser) addAddress(value string, lineHasName bool) error {
 	if e := p.entry; e != nil && (e.addressCount == allAddresses || e.addressCount == rbasOnly && !p.mayHaveLRSNs || lineHasName && e.hasName && e.nameLine < p.lineNumber) {
-		if err := p.flush(); err != nil {
+		if err := p.flushEntry(); err != nil {
 			return err
 		}
 	}
@@ -290,7 +290,7 @@ func (p *parser) parseName(value string) error {
 	if e := p.entry; e != nil && e.hasName {
 		next := e.split(p.lineNumber)
 		p.sawShifted = p.sawShifted || next.shifted
-		if err := p.flush(); err != nil {
+		if err := p.flushEntry(); err != nil {
 			return err
 		}
 		p.entry = next
@@ -400,7 +400,7 @@ func (e *pendingEntry) setCreated(timeOfDay string) {
 }
 
 // flushEntry validates the pending entry and appends it to the current table.
-func (p *parser) flush /*rename:flush:flushEntry*/ () error {
+func (p *parser) flushEntry() error {
 	e := p.entry
 	if e == nil {
 		return nil

@@ -61,8 +61,8 @@ func trailingTimestamp(text []byte) int {
 // returns whether the line has any message. If it has several, all but the last are torn
 // (only partly written).
 func (s *scanner) scanConsole(l line) bool {
-	s.starts = appendMessageStarts(s.starts[:0], l.text)
-	starts := s.starts
+	s.messageStarts = appendMessageStarts(s.messageStarts[:0], l.text)
+	starts := s.messageStarts
 	for i, start := range starts {
 		r := Record{Layout: Console, Line: l.number, Offset: l.offset + int64(start.timestamp)}
 		if i == 0 {

@@ -46,7 +46,7 @@ func hasObject(text []byte) bool { return nextObject(text, 0) >= 0 }
 // manager messages are skipped.
 func (s *scanner) scanObjects(l line, at int) {
 	text := string(l.text)
-	s.inDamage = false
+	s.damageReported = false
 	for extraObjects := 0; !s.done; extraObjects++ {
 		r := Record{Layout: JSON, Line: l.number, Offset: l.offset + int64(at)}
 		end, state := r.parseObject(text[at:])
@@ -71,7 +71,7 @@ func (s *scanner) scanObjects(l line, at int) {
 		}
 		if state != objectTorn && !isBlank(l.text[rest:next]) {
 			s.reportStray(l, rest)
-			s.inDamage = false
+			s.damageReported = false
 		}
 		at = next
 	}

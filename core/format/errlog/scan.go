@@ -33,12 +33,12 @@ type scanner struct {
 	yield func(Record, error) bool
 	done  bool // the consumer stopped iterating
 
-	pending                                         *pendingRecord // the text record being read, or nil
-	pendingBuf                                      pendingRecord  // reused storage for pending
-	inDamage/*rename:inDamage:damageReported*/ bool // the unreadable text that is being skipped has already been reported
-	layout                                          Layout // layout of the previous record
+	pending        *pendingRecord // the text record being read, or nil
+	pendingBuf     pendingRecord  // reused storage for pending
+	damageReported bool           // the unreadable text that is being skipped has already been reported
+	layout         Layout         // layout of the previous record
 	// reused storage for scanConsole
-	starts/*rename:starts:messageStarts*/ []messageStart
+	messageStarts []messageStart
 }
 
 func (s *scanner) run() {
@@ -105,7 +105,7 @@ func (s *scanner) skipBeforeHeader(l line, from, at int) {
 	} else if !isBlank(l.text[from:at]) && !isTrailer(l.text[from:at]) {
 		s.reportStray(l, from)
 	}
-	s.inDamage = false
+	s.damageReported = false
 }
 
 // feed passes the next line to the pending record.
@@ -116,7 +116,7 @@ func (s *scanner) feed(l line) {
 		s.pending = nil
 	case recordTooLong:
 		s.dropPending(TooLong)
-		s.inDamage = true
+		s.damageReported = true
 	case recordTorn:
 		s.dropPending(Torn)
 	case messageEnded: // only the explanation and the suggested action remain
@@ -163,19 +163,19 @@ func (s *scanner) reportHole(l line) {
 	if s.pending != nil {
 		s.dropPending(Torn)
 	}
-	if !s.inDamage {
+	if !s.damageReported {
 		s.reportAt(Hole, l, 0)
 	}
-	s.inDamage = true
+	s.damageReported = true
 }
 
 // reportStray reports text outside any record. Consecutive lines of such text are
 // reported only once.
 func (s *scanner) reportStray(l line, at int) {
-	if !s.inDamage {
+	if !s.damageReported {
 		s.reportAt(Stray, l, at)
 	}
-	s.inDamage = true
+	s.damageReported = true
 }
 
 // dropPending discards the pending record, if any, and reports it as damaged.
@@ -184,7 +184,7 @@ func (s *scanner) dropPending(kind DamageKind) {
 		return
 	}
 	s.report(&Damage{Kind: kind, ID: s.pending.id(), Line: s.pending.line, Offset: s.pending.offset})
-	s.pending, s.inDamage = nil, false
+	s.pending, s.damageReported = nil, false
 }
 
 func (s *scanner) reportAt(kind DamageKind, l line, at int) {
@@ -196,7 +196,7 @@ func (s *scanner) report(d *Damage) {
 }
 
 func (s *scanner) emit(r Record) {
-	s.layout, s.inDamage = r.Layout, false
+	s.layout, s.damageReported = r.Layout, false
 	s.done = s.done || !s.yield(r, nil)
 }
 

@@ -22,7 +22,7 @@ func FuzzParseUserSpace(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if point.entry.IsZero() || point.deleted && point.name != "" || point.name != "" && !isObjectName(point.name) || point.library != "" && !isObjectName(point.library) {
+		if point.entryTime.IsZero() || point.deleted && point.name != "" || point.name != "" && !isObjectName(point.name) || point.library != "" && !isObjectName(point.library) {
 			t.Errorf("parseUserSpace(%q) accepted the invalid point %+v", body, point)
 		}
 	})
@@ -41,7 +41,7 @@ func FuzzMessagePoint(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if point.name == "" && point.entry.IsZero() || point.deleted && point.name != "" || point.library != "" && !isObjectName(point.library) {
+		if point.name == "" && point.entryTime.IsZero() || point.deleted && point.name != "" || point.library != "" && !isObjectName(point.library) {
 			t.Errorf("message %q, %q, %q gave the invalid point %+v", tokens, text, secondLevel, point)
 		}
 	})

@@ -70,24 +70,24 @@ func (jr *journalReader) locate(timeline []slot, lifetimes []lifetime, point rec
 	switch {
 	case byName < 0:
 		return beforeAll
-	case point.entry.IsZero():
+	case point.entryTime.IsZero():
 		return byName
-	case jr.clock.mayContain(lifetimes[byName], point.entry):
+	case jr.clock.mayContain(lifetimes[byName], point.entryTime):
 		jr.reportAmbiguousTime(timeline, lifetimes, byName, point)
 		return jr.breakTie(timeline, lifetimes, byName, point)
 	}
-	byTime := jr.clock.oldestMatch(lifetimes, point.entry)
-	jr.AddFinding(finding.RecoveryPointsDisagree, "%s names %s, but that receiver was not attached at %s; the older position is used", point.source, point.name, point.entry)
+	byTime := jr.clock.oldestMatch(lifetimes, point.entryTime)
+	jr.AddFinding(finding.RecoveryPointsDisagree, "%s names %s, but that receiver was not attached at %s; the older position is used", point.source, point.name, point.entryTime)
 	return min(byName, byTime)
 }
 
 // reportAmbiguousTime adds a finding if the clock went back and the entry's time also
 // fits an older receiver than the named one.
 func (jr *journalReader) reportAmbiguousTime(timeline []slot, lifetimes []lifetime, byName int, point recoveryPoint) {
-	byTime := jr.clock.oldestMatch(lifetimes, point.entry)
-	if byTime >= 0 && byTime < byName && slices.ContainsFunc(lifetimes[byTime:byName], lifetime.wentBack) {
+	byTime := jr.clock.oldestMatch(lifetimes, point.entryTime)
+	if byTime >= 0 && byTime < byName && slices.ContainsFunc(lifetimes[byTime:byName], lifetime.showsClockGoingBack) {
 		jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could also be in %s; the named receiver, %s, is used",
-			point.source, point.entry, timeline[byTime].segment.ID, timeline[byName].segment.ID)
+			point.source, point.entryTime, timeline[byTime].segment.ID, timeline[byName].segment.ID)
 	}
 }
 
@@ -95,7 +95,7 @@ func (jr *journalReader) reportAmbiguousTime(timeline []slot, lifetimes []lifeti
 // written in the second in which the receiver at index was attached, so the times cannot
 // show whether that receiver or the one before it holds the entry.
 func (jr *journalReader) breakTie(timeline []slot, lifetimes []lifetime, index int, point recoveryPoint) int {
-	if index == 0 || !sameSecond(point.entry, lifetimes[index].start) {
+	if index == 0 || !sameSecond(point.entryTime, lifetimes[index].start) {
 		return index
 	}
 	jr.reportTie(point, timeline[index], timeline[index-1])
@@ -105,7 +105,7 @@ func (jr *journalReader) breakTie(timeline []slot, lifetimes []lifetime, index i
 func sameSecond(a, b mq.Timestamp) bool { return a.WholeSeconds().Equal(b.WholeSeconds().Time) }
 
 func (jr *journalReader) reportTie(point recoveryPoint, attached, older slot) {
-	jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry may be in %s, which is used instead", point.source, attached.segment.ID, point.entry, older.segment.ID)
+	jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry may be in %s, which is used instead", point.source, attached.segment.ID, point.entryTime, older.segment.ID)
 }
 
 // locateByTime returns the oldest slot that could hold the entry of a recovery point that
@@ -116,20 +116,20 @@ func (jr *journalReader) locateByTime(timeline []slot, lifetimes []lifetime, poi
 		return index
 	}
 	// A tie (see breakTie) between the first slot and a deleted receiver before it.
-	if index == 0 && jr.followsDeleted(timeline[0]) && sameSecond(point.entry, lifetimes[0].start) {
+	if index == 0 && jr.followsDeleted(timeline[0]) && sameSecond(point.entryTime, lifetimes[0].start) {
 		jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry "+
 			"may be in %s, which is used instead and is not on the system",
-			point.source, timeline[0].segment.ID, point.entry, jr.chain.receivers[0].Previous)
+			point.source, timeline[0].segment.ID, point.entryTime, jr.chain.receivers[0].Previous)
 		return beforeAll
 	}
-	if next := index + 1; next < len(lifetimes) && sameSecond(point.entry, lifetimes[next].start) {
+	if next := index + 1; next < len(lifetimes) && sameSecond(point.entryTime, lifetimes[next].start) {
 		jr.reportTie(point, timeline[next], timeline[index])
 	}
 	// Apart from a tie, a newer slot can contain the same time only if the clock went back.
 	for i := index + 1; i < len(lifetimes); i++ {
-		if jr.clock.mayContain(lifetimes[i], point.entry) && !sameSecond(point.entry, lifetimes[i].start) {
+		if jr.clock.mayContain(lifetimes[i], point.entryTime) && !sameSecond(point.entryTime, lifetimes[i].start) {
 			jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used",
-				point.source, point.entry, timeline[index].segment.ID, timeline[i].segment.ID)
+				point.source, point.entryTime, timeline[index].segment.ID, timeline[i].segment.ID)
 			break
 		}
 	}
@@ -146,8 +146,8 @@ func (jr *journalReader) followsDeleted(s slot) bool {
 // also reports whether the result is older because the entry may be in the hour that
 // repeats when daylight saving time ends.
 func (jr *journalReader) oldestByTime(lifetimes []lifetime, point recoveryPoint) (int, bool) {
-	index := jr.clock.oldestMatch(lifetimes, point.entry)
-	earlier, ambiguous := jr.clock.earlierSearchTime(lifetimes, point.entry)
+	index := jr.clock.oldestMatch(lifetimes, point.entryTime)
+	earlier, ambiguous := jr.clock.earlierSearchTime(lifetimes, point.entryTime)
 	if !ambiguous {
 		return index, false
 	}
@@ -155,7 +155,7 @@ func (jr *journalReader) oldestByTime(lifetimes []lifetime, point recoveryPoint)
 	if other == index {
 		return index, false
 	}
-	jr.AddFinding(finding.ClockWentBack, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used", point.source, point.entry)
+	jr.AddFinding(finding.ClockWentBack, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used", point.source, point.entryTime)
 	return other, true
 }
 
@@ -176,14 +176,14 @@ func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, po
 		return index
 	}
 	for _, newer := range timeline[index+1:] {
-		if !newer.present && jr.clock.mayContain(newer.lifetime, point.entry) {
+		if !newer.present && jr.clock.mayContain(newer.lifetime, point.entryTime) {
 			jr.reportDeletedAmbiguous(point, timeline[index], newer)
 			return index
 		}
 	}
 	jr.AddFinding(finding.RecoveryPointNotInChain, "%s reports that the receiver with the entry of %s is not on the "+
 		"system, but that time falls in %s, which is; if it was restored "+
-		"manually, make the queue manager publish its recovery points again", point.source, point.entry, timeline[index].segment.ID)
+		"manually, make the queue manager publish its recovery points again", point.source, point.entryTime, timeline[index].segment.ID)
 	return beforeAll
 }
 
@@ -192,16 +192,16 @@ func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, po
 // has been set back since. It returns -1 unless there is such a record and the receiver
 // is only in a store.
 func (jr *journalReader) locateByHistory(timeline []slot, lifetimes []lifetime, point recoveryPoint) int {
-	for i := len(jr.state.PastPoints) - 1; i >= 0 && !point.entry.IsZero(); i-- {
+	for i := len(jr.state.PastPoints) - 1; i >= 0 && !point.entryTime.IsZero(); i-- {
 		past := jr.state.PastPoints[i]
-		if past.Position != point.entry.String() {
+		if past.Position != point.entryTime.String() {
 			continue
 		}
 		index := findSlot(timeline, recoveryPoint{name: past.Segment})
-		if index < 0 || timeline[index].archived == nil || !jr.clock.mayContain(lifetimes[index], point.entry) {
+		if index < 0 || timeline[index].archived == nil || !jr.clock.mayContain(lifetimes[index], point.entryTime) {
 			continue
 		}
-		if index > 0 && sameSecond(point.entry, lifetimes[index].start) {
+		if index > 0 && sameSecond(point.entryTime, lifetimes[index].start) {
 			return index - 1 // as in breakTie
 		}
 		return index
@@ -213,11 +213,11 @@ func (jr *journalReader) locateByHistory(timeline []slot, lifetimes []lifetime, 
 // receiver is not on the system, and the older slot present, whose receiver is and will
 // therefore be kept.
 func (jr *journalReader) reportDeletedAmbiguous(point recoveryPoint, present, absent slot) {
-	if sameSecond(point.entry, absent.start) {
+	if sameSecond(point.entryTime, absent.start) {
 		jr.reportTie(point, absent, present)
 		return
 	}
-	jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used", point.source, point.entry, present.segment.ID, absent.segment.ID)
+	jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used", point.source, point.entryTime, present.segment.ID, absent.segment.ID)
 }
 
 func (jr *journalReader) isHeld(id recovery.SegmentID) bool {

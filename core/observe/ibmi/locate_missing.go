@@ -61,22 +61,22 @@ func addNamed(named []missingReceiver, point recoveryPoint, pointIndex int) []mi
 		return r.name == point.name && (r.library == "" || point.library == "" || r.library == point.library)
 	})
 	if i < 0 {
-		return append(named, missingReceiver{library: point.library, name: point.name, firstEntry: point.entry, lastEntry: point.entry, points: []int{pointIndex}})
+		return append(named, missingReceiver{library: point.library, name: point.name, firstEntry: point.entryTime, lastEntry: point.entryTime, points: []int{pointIndex}})
 	}
 	r := &named[i]
 	r.library = cmp.Or(r.library, point.library)
-	r.add(point.entry, pointIndex)
+	r.add(point.entryTime, pointIndex)
 	return named
 }
 
 // addUnnamed adds a recovery point that has no usable receiver name to the unnamed
 // receiver with the same entry time, or else to a new one.
 func addUnnamed(unnamed []missingReceiver, point recoveryPoint, pointIndex int) []missingReceiver {
-	i := slices.IndexFunc(unnamed, func(r missingReceiver) bool { return r.covers(point.entry) })
+	i := slices.IndexFunc(unnamed, func(r missingReceiver) bool { return r.covers(point.entryTime) })
 	if i < 0 {
-		return append(unnamed, missingReceiver{firstEntry: point.entry, lastEntry: point.entry, points: []int{pointIndex}})
+		return append(unnamed, missingReceiver{firstEntry: point.entryTime, lastEntry: point.entryTime, points: []int{pointIndex}})
 	}
-	unnamed[i].add(point.entry, pointIndex)
+	unnamed[i].add(point.entryTime, pointIndex)
 	return unnamed
 }
 

@@ -109,10 +109,10 @@ func TestMissingReceiversProperty(t *testing.T) {
 				point.name = fmt.Sprintf("AMQA%06d", number)
 				point.library = rapid.SampledFrom([]string{"", "LIBA"}).Draw(t, "library")
 				if rapid.Bool().Draw(t, "timed") { // each receiver has its own hour
-					point.entry = mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(number)*time.Hour + time.Duration(i)*time.Minute)}
+					point.entryTime = mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(number)*time.Hour + time.Duration(i)*time.Minute)}
 				}
 			} else {
-				point.deleted, point.entry = true, mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(rapid.IntRange(60, 400).Draw(t, "minute")) * time.Minute)}
+				point.deleted, point.entryTime = true, mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(rapid.IntRange(60, 400).Draw(t, "minute")) * time.Minute)}
 			}
 			jr.points = append(jr.points, point)
 		}
@@ -131,7 +131,7 @@ func TestMissingReceiversProperty(t *testing.T) {
 			}
 			for j, other := range jr.points {
 				isPredecessor := timeline[indexes[i]].segment.ID.Name == "AMQA000005" || timeline[indexes[j]].segment.ID.Name == "AMQA000005" // AMQA000005 always directly precedes AMQA000006, whatever the times
-				if !point.entry.IsZero() && point.entry.Before(other.entry.Time) && indexes[i] > indexes[j] && !isPredecessor {
+				if !point.entryTime.IsZero() && point.entryTime.Before(other.entryTime.Time) && indexes[i] > indexes[j] && !isPredecessor {
 					t.Fatalf("%s is in slot %d, %s in slot %d", point, indexes[i], other, indexes[j])
 				}
 			}

@@ -144,7 +144,7 @@ func (m message) point(library string) (recoveryPoint, error) {
 			return recoveryPoint{}, fmt.Errorf("line %d: %s: %w", m.row.Line, m.id, err)
 		}
 	}
-	if point.name == "" && point.entry.IsZero() {
+	if point.name == "" && point.entryTime.IsZero() {
 		return recoveryPoint{}, fmt.Errorf("line %d: %s sent %s contains neither a receiver nor a time in a known format", m.row.Line, m.id, m.sent)
 	}
 	return point, nil
@@ -172,10 +172,10 @@ func (p *recoveryPoint) merge(text string) error {
 	if len(times) != 1 {
 		return nil // none, or ambiguous
 	}
-	if p.entry.IsZero() {
-		p.entry = times[0]
-	} else if !p.entry.WholeSeconds().Equal(times[0].WholeSeconds().Time) {
-		return fmt.Errorf("conflicting times %s and %s", p.entry, times[0])
+	if p.entryTime.IsZero() {
+		p.entryTime = times[0]
+	} else if !p.entryTime.WholeSeconds().Equal(times[0].WholeSeconds().Time) {
+		return fmt.Errorf("conflicting times %s and %s", p.entryTime, times[0])
 	}
 	return nil
 }

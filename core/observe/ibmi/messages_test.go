@@ -60,8 +60,8 @@ func TestMessagePoint(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.kind != recovery.Restart || got.name != test.receiver || got.library != test.library || got.deleted != test.deleted || got.entry.String() != test.entryTime {
-				t.Errorf("point = %+v, entry time %s", got, got.entry)
+			if got.kind != recovery.Restart || got.name != test.receiver || got.library != test.library || got.deleted != test.deleted || got.entryTime.String() != test.entryTime {
+				t.Errorf("point = %+v, entry time %s", got, got.entryTime)
 			}
 			if got.source != "AMQ7460 in LIBA/QMQMMSG, sent 2026-10-25 12.00.00" {
 				t.Errorf("source = %q", got.source)

@@ -179,8 +179,8 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 func (jr *journalReader) lastWritten() mq.Timestamp {
 	newest := jr.pointsSentAt
 	for _, point := range jr.points {
-		if point.entry.After(newest.Time) {
-			newest = point.entry
+		if point.entryTime.After(newest.Time) {
+			newest = point.entryTime
 		}
 	}
 	return newest

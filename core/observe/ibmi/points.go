@@ -73,10 +73,10 @@ func (jr *journalReader) readUserSpace() (recoveryPoint, bool) {
 // checkNotFuture rejects a recovery point in the future. It allows one hour in case the
 // clock has just gone back.
 func (jr *journalReader) checkNotFuture(point recoveryPoint) bool {
-	if jr.Now.IsZero() || point.entry.IsZero() || point.entry.Sub(jr.Now.Time) <= time.Hour {
+	if jr.Now.IsZero() || point.entryTime.IsZero() || point.entryTime.Sub(jr.Now.Time) <= time.Hour {
 		return true
 	}
-	jr.AddFinding(finding.RecoveryPointInvalid, "%s reports %s, which is in the future: the system clock shows %s", point.source, point.entry, jr.Now)
+	jr.AddFinding(finding.RecoveryPointInvalid, "%s reports %s, which is in the future: the system clock shows %s", point.source, point.entryTime, jr.Now)
 	return false
 }
 
@@ -191,14 +191,14 @@ func (jr *journalReader) compareSources() {
 	kinds := make(map[recovery.RangeKind]bool)
 	for _, point := range jr.points {
 		// The prefix selects the points from AMQ7460 and AMQ7462.
-		if strings.HasPrefix(point.source, "AMQ746") && !point.entry.IsZero() {
+		if strings.HasPrefix(point.source, "AMQ746") && !point.entryTime.IsZero() {
 			kinds[point.kind] = true
-			if olderMessageTime.IsZero() || point.entry.Before(olderMessageTime.Time) {
-				olderMessageTime = point.entry
+			if olderMessageTime.IsZero() || point.entryTime.Before(olderMessageTime.Time) {
+				olderMessageTime = point.entryTime
 			}
 		}
 	}
-	userSpaceTime := jr.firstReading.entry
+	userSpaceTime := jr.firstReading.entryTime
 	if len(kinds) < 2 || userSpaceTime.IsZero() || userSpaceTime.WholeSeconds().Equal(olderMessageTime.WholeSeconds().Time) {
 		return
 	}
@@ -227,9 +227,9 @@ func (jr *journalReader) recheckUserSpace() {
 	case !ok:
 	case second.deleted && !jr.firstReading.deleted:
 		jr.AddFinding(finding.RecoveryPointWentBack, "AMQJRNINF changed from %s to %s while the receivers were being listed: a needed receiver was deleted", jr.firstReading, second)
-	case second.entry.Before(jr.firstReading.entry.Time):
+	case second.entryTime.Before(jr.firstReading.entryTime.Time):
 		jr.AddFinding(finding.RecoveryPointWentBack, "AMQJRNINF moved back from %s to %s while the receivers were being listed", jr.firstReading, second)
-	case second.entry.After(jr.firstReading.entry.Time):
+	case second.entryTime.After(jr.firstReading.entryTime.Time):
 		jr.AddFinding(finding.RecoveryPointMoved, "AMQJRNINF moved from %s to %s while the receivers were being listed", jr.firstReading, second)
 	case second.name != jr.firstReading.name || second.library != jr.firstReading.library || second.deleted != jr.firstReading.deleted:
 		jr.AddFinding(finding.RecoveryPointWentBack, "AMQJRNINF changed from %s to %s while the receivers were being listed", jr.firstReading, second)
@@ -239,12 +239,12 @@ func (jr *journalReader) recheckUserSpace() {
 // recoveryPoint is a recovery point as one source reports it: by receiver name, entry
 // time, or both.
 type recoveryPoint struct {
-	kind                                         recovery.RangeKind
-	library                                      string // empty if not reported
-	name                                         string // receiver name; empty if not reported
-	deleted                                      bool   // the name was all asterisks: the receiver is not on the system
-	entry/*rename:entry:entryTime*/ mq.Timestamp // when the journal entry was written; zero if not reported
-	source                                       string // where an operator can verify it
+	kind      recovery.RangeKind
+	library   string       // empty if not reported
+	name      string       // receiver name; empty if not reported
+	deleted   bool         // the name was all asterisks: the receiver is not on the system
+	entryTime mq.Timestamp // when the journal entry was written; zero if not reported
+	source    string       // where an operator can verify it
 }
 
 // deletedName is the name that MQ reports for a receiver that is no longer on the system.
@@ -279,7 +279,7 @@ func parseUserSpace(body []byte) (recoveryPoint, error) {
 	if err != nil || entryTime.IsZero() {
 		return recoveryPoint{}, fmt.Errorf("invalid entry time %q", timeText)
 	}
-	point.entry = entryTime
+	point.entryTime = entryTime
 	return point, nil
 }
 
@@ -337,8 +337,8 @@ func (p recoveryPoint) String() string {
 	case p.name != "":
 		parts = append(parts, p.name)
 	}
-	if !p.entry.IsZero() {
-		parts = append(parts, p.entry.String())
+	if !p.entryTime.IsZero() {
+		parts = append(parts, p.entryTime.String())
 	}
 	return strings.Join(parts, " ")
 }

@@ -212,7 +212,7 @@ func TestParseUserSpace(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if point.kind != recovery.Published || point.name != test.receiver || point.library != test.lib || point.deleted != test.deleted || point.entry.String() != test.entry {
+			if point.kind != recovery.Published || point.name != test.receiver || point.library != test.lib || point.deleted != test.deleted || point.entryTime.String() != test.entry {
 				t.Errorf("got %+v, want receiver %q in %q, deleted %t, entry %s", point, test.receiver, test.lib, test.deleted, test.entry)
 			}
 		})
@@ -270,8 +270,8 @@ func TestRecoveryPointString(t *testing.T) {
 		point recoveryPoint
 		want  string
 	}{
-		{recoveryPoint{name: "AMQA000008", entry: entry}, "AMQA000008 2026-05-27 14:05:35.123"},
-		{recoveryPoint{deleted: true, entry: entry}, "********** 2026-05-27 14:05:35.123"},
+		{recoveryPoint{name: "AMQA000008", entryTime: entry}, "AMQA000008 2026-05-27 14:05:35.123"},
+		{recoveryPoint{deleted: true, entryTime: entry}, "********** 2026-05-27 14:05:35.123"},
 		{recoveryPoint{name: "AMQA000008"}, "AMQA000008"},
 		{recoveryPoint{}, ""},
 	} {

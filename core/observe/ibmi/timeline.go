@@ -54,7 +54,7 @@ func (jr *journalReader) buildInventory() {
 		// Name is the receiver that MQ reported, if any. From can be one receiver earlier,
 		// when the times leave open which of the two holds the entry (see breakTie).
 		inv.Required = append(inv.Required, recovery.RequiredRange{
-			Kind: point.kind, From: recovery.Position(pointSlots[i] - dropped + 1), Entry: point.entry.String(), Source: point.source,
+			Kind: point.kind, From: recovery.Position(pointSlots[i] - dropped + 1), Entry: point.entryTime.String(), Source: point.source,
 			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name),
 		})
 	}

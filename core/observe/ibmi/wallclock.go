@@ -44,7 +44,7 @@ type lifetime struct {
 // showsClockGoingBack reports whether the clock went back during l for any reason,
 // including daylight saving: l ends before it starts, or setBack is set. Compare
 // [wallClock.wasSetBack], which excludes daylight saving.
-func (l lifetime) wentBack /*rename:wentBack:showsClockGoingBack*/ () bool {
+func (l lifetime) showsClockGoingBack() bool {
 	return l.setBack || !l.end.IsZero() && l.end.WholeSeconds().Before(l.start.WholeSeconds().Time)
 }
 
@@ -120,7 +120,7 @@ func (c wallClock) earlierSearchTime(lifetimes []lifetime, entryTime mq.Timestam
 		return entryTime, false
 	}
 	for _, l := range lifetimes {
-		if l.wentBack() && entryTime.Sub(l.start.Time).Abs() < 24*time.Hour {
+		if l.showsClockGoingBack() && entryTime.Sub(l.start.Time).Abs() < 24*time.Hour {
 			return entryTime, false
 		}
 	}

@@ -146,8 +146,8 @@ func TestMayContain(t *testing.T) {
 			t.Errorf("%s: mayContain = %t, want %t", test.name, got, test.want)
 		}
 	}
-	if detached.wentBack() || stillAttached.wentBack() || !clockWentBack.wentBack() || (lifetime{start: localTime("10:00:00"), end: localTime("10:00:00.5")}).wentBack() {
-		t.Error("wentBack must be true only if the end is in an earlier second than the start")
+	if detached.showsClockGoingBack() || stillAttached.showsClockGoingBack() || !clockWentBack.showsClockGoingBack() || (lifetime{start: localTime("10:00:00"), end: localTime("10:00:00.5")}).showsClockGoingBack() {
+		t.Error("showsClockGoingBack must be true only if the end is in an earlier second than the start")
 	}
 }
 

@@ -220,7 +220,7 @@ func BenchmarkRestartMulti(b *testing.B) {
 	if testing.Short() {
 		total = 64 << 20
 	}
-	platform, opts, e := newDiskEngineWith(b, 16<<20, useMultiLogFormat)
+	platform, opts, e := newDiskEngineWith(b, 16<<20, useMultiplatformsLogFormat)
 	fillLog(b, e, total)
 	replayed := float64(e.Status().End)
 	must(b, e.Crash())
@@ -242,7 +242,7 @@ func BenchmarkRestartMulti(b *testing.B) {
 // BenchmarkEntries reads a log with the record sizes of MQ for Multiplatforms, as a log
 // dump does.
 func BenchmarkEntries(b *testing.B) {
-	platform, opts, e := newDiskEngineWith(b, 16<<20, useMultiLogFormat)
+	platform, opts, e := newDiskEngineWith(b, 16<<20, useMultiplatformsLogFormat)
 	fillLog(b, e, 64<<20)
 	must(b, e.Force(context.Background(), 0))
 	bytes := float64(e.Status().End)

@@ -31,7 +31,7 @@ func (f *fixture) unitWithPuts(puts int, end func(*Unit) error) func() error {
 }
 
 // Each operation uses the log space given in Options.Costs. The expected sizes follow
-// IBM's table of log overhead (see multiCosts in fixture_test.go): 750 bytes for a put or
+// IBM's table of log overhead (see multiplatformsCosts in fixture_test.go): 750 bytes for a put or
 // commit, 300 for each part of a message that is split at 15,700 bytes, and so on. Each
 // record is rounded up to the log's alignment.
 func TestCosts(t *testing.T) {

@@ -110,8 +110,8 @@ func TestCheckpointFindsDamage(t *testing.T) {
 func TestPowerFailureWhileDetectingDamage(t *testing.T) {
 	queueA := Ref{Queue, "A"}
 	for opsBeforeFailure := range 30 {
-		// With multiLayout each queue has its own directory, as on MQ for Multiplatforms.
-		f := newFixtureWith(t, 1<<20, func(o *Options) { o.Files, o.Costs = multiLayout{}, &multiCosts })
+		// With multiplatformsLayout each queue has its own directory, as on MQ for Multiplatforms.
+		f := newFixtureWith(t, 1<<20, func(o *Options) { o.Files, o.Costs = multiplatformsLayout{}, &multiplatformsCosts })
 		f.define("A", "B")
 		f.put("A", "1")
 		_, err := f.engine.Checkpoint(t.Context())

@@ -172,13 +172,13 @@ func TestFileNames(t *testing.T) {
 }
 
 // newDiskFixture returns a queue manager on the real file system, with the file layout of
-// Multiplatforms (see multiLayout in fixture_test.go), and its directory.
+// Multiplatforms (see multiplatformsLayout in fixture_test.go), and its directory.
 func newDiskFixture(t *testing.T) (f *fixture, root string) {
 	t.Helper()
 	root = t.TempDir()
 	d := fsys.Dir(root)
 	f = &fixture{t: t, platform: newFakePlatform(d, 256<<10)}
-	f.opts = Options{Disk: d, Dir: "var/qmgrs/QM1", Files: multiLayout{}, Costs: &multiCosts, Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
+	f.opts = Options{Disk: d, Dir: "var/qmgrs/QM1", Files: multiplatformsLayout{}, Costs: &multiplatformsCosts, Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
 	f.must(d.MkdirAll("log"))
 	e, err := Create(t.Context(), f.platform, f.opts, testLogID)
 	f.must(err)
@@ -204,10 +204,10 @@ func listTree(t *testing.T, root string) []string {
 }
 
 // wantTree checks that root contains exactly the entries in want and the directories that
-// multiLayout always has.
+// multiplatformsLayout always has.
 func (f *fixture) wantTree(root string, want ...string) {
 	f.t.Helper()
-	shared := multiLayout{}.Dirs()
+	shared := multiplatformsLayout{}.Dirs()
 	want = slices.Sorted(slices.Values(append(want, shared...)))
 	if got := slices.Sorted(slices.Values(listTree(f.t, root))); !slices.Equal(got, want) {
 		f.t.Errorf("files %q, want %q", got, want)
@@ -251,7 +251,7 @@ func TestDirMissing(t *testing.T) {
 	f, root := newDiskFixture(t)
 	f.define("A")
 	f.must(f.engine.End(t.Context()))
-	for _, dir := range (multiLayout{}).Dirs() {
+	for _, dir := range (multiplatformsLayout{}).Dirs() {
 		movedTo := root + ".away"
 		f.must(os.Rename(filepath.Join(root, dir), movedTo))
 		_, err := f.start()
@@ -268,7 +268,7 @@ func TestDirMissing(t *testing.T) {
 	control, err := os.ReadFile(filepath.Join(root, "checkpoint.fil"))
 	f.must(err)
 	f.must(os.RemoveAll(root))
-	for _, dir := range (multiLayout{}).Dirs() {
+	for _, dir := range (multiplatformsLayout{}).Dirs() {
 		f.must(os.MkdirAll(filepath.Join(root, dir), 0o700))
 	}
 	var file *FileError
@@ -290,7 +290,7 @@ func TestDirMissing(t *testing.T) {
 // If a crash interrupts the cleanup after a checkpoint, the next start removes the stale
 // files.
 func TestStartRemovesStaleFiles(t *testing.T) {
-	f := newFixtureWith(t, 64<<10, func(o *Options) { o.Files = multiLayout{} })
+	f := newFixtureWith(t, 64<<10, func(o *Options) { o.Files = multiplatformsLayout{} })
 	f.define("A", "B")
 	_, err := f.engine.Checkpoint(t.Context())
 	f.must(err)

@@ -250,24 +250,24 @@ func (f *fixture) removeFile(name string) (restore func()) {
 
 // multiplatformsLayout is a file layout like that of MQ for Multiplatforms, with a directory for
 // each queue.
-type multiLayout /*rename:multiLayout:multiplatformsLayout*/ struct{}
+type multiplatformsLayout struct{}
 
-func (multiLayout) Object(r Ref) string {
+func (multiplatformsLayout) Object(r Ref) string {
 	if r.Kind == Queue {
 		return "queues/" + r.Name + "/q"
 	}
 	return string(r.Kind) + "/" + r.Name
 }
 
-func (multiLayout) Control() string { return "checkpoint.fil" }
+func (multiplatformsLayout) Control() string { return "checkpoint.fil" }
 
-func (multiLayout) Dirs() []string {
+func (multiplatformsLayout) Dirs() []string {
 	return []string{"queues", "channel", "queue-manager", "errors"}
 }
 
 // multiplatformsCosts is the log overhead in bytes of each operation, from IBM's table for MQ for
 // Multiplatforms.
-var multiCosts = /*rename:multiCosts:multiplatformsCosts*/ Costs{
+var multiplatformsCosts = Costs{
 	Put: 750, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12, Define: 1500, Delete: 300, Alter: 1024,
 	Image: 800, Checkpoint: 750, CheckpointUnit: 200, Part: 300, ImagePart: 300,
 }
@@ -275,8 +275,8 @@ var multiCosts = /*rename:multiCosts:multiplatformsCosts*/ Costs{
 // useMultiplatformsLogFormat selects the log format of MQ for Multiplatforms: its
 // overhead for each operation, the sizes at which it splits messages and media images,
 // and the fields for log dumps.
-func useMultiLogFormat /*rename:useMultiLogFormat:useMultiplatformsLogFormat*/ (o *Options) {
-	o.Costs, o.PartSize, o.ImagePartSize, o.Detail = &multiCosts, 15_700, 260_000, true
+func useMultiplatformsLogFormat(o *Options) {
+	o.Costs, o.PartSize, o.ImagePartSize, o.Detail = &multiplatformsCosts, 15_700, 260_000, true
 }
 
 // newMultiplatformsFixture returns a queue manager with the log costs, part sizes and file layout
@@ -284,8 +284,8 @@ func useMultiLogFormat /*rename:useMultiLogFormat:useMultiplatformsLogFormat*/ (
 func newMultiplatformsFixture(t *testing.T, segmentSize int64) *fixture {
 	t.Helper()
 	return newFixtureWith(t, segmentSize, func(o *Options) {
-		useMultiLogFormat(o)
-		o.Files = multiLayout{}
+		useMultiplatformsLogFormat(o)
+		o.Files = multiplatformsLayout{}
 	})
 }
 

@@ -326,10 +326,10 @@ func drawFixture(t *testing.T, rt *rapid.T) *fixture {
 			o.ImagePartSize = rapid.SampledFrom([]int{0, 5000}).Draw(rt, "image part size")
 		}
 		if rapid.Bool().Draw(rt, "costs") {
-			o.Costs = &multiCosts
+			o.Costs = &multiplatformsCosts
 		}
 		if rapid.Bool().Draw(rt, "subdirectories") {
-			o.Files = multiLayout{}
+			o.Files = multiplatformsLayout{}
 		}
 		o.Detail = rapid.Bool().Draw(rt, "detail")
 	})
@@ -340,7 +340,7 @@ func (h *history) drawLogFormat() {
 	h.opts.Detail = rapid.Bool().Draw(h.rt, "detail")
 	h.opts.Costs = nil
 	if rapid.Bool().Draw(h.rt, "costs") {
-		h.opts.Costs = &multiCosts
+		h.opts.Costs = &multiplatformsCosts
 	}
 }
 

@@ -35,7 +35,7 @@ func newSplittingFixture(t *testing.T, configure func(*Options)) *fixture {
 func TestLongMessages(t *testing.T) {
 	for _, configure := range []func(*Options){
 		func(*Options) {},
-		func(o *Options) { o.Costs, o.Detail = &multiCosts, true },
+		func(o *Options) { o.Costs, o.Detail = &multiplatformsCosts, true },
 		func(o *Options) { o.ImagePartSize, o.Detail = 7000, true },
 	} {
 		f := newSplittingFixture(t, configure)

@@ -25,7 +25,7 @@ var recoveryOn, recoveryOff = map[string]string{"IMGRCOVQ": "YES"}, map[string]s
 func newCircularFixture(t *testing.T) *fixture {
 	t.Helper()
 	return newFixtureWith(t, 16<<10, func(o *Options) {
-		o.Costs, o.Detail = &multiCosts, true
+		o.Costs, o.Detail = &multiplatformsCosts, true
 		o.Recoverable = func(Ref, map[string]string, map[string]string) bool { return false }
 	})
 }

@@ -45,7 +45,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 	for _, configure := range []func(*Options){
 		func(*Options) {},
 		// Repeat with the log overhead of Multiplatforms and with split messages.
-		func(o *Options) { o.Costs, o.PartSize, o.Detail = &multiCosts, 3000, true },
+		func(o *Options) { o.Costs, o.PartSize, o.Detail = &multiplatformsCosts, 3000, true },
 	} {
 		f := newFixtureWith(t, 16<<10, configure)
 		f.define("A", "OLD", "AGAIN")

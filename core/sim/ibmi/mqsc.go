@@ -24,7 +24,7 @@ type attribute[T any] struct {
 }
 
 // displayCommand defines one MQSC DISPLAY command, such as DISPLAY QLOCAL.
-type display /*rename:display:displayCommand*/ struct {
+type displayCommand struct {
 	attributes  []string            // names of all attributes, in output order
 	alwaysShown int                 // number of leading attributes that are always shown
 	takesName   bool                // the command takes an object name
@@ -39,7 +39,7 @@ type display /*rename:display:displayCommand*/ struct {
 // newDisplay returns d with its attributes and values fields set. list returns the
 // objects that match a name, and attributes are the attributes that can be shown for each
 // object.
-func newDisplay[T any](d display, list func(*qmgr.Manager, string) []T, attributes ...attribute[T]) display {
+func newDisplay[T any](d displayCommand, list func(*qmgr.Manager, string) []T, attributes ...attribute[T]) displayCommand {
 	for _, a := range attributes {
 		d.attributes = append(d.attributes, a.name)
 	}
@@ -118,7 +118,7 @@ func runDisplay(command mqsc.Command, manager *qmgr.Manager) (string, error) {
 
 // selectAttributes reports, for each element of d.attributes, whether the command
 // requests it. A command that names no attribute requests all of them.
-func (d display) selectAttributes(command mqsc.Command) ([]bool, error) {
+func (d displayCommand) selectAttributes(command mqsc.Command) ([]bool, error) {
 	selected := make([]bool, len(d.attributes))
 	explicit := false
 	for _, param := range command.Params[1:] {
@@ -156,7 +156,7 @@ const columnWidth = 40
 
 // layout formats attributes in two columns. An attribute too wide for the first column
 // gets its own line.
-func (d display) layout(values []string, selected []bool) string {
+func (d displayCommand) layout(values []string, selected []bool) string {
 	var b strings.Builder
 	pendingLine := ""
 	flush := func() {
@@ -184,7 +184,7 @@ func (d display) layout(values []string, selected []bool) string {
 }
 
 // filter parses WHERE(attribute operator value). Without WHERE, every object matches.
-func (d display) filter(command mqsc.Command) (func(values []string) bool, error) {
+func (d displayCommand) filter(command mqsc.Command) (func(values []string) bool, error) {
 	where, hasWhere := command.Get("WHERE")
 	if !hasWhere {
 		return func([]string) bool { return true }, nil
@@ -199,9 +199,9 @@ func (d display) filter(command mqsc.Command) (func(values []string) bool, error
 
 // displays returns the supported DISPLAY commands, keyed by object type and by its
 // abbreviations.
-var displays = sync.OnceValue(func() map[string]display {
+var displays = sync.OnceValue(func() map[string]displayCommand {
 	status, manager, queueStatus, localQueue, connection := displayStatus(), displayManager(), displayQueueStatus(), displayLocalQueue(), displayConnection()
-	return map[string]display{
+	return map[string]displayCommand{
 		"QMSTATUS": status,
 		"QMGR":     manager,
 		"QSTATUS":  queueStatus, "QS": queueStatus,
@@ -210,7 +210,7 @@ var displays = sync.OnceValue(func() map[string]display {
 	}
 })
 
-func findDisplay(object string) (display, bool) {
+func findDisplay(object string) (displayCommand, bool) {
 	d, known := displays()[object]
 	return d, known
 }
@@ -232,13 +232,13 @@ func formatMQSCTime(t time.Time, layout string) string {
 // displayStatus defines DISPLAY QMSTATUS. RECLOG and MEDIALOG name the journal receivers
 // at which a restart and a media recovery begin, as the queue manager last reported them
 // (see package qmgr). Asterisks stand for a receiver that is not on the system.
-func displayStatus() display {
+func displayStatus() displayCommand {
 	type row struct {
 		qmgr.Status
 		connections int
 	}
 	return newDisplay(
-		display{
+		displayCommand{
 			alwaysShown: 2, headline: "AMQ8705I: Display Queue Manager Status Details.",
 			groups: map[string][]string{"LOG": {"CURRLOG", "LOGPATH", "MEDIALOG", "RECLOG"}},
 		},
@@ -256,10 +256,10 @@ func displayStatus() display {
 }
 
 // displayManager defines DISPLAY QMGR for the attributes that are simulated.
-func displayManager() display {
+func displayManager() displayCommand {
 	constant := func(text string) func(*qmgr.Manager) string { return func(*qmgr.Manager) string { return text } }
 	return newDisplay(
-		display{alwaysShown: 1, headline: "AMQ8408I: Display Queue Manager details."},
+		displayCommand{alwaysShown: 1, headline: "AMQ8408I: Display Queue Manager details."},
 		func(m *qmgr.Manager, _ string) []*qmgr.Manager { return []*qmgr.Manager{m} },
 		attribute[*qmgr.Manager]{"QMNAME", (*qmgr.Manager).Name},
 		attribute[*qmgr.Manager]{"PLATFORM", constant("OS400")},
@@ -285,10 +285,10 @@ func matchingQueues(m *qmgr.Manager, name string) []qmgr.Queue {
 
 // displayQueueStatus defines DISPLAY QSTATUS TYPE(QUEUE). MEDIALOG is the receiver of the
 // queue's last media image.
-func displayQueueStatus() display {
+func displayQueueStatus() displayCommand {
 	type row = qmgr.Queue
 	return newDisplay(
-		display{
+		displayCommand{
 			alwaysShown: 2, takesName: true, types: []string{"QUEUE"},
 			headline: "AMQ8450I: Display queue status details.", notFound: "AMQ8147I: IBM MQ object &1 not found.",
 		},
@@ -303,7 +303,7 @@ func displayQueueStatus() display {
 
 // displayLocalQueue defines DISPLAY QLOCAL and DISPLAY QUEUE; all queues are local. Unset
 // attributes show their defaults.
-func displayLocalQueue() display {
+func displayLocalQueue() displayCommand {
 	type row = qmgr.Queue
 	withDefault := func(name, defaultValue string) attribute[row] {
 		return attribute[row]{name, func(q row) string {
@@ -314,7 +314,7 @@ func displayLocalQueue() display {
 		}}
 	}
 	return newDisplay(
-		display{
+		displayCommand{
 			alwaysShown: 2, takesName: true, types: []string{"QLOCAL", "ALL"},
 			headline: "AMQ8409I: Display Queue details.", notFound: "AMQ8147I: IBM MQ object &1 not found.",
 		},
@@ -330,10 +330,10 @@ func displayLocalQueue() display {
 // displayConnection defines DISPLAY CONN, with one connection per open unit of work
 // (UOW). UOWLOG, the receiver of the unit's first journal entry, is blank until the unit
 // has such an entry.
-func displayConnection() display {
+func displayConnection() displayCommand {
 	type row = qmgr.Transaction
 	return newDisplay(
-		display{
+		displayCommand{
 			alwaysShown: 2, takesName: true, types: []string{"CONN", "*"},
 			headline: "AMQ8276I: Display Connection details.", notFound: "AMQ8461I: Connection identifier &1 not found.",
 		},

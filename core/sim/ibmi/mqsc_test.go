@@ -87,7 +87,7 @@ func TestLayoutRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		// Each value has up to 46 characters and no leading or trailing blank.
 		values := rapid.SliceOfN(rapid.StringMatching(`([A-Za-z0-9*.,/-]([A-Za-z0-9 *.,/-]{0,44}[A-Za-z0-9*.,/-])?)?`), 1, 8).Draw(t, "values")
-		d := display{headline: "AMQ8409I: Display Queue details."}
+		d := displayCommand{headline: "AMQ8409I: Display Queue details."}
 		selected := make([]bool, len(values))
 		for i := range values {
 			d.attributes = append(d.attributes, "ATTR"+string(rune('A'+i)))
@@ -108,7 +108,7 @@ func TestLayoutRoundTrip(t *testing.T) {
 // display.layout prints two attributes per line, except that an attribute too wide for
 // the first column gets a line of its own.
 func TestLayoutTwoColumns(t *testing.T) {
-	d := display{attributes: []string{"QMNAME", "STATUS", "CURRLOG", "LOGPATH", "DESCR", "MEDIALOG"}}
+	d := displayCommand{attributes: []string{"QMNAME", "STATUS", "CURRLOG", "LOGPATH", "DESCR", "MEDIALOG"}}
 	wide := strings.Repeat("x", 40)
 	got := d.layout([]string{"PAYROLL", "RUNNING", "AMQA100045", "", wide, "AMQA000043"}, []bool{true, true, true, true, true, true})
 	want := "   QMNAME(PAYROLL)                         STATUS(RUNNING)\n" +

@@ -60,13 +60,13 @@ const (
 type invocation struct {
 	*Host
 	command
-	ctx                                                 context.Context
-	flags                                               flags
-	operands                                            []string
-	stdin                                               []byte
-	stdout                                              bytes.Buffer
-	stderr                                              bytes.Buffer
-	info/*rename:info:unsuppressedStderr*/ bytes.Buffer // more text for standard error, which the -z flag does not suppress
+	ctx                context.Context
+	flags              flags
+	operands           []string
+	stdin              []byte
+	stdout             bytes.Buffer
+	stderr             bytes.Buffer
+	unsuppressedStderr bytes.Buffer // more text for standard error, which the -z flag does not suppress
 }
 
 // command describes the syntax and implementation of a control command.
@@ -133,7 +133,7 @@ func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {
 	if inv.flags.has("z") { // -z suppresses error messages
 		inv.stderr.Reset()
 	}
-	return Result{Out: inv.stdout.Bytes(), Err: append(inv.stderr.Bytes(), inv.info.Bytes()...), Code: code}
+	return Result{Out: inv.stdout.Bytes(), Err: append(inv.stderr.Bytes(), inv.unsuppressedStderr.Bytes()...), Code: code}
 }
 
 // usageError prints a message and the usage text, and returns the exit code.

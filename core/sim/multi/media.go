@@ -86,8 +86,8 @@ func rcdmqimg(inv *invocation) int {
 // message.
 func (inv *invocation) printOldestExtents(m *qmgr.Manager) {
 	status := m.Status()
-	fmt.Fprintln(&inv.info, amqerr.Format(inv.level, "AMQ7467", amqerr.Inserts{C1: m.Name(), C2: status.RecLog}))
-	fmt.Fprintln(&inv.info, amqerr.Format(inv.level, "AMQ7468", amqerr.Inserts{C1: m.Name(), C2: status.MediaLog}))
+	fmt.Fprintln(&inv.unsuppressedStderr, amqerr.Format(inv.level, "AMQ7467", amqerr.Inserts{C1: m.Name(), C2: status.RecLog}))
+	fmt.Fprintln(&inv.unsuppressedStderr, amqerr.Format(inv.level, "AMQ7468", amqerr.Inserts{C1: m.Name(), C2: status.MediaLog}))
 }
 
 // rcrmqobj re-creates damaged objects from their media images.

@@ -241,7 +241,7 @@ func (s *session) drills() []drill {
 			{text: "rcrmqobj re-creates the queue", args: s.controlArgs(recreateOnLinux...)},
 		}},
 		{demoGroup, "(z/OS): structure " + demoStructure + " fails and loses its shared queues", []string{"fail-structure", demoStructure}, []drillStep{
-			{text: "RECOVER CFSTRUCT rebuilds it from the last backup and the logs of all members", args: s.simArgs("mqsc", demoBackupMember, recoverStructure)},
+			{text: "RECOVER CFSTRUCT rebuilds it from the last backup and the logs of all members", args: s.simArgs("mqsc", demoBackupMember, recoverStructureCommand)},
 		}},
 	}
 }

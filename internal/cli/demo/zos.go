@@ -25,11 +25,11 @@ import (
 // The demo's queue-sharing group, the member that takes its backups, the structure that
 // the demo fails, the workload profile, and the command that recovers the structure.
 const (
-	demoGroup        = "QSG1"
-	demoBackupMember = "QMBK"
-	demoStructure    = simzos.DefaultStructure
-	demoGroupProfile = "documents"
-	recoverStructure = /*rename:recoverStructure:recoverStructureCommand*/ "RECOVER CFSTRUCT(" + demoStructure + ")"
+	demoGroup               = "QSG1"
+	demoBackupMember        = "QMBK"
+	demoStructure           = simzos.DefaultStructure
+	demoGroupProfile        = "documents"
+	recoverStructureCommand = "RECOVER CFSTRUCT(" + demoStructure + ")"
 )
 
 // initGroupArgs returns the mqhk arguments that create the queue-sharing group.
@@ -153,7 +153,7 @@ func (s *session) runZOSWalkthrough(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, args := range [][]string{s.simArgs("fault", demoGroup, "fail-structure", demoStructure), s.simArgs("mqsc", demoBackupMember, recoverStructure)} {
+	for _, args := range [][]string{s.simArgs("fault", demoGroup, "fail-structure", demoStructure), s.simArgs("mqsc", demoBackupMember, recoverStructureCommand)} {
 		if _, err := s.runAndShow(ctx, 0, abridged, args...); err != nil {
 			return err
 		}

@@ -191,7 +191,7 @@ func (s *System) Access(user string, o Object, defaults map[string]Authority) Au
 		return AutAll
 	}
 	list := s.accessListOf(o)
-	for _, name := range append(s.principals(user), public) {
+	for _, name := range append(s.userAndGroup(user), public) {
 		if a, ok := list.lookup(name); ok {
 			return a
 		}

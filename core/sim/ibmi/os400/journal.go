@@ -80,7 +80,7 @@ func (s *System) DeleteJournal(id ID) error {
 			return err
 		}
 		s.cancelPending(st, &j)
-		s.countAttached(st, &j)
+		s.recountAttached(st, &j)
 		for _, member := range j.Directory {
 			r := st.receivers.get(member)
 			if r.Status == Attached {
@@ -129,7 +129,7 @@ func (s *System) journalView(st *state, j journal, entryCounts liveCounts) Journ
 		JournalSpec: j.JournalSpec, Remote: j.Remote, Attached: j.Attached, Suspended: j.Suspended, NextSequence: j.NextSequence,
 	}
 	if len(j.Remotes) > 0 {
-		view.Remotes = j.remoteViews(s.totalEntries(st, &j, entryCounts))
+		view.Remotes = j.exportedRemotes(s.totalEntries(st, &j, entryCounts))
 	}
 	return view
 }
@@ -258,7 +258,7 @@ func (s *System) attachWithoutWriter(st *state, j *journal, req attachRequest) e
 	if _, err := s.ensureEmptyReceiver(st, j, req.id); err != nil {
 		return err
 	}
-	s.countAttached(st, j)
+	s.recountAttached(st, j)
 	s.attach(st, j, req)
 	st.journals[j.ID] = *j
 	return nil

@@ -157,7 +157,7 @@ func (s *System) openReceiver(name string) (wal.Source, error) {
 // recountAttached updates the stored entry count of a journal's attached receiver. The
 // journal must have no writer. The count is not marked exact, because a system crash may
 // still lose entries.
-func (s *System) countAttached /*rename:countAttached:recountAttached*/ (st *state, j *journal) {
+func (s *System) recountAttached(st *state, j *journal) {
 	r := st.receivers.get(j.Attached)
 	if r.IsCountExact || r.Start == 0 {
 		return

@@ -114,7 +114,7 @@ func (r *remote) setStatus(active bool, behind, total uint64) {
 
 // exportedRemotes returns the remote journals of j as [Remote] values, with Behind
 // brought up to date. total is the number of entries ever written to j.
-func (j *journal) remoteViews /*rename:remoteViews:exportedRemotes*/ (total uint64) []Remote {
+func (j *journal) exportedRemotes(total uint64) []Remote {
 	var all []Remote
 	for _, r := range j.Remotes {
 		r.Behind = 0

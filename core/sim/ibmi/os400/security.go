@@ -206,7 +206,7 @@ func (s *System) putProfile(p Profile) error {
 }
 
 // userAndGroup returns the name of the user and of its group, if it has one.
-func (s *System) principals /*rename:principals:userAndGroup*/ (user string) []string {
+func (s *System) userAndGroup(user string) []string {
 	names := []string{user}
 	if p, err := s.Profile(user); err == nil && p.Group != "" {
 		names = append(names, p.Group)
@@ -216,11 +216,13 @@ func (s *System) principals /*rename:principals:userAndGroup*/ (user string) []s
 
 // HasSpecialAuthority reports whether a user or its group has a special authority.
 func (s *System) HasSpecialAuthority(user, authority string) bool {
-	return slices.ContainsFunc(s.principals(user), func(name string) bool {
+	return slices.ContainsFunc(s.userAndGroup(user), func(name string) bool {
 		p, err := s.Profile(name)
 		return err == nil && slices.Contains(p.Special, authority)
 	})
 }
 
 // InGroup reports whether user is the group or one of its members.
-func (s *System) InGroup(user, group string) bool { return slices.Contains(s.principals(user), group) }
+func (s *System) InGroup(user, group string) bool {
+	return slices.Contains(s.userAndGroup(user), group)
+}

@@ -181,11 +181,11 @@ const (
 
 // controlFile reads and writes the log control file.
 type controlFile struct {
-	disk                                   fsys.FS
-	name                                   string
-	slotSize                               int64 // 0 if the next write must create the file
-	newest/*rename:newest:newestSlot*/ int // index of the slot with the newest durable state
-	generation                             uint64 // generation of that slot
+	disk       fsys.FS
+	name       string
+	slotSize   int64  // 0 if the next write must create the file
+	newestSlot int    // index of the slot with the newest durable state
+	generation uint64 // generation of that slot
 }
 
 // create replaces the file with one whose slots have space for twice the state.
@@ -200,7 +200,7 @@ func (f *controlFile) create(state []byte) error {
 		f.slotSize = 0 // the old or the new file may exist, so the next write recreates it
 		return err
 	}
-	f.slotSize, f.newest, f.generation = slot, 0, f.generation+1
+	f.slotSize, f.newestSlot, f.generation = slot, 0, f.generation+1
 	return nil
 }
 
@@ -214,14 +214,14 @@ func (f *controlFile) write(state []byte) error {
 	if err != nil {
 		return fmt.Errorf("writing log control file %s: %w", f.name, err)
 	}
-	_, err = file.WriteAt(encodeSlot(f.generation+1, state), int64(1-f.newest)*f.slotSize)
+	_, err = file.WriteAt(encodeSlot(f.generation+1, state), int64(1-f.newestSlot)*f.slotSize)
 	if err == nil {
 		err = file.Sync()
 	}
 	if err := errors.Join(err, file.Close()); err != nil {
 		return fmt.Errorf("writing log control file %s: %w", f.name, err)
 	}
-	f.newest, f.generation = 1-f.newest, f.generation+1
+	f.newestSlot, f.generation = 1-f.newestSlot, f.generation+1
 	return nil
 }
 
@@ -276,7 +276,7 @@ func (f *controlFile) decode(content []byte) (*controlState, error) {
 		case err != nil:
 			lastErr = err
 		case newest == nil || generation > f.generation:
-			newest, f.newest, f.generation = c, i, generation
+			newest, f.newestSlot, f.generation = c, i, generation
 		}
 	}
 	if newest == nil {

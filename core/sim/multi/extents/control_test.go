@@ -87,7 +87,7 @@ func TestOneSlotTorn(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 3, 2))
 	fx.fillExtents(t, 3)
 	b := readControlFile(t, fx)
-	b[int64(fx.log.file.newest)*fx.log.file.slotSize+slotHeaderSize+3]++ // corrupt the newer slot
+	b[int64(fx.log.file.newestSlot)*fx.log.file.slotSize+slotHeaderSize+3]++ // corrupt the newer slot
 	writeControlFile(fx, b)
 	must(t, fx.reopen())
 	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003")

@@ -180,7 +180,7 @@ func TestLimits(t *testing.T) {
 	}
 	migratedGroup, migrateRequest := healthyGroup(t), newGroupRequest(t, recovery.FastStartup, nil)
 	migrateRequest.Retention.MaxPercent = 20
-	forEachEntry(migratedGroup, func(e *idcams.NonVSAM) {
+	forEachCatalogEntry(migratedGroup, func(e *idcams.NonVSAM) {
 		if !strings.HasSuffix(e.Name, "A0000002") {
 			e.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "3010200F"}}
 		}

@@ -25,13 +25,13 @@ func healthyGroup(tb testing.TB) *observezos.Group {
 	g := zostest.Group(zostest.Size{})
 	const logsSinceBackup = 6
 	zostest.NotePageSets(&g, logsSinceBackup) // records a backup of the page sets
-	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
+	forEachCatalogEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
 	return &g
 }
 
 // forEachCatalogEntry calls change for the catalog entry of every archive log data set in
 // g.
-func forEachEntry /*rename:forEachEntry:forEachCatalogEntry*/ (g *observezos.Group, change func(e *idcams.NonVSAM)) {
+func forEachCatalogEntry(g *observezos.Group, change func(e *idcams.NonVSAM)) {
 	for m := range g.Members {
 		for i := range g.Members[m].Archives.NonVSAM {
 			change(&g.Members[m].Archives.NonVSAM[i])

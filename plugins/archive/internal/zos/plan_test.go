@@ -29,7 +29,7 @@ import (
 func TestOutputLayouts(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 4})
 	zostest.NotePageSets(&g, 4)
-	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} }) // no expiration date
+	forEachCatalogEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} }) // no expiration date
 	want := plantest.ArchiveLogs(planGroup(t, &g, newGroupRequest(t, recovery.Conservative, nil)))
 	for _, layout := range zostest.Layouts() {
 		tr := plantest.Parse(t, string(zostest.Transcript(g, layout)))
@@ -55,7 +55,7 @@ func drawGroup(rt *rapid.T) *observezos.Group {
 	}
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
 	missing := map[string]bool{}
-	forEachEntry(&g, func(e *idcams.NonVSAM) {
+	forEachCatalogEntry(&g, func(e *idcams.NonVSAM) {
 		e.Expiration = idcams.Expiration{Known: true}
 		switch rapid.IntRange(0, 20).Draw(rt, "variant") {
 		case 0: // on tape; 78048083 is the device type of a tape drive
@@ -150,7 +150,7 @@ func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan p
 func BenchmarkPlanGroup(b *testing.B) {
 	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 1000, LogSize: 32 << 10})
 	zostest.NotePageSets(&g, 40)
-	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
+	forEachCatalogEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
 	request := newGroupRequest(b, recovery.Conservative, nil)
 	request.Retention.MaxDeletes = 500
 	b.ReportAllocs()
