@@ -284,7 +284,7 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, p
 			}
 			freed[id] = true
 			if total < goal && total+inv.Segments[i].Bytes >= goal {
-				wantSegmentsToReachGoal = k + 1
+				wantEnough = k + 1
 			}
 			total += inv.Segments[i].Bytes
 			if verdicts[i].Kind == ArchiveDelete {

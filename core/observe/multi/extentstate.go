@@ -34,7 +34,7 @@ func (r *logReader) newExtentStates(extents []extentAtOffset) extentStates {
 	if name == "" || !r.isCurrentKnown {
 		return states
 	}
-	_, number, _ := mq.ParseExtent(name) // validated when the status was read
+	_, number, _ := mq.ParseExtent(name) // validated by readOldestUnarchived
 	states.oldestUnarchived = r.offsetOf(number)
 	switch {
 	case states.oldestUnarchived > 0:
