@@ -22,7 +22,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 	"github.com/mqhk/mqhk/policies"
 )
 

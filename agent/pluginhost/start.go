@@ -124,7 +124,7 @@ func (p *Process) launch(ctx context.Context) error {
 	select {
 	case err := <-done:
 		if err != nil && pastDeadline(ctx) {
-			awaitDeadline(ctx)
+			awaitDeadline(ctx) // its timer has not fired yet; wait, so that ctx.Err is set below
 		}
 		if err != nil && ctx.Err() != nil { // prefer the timeout to the error it caused
 			return context.Cause(ctx)

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/agent/report/internal/fixture"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 
 // The records in these tests come from package fixture; fixture.Figure1 is a dry run

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/collector/jobtest"
 	"github.com/mqhk/mqhk/core/mq"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 
 // groupOptions returns the options of a z/OS collector job with every field of Group set.

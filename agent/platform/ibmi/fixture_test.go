@@ -19,7 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 	"github.com/mqhk/mqhk/plugins"
 )
 

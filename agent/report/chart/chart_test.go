@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 
 // For any input, the series and window charts fit their width and are printable ASCII.

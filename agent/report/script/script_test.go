@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 
 const testBanner = "DRY RUN"

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 
 // fakeClock advances by step each time it is read. A step above one second keeps events

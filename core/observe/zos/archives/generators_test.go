@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 
 // This file generates the random queue-sharing groups for the property test in

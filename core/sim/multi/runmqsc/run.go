@@ -66,12 +66,11 @@ func (o Options) Run(ctx context.Context, m Manager, name string, script []byte)
 type session struct {
 	Options
 
-	manager Manager
-	level   mqversion.Level
-	out     strings.Builder
-	// of the script
-	lines    []string
-	nextLine int // index of the first line not yet echoed
+	manager  Manager
+	level    mqversion.Level
+	out      strings.Builder
+	lines    []string // the lines of the script
+	nextLine int      // index of the first line not yet echoed
 
 	commandsRead, syntaxErrors, failed int // command counts for the summary
 	// the queue manager stopped during the script

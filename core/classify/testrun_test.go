@@ -1,3 +1,0 @@
-package classify
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

@@ -1,3 +1,0 @@
-package finding_test
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

@@ -1,3 +1,0 @@
-package forecast_test
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

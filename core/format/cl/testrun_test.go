@@ -1,3 +1,0 @@
-package cl
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

@@ -1,3 +1,0 @@
-package mqini
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

@@ -1,3 +1,0 @@
-package observe
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

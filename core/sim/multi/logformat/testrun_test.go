@@ -1,3 +1,0 @@
-package logformat
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

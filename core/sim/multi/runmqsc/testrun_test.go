@@ -1,3 +1,0 @@
-package runmqsc
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

@@ -1,3 +1,0 @@
-package recoverypoint
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
