@@ -30,10 +30,11 @@ type archivedReceiver struct {
 	verified bool          // if false, the copy only shows that the receiver existed
 }
 
-// boundary is the start or the end of a receiver.
+// boundary is the start or the end of a receiver: the moment at which the journal began
+// writing to it (attached it) or stopped (detached it).
 type boundary struct {
 	id       recovery.SegmentID
-	stamp    mq.Timestamp // attach time at the start, detach time at the end
+	time     mq.Timestamp // attach time at the start, detach time at the end
 	sequence uint64       // first sequence number at the start, last at the end; 0 if unknown
 	// link is the receiver that IBM i reports as the previous one (at the start) or the
 	// next one (at the end). It is empty if none is reported, and for archived receivers.
@@ -41,10 +42,10 @@ type boundary struct {
 }
 
 func (r *archivedReceiver) startBoundary() boundary {
-	return boundary{id: r.key.Segment, stamp: r.start, sequence: r.key.First}
+	return boundary{id: r.key.Segment, time: r.start, sequence: r.key.First}
 }
 func (r *archivedReceiver) endBoundary() boundary {
-	return boundary{id: r.key.Segment, stamp: r.end, sequence: r.key.Last}
+	return boundary{id: r.key.Segment, time: r.end, sequence: r.key.Last}
 }
 func (r Receiver) startBoundary() boundary { return boundary{r.ID, r.Attach, r.First, r.Previous} }
 func (r Receiver) endBoundary() boundary   { return boundary{r.ID, r.Detach, r.Last, r.Next} }
@@ -55,17 +56,18 @@ type archiveIndex struct {
 	byName map[recovery.SegmentID][]*archivedReceiver
 	ends   boundaryIndex // by detach time and last sequence number
 	starts boundaryIndex // by attach time and first sequence number
-	// usedNames holds the names that the searches skip, because a receiver of that name is
-	// on the system or already on the timeline.
-	usedNames map[recovery.SegmentID]bool
-	cursor    int // index into the slice all, at which nextBeforeGap continues
+	// excludedNames holds the names that the searches skip, because a receiver of that
+	// name is on the system or already on the timeline.
+	excludedNames map[recovery.SegmentID]bool
+	cursor        int // index into the slice all, at which nextBeforeGap continues
 }
 
-// newArchiveIndex indexes the copies for which the function include returns true. A copy without a detach time
-// is skipped, because it may have been made while the receiver was attached.
+// newArchiveIndex indexes the copies for which the function include returns true. A copy
+// without an attach time or a detach time is skipped. Without a detach time, it may have
+// been made while the receiver was attached.
 func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bool) *archiveIndex {
 	index := &archiveIndex{
-		byName: make(map[recovery.SegmentID][]*archivedReceiver), usedNames: make(map[recovery.SegmentID]bool),
+		byName: make(map[recovery.SegmentID][]*archivedReceiver), excludedNames: make(map[recovery.SegmentID]bool),
 		ends: newBoundaryIndex(), starts: newBoundaryIndex(),
 	}
 	known := make(map[observe.CopyKey]*archivedReceiver)
@@ -145,7 +147,7 @@ func (i boundaryIndex) near(edge boundary, wantedSequence uint64, direction int)
 		canPredict = false // the linked receiver has a name that MQ did not generate
 	}
 	var found []*archivedReceiver
-	for second := edge.stamp.UnixOrZero() - 1; second <= edge.stamp.UnixOrZero()+1; second++ {
+	for second := edge.time.UnixOrZero() - 1; second <= edge.time.UnixOrZero()+1; second++ {
 		if !canPredict {
 			found = append(found, i.byTime[second]...)
 			continue
@@ -159,35 +161,35 @@ func (i boundaryIndex) near(edge boundary, wantedSequence uint64, direction int)
 	return found
 }
 
-// before returns the archived receiver that directly precedes the start boundary next.
+// predecessor returns the archived receiver that directly precedes the start boundary next.
 // It returns nil if there is none, or if several match equally well. Both the times and
 // the sequence numbers are compared, because a queue manager that was restored to an
 // older state reuses sequence numbers. The search does not depend on the order of
 // times, so it also works after the clock was set back.
-func (i *archiveIndex) before(next boundary) *archivedReceiver {
+func (i *archiveIndex) predecessor(next boundary) *archivedReceiver {
 	wantedSequence := uint64(0) // 0 means that the number cannot be predicted
 	if next.sequence > 1 {
 		wantedSequence = next.sequence - 1
 	}
 	return i.best(next, i.ends.near(next, wantedSequence, -1), -1, func(candidate *archivedReceiver) boundaryMatch {
 		return boundaryMatch{
-			stamp:             candidate.end,
+			time:              candidate.end,
 			sequenceMatches:   wantedSequence > 0 && candidate.key.Last == wantedSequence,
 			sequenceConflicts: wantedSequence > 0 && candidate.key.Last > 0 && candidate.key.Last != wantedSequence,
 		}
 	})
 }
 
-// after is like [archiveIndex.before], but returns the receiver that directly follows
-// the end boundary previous.
-func (i *archiveIndex) after(previous boundary) *archivedReceiver {
+// successor is like [archiveIndex.predecessor], but returns the receiver that directly
+// follows the end boundary previous.
+func (i *archiveIndex) successor(previous boundary) *archivedReceiver {
 	wantedSequence := uint64(0)
 	if previous.sequence > 0 {
 		wantedSequence = previous.sequence + 1
 	}
 	return i.best(previous, i.starts.near(previous, wantedSequence, 1), 1, func(candidate *archivedReceiver) boundaryMatch {
 		return boundaryMatch{
-			stamp:             candidate.start,
+			time:              candidate.start,
 			sequenceMatches:   wantedSequence > 0 && candidate.key.First == wantedSequence,
 			sequenceConflicts: wantedSequence > 0 && candidate.key.First > 1 && candidate.key.First != wantedSequence,
 		}
@@ -197,7 +199,7 @@ func (i *archiveIndex) after(previous boundary) *archivedReceiver {
 // boundaryMatch compares a candidate with a boundary. If a sequence number is unknown
 // or has restarted at 1, both booleans are false.
 type boundaryMatch struct {
-	stamp             mq.Timestamp // the candidate's time on the side that faces the boundary
+	time              mq.Timestamp // the candidate's time on the side that faces the boundary
 	sequenceMatches   bool
 	sequenceConflicts bool
 }
@@ -214,7 +216,7 @@ func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, direc
 	bestScore, tied := -1, false
 	for _, candidate := range candidates {
 		id, match := candidate.key.Segment, compare(candidate)
-		if candidate == found || match.sequenceConflicts || i.usedNames[id] || id == edge.id || edge.link.Name != "" && edge.link != id {
+		if candidate == found || match.sequenceConflicts || i.excludedNames[id] || id == edge.id || edge.link.Name != "" && edge.link != id {
 			continue
 		}
 		hasConsecutiveName := isNeighbour(edge.id.Name, id.Name, direction)
@@ -225,7 +227,7 @@ func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, direc
 		if match.sequenceMatches {
 			score += 4
 		}
-		if match.stamp.UnixOrZero() == edge.stamp.UnixOrZero() {
+		if match.time.UnixOrZero() == edge.time.UnixOrZero() {
 			score += 2
 		}
 		if hasConsecutiveName {
@@ -252,7 +254,7 @@ func (i *archiveIndex) nextBeforeGap(next boundary) *archivedReceiver {
 		candidate := i.all[i.cursor]
 		id := candidate.key.Segment
 		switch {
-		case i.usedNames[id] || len(i.byName[id]) > 1:
+		case i.excludedNames[id] || len(i.byName[id]) > 1:
 		case id == next.link || isNeighbour(next.id.Name, id.Name, -1):
 			// It has the name of the direct predecessor, but did not match as such.
 		case candidate.leavesGap(next):
@@ -265,14 +267,14 @@ func (i *archiveIndex) nextBeforeGap(next boundary) *archivedReceiver {
 // leavesGap reports whether r ended before next began, with something missing in between.
 // If the times match, only the sequence numbers can show a gap.
 func (r *archivedReceiver) leavesGap(next boundary) bool {
-	if r.key.Opened > next.stamp.UnixOrZero() || r.key.Closed > next.stamp.UnixOrZero()+1 {
+	if r.key.Opened > next.time.UnixOrZero() || r.key.Closed > next.time.UnixOrZero()+1 {
 		return false
 	}
 	if next.sequence > 1 && r.key.Last > 0 {
 		return r.key.Last+1 < next.sequence
 	}
-	return !timesMatch(r.end, next.stamp)
+	return !timesMatch(r.end, next.time)
 }
 
-// markUsed excludes a name from all later searches.
-func (i *archiveIndex) markUsed(id recovery.SegmentID) { i.usedNames[id] = true }
+// excludeName excludes a name from all later searches.
+func (i *archiveIndex) excludeName(id recovery.SegmentID) { i.excludedNames[id] = true }

@@ -8,18 +8,37 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file decides which stored copies can stand in for a receiver. See timeline.go
-// for the terms listed, adjacent, slot and gap.
+// This file decides which copies in the stores can be relied on in place of a journal
+// receiver.
+//
+// The timeline is the list of a journal's receivers, oldest first (see timeline.go). Each
+// element, a [slot], holds a receiver that is on the system (also called listed), a
+// receiver that is only in a store, or a gap, which stands for receivers that are in
+// neither.
+//
+// Once a receiver is deleted, a later run has to find its copy in order to put it on the
+// timeline. The name is not enough, because names are reused. So that run takes the next
+// newer receiver and searches the stores for its predecessor. For example, if AMQA000008
+// was attached at 10:15:00 and starts with sequence number 501, the predecessor is the
+// copy that was detached at 10:15:00 and ends with 500. If no copy fits, or several fit
+// equally well, the search fails and the receiver counts as missing.
 
 // receiverCopyRules holds the rules for validating the names of stored receivers.
-var receiverCopyRules = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool { return isObjectName(id.Library) && isObjectName(id.Name) }, Noun: "a receiver"}
+var receiverCopyRules = observe.CopyRules{
+	ValidName: func(id recovery.SegmentID) bool { return isObjectName(id.Library) && isObjectName(id.Name) },
+	Noun:      "a receiver",
+}
 
-// MatchesCopy reports whether c is a copy of this receiver. It compares both times and
-// both sequence numbers, where known. An attached receiver has no valid copy.
+// MatchesCopy reports whether c is a copy of this receiver. The name and the attach time
+// must be equal. So must the detach time, if the receiver has one, and the sequence
+// numbers of the first and last journal entries, if they are known. No copy matches the
+// attached receiver, because the journal is still writing to it.
 func (r Receiver) MatchesCopy(c recovery.Copy) bool {
 	return r.matchesKey(observe.KeyOf(c))
 }
 
+// matchesKey implements [Receiver.MatchesCopy]. key.Opened and key.Closed are the attach
+// and detach times that were recorded with the copy.
 func (r Receiver) matchesKey(key observe.CopyKey) bool {
 	return r.ID == key.Segment && r.State != recovery.Current && r.Attach.UnixOrZero() == key.Opened &&
 		(r.Detach.IsZero() || r.Detach.UnixOrZero() == key.Closed) &&
@@ -29,11 +48,15 @@ func (r Receiver) matchesKey(key observe.CopyKey) bool {
 // sequencesMatch compares two sequence numbers. Zero means unknown and matches anything.
 func sequencesMatch(a, b uint64) bool { return a == 0 || b == 0 || a == b }
 
-// usableCopies returns the verified copies of the timeline's receivers, in order. For a
-// listed receiver at or after index firstRequired, a copy counts only if it would still
-// be identified after the receiver is deleted. Otherwise relying on it could lose the
-// receiver.
-func (jr *journalReader) usableCopies(timeline []slot, firstRequired int) []recovery.Copy {
+// usableCopies returns the verified copies that a recovery can rely on: at most one for
+// each receiver of the timeline, oldest first.
+//
+// oldestNeeded is the index of the oldest slot that a restart or media recovery needs.
+// From that slot on, the copy of a receiver that is still on the system is returned only
+// if the predecessor search would find it after the receiver is deleted. Otherwise the
+// copy would permit the deletion of a needed receiver, which a later run could not
+// restore. Such copies are reported in one finding.
+func (jr *journalReader) usableCopies(timeline []slot, oldestNeeded int) []recovery.Copy {
 	var copies []recovery.Copy
 	var ambiguous []string
 	for i, s := range timeline {
@@ -44,7 +67,7 @@ func (jr *journalReader) usableCopies(timeline []slot, firstRequired int) []reco
 		if archived == nil || !archived.verified {
 			continue
 		}
-		if s.present && i >= firstRequired && !jr.isIdentifiable(archived, timeline[i+1:]) {
+		if s.present && i >= oldestNeeded && !jr.isFoundAsPredecessor(archived, timeline[i+1:]) {
 			ambiguous = append(ambiguous, s.segment.ID.String())
 			continue
 		}
@@ -71,29 +94,33 @@ func (jr *journalReader) verifiedCopy(r Receiver) *archivedReceiver {
 	return nil
 }
 
-// isIdentifiable reports whether a copy could still be placed on the timeline after its
-// receiver is deleted: the search for the predecessor of the following slot, newer[0],
-// must find it. If that slot is a gap it returns true, since the gap blocks deletion
-// anyway.
-func (jr *journalReader) isIdentifiable(archived *archivedReceiver, newer []slot) bool {
+// isFoundAsPredecessor reports whether the predecessor search would find the given copy
+// after its receiver is deleted. newer holds the slots that follow that receiver, and the
+// search starts from newer[0]. If newer[0] is a gap, it returns true, because the gap
+// blocks deletion anyway.
+func (jr *journalReader) isFoundAsPredecessor(archived *archivedReceiver, newer []slot) bool {
 	if len(newer) == 0 {
 		return false
 	}
 	next := newer[0]
-	nextStart := boundary{id: next.segment.ID, stamp: next.start}
+	// A boundary is the start or end of a receiver. The search needs the start of the
+	// next one: its name, attach time and first sequence number.
+	nextStart := boundary{id: next.segment.ID, time: next.start}
 	switch {
 	case next.present:
 		r := jr.listed[next.segment.ID]
 		nextStart.sequence = r.First
-	case next.archived != nil:
+	case next.archived != nil: // only in a store
 		nextStart = next.archived.startBoundary()
-	default:
+	default: // a gap
 		return true
 	}
-	// Search as if no receiver were listed.
-	usedNames := jr.archive.usedNames
-	jr.archive.usedNames = nil
-	found := jr.archive.before(nextStart)
-	jr.archive.usedNames = usedNames
+	// The search normally skips the names of receivers that are on the system, which
+	// includes the one in question. Clear these exclusions for this one search, as if the
+	// receivers were already deleted.
+	saved := jr.archive.excludedNames
+	jr.archive.excludedNames = nil
+	found := jr.archive.predecessor(nextStart)
+	jr.archive.excludedNames = saved
 	return found == archived
 }

@@ -20,7 +20,7 @@ type JournalState struct {
 	Inventory  recovery.Inventory
 	Journal    Journal
 	Receivers  []Receiver          // in attach order, excluding those never attached
-	Breaks     []int               // each index i marks a gap between Receivers[i-1] and Receivers[i]
+	Breaks     []int               // each index i marks missing receivers between Receivers[i-1] and Receivers[i]
 	PastPoints []observe.PastPoint // recovery points that earlier runs observed, oldest first
 	Reverted   bool                // a recovery point moved back, and no run with --apply has recorded that yet
 	Messages   Notices

@@ -11,9 +11,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file handles the recovery points that are older than every slot of the timeline
-// (see locate.go for these terms). It works out how many different receivers they are in,
-// and in which order, so that each missing receiver is reported once.
+// This file handles recovery points whose receiver is missing. A recovery point is the
+// oldest journal entry that a restart or media recovery needs. MQ reports it in several
+// places, called sources, such as a message or DISPLAY QMSTATUS. The timeline is the list
+// of the journal's known receivers, on the system or in a store, oldest first; its
+// elements are called slots. A gap is a slot that stands for missing receivers.
+//
+// For the recovery points that are older than every slot (see locate.go), this file works
+// out how many different receivers they are in, and in which order, so that each missing
+// receiver is reported once.
 
 // missingReceiver is a receiver that contains a recovery point but is older than every
 // slot of the timeline. It becomes one gap at the start of the timeline, however many

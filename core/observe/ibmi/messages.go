@@ -74,8 +74,9 @@ func filterMessages(table *mq.Table, library, queue string, ids ...string) ([]me
 }
 
 // newestPair returns the recovery points of the newest AMQ7460 and AMQ7462 that were sent
-// together, followed by those of any newer unpaired message. All of them become required
-// ranges, so the oldest determines what is kept.
+// together, followed by those of any newer unpaired message. A recovery point is the
+// oldest journal entry that a restart or media recovery needs. The receivers from the
+// oldest of the returned points on are kept.
 func newestPair(messages []message, library string) ([]recoveryPoint, error) {
 	startup := lastMessage(messages, startupMessage)
 	media := lastMessage(messages, mediaMessage)

@@ -174,8 +174,9 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 }
 
 // lastWritten returns the latest time at which the journal is known to have accepted
-// entries: when MQ last sent a message with a recovery point, or when the newest recovery
-// point was written, whichever is later.
+// entries: when MQ last sent a message with a recovery point (the oldest journal entry
+// that a restart or media recovery needs), or when the newest recovery point was written,
+// whichever is later.
 func (jr *journalReader) lastWritten() mq.Timestamp {
 	newest := jr.pointsSentAt
 	for _, point := range jr.points {

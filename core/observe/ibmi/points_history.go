@@ -11,8 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file compares the recovery points (see points.go) with those that earlier runs
-// recorded, to detect a log that has been reverted to an older state.
+// This file compares the recovery points with those that earlier runs recorded, to detect
+// a log that has been reverted to an older state. There are two recovery points: the
+// oldest journal entry that a restart needs, and the oldest that media recovery needs
+// (see points.go). Normally they only move forward.
 
 // compareWithEarlierRuns checks that neither the restart point nor the media recovery
 // point has moved back since the last run, which would indicate a failover or restore. If
@@ -36,18 +38,19 @@ func (jr *journalReader) compareWithEarlierRuns() {
 			continue
 		}
 		if index < 0 {
-			jr.compareUnlisted(kind, previous)
+			jr.compareOutsideInventory(kind, previous)
 			continue
 		}
-		jr.compareListed(kind, previous, inv.Segments[index].From)
+		jr.compareInInventory(kind, previous, inv.Segments[index].From)
 	}
 }
 
-// compareListed handles a previous recovery point whose receiver is still in the
+// compareInInventory handles a previous recovery point whose receiver is still in the
 // inventory, where it begins at previousStart. It reports a current recovery point that
-// is before that position. If DISPLAY QMSTATUS reported a point, the other sources are
-// ignored, because after a clock change an old message can appear to be the newest.
-func (jr *journalReader) compareListed(kind recovery.RangeKind, previous observe.PastPoint, previousStart recovery.Position) {
+// is before that position. If DISPLAY QMSTATUS reported a point, the other sources (the
+// messages AMQ7460 and AMQ7462, and AMQJRNINF) are ignored, because after a clock change
+// an old message can appear to be the newest.
+func (jr *journalReader) compareInInventory(kind recovery.RangeKind, previous observe.PastPoint, previousStart recovery.Position) {
 	inv := &jr.state.Inventory
 	fromStatus := func(r recovery.RequiredRange) bool {
 		return r.Kind == kind && strings.HasSuffix(r.Source, mq.QMStatusSuffix)
@@ -55,9 +58,9 @@ func (jr *journalReader) compareListed(kind recovery.RangeKind, previous observe
 	hasStatus := slices.ContainsFunc(inv.Required, fromStatus)
 	for i, required := range inv.Required {
 		// Skip the other kind of point and the ignored sources. Also skip a point that
-		// has the same entry time as before but no receiver name any more (see
-		// deletedName): it has not moved. The first elements of inv.Required correspond
-		// to jr.points.
+		// has the same entry time as before but no receiver name any more, because MQ
+		// reports asterisks once the receiver is deleted: it has not moved. The first
+		// elements of inv.Required correspond to jr.points.
 		if required.Kind != kind || hasStatus && !fromStatus(required) || i < len(jr.points) && jr.points[i].name == "" && jr.earlierRunSawEntryTime(previous, required.Entry) {
 			continue
 		}
@@ -72,12 +75,12 @@ func (jr *journalReader) compareListed(kind recovery.RangeKind, previous observe
 	}
 }
 
-// compareUnlisted handles a previous recovery point whose receiver is not in the
+// compareOutsideInventory handles a previous recovery point whose receiver is not in the
 // inventory. That is normal if the receiver was deleted. But if its name comes after that
 // of the newest receiver, such as AMQA000012 after AMQA000010, the queue manager was
 // restored to an older state or re-created. If the names cannot be compared, it checks
 // instead whether the system's clock is earlier than at the previous run.
-func (jr *journalReader) compareUnlisted(kind recovery.RangeKind, previous observe.PastPoint) {
+func (jr *journalReader) compareOutsideInventory(kind recovery.RangeKind, previous observe.PastPoint) {
 	if len(jr.chain.receivers) == 0 {
 		return // the lack of receivers already has a finding
 	}

@@ -18,10 +18,13 @@ import (
 //     break is a place in the chain where receivers are missing (see chain.go).
 //   - An archived receiver has a copy in a store. jr.archive is the index of these.
 //   - A gap stands for receivers that are neither listed nor archived.
-//   - A [boundary] is the start or end of a receiver: its time (stamp), its sequence
-//     number, and the previous or next receiver that IBM i reports (link). Two
-//     receivers are adjacent if the end of one matches the start of the other (see
-//     archiveindex.go).
+//   - A [boundary] is the start or end of a receiver: its attach or detach time, its
+//     first or last sequence number, and the previous or next receiver that IBM i reports
+//     (link). Two receivers are adjacent if the end of one matches the start of the
+//     other. The predecessor and successor searches of jr.archive find the archived
+//     receiver that is adjacent to a boundary (see archiveindex.go).
+//   - A recovery point is the oldest journal entry that a restart or media recovery
+//     needs.
 
 // slot is one position on the timeline. It holds a receiver on the system, a receiver
 // that is only in a store, or a gap.
@@ -114,13 +117,13 @@ func (jr *journalReader) olderSlots(timeline []slot) []slot {
 	next := jr.chain.receivers[0].startBoundary()
 	var older []slot // newest first
 	for {
-		archived := jr.archive.before(next)
+		archived := jr.archive.predecessor(next)
 		if archived == nil {
 			if archived = jr.archive.nextBeforeGap(next); archived == nil {
 				slices.Reverse(older)
 				return older
 			}
-			older = append(older, jr.gapSlot(next.link, lifetime{start: archived.end, end: next.stamp}))
+			older = append(older, jr.gapSlot(next.link, lifetime{start: archived.end, end: next.time}))
 		}
 		older = append(older, jr.archivedSlot(archived))
 		next = archived.startBoundary()
@@ -143,7 +146,7 @@ func (jr *journalReader) fillBreaks(timeline []slot) []slot {
 // also follows them forwards from the older receiver and puts a gap in the middle.
 func (jr *journalReader) slotsBetween(olderEnd, newerStart boundary) []slot {
 	var newer []slot // newest first
-	for archived := jr.archive.before(newerStart); archived != nil && !isNameReused(olderEnd, archived.startBoundary()); archived = jr.archive.before(newerStart) {
+	for archived := jr.archive.predecessor(newerStart); archived != nil && !isNameReused(olderEnd, archived.startBoundary()); archived = jr.archive.predecessor(newerStart) {
 		newer = append(newer, jr.archivedSlot(archived))
 		if newerStart = archived.startBoundary(); isAdjacent(olderEnd, newerStart) {
 			slices.Reverse(newer)
@@ -151,7 +154,7 @@ func (jr *journalReader) slotsBetween(olderEnd, newerStart boundary) []slot {
 		}
 	}
 	var older []slot
-	for archived := jr.archive.after(olderEnd); archived != nil && !isNameReused(archived.endBoundary(), newerStart); archived = jr.archive.after(olderEnd) {
+	for archived := jr.archive.successor(olderEnd); archived != nil && !isNameReused(archived.endBoundary(), newerStart); archived = jr.archive.successor(olderEnd) {
 		older = append(older, jr.archivedSlot(archived))
 		olderEnd = archived.endBoundary()
 	}
@@ -160,7 +163,7 @@ func (jr *journalReader) slotsBetween(olderEnd, newerStart boundary) []slot {
 		missing = olderEnd.link
 	}
 	slices.Reverse(newer)
-	return append(append(older, jr.gapSlot(missing, lifetime{start: olderEnd.stamp, end: newerStart.stamp})), newer...)
+	return append(append(older, jr.gapSlot(missing, lifetime{start: olderEnd.time, end: newerStart.time})), newer...)
 }
 
 // isNameReused reports whether two receivers are consecutive by name or link, but not
@@ -174,7 +177,7 @@ func isNameReused(olderEnd, newerStart boundary) bool {
 // isAdjacent reports whether nothing is missing between the end of one receiver and the
 // start of another.
 func isAdjacent(olderEnd, newerStart boundary) bool {
-	return timesMatch(olderEnd.stamp, newerStart.stamp) && (olderEnd.link.Name == "" || olderEnd.link == newerStart.id) &&
+	return timesMatch(olderEnd.time, newerStart.time) && (olderEnd.link.Name == "" || olderEnd.link == newerStart.id) &&
 		(olderEnd.sequence == 0 || newerStart.sequence <= 1 || olderEnd.sequence+1 == newerStart.sequence)
 }
 
@@ -192,7 +195,7 @@ func (jr *journalReader) indexArchive() {
 		return listedSeries[nameSeries{id.Library, namePrefix(id.Name)}]
 	})
 	for id := range jr.listed {
-		jr.archive.markUsed(id)
+		jr.archive.excludeName(id)
 	}
 }
 
@@ -203,7 +206,7 @@ func namePrefix(name string) string { return strings.TrimRight(name, "0123456789
 // archivedSlot returns the slot of a receiver that is only in a store. Its copy may be
 // damaged.
 func (jr *journalReader) archivedSlot(archived *archivedReceiver) slot {
-	jr.archive.markUsed(archived.key.Segment)
+	jr.archive.excludeName(archived.key.Segment)
 	segment := recovery.Segment{ID: archived.key.Segment, State: recovery.Absent, Opened: archived.start.String()}
 	return slot{lifetime: archived.lifetime, segment: segment, archived: archived}
 }
@@ -212,10 +215,10 @@ func (jr *journalReader) archivedSlot(archived *archivedReceiver) slot {
 // If id is empty, or another slot has that name, it gets deletedName ("**********")
 // instead.
 func (jr *journalReader) gapSlot(id recovery.SegmentID, interval lifetime) slot {
-	if id.Name == "" || jr.archive.usedNames[id] {
+	if id.Name == "" || jr.archive.excludedNames[id] {
 		id = recovery.SegmentID{QueueManager: jr.Target.Name, Library: jr.state.Journal.Library, Name: deletedName}
 	} else {
-		jr.archive.markUsed(id)
+		jr.archive.excludeName(id)
 	}
 	return slot{lifetime: interval, segment: recovery.Segment{ID: id, State: recovery.Absent, Opened: interval.start.String()}}
 }
