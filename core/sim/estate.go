@@ -205,7 +205,7 @@ func (e *Estate) usedOnOtherSystem(systemName string) func(string) bool {
 			if s.name == systemName {
 				return false
 			}
-			return s.manager(managerName) != nil || s.unreadable()[managerName] != nil
+			return s.manager(managerName) != nil || s.readErrors()[managerName] != nil
 		})
 	}
 }
@@ -235,8 +235,8 @@ func (e *Estate) Close(ctx context.Context) error {
 // unlocks the estate without saving anything.
 func (e *Estate) Abandon() {
 	for _, s := range e.systems {
-		if z, ok := s.platform.(*zosSystem); ok {
-			z.group.Abandon()
+		if b, ok := s.backend.(*zosBackend); ok {
+			b.group.Abandon()
 		}
 		for _, m := range s.managers() {
 			if eng := m.Engine(); eng != nil {

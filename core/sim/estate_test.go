@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,74 +14,13 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// newIBMiEstate creates an estate (a directory of simulated systems) with one IBM i queue
-// manager, named ORDERS by default. It closes the estate and returns its directory. start
-// is the time at which the simulated clock starts, in the zone Europe/Berlin.
-func newIBMiEstate(t *testing.T, spec qmgr.Spec, start string) string {
-	t.Helper()
-	dir := filepath.Join(t.TempDir(), "estate")
-	zone, err := time.LoadLocation("Europe/Berlin")
-	if err != nil {
-		t.Fatal(err)
-	}
-	startTime, err := time.ParseInLocation(time.DateTime, start, zone)
-	if err != nil {
-		t.Fatal(err)
-	}
-	e, err := sim.Create(t.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: startTime, NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if spec.Name == "" {
-		spec.Name = "ORDERS"
-	}
-	if spec.Threshold == 0 {
-		spec.Threshold = 512 // the size in KB at which a new receiver is attached
-	}
-	if err := e.Add(t.Context(), sim.IBMi{Spec: spec}); err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
-
-// withEstate opens an estate, calls fn and closes the estate.
-func withEstate(t *testing.T, dir string, fn func(*sim.Estate)) {
-	t.Helper()
-	e, err := sim.Open(t.Context(), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	fn(e)
-	if err := e.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// officeProfile returns the bundled workload profile "office".
-func officeProfile(t *testing.T) workload.Profile {
-	t.Helper()
-	p, err := workload.BundledProfile("office")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p
-}
-
-func advance(t *testing.T, e *sim.Estate, by time.Duration) []sim.WorkloadResult {
-	t.Helper()
-	results, err := e.Advance(t.Context(), by, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return results
-}
+// These tests cover creating, opening, advancing and closing an estate (a directory of
+// simulated systems). Most start with newIBMiEstate, which creates an estate with the
+// IBM i queue manager ORDERS on the system SYS1. withEstate opens an estate, calls a
+// function and closes the estate again. Both are in helpers_test.go.
 
 // Closing and reopening the estate every hour must give the same result as advancing a
 // whole day at once.
@@ -393,46 +330,4 @@ func TestASPLimitSurvivesCrash(t *testing.T) {
 	if limitBefore, limitAfter := limit.Find(before), limit.Find(after); err != nil || limitBefore == nil || string(limitBefore) != string(limitAfter) {
 		t.Errorf("limit before the crash %s, after it %s, %v", limitBefore, limitAfter, err)
 	}
-}
-
-// countdownContext is canceled after a number of calls to Err.
-type countdownContext struct {
-	context.Context
-
-	remaining int
-}
-
-func (c *countdownContext) Err() error {
-	if c.remaining--; c.remaining < 0 {
-		return context.Canceled
-	}
-	return nil
-}
-
-func must(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
-}
-
-// createBacklog creates an estate whose queue manager ORDERS has the given number of
-// detached receivers. For speed it does not sync files to disk while it does so. It then
-// removes the no_sync setting, so that the caller gets an estate that syncs.
-func createBacklog(tb testing.TB, dir string, receivers int) {
-	tb.Helper()
-	start := time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
-	e, err := sim.Create(tb.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
-	must(tb, err)
-	must(tb, e.Add(tb.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS"}}))
-	job := e.NewJob()
-	for range receivers {
-		_, err := e.CLDeferred(tb.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
-		must(tb, err)
-	}
-	must(tb, e.Close(tb.Context()))
-	name := filepath.Join(dir, "estate.json")
-	state, err := os.ReadFile(name)
-	must(tb, err)
-	must(tb, os.WriteFile(name, []byte(strings.Replace(string(state), `"no_sync": true,`, "", 1)), 0o600))
 }

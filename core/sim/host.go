@@ -19,7 +19,8 @@ type CommandResult struct {
 	ExitCode       int
 }
 
-// commandRunner is implemented by platforms that have control commands.
+// commandRunner is implemented by the backend (the platform-specific part) of a system
+// that has control commands.
 type commandRunner interface {
 	run(ctx context.Context, argv []string, stdin []byte) CommandResult
 	// dataRoot returns the directory that holds mqs.ini, as a path on the real machine.
@@ -46,7 +47,7 @@ func (e *Estate) HostOf(queueManager string) (Host, error) {
 	if err != nil {
 		return Host{}, err
 	}
-	runner, ok := s.platform.(commandRunner)
+	runner, ok := s.backend.(commandRunner)
 	if !ok {
 		return Host{}, fmt.Errorf("%w: %s runs on %s, which has no control commands", ErrUsage, queueManager, e.platformOf(s))
 	}
@@ -59,7 +60,7 @@ func (e *Estate) HostByName(name string) (Host, error) {
 	var found []Host
 	var names []string
 	for _, s := range e.systems {
-		if runner, ok := s.platform.(commandRunner); ok && (name == "" || s.name == name) {
+		if runner, ok := s.backend.(commandRunner); ok && (name == "" || s.name == name) {
 			found, names = append(found, Host{e, s, runner}), append(names, s.name)
 		}
 	}

@@ -16,6 +16,14 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// This file adds IBM i to an estate (a directory of simulated systems). A simulated IBM i
+// system has four layers. From the inside out:
+//
+//   - [os400.System] is the operating system: journals, receivers, save files and jobs.
+//   - [ibmi.Machine] adds the queue managers, and runs commands and queries.
+//   - [ibmiBackend] adapts those two to [backend], the interface of all platforms.
+//   - [system] adds the name and the clock that a system has on any platform.
+
 // IBMi describes an IBM i queue manager to add to an estate.
 type IBMi struct {
 	qmgr.Spec
@@ -33,118 +41,128 @@ func (i IBMi) systemName() string    { return i.System }
 func (i IBMi) platform() mq.Platform { return mq.IBMi }
 
 func (i IBMi) createSystem(e *Estate, name string) (*system, error) {
-	opts, clock := e.ibmiOptions(systemState{Name: name})
+	opts, c := e.ibmiOptions(systemState{Name: name})
 	settings := i.Settings
 	settings.Name = name
-	sys, err := os400.Create(opts, settings)
+	operatingSystem, err := os400.Create(opts, settings)
 	if err != nil {
 		return nil, err
 	}
-	return e.newIBMiSystem(name, clock, sys)
+	return e.newIBMiSystem(name, c, operatingSystem)
 }
 
 // create creates the queue manager on s and returns a function that starts it. The first
 // queue manager on a system becomes its default queue manager.
 func (i IBMi) create(ctx context.Context, s *system, noSync bool) (start func(context.Context) error, err error) {
-	sys, ok := s.platform.(*ibmiSystem)
+	b, ok := s.backend.(*ibmiBackend)
 	if !ok {
 		return nil, fmt.Errorf("%w: system %s is not an IBM i system", ErrUsage, s.name)
 	}
 	spec := i.Spec
 	spec.NoSync = noSync
-	spec.Default = spec.Default || len(sys.machine.Managers()) == 0
-	m, err := sys.machine.Create(ctx, spec)
+	spec.Default = spec.Default || len(b.machine.Managers()) == 0
+	m, err := b.machine.Create(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
 	return func(ctx context.Context) error { _, err := m.Start(ctx); return err }, nil
 }
 
-// ibmiSystem implements [platform] for IBM i.
-type ibmiSystem struct {
-	os      *os400.System
+// ibmiBackend implements [backend] for IBM i.
+type ibmiBackend struct {
+	// operatingSystem is used directly for work that involves no queue manager, such as
+	// reading a save file or syncing the disk.
+	operatingSystem *os400.System
+	// machine wraps that same operatingSystem. It is used for work that may involve the
+	// queue managers.
 	machine *ibmi.Machine
 }
 
 // ibmiOptions returns the options for creating or opening a system, and the system's
 // clock.
-func (e *Estate) ibmiOptions(s systemState) (os400.Options, *clock) {
-	c := e.newClock(s)
+func (e *Estate) ibmiOptions(saved systemState) (os400.Options, *clock) {
+	c := e.newClock(saved)
 	return os400.Options{
-		Disk: fsys.Sub(e.disk, path.Join(systemsDir, s.Name)), Now: c.Now,
+		Disk: fsys.Sub(e.disk, path.Join(systemsDir, saved.Name)), Now: c.Now,
 		NoSync: e.state.NoSync, Exits: ibmi.ExitPrograms(),
 	}, c
 }
 
 func openIBMi(e *Estate, saved systemState) (*system, error) {
 	opts, c := e.ibmiOptions(saved)
-	sys, err := os400.Open(opts)
+	operatingSystem, err := os400.Open(opts)
 	if err != nil {
 		return nil, err
 	}
-	return e.newIBMiSystem(saved.Name, c, sys)
+	return e.newIBMiSystem(saved.Name, c, operatingSystem)
 }
 
-func (e *Estate) newIBMiSystem(name string, c *clock, sys *os400.System) (*system, error) {
-	machine, err := ibmi.Open(sys)
+func (e *Estate) newIBMiSystem(name string, c *clock, operatingSystem *os400.System) (*system, error) {
+	machine, err := ibmi.Open(operatingSystem)
 	if err != nil {
 		return nil, err
 	}
 	machine.NameInUse = e.usedOnOtherSystem(name)
-	return &system{name: name, clock: c, platform: &ibmiSystem{sys, machine}}, nil
+	return &system{name: name, clock: c, backend: &ibmiBackend{operatingSystem, machine}}, nil
 }
 
-// findIBMi returns the IBM i system of a queue manager.
-func (e *Estate) findIBMi(queueManager string) (*ibmiSystem, error) {
+// findIBMiBackend returns the backend of the system that a queue manager is on.
+func (e *Estate) findIBMiBackend(queueManager string) (*ibmiBackend, error) {
 	s, _, err := e.find(queueManager)
 	if err != nil {
 		return nil, err
 	}
-	sys, ok := s.platform.(*ibmiSystem)
+	b, ok := s.backend.(*ibmiBackend)
 	if !ok {
 		return nil, fmt.Errorf("%w: %s is not on IBM i; only IBM i has CL commands and save files", ErrUsage, queueManager)
 	}
-	return sys, nil
+	return b, nil
 }
 
 // IBMiManager returns the named IBM i queue manager, or nil.
 func (e *Estate) IBMiManager(name string) *qmgr.Manager {
-	if sys, err := e.findIBMi(name); err == nil {
-		m, _ := sys.machine.Manager(name) // findIBMi has just found it
+	if b, err := e.findIBMiBackend(name); err == nil {
+		m, _ := b.machine.Manager(name) // findIBMiBackend has just found it
 		return m
 	}
 	return nil
 }
 
-func (i *ibmiSystem) managers() []manager {
+func (b *ibmiBackend) managers() []manager {
 	var all []manager
-	for _, m := range i.machine.Managers() {
-		all = append(all, ibmiManager{m, i})
+	for _, m := range b.machine.Managers() {
+		all = append(all, ibmiManager{m, b})
 	}
 	return all
 }
 
-// unreadable returns nil: an IBM i system with an unreadable queue manager fails to open,
-// with an error that names it.
-func (i *ibmiSystem) unreadable() map[string]error { return nil }
+// readErrors would map each queue manager whose files cannot be read to the error. On
+// IBM i it is always nil, because a system with such a queue manager fails to open.
+func (b *ibmiBackend) readErrors() map[string]error { return nil }
 
-func (i *ibmiSystem) tick(ctx context.Context) error    { return i.machine.Tick(ctx) }
-func (i *ibmiSystem) suspend(ctx context.Context) error { return i.machine.Suspend(ctx) }
-func (i *ibmiSystem) force() error                      { return i.os.Sync() }
+// tick runs the background work that is due, first that of the operating system and then
+// that of the queue managers.
+func (b *ibmiBackend) tick(ctx context.Context) error { return b.machine.Tick(ctx) }
 
-func (i *ibmiSystem) query(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
-	return i.machine.QueryAs(ctx, cmp.Or(user, defaultUser), q)
+func (b *ibmiBackend) suspend(ctx context.Context) error { return b.machine.Suspend(ctx) }
+
+// syncDeferred makes the receiver deletions of [Estate.CLDeferred] durable. Receivers
+// belong to the operating system, so the queue managers have nothing to sync.
+func (b *ibmiBackend) syncDeferred() error { return b.operatingSystem.Sync() }
+
+func (b *ibmiBackend) query(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
+	return b.machine.QueryAs(ctx, cmp.Or(user, defaultUser), q)
 }
 
 // ibmiManager implements [manager] for IBM i.
 type ibmiManager struct {
 	*qmgr.Manager
-	system *ibmiSystem
+	backend *ibmiBackend
 }
 
 func (m ibmiManager) countNonPersistent() int { return m.CountNonPersistent() }
 
-func (m ibmiManager) state() (string, bool) {
+func (m ibmiManager) state() (name string, running bool) {
 	state := m.Status().State
 	return state, state == string(qmgr.Running)
 }
@@ -159,13 +177,18 @@ func (m ibmiManager) connect(now func() time.Time) workload.QueueManager {
 }
 
 func (m ibmiManager) fillStatus(st *ManagerStatus) {
-	points, sys := m.Points(), m.system.os
+	// The recovery points are the oldest journal entries that a restart (Startup) and media
+	// recovery (Media) need, as the queue manager last reported them.
+	recoveryPoints := m.Points()
+	startup, media := recoveryPoints.Startup, recoveryPoints.Media
+	operatingSystem := m.backend.operatingSystem
 	journal := &JournalStatus{
 		Journal: m.Journal().String(),
-		Startup: RecoveryPoint{points.Startup.Receiver, points.Startup.Time}, Media: RecoveryPoint{points.Media.Receiver, points.Media.Time},
+		Startup: RecoveryPoint{startup.Receiver, startup.Time},
+		Media:   RecoveryPoint{media.Receiver, media.Time},
 	}
 	st.JournalStatus = journal
-	for _, r := range sys.Receivers(m.Journal()) {
+	for _, r := range operatingSystem.Receivers(m.Journal()) {
 		journal.Receivers++
 		st.Bytes += r.Size
 		switch r.Status {
@@ -175,13 +198,13 @@ func (m ibmiManager) fillStatus(st *ManagerStatus) {
 			journal.Unsaved++
 		}
 	}
-	if storage := sys.Storage(); storage.Total > 0 {
+	if storage := operatingSystem.Storage(); storage.Total > 0 { // 0 means unlimited
 		st.Free = &storage.Free
 	}
 	if _, running := m.state(); running {
 		st.Work = ibmiWorkStatus(m.Manager)
 	}
-	for _, w := range sys.WaitingJobs() {
+	for _, w := range operatingSystem.WaitingJobs() {
 		st.Waiting = append(st.Waiting, fmt.Sprintf("%s: message %d about %s", w.Job.Name, w.Key, w.Receiver))
 	}
 }
@@ -209,6 +232,7 @@ func (e *Estate) NewJob() *os400.Job { return e.NewJobAs("") }
 func (e *Estate) NewJobAs(user string) *os400.Job {
 	e.state.Jobs++
 	user = cmp.Or(user, defaultUser)
+	// An IBM i job name is a six-digit number, the user and a name: 000042/QMQM/MQHKSIM.
 	return &os400.Job{Name: fmt.Sprintf("%06d/%s/MQHKSIM", e.state.Jobs%1_000_000, user), User: user}
 }
 
@@ -217,11 +241,11 @@ func (e *Estate) NewJobAs(user string) *os400.Job {
 // error is an *os400.Error. If the job waits for an operator's reply, the error is an
 // *os400.WaitError.
 func (e *Estate) CL(ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
-	s, err := e.findIBMi(queueManager)
+	b, err := e.findIBMiBackend(queueManager)
 	if err != nil {
 		return ibmi.Result{}, err
 	}
-	result, err := s.machine.Run(ctx, job, text)
+	result, err := b.machine.Run(ctx, job, text)
 	if tickErr := e.finishCommand(ctx); tickErr != nil && err == nil {
 		err = tickErr
 	}
@@ -234,11 +258,11 @@ func (e *Estate) CL(ctx context.Context, queueManager string, job *os400.Job, te
 // advanced. Call Force before reporting a deletion: until then, a crash restores the
 // receivers intact.
 func (e *Estate) CLDeferred(ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
-	s, err := e.findIBMi(queueManager)
+	b, err := e.findIBMiBackend(queueManager)
 	if err != nil {
 		return ibmi.Result{}, err
 	}
-	result, err := s.machine.RunUnsynced(ctx, job, text)
+	result, err := b.machine.RunUnsynced(ctx, job, text)
 	if tickErr := e.finishDeferredCommand(ctx, commandDuration); tickErr != nil && err == nil {
 		err = tickErr
 	}
@@ -249,7 +273,7 @@ func (e *Estate) CLDeferred(ctx context.Context, queueManager string, job *os400
 // which of them are durable; Force may be retried.
 func (e *Estate) Force() error {
 	for _, s := range e.systems {
-		if err := s.force(); err != nil {
+		if err := s.syncDeferred(); err != nil {
 			return err
 		}
 	}
@@ -260,22 +284,22 @@ func (e *Estate) Force() error {
 // returns its raw content and size. The estate may be used while the content is read.
 // Errors from the simulated system are *os400.Error.
 func (e *Estate) ReadSaveFile(queueManager, library, name string) (io.ReadCloser, int64, error) {
-	s, err := e.findIBMi(queueManager)
+	b, err := e.findIBMiBackend(queueManager)
 	if err != nil {
 		return nil, 0, err
 	}
-	return s.os.FetchSaveFile(os400.ID{Library: library, Name: name})
+	return b.operatingSystem.FetchSaveFile(os400.ID{Library: library, Name: name})
 }
 
 // WriteSaveFile replaces the content of an existing save file (see CRTSAVF) on the system
 // of a queue manager. Invalid content is rejected only when it is restored. It takes two
 // seconds of simulated time. Errors from the simulated system are *os400.Error.
 func (e *Estate) WriteSaveFile(ctx context.Context, queueManager, library, name string, content io.Reader) error {
-	s, err := e.findIBMi(queueManager)
+	b, err := e.findIBMiBackend(queueManager)
 	if err != nil {
 		return err
 	}
-	if err := s.os.SendSaveFile(os400.ID{Library: library, Name: name}, contextReader{ctx, content}); err != nil {
+	if err := b.operatingSystem.SendSaveFile(os400.ID{Library: library, Name: name}, contextReader{ctx, content}); err != nil {
 		return err
 	}
 	return e.finishCommand(ctx)

@@ -20,7 +20,8 @@ const (
 // ibmiFaultTarget is the IBM i queue manager, with its system, into which a fault is
 // injected. A fault is a failure that the simulator causes on request, such as a crash.
 type ibmiFaultTarget struct {
-	*ibmiSystem
+	*ibmiBackend // provides the fields operatingSystem and machine
+
 	estate     *Estate
 	systemName string
 	manager    *qmgr.Manager
@@ -34,7 +35,7 @@ func onIBMi(inject func(context.Context, *ibmiFaultTarget, []string) (string, er
 		if !ok {
 			return "", fmt.Errorf("%w: %s is not on IBM i", ErrUsage, target.manager.Name())
 		}
-		return inject(ctx, &ibmiFaultTarget{m.system, target.estate, target.system.name, m.Manager}, args)
+		return inject(ctx, &ibmiFaultTarget{m.backend, target.estate, target.system.name, m.Manager}, args)
 	}
 }
 
@@ -81,14 +82,14 @@ func damageIBMiObject(ctx context.Context, target *ibmiFaultTarget, args []strin
 
 func loseReceiver(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
 	id := target.receiver(args[0])
-	return id.String() + " is deleted", target.os.Remove(id)
+	return id.String() + " is deleted", target.operatingSystem.Remove(id)
 }
 
 func flipReceiverByte(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
 	id := target.receiver(args[0])
 	offset, err := parseCount("OFFSET", args[1])
 	if err == nil {
-		err = flipByte(target.os.Disk(), target.os.FileOf(id), offset)
+		err = flipByte(target.operatingSystem.Disk(), target.operatingSystem.FileOf(id), offset)
 	}
 	if err != nil {
 		return "", fmt.Errorf("byte %d of %s: %w", offset, id, err)
@@ -98,7 +99,7 @@ func flipReceiverByte(_ context.Context, target *ibmiFaultTarget, args []string)
 
 func damageReceiver(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
 	id := target.receiver(args[0])
-	return id.String() + " is damaged", target.os.MarkDamaged(id)
+	return id.String() + " is damaged", target.operatingSystem.MarkDamaged(id)
 }
 
 // lockHolder returns the job that the arguments of the lock or unlock fault name, or the
@@ -112,12 +113,12 @@ func lockHolder(args []string) string {
 
 func lockReceiver(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
 	id := target.receiver(args[0])
-	return fmt.Sprintf("%s holds a lock on %s", lockHolder(args), id), target.os.Lock(id, lockHolder(args))
+	return fmt.Sprintf("%s holds a lock on %s", lockHolder(args), id), target.operatingSystem.Lock(id, lockHolder(args))
 }
 
 func unlockReceiver(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
 	id := target.receiver(args[0])
-	return fmt.Sprintf("%s holds no lock on %s", lockHolder(args), id), target.os.Unlock(id, lockHolder(args))
+	return fmt.Sprintf("%s holds no lock on %s", lockHolder(args), id), target.operatingSystem.Unlock(id, lockHolder(args))
 }
 
 func setRemoteJournals(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
@@ -133,7 +134,7 @@ func setRemoteJournals(_ context.Context, target *ibmiFaultTarget, args []string
 			return "", err
 		}
 	}
-	journal, err := target.os.Journal(target.manager.Journal())
+	journal, err := target.operatingSystem.Journal(target.manager.Journal())
 	if err != nil {
 		return "", err
 	}
@@ -141,7 +142,7 @@ func setRemoteJournals(_ context.Context, target *ibmiFaultTarget, args []string
 		return "", fmt.Errorf("%s has no remote journal; add one with ADDMQMJRN", journal.ID)
 	}
 	for _, r := range journal.Remotes {
-		if err := target.os.SetRemote(journal.ID, r.ID, isActive, behind); err != nil {
+		if err := target.operatingSystem.SetRemote(journal.ID, r.ID, isActive, behind); err != nil {
 			return "", err
 		}
 	}
@@ -151,9 +152,9 @@ func setRemoteJournals(_ context.Context, target *ibmiFaultTarget, args []string
 func setExitVeto(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
 	switch args[0] {
 	case "on":
-		return vetoProgram + " rejects every deletion", target.os.AddExit(vetoProgram)
+		return vetoProgram + " rejects every deletion", target.operatingSystem.AddExit(vetoProgram)
 	case "off":
-		return vetoProgram + " is no longer called", target.os.RemoveExit(vetoProgram)
+		return vetoProgram + " is no longer called", target.operatingSystem.RemoveExit(vetoProgram)
 	default:
 		return "", fmt.Errorf("%w: %q is neither on nor off", ErrUsage, args[0])
 	}
@@ -162,12 +163,12 @@ func setExitVeto(_ context.Context, target *ibmiFaultTarget, args []string) (str
 // takeNextReceiverName creates a receiver with the name that the system would generate
 // next, so that the next receiver change fails.
 func takeNextReceiverName(_ context.Context, target *ibmiFaultTarget, _ []string) (string, error) {
-	journal, err := target.os.Journal(target.manager.Journal())
+	journal, err := target.operatingSystem.Journal(target.manager.Journal())
 	if err != nil {
 		return "", err
 	}
-	taken := target.os.NextName(journal.Attached)
-	return taken.String() + " already exists", target.os.CreateReceiver(taken, journal.Threshold)
+	taken := target.operatingSystem.NextName(journal.Attached)
+	return taken.String() + " already exists", target.operatingSystem.CreateReceiver(taken, journal.Threshold)
 }
 
 func setSequence(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
@@ -175,14 +176,14 @@ func setSequence(_ context.Context, target *ibmiFaultTarget, args []string) (str
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the next entry of %s has the number %d", target.manager.Journal(), n), target.os.SetSequence(target.manager.Journal(), n)
+	return fmt.Sprintf("the next entry of %s has the number %d", target.manager.Journal(), n), target.operatingSystem.SetSequence(target.manager.Journal(), n)
 }
 
 // limitASP limits the free space in the auxiliary storage pool (ASP), the disk space of
 // an IBM i system, to args[0] KB.
 func limitASP(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
 	if args[0] == "none" {
-		return "the ASP has no limit", target.os.SetCapacity(0)
+		return "the ASP has no limit", target.operatingSystem.SetCapacity(0)
 	}
 	free, err := parseCount("FREE", args[0])
 	if err != nil {
@@ -194,7 +195,7 @@ func limitASP(_ context.Context, target *ibmiFaultTarget, args []string) (string
 	if free > maxFreeKB {
 		return "", fmt.Errorf("%w: FREE %d KB is too large", ErrUsage, free)
 	}
-	capacity := target.os.Storage().Used + int64(free)*1024
+	capacity := target.operatingSystem.Storage().Used + int64(free)*1024
 	// A capacity of 0 would mean no limit.
-	return fmt.Sprintf("the ASP has %d KB, of which %d are free", capacity/1024, free), target.os.SetCapacity(max(1, capacity))
+	return fmt.Sprintf("the ASP has %d KB, of which %d are free", capacity/1024, free), target.operatingSystem.SetCapacity(max(1, capacity))
 }

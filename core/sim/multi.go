@@ -18,6 +18,14 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// This file adds IBM MQ for Multiplatforms to an estate (a directory of simulated
+// systems). A simulated Multiplatforms system has three layers. From the inside out:
+//
+//   - [multi.Host] has the disk and the queue managers, and runs control commands such as
+//     strmqm.
+//   - [multiBackend] adapts it to [backend], the interface of all platforms.
+//   - [system] adds the name and the clock that a system has on any platform.
+
 // Multi describes an IBM MQ for Multiplatforms queue manager to add to an estate.
 type Multi struct {
 	qmgr.Spec
@@ -48,49 +56,49 @@ func (m Multi) createSystem(e *Estate, name string) (*system, error) {
 
 // create creates the queue manager on s and returns a function that starts it.
 func (m Multi) create(ctx context.Context, s *system, _ bool) (func(context.Context) error, error) {
-	sys, ok := s.platform.(multiSystem)
+	b, ok := s.backend.(multiBackend)
 	if !ok {
 		return nil, fmt.Errorf("%w: system %s is not a Multiplatforms system", ErrUsage, s.name)
 	}
-	created, err := sys.Create(ctx, m.Spec)
+	created, err := b.Create(ctx, m.Spec)
 	if err != nil {
 		return nil, err
 	}
 	return func(ctx context.Context) error { _, err := created.Start(ctx); return err }, nil
 }
 
-// multiSystem implements [platform] for a host with IBM MQ for Multiplatforms.
-type multiSystem struct {
+// multiBackend implements [backend] for IBM MQ for Multiplatforms.
+type multiBackend struct {
 	*multi.Host
 	disk fsys.FS
 }
 
-var _ commandRunner = multiSystem{}
+var _ commandRunner = multiBackend{}
 
-func (s multiSystem) run(ctx context.Context, argv []string, stdin []byte) CommandResult {
-	result := s.Run(ctx, argv, stdin)
-	return CommandResult{result.Out, result.Err, result.Code}
+func (b multiBackend) run(ctx context.Context, argv []string, stdin []byte) CommandResult {
+	result := b.Run(ctx, argv, stdin)
+	return CommandResult{Stdout: result.Out, Stderr: result.Err, ExitCode: result.Code}
 }
 
-func (s multiSystem) dataRoot() string                            { return s.DataRoot() }
-func (s multiSystem) diskSpace() (size, free int64, limited bool) { return s.DiskSpace() }
+func (b multiBackend) dataRoot() string                            { return b.DataRoot() }
+func (b multiBackend) diskSpace() (size, free int64, limited bool) { return b.DiskSpace() }
 
 // multiOptions returns the options and clock of a system. The root directory is made
 // absolute because MQ's configuration files contain paths on the real machine.
-func (e *Estate) multiOptions(s systemState) (multi.Options, *clock) {
-	c := e.newClock(s)
-	root := e.systemDir(s.Name)
+func (e *Estate) multiOptions(saved systemState) (multi.Options, *clock) {
+	c := e.newClock(saved)
+	root := e.systemDir(saved.Name)
 	if absolute, err := filepath.Abs(root); err == nil {
 		root = absolute
 	}
-	d := fsys.DirWithModes(root, multi.Modes)
+	disk := fsys.DirWithModes(root, multi.Modes)
 	if e.readOnly {
-		d = fsys.ReadOnly(d)
+		disk = fsys.ReadOnly(disk)
 	}
 	if e.state.NoSync { // not every lower layer has a NoSync option
-		d = fsys.NoSync(d)
+		disk = fsys.NoSync(disk)
 	}
-	return multi.Options{Disk: d, Root: filepath.ToSlash(root), Now: c.Now, NoSync: e.state.NoSync}, c
+	return multi.Options{Disk: disk, Root: filepath.ToSlash(root), Now: c.Now, NoSync: e.state.NoSync}, c
 }
 
 func openMulti(e *Estate, saved systemState) (*system, error) {
@@ -102,35 +110,38 @@ func openMulti(e *Estate, saved systemState) (*system, error) {
 	return e.newMultiSystem(saved.Name, c, host, opts.Disk), nil
 }
 
-func (e *Estate) newMultiSystem(name string, c *clock, host *multi.Host, d fsys.FS) *system {
+func (e *Estate) newMultiSystem(name string, c *clock, host *multi.Host, disk fsys.FS) *system {
 	host.NameInUse = e.usedOnOtherSystem(name)
-	return &system{name: name, clock: c, platform: multiSystem{host, d}}
+	return &system{name: name, clock: c, backend: multiBackend{host, disk}}
 }
 
-func (s multiSystem) managers() []manager {
+func (b multiBackend) managers() []manager {
 	var all []manager
-	for _, m := range s.Managers() {
-		all = append(all, multiManager{m, s})
+	for _, m := range b.Managers() {
+		all = append(all, multiManager{m, b})
 	}
 	return all
 }
 
-func (s multiSystem) unreadable() map[string]error { return s.Unreadable() }
+// readErrors maps the name of each queue manager whose files cannot be read to the error.
+func (b multiBackend) readErrors() map[string]error { return b.Unreadable() }
 
-func (s multiSystem) tick(ctx context.Context) error    { return s.Tick(ctx) }
-func (s multiSystem) suspend(ctx context.Context) error { return s.Suspend(ctx) }
-func (s multiSystem) force() error                      { return nil } // only IBM i defers changes
+func (b multiBackend) tick(ctx context.Context) error    { return b.Tick(ctx) }
+func (b multiBackend) suspend(ctx context.Context) error { return b.Suspend(ctx) }
+
+// syncDeferred has nothing to do: only IBM i commands can postpone their sync to disk.
+func (b multiBackend) syncDeferred() error { return nil }
 
 // query always fails with [mq.NoResponseError]. A Multiplatforms system is observed by
-// running commands ([Host.Display]) and reading files instead.
-func (s multiSystem) query(_ context.Context, _ string, q mq.Query) (mq.Response, error) {
+// running display commands such as dspmq, and by reading its files.
+func (b multiBackend) query(_ context.Context, _ string, q mq.Query) (mq.Response, error) {
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
 // multiManager implements [manager] for Multiplatforms.
 type multiManager struct {
 	*qmgr.Manager
-	host multiSystem
+	backend multiBackend
 }
 
 func (m multiManager) Crash(context.Context) error { return m.Manager.Crash() }
@@ -148,7 +159,7 @@ func (m multiManager) countNonPersistent() int {
 	return n
 }
 
-func (m multiManager) state() (string, bool) {
+func (m multiManager) state() (name string, running bool) {
 	state := m.State()
 	return string(state), state == qmgr.Running
 }
@@ -169,8 +180,8 @@ func (m multiManager) fillStatus(st *ManagerStatus) {
 		Current: status.CurrLog, Restart: status.RecLog, Media: status.MediaLog,
 	}
 	st.Log = log
-	log.Extents, log.Reusable, st.Bytes = m.host.countExtents(m.LogDir())
-	if _, free, limited := m.host.DiskSpace(); limited {
+	log.Extents, log.Reusable, st.Bytes = m.backend.countExtents(m.LogDir())
+	if _, free, limited := m.backend.DiskSpace(); limited {
 		st.Free = &free
 	}
 	if _, running := m.state(); running {
@@ -193,11 +204,11 @@ func (m multiManager) workStatus() *WorkStatus {
 	return w
 }
 
-// countExtents returns the numbers of used and reusable extents in a log directory, and
-// their total size.
-func (s multiSystem) countExtents(logDir string) (used, reusable int, bytes int64) {
+// countExtents returns the numbers of extents (log files) in a log directory that are in
+// use (S*.LOG) and that await reuse (R*.LOG), and their total size.
+func (b multiBackend) countExtents(logDir string) (used, reusable int, bytes int64) {
 	dir := path.Join(logDir, extents.ActiveName)
-	names, err := s.disk.List(dir)
+	names, err := b.disk.List(dir)
 	if err != nil {
 		return 0, 0, 0 // the log directory is missing
 	}
@@ -211,7 +222,7 @@ func (s multiSystem) countExtents(logDir string) (used, reusable int, bytes int6
 		} else {
 			used++
 		}
-		if size, err := fileSize(s.disk, path.Join(dir, name)); err == nil {
+		if size, err := fileSize(b.disk, path.Join(dir, name)); err == nil {
 			bytes += size
 		}
 	}

@@ -36,7 +36,7 @@ func multiFaults() []FaultKind {
 
 // multiFaultTarget is a [faultTarget] on Multiplatforms.
 type multiFaultTarget struct {
-	host    multiSystem
+	backend multiBackend
 	disk    fsys.FS // the system's disk
 	root    string  // the directory of disk on the real machine
 	manager *qmgr.Manager
@@ -50,7 +50,7 @@ func onMulti(inject func(context.Context, *multiFaultTarget, []string) (string, 
 			return "", fmt.Errorf("%w: %s is not on Multiplatforms", ErrUsage, target.manager.Name())
 		}
 		opts, _ := target.estate.multiOptions(systemState{Name: target.system.name})
-		return inject(ctx, &multiFaultTarget{m.host, opts.Disk, opts.Root, m.Manager}, args)
+		return inject(ctx, &multiFaultTarget{m.backend, opts.Disk, opts.Root, m.Manager}, args)
 	}
 }
 
@@ -119,7 +119,7 @@ func flipFileByte(_ context.Context, target *multiFaultTarget, args []string) (s
 
 func limitFileSystem(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
 	if args[0] == "none" {
-		return "the file system has no limit", target.host.SetFreeSpace(-1)
+		return "the file system has no limit", target.backend.SetFreeSpace(-1)
 	}
 	free, err := parseCount("FREE", args[0])
 	if err != nil {
@@ -129,7 +129,7 @@ func limitFileSystem(_ context.Context, target *multiFaultTarget, args []string)
 	if free > math.MaxInt64/2048 {
 		return "", fmt.Errorf("%w: FREE %d KB is too large", ErrUsage, free)
 	}
-	return fmt.Sprintf("%d KB are free in the file system", free), target.host.SetFreeSpace(int64(free) * 1024)
+	return fmt.Sprintf("%d KB are free in the file system", free), target.backend.SetFreeSpace(int64(free) * 1024)
 }
 
 // checkStopped returns an error if the queue manager is running, because a consistent
@@ -177,5 +177,5 @@ func restoreBackup(_ context.Context, target *multiFaultTarget, args []string) (
 			return "", err
 		}
 	}
-	return fmt.Sprintf("%s restored from %s", restored, args[0]), target.host.Reopen(target.manager.Name())
+	return fmt.Sprintf("%s restored from %s", restored, args[0]), target.backend.Reopen(target.manager.Name())
 }

@@ -12,26 +12,33 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// system is a simulated system with its queue managers and a clock.
+// This file defines what an estate (a directory of simulated systems) needs from each
+// platform: IBM i, Multiplatforms or z/OS. ibmi.go, multi.go and zos.go implement it.
+
+// system is one simulated computer of an estate. It holds what all platforms have in
+// common, a name and a clock, and leaves the rest to its backend.
 type system struct {
 	name  string
 	clock *clock
-	platform
+	backend
 }
 
-// platform is the platform-specific part of a system.
-type platform interface {
+// backend is the platform-specific part of a system: it simulates the system's queue
+// managers and their storage. It is an [ibmiBackend], a [multiBackend] or a [zosBackend].
+type backend interface {
 	// managers returns the queue managers in order of creation.
 	managers() []manager
-	// unreadable returns the read error of each queue manager whose files cannot be read.
-	unreadable() map[string]error
+	// readErrors maps the name of each queue manager whose files cannot be read to the
+	// error. Such queue managers are not among those that managers returns.
+	readErrors() map[string]error
 	// tick runs the background work that is due by the system's clock.
 	tick(context.Context) error
-	// suspend saves and unloads the running queue managers.
+	// suspend saves the in-memory state of the running queue managers and unloads them,
+	// so that the next [Open] can resume them as if they had never stopped.
 	suspend(context.Context) error
-	// force syncs to disk the changes of IBM i commands that were run without a sync; see
-	// [Estate.CLDeferred].
-	force() error
+	// syncDeferred syncs to disk the changes of IBM i commands that were run without a
+	// sync; see [Estate.CLDeferred].
+	syncDeferred() error
 	// query runs a query with a user's authority; an empty user has full authority.
 	query(ctx context.Context, user string, q mq.Query) (mq.Response, error)
 }
@@ -52,8 +59,8 @@ type manager interface {
 	// state returns the platform's name for the current state, and whether the queue
 	// manager is running. A suspended queue manager counts as running.
 	state() (name string, running bool)
-	// target returns the target that the queue manager belongs to: the queue manager
-	// itself or its queue-sharing group.
+	// target returns the unit that housekeeping acts on: the queue manager itself or, if
+	// it is a member of a queue-sharing group, that group.
 	target() mq.Target
 	// connect returns the interface that applications use. now is the system's clock.
 	connect(now func() time.Time) workload.QueueManager
@@ -63,16 +70,18 @@ type manager interface {
 
 // platformDriver describes how to simulate a platform.
 type platformDriver struct {
-	// open opens an existing system without writing anything.
-	open   func(e *Estate, saved systemState) (*system, error)
+	// open opens an existing system without writing anything. saved is the system's entry
+	// in estate.json.
+	open func(e *Estate, saved systemState) (*system, error)
+	// faults lists the failures that can be injected, such as a crash.
 	faults []FaultKind
 }
 
 func platformDrivers() map[mq.Platform]platformDriver {
 	return map[mq.Platform]platformDriver{
-		mq.IBMi:           {openIBMi, ibmiFaults()},
-		mq.Multiplatforms: {openMulti, multiFaults()},
-		mq.ZOS:            {openZOS, zosFaults()},
+		mq.IBMi:           {open: openIBMi, faults: ibmiFaults()},
+		mq.Multiplatforms: {open: openMulti, faults: multiFaults()},
+		mq.ZOS:            {open: openZOS, faults: zosFaults()},
 	}
 }
 
@@ -87,7 +96,8 @@ type Spec interface {
 	platform() mq.Platform
 	// createSystem creates the named system in an empty directory.
 	createSystem(e *Estate, name string) (*system, error)
-	// create creates the queue manager on s and returns a function that starts it.
+	// create creates the queue manager on s and returns a function that starts it. noSync
+	// is the estate's [Settings.NoSync].
 	create(ctx context.Context, s *system, noSync bool) (start func(context.Context) error, err error)
 }
 
@@ -99,6 +109,7 @@ func (e *Estate) openSystem(saved systemState) (*system, error) {
 	return driver.open(e, saved)
 }
 
+// platformOf returns the platform recorded for s, or "" if s is not recorded yet.
 func (e *Estate) platformOf(s *system) mq.Platform {
 	for _, saved := range e.state.Systems {
 		if saved.Name == s.name {

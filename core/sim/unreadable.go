@@ -28,9 +28,9 @@ type unreadableManager struct {
 func (e *Estate) unreadableManagers() []unreadableManager {
 	var all []unreadableManager
 	for _, s := range e.systems {
-		reasons := s.unreadable()
-		for _, name := range slices.Sorted(maps.Keys(reasons)) {
-			all = append(all, unreadableManager{name, s, reasons[name]})
+		causes := s.readErrors()
+		for _, name := range slices.Sorted(maps.Keys(causes)) {
+			all = append(all, unreadableManager{name, s, causes[name]})
 		}
 	}
 	return all
@@ -68,7 +68,7 @@ func (e *Estate) unreadableTarget(m unreadableManager) mq.Target {
 
 // pauseUnreadable pauses the workloads of a system's unreadable queue managers.
 func (e *Estate) pauseUnreadable(s *system, until time.Time, results *workloadResults) {
-	for name, cause := range s.unreadable() {
+	for name, cause := range s.readErrors() {
 		if w := e.workloads[name]; w != nil {
 			w.Pause(until)
 			results.get(name).Stopped = unreadableManager{name, s, cause}.err().Error()

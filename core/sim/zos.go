@@ -15,6 +15,15 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// This file adds z/OS to an estate (a directory of simulated systems). What the estate
+// counts as one system is on z/OS a whole sysplex (a cluster of z/OS systems). It has
+// three layers. From the inside out:
+//
+//   - [zos.Group] is a queue-sharing group with its member queue managers, or a
+//     stand-alone queue manager.
+//   - [zosBackend] adapts it to [backend], the interface of all platforms.
+//   - [system] adds the name and the clock that a system has on any platform.
+
 // ZOS is a queue-sharing group or stand-alone z/OS queue manager to add to an
 // estate. Each has a system of its own.
 type ZOS struct {
@@ -29,6 +38,7 @@ func (z ZOS) managerName() string   { return z.Name }
 func (z ZOS) systemName() string    { return z.System }
 func (z ZOS) platform() mq.Platform { return mq.ZOS }
 
+// createSystem validates z and returns a system without a group; create adds the group.
 func (z ZOS) createSystem(e *Estate, name string) (*system, error) {
 	for _, member := range z.Members {
 		if err := e.checkUnused(member); err != nil {
@@ -39,25 +49,27 @@ func (z ZOS) createSystem(e *Estate, name string) (*system, error) {
 		return nil, err
 	}
 	opts, c := e.zosOptions(systemState{Name: name})
-	return &system{name: name, clock: c, platform: &zosSystem{opts: opts}}, nil
+	return &system{name: name, clock: c, backend: &zosBackend{opts: opts}}, nil
 }
 
+// create creates the group on s. The returned start function does nothing, because
+// [zos.Create] has already started the members.
 func (z ZOS) create(_ context.Context, s *system, _ bool) (start func(context.Context) error, err error) {
-	sys, ok := s.platform.(*zosSystem)
-	if !ok || sys.group != nil {
+	b, ok := s.backend.(*zosBackend)
+	if !ok || b.group != nil {
 		return nil, fmt.Errorf("%w: system %s is in use; a z/OS group or queue manager needs its own", ErrUsage, s.name)
 	}
-	sys.group, err = zos.Create(sys.opts, z.Spec)
+	b.group, err = zos.Create(b.opts, z.Spec)
 	return func(context.Context) error { return nil }, err
 }
 
-func (e *Estate) zosOptions(s systemState) (zos.Options, *clock) {
-	c := e.newClock(s)
-	d := fsys.Sub(e.disk, systemsDir+"/"+s.Name)
+func (e *Estate) zosOptions(saved systemState) (zos.Options, *clock) {
+	c := e.newClock(saved)
+	disk := fsys.Sub(e.disk, systemsDir+"/"+saved.Name)
 	if e.state.NoSync {
-		d = fsys.NoSync(d)
+		disk = fsys.NoSync(disk)
 	}
-	return zos.Options{Disk: d, Now: c.Now}, c
+	return zos.Options{Disk: disk, Now: c.Now}, c
 }
 
 func openZOS(e *Estate, saved systemState) (*system, error) {
@@ -66,50 +78,61 @@ func openZOS(e *Estate, saved systemState) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &system{name: saved.Name, clock: c, platform: &zosSystem{opts, group}}, nil
+	return &system{name: saved.Name, clock: c, backend: &zosBackend{opts, group}}, nil
 }
 
-// zosSystem implements [platform] for z/OS. It is a sysplex (a cluster of z/OS systems)
-// with one queue-sharing group or stand-alone queue manager. [zos.Group] represents both.
-type zosSystem struct {
-	opts  zos.Options
-	group *zos.Group
+// zosBackend implements [backend] for z/OS.
+type zosBackend struct {
+	opts  zos.Options // for creating the group
+	group *zos.Group  // nil until [ZOS.create] has run
 }
 
 // managers returns the group and then its members. Both accept commands, faults
-// and workloads; only the group is a target.
-func (s *zosSystem) managers() []manager {
-	all := []manager{zosManager{s.group, s.group.Spec.Name}}
-	for _, name := range s.group.Target().Members {
-		all = append(all, zosManager{s.group, name})
+// and workloads, but housekeeping acts only on the group as a whole.
+func (b *zosBackend) managers() []manager {
+	all := []manager{zosManager{b.group, b.group.Spec.Name}}
+	for _, name := range b.group.Target().Members {
+		all = append(all, zosManager{b.group, name})
 	}
 	return all
 }
 
-func (s *zosSystem) unreadable() map[string]error  { return nil }
-func (s *zosSystem) tick(context.Context) error    { return s.group.Tick() }
-func (s *zosSystem) suspend(context.Context) error { return s.group.Suspend() }
-func (s *zosSystem) force() error                  { return nil } // only IBM i defers changes
+// readErrors would map each queue manager whose files cannot be read to the error. On
+// z/OS it is always nil, because a system whose group cannot be read fails to open.
+func (b *zosBackend) readErrors() map[string]error { return nil }
 
-func (s *zosSystem) query(ctx context.Context, _ string, q mq.Query) (mq.Response, error) {
-	return s.group.Query(ctx, q)
+func (b *zosBackend) tick(context.Context) error    { return b.group.Tick() }
+func (b *zosBackend) suspend(context.Context) error { return b.group.Suspend() }
+
+// syncDeferred has nothing to do: only IBM i commands can postpone their sync to disk.
+func (b *zosBackend) syncDeferred() error { return nil }
+
+func (b *zosBackend) query(ctx context.Context, _ string, q mq.Query) (mq.Response, error) {
+	return b.group.Query(ctx, q)
 }
 
 // zosManager implements [manager] for a group or one of its members.
 type zosManager struct {
 	group *zos.Group
-	name  string
+	name  string // of the group itself or of a member
 }
 
 func (m zosManager) Name() string                 { return m.name }
-func (m zosManager) Suspended() bool              { return m.name == m.group.Spec.Name && m.group.Suspended() }
 func (m zosManager) Resume(context.Context) error { return m.group.Resume() }
 func (m zosManager) Crash(context.Context) error  { return m.group.Crash(m.name) }
-func (m zosManager) Engine() *engine.Engine       { return nil }
 func (m zosManager) target() mq.Target            { return m.group.Target() }
+
+// Suspended reports whether the group was suspended when the estate was closed and has
+// not been resumed yet. It is false for a member, so that the group is resumed only once.
+func (m zosManager) Suspended() bool { return m.name == m.group.Spec.Name && m.group.Suspended() }
+
+// Engine returns nil: a z/OS group does not expose a messaging engine.
+func (m zosManager) Engine() *engine.Engine { return nil }
 
 func (m zosManager) connect(func() time.Time) workload.QueueManager { return m.group.Connect(m.name) }
 
+// countNonPersistent counts the non-persistent messages of the member or, for the group,
+// of all members.
 func (m zosManager) countNonPersistent() int {
 	n := 0
 	for _, member := range m.group.Status().Members {
@@ -120,7 +143,7 @@ func (m zosManager) countNonPersistent() int {
 	return n
 }
 
-func (m zosManager) state() (string, bool) {
+func (m zosManager) state() (name string, running bool) {
 	if m.group.Active(m.name) {
 		return "active", true
 	}
@@ -136,8 +159,8 @@ func (m zosManager) fillStatus(st *ManagerStatus) {
 // group that has a member with that name. It returns nil if there is none.
 func (e *Estate) Group(name string) *zos.Group {
 	if s, _, err := e.find(name); err == nil {
-		if z, ok := s.platform.(*zosSystem); ok {
-			return z.group
+		if b, ok := s.backend.(*zosBackend); ok {
+			return b.group
 		}
 	}
 	return nil
