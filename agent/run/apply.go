@@ -220,6 +220,8 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 		a.skipRemaining(planned.plan.Actions, err.Error())
 		return err
 	}
+	// Later rounds keep the guard, so that the delete limits cover all rounds. It is
+	// replaced only if its snapshot has no log (no inventories).
 	if a.guard == nil || len(a.guard.snapshot.Inventories) == 0 {
 		a.guard = newDeletionGuard(a.job.target, a.constraintsFor(a.job), planned.snapshot, a.Now, a.takeSnapshot)
 	}

@@ -43,6 +43,8 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	// Ignore the cancellation of ctx, so that an interrupt does not stop a copy halfway.
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
+	// Save opens the segment for copying (on IBM i, through a temporary save file).
+	// backend.Put then writes the copy to the store.
 	content, err := a.writer.Save(actionCtx, action.Segment, a.Stores[action.Store])
 	if err != nil {
 		return failedResult("%v", err)
@@ -150,6 +152,8 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 	if a.isMarkedArchived(action.Segment) {
 		return resultAlreadyMarked, nil
 	}
+	// "Notify" is package recovery's word for marking as archived. AllowNotify checks that
+	// every policy permits it and that the segment has not changed since planning.
 	if err := a.guard.segmentGuard.AllowNotify(action.Segment, action.Fingerprint); err != nil {
 		return skippedResult(stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err))
 	}
@@ -191,7 +195,7 @@ func (a *applier) isMarkedArchived(id recovery.SegmentID) bool {
 		return false
 	}
 	segment, ok := a.guard.snapshot.Segment(id)
-	return !ok || segment.State == recovery.Saved
+	return !ok || segment.State == recovery.Saved // for an extent, Saved means marked as archived
 }
 
 // refreshAndCheckMarked takes a new snapshot and then calls isMarkedArchived.

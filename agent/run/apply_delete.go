@@ -253,8 +253,10 @@ func rejectedResult(postponeReason string, err error) plugins.Result {
 	return plugins.Result{State: plugins.Skipped, Evidence: evidence}
 }
 
-// isUnsaved reports whether the system has no record that the segment was saved. IBM i
-// asks for confirmation (message CPA7025) before it deletes such a receiver.
+// isUnsaved reports whether the system has no record that the segment was saved, that is,
+// backed up. A copy in one of mqhk's stores does not count. In the state Freed, a
+// receiver was saved and its storage released. IBM i asks for confirmation (message
+// CPA7025) before it deletes an unsaved receiver.
 func isUnsaved(s recovery.Segment) bool {
 	return s.State != recovery.Saved && s.State != recovery.Freed
 }

@@ -63,7 +63,7 @@ func (a *applier) canReconcile(action plugins.Action) bool {
 		return true
 	}
 	required, err := requiredCapabilities(action)
-	return err != nil || a.job.task.Allow.Has(required[0])
+	return err != nil || a.job.task.Allow.Has(required[0]) // a command action requires exactly one capability
 }
 
 // intentOutcome returns the outcome of an open intent and the evidence for it.
@@ -96,7 +96,7 @@ func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, s
 		switch {
 		case snap.IncompleteReason() != "":
 			return plugins.Unknown, "the list of segments is incomplete: " + snap.IncompleteReason()
-		case !ok || segment.State == recovery.Saved:
+		case !ok || segment.State == recovery.Saved: // the extent is gone, or marked as archived
 			return plugins.Done, "checked later: the queue manager no longer waits for it to be archived"
 		default:
 			return plugins.Failed, "checked later: the queue manager still waits for it to be archived"

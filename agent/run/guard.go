@@ -20,9 +20,21 @@ import (
 )
 
 // This file holds the deletion guard, which decides independently of the plugin whether a
-// segment may be deleted. The guard works on snapshots: the agent's own observations of
-// the log and of its copies in the stores. The retention rule itself is in package
-// recovery.
+// segment (a journal receiver, log extent or z/OS archive log) may be deleted. The guard
+// works on snapshots: the agent's own observations of the log and of its copies in the
+// stores. The retention rule itself is in package recovery.
+//
+// A plan can do three things to a segment besides deleting it:
+//   - Archive it: copy it to a store and verify the copy. The method AllowOnceSaved of
+//     recovery.Guard calls this "saved"; in this file the two words mean the same.
+//   - Migrate it: have z/OS move it off disk. mqhk has no stores for z/OS, so this is
+//     what an archive action does there.
+//   - Mark it as archived: tell the queue manager that a copy exists (SET LOG ARCHIVED),
+//     after which the queue manager may remove it. The method AllowNotify of
+//     recovery.Guard calls this "notify".
+//
+// Each action carries the segment's fingerprint, which consists of attributes such as its
+// size. A segment whose fingerprint has changed since planning is refused.
 
 // Constraint is the retention that one task of a policy requires on a target.
 type Constraint struct {
@@ -40,8 +52,8 @@ func (c Constraint) retention() platform.Retention {
 	return platform.Retention{Rule: c.Rule, Generations: c.Generations}
 }
 
-// constraintsFor returns the retention constraints for a job: first its own, then those
-// of the other tasks that delete on its target.
+// constraintsFor returns the retention constraints for a job (one task on one target):
+// first its own, then those of the other tasks that delete on its target.
 func (r *runner) constraintsFor(j job) []Constraint {
 	all := []Constraint{j.constraint()}
 	for _, c := range r.Constraints(j.target) {
@@ -59,8 +71,9 @@ const maxSnapshotAge = time.Minute
 // It takes its own snapshots and checks every retention constraint on the target.
 //
 // Each of its [recovery.Guard] fields holds the verdicts of all constraints on the latest
-// snapshot, for one kind of check. To migrate a segment is to move it off disk, which is
-// how z/OS archives it.
+// snapshot, for one kind of check. Their Allow methods return nil if an action is
+// permitted, and otherwise a *recovery.Refusal. The delete limits are the policy settings
+// max_deletes and max_percent, which cap how many segments one run may delete.
 type deletionGuard struct {
 	target      mq.Target
 	constraints []Constraint
@@ -68,20 +81,23 @@ type deletionGuard struct {
 	now         func() time.Time
 
 	snapshot       snapshot.Snapshot // the latest snapshot
-	takenAt        time.Time
-	isStale        bool           // an action has run since the snapshot
-	planGuard      recovery.Guard // checks a whole plan, including the delete limits
-	segmentGuard   recovery.Guard // checks single segments; ignores the limits, which limitReached applies
-	noCopiesGuard  recovery.Guard // like segmentGuard, but as if the stores were empty; see dependsOnCopy
-	migrationGuard recovery.Guard // checks migrations, where the platform has them
+	takenAt        time.Time         // zero until the first refresh
+	isStale        bool              // the snapshot is the one from planning, or invalidate was called since it was taken
+	planGuard      recovery.Guard    // checks a whole plan, including the delete limits
+	segmentGuard   recovery.Guard    // checks single segments; ignores the limits, which limitReached applies
+	noCopiesGuard  recovery.Guard    // like segmentGuard, but as if the stores were empty; see dependsOnCopy
+	migrationGuard recovery.Guard    // checks migrations; set only on z/OS
 
 	// present and deleted count segments by queue manager, because the delete limits
-	// (max_deletes, max_percent) apply to each member of a group separately.
+	// apply to each member of a queue-sharing group separately.
 	present map[string]int // segments on the system when the plan was made
 	deleted map[string]int // segments that this task deleted or migrated
 }
 
-// newDeletionGuard returns a guard that starts from the snapshot taken at planning.
+// newDeletionGuard returns a guard that starts from the snapshot taken at planning. That
+// snapshot is marked as stale, because the target may have changed since. The first
+// refresh therefore always calls observe for a new one, and compares the two. observe may
+// be nil if the guard is never refreshed.
 func newDeletionGuard(target mq.Target, constraints []Constraint, planned snapshot.Snapshot, now func() time.Time, observe func(context.Context) (snapshot.Snapshot, error)) *deletionGuard {
 	g := &deletionGuard{target: target, constraints: constraints, observe: observe, now: now, isStale: true, present: map[string]int{}, deleted: map[string]int{}}
 	for id := range planned.Present {
@@ -91,8 +107,12 @@ func newDeletionGuard(target mq.Target, constraints []Constraint, planned snapsh
 	return g
 }
 
-// setSnapshot replaces the guard's snapshot. Segments that become eligible after planning
-// do not count against the limits; only this run's deletions do.
+// setSnapshot replaces the guard's snapshot and rebuilds the recovery.Guard fields from
+// it.
+//
+// segmentGuard ignores the delete limits because a later snapshot can show more eligible
+// segments than were planned, and those must not count against the limits. Only this
+// run's deletions count; see limitReached.
 func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	// newGuard builds a recovery.Guard from all constraints. It applies their delete
 	// limits only if applyLimits is set, and decides on migration instead of deletion if
@@ -113,6 +133,8 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	g.planGuard = newGuard(snap.Snapshot, true /* applyLimits */, false /* migrate */)
 	g.segmentGuard = newGuard(snap.Snapshot, false /* applyLimits */, false /* migrate */)
 	if g.migrates() {
+		// z/OS has no stores, so the snapshot has no copies to leave out, and segmentGuard
+		// already gives the verdicts for empty stores.
 		g.noCopiesGuard, g.migrationGuard = g.segmentGuard, newGuard(snap.Snapshot, true /* applyLimits */, true /* migrate */)
 		return
 	}
@@ -128,14 +150,16 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 // disk (z/OS) instead of copying it to a store.
 func (g *deletionGuard) migrates() bool { return drivers.For(g.target).Info().Migrates }
 
-// dependsOnCopy reports whether a segment may be deleted only if a store has a copy.
+// dependsOnCopy reports whether deleting the action's segment would be refused if no
+// store had a copy of it. The caller then verifies the copy before it deletes the
+// segment.
 func (g *deletionGuard) dependsOnCopy(a plugins.Action) bool {
 	return g.noCopiesGuard.Allow(a.Segment, a.Fingerprint) != nil
 }
 
-// refresh takes a new snapshot if an action has run since the current one was taken, if
-// that one is older than maxSnapshotAge, or if the clock has gone back. It fails if the
-// new snapshot is not a continuation of the same log, for example after a restart. The
+// refresh takes a new snapshot if the current one is marked as stale or is older than
+// maxSnapshotAge, or if the clock has gone back. It fails if the new snapshot is not a
+// continuation of the same log, for example after a restart of the queue manager. The
 // error is a *StopError or the context's error.
 func (g *deletionGuard) refresh(ctx context.Context) error {
 	if !g.isStale && g.now().Sub(g.takenAt) < maxSnapshotAge && !g.now().Before(g.takenAt) {
@@ -158,8 +182,8 @@ func (g *deletionGuard) refresh(ctx context.Context) error {
 }
 
 // refreshIfOld is like refresh, but keeps a snapshot that is younger than maxSnapshotAge
-// even if an action has run since. It is for checks whose result the earlier actions of
-// the run cannot change.
+// even if it is marked as stale. It is for checks whose result the earlier actions of the
+// run cannot change.
 func (g *deletionGuard) refreshIfOld(ctx context.Context) error {
 	if age := g.now().Sub(g.takenAt); age < maxSnapshotAge && age >= 0 {
 		return nil
@@ -167,8 +191,8 @@ func (g *deletionGuard) refreshIfOld(ctx context.Context) error {
 	return g.refresh(ctx)
 }
 
-// checkAction returns an error unless the latest snapshot permits deleting or migrating
-// the action's segment.
+// checkAction returns an error unless the latest snapshot permits the action. The action
+// must be a delete or, on z/OS, an archive action (a migration).
 func (g *deletionGuard) checkAction(a plugins.Action) error {
 	if a.Kind == plugins.KindArchive {
 		return g.withPolicyName(a, g.migrationGuard.Allow(a.Segment, a.Fingerprint))
@@ -178,9 +202,12 @@ func (g *deletionGuard) checkAction(a plugins.Action) error {
 
 // withPolicyName prefixes a refusal with the name of the policy that retains the segment.
 // It finds that policy by checking each constraint alone until one refuses for the same
-// reason. Other errors are returned unchanged.
+// reason. If none does, or if err is nil or not a refusal, it returns err unchanged.
 func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
 	var refusal *recovery.Refusal
+	// A refusal records the retention strategy (such as "conservative") of the rule that
+	// caused it. NoStrategy means that no rule did, for example because the segment has
+	// changed since planning. There is then no policy to name.
 	if !errors.As(err, &refusal) || refusal.Strategy == recovery.NoStrategy {
 		return err
 	}
@@ -215,50 +242,54 @@ func (g *deletionGuard) limitReached(queueManager string) string {
 // countDeleted counts a deleted or migrated segment against the limits.
 func (g *deletionGuard) countDeleted(queueManager string) { g.deleted[queueManager]++ }
 
-// invalidate makes the next refresh take a new snapshot.
+// invalidate marks the snapshot as stale, so that the next refresh takes a new one. It is
+// called when the target may have changed, for example after a command.
 func (g *deletionGuard) invalidate() { g.isStale = true }
 
-// checkPlan returns an error if a plan removes any segment that must be retained. A
-// segment that the plan archives first counts as archived.
+// checkPlan returns an error if a plan removes any segment that must be retained.
+// Deleting, migrating and marking as archived all count as removing. If the plan archives
+// a segment in an earlier action, the segment is checked as if its copy already existed.
 func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
-	archived := make(map[recovery.SegmentID]bool)
-	refusals, firstErr := 0, error(nil)
-	removals := 0
+	archivedByPlan := make(map[recovery.SegmentID]bool)
+	refusalCount, firstErr := 0, error(nil)
+	removalCount := 0
 	for _, a := range plan {
 		var err error
 		switch {
 		case a.Kind == plugins.KindArchive && g.migrates():
 			err = g.migrationGuard.Allow(a.Segment, a.Fingerprint)
 		case a.Kind == plugins.KindArchive:
-			archived[a.Segment] = true
+			archivedByPlan[a.Segment] = true
 			continue
 		case a.Kind == plugins.KindMarkArchived:
-			err = g.checkMarkArchived(a, archived[a.Segment])
+			err = g.checkMarkArchived(a, archivedByPlan[a.Segment])
 		case a.Kind != plugins.KindDelete:
 			continue
-		case archived[a.Segment]:
-			err = g.planGuard.AllowOnceSaved(a.Segment, a.Fingerprint)
+		case archivedByPlan[a.Segment]:
+			err = g.planGuard.AllowOnceSaved(a.Segment, a.Fingerprint) // like Allow, but assumes that the copy exists
 		default:
 			err = g.planGuard.Allow(a.Segment, a.Fingerprint)
 		}
-		removals++
+		removalCount++
 		if err == nil {
 			continue
 		}
-		if refusals++; firstErr == nil {
+		if refusalCount++; firstErr == nil {
 			firstErr = g.withPolicyName(a, err)
 		}
 	}
-	if refusals == 0 {
+	if refusalCount == 0 {
 		return cmp.Or(g.checkOrder(plan), g.checkDualLog(plan))
 	}
-	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refusals, g.target.Platform.CountSegments(removals), firstErr)
+	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refusalCount, g.target.Platform.CountSegments(removalCount), firstErr)
 }
 
 // checkMarkArchived returns an error unless a segment may be marked as archived, which
 // lets the queue manager delete it. The segment must have a copy in a store, or the plan
 // must archive it first.
 func (g *deletionGuard) checkMarkArchived(a plugins.Action, archivedByPlan bool) error {
+	// AllowNotify checks that the queue manager is waiting for the segment to be archived
+	// and that every constraint permits marking it. It does not check for a copy.
 	if err := g.planGuard.AllowNotify(a.Segment, a.Fingerprint); err != nil {
 		return err
 	}
@@ -269,7 +300,8 @@ func (g *deletionGuard) checkMarkArchived(a plugins.Action, archivedByPlan bool)
 }
 
 // checkOrder rejects a plan that does not delete oldest first and without gaps, where the
-// platform requires that.
+// platform requires that (IBM i journal receivers). An inventory lists the segments of
+// one queue manager.
 func (g *deletionGuard) checkOrder(plan []plugins.Action) *StopError {
 	for _, inv := range g.snapshot.Inventories {
 		if !inv.Ordered {
@@ -292,19 +324,20 @@ func (g *deletionGuard) checkOrder(plan []plugins.Action) *StopError {
 	return nil
 }
 
-// checkDualLog rejects a plan that removes data sets from both copies of a z/OS dual log
-// (a log that is written twice), so that one faulty run cannot destroy both copies.
+// checkDualLog rejects a plan that removes data sets from both copies of a z/OS dual log,
+// so that one faulty run cannot destroy both. MQ writes a dual log twice, as log copy 1
+// and log copy 2; these are unrelated to the copies in a store.
 func (g *deletionGuard) checkDualLog(plan []plugins.Action) *StopError {
-	var first recovery.SegmentID
-	firstCopy := 0
+	var firstSegment recovery.SegmentID
+	firstLogCopy := 0 // 0 until the first removal
 	for _, a := range plan {
 		switch logCopy := g.snapshot.Segments[a.Segment].LogCopy; {
 		case logCopy == 0 || a.Kind != plugins.KindDelete && a.Kind != plugins.KindArchive: // not a removal from a dual log
-		case firstCopy == 0:
-			first, firstCopy = a.Segment, logCopy
-		case logCopy != firstCopy:
+		case firstLogCopy == 0:
+			firstSegment, firstLogCopy = a.Segment, logCopy
+		case logCopy != firstLogCopy:
 			return stopErrorf(finding.GuardRefused, "%s: the plan removes %s of log copy %d and %s of log copy %d; a run may remove only one copy",
-				g.target.Name, first, firstCopy, a.Segment, logCopy)
+				g.target.Name, firstSegment, firstLogCopy, a.Segment, logCopy)
 		}
 	}
 	return nil

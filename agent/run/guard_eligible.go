@@ -84,6 +84,8 @@ func isEligible(snap snapshot.Snapshot, constraints []Constraint, segment recove
 		decision := snap.Decide(c.retention())
 		var refusal *recovery.Refusal
 		if errors.As(recovery.GuardFor(decision).Allow(segment.ID, segment.Fingerprint), &refusal) {
+			// NoStrategy means that the refusal does not come from the policy's rule, as
+			// when the segment is listed twice, so the policy is not named.
 			if refusal.Strategy == recovery.NoStrategy {
 				return false, refusal.Why
 			}

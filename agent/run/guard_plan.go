@@ -90,6 +90,8 @@ func (p *jobPlan) setObservedTime() {
 func (r *runner) guardFindings(j job, planned *jobPlan) []finding.Finding {
 	constraints := r.constraintsFor(j)
 	ownConstraint := constraints[:1] // the others are those of other tasks
+	// These guards check only the snapshot from planning and never take another, so their
+	// observe function is nil.
 	if stop := newDeletionGuard(j.target, ownConstraint, planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions); stop != nil {
 		return []finding.Finding{finding.New(stop.Code, "%s", stop.Why)}
 	}
@@ -128,8 +130,8 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 		}
 		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
-	// Nothing is deleted now, so work out again whether each recovery could start, with
-	// all segments present.
+	// Nothing is deleted now, so work out again whether each recovery could start (the
+	// outlook). The zero retention rule keeps all segments.
 	for _, inv := range planned.snapshot.Inventories {
 		outlook := recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook
 		rec.Recovery.Outlook = outlookRecord(outlook)

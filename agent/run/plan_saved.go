@@ -215,6 +215,8 @@ func savedTask(j job, plugin record.Plugin, plan plugins.Plan) planfile.Task {
 			countSegment(&task.Totals, s, manager.Verdicts[i])
 		}
 	}
+	// "Unsaved" is unrelated to saving the plan: the system has no record of a backup of
+	// these segments.
 	unsaved := unsavedSegments(plan)
 	for _, a := range plan.Actions {
 		task.Actions = append(task.Actions, planfile.NewAction(a, a.Kind == plugins.KindDelete && unsaved[a.Segment]))

@@ -173,7 +173,7 @@ func oldestPoint(inv recovery.Inventory, kind recovery.RangeKind) *record.Point 
 // stores. There, every strategy keeps the required segments on the system, as the
 // conservative strategy does.
 func effectiveStrategy(j job) recovery.Strategy {
-	if j.info().Migrates && j.task.Strategy != recovery.NoStrategy {
+	if j.info().Migrates && j.task.Strategy != recovery.NoStrategy { // NoStrategy is the zero value, which keeps everything
 		return recovery.Conservative
 	}
 	return j.task.Strategy
