@@ -12,7 +12,8 @@ import (
 // (operate), *OBJMGT (manage) and *OBJEXIST (delete or save); *EXCLUDE denies all access.
 // The public authority applies to users without a grant of their own. A "special
 // authority" is a system-wide privilege, such as *ALLOBJ (all objects) or *SECADM
-// (security administration). IDs such as CPF9802 are defined in package msgtable.
+// (security administration). A failed check returns an IBM i error message, built by
+// os400.Escape or newCommandError. IDs such as CPF9802 are defined in package msgtable.
 
 // requirement is an authority that a command needs to an object. The user also needs
 // *EXECUTE authority to the library that contains the object.
@@ -79,7 +80,7 @@ func (m *Machine) authorize(user string, reqs ...requirement) error {
 func (c *call) checkSpecialAuthorities(authorities ...string) error {
 	for _, authority := range authorities {
 		if !c.sys.HasSpecialAuthority(c.job.User, authority) {
-			return escape("CPF222E", os400.ID{}, authority)
+			return newCommandError("CPF222E", os400.ID{}, authority)
 		}
 	}
 	return nil
@@ -100,10 +101,10 @@ func (c *call) authorizeCommand(cmd *command) error {
 	isService := c.args.has("JRNRCV", "*ASSOC")
 	if !isService && !c.machine.effectiveAuthority(c.job.User, object).Has(os400.AutUse) {
 		c.send(Diagnostic, "CPD0032", object.Name, object.Library)
-		return escape("CPF0006", os400.ID{}, cmd.name)
+		return newCommandError("CPF0006", os400.ID{}, cmd.name)
 	}
 	if slices.Contains(adminCommands, cmd.name) && !c.machine.isMQAdmin(c.job.User) {
-		return escape("AMQ8135", os400.ID{})
+		return newCommandError("AMQ8135", os400.ID{})
 	}
 	perm := permissions[cmd.name]
 	if err := c.checkSpecialAuthorities(perm.special...); err != nil {

@@ -20,15 +20,15 @@ import (
 // equivalent of an exception: it ends the command with an error. Message IDs such as
 // CPF0006 are defined in package msgtable.
 
-// command defines a command of CL, the control language of IBM i. The definitions in
-// commands_*.go list the fields in order, without their names: name, number of positional
-// parameters, parameters, implementation.
+// command defines a command of CL, the control language of IBM i. The definitions are in
+// commands_*.go.
 type command struct {
 	name string
-	// positional is the number of leading params that may be given without a keyword.
-	positional int
-	params     []parameter
-	run        func(ctx context.Context, c *call) error
+	// maxPositional is the number of leading params that may be given without a keyword.
+	// If it is 1, "STRMQM TEST" means "STRMQM MQMNAME(TEST)".
+	maxPositional int
+	params        []parameter
+	run           func(ctx context.Context, c *call) error
 }
 
 // call is one invocation of a command.
@@ -179,11 +179,13 @@ func findCommand(name string) (*command, bool) {
 	return &all[i], true
 }
 
+// maxMQNameLength is the length limit of the names of queue managers and MQ objects.
+const maxMQNameLength = 48
+
 // Parameters shared by many commands.
 var (
-	// MQMNAME is a queue manager name of at most 48 characters, or *DFT for the default
-	// queue manager.
-	managerParam = parameter{keyword: "MQMNAME", kind: kindText, high: 48, specials: []string{"*DFT"}, defaultValue: "*DFT"}
+	// MQMNAME is a queue manager name, or *DFT for the default queue manager.
+	managerParam = parameter{keyword: "MQMNAME", kind: kindText, maxLength: maxMQNameLength, specials: []string{"*DFT"}, defaultValue: "*DFT"}
 	// A batch job has no screen, so OUTPUT(*) prints too.
 	outputParam = parameter{keyword: "OUTPUT", kind: kindSpecial, specials: []string{"*", "*PRINT"}, defaultValue: "*"}
 	textParam   = parameter{keyword: "TEXT", kind: kindAny}
@@ -247,10 +249,11 @@ func (r Result) String() string {
 	return b.String()
 }
 
-// escape returns the escape message with the given ID, for errors of CL or MQ. Only args
-// are substituted into the message text. Errors of the operating system use
-// [os400.Escape] instead, which also substitutes the object's name and library.
-func escape(id string, object os400.ID, args ...any) *os400.Error {
+// newCommandError returns the error with which a command fails: the escape message with
+// the given ID. It is for errors of CL or MQ, and substitutes only args into the message
+// text. Errors of the operating system use [os400.Escape] instead, which also substitutes
+// the object's name and library.
+func newCommandError(id string, object os400.ID, args ...any) *os400.Error {
 	return &os400.Error{ID: id, Text: msgtable.Lookup(id).Fill(args...), Object: object}
 }
 
@@ -278,9 +281,9 @@ var mqErrors = []struct {
 	{err: engine.ErrNotQueue, id: "AMQ8147"},
 }
 
-// mqEscape converts a queue manager error to an escape message. Escape messages and
-// unknown errors are returned unchanged.
-func mqEscape(err error, manager, objectName string) error {
+// toCommandError converts a queue manager error to the escape message with which the
+// command fails. Escape messages and unknown errors are returned unchanged.
+func toCommandError(err error, manager, objectName string) error {
 	if errors.As(err, new(*os400.Error)) {
 		return err
 	}
@@ -292,7 +295,7 @@ func mqEscape(err error, manager, objectName string) error {
 		if row.namesManager {
 			name = manager
 		}
-		return escape(row.id, os400.ID{Name: name}, name)
+		return newCommandError(row.id, os400.ID{Name: name}, name)
 	}
 	return err
 }

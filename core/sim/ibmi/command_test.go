@@ -13,8 +13,8 @@ import (
 // Every default must be valid for its parameter, and keywords must be unique.
 func TestCommandDefinitions(t *testing.T) {
 	for _, c := range commands() {
-		if c.positional > len(c.params) {
-			t.Errorf("%s has %d positional parameters, but only %d parameters in total", c.name, c.positional, len(c.params))
+		if c.maxPositional > len(c.params) {
+			t.Errorf("%s has %d positional parameters, but only %d parameters in total", c.name, c.maxPositional, len(c.params))
 		}
 		seen := map[string]bool{}
 		for _, p := range c.params {

@@ -8,9 +8,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// This file implements the CL commands for authorities (permissions) and user profiles
-// (accounts). See authority.go for IBM i's authority names, [command] for the layout of
-// the definitions, and package msgtable for message IDs such as CPF9801.
+// This file implements the commands of CL, the control language of IBM i, for authorities
+// (permissions) and user profiles (accounts). Authorities have names such as *USE, *ALL
+// and *EXCLUDE (no access); authority.go explains them.
+//
+// os400.Escape and newCommandError build the error with which a command fails; IBM i
+// calls it an escape message. Package msgtable has the texts for message IDs such as
+// CPF9801.
 
 // objectTypes are the supported values of OBJTYPE.
 var objectTypes = []string{"*CMD", "*FILE", "*JRN", "*JRNRCV", "*LIB", "*MSGQ", "*USRPRF", "*USRSPC"}
@@ -31,15 +35,15 @@ func authorityCommands() []command {
 	checkedAuthority.defaultValue = "*NONE"
 	checkedAuthority.specials = append([]string{"*NONE"}, withoutExclude...)
 	return []command{
-		{name: "GRTOBJAUT", positional: 4, params: []parameter{objects, objectType, users, authority}, run: grantAuthority},
-		{name: "RVKOBJAUT", positional: 4, params: []parameter{objects, objectType, users, authority}, run: revokeAuthority},
-		{name: "DSPOBJAUT", positional: 2, params: []parameter{object, objectType, outputParam}, run: showAuthority},
-		{name: "CHKOBJ", positional: 2, params: []parameter{object, objectType, checkedAuthority}, run: checkObject},
+		{name: "GRTOBJAUT", maxPositional: 4, params: []parameter{objects, objectType, users, authority}, run: grantAuthority},
+		{name: "RVKOBJAUT", maxPositional: 4, params: []parameter{objects, objectType, users, authority}, run: revokeAuthority},
+		{name: "DSPOBJAUT", maxPositional: 2, params: []parameter{object, objectType, outputParam}, run: showAuthority},
+		{name: "CHKOBJ", maxPositional: 2, params: []parameter{object, objectType, checkedAuthority}, run: checkObject},
 	}
 }
 
-// selectedObjects returns the objects selected by OBJ and OBJTYPE, or CPF9801 if there
-// are none. Only receivers can be selected by a generic name such as AMQA*. The library
+// selectedObjects returns the objects selected by OBJ and OBJTYPE, or an error if there
+// are none. Only journal receivers can be selected by a generic name such as AMQA*. The library
 // qualifier is ignored for libraries, profiles and commands.
 func (c *call) selectedObjects() ([]os400.Object, error) {
 	kind := c.objectType()
@@ -55,7 +59,7 @@ func (c *call) selectedObjects() ([]os400.Object, error) {
 		}
 	}
 	if len(found) == 0 {
-		return nil, os400.Escape("CPF9801", id, kind)
+		return nil, os400.Escape("CPF9801", id, kind) // not found
 	}
 	return found, nil
 }
@@ -79,11 +83,11 @@ func resolveObject(kind string, id os400.ID) os400.Object {
 }
 
 func grantAuthority(_ context.Context, c *call) error {
-	return c.changeAuthority("CPC2201", c.sys.Grant)
+	return c.changeAuthority("CPC2201", c.sys.Grant) // authority granted
 }
 
 func revokeAuthority(_ context.Context, c *call) error {
-	return c.changeAuthority("CPC2202", c.sys.Revoke)
+	return c.changeAuthority("CPC2202", c.sys.Revoke) // authority revoked
 }
 
 // changeAuthority calls apply for every selected object and user, and sends completion
@@ -96,8 +100,8 @@ func (c *call) changeAuthority(msgID string, apply func(os400.Object, string, os
 	authority, err := os400.ParseAuthority(c.args.texts("AUT")...)
 	if err != nil {
 		// The values are invalid together: *EXCLUDE was combined with another authority.
-		c.send(Diagnostic, "CPD0084", "AUT", strings.Join(c.args.texts("AUT"), " "), "*EXCLUDE alone")
-		return escape("CPF0006", os400.ID{}, "*N")
+		c.send(Diagnostic, "CPD0084", "AUT", strings.Join(c.args.texts("AUT"), " "), "*EXCLUDE alone") // invalid value
+		return newCommandError("CPF0006", os400.ID{}, "*N")                                            // error in command; *N means "name not available"
 	}
 	users := c.args.texts("USER")
 	for _, user := range users {
@@ -107,7 +111,7 @@ func (c *call) changeAuthority(msgID string, apply func(os400.Object, string, os
 	}
 	for _, o := range objects {
 		if !c.canGrant(o, authority) {
-			return os400.Escape("CPF2207", o.ID, o.Type)
+			return os400.Escape("CPF2207", o.ID, o.Type) // not authorized to object
 		}
 		for _, user := range users {
 			if err := apply(o, user, authority); err != nil {
@@ -158,7 +162,7 @@ func (c *call) checkReachable(o os400.Object) error {
 			return err
 		}
 		if !c.machine.canSearch(c.job.User, o.Library) {
-			return os400.Escape("CPF9820", os400.ID{Name: o.Library})
+			return os400.Escape("CPF9820", os400.ID{Name: o.Library}) // not authorized to library
 		}
 	}
 	return c.machine.checkExists(o)
@@ -199,9 +203,9 @@ func profileCommands() []command {
 	}
 	ignored := ignoredParams("PASSWORD", "STATUS", "USRCLS", "INLPGM", "INLMNU", "LMTCPB", "TEXT", "CCSID", "HOMEDIR", "JOBD", "MSGQ")
 	return []command{
-		{name: "CRTUSRPRF", positional: 1, params: append([]parameter{name, specialParam("*NONE"), groupParam("*NONE")}, ignored...), run: createProfile},
-		{name: "CHGUSRPRF", positional: 1, params: append([]parameter{name, specialParam("*SAME", "*NONE"), groupParam("*SAME", "*NONE")}, ignored...), run: changeProfile},
-		{name: "DSPUSRPRF", positional: 2, params: []parameter{
+		{name: "CRTUSRPRF", maxPositional: 1, params: append([]parameter{name, specialParam("*NONE"), groupParam("*NONE")}, ignored...), run: createProfile},
+		{name: "CHGUSRPRF", maxPositional: 1, params: append([]parameter{name, specialParam("*SAME", "*NONE"), groupParam("*SAME", "*NONE")}, ignored...), run: changeProfile},
+		{name: "DSPUSRPRF", maxPositional: 2, params: []parameter{
 			{keyword: "USRPRF", kind: kindName, required: true, specials: []string{"*CURRENT"}}, choiceParam("TYPE", "*BASIC"), outputParam,
 		}, run: showProfile},
 	}

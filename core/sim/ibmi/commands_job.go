@@ -9,34 +9,38 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// This file implements the CL commands (the command language of IBM i) for jobs, which
-// are its processes, and for exit programs. See commands_system.go for the layout of the
-// definitions and for message IDs such as CPC1126.
+// This file implements the commands of CL, the control language of IBM i, for jobs
+// (processes) and for exit programs (hooks). Words such as *SAME are predefined parameter
+// values. A command reports success with c.complete, and fails with an error built by
+// newCommandError or os400.Escape. Package msgtable has the texts for their message IDs.
 
 // jobCommands returns the commands that change and end jobs, and that register exit
-// programs. An exit program is a hook that the system calls before it deletes a receiver;
-// see [ExitPrograms].
+// programs. The system calls the exit programs before it deletes a journal receiver (a
+// log file), and each of them can veto the deletion; see [ExitPrograms].
 func jobCommands() []command {
-	exitPointParam := parameter{keyword: "EXITPNT", kind: kindText, high: 20, required: true}
-	formatParam := parameter{keyword: "FORMAT", kind: kindText, high: 8, required: true}
+	exitPointParam := parameter{keyword: "EXITPNT", kind: kindText, maxLength: 20, required: true}
+	formatParam := parameter{keyword: "FORMAT", kind: kindText, maxLength: 8, required: true}
 	return []command{
-		{"CHGJOB", 1, []parameter{
+		{name: "CHGJOB", maxPositional: 1, run: changeJob, params: []parameter{
 			choiceParam("JOB", "*"), {keyword: "INQMSGRPY", kind: kindSpecial, specials: []string{"*SAME", "*RQD", "*DFT", "*SYSRPYL"}, defaultValue: "*SAME"},
-		}, changeJob},
-		{"ENDJOB", 2, append([]parameter{
-			{keyword: "JOB", kind: kindText, high: 28, required: true}, choiceParam("OPTION", "*CNTRLD", "*IMMED"),
-		}, ignoredParams("DELAY", "SPLFILE", "LOGLMT", "ADLINTJOBS")...), endJob},
-		{"ADDEXITPGM", 4, append([]parameter{
+		}},
+		{name: "ENDJOB", maxPositional: 2, run: endJob, params: append([]parameter{
+			{keyword: "JOB", kind: kindText, maxLength: 28, required: true}, choiceParam("OPTION", "*CNTRLD", "*IMMED"),
+		}, ignoredParams("DELAY", "SPLFILE", "LOGLMT", "ADLINTJOBS")...)},
+		{name: "ADDEXITPGM", maxPositional: 4, run: addExit, params: append([]parameter{
 			exitPointParam, formatParam, exitNumberParam("*LOW", "*HIGH"), {keyword: "PGM", kind: kindObject, required: true},
-		}, ignoredParams("TEXT", "PGMDTA", "THDSAFE", "MLTTHDACN", "REPLACE")...), addExit},
-		{"RMVEXITPGM", 3, []parameter{exitPointParam, formatParam, exitNumberParam()}, removeExit},
+		}, ignoredParams("TEXT", "PGMDTA", "THDSAFE", "MLTTHDACN", "REPLACE")...)},
+		{
+			name: "RMVEXITPGM", maxPositional: 3, run: removeExit,
+			params: []parameter{exitPointParam, formatParam, exitNumberParam()},
+		},
 	}
 }
 
 // exitNumberParam returns the parameter PGMNBR, the number of an exit program. It accepts
 // a positive number or one of specials.
 func exitNumberParam(specials ...string) parameter {
-	return parameter{keyword: "PGMNBR", kind: kindNumber, low: 1, high: 1<<31 - 1, specials: specials, required: true}
+	return parameter{keyword: "PGMNBR", kind: kindNumber, minNumber: 1, maxNumber: 1<<31 - 1, specials: specials, required: true}
 }
 
 // changeJob implements CHGJOB. Its parameter INQMSGRPY sets how the job handles
@@ -64,7 +68,7 @@ func endJob(_ context.Context, c *call) error {
 		c.complete("CPC1125", job)
 		return nil
 	}
-	return escape("CPF1321", os400.ID{Name: name}, name)
+	return newCommandError("CPF1321", os400.ID{Name: name}, name) // job not found
 }
 
 // activeJobs returns the names of the jobs that wait for a reply or lock a receiver.
@@ -93,7 +97,7 @@ func (c *call) checkExitPoint() error {
 		return nil
 	}
 	name := c.args.text("EXITPNT") + " " + c.args.text("FORMAT")
-	return os400.Escape("CPF9801", os400.ID{Library: systemLib, Name: name}, "EXITPNT")
+	return os400.Escape("CPF9801", os400.ID{Library: systemLib, Name: name}, "EXITPNT") // not found
 }
 
 // addExit implements ADDEXITPGM. It ignores the program number PGMNBR: programs are
@@ -118,7 +122,7 @@ func removeExit(_ context.Context, c *call) error {
 	programs := slices.Clone(c.sys.Exits())
 	n := c.args.number("PGMNBR")
 	if n > int64(len(programs)) {
-		return escape("CPF3CDB", os400.ID{Name: exitPoint}, strconv.FormatInt(n, 10))
+		return newCommandError("CPF3CDB", os400.ID{Name: exitPoint}, strconv.FormatInt(n, 10)) // no such exit program
 	}
 	if err := c.sys.RemoveExit(programs[n-1]); err != nil {
 		return err

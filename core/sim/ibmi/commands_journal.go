@@ -11,14 +11,15 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// This file implements the CL commands for journals (JRN) and their receivers (JRNRCV). A
-// journal writes its entries to the attached receiver, and its "receiver directory" lists
-// its receivers, oldest first.
+// This file implements the commands of CL, the control language of IBM i, for journals
+// (JRN) and their receivers (JRNRCV). A journal is a log, and receivers are the files
+// that hold its entries. The journal writes to the "attached" receiver, and its "receiver
+// directory" lists its receivers, oldest first.
 //
-// Each [command] literal gives the name, the number of parameters that may be written
-// without their keyword, the parameters and the handler. A handler ends with c.complete,
-// which sends a completion message; package msgtable has the texts for IDs such as
-// CPC7011.
+// Words such as *SAME are predefined parameter values. A command reports success with
+// c.complete, and fails with an error built by newCommandError or os400.Escape (IBM i
+// calls such an error an escape message). Package msgtable has the texts for their
+// message IDs.
 
 // Unqualified object names resolve to defaultLib, a new job's default library. System
 // objects are in systemLib.
@@ -38,16 +39,19 @@ func journalCommands() []command {
 	queue := parameter{keyword: "MSGQ", kind: kindObject, defaultValue: "QSYS/QSYSOPR"}
 	changedQueue := parameter{keyword: "MSGQ", kind: kindObject, specials: []string{"*SAME"}, defaultValue: "*SAME"}
 	return []command{
-		{"CRTJRN", 2, append([]parameter{
+		{name: "CRTJRN", maxPositional: 2, run: createJournal, params: append([]parameter{
 			journal, firstReceiver, queue, choiceParam("MNGRCV", "*SYSTEM", "*USER"), choiceParam("DLTRCV", "*NO", "*YES"),
 			choiceParam("RCVSIZOPT", "*SYSDFT", "*NONE", "*MAXOPT1", "*MAXOPT2", "*MAXOPT3"),
-		}, ignoredParams("TEXT", "ASP", "AUT")...), createJournal},
-		{"CHGJRN", 2, []parameter{
+		}, ignoredParams("TEXT", "ASP", "AUT")...)},
+		{name: "CHGJRN", maxPositional: 2, run: changeJournal, params: []parameter{
 			journal, nextReceiver, choiceParam("SEQOPT", "*CONT", "*RESET"), changedQueue,
 			choiceParam("MNGRCV", "*SAME", "*SYSTEM", "*USER"), choiceParam("DLTRCV", "*SAME", "*NO", "*YES"), textParam,
-		}, changeJournal},
-		{"DLTJRN", 1, []parameter{journal}, deleteJournal},
-		{"WRKJRNA", 1, []parameter{journal, outputParam, choiceParam("DETAIL", "*CURATR", "*RCVDIR")}, showJournal},
+		}},
+		{name: "DLTJRN", maxPositional: 1, run: deleteJournal, params: []parameter{journal}},
+		{
+			name: "WRKJRNA", maxPositional: 1, run: showJournal,
+			params: []parameter{journal, outputParam, choiceParam("DETAIL", "*CURATR", "*RCVDIR")},
+		},
 	}
 }
 
@@ -87,9 +91,9 @@ func (c *call) checkNewJournal(spec os400.JournalSpec, first os400.Receiver) err
 	_, err := c.sys.Journal(spec.ID)
 	switch {
 	case first.Status != os400.Empty:
-		return os400.Escape("CPF701A", first.ID, "it was attached before")
+		return os400.Escape("CPF701A", first.ID, "it was attached before") // receiver cannot be attached
 	case err == nil:
-		return os400.Escape("CPF7010", spec.ID, "JRN")
+		return os400.Escape("CPF7010", spec.ID, "JRN") // already exists
 	default:
 		return nil
 	}
@@ -111,7 +115,9 @@ func deleteJournal(_ context.Context, c *call) error {
 	return c.sys.ClearGrants(os400.Object{ID: id, Type: "JRN"})
 }
 
-// changeJournal implements CHGJRN.
+// changeJournal implements CHGJRN. JRNRCV(*GEN) attaches a new receiver with a generated
+// name; MNGRCV and DLTRCV set whether the system replaces full receivers and deletes old
+// ones.
 func changeJournal(ctx context.Context, c *call) error {
 	id := c.args.object("JRN", defaultLib)
 	change, err := c.journalChange(id)
@@ -136,10 +142,10 @@ func changeJournal(ctx context.Context, c *call) error {
 	}
 	changes := describeChanges(before, after)
 	if len(changes) == 0 {
-		c.complete("SIM0015", id)
+		c.complete("SIM0015", id) // journal unchanged
 		return nil
 	}
-	c.complete("CPC7013", id, strings.Join(changes, ", "))
+	c.complete("CPC7013", id, strings.Join(changes, ", ")) // journal changed
 	return nil
 }
 
@@ -190,7 +196,7 @@ func describeChanges(before, after os400.Journal) []string {
 	return all
 }
 
-// associateReceivers adds restored receivers to the journal's receiver chain.
+// associateReceivers adds restored receivers to the journal's receiver directory.
 func (c *call) associateReceivers(journal os400.ID) error {
 	n, err := c.sys.Associate(journal)
 	if err != nil {
@@ -205,14 +211,14 @@ func receiverCommands() []command {
 	name := parameter{keyword: "JRNRCV", kind: kindObject, required: true}
 	genericName := parameter{keyword: "JRNRCV", kind: kindGeneric, required: true}
 	return []command{
-		{"CRTJRNRCV", 1, append([]parameter{
-			name, {keyword: "THRESHOLD", kind: kindNumber, low: 1, high: maxThreshold, specials: []string{"*NONE"}, defaultValue: "1500000"},
-		}, ignoredParams("TEXT", "ASP", "UNIT", "AUT")...), createReceiver},
-		{"DLTJRNRCV", 2, []parameter{
+		{name: "CRTJRNRCV", maxPositional: 1, run: createReceiver, params: append([]parameter{
+			name, {keyword: "THRESHOLD", kind: kindNumber, minNumber: 1, maxNumber: maxThreshold, specials: []string{"*NONE"}, defaultValue: "1500000"},
+		}, ignoredParams("TEXT", "ASP", "UNIT", "AUT")...)},
+		{name: "DLTJRNRCV", maxPositional: 2, run: deleteReceivers, params: []parameter{
 			genericName,
 			{keyword: "DLTOPT", kind: kindSpecial, maxValues: 3, specials: []string{"*NONE", "*IGNINQMSG", "*IGNTGTRCV", "*IGNEXITPGM"}, defaultValue: "*NONE", silent: true},
-		}, deleteReceivers},
-		{"DSPJRNRCVA", 1, []parameter{name, outputParam}, showReceiver},
+		}},
+		{name: "DSPJRNRCVA", maxPositional: 1, run: showReceiver, params: []parameter{name, outputParam}},
 	}
 }
 
@@ -241,14 +247,14 @@ func deleteReceivers(ctx context.Context, c *call) error {
 	}
 	names := c.matchingReceivers(pattern)
 	if len(names) == 0 {
-		return os400.Escape("CPF9801", pattern, "JRNRCV")
+		return os400.Escape("CPF9801", pattern, "JRNRCV") // not found
 	}
 	for i, id := range names {
 		err := c.deleteReceiver(ctx, id, options)
-		var escaped *os400.Error
-		if errors.As(err, &escaped) {
-			c.sendDiagnostic(escaped)
-			return escape("CPF2117", pattern, humanize.Count(i, "object"), len(names)-i)
+		var commandErr *os400.Error
+		if errors.As(err, &commandErr) {
+			c.sendDiagnostic(commandErr)
+			return newCommandError("CPF2117", pattern, humanize.Count(i, "object"), len(names)-i) // some receivers not deleted
 		}
 		if err != nil {
 			return err
@@ -298,14 +304,14 @@ func remoteCommands() []command {
 	database := parameter{keyword: "RMTJRNRDB", kind: kindName, required: true}
 	journal := parameter{keyword: "JRN", kind: kindName, specials: []string{"*DFT"}, defaultValue: "*DFT"}
 	return []command{
-		{"ADDMQMJRN", 2, []parameter{
+		{name: "ADDMQMJRN", maxPositional: 2, run: addRemote, params: []parameter{
 			required(managerParam), journal, database,
 			choiceParam("RMTJRNSTS", "*ACTIVE", "*INACTIVE"),
 			choiceParam("RMTJRNDLV", "*ASYNC", "*SYNC"),
-			{keyword: "RMTJRNTIMO", kind: kindNumber, low: 1, high: 3600, specials: []string{"*DFT"}, defaultValue: "*DFT"},
-		}, addRemote},
-		{"RMVMQMJRN", 2, []parameter{required(managerParam), journal, database}, removeRemote},
-		{"WRKMQMJRN", 1, []parameter{managerParam, outputParam}, listJournals},
+			{keyword: "RMTJRNTIMO", kind: kindNumber, minNumber: 1, maxNumber: 3600, specials: []string{"*DFT"}, defaultValue: "*DFT"},
+		}},
+		{name: "RMVMQMJRN", maxPositional: 2, run: removeRemote, params: []parameter{required(managerParam), journal, database}},
+		{name: "WRKMQMJRN", maxPositional: 1, run: listJournals, params: []parameter{managerParam, outputParam}},
 	}
 }
 
@@ -365,7 +371,7 @@ func removeRemote(_ context.Context, c *call) error {
 		return r.Database == database && (name == "*DFT" || name == r.Name)
 	})
 	if i < 0 {
-		return escape("SIM0005", os400.ID{Name: name}, manager.Name(), name, database)
+		return newCommandError("SIM0005", os400.ID{Name: name}, manager.Name(), name, database) // no such remote journal
 	}
 	remote := journal.Remotes[i].ID
 	if err := c.sys.RemoveRemote(journal.ID, remote); err != nil {

@@ -11,34 +11,40 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// This file implements the CL commands that manage queue managers and their transactions;
-// "MQM" in their names stands for the queue manager. See [command] for the layout of the
-// definitions: the number after a name is how many parameters may be given without their
-// keywords. Package msgtable has the texts of messages such as AMQ8146.
+// This file implements the commands of CL, the control language of IBM i, that manage
+// queue managers ("MQM" in the command names) and their transactions. Words such as *DFT
+// (default) are predefined parameter values. Package msgtable has the texts for message
+// IDs such as AMQ8146.
+//
+// A queue manager logs to a journal, whose files are called receivers. Its two recovery
+// points are the oldest journal entries that a restart and a media recovery need.
 
 // managerCommands returns the commands that create, start, end and show queue managers.
 func managerCommands() []command {
 	return []command{
-		{"CRTMQM", 1, append([]parameter{
-			required(parameter{keyword: "MQMNAME", kind: kindText, high: 48}),
+		{name: "CRTMQM", maxPositional: 1, run: createManager, params: append([]parameter{
+			required(parameter{keyword: "MQMNAME", kind: kindText, maxLength: maxMQNameLength}),
 			{keyword: "MQMLIB", kind: kindName, specials: []string{"*AUTO"}, defaultValue: "*AUTO"},
-			{keyword: "THRESHOLD", kind: kindNumber, low: minThreshold, high: maxThreshold, specials: []string{"*DFT", "*MIN", "*MAX"}, defaultValue: "*DFT"},
-			{keyword: "JRNBUFSIZ", kind: kindNumber, low: 32000, high: 15761440, specials: []string{"*DFT"}, defaultValue: "*DFT"},
-			{keyword: "ASP", kind: kindNumber, low: 1, high: 1, specials: []string{"*SYSTEM"}, defaultValue: "*SYSTEM"},
+			{keyword: "THRESHOLD", kind: kindNumber, minNumber: minThreshold, maxNumber: maxThreshold, specials: []string{"*DFT", "*MIN", "*MAX"}, defaultValue: "*DFT"},
+			{keyword: "JRNBUFSIZ", kind: kindNumber, minNumber: 32000, maxNumber: 15761440, specials: []string{"*DFT"}, defaultValue: "*DFT"},
+			{keyword: "ASP", kind: kindNumber, minNumber: 1, maxNumber: 1, specials: []string{"*SYSTEM"}, defaultValue: "*SYSTEM"},
 			choiceParam("DFTQMGR", "*NO", "*YES"),
-		}, ignoredParams("TEXT", "UDLMSGQ")...), createManager},
-		{"STRMQM", 1, append([]parameter{managerParam, choiceParam("STANDBY", "*NO")}, ignoredParams("RDEFSYS", "STRSTSDTL", "FIXDIRS")...), startManager},
-		{"ENDMQM", 2, []parameter{
-			{keyword: "MQMNAME", kind: kindText, high: 48, specials: []string{"*DFT", "*ALL"}, defaultValue: "*DFT"},
+		}, ignoredParams("TEXT", "UDLMSGQ")...)},
+		{
+			name: "STRMQM", maxPositional: 1, run: startManager,
+			params: append([]parameter{managerParam, choiceParam("STANDBY", "*NO")}, ignoredParams("RDEFSYS", "STRSTSDTL", "FIXDIRS")...),
+		},
+		{name: "ENDMQM", maxPositional: 2, run: endManager, params: []parameter{
+			{keyword: "MQMNAME", kind: kindText, maxLength: maxMQNameLength, specials: []string{"*DFT", "*ALL"}, defaultValue: "*DFT"},
 			choiceParam("OPTION", "*CNTRLD", "*IMMED", "*WAIT", "*PREEMPT"),
 			choiceParam("INSTANCE", "*ALL"),
 			choiceParam("ALWSWITCH", "*NO", "*YES"),
 			choiceParam("RECONN", "*NO", "*YES"),
 			choiceParam("ENDCCTJOB", "*NO", "*YES"),
 			choiceParam("RCDMQMIMG", "*YES", "*NO"),
-			{keyword: "TIMEOUT", kind: kindNumber, high: 3600, defaultValue: "30"},
-		}, endManager},
-		{"DSPMQMSTS", 1, []parameter{managerParam, outputParam}, showManager},
+			{keyword: "TIMEOUT", kind: kindNumber, maxNumber: 3600, defaultValue: "30"},
+		}},
+		{name: "DSPMQMSTS", maxPositional: 1, run: showManager, params: []parameter{managerParam, outputParam}},
 	}
 }
 
@@ -64,7 +70,7 @@ func (c *call) manager() (*qmgr.Manager, error) {
 func (c *call) runningManager() (*qmgr.Manager, error) {
 	manager, err := c.manager()
 	if err == nil && !isRunning(manager) {
-		return nil, escape("AMQ8146", os400.ID{Name: manager.Name()}, manager.Name())
+		return nil, newCommandError("AMQ8146", os400.ID{Name: manager.Name()}, manager.Name()) // not available
 	}
 	return manager, err
 }
@@ -87,8 +93,9 @@ func createManager(ctx context.Context, c *call) error {
 	return nil
 }
 
-// endManager implements ENDMQM. With ENDCCTJOB(*YES) (end connected jobs), it records
-// media images first, unless RCDMQMIMG(*NO) is given.
+// endManager implements ENDMQM. With ENDCCTJOB(*YES) (end connected jobs), it first
+// records media images (copies of the MQ objects, written to the journal), unless
+// RCDMQMIMG(*NO) is given.
 func endManager(ctx context.Context, c *call) error {
 	opts := qmgr.EndOptions{
 		Images:    c.args.has("ENDCCTJOB", "*YES") && c.args.has("RCDMQMIMG", "*YES"),
@@ -117,16 +124,16 @@ func (c *call) endAll(ctx context.Context, opts qmgr.EndOptions) error {
 		ended++
 	}
 	if ended == 0 {
-		return escape("AMQ8146", os400.ID{Name: "*ALL"}, "*ALL")
+		return newCommandError("AMQ8146", os400.ID{Name: "*ALL"}, "*ALL") // not available
 	}
 	return nil
 }
 
 func (c *call) end(ctx context.Context, manager *qmgr.Manager, opts qmgr.EndOptions) error {
 	if err := manager.End(ctx, opts); err != nil {
-		return mqEscape(err, manager.Name(), manager.Name())
+		return toCommandError(err, manager.Name(), manager.Name())
 	}
-	c.complete("AMQ8004", manager.Name())
+	c.complete("AMQ8004", manager.Name()) // queue manager ended
 	return nil
 }
 
@@ -163,18 +170,18 @@ func startManager(ctx context.Context, c *call) error {
 		return err
 	}
 	if isRunning(manager) {
-		return escape("AMQ8010", os400.ID{Name: manager.Name()}, manager.Name()) // already running
+		return newCommandError("AMQ8010", os400.ID{Name: manager.Name()}, manager.Name()) // already running
 	}
 	crashed := manager.Status().State == string(qmgr.Crashed)
 	restarted, err := manager.Start(ctx)
 	if err != nil {
-		return mqEscape(err, manager.Name(), manager.Name())
+		return toCommandError(err, manager.Name(), manager.Name())
 	}
 	c.reportRestart(manager.Name(), &restarted)
 	if crashed {
 		c.send(Info, "SIM0014") // nonpersistent messages were lost
 	}
-	c.complete("AMQ8003", manager.Name())
+	c.complete("AMQ8003", manager.Name()) // queue manager started
 	return nil
 }
 
@@ -206,12 +213,15 @@ func unitsOfWork(n int) string {
 // (transactions). An open unit of work keeps the restart recovery point from advancing.
 func transactionCommands() []command {
 	return []command{
-		{"WRKMQMTRN", 1, append([]parameter{managerParam, outputParam}, ignoredParams("TYPE")...), listTransactions},
-		{"RSVMQMTRN", 3, []parameter{
-			{keyword: "TRANNUM", kind: kindText, high: 24, required: true},
+		{
+			name: "WRKMQMTRN", maxPositional: 1, run: listTransactions,
+			params: append([]parameter{managerParam, outputParam}, ignoredParams("TYPE")...),
+		},
+		{name: "RSVMQMTRN", maxPositional: 3, run: resolveTransaction, params: []parameter{
+			{keyword: "TRANNUM", kind: kindText, maxLength: 24, required: true},
 			managerParam,
 			required(choiceParam("RESOLVE", "*COMMIT", "*BACKOUT")),
-		}, resolveTransaction},
+		}},
 	}
 }
 
@@ -245,11 +255,11 @@ func resolveTransaction(ctx context.Context, c *call) error {
 		if err == nil && t.Number == id {
 			commit := c.args.has("RESOLVE", "*COMMIT")
 			if err := manager.Resolve(ctx, id, commit); err != nil {
-				return mqEscape(err, manager.Name(), text)
+				return toCommandError(err, manager.Name(), text)
 			}
 			c.complete("SIM0002", text, c.args.text("RESOLVE"))
 			return nil
 		}
 	}
-	return escape("SIM0001", os400.ID{Name: text}, text, manager.Name()) // transaction not found
+	return newCommandError("SIM0001", os400.ID{Name: text}, text, manager.Name()) // transaction not found
 }

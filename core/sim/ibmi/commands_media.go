@@ -10,14 +10,15 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// This file implements the CL commands for media recovery. RCDMQMIMG records media images:
-// copies of MQ objects, written to the journal. RCRMQMOBJ re-creates damaged objects from
-// those images. See [command] for the layout of the definitions, and package msgtable for
-// the texts of the messages.
+// This file implements the commands of CL, the control language of IBM i, for media
+// recovery. RCDMQMIMG records media images: copies of MQ objects, written to the journal
+// (the queue manager's log). RCRMQMOBJ re-creates damaged objects from those images.
+// Words such as *ALL are predefined parameter values. Package msgtable has the texts for
+// message IDs such as SIM0006.
 
-// mediaTypes are the MQ object types that the OBJTYPE parameter of RCDMQMIMG and
-// RCRMQMOBJ accepts.
-var mediaTypes = []string{
+// mediaObjectTypes are the MQ object types that the OBJTYPE parameter of RCDMQMIMG and
+// RCRMQMOBJ accepts, such as *LCLQ for local queues.
+var mediaObjectTypes = []string{
 	"*ALL", "*Q", "*ALSQ", "*LCLQ", "*MDLQ", "*RMTQ", "*AUTHINFO", "*CTLG", "*MQM", "*NMLIST", "*PRC", "*CHL", "*CLTCN",
 	"*LSR", "*SVC", "*SYNCFILE", "*TOPIC",
 }
@@ -25,36 +26,47 @@ var mediaTypes = []string{
 // mediaCommands returns the commands that record media images and recover objects from
 // them.
 func mediaCommands() []command {
-	name := parameter{keyword: "OBJ", kind: kindText, high: 48, required: true, specials: []string{"*ALL"}}
-	objectType := parameter{keyword: "OBJTYPE", kind: kindSpecial, required: true, specials: mediaTypes}
+	name := parameter{keyword: "OBJ", kind: kindText, maxLength: maxMQNameLength, required: true, specials: []string{"*ALL"}}
+	objectType := parameter{keyword: "OBJTYPE", kind: kindSpecial, required: true, specials: mediaObjectTypes}
 	recreateObjectType := objectType
-	recreateObjectType.specials = append([]string{"*CLCHLTAB"}, mediaTypes...)
+	recreateObjectType.specials = append([]string{"*CLCHLTAB"}, mediaObjectTypes...) // client channel table
 	return []command{
-		// IBM does not document the default of DSPJRNDTA (display journal data). *NO is
-		// the conservative choice, because it does not publish new recovery points.
-		{"RCDMQMIMG", 3, []parameter{name, objectType, managerParam, choiceParam("DSPJRNDTA", "*NO", "*YES")}, recordImages},
-		{"RCRMQMOBJ", 3, []parameter{name, recreateObjectType, managerParam}, recreateObjects},
+		// IBM does not document the default of DSPJRNDTA (display journal data; see
+		// recordImages). The simulator assumes *NO, so that a caller that needs the
+		// effects of *YES has to ask for them.
+		{
+			name: "RCDMQMIMG", maxPositional: 3, run: recordImages,
+			params: []parameter{name, objectType, managerParam, choiceParam("DSPJRNDTA", "*NO", "*YES")},
+		},
+		{name: "RCRMQMOBJ", maxPositional: 3, run: recreateObjects, params: []parameter{name, recreateObjectType, managerParam}},
 	}
 }
 
-// selection returns the objects and options that the parameters of RCDMQMIMG or RCRMQMOBJ
-// select.
-func (c *call) selection() qmgr.Selection {
+// objectSelection returns the objects and options that the parameters of RCDMQMIMG or
+// RCRMQMOBJ select. For the link between DSPJRNDTA and a checkpoint, see recordImages.
+func (c *call) objectSelection() qmgr.Selection {
 	return qmgr.Selection{Name: c.args.text("OBJ"), Type: c.args.text("OBJTYPE"), Checkpoint: c.args.has("DSPJRNDTA", "*YES")}
 }
 
-// recordImages implements RCDMQMIMG. With DSPJRNDTA(*YES), it also writes the recovery
-// points to the job log. A checkpoint follows the images of all objects only if that
-// option is given.
+// recordImages implements RCDMQMIMG.
+//
+// With DSPJRNDTA(*YES), the command displays the recovery points, which are the oldest
+// journal entries that a restart and a media recovery need. It does so by copying to the
+// job the last messages in which the queue manager reported them (PublishedMessages).
+//
+// If OBJ and OBJTYPE are both *ALL, DSPJRNDTA(*YES) has a second effect: after recording
+// the images, the queue manager takes a checkpoint and reports its recovery points again,
+// so the displayed points reflect the new images. In all other cases the command requests
+// no checkpoint.
 func recordImages(ctx context.Context, c *call) error {
 	manager, err := c.runningManager()
 	if err != nil {
 		return err
 	}
-	recorded, err := manager.RecordImages(ctx, c.selection())
+	recorded, err := manager.RecordImages(ctx, c.objectSelection())
 	var damaged *qmgr.DamagedError
 	if err != nil && !errors.As(err, &damaged) {
-		return mqEscape(err, manager.Name(), c.args.text("OBJ"))
+		return toCommandError(err, manager.Name(), c.args.text("OBJ"))
 	}
 	if c.args.has("DSPJRNDTA", "*YES") {
 		for _, m := range manager.PublishedMessages() {
@@ -64,7 +76,7 @@ func recordImages(ctx context.Context, c *call) error {
 	if damaged != nil {
 		return c.reportDamaged(recorded, damaged.Objects)
 	}
-	c.complete("SIM0006", humanize.Count(recorded, "object"))
+	c.complete("SIM0006", humanize.Count(recorded, "object")) // images recorded
 	return nil
 }
 
@@ -74,12 +86,12 @@ func recordImages(ctx context.Context, c *call) error {
 // object is damaged, AMQ8149 itself is that error.
 func (c *call) reportDamaged(recorded int, damaged []engine.Ref) error {
 	if recorded == 0 && len(damaged) == 1 {
-		return escape("AMQ8149", os400.ID{Name: damaged[0].Name}, damaged[0].Name)
+		return newCommandError("AMQ8149", os400.ID{Name: damaged[0].Name}, damaged[0].Name)
 	}
 	for _, ref := range damaged {
 		c.send(Diagnostic, "AMQ8149", ref.Name)
 	}
-	return escape("SIM0011", os400.ID{}, humanize.Count(recorded, "object"), len(damaged))
+	return newCommandError("SIM0011", os400.ID{}, humanize.Count(recorded, "object"), len(damaged)) // damaged objects skipped
 }
 
 // recreateObjects implements RCRMQMOBJ. Undamaged objects are skipped.
@@ -88,10 +100,10 @@ func recreateObjects(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	n, err := manager.Recreate(ctx, c.selection())
+	n, err := manager.Recreate(ctx, c.objectSelection())
 	if err != nil {
-		return mqEscape(err, manager.Name(), c.args.text("OBJ"))
+		return toCommandError(err, manager.Name(), c.args.text("OBJ"))
 	}
-	c.complete("SIM0007", humanize.Count(n, "object"))
+	c.complete("SIM0007", humanize.Count(n, "object")) // objects re-created
 	return nil
 }

@@ -8,9 +8,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// This file implements the CL commands (the command language of IBM i) for the operating
-// system's message queues and its reply list. See commands_system.go for the layout of the
-// definitions and for message IDs such as CPC1231.
+// This file implements the commands of CL, the control language of IBM i, for the
+// operating system's message queues (which are not MQ queues) and its list of automatic
+// replies. Words such as *SYSOPR are predefined parameter values. Package msgtable has
+// the texts for message IDs such as CPC1231.
 
 // operatorQueue is the system operator's message queue.
 var operatorQueue = os400.ID{Library: systemLib, Name: "QSYSOPR"}
@@ -20,20 +21,24 @@ var operatorQueue = os400.ID{Library: systemLib, Name: "QSYSOPR"}
 // reply list holds automatic replies to inquiries.
 func messageCommands() []command {
 	queueParam := parameter{keyword: "MSGQ", kind: kindObject, specials: []string{"*SYSOPR"}, defaultValue: "*SYSOPR"}
-	sequenceParam := parameter{keyword: "SEQNBR", kind: kindNumber, low: 1, high: 9999, required: true}
-	replyParam := parameter{keyword: "RPY", kind: kindText, high: 132, required: true}
+	sequenceParam := parameter{keyword: "SEQNBR", kind: kindNumber, minNumber: 1, maxNumber: 9999, required: true}
+	replyParam := parameter{keyword: "RPY", kind: kindText, maxLength: 132, required: true}
 	return []command{
-		{"DSPMSG", 1, []parameter{queueParam, outputParam}, showMessages},
-		{"CLRMSGQ", 1, []parameter{{keyword: "MSGQ", kind: kindObject, required: true}}, clearMessages},
-		// CL requires MSGKEY. The simulator defaults to the newest unanswered inquiry.
-		{"SNDRPY", 3, []parameter{
+		{name: "DSPMSG", maxPositional: 1, run: showMessages, params: []parameter{queueParam, outputParam}},
+		{
+			name: "CLRMSGQ", maxPositional: 1, run: clearMessages,
+			params: []parameter{{keyword: "MSGQ", kind: kindObject, required: true}},
+		},
+		// MSGKEY identifies the message to answer. IBM i requires it; the simulator
+		// defaults to the newest unanswered inquiry.
+		{name: "SNDRPY", maxPositional: 3, run: sendReply, params: []parameter{
 			{keyword: "MSGKEY", kind: kindMessageKey, specials: []string{"*NEWEST"}, defaultValue: "*NEWEST"}, queueParam, replyParam,
-		}, sendReply},
-		{"ADDRPYLE", 2, append([]parameter{
-			sequenceParam, {keyword: "MSGID", kind: kindText, high: 7, specials: []string{"*ANY"}, required: true}, replyParam,
-		}, ignoredParams("CMPDTA", "DUMP")...), addReplyEntry},
-		{"RMVRPYLE", 1, []parameter{sequenceParam}, removeReplyEntry},
-		{"WRKRPYLE", 0, []parameter{outputParam}, listReplyEntries},
+		}},
+		{name: "ADDRPYLE", maxPositional: 2, run: addReplyEntry, params: append([]parameter{
+			sequenceParam, {keyword: "MSGID", kind: kindText, maxLength: 7, specials: []string{"*ANY"}, required: true}, replyParam,
+		}, ignoredParams("CMPDTA", "DUMP")...)},
+		{name: "RMVRPYLE", maxPositional: 1, run: removeReplyEntry, params: []parameter{sequenceParam}},
+		{name: "WRKRPYLE", maxPositional: 0, run: listReplyEntries, params: []parameter{outputParam}},
 	}
 }
 
@@ -108,7 +113,7 @@ func (c *call) inquiryKey() (uint64, error) {
 			return m.Key, nil
 		}
 	}
-	return 0, escape("CPF2557", queue, queue)
+	return 0, newCommandError("CPF2557", queue, queue) // no unanswered inquiry
 }
 
 func addReplyEntry(_ context.Context, c *call) error {

@@ -11,31 +11,42 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// This file implements the CL commands for MQ queues. See [command] for the layout of the
-// definitions, and package msgtable for the texts of the messages. The special value *LCL
-// means a local queue, and *SYSDFTQ the value of the system default queue.
+// This file implements the commands of CL, the control language of IBM i, for MQ queues.
+// Words that start with an asterisk are predefined parameter values: *LCL means a local
+// queue, and *SYSDFTQ means "as in the system default queue". Package msgtable has the
+// texts for message IDs such as AMQ8006.
 
 // queueCommands returns the commands that create, change, delete and list local queues.
 func queueCommands() []command {
-	name := parameter{keyword: "QNAME", kind: kindText, high: 48, required: true}
+	name := parameter{keyword: "QNAME", kind: kindText, maxLength: maxMQNameLength, required: true}
 	queueType := parameter{keyword: "QTYPE", kind: kindSpecial, specials: []string{"*LCL"}, defaultValue: "*LCL"}
 	attributes := []parameter{
-		{keyword: "TEXT", kind: kindText, high: 64, specials: []string{"*SYSDFTQ", "*BLANK"}},
-		{keyword: "MAXDEPTH", kind: kindNumber, high: 999_999_999, specials: []string{"*SYSDFTQ"}},
+		{keyword: "TEXT", kind: kindText, maxLength: 64, specials: []string{"*SYSDFTQ", "*BLANK"}},
+		{keyword: "MAXDEPTH", kind: kindNumber, maxNumber: 999_999_999, specials: []string{"*SYSDFTQ"}},
 		{keyword: "DFTMSGPST", kind: kindSpecial, specials: []string{"*SYSDFTQ", "*NO", "*YES"}},
 	}
 	namePattern := name
 	namePattern.required, namePattern.defaultValue, namePattern.specials = false, "*ALL", []string{"*ALL"}
 	return []command{
-		{"CRTMQMQ", 3, append([]parameter{name, required(queueType), managerParam, choiceParam("REPLACE", "*NO", "*YES")}, attributes...), createQueue},
-		{"CHGMQMQ", 2, append([]parameter{name, managerParam, queueType}, attributes...), changeQueue},
-		{"DLTMQMQ", 2, []parameter{name, managerParam}, deleteQueue},
-		{"WRKMQMQ", 3, []parameter{namePattern, {keyword: "QTYPE", kind: kindSpecial, specials: []string{"*ALL", "*LCL"}, defaultValue: "*ALL"}, managerParam, outputParam}, listQueues},
+		{
+			name: "CRTMQMQ", maxPositional: 3, run: createQueue,
+			params: append([]parameter{name, required(queueType), managerParam, choiceParam("REPLACE", "*NO", "*YES")}, attributes...),
+		},
+		{
+			name: "CHGMQMQ", maxPositional: 2, run: changeQueue,
+			params: append([]parameter{name, managerParam, queueType}, attributes...),
+		},
+		{name: "DLTMQMQ", maxPositional: 2, run: deleteQueue, params: []parameter{name, managerParam}},
+		{
+			name: "WRKMQMQ", maxPositional: 3, run: listQueues,
+			params: []parameter{namePattern, {keyword: "QTYPE", kind: kindSpecial, specials: []string{"*ALL", "*LCL"}, defaultValue: "*ALL"}, managerParam, outputParam},
+		},
 	}
 }
 
 // queueAttributes converts the parameters TEXT, MAXDEPTH and DFTMSGPST (default message
-// persistence) to MQSC attributes. It leaves out those that are omitted or *SYSDFTQ.
+// persistence) to the attributes of MQSC, MQ's own command language: DFTMSGPST(*YES)
+// becomes DEFPSIST(YES). It leaves out parameters that are omitted or *SYSDFTQ.
 func (a arguments) queueAttributes() map[string]string {
 	attributes := map[string]string{}
 	for keyword, attribute := range map[string]string{"TEXT": "DESCR", "MAXDEPTH": "MAXDEPTH", "DFTMSGPST": "DEFPSIST"} {
@@ -61,7 +72,7 @@ func createQueue(ctx context.Context, c *call) error {
 		return changeQueue(ctx, c)
 	}
 	if err := manager.DefineQueue(ctx, name, c.args.queueAttributes()); err != nil {
-		return mqEscape(err, manager.Name(), name)
+		return toCommandError(err, manager.Name(), name)
 	}
 	c.complete("AMQ8006", name)
 	return nil
@@ -82,13 +93,13 @@ func changeQueue(ctx context.Context, c *call) error {
 	}
 	maps.Copy(attributes, c.args.queueAttributes())
 	if err := manager.AlterQueue(ctx, name, attributes); err != nil {
-		return mqEscape(err, manager.Name(), name)
+		return toCommandError(err, manager.Name(), name)
 	}
 	c.complete("AMQ8008", name)
 	return nil
 }
 
-// deleteQueue deletes an empty queue.
+// deleteQueue implements DLTMQMQ, which fails unless the queue is empty.
 func deleteQueue(ctx context.Context, c *call) error {
 	manager, err := c.runningManager()
 	if err != nil {
@@ -97,7 +108,7 @@ func deleteQueue(ctx context.Context, c *call) error {
 	name := c.args.text("QNAME")
 	const purgeMessages = false
 	if err := manager.DeleteQueue(ctx, name, purgeMessages); err != nil {
-		return mqEscape(err, manager.Name(), name)
+		return toCommandError(err, manager.Name(), name)
 	}
 	c.complete("AMQ8007", name)
 	return nil

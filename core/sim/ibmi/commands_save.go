@@ -14,9 +14,9 @@ import (
 // maxObjectNames is the number of names that SAVOBJ and RSTOBJ accept.
 const maxObjectNames = 300
 
-// saveCommands returns the commands that save receivers and journals to save files and
-// restore them. A save file (SAVF) is a disk file that holds saved objects, like a tar
-// archive.
+// saveCommands returns the commands that save journals (logs) and their receivers (log
+// files) to save files and restore them. A save file (SAVF) is a disk file that holds
+// saved objects, like a tar archive.
 func saveCommands() []command {
 	file := parameter{keyword: "FILE", kind: kindObject, required: true}
 	savf := parameter{keyword: "SAVF", kind: kindObject}
@@ -25,14 +25,14 @@ func saveCommands() []command {
 	types := parameter{keyword: "OBJTYPE", kind: kindSpecial, specials: []string{"*ALL", "*JRNRCV", "*JRN"}, defaultValue: "*ALL", maxValues: 2}
 	ignoredBySave := []string{"VOL", "SEQNBR", "EXPDATE", "ENDOPT", "PRECHK", "SAVACT", "DTACPR", "COMPACT", "TGTRLS", "ASPDEV"}
 	return []command{
-		{name: "CRTSAVF", positional: 1, run: createSaveFile, params: append([]parameter{file}, ignoredParams("TEXT", "AUT", "MAXRCDS", "ASP")...)},
-		{name: "DLTF", positional: 1, run: deleteSaveFile, params: []parameter{file}},
-		{name: "SAVOBJ", positional: 3, run: saveObjects, params: append([]parameter{
+		{name: "CRTSAVF", maxPositional: 1, run: createSaveFile, params: append([]parameter{file}, ignoredParams("TEXT", "AUT", "MAXRCDS", "ASP")...)},
+		{name: "DLTF", maxPositional: 1, run: deleteSaveFile, params: []parameter{file}},
+		{name: "SAVOBJ", maxPositional: 3, run: saveObjects, params: append([]parameter{
 			objects, {keyword: "LIB", kind: kindName, required: true}, dev, types, savf,
 			choiceParam("STG", "*KEEP", "*FREE"), choiceParam("CLEAR", "*NONE", "*ALL", "*AFTER", "*REPLACE"),
 			choiceParam("UPDHST", "*YES", "*NO"), choiceParam("OUTPUT", "*NONE"),
 		}, ignoredParams(ignoredBySave...)...)},
-		{name: "RSTOBJ", positional: 3, run: restoreObjects, params: append([]parameter{
+		{name: "RSTOBJ", maxPositional: 3, run: restoreObjects, params: append([]parameter{
 			objects, {keyword: "SAVLIB", kind: kindName, required: true}, dev, types, savf,
 			{keyword: "RSTLIB", kind: kindName, specials: []string{"*SAVLIB"}, defaultValue: "*SAVLIB"}, choiceParam("OUTPUT", "*NONE"),
 		}, ignoredParams("VOL", "SEQNBR", "ENDOPT", "OPTION", "MBROPT", "ALWOBJDIF", "RSTASP", "RSTASPDEV")...)},
@@ -63,16 +63,17 @@ func deleteSaveFile(_ context.Context, c *call) error {
 func (c *call) saveFile() (os400.ID, error) {
 	for _, device := range c.args.texts("DEV") {
 		if device != "*SAVF" {
-			return os400.ID{}, escape("CPF9814", os400.ID{Name: device}, device)
+			return os400.ID{}, newCommandError("CPF9814", os400.ID{Name: device}, device) // device not found
 		}
 	}
 	if !c.args.isSet("SAVF") {
-		return os400.ID{}, escape("CPF3812", os400.ID{})
+		return os400.ID{}, newCommandError("CPF3812", os400.ID{}) // SAVF is required
 	}
 	return c.args.object("SAVF", defaultLib), nil
 }
 
-// selectedTypes returns the object types that the OBJTYPE parameter selects.
+// selectedTypes returns the object types that the OBJTYPE parameter selects: journals
+// (*JRN), journal receivers (*JRNRCV) or both.
 func (c *call) selectedTypes() os400.ObjectTypes {
 	all := c.args.has("OBJTYPE", "*ALL")
 	return os400.ObjectTypes{Receivers: all || c.args.has("OBJTYPE", "*JRNRCV"), Journals: all || c.args.has("OBJTYPE", "*JRN")}
@@ -94,7 +95,7 @@ func saveObjects(_ context.Context, c *call) error {
 		Free: c.args.has("STG", "*FREE"), Clear: !c.args.has("CLEAR", "*NONE"), NoHistory: c.args.has("UPDHST", "*NO"),
 	})
 	if err == nil && len(denied) > 0 {
-		err = escape("CPF3771", os400.ID{}, humanize.Count(n, "object"), library, len(denied), strings.Join(denied, ", "))
+		err = newCommandError("CPF3771", os400.ID{}, humanize.Count(n, "object"), library, len(denied), strings.Join(denied, ", "))
 	}
 	return c.completeWithCount("CPC3722", n, err)
 }

@@ -13,29 +13,26 @@ import (
 )
 
 // This file implements the CL commands of the operating system itself (as opposed to
-// those of MQ) for libraries, files and restarts. CL is the command language of IBM i.
-//
-// Each definition is a [command]: its name, the number of parameters that may be given
-// without a keyword, the parameters, and the implementation. Words that start with an
-// asterisk, such as *ALL, are predefined parameter values.
-//
-// A command reports success with c.complete and failure by returning an escape message,
-// which is IBM i's form of an error. Both take a message ID such as CPC2102, whose text
-// is in package msgtable.
+// those of MQ) for libraries, files and restarts. CL is the control language of IBM i.
+// Words that start with an asterisk, such as *ALL, are predefined parameter values.
+// Package msgtable has the texts for message IDs such as CPC2102.
 
 // systemCommands returns the commands that create libraries, show files and restart the
 // system.
 func systemCommands() []command {
 	return []command{
-		{"CRTLIB", 1, append([]parameter{
+		{name: "CRTLIB", maxPositional: 1, run: createLibrary, params: append([]parameter{
 			{keyword: "LIB", kind: kindName, required: true}, choiceParam("AUT", "*LIBCRTAUT", "*USE", "*CHANGE", "*ALL", "*EXCLUDE"),
-		}, ignoredParams("TYPE", "TEXT", "ASP", "CRTAUT")...), createLibrary},
-		{"DSPF", 1, []parameter{{keyword: "STMF", kind: kindText, high: 5000, required: true}}, showFile},
+		}, ignoredParams("TYPE", "TEXT", "ASP", "CRTAUT")...)},
+		{
+			name: "DSPF", maxPositional: 1, run: showFile,
+			params: []parameter{{keyword: "STMF", kind: kindText, maxLength: 5000, required: true}},
+		},
 		// Only RESTART(*YES) is supported, since a powered-off system takes no commands.
 		// The parameter is required here because its default on a real system is *NO.
-		{"PWRDWNSYS", 1, append([]parameter{
+		{name: "PWRDWNSYS", maxPositional: 1, run: restartSystem, params: append([]parameter{
 			choiceParam("OPTION", "*CNTRLD", "*IMMED"), {keyword: "RESTART", kind: kindSpecial, specials: []string{"*YES"}, required: true},
-		}, ignoredParams("DELAY", "CONFIRM", "IPLSRC", "ENDSBSOPT", "TIMOUTOPT")...), restartSystem},
+		}, ignoredParams("DELAY", "CONFIRM", "IPLSRC", "ENDSBSOPT", "TIMOUTOPT")...)},
 	}
 }
 
@@ -65,7 +62,7 @@ func showFile(_ context.Context, c *call) error {
 	path := c.args.text("STMF")
 	content, err := c.machine.readFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return escape("CPFA0A9", os400.ID{Name: path}, path)
+		return newCommandError("CPFA0A9", os400.ID{Name: path}, path) // not found
 	}
 	if err != nil {
 		return err
@@ -112,13 +109,13 @@ func restartSystem(ctx context.Context, c *call) error {
 			endManager = func(ctx context.Context, m *qmgr.Manager) error { return m.End(ctx, qmgr.EndOptions{Immediate: true}) }
 		}
 		if err := endManager(ctx, manager); err != nil {
-			return mqEscape(err, manager.Name(), manager.Name())
+			return toCommandError(err, manager.Name(), manager.Name())
 		}
 	}
 	if err := c.sys.IPL(ctx); err != nil {
 		return err
 	}
-	c.send(Info, "SIM0008", c.sys.Settings().Name)
+	c.send(Info, "SIM0008", c.sys.Settings().Name) // system restarted
 	return nil
 }
 

@@ -59,7 +59,7 @@ func (m *Machine) Manager(name string) (*qmgr.Manager, error) {
 			return manager, nil
 		}
 	}
-	return nil, escape("AMQ8118", os400.ID{Name: name}, name, "")
+	return nil, newCommandError("AMQ8118", os400.ID{Name: name}, name, "")
 }
 
 // Default returns the queue manager created with DFTQMGR(*YES). If there is none it fails
@@ -70,7 +70,7 @@ func (m *Machine) Default() (*qmgr.Manager, error) {
 		return nil, fmt.Errorf("finding the default queue manager: %w", err)
 	}
 	if name == "" {
-		return nil, escape("AMQ8118", os400.ID{Name: "*DFT"}, "*DFT", ": none was created with DFTQMGR(*YES). Specify MQMNAME")
+		return nil, newCommandError("AMQ8118", os400.ID{Name: "*DFT"}, "*DFT", ": none was created with DFTQMGR(*YES). Specify MQMNAME")
 	}
 	return m.Manager(name)
 }
@@ -80,11 +80,11 @@ func (m *Machine) Create(ctx context.Context, spec qmgr.Spec) (*qmgr.Manager, er
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if slices.ContainsFunc(m.managers, func(other *qmgr.Manager) bool { return other.Name() == spec.Name }) || m.NameInUse != nil && m.NameInUse(spec.Name) {
-		return nil, escape("AMQ8110", os400.ID{Name: spec.Name}, spec.Name) // the queue manager already exists
+		return nil, newCommandError("AMQ8110", os400.ID{Name: spec.Name}, spec.Name) // the queue manager already exists
 	}
 	manager, err := qmgr.Create(ctx, m.sys, spec)
 	if err != nil {
-		return nil, mqEscape(err, spec.Name, spec.Name)
+		return nil, toCommandError(err, spec.Name, spec.Name)
 	}
 	m.managers = append(m.managers, manager)
 	return manager, nil

@@ -22,7 +22,7 @@ const (
 	kindObject                      // a name, optionally qualified with a library
 	kindGeneric                     // like kindObject, or a generic name such as AMQA00*
 	kindText                        // quoted or unquoted text, such as a queue name
-	kindNumber                      // an integer from low to high
+	kindNumber                      // an integer from minNumber to maxNumber
 	kindMessageKey                  // a message key: X'0000002A' or a number
 	kindAny                         // any value; the parameter is ignored
 )
@@ -39,8 +39,10 @@ type parameter struct {
 	defaultValue string
 	// maxValues is the maximum number of values; 0 means one.
 	maxValues int
-	// low and high are the limits of a number; high also limits the length of text.
-	low, high int64
+	// minNumber and maxNumber are the limits of a kindNumber value.
+	minNumber, maxNumber int64
+	// maxLength is the length limit of a kindText value.
+	maxLength int
 	// silent suppresses the diagnostic message for an invalid value, so that the caller
 	// sees only the general error CPF0006, as on a real system.
 	silent bool
@@ -64,10 +66,10 @@ func (p parameter) accepts(v cl.Value) bool {
 		return isObjectName(v, checkGeneric)
 	// A word that starts with & is a CL variable.
 	case kindText:
-		return (v.Kind == cl.Word || v.Kind == cl.Text) && v.Text != "" && int64(len(v.Text)) <= p.high && !strings.HasPrefix(v.Text, "&")
+		return (v.Kind == cl.Word || v.Kind == cl.Text) && v.Text != "" && len(v.Text) <= p.maxLength && !strings.HasPrefix(v.Text, "&")
 	case kindNumber:
 		n, err := strconv.ParseInt(v.Text, 10, 64)
-		return v.Kind == cl.Word && err == nil && p.low <= n && n <= p.high
+		return v.Kind == cl.Word && err == nil && p.minNumber <= n && n <= p.maxNumber
 	case kindMessageKey:
 		_, ok := parseMessageKey(v)
 		return ok
@@ -88,7 +90,7 @@ func (p parameter) describeCount() string {
 func (p parameter) describeValues() string {
 	forms := map[paramKind]string{
 		kindName: "a name", kindObject: "a name, also LIBRARY/NAME", kindGeneric: "a name, also LIBRARY/NAME and with * at its end",
-		kindText: fmt.Sprintf("1 to %d characters", p.high), kindNumber: fmt.Sprintf("%d to %d", p.low, p.high),
+		kindText: fmt.Sprintf("1 to %d characters", p.maxLength), kindNumber: fmt.Sprintf("%d to %d", p.minNumber, p.maxNumber),
 		kindMessageKey: "a message key, X'0000002A' or a number",
 	}
 	all := p.specials
@@ -180,8 +182,8 @@ func (c *command) parseArgs(parsed cl.Command) (arguments, []paramError) {
 // keyword.
 func (c *command) findParameter(position int, param cl.Param) (*parameter, *paramError) {
 	if param.Keyword == "" {
-		if position >= c.positional {
-			return nil, &paramError{id: "CPD0031", args: []any{c.name, humanize.Count(c.positional, "positional parameter")}} // too many positional parameters
+		if position >= c.maxPositional {
+			return nil, &paramError{id: "CPD0031", args: []any{c.name, humanize.Count(c.maxPositional, "positional parameter")}} // too many positional parameters
 		}
 		return &c.params[position], nil
 	}

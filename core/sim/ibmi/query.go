@@ -90,7 +90,7 @@ func (v userView) readUserSpace(id os400.ID) ([]byte, error) {
 // space that the user is not authorized to.
 func (v userView) readStreamFile(path string) ([]byte, error) {
 	if id, isSpace := parseUserSpacePath(path); isSpace && !v.isAuthorized(requireAuthority("USRSPC", id, os400.AutUse)) {
-		return nil, escape("CPFA09C", os400.ID{}, path)
+		return nil, newCommandError("CPFA09C", os400.ID{}, path)
 	}
 	return v.readFile(path)
 }
