@@ -300,8 +300,8 @@ func (g *deletionGuard) checkMarkArchived(a plugins.Action, archivedByPlan bool)
 }
 
 // checkOrder rejects a plan that does not delete oldest first and without gaps, where the
-// platform requires that (IBM i journal receivers). An inventory lists the segments of
-// one queue manager.
+// platform requires that (journal receivers and extents). An inventory lists the segments
+// of one queue manager.
 func (g *deletionGuard) checkOrder(plan []plugins.Action) *StopError {
 	for _, inv := range g.snapshot.Inventories {
 		if !inv.Ordered {
