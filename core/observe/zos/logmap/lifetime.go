@@ -29,13 +29,13 @@ func ArchiveRateOf(m *zos.Member, now time.Time) ArchiveRate {
 	if m.BSDS == nil {
 		return rate
 	}
-	const firstCopy = 1
+	const firstCopy = 1 // MQ can write each archive log twice, as copy 1 and copy 2
 	rate.PerHour, rate.RateKnown = m.BSDS.ArchivesPerHour(firstCopy, day)
 	if now.IsZero() {
 		return rate
 	}
 	inLastDay := 0
-	for _, log := range m.BSDS.Archive[0] {
+	for _, log := range m.BSDS.Archive[firstCopy-1] {
 		if log.EndTime.After(now.Add(-day)) {
 			inLastDay++
 		}

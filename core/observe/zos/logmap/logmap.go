@@ -1,7 +1,7 @@
 // Package logmap calculates which log data sets a recovery on z/OS reads and whether they
 // still exist. The archive and cfbackup plugins both use it, so the logs that archive
-// retains are the logs that cfbackup verifies. See package zos for IBM's terms, such as
-// RBA and LRSN.
+// retains are the logs that cfbackup verifies. A log position is an RBA, a byte address in
+// the log of one member (queue manager), or an LRSN, a timestamp common to all members.
 //
 // The package compares a member's log inventory (BSDS) with the z/OS catalog of data
 // sets, because neither is sufficient alone: MQ does not remove the BSDS entry of a
@@ -175,7 +175,7 @@ func (m *Map) checkCoverage(from, to bsds.RBA) Availability {
 		return unavailable(Unknown, "the range cannot be compared with the BSDS")
 	}
 	if len(cover.Gaps) > 0 {
-		return Availability{cover, Missing, fmt.Sprintf("the BSDS has no log data set for %s to %s", cover.Gaps[0].From, cover.Gaps[0].To)}
+		return Availability{Coverage: cover, State: Missing, Reason: fmt.Sprintf("the BSDS has no log data set for %s to %s", cover.Gaps[0].From, cover.Gaps[0].To)}
 	}
 	if m.readable == nil {
 		m.readable = m.Filter(func(state State, _ *bsds.Log) bool { return state == Readable })
@@ -185,10 +185,10 @@ func (m *Map) checkCoverage(from, to bsds.RBA) Availability {
 	// counted as readable. It is Unknown if it has a gap only without them.
 	if rest, _ := m.notMissing.Cover(from, to); len(rest.Gaps) > 0 {
 		gap := rest.Gaps[0]
-		return Availability{cover, Missing, fmt.Sprintf("%s to %s is in %s, which is not catalogued", gap.From, gap.To, m.dataSetsAt(gap.From))}
+		return Availability{Coverage: cover, State: Missing, Reason: fmt.Sprintf("%s to %s is in %s, which is not catalogued", gap.From, gap.To, m.dataSetsAt(gap.From))}
 	}
 	if rest, _ := m.readable.Cover(from, to); len(rest.Gaps) > 0 {
-		return Availability{cover, Unknown, fmt.Sprintf("the catalog does not show whether %s can be read", m.dataSetsAt(rest.Gaps[0].From))}
+		return Availability{Coverage: cover, State: Unknown, Reason: fmt.Sprintf("the catalog does not show whether %s can be read", m.dataSetsAt(rest.Gaps[0].From))}
 	}
 	return Availability{Coverage: cover, State: Readable}
 }

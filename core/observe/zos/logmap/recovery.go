@@ -19,12 +19,14 @@ import (
 // of log data sets (BSDS) relates the two: it has the first and last RBA and LRSN of each
 // data set. The "current" backup of a structure is its newest one.
 //
-// Before returns false if either position is unknown or the two differ in width (6 or 8
-// bytes). So !a.Before(b) means that a is at or after b, or that they cannot be compared.
+// For two positions, a.Before(b) is false if either is unknown or they differ in width (6
+// or 8 bytes). So !a.Before(b) means that a is at or after b, or that they cannot be
+// compared.
 
-// MaxExclint is the largest value of EXCLINT, the BACKUP CFSTRUCT parameter that makes a
-// recovery read the log from some time before the backup. MQ does not display the value
-// that a backup used, so a recovery is assumed to start this long before the backup.
+// MaxExclint is the largest value of EXCLINT, a parameter of BACKUP CFSTRUCT. A backup
+// leaves out the activity of the last EXCLINT seconds before it starts, so a recovery
+// reads those seconds from the log. MQ does not display the value that a backup used, so
+// a recovery is assumed to start MaxExclint before the backup.
 const MaxExclint = 600 * time.Second
 
 // clockSkew is the difference allowed between a time that MQ prints and the clock behind
@@ -36,7 +38,8 @@ const clockSkew = 2 * time.Minute
 // the log from Latest on is certainly read. Latest can be unknown.
 type Start struct{ Earliest, Latest bsds.LRSN }
 
-// Group holds the log maps of a queue-sharing group.
+// Group holds the [Map] of each member of a queue-sharing group, that is, its log data sets
+// and whether they still exist, and the facts that date the structure backups.
 type Group struct {
 	Members map[string]*Map // only members whose BSDS was read
 

@@ -11,12 +11,22 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
-// AddDuration must move a log timestamp (LRSN) back by MaxExclint, which is 600 seconds.
-// The cases are the 6-byte form, the 8-byte forms with leading and with trailing zeros,
-// and an LRSN that would become negative and therefore stays unchanged.
+// These tests cover where the recovery of a coupling facility structure, which holds shared
+// queues, starts to read the log. A log position is either an RBA, a byte address in the
+// log of one member (queue manager), or an LRSN, a timestamp common to all members.
+//
+// A backup leaves out the activity of the last seconds before it starts, so a recovery must
+// read those seconds from the log. The EXCLINT parameter of the backup command says how many
+// seconds. MQ does not display the value that was used, so logmap assumes the largest:
+// MaxExclint, which is 600 seconds.
+
+// AddDuration must move an LRSN back by 600 seconds in each of the forms that MQ prints.
 func TestAddDuration(t *testing.T) {
 	for text, want := range map[string]string{
-		"E2BE5A33AE40": "E2BE57F779E0", "0000E2BE5A33AE40": "0000E2BE57F779E0", "E2BE5A33AE400000": "E2BE57F779E00000", "000000000001": "000000000001",
+		"E2BE5A33AE40":     "E2BE57F779E0",     // 6 bytes
+		"0000E2BE5A33AE40": "0000E2BE57F779E0", // 8 bytes with leading zeros
+		"E2BE5A33AE400000": "E2BE57F779E00000", // 8 bytes with trailing zeros
+		"000000000001":     "000000000001",     // would become negative, so it stays unchanged
 	} {
 		l, err := bsds.ParseLRSN(text)
 		if err != nil {
@@ -43,38 +53,56 @@ func rba(value uint64) bsds.RBA {
 	return r
 }
 
-// idleGroup returns a group whose only member logs so little that its active log, opened
-// at hour 0, is still current. The member backed up structure OLD at hour 50 and
-// structure NEW at hour 70.
+// idleGroup returns a group whose only member logs so little that it is still writing the
+// log data set that it opened at hour 0. The member backed up structure OLD at hour 50
+// and structure NEW at hour 70. Each backup ended at the moment at which it started.
 func idleGroup() *zos.Group {
 	report := &bsds.Report{}
+	// The member's log inventory (BSDS) lists that one data set.
 	report.Active[0] = []bsds.Log{{DataSet: "DS01", Start: rba(0x1000), End: rba(0x1FFF), StartLRSN: lrsnAt(0), Status: bsds.NotReusable}}
 	g := &zos.Group{Observed: timeAt(71), Members: []zos.Member{{Name: "QMBK", BSDS: report}}}
+	// The command DISPLAY USAGE reports the LRSN of the oldest backup of any structure, here
+	// that of OLD. Printed means that the command's output had this row.
 	g.Members[0].Usage.Structures = zos.OldestLRSN{From: lrsnAt(50), Printed: true}
 	for name, hour := range map[string]float64{"OLD": 50, "NEW": 70} {
 		start, backupTime := rba(0x1000+uint64(hour)), mq.LocalTimestamp(timeAt(hour))
 		backup := zos.Backup{Known: true, Status: zos.Active, QueueManager: "QMBK", Start: start, End: start, EndedAt: backupTime}
 		g.Structures = append(g.Structures, zos.Structure{Name: name, Backup: backup})
+		// CSQE120I is the message that MQ issues when a backup starts.
 		g.Events = append(g.Events, zos.Event{Member: "QMBK", ID: "CSQE120I", At: backupTime, Structure: name, Values: map[string]string{"RBA": start.String()}})
 	}
 	return g
 }
 
-// RecoveryStart returns the earliest time from which a recovery may read the log:
-// MaxExclint before the backup started. The log inventory (BSDS) of an idle member shows
-// only that the backup started after its active log was opened. RecoveryStart must narrow
-// the time down with the oldest backup that DISPLAY USAGE reports and with the messages
-// about the start of each backup (CSQE120I).
+// RecoveryStart must return the LRSN that is 600 seconds before the earliest time at which
+// the backup can have started. It has three sources for that time, each building on the
+// one before:
+//
+//  1. The log inventory shows that both backups started at hour 0 or later.
+//  2. DISPLAY USAGE shows that no backup started before hour 50.
+//  3. The start messages show that NEW started 20 hours after OLD, which makes hour 70.
+//     They carry local times, and the configured time zone may be wrong. So they are used
+//     only for such a difference, which is added to the LRSN from DISPLAY USAGE.
 func TestRecoveryStartOnIdleMember(t *testing.T) {
 	for name, test := range map[string]struct {
 		change                   func(*zos.Group)
 		wantOldHour, wantNewHour float64 // earliest hour at which the backups of OLD and NEW can have started, given the data
 	}{
-		"all data is available":                       {func(*zos.Group) {}, 50, 70},
-		"no start messages":                           {func(g *zos.Group) { g.Events = nil }, 50, 50},
-		"no DISPLAY USAGE":                            {func(g *zos.Group) { g.Members[0].Usage = zos.LogUsage{} }, 0, 0},
-		"DISPLAY USAGE contradicts the backup of OLD": {func(g *zos.Group) { g.Events, g.Members[0].Usage.Structures.From = nil, lrsnAt(60) }, 0, 60},
-		"wrong time zone":                             {func(g *zos.Group) { g.Observed = g.Observed.In(time.FixedZone("", -5*3600)) }, 50, 70},
+		"all data is available": {change: func(*zos.Group) {}, wantOldHour: 50, wantNewHour: 70},
+		"no start messages":     {change: func(g *zos.Group) { g.Events = nil }, wantOldHour: 50, wantNewHour: 50},
+		// The start messages are present, but there is no LRSN to add their difference to.
+		"no DISPLAY USAGE": {change: func(g *zos.Group) { g.Members[0].Usage = zos.LogUsage{} }, wantOldHour: 0, wantNewHour: 0},
+		// DISPLAY USAGE says hour 60, and there are no start messages. The backup of OLD had
+		// already ended by then, so hour 60 is ignored for OLD and used only for NEW.
+		"DISPLAY USAGE contradicts the backup of OLD": {
+			change:      func(g *zos.Group) { g.Events, g.Members[0].Usage.Structures.From = nil, lrsnAt(60) },
+			wantOldHour: 0, wantNewHour: 60,
+		},
+		// Local times are read in the zone of g.Observed. Their difference stays the same.
+		"wrong time zone": {
+			change:      func(g *zos.Group) { g.Observed = g.Observed.In(time.FixedZone("", -5*3600)) },
+			wantOldHour: 50, wantNewHour: 70,
+		},
 	} {
 		g := idleGroup()
 		test.change(g)
@@ -108,6 +136,8 @@ func TestFirstRBA(t *testing.T) {
 	if _, err := m.FirstRBA(lrsnAt(0.5)); !errors.Is(err, logmap.ErrTooOld) {
 		t.Errorf("time before the first log: error = %v, want ErrTooOld", err)
 	}
+	// Without its LRSNs, the second data set is no longer known to end before hour 4.5, so it
+	// and the gap before it must be read.
 	report.Archive[0][1].StartLRSN, report.Archive[0][1].EndLRSN = bsds.LRSN{}, bsds.LRSN{}
 	if got, _ := m.FirstRBA(lrsnAt(4.5)); got != rba(0x2000) {
 		t.Errorf("an archive log without LRSNs was skipped: got %s, want 2000", got)

@@ -10,10 +10,11 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// NotePageSets adds a note to every member, saying that its page sets were backed up. (A
-// note is an operator's record of an event that mqhk cannot observe.) The backup is dated
-// at the start of an archive log: the newest if logsBack is 0, the one before it if
-// logsBack is 1, and so on. A member with too few archive logs gets no note.
+// NotePageSets adds a note to every member, saying that its page sets, which hold its
+// private queues, were backed up. (A note is an operator's record of an event that mqhk
+// cannot observe.) The backup is dated at the start of an archive log: the newest if
+// logsBack is 0, the one before it if logsBack is 1, and so on. A member with too few
+// archive logs gets no note.
 func NotePageSets(g *zos.Group, logsBack int) { addNotes(g, zos.NotePageSets, logsBack) }
 
 // NoteShipped is like [NotePageSets], but the notes say that the backups needed for

@@ -22,7 +22,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Size describes a group. Zero values select the defaults.
+// Size holds the parameters of [Group]: how many members (queue managers) and structures
+// (which hold the shared queues) the group has, and how much log and history it has
+// accumulated. Zero values select the defaults.
 type Size struct {
 	Members    int   // number of members: QMA1, QMA2, ... and last the backup member QMBK; default 3, at least 2
 	Structures int   // number of structures: APP1, APP2, ... and last CSQSYSAPPL; default 3, at least 2
@@ -66,7 +68,7 @@ func Group(size Size) zos.Group {
 		}
 		cache.groups[simulated] = g
 	}
-	g := clone(cache.groups[simulated], "", "") // a deep copy without renaming
+	g := deepCopy(cache.groups[simulated])
 	scaleUp(&g, members, structures)
 	if size.Days > 0 {
 		addUsageHistory(&g, size.Days)
@@ -74,6 +76,7 @@ func Group(size Size) zos.Group {
 	return g
 }
 
+// backupMember is the member that takes the structure backups. It runs no applications.
 const backupMember = "QMBK"
 
 // memberName returns the name of the i-th member, counted from 0: QMA1 to QMA9, then
@@ -89,6 +92,7 @@ type scenario struct {
 	err   error
 }
 
+// simulate builds a group in a temporary directory and returns its state at [Now].
 func simulate(size Size) (zos.Group, error) {
 	dir, err := os.MkdirTemp("", "zostest")
 	if err != nil {
@@ -114,6 +118,8 @@ func simulate(size Size) (zos.Group, error) {
 	return g, errors.Join(s.err, err)
 }
 
+// run defines the structures and a queue, archives every member's log once an hour, and
+// finally backs up the structures.
 func (s *scenario) run(spec simzos.Spec, size Size) {
 	structures := []string{simzos.DefaultStructure}
 	for i := 1; i < size.Structures-1; i++ {
@@ -124,28 +130,29 @@ func (s *scenario) run(spec simzos.Spec, size Size) {
 	s.runCommand(backupMember, "ALTER CFSTRUCT(%s) CFLEVEL(5) OFFLOAD(SMDS) DSGROUP('MQ.*.SYSAPPL.SMDS')", zos.SystemStructure)
 	s.runCommand(backupMember, "DEFINE QLOCAL(ORDERS) QSGDISP(SHARED) CFSTRUCT(%s)", simzos.DefaultStructure)
 	for hours := size.Archives; hours > 0; hours-- {
+		hourStart := Now.Add(-time.Duration(hours) * time.Hour)
 		for i, member := range spec.QueueManagers() { // members archive 11 minutes apart, so that their logs overlap in time
-			s.advanceToBeforeNow(time.Duration(hours)*time.Hour - time.Duration(i)*11*time.Minute)
+			s.advanceTo(hourStart.Add(time.Duration(i) * 11 * time.Minute))
 			if member != backupMember {
 				s.putAndGet(member, size.Traffic)
 			}
 			s.runCommand(member, "ARCHIVE LOG")
 		}
 	}
+	// The backups end one minute apart, the last of them two minutes before Now.
 	for i, name := range structures {
-		endsBeforeNow := time.Duration(1+len(structures)-i) * time.Minute
-		s.advanceToBeforeNow(endsBeforeNow + 30*time.Second)
+		backupEnd := Now.Add(-time.Duration(1+len(structures)-i) * time.Minute)
+		s.advanceTo(backupEnd.Add(-30 * time.Second))
 		s.runCommand(backupMember, "BACKUP CFSTRUCT(%s)", name)
-		s.advanceToBeforeNow(endsBeforeNow)
+		s.advanceTo(backupEnd)
 	}
-	s.advanceToBeforeNow(0)
+	s.advanceTo(Now)
 }
 
-// advanceToBeforeNow sets the clock to the given duration before [Now] and runs the
-// background work that is due.
-func (s *scenario) advanceToBeforeNow(before time.Duration) {
+// advanceTo sets the simulated clock to t and runs the background work that is due.
+func (s *scenario) advanceTo(t time.Time) {
 	if s.err == nil {
-		s.now = Now.Add(-before)
+		s.now = t
 		s.err = s.group.Tick()
 	}
 }

@@ -16,7 +16,10 @@ import (
 )
 
 var (
-	members    = []string{"QM01", "QM02", "QMBK"}
+	// The members are the queue managers of the queue-sharing group. QM01 and QM02 run
+	// applications, and QMBK is the member for backups.
+	members = []string{"QM01", "QM02", "QMBK"}
+	// A structure is an area of the coupling facility that holds shared queues.
 	structures = []string{"APP1", "APP2"}
 	// The shared queues A and B are in structure APP1, and C is in APP2.
 	sharedQueues = []string{"A", "B", "C"}
@@ -45,8 +48,8 @@ type History struct {
 	t     testing.TB
 	rand  *rand.Rand
 	model model
-	// powerOK is false from an injected disk failure until the group is reopened.
-	powerOK bool
+	// diskWorks is false from an injected disk failure until the group is reopened.
+	diskWorks bool
 	// getPercent is the percentage of queue operations that are gets. Above 50, messages
 	// are removed soon after their commit.
 	getPercent int
@@ -56,14 +59,14 @@ type History struct {
 // New creates group QSG1. Its logs are small, so that a few steps fill several of them.
 func New(tb testing.TB, r *rand.Rand) *History {
 	tb.Helper()
-	h := &History{Disk: crashtest.New(), Now: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), t: tb, rand: r, model: newModel(), powerOK: true}
+	h := &History{Disk: crashtest.New(), Now: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), t: tb, rand: r, model: newModel(), diskWorks: true}
 	h.getPercent = 25 + r.IntN(40)
 	var err error
 	h.Group, err = zos.Create(h.options(), zos.Spec{
 		Name: "QSG1", Members: members[:2], BackupMember: members[2], LogSize: 32 << 10, ActiveLogs: 3, MaxArchives: 1000,
 		StructureSize: 256 << 10, SMDS: zos.SMDSSpec{BlockSize: 16 << 10, Primary: 256 << 10, Secondary: 128 << 10},
 	})
-	h.check(err)
+	h.failIfUnexpected(err)
 	h.mustCommand("QM01", "DEFINE CFSTRUCT(APP2) CFLEVEL(4) RECOVER(YES)")
 	h.mustCommand("QM01", "DEFINE QLOCAL(A) QSGDISP(SHARED) CFSTRUCT(APP1)")
 	h.mustCommand("QM01", "DEFINE QLOCAL(B) QSGDISP(SHARED) CFSTRUCT(APP1)")
@@ -91,27 +94,29 @@ func (h *History) fatalf(format string, args ...any) {
 	h.t.Fatalf("%s\nhistory:\n%s", fmt.Sprintf(format, args...), strings.Join(h.trace, "\n"))
 }
 
-// check fails the test if err is not nil, unless err is one of expected or the disk has
-// lost power.
-func (h *History) check(err error, expected ...error) {
+// failIfUnexpected fails the test if err is not nil, unless err is one of expected or an
+// injected disk failure is in progress.
+func (h *History) failIfUnexpected(err error, expected ...error) {
 	h.t.Helper()
-	if err != nil && h.powerOK && !slices.ContainsFunc(expected, func(e error) bool { return errors.Is(err, e) }) {
+	if err != nil && h.diskWorks && !slices.ContainsFunc(expected, func(e error) bool { return errors.Is(err, e) }) {
 		h.fatalf("unexpected error: %v", err)
 	}
 }
 
-// tryCommand issues a command that may be rejected.
+// tryCommand issues a command that may be rejected. name is a member or the group, QSG1.
 func (h *History) tryCommand(name, command string) zos.Result {
 	h.t.Helper()
 	result, err := h.Group.Console(name, command)
 	h.logf("%s %s: %v", name, command, result.OK)
-	h.check(err, engine.ErrStopped)
+	h.failIfUnexpected(err, engine.ErrStopped)
 	return result
 }
 
+// mustCommand is like tryCommand, but a rejection fails the test unless an injected disk
+// failure is in progress.
 func (h *History) mustCommand(name, command string) {
 	h.t.Helper()
-	if result := h.tryCommand(name, command); !result.OK && h.powerOK {
+	if result := h.tryCommand(name, command); !result.OK && h.diskWorks {
 		h.fatalf("%s %s failed:\n%s", name, command, strings.Join(result.Lines, "\n"))
 	}
 }
@@ -152,7 +157,7 @@ func (h *History) step() {
 			h.runApplicationStep()
 		}
 		h.logf("%s crashes", member)
-		h.check(h.Group.Crash(member))
+		h.failIfUnexpected(h.Group.Crash(member))
 	case n < 89:
 		h.tryCommand(member, "STOP QMGR")
 	case n < 94:
@@ -161,14 +166,14 @@ func (h *History) step() {
 	case n < 95:
 		structure := pick(h.rand, structures)
 		h.logf("%s fails", structure)
-		h.check(h.Group.FailStructure(structure), zos.ErrInvalid)
+		h.failIfUnexpected(h.Group.FailStructure(structure), zos.ErrInvalid)
 	case n < 97:
 		h.backUpPageSets()
 	default:
 		// Suspend and reopen the group, as happens between two simulator commands.
 		h.logf("next command")
 		if err := h.Group.Suspend(); err != nil {
-			h.check(err)
+			h.failIfUnexpected(err)
 			return
 		}
 		h.reopen()
@@ -179,7 +184,7 @@ func (h *History) step() {
 func (h *History) Advance(d time.Duration) {
 	h.t.Helper()
 	h.Now = h.Now.Add(d)
-	h.check(h.Group.Tick())
+	h.failIfUnexpected(h.Group.Tick())
 }
 
 func (h *History) reopen() {
@@ -188,7 +193,7 @@ func (h *History) reopen() {
 	if err == nil {
 		h.Group, err = g, g.Resume()
 	}
-	h.check(err)
+	h.failIfUnexpected(err)
 }
 
 // powerFailure runs steps until an injected disk error interrupts one. It then simulates
@@ -199,10 +204,10 @@ func (h *History) powerFailure() {
 	fail := crashtest.FailAfter(h.rand.IntN(60), crashtest.ErrPower)
 	h.Disk.Fault(func(op crashtest.Op) error {
 		err := fail(op)
-		h.powerOK = h.powerOK && err == nil
+		h.diskWorks = h.diskWorks && err == nil
 		return err
 	})
-	for h.powerOK {
+	for h.diskWorks {
 		h.step()
 	}
 	h.Disk.Fault(nil)
@@ -213,7 +218,7 @@ func (h *History) powerFailure() {
 		h.logf("power failure")
 		h.Disk.CrashScattered(h.rand)
 	}
-	h.powerOK = true
+	h.diskWorks = true
 	h.reopen()
 }
 
@@ -222,7 +227,7 @@ func (h *History) backUpPageSets() {
 	b := PageSetBackup{At: h.Now, RestartRBA: map[string]uint64{}, content: map[string][]byte{}}
 	for _, m := range h.Group.Status().Members {
 		content, err := fsys.ReadAll(h.Disk, pageSetFile(m.Name))
-		if h.check(err); err != nil || !h.Group.Active(m.Name) {
+		if h.failIfUnexpected(err); err != nil || !h.Group.Active(m.Name) {
 			return
 		}
 		b.RestartRBA[m.Name], b.content[m.Name] = m.RestartRBA, content
@@ -271,10 +276,10 @@ func (h *History) Verify() int {
 		h.mustCommand(pick(h.rand, members), "START QMGR")
 	}
 	for _, s := range structures {
-		h.check(h.Group.FailStructure(s), zos.ErrInvalid)
+		h.failIfUnexpected(h.Group.FailStructure(s), zos.ErrInvalid)
 	}
 	h.recoverStructures()
-	h.check(h.Group.Crash("QSG1"))
+	h.failIfUnexpected(h.Group.Crash("QSG1"))
 	for _, m := range members {
 		if h.rand.IntN(2) == 0 {
 			b := pick(h.rand, h.PageSetBackups[max(0, len(h.PageSetBackups)-2):])
@@ -287,6 +292,6 @@ func (h *History) Verify() int {
 	for len(h.model.open) > 0 {
 		h.endUnit(h.model.open[0])
 	}
-	h.check(h.Group.Connect("QSG1").Force(h.t.Context()))
-	return h.compare()
+	h.failIfUnexpected(h.Group.Connect("QSG1").Force(h.t.Context()))
+	return h.compareWithModel()
 }

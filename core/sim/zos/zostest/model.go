@@ -2,20 +2,14 @@ package zostest
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/zos"
 )
 
-// This file holds the application workload of a [History], which is a random sequence of
-// operations and failures on a simulated group, and the model that predicts which
-// messages must survive. A unit of work ends in a commit, a backout or a deferred commit,
-// which does not wait for the log to reach the disk. A unit may first be prepared, as in
-// a two-phase commit.
+// This file holds the model that predicts which messages must survive a [History], a
+// random sequence of operations and failures on a simulated queue-sharing group.
+// Applications put and get messages in units of work (transactions; see workload.go). The
+// model learns only the results of their calls.
 
 // model tracks the persistent messages that must be on the queues.
 type model struct {
@@ -34,16 +28,19 @@ type unit struct {
 	member     string
 	number     uint64
 	puts, gets []string // names of the persistent messages that the unit put and got
-	prepared   bool
-	decision   string // "commit", "deferred commit" or "backout"; a prepared unit retries its decision until it succeeds
+	prepared   bool     // the first phase of a two-phase commit was attempted
+	// decision is how the unit is to end: "commit", "backout" or "deferred commit", which
+	// does not wait for the log to reach the disk. A prepared unit retries its decision
+	// until it succeeds.
+	decision string
 }
 
 func newModel() model {
 	return model{bodies: map[string][]byte{}, committed: map[string]bool{}, uncertain: map[string]*unit{}}
 }
 
-// messageName returns the name of a message. The name has the form "queue/number" and is
-// the first word of the body.
+// messageName returns the name of a message. The name has the form "queue/number", such as
+// "A/00042", and is the first word of the body. Numbers rise in the order of the puts.
 func messageName(body []byte) string {
 	name, _, _ := bytes.Cut(body, []byte{' '})
 	return string(name)
@@ -67,6 +64,7 @@ func (m *model) resolve(u *unit, committed bool) {
 	u.puts, u.gets = nil, nil
 }
 
+// markUncertain records that the commit of u may or may not have reached the disk.
 func (m *model) markUncertain(u *unit) {
 	for _, name := range slices.Concat(u.puts, u.gets) {
 		m.uncertain[name] = u
@@ -82,148 +80,14 @@ func (m *model) resolveByPresence(name string, exists bool) {
 	}
 }
 
-// applicationErrors are the errors that applications must expect in a random history.
-var applicationErrors = []error{
-	engine.ErrStopped, engine.ErrUnitEnded, engine.ErrNoMessage, zos.ErrMemberInactive, zos.ErrStructureFailed, zos.ErrMediumFull,
-}
-
-// runApplicationStep picks or begins a unit of work and does up to four puts and gets in
-// it. It then prepares the unit, sets it idle, ends it or leaves it open, at random.
-func (h *History) runApplicationStep() {
-	h.t.Helper()
-	// Now and then, resume the unit that has been idle longest.
-	if len(h.model.idle) > 0 && h.rand.IntN(60) == 0 {
-		h.model.open, h.model.idle = append(h.model.open, h.model.idle[0]), h.model.idle[1:]
-	}
-	// Begin a unit if none is open, and sometimes while fewer than four are.
-	if len(h.model.open) == 0 || len(h.model.open) < 4 && h.rand.IntN(3) == 0 {
-		member := pick(h.rand, members[:2]) // the third member begins no units of work
-		handle, err := h.Group.Connect(member).Begin("TEST")
-		if h.check(err, applicationErrors...); err != nil {
-			return
-		}
-		h.model.open = append(h.model.open, &unit{member: member, number: handle.Number()})
-	}
-	index := h.rand.IntN(len(h.model.open))
-	u := h.model.open[index]
-	for i := h.rand.IntN(5); i > 0 && !u.prepared; i-- {
-		h.putOrGet(u)
-	}
-	switch roll := h.rand.IntN(10); {
-	case roll < 2 && !u.prepared:
-		if handle, err := h.Group.Connect(u.member).Unit(u.number); err == nil {
-			err = handle.Prepare(h.t.Context(), nil)
-			h.logf("unit %X prepare: %v", u.number, err)
-			if u.prepared = true; err != nil {
-				h.check(err, applicationErrors...)
-				u.decision = "backout"
-			}
-		}
-	case roll < 3 && len(h.model.idle) < 3:
-		h.model.open, h.model.idle = slices.Delete(h.model.open, index, index+1), append(h.model.idle, u)
-	case roll < 9:
-		h.endUnit(u)
-	}
-}
-
-// putOrGet gets a message from a random queue or puts one on it, and records a persistent
-// message in u.
-func (h *History) putOrGet(u *unit) {
-	h.t.Helper()
-	handle, err := h.Group.Connect(u.member).Unit(u.number)
-	if err != nil {
-		return
-	}
-	queue := pick(h.rand, append([]string{privateQueue(u.member)}, sharedQueues...))
-	if h.rand.IntN(100) < h.getPercent {
-		msg, err := handle.Get(h.t.Context(), queue)
-		if h.check(err, applicationErrors...); err == nil && msg.Persistent {
-			name := messageName(msg.Body)
-			h.logf("unit %X on %s gets %s", u.number, u.member, name)
-			h.model.resolveByPresence(name, true)
-			// During an injected disk failure the model cannot tell what is committed.
-			if h.powerOK && !h.model.committed[name] || !bytes.Equal(msg.Body, h.model.bodies[name]) {
-				h.fatalf("got %s, which is uncommitted, already got, or corrupt", name)
-			}
-			u.gets = append(u.gets, name)
-		}
-		return
-	}
-	name, size := fmt.Sprintf("%s/%05d", queue, len(h.model.bodies)), h.rand.IntN(6000)
-	if h.rand.IntN(15) == 0 {
-		size += 64 << 10 // too large for the structure, so the body is offloaded
-	}
-	body := append([]byte(name+" "), bytes.Repeat([]byte(name), size/len(name))...)
-	h.model.bodies[name] = body
-	persistent := h.rand.IntN(5) > 0
-	err = handle.Put(h.t.Context(), queue, engine.Message{Persistent: persistent, Body: body})
-	if h.check(err, applicationErrors...); err == nil && persistent {
-		h.logf("unit %X on %s puts %s (%d bytes)", u.number, u.member, name, len(body))
-		u.puts = append(u.puts, name)
-	}
-}
-
-// endUnit commits or backs out a unit of work and updates the model. A prepared unit
-// stays open until its commit or backout succeeds.
-func (h *History) endUnit(u *unit) {
-	h.t.Helper()
-	ctx, isRetry := h.t.Context(), u.decision != ""
-	if !isRetry {
-		u.decision = pick(h.rand, []string{"commit", "commit", "commit", "deferred commit", "deferred commit", "backout"})
-	}
-	handle, err := h.Group.Connect(u.member).Unit(u.number)
-	switch {
-	case errors.Is(err, engine.ErrUnitEnded) && u.prepared && !isRetry:
-		h.fatalf("prepared unit %X is gone", u.number)
-	case err != nil: // the unit cannot be reached; the next switch handles the error
-	case u.decision == "backout":
-		err = handle.Backout(ctx)
-	case u.decision == "commit" || u.prepared:
-		err = handle.Commit(ctx)
-	default:
-		err = handle.CommitAsync(ctx)
-	}
-	h.logf("unit %X %s: %v", u.number, u.decision, err)
-	h.check(err, applicationErrors...)
-	alreadyEnded := errors.Is(err, engine.ErrUnitEnded)
-	switch {
-	case u.prepared && errors.Is(err, zos.ErrMemberInactive):
-		return // try again when the member has restarted
-	case u.decision == "backout" && u.prepared && err != nil && !alreadyEnded:
-		return // the backout failed; try again later
-	case u.decision == "backout" || !u.prepared && (alreadyEnded || handle == nil): // the unit is backed out, so the model does not change
-	case u.prepared && err != nil && !alreadyEnded:
-		h.model.markUncertain(u) // the commit failed but may be on disk; try again later
-		return
-	case u.prepared || u.decision == "commit" && err == nil:
-		h.model.resolve(u, true) // the commit is durable
-	default:
-		h.model.markUncertain(u) // a deferred or failed commit may or may not be on disk
-		h.maybeForce(u, err == nil)
-	}
-	h.model.open = slices.DeleteFunc(h.model.open, func(other *unit) bool { return other == u })
-}
-
-// maybeForce forces the log to disk with a probability of one in three, which makes the
-// outcome of a deferred commit certain. It does nothing if the commit returned an error.
-func (h *History) maybeForce(u *unit, commitSucceeded bool) {
-	h.t.Helper()
-	if commitSucceeded && h.rand.IntN(3) == 0 {
-		err := h.Group.Connect(u.member).Force(h.t.Context())
-		if h.check(err); err == nil {
-			h.model.resolve(u, true)
-		}
-	}
-}
-
-// compare checks that the queues hold exactly the model's messages, in the order of their
-// puts. It returns the number of messages.
-func (h *History) compare() int {
+// compareWithModel checks that the queues hold exactly the model's messages, in the order
+// of their puts. It returns the number of messages.
+func (h *History) compareWithModel() int {
 	h.t.Helper()
 	found := map[string]bool{}
 	browse := func(member, queue string) {
 		messages, err := h.Group.Connect(member).Browse(queue)
-		h.check(err)
+		h.failIfUnexpected(err)
 		previous := ""
 		for _, msg := range messages {
 			name := messageName(msg.Body)

@@ -9,9 +9,10 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// scaleUp enlarges g to the given numbers of members and structures. It adds renamed
-// copies of the first structure and of the first member, which is much faster than
-// simulating a large group.
+// scaleUp enlarges the queue-sharing group g to the given numbers of members (queue
+// managers) and structures (which hold the shared queues). It adds renamed copies of the
+// first structure and of the first member, which is much faster than simulating a large
+// group.
 func scaleUp(g *zos.Group, members, structures int) {
 	first := structureName(0)
 	// g already has the backup member and one system structure, whose names are not
@@ -36,11 +37,11 @@ func scaleUp(g *zos.Group, members, structures int) {
 	})
 }
 
-// addMember adds a copy of the first member under a new name, with its messages,
-// connections and shared message data sets.
+// addMember adds a copy of the first member under a new name, with its console
+// messages, connections and shared message data sets.
 func addMember(g *zos.Group, name string) {
 	first := memberName(0)
-	m := clone(g.Members[0], first, name)
+	m := renamedCopy(g.Members[0], first, name)
 	m.Number, m.BSDS.Number = zos.KnownNumber(int64(len(g.Members)+1)), len(g.Members)+1
 	g.Members = append(g.Members, m)
 	g.Events = appendCopies(g.Events, first, name, func(e zos.Event) string { return e.Member })
@@ -67,15 +68,17 @@ func addMember(g *zos.Group, name string) {
 func appendCopies[T any](list []T, oldName, newName string, key func(T) string) []T {
 	for _, element := range list {
 		if key(element) == oldName {
-			list = append(list, clone(element, oldName, newName))
+			list = append(list, renamedCopy(element, oldName, newName))
 		}
 	}
 	return list
 }
 
-// clone returns a deep copy of value in which oldName is replaced by newName in every
-// string. Unexported fields get only a shallow copy.
-func clone[T any](value T, oldName, newName string) T {
+// deepCopy returns a deep copy of value. Unexported fields get only a shallow copy.
+func deepCopy[T any](value T) T { return renamedCopy(value, "", "") }
+
+// renamedCopy is like deepCopy, but replaces oldName with newName in every string.
+func renamedCopy[T any](value T, oldName, newName string) T {
 	copyInPlace(reflect.ValueOf(&value).Elem(), oldName, newName)
 	return value
 }

@@ -140,12 +140,12 @@ func TestChooseCopy(t *testing.T) {
 		// first data set deleted, as copy:number
 		want string
 	}{
-		"both copies have equally many eligible": {0, 0, "2:1"},
-		"copy 2 has fewer eligible":              {2, 0, "1:1"},
-		"copy 1 has fewer eligible":              {1, 0, "2:1"},
-		"copy 1 configured":                      {0, 1, "1:1"},
-		"copy 2 configured":                      {1, 2, "2:1"},
-		"configured copy has fewer eligible":     {2, 2, "2:2"},
+		"both copies have equally many eligible": {retainedCopy: 0, deleteCopy: 0, want: "2:1"},
+		"copy 2 has fewer eligible":              {retainedCopy: 2, deleteCopy: 0, want: "1:1"},
+		"copy 1 has fewer eligible":              {retainedCopy: 1, deleteCopy: 0, want: "2:1"},
+		"copy 1 configured":                      {retainedCopy: 0, deleteCopy: 1, want: "1:1"},
+		"copy 2 configured":                      {retainedCopy: 1, deleteCopy: 2, want: "2:1"},
+		"configured copy has fewer eligible":     {retainedCopy: 2, deleteCopy: 2, want: "2:2"},
 	} {
 		g := healthyGroup(t)
 		if c.retainedCopy > 0 {

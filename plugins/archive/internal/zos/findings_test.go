@@ -22,6 +22,8 @@ import (
 // and status change one recoverable coupling facility structure. See fixture_test.go for
 // healthyGroup and the other helpers. dataSetName(c, n) is the name of copy c (1 or 2) of
 // the first member's archive log number n.
+//
+// "nothing goes" is the verdict that a report shows when no data set is eligible.
 func TestDeletionBlocked(t *testing.T) {
 	recoverableStructure := func(g *observezos.Group) *observezos.Structure {
 		for i := range g.Structures {

@@ -76,6 +76,7 @@ func uncatalogue(g *observezos.Group, names map[string]bool) {
 	}
 }
 
+// newGroupRequest returns a request to plan healthyGroup with the given task settings.
 func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string]any) plugins.Request {
 	tb.Helper()
 	config, err := schema.New(schema.Schema{Fields: Fields()}, settings)

@@ -56,7 +56,7 @@ func drawGroup(rt *rapid.T) *observezos.Group {
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
 	missing := map[string]bool{}
 	forEachCatalogEntry(&g, func(e *idcams.NonVSAM) {
-		e.Expiration = idcams.Expiration{Known: true}
+		e.Expiration = idcams.Expiration{Known: true} // no expiration date
 		switch rapid.IntRange(0, 20).Draw(rt, "variant") {
 		case 0: // on tape; 78048083 is the device type of a tape drive
 			e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}}
@@ -150,7 +150,7 @@ func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan p
 func BenchmarkPlanGroup(b *testing.B) {
 	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 1000, LogSize: 32 << 10})
 	zostest.NotePageSets(&g, 40)
-	forEachCatalogEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
+	forEachCatalogEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} }) // no expiration date
 	request := newGroupRequest(b, recovery.Conservative, nil)
 	request.Retention.MaxDeletes = 500
 	b.ReportAllocs()
