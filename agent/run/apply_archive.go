@@ -195,7 +195,7 @@ func (a *applier) isMarkedArchived(id recovery.SegmentID) bool {
 		return false
 	}
 	segment, ok := a.guard.snapshot.Segment(id)
-	return !ok || segment.State == recovery.Saved // Saved: marked as archived, or noted as saved by an operator
+	return !ok || segment.State == recovery.Saved // with LogManagement=Archive, Saved means marked as archived
 }
 
 // refreshAndCheckMarked takes a new snapshot and then calls isMarkedArchived.

@@ -96,7 +96,7 @@ func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, s
 		switch {
 		case snap.IncompleteReason() != "":
 			return plugins.Unknown, "the list of segments is incomplete: " + snap.IncompleteReason()
-		case !ok || segment.State == recovery.Saved: // gone, marked as archived, or noted as saved by an operator
+		case !ok || segment.State == recovery.Saved: // with LogManagement=Archive, Saved means marked as archived
 			return plugins.Done, "checked later: the queue manager no longer waits for it to be archived"
 		default:
 			return plugins.Failed, "checked later: the queue manager still waits for it to be archived"
