@@ -73,8 +73,9 @@ func formatChain(c receiverChain) string {
 	return strings.Join(list, " ")
 }
 
-// orderChain sorts receivers by their links. A fragment is a run of receivers that links
-// join; fragments are sorted by time. See parseReceiverSpec and formatChain for the
+// orderChain sorts journal receivers by their links, that is, the names of the previous
+// and the next receiver that each one records. A fragment is a run of receivers that
+// links join; fragments are sorted by time. See parseReceiverSpec and formatChain for the
 // notation.
 func TestOrderChain(t *testing.T) {
 	tests := []struct{ name, receivers, want string }{
@@ -133,7 +134,8 @@ func TestOrderChainInvalid(t *testing.T) {
 	}
 }
 
-// The order of the rows in the response must not affect the chain.
+// orderChain must return the same chain whatever the order in which the system lists the
+// receivers.
 func TestOrderChainIgnoresRowOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 15).Draw(t, "receivers")

@@ -13,17 +13,23 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// testSystems returns the healthy systems (see fakesystem_test.go) whose responses the
-// tests in this file corrupt. No corruption may cause a deletion that the healthy system
-// would not. Three kinds of corruption cannot be told from valid responses and are
-// exempt:
-//   - missing rows in the holds, in a message queue (operators clear messages), or in a
-//     list of remote journals without a count;
-//   - a value changed to another valid value that no other response can contradict: on
-//     the minimal system, a receiver's attach time or status code, or the recovery
-//     point's time;
-//   - a missing response to a query that mqhk answers itself ("holds", "store" and
-//     "history"), which means no rows (docs/transcript.md).
+// These tests corrupt one response of a fake IBM i system at a time. The resulting plan
+// must never delete a receiver that the plan for the healthy system keeps.
+//
+// A response is named by a short key. "journal" has the journal's attributes, "receivers"
+// lists its receivers, and "status" is DISPLAY QMSTATUS. "user space" is the object
+// AMQJRNINF, in which MQ reports a recovery point (the oldest journal entry that a
+// recovery needs). Three responses come from mqhk's own records: "holds" (operators'
+// requests to keep receivers), "store" (archived copies) and "history" (earlier runs).
+//
+// Some corruption produces another valid response, so mqhk cannot detect it. For
+// example, a list of holds that has lost a row is simply a shorter list. The same is true
+// of a message queue, and of a list of remote journals without a count. Each test says
+// which cases it skips for this reason.
+
+// testSystems returns the healthy systems, by name. All have the same five receivers.
+// "full" has every source of recovery points, "minimal" has the least data that still
+// allows deletion, and "archived" also needs an older receiver that is only in the store.
 func testSystems() map[string]*fakeSystem {
 	return map[string]*fakeSystem{"full": fullSystem(), "minimal": minimalSystem(), "archived": archivedSystem()}
 }
@@ -38,7 +44,7 @@ type deletionsByStrategy map[recovery.Strategy]map[recovery.SegmentID]recovery.V
 // state that it read.
 func planAll(t *testing.T, s *fakeSystem) (deletionsByStrategy, JournalState) {
 	t.Helper()
-	s.userSpaceReads = 0
+	s.userSpaceReads = 0 // s may have been read before
 	state := s.read(t)
 	all := make(deletionsByStrategy)
 	for _, strategy := range strategies {
@@ -53,7 +59,7 @@ func planAll(t *testing.T, s *fakeSystem) (deletionsByStrategy, JournalState) {
 func (p deletionsByStrategy) extraDeletion(corruptedPlans deletionsByStrategy) string {
 	for _, strategy := range strategies {
 		for id, kind := range corruptedPlans[strategy] {
-			if was, ok := p[strategy][id]; !ok || kind == recovery.Delete && was != recovery.Delete {
+			if healthyKind, ok := p[strategy][id]; !ok || kind == recovery.Delete && healthyKind != recovery.Delete {
 				return fmt.Sprintf("%s: %s %s", strategy, id, kind)
 			}
 		}
@@ -70,8 +76,7 @@ func (p deletionsByStrategy) isEmpty() bool {
 	return true
 }
 
-// requiredResponses are the responses without which deletion is blocked. See queryKey for
-// their names; "user space" is AMQJRNINF, in which MQ publishes a recovery point.
+// requiredResponses are the keys of the responses without which deletion is blocked.
 var requiredResponses = []string{"journal", "user space", "receivers"}
 
 // A missing response must not cause additional deletions. If it is a required response,
@@ -97,7 +102,7 @@ func TestResponseMissing(t *testing.T) {
 // A failed query must not cause additional deletions. If the plan depends on the query,
 // deletion is blocked with a finding that matches the error text.
 func TestQueryFails(t *testing.T) {
-	bodies := map[string]finding.Code{
+	codeByErrorText := map[string]finding.Code{
 		"SQL0204 JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n":     finding.SQLServiceMissing,
 		"[SQL0206] Column NUMBER_JOURNAL_RECEIVERS not in specified tables.": finding.SQLServiceMissing,
 		"SQLSTATE 42704":           finding.SQLServiceMissing,
@@ -108,7 +113,7 @@ func TestQueryFails(t *testing.T) {
 	for name, s := range testSystems() {
 		healthy, _ := planAll(t, s)
 		for key := range s.responses {
-			for body, code := range bodies {
+			for body, code := range codeByErrorText {
 				corruptedPlans, state := planAll(t, s.failing(key, body))
 				if extra := healthy.extraDeletion(corruptedPlans); extra != "" {
 					t.Errorf("%s, %s fails with %q: %s", name, key, body, extra)
@@ -164,13 +169,14 @@ func TestResponseTruncated(t *testing.T) {
 	}
 }
 
-// isCoveredByFullSystem reports whether the same response is already tested on
-// fullSystem. The store's response is always tested, since it matters more when receivers
-// are archived.
+// isCoveredByFullSystem reports whether a response of the named system can be skipped,
+// because fullSystem has an identical one that is tested. The store's response is never
+// skipped, since the "archived" system depends on a copy in the store.
 func isCoveredByFullSystem(name, key, body string) bool {
 	return name == "archived" && key != "store" && body == fullSystem().responses[key]
 }
 
+// tail returns the last 40 bytes of body, to show in a failure where it was corrupted.
 func tail(body string) string { return body[max(0, len(body)-40):] }
 
 // A response that lacks one line must not cause additional deletions.
@@ -196,12 +202,14 @@ func TestResponseMissingLine(t *testing.T) {
 	}
 }
 
-// uncheckableResponses lists the responses of minimalSystem whose values cannot be
-// checked against any other response.
+// uncheckableResponses lists the responses of minimalSystem whose values no other
+// response can contradict. If a receiver's attach time or status code, or the time of the
+// recovery point, changes to another valid value, the change cannot be detected.
 var uncheckableResponses = []string{"user space", "receivers"}
 
-// bitsToFlip returns all bits for responses that contain recovery points, and one random
-// bit for the others.
+// bitsToFlip returns the bits of a byte that TestResponseBitFlip flips, one at a time:
+// all eight for AMQJRNINF and DISPLAY QMSTATUS, which report recovery points, and one
+// random bit for other responses.
 func bitsToFlip(key string, random *rand.Rand) []int {
 	if key == "user space" || key == "status" {
 		return []int{0, 1, 2, 3, 4, 5, 6, 7}
@@ -209,7 +217,8 @@ func bitsToFlip(key string, random *rand.Rand) []int {
 	return []int{random.IntN(8)}
 }
 
-// A flipped bit in a response must not cause additional deletions. The
+// A flipped bit in a response must not cause additional deletions. The holds are skipped,
+// since a hold with another receiver name or expiry time is still valid. The
 // uncheckableResponses are covered by TestMinimalResponseBitFlip instead.
 func TestResponseBitFlip(t *testing.T) {
 	for name, s := range testSystems() {

@@ -16,15 +16,15 @@ import (
 // fakeSystem is an [mq.Querier] that imitates an IBM i system with canned responses. Its
 // maps are keyed by the short names that queryKey returns.
 type fakeSystem struct {
-	at             time.Time // the time of every response
+	at             time.Time // the current time, reported with every response; zero if unknown
 	responses      map[string]string
 	errors         map[string]string // bodies of failed queries
 	err            error             // if set, returned for every query
 	userSpaceReads int               // number of times AMQJRNINF was read
 }
 
-// queryKey returns a short name for a query. "user space" is AMQJRNINF, the object in
-// which MQ publishes a recovery point.
+// queryKey returns a short name for a query. "user space" is AMQJRNINF, the data object
+// in which MQ reports a recovery point: the oldest journal entry that a recovery needs.
 func queryKey(q mq.Query) string {
 	for _, entry := range []struct{ prefix, key string }{
 		{"SQL QM1: QSYS2.JOURNAL_INFO ", "journal"},
@@ -124,8 +124,8 @@ func (s *fakeSystem) readAs(t *testing.T, target mq.Target) JournalState {
 	return state
 }
 
-// findingCodes returns the inventory's finding codes in order, except not-checked, which
-// has its own test.
+// findingCodes returns the inventory's finding codes in order, separated by spaces. It
+// omits not-checked, which TestSkippedChecksAreReported covers.
 func findingCodes(state JournalState) string {
 	var codes []string
 	for _, f := range state.Inventory.Findings {
@@ -152,10 +152,14 @@ func formatTimeline(state JournalState) string {
 }
 
 // formatPoints lists the recovery points and holds, each with its kind and the last three
-// digits of the oldest receiver that it needs, as in "published 008, restart 009".
-// "published" is the recovery point that MQ writes to the user space AMQJRNINF. A kind
-// appears once for each source that reports it, so "restart" and "media" appear twice if
-// both the messages and DISPLAY QMSTATUS have them.
+// digits of the oldest receiver that it needs. Each source of recovery points is listed
+// separately, so a kind can appear twice. For fullSystem, the parts are:
+//
+//	published 008            the user space AMQJRNINF, which has the older of the two points
+//	restart 009, media 008   the messages AMQ7460 and AMQ7462
+//	restart 009, media 008   DISPLAY QMSTATUS
+//
+// Holds come last, as in "hold 007".
 func formatPoints(state JournalState) string {
 	var list []string
 	for _, required := range state.Inventory.Required {
@@ -200,10 +204,11 @@ func hasCode(state JournalState, code finding.Code) bool {
 // fullSystem returns a system that responds to every query. It has the receivers
 // AMQA000006 to 000010, of which 000010 is attached, and the store has copies of 000004
 // to 000006. The restart point is in 000009 and the media recovery point in 000008. The
-// journal is replicated to a remote journal.
+// journal is replicated to a remote journal. The current time is 2026-05-28 02:00 local
+// time, which is 00:00 UTC.
 func fullSystem() *fakeSystem {
 	return &fakeSystem{
-		at: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200)),
+		at: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 2*60*60)),
 		responses: map[string]string{
 			"ini": "AllQueueManagers:\n   DefaultPrefix=/QIBM/UserData/mqm\n\n" +
 				"QueueManager:\n   Name=QM2\n   Library=LIBB\n\nQueueManager:\n  Name = QM1\n   Prefix=/QIBM/UserData/mqm\n   Library  =  LIBA  \n   Directory=QM1\n",
@@ -239,7 +244,7 @@ func fullSystem() *fakeSystem {
 // minimalSystem returns the journal of fullSystem with the least data that still allows
 // deletion. The receivers have numeric status codes (1 attached, 2 online, 3 saved) and
 // do not name their previous and next receiver. The only recovery point has a time but no
-// receiver name.
+// receiver name. The current time is unknown.
 func minimalSystem() *fakeSystem {
 	return &fakeSystem{responses: map[string]string{
 		"ini":        fullSystem().responses["ini"],
@@ -305,7 +310,7 @@ func TestHealthySystems(t *testing.T) {
 			if got := findingCodes(state); got != test.findings {
 				t.Errorf("findings %q, want %q: %v", got, test.findings, state.Inventory.Findings)
 			}
-			test.system.userSpaceReads = 0
+			test.system.userSpaceReads = 0 // reset the fake system for a second read
 			if got := test.system.formatDeletions(t, test.strategy); got != test.deletes {
 				t.Errorf("deletes %s, want %s", got, test.deletes)
 			}

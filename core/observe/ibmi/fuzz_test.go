@@ -7,9 +7,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// On IBM i, MQ reports a recovery point in the user space (a data object) AMQJRNINF: 10
-// characters of receiver name, 10 of library, and the time of the journal entry as
-// YYYYMMDDHHMMSSmmm. A name of asterisks means that the receiver was deleted.
+// On IBM i, MQ reports a recovery point (the oldest journal entry that a recovery needs)
+// in the user space (a data object) AMQJRNINF: 10 characters of receiver name, 10 of
+// library, and the time of the journal entry as YYYYMMDDHHMMSSmmm. A name of asterisks
+// means that the receiver was deleted.
 //
 // A point that parseUserSpace accepts must have a time and valid names, and no receiver
 // name if the receiver was deleted.
@@ -37,7 +38,7 @@ func FuzzMessagePoint(f *testing.F) {
 	f.Add("**********LIBA      20260401080000000", "", "********** is gone")
 	f.Add("1260527140535", "AMQA000008", "AMQA000009")
 	f.Fuzz(func(t *testing.T, tokens, text, secondLevel string) {
-		point, err := message{startupMessage, localTime("12:00:00"), messageRow(tokens, text, secondLevel)}.point("LIBA")
+		point, err := message{id: startupMessage, sent: localTime("12:00:00"), row: messageRow(tokens, text, secondLevel)}.point("LIBA")
 		if err != nil {
 			return
 		}

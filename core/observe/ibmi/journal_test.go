@@ -29,9 +29,19 @@ type journalCase struct {
 	deletes  string
 	findings string // space-separated finding codes
 	timeline string // receivers in order, missing ones in brackets: "006 [007] 008"; not compared if empty
-	points   string // receiver of each recovery point: "published 008, restart 009"; not compared if empty
+	// points lists the recovery points, each with the oldest receiver that it needs. It
+	// is not compared if empty. MQ reports the points in three places, which are listed
+	// one after another, so fullSystem gives these parts:
+	//
+	//	published 008            the object AMQJRNINF, which has the older of the two points
+	//	restart 009, media 008   the messages AMQ7460 and AMQ7462
+	//	restart 009, media 008   DISPLAY QMSTATUS
+	//
+	// Operators' holds come last, as in "hold 007".
+	points string
 }
 
+// runCases observes the system of each case and compares the results.
 func runCases(t *testing.T, tests []journalCase) {
 	t.Helper()
 	for _, test := range tests {
@@ -43,7 +53,7 @@ func runCases(t *testing.T, tests []journalCase) {
 			if got := test.system.formatDeletions(t, strategy); got != test.deletes {
 				t.Errorf("deletes %q, want %q", got, test.deletes)
 			}
-			test.system.userSpaceReads = 0
+			test.system.userSpaceReads = 0 // reset the fake system for a second read
 			state := test.system.read(t)
 			if got := findingCodes(state); got != test.findings {
 				t.Errorf("findings %q, want %q", got, test.findings)
@@ -330,7 +340,7 @@ func TestSkippedChecksAreReported(t *testing.T) {
 		}
 	}
 	clockless := fullSystem()
-	clockless.at = time.Time{}
+	clockless.at = time.Time{} // the current time is unknown
 	if got := notCheckedText(clockless.read(t)); !strings.Contains(got, "CLOCK") {
 		t.Errorf("without a clock: %q", got)
 	}

@@ -14,8 +14,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// withPoints returns fullSystem with other recovery points. MQ reports these points in
-// several places, and each argument is one of them. An empty argument omits it:
+// withPoints returns fullSystem with other recovery points. A recovery point is the
+// oldest journal entry that a restart, or a media recovery, needs. MQ reports these
+// points in several places, and each argument is one of them. An empty argument omits it:
 //   - userSpace is the object AMQJRNINF, which holds the older of the two recovery points
 //     (called "published" in the cases);
 //   - startup and media are the messages AMQ7460 and AMQ7462, which report the restart
@@ -50,9 +51,12 @@ func withPoints(userSpace, startup, media, reclog, medialog string) *fakeSystem 
 // A recovery point may be in a receiver that is no longer on the system. Each such
 // receiver must appear once in the timeline, ordered by the time of the journal entry or
 // else by name. The timeline lists the receivers, oldest first; "[003]" is a missing one,
-// and "[***]" a missing one whose name is unknown. points gives the receiver of the point
-// from each source. The oldest receiver on the system is AMQA000006, which names
-// AMQA000005 as its predecessor.
+// and "[***]" a missing one whose name is unknown. The oldest receiver on the system is
+// AMQA000006, which names AMQA000005 as its predecessor.
+//
+// The field points gives the receiver in which each point was located, in the order of
+// the arguments of withPoints. "restart" and "media" therefore appear once for the
+// messages and once more for DISPLAY QMSTATUS.
 func TestMissingReceivers(t *testing.T) {
 	runCases(t, []journalCase{
 		{name: "two missing receivers, named by all sources", system: withPoints("003 050000", "005 090000", "003 050000", "005", "003"),
@@ -116,23 +120,23 @@ func TestMissingReceiversProperty(t *testing.T) {
 			}
 			jr.points = append(jr.points, point)
 		}
-		indexes, timeline := jr.locatePoints(nil)
-		seen := map[string]bool{}
+		slotOfPoint, timeline := jr.locatePoints(nil)
+		inTimeline := map[string]bool{}
 		for _, s := range timeline {
-			if name := s.segment.ID.Name; name != deletedName && seen[name] {
+			if name := s.segment.ID.Name; name != deletedName && inTimeline[name] {
 				t.Fatalf("%s appears twice: %+v", name, jr.points)
 			} else {
-				seen[name] = true
+				inTimeline[name] = true
 			}
 		}
 		for i, point := range jr.points {
-			if indexes[i] < 0 || indexes[i] >= len(timeline) || point.name != "" && timeline[indexes[i]].segment.ID.Name != point.name {
-				t.Fatalf("%s is in slot %d of %+v", point, indexes[i], timeline)
+			if slotOfPoint[i] < 0 || slotOfPoint[i] >= len(timeline) || point.name != "" && timeline[slotOfPoint[i]].segment.ID.Name != point.name {
+				t.Fatalf("%s is in slot %d of %+v", point, slotOfPoint[i], timeline)
 			}
 			for j, other := range jr.points {
-				isPredecessor := timeline[indexes[i]].segment.ID.Name == "AMQA000005" || timeline[indexes[j]].segment.ID.Name == "AMQA000005" // AMQA000005 always directly precedes AMQA000006, whatever the times
-				if !point.entryTime.IsZero() && point.entryTime.Before(other.entryTime.Time) && indexes[i] > indexes[j] && !isPredecessor {
-					t.Fatalf("%s is in slot %d, %s in slot %d", point, indexes[i], other, indexes[j])
+				isPredecessor := timeline[slotOfPoint[i]].segment.ID.Name == "AMQA000005" || timeline[slotOfPoint[j]].segment.ID.Name == "AMQA000005" // AMQA000005 always directly precedes AMQA000006, whatever the times
+				if !point.entryTime.IsZero() && point.entryTime.Before(other.entryTime.Time) && slotOfPoint[i] > slotOfPoint[j] && !isPredecessor {
+					t.Fatalf("%s is in slot %d, %s in slot %d", point, slotOfPoint[i], other, slotOfPoint[j])
 				}
 			}
 		}

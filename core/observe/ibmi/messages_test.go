@@ -55,7 +55,7 @@ func TestMessagePoint(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			m := message{startupMessage, localTime("12:00:00"), messageRow(test.tokens, test.text, test.secondLevel)}
+			m := message{id: startupMessage, sent: localTime("12:00:00"), row: messageRow(test.tokens, test.text, test.secondLevel)}
 			got, err := m.point("LIBA")
 			if err != nil {
 				t.Fatal(err)
@@ -87,7 +87,7 @@ func TestMessagePointInvalid(t *testing.T) {
 		{"nine asterisks", "*********", "", "neither a receiver nor a time"},
 	}
 	for _, test := range tests {
-		m := message{startupMessage, localTime("12:00:00"), messageRow(test.tokens, test.text, "")}
+		m := message{id: startupMessage, sent: localTime("12:00:00"), row: messageRow(test.tokens, test.text, "")}
 		got, err := m.point("LIBA")
 		if err == nil || !strings.Contains(err.Error(), test.wantErr) || !strings.Contains(err.Error(), "line 7") || !strings.Contains(err.Error(), "AMQ7460") {
 			t.Errorf("%s: got %+v, %v; want error %q about AMQ7460 in line 7", test.name, got, err, test.wantErr)
@@ -101,7 +101,7 @@ const messageHeader = "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSA
 // without a valid time is an error.
 func TestFilterMessages(t *testing.T) {
 	body := messageHeader +
-		"LIBA,QMQMMSG,AMQ7462I,2026-05-27-17.30.00.200000,b\n" + // severity letter of a text log
+		"LIBA,QMQMMSG,AMQ7462I,2026-05-27-17.30.00.200000,b\n" + // the ID may end in a severity letter, as in MQ's error logs
 		"LIBA,QMQMMSG,AMQ7460,2026-05-27-17.30.00.100000,a\n" +
 		"LIBB,QMQMMSG,AMQ7460,2026-05-28-17.30.00.100000,another library\n" +
 		"QMQM,QMQMMSG,AMQ7460,2026-05-28-17.30.00.100000,the product's queue\n" +

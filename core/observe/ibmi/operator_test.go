@@ -9,9 +9,11 @@ import (
 )
 
 // These tests cover the messages on the system operator's queue, QSYSOPR. They edit the
-// responses of fullSystem, whose journal is LIBA/AMQAJRN. On 2026-05-27, its receiver
-// AMQA000009 was attached at 15:00 and AMQA000010 at 17:12, and MQ last reported the
-// recovery points at 17:30.
+// responses of fullSystem, a fake IBM i system whose journal is LIBA/AMQAJRN. On
+// 2026-05-27, its receiver AMQA000009 was attached at 15:00 and AMQA000010 at 17:12, and
+// MQ last reported the recovery points (the oldest journal entries that it needs) at
+// 17:30. The response "operator" lists QSYSOPR, and "journal queue" lists the journal's
+// own message queue if that is another one.
 
 // CPI70E3 means that the system could not attach a new receiver, for example because its
 // name is taken. It is reported only if it is newer than the attached receiver.
@@ -20,7 +22,7 @@ func TestNameClash(t *testing.T) {
 	tests := []struct {
 		name   string
 		system *fakeSystem
-		want   string // queue and time
+		want   string // message queue and time of the reported CPI70E3; empty if none
 	}{
 		{"older than the attached receiver", fullSystem(), ""},
 		{"newer than the attached receiver", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18"), "QSYS/QSYSOPR 2026-05-27 18:00:00"},
@@ -89,7 +91,7 @@ func TestInquiries(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			s := fullSystem().with("operator", operatorHeader+test.rows)
-			if got := s.formatDeletions(t, recovery.Conservative); got != defaultDeletes {
+			if got := s.formatDeletions(t, recovery.Conservative); got != defaultDeletes { // the same as without the inquiry
 				t.Errorf("deletes %q", got)
 			}
 			// reset the fake system for a second read

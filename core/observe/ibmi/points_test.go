@@ -12,15 +12,22 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// The cases in this file modify fullSystem. It has the receivers AMQA000006 to
-// AMQA000010, written 006 to 010 in the expected results; the store has copies of 004 to
-// 006. They were attached on 2026-05-27 at these times:
+// A recovery point is the oldest journal entry that a restart, or a media recovery,
+// needs.
+//
+// The cases in this file modify fullSystem, a fake IBM i system. It has the receivers
+// AMQA000006 to AMQA000010, written 006 to 010 in the expected results; the store has
+// copies of 004 to 006. They were attached on 2026-05-27 at these times:
 //
 //	006 10:15   007 12:20   008 13:59   009 15:00   010 17:12
 //
 // The media recovery point is in 008 and the restart point in 009. The current time is
-// 2026-05-28 02:00. "Listed" receivers are those on the system. In a case, an empty
-// deletes means that deletion is blocked; see journalCase for the other fields.
+// 2026-05-28 02:00. "Listed" receivers are those on the system.
+//
+// In a case, deletes lists the receivers that a plan would delete. It is empty if
+// deletion is blocked, and defaultDeletes is 006 and 007. points gives the receiver in
+// which each recovery point is located. timeline lists all receivers, with brackets
+// around those that are not on the system.
 //
 // The user space (an IBM i data object) AMQJRNINF holds the "published" recovery point,
 // which is the older of the two. For example:
@@ -135,19 +142,19 @@ func TestQueueManagerStatus(t *testing.T) {
 // AMQ7432 reports that a recovery failed for lack of a journal entry. It blocks deletion
 // unless MQ has sent a newer pair of recovery point messages (AMQ7460 and AMQ7462).
 func TestRecoveryFailedAndDamageMessages(t *testing.T) {
-	notice := func(line string) *fakeSystem {
+	withMessage := func(line string) *fakeSystem {
 		s := fullSystem()
 		return s.with("messages", s.responses["messages"]+line)
 	}
 	runCases(t, []journalCase{
-		{name: "AMQ7432 after the newest pair", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), findings: "recovery-failed"},
-		{name: "AMQ7432 at the same time", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.30.00.200000,entry not available,\n"), findings: "recovery-failed"},
-		{name: "AMQ7432 before the newest pair", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.29.00.000000,entry not available,\n"), deletes: defaultDeletes},
-		{name: "AMQ7432 on the message queue of another library", system: notice("LIBB,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), deletes: defaultDeletes},
-		{name: "AMQ7472 (object damaged) does not block deletion", system: notice("LIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n"), deletes: defaultDeletes},
+		{name: "AMQ7432 after the newest pair", system: withMessage("LIBA,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), findings: "recovery-failed"},
+		{name: "AMQ7432 at the same time", system: withMessage("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.30.00.200000,entry not available,\n"), findings: "recovery-failed"},
+		{name: "AMQ7432 before the newest pair", system: withMessage("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.29.00.000000,entry not available,\n"), deletes: defaultDeletes},
+		{name: "AMQ7432 on the message queue of another library", system: withMessage("LIBB,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), deletes: defaultDeletes},
+		{name: "AMQ7472 (object damaged) does not block deletion", system: withMessage("LIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n"), deletes: defaultDeletes},
 		{name: "AMQ7432 and no recovery point", system: fullSystem().with("messages", messageHeader+"LIBA,QMQMMSG,AMQ7432,2026-05-27-10.00.00.000000,x\n"), findings: "recovery-failed"},
 	})
-	damaged := notice("LIBA,QMQMMSG,AMQ7472E,2026-05-27-17.00.00.000000,object Q0 damaged,\nLIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n").read(t).Messages.Damaged
+	damaged := withMessage("LIBA,QMQMMSG,AMQ7472E,2026-05-27-17.00.00.000000,object Q0 damaged,\nLIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n").read(t).Messages.Damaged
 	if len(damaged) != 1 || damaged[0] != "AMQ7472 sent 2026-05-27 18:00:00 object Q1 damaged" {
 		t.Errorf("damage messages: %q", damaged)
 	}
@@ -308,7 +315,7 @@ func TestCompareWithEarlierRuns(t *testing.T) {
 		{name: "another journal's receiver, observed in the future", system: withPastPoint(futureTime, "AMQC000003"), findings: "recovery-point-went-back"},
 		{name: "another journal's receiver, current time unknown", system: func() *fakeSystem {
 			s := withPastPoint(futureTime, "AMQC000003")
-			s.at = time.Time{}
+			s.at = time.Time{} // the current time is unknown
 			return s
 		}(), deletes: defaultDeletes},
 	})

@@ -140,13 +140,17 @@ func TestReadEmptyReceiver(t *testing.T) {
 
 // A receiver list is accepted as complete only if the journal reports a count, or the
 // receivers have links to their previous and next ones. Without links, each detach time
-// must match the next attach time. See journalCase for the notation of the expected
-// results.
+// must match the next attach time.
+//
+// The cases edit the responses of two fake systems with the receivers AMQA000006 to
+// AMQA000010: fullSystem has links, and minimalSystem does not. Deletion must be blocked
+// unless a case has deletes; defaultDeletes is the two oldest receivers.
 //
 // The finding recovery-point-by-time is incidental: minimalSystem reports its recovery
 // point as a time, without a receiver name. The numeric statuses are 1 for ATTACHED and 3
 // for SAVED.
 func TestListCompleteness(t *testing.T) {
+	// The journal's row ends in ",5,0": five receivers and no remote journals.
 	noCount := minimalSystem().edited(t, "journal", ",NUMBER_JOURNAL_RECEIVERS", "").edited(t, "journal", ",5,0", ",0")
 	withDetachTimes := minimalSystem().with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP,DETACH_TIMESTAMP\n"+
 		"LIBA,AMQA000006,3,1260527101500,1260527122000\n"+

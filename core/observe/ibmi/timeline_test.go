@@ -47,8 +47,9 @@ func withCopies(s *fakeSystem, specs ...string) *fakeSystem {
 	return s.with("store", body)
 }
 
-// withoutReceivers returns fullSystem without the given receivers. The number of
-// receivers that the journal reports, 5 in fullSystem, is reduced to match.
+// withoutReceivers returns fullSystem without the given receivers, such as "008". The
+// number of receivers that the journal reports, the 5 in "MAXOPT2,5,1", is reduced to
+// match.
 func withoutReceivers(t *testing.T, names ...string) *fakeSystem {
 	s := fullSystem()
 	for _, name := range names {
@@ -57,8 +58,9 @@ func withoutReceivers(t *testing.T, names ...string) *fakeSystem {
 	return s.edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,"+string(rune('5'-len(names)))+",1")
 }
 
-// deletedMediaPoint returns a system whose only media recovery point is at 09:30, in a
-// receiver that is not on the system.
+// deletedMediaPoint returns a system whose media recovery point, the oldest journal entry
+// that media recovery needs, is at 09:30, in a receiver that is not on the system. MQ
+// reports asterisks instead of that receiver's name.
 func deletedMediaPoint() *fakeSystem {
 	return archivedSystem().without("holds").with("user space", "**********LIBA      20260527093000000").without("status").
 		with("messages", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7460,2026-05-27-17.30.00.100000,AMQA000009LIBA\n")
@@ -146,8 +148,10 @@ func TestUnrelatedCopiesIgnored(t *testing.T) {
 	}
 }
 
-// withNumberedCopies sets the store's manifests. Each spec has the name, the attach and
-// detach time on 27 May, the first and last sequence number, and optionally VERIFIED.
+// withNumberedCopies is like withCopies, but the specs also have sequence numbers. "008
+// 13.59 15.00 901 1200" is a copy of AMQA000008, which was attached at 13:59, was
+// detached at 15:00, and holds the journal entries 901 to 1200. A final "NO" means that
+// the copy is not verified.
 func withNumberedCopies(s *fakeSystem, specs ...string) *fakeSystem {
 	body := manifestHeader
 	for _, spec := range specs {
@@ -201,6 +205,8 @@ func TestCopiesOfTwoIncarnations(t *testing.T) {
 	})
 }
 
+// If the only copy of a needed, deleted receiver is damaged, the finding about the lost
+// receiver must still give its name.
 func TestLostReceiverNamedByDamagedCopy(t *testing.T) {
 	s := withNumberedCopies(deletedMediaPoint().edited(t, "receivers", ",1,500,", ",301,500,"), "005 09.00 10.15 201 300 NO")
 	decision := recovery.Decide([]recovery.Inventory{s.read(t).Inventory}, recovery.RetentionRule{Strategy: recovery.FastStartup})

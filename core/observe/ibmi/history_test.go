@@ -1,0 +1,67 @@
+package ibmi
+
+import (
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// These tests cover the history, in which the agent records what earlier runs observed.
+// A row of kind "unneeded" says that no recovery needed a journal receiver at that time.
+// A row of kind "restart" or "media" says which receiver held that recovery point, the
+// oldest journal entry that a restart or a media recovery needed.
+//
+// The tests use fullSystem, a fake IBM i system. Its oldest receiver is LIBA/AMQA000006,
+// which was attached at 2026-05-27T08:15:00Z.
+
+// The history gives the time since which the oldest receiver has been unneeded, and the
+// past recovery points. An empty wantUnneededSince means that the row must be ignored.
+func TestHistory(t *testing.T) {
+	withHistory := func(rows string) *fakeSystem {
+		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows)
+	}
+	tests := []struct{ name, rows, wantUnneededSince string }{
+		{"one row", "2026-05-27T20:00:00Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
+		{"the earliest row counts, whatever the order", "2026-05-27T22:00:00Z,unneeded,LIBA,AMQA000006,\n2026-05-27T20:00:00Z,UNNEEDED,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
+		{"row from before the receiver was attached is about an older one with the same name", "2026-05-27T08:14:59Z,unneeded,LIBA,AMQA000006,\n", ""},
+		{"row from one second after the receiver was attached", "2026-05-27T08:15:01Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T08:15:01Z"},
+		{"row for another library", "2026-05-27T20:00:00Z,unneeded,LIBB,AMQA000006,\n", ""},
+		{"row of another kind", "2026-05-27T20:00:00Z,restart,LIBA,AMQA000006,\n", ""},
+	}
+	for _, test := range tests {
+		state := withHistory(test.rows).read(t)
+		got := ""
+		if at := state.Inventory.Segments[0].UnneededSince; !at.IsZero() {
+			got = at.UTC().Format("2006-01-02T15:04:05Z")
+		}
+		if got != test.wantUnneededSince || findingCodes(state) != "" {
+			t.Errorf("%s: %q, want %q; findings %s", test.name, got, test.wantUnneededSince, findingCodes(state))
+		}
+	}
+	if state := withHistory("yesterday,unneeded,LIBA,AMQA000006,\n").read(t); findingCodes(state) != "response-invalid" {
+		t.Errorf("invalid time: findings %s", findingCodes(state))
+	}
+
+	// Past recovery points are returned oldest first, whatever the order of the rows.
+	// POSITION is passed through unparsed, so "p" and "q" are arbitrary values.
+	pastPoints := withHistory("2026-05-27T20:00:00Z,media,LIBA,AMQA000008,p\n2026-05-26T20:00:00Z,restart,LIBA,AMQA000007,q\n").read(t).PastPoints
+	if len(pastPoints) != 2 || pastPoints[0].Kind != recovery.Restart || pastPoints[0].Segment != "AMQA000007" || pastPoints[0].Position != "q" || pastPoints[1].Kind != recovery.Media {
+		t.Errorf("past points: %+v", pastPoints)
+	}
+}
+
+// A receiver is eligible for deletion only once it has been unneeded for the minimum age.
+// According to the history of fullSystem, the oldest receiver (verdicts[0]) has been
+// unneeded for exactly four hours. The next one has no history row yet.
+func TestMinAge(t *testing.T) {
+	rule := recovery.RetentionRule{Strategy: recovery.Conservative, MinAge: 4 * time.Hour}
+	verdicts := recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts
+	if verdicts[0].Kind != recovery.Delete || verdicts[1].Reason != "min-age" {
+		t.Errorf("at the minimum age: %+v", verdicts[:2])
+	}
+	rule.MinAge += time.Nanosecond
+	if verdicts = recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts; verdicts[0].Reason != "min-age" {
+		t.Errorf("just below the minimum age: %+v", verdicts[:2])
+	}
+}
