@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,14 +17,18 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // This file tests reconciliation. An intent announces an action in the ledger, and is
 // open until the action's outcome is known. After a crash, the next run observes the
-// target to find that outcome. See journal_fixture_test.go and extents_fixture_test.go
-// for the fixtures, their policies and the notation of forExtents.
+// target to find that outcome. The evidence of an outcome is the text that explains it.
+//
+// forExtents(105, 111, "delete N done") stands for one such action on each extent from
+// 105 to 111. The fixtures and their policies are in journal_fixture_test.go (IBM i),
+// extents_fixture_test.go (Multiplatforms) and sharinggroup_fixture_test.go (z/OS).
 
 // After a crash, a delete can have an intent in the ledger but no result. Its outcome
 // then comes from the current list of segments, provided that the list is complete. A
@@ -317,5 +322,69 @@ func TestLedgerFailsWhileRecordingDeletes(t *testing.T) {
 	fixture.checkActions(fixture.run(connect.Apply, "conservative").Targets[0], "")
 	if open := fixture.openIntentStates(); len(open) != 0 {
 		t.Errorf("open intents: %v", open)
+	}
+}
+
+// On z/OS, the outcome of an open intent to delete or migrate an archive log comes from
+// the system's catalog of data sets. To migrate a log (KindArchive, the command HMIGRATE)
+// is to have the system move it off disk; it stays in the catalog. The arguments of
+// archiveLog are the queue manager, the log copy (1 or 2) and the log's number.
+func TestOpenIntentsOnArchiveLogs(t *testing.T) {
+	fixture := newGroupFixture(t, 0)
+	deleted, migrated, untouched := fixture.archiveLog("QM01", 1, 1), fixture.archiveLog("QM01", 1, 2), fixture.archiveLog("QM01", 2, 1)
+	r := newRunner(fixture.options(connect.Apply, "delete"))
+	applier := r.newApplier(r.jobs()[0])
+	before, err := applier.takeSnapshot(t.Context())
+	fixture.must(err)
+	fixture.removeDataSet(deleted)
+	fixture.withOpenEstate(func(e *sim.Estate) {
+		_, err := e.Submit(t.Context(), mq.Query{Language: mq.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
+		fixture.must(err)
+	})
+	after, err := applier.takeSnapshot(t.Context())
+	fixture.must(err)
+	for _, test := range []struct {
+		kind plugins.Kind
+		name string
+		want plugins.State
+	}{
+		{plugins.KindDelete, deleted, plugins.Done},
+		{plugins.KindDelete, untouched, plugins.Failed},
+		{plugins.KindDelete, migrated, plugins.Failed}, // its fingerprint has changed, but it exists
+		{plugins.KindArchive, migrated, plugins.Done},
+		{plugins.KindArchive, untouched, plugins.Failed},
+	} {
+		segment, _ := before.Segment(recovery.SegmentID{QueueManager: "QM01", Name: test.name})
+		intent := ledger.OpenIntent{Action: plugins.Action{Kind: test.kind, Segment: segment.ID, Fingerprint: segment.Fingerprint}}
+		if got, evidence := applier.intentOutcome(t.Context(), intent, after); got != test.want {
+			t.Errorf("%s %s: %s (%s), want %s", test.kind, test.name, got, evidence, test.want)
+		}
+	}
+}
+
+// Without its control file (amqhlctl.lfh) the log directory cannot be identified, so the
+// outcome of the interrupted deletes stays unknown. Once the file is back, the next run
+// reconciles them and continues. Extents 100 to 130 exist, and 100 to 111 are eligible
+// for deletion. The file is removed just before the delete of 102.
+func TestOpenDeletesReconciledWhenLogIsIdentified(t *testing.T) {
+	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
+	fixture.run(connect.Plan, "conservative")
+	control := filepath.Join(fixture.manager().Log, "amqhlctl.lfh")
+	fixture.hook.before = func(op string, id recovery.SegmentID) {
+		if op == opRemove && id.Name == mq.ExtentName(102) {
+			fixture.must(os.Remove(control))
+			fixture.clockOffset.Store(int64(maxSnapshotAge)) // makes the agent observe the log again
+		}
+	}
+	fixture.run(connect.Apply, "conservative")
+	fixture.hook.before = nil
+	if target := fixture.run(connect.Apply, "conservative").Targets[0]; !hasCriticalFinding(target) || fixture.countOpenIntents() == 0 {
+		t.Errorf("%d open intents, want some and a critical finding: %s", fixture.countOpenIntents(), allMessages(target))
+	}
+	fixture.checkExtents(103, 130)
+	fixture.must(os.WriteFile(control, []byte("LFH"), 0o660))
+	fixture.checkActions(fixture.run(connect.Apply, "conservative").Targets[0], forExtents(103, 111, "delete N done"))
+	if fixture.countOpenIntents() != 0 {
+		t.Errorf("%d open intents", fixture.countOpenIntents())
 	}
 }

@@ -29,6 +29,9 @@ import (
 //   - checkRetained(result, 105, text) checks that the run did not fully succeed, that it
 //     reported text, and that the extents from 105 on still exist.
 //   - checkExtents(115, 120) checks that exactly these extents exist.
+//
+// A recovery point is the oldest extent (log file) that a recovery reads. There is one for
+// a restart (the field Restart) and one for the media recovery of damaged objects (Media).
 
 func TestExtentsWithCopiesAreNotArchivedAgain(t *testing.T) {
 	fixture := newArchivedExtentFixture(t)

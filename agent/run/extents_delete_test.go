@@ -27,6 +27,9 @@ import (
 // Both managerWithOlder... functions return a log that starts at extent 100. The oldest
 // extent that a recovery needs is 112 for managerWithOlderRestartPoint and 108 for
 // managerWithOlderMediaPoint.
+//
+// A recovery point is the oldest extent (log file) that a recovery reads. There is one for
+// a restart (the field Restart) and one for the media recovery of damaged objects (Media).
 
 // With LogManagement=Manual in qm.ini, exactly the extents older than both recovery
 // points are deleted, oldest first. A second run finds nothing to do.

@@ -19,11 +19,15 @@ import (
 // This file tests that the deletion guard notices changes that happen on Multiplatforms
 // while a run is in progress. The queue manager, managerWithOlderRestartPoint, has
 // extents 100 to 130, and an undisturbed run deletes 100 to 111. See
-// extents_fixture_test.go for the fixture, the policies that the tests run by name, and
-// the notation of forExtents.
+// extents_fixture_test.go for the fixture and the policies that the tests run by name.
+// forExtents(100, 111, "delete N done") stands for one such action on each extent from
+// 100 to 111.
 //
 // fixture.hook.before and fixture.hook.after are called around each operation of the
 // writer: opOpen once before the first change, and opRemove for each delete.
+//
+// A recovery point is the oldest extent (log file) that a recovery reads. There is one for
+// a restart (the field Restart) and one for the media recovery of damaged objects (Media).
 
 // A change to the queue manager between planning and the first delete, or during the
 // deletes, stops the run as soon as the agent observes the queue manager again.
@@ -120,32 +124,6 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 				}
 			})
 		}
-	}
-}
-
-// Without its control file (amqhlctl.lfh) the log directory cannot be identified, so the
-// outcome of the interrupted deletes stays unknown. Once the file is back, the next run
-// reconciles them and continues.
-func TestOpenDeletesReconciledWhenLogIsIdentified(t *testing.T) {
-	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
-	fixture.run(connect.Plan, "conservative")
-	control := filepath.Join(fixture.manager().Log, "amqhlctl.lfh")
-	fixture.hook.before = func(op string, id recovery.SegmentID) {
-		if op == opRemove && id.Name == mq.ExtentName(102) {
-			fixture.must(os.Remove(control))
-			fixture.clockOffset.Store(int64(maxSnapshotAge))
-		}
-	}
-	fixture.run(connect.Apply, "conservative")
-	fixture.hook.before = nil
-	if target := fixture.run(connect.Apply, "conservative").Targets[0]; !hasCriticalFinding(target) || fixture.countOpenIntents() == 0 {
-		t.Errorf("%d open intents, want some and a critical finding: %s", fixture.countOpenIntents(), allMessages(target))
-	}
-	fixture.checkExtents(103, 130)
-	fixture.must(os.WriteFile(control, []byte("LFH"), 0o660))
-	fixture.checkActions(fixture.run(connect.Apply, "conservative").Targets[0], forExtents(103, 111, "delete N done"))
-	if fixture.countOpenIntents() != 0 {
-		t.Errorf("%d open intents", fixture.countOpenIntents())
 	}
 }
 

@@ -16,8 +16,9 @@ import (
 
 // This file tests that the agent blocks the plans of a hostile archive plugin on
 // Multiplatforms. To mark an extent is to tell the queue manager that it is archived,
-// which lets the queue manager delete it. See extents_fixture_test.go for the fixture,
-// the policies that the tests run by name, and the notation of forExtents.
+// which lets the queue manager delete it. See extents_fixture_test.go for the fixture and
+// the policies that the tests run by name. forExtents(100, 111, "delete N done") stands
+// for one such action on each extent from 100 to 111.
 //
 // The first finding shows which check blocked a plan. ActionRefused means that an action
 // is not allowed or is malformed, and GuardRefused that the deletion guard objects to a

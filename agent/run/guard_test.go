@@ -19,9 +19,13 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// This file tests the deletion guard (guard.go): its retention constraints, its delete
-// limits and its snapshots. A discontinuity is a sign that a later snapshot does not
-// continue the same log. See journal_fixture_test.go for the fixture and its policies.
+// This file tests the deletion guard (guard.go), the agent's own check of each delete
+// that a plugin has planned. The guard takes a snapshot (the observed state of the log)
+// and applies the constraints (the retention rules of the policies on the target) and the
+// delete limits. See journal_fixture_test.go for the fixture and its policies.
+//
+// baseJournal has receivers 1 to 9, of which media recovery needs those from 3 and a
+// restart those from 6. baseSnapshot returns a snapshot of it.
 
 // If Options.Constraints is not set, the retention rules of other policies are unknown.
 // Every entry point must then fail before it connects, starts a plugin or records a run.
@@ -209,84 +213,6 @@ func TestGuardLimits(t *testing.T) {
 
 func snapshotOf(inventories ...recovery.Inventory) snapshot.Snapshot {
 	return snapshot.New(platform.Snapshot{Inventories: inventories})
-}
-
-// baseJournal is the journal that later snapshots are compared with. It has receivers 1
-// to 9, the restart point in receiver 6 and the media recovery point in receiver 3.
-var baseJournal = logtest.Journal{From: 1, To: 9, Restart: 6, Media: 3}
-
-// laterSnapshots returns, by case name, snapshots that might be taken after baseSnapshot.
-// If a snapshot cannot be a continuation of the same log, want is a substring of the
-// reason that is reported; otherwise want is empty.
-func laterSnapshots() map[string]struct {
-	later snapshot.Snapshot
-	want  string
-} {
-	snapshotWith := func(journal logtest.Journal, edit func(*recovery.Inventory)) snapshot.Snapshot {
-		inv := journal.Inventory()
-		edit(&inv)
-		return snapshotOf(inv)
-	}
-	noEdit := func(*recovery.Inventory) {}
-	restarted := snapshotOf(baseJournal.Inventory())
-	restarted.StartTime = "2026-05-28 01.00.00"
-	return map[string]struct {
-		later snapshot.Snapshot
-		want  string
-	}{
-		"nothing changed":                   {snapshotWith(baseJournal, noEdit), ""},
-		"the log moved forward":             {snapshotWith(logtest.Journal{From: 2, To: 11, Restart: 8, Media: 5}, noEdit), ""},
-		"the restart point moved back":      {snapshotWith(logtest.Journal{From: 1, To: 9, Restart: 5, Media: 3}, noEdit), "the restart point moved back"},
-		"the media point moved back":        {snapshotWith(logtest.Journal{From: 1, To: 9, Restart: 6, Media: 2}, noEdit), "the media point moved back"},
-		"the journal was recreated":         {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "QMORDERS/OTHER" }), "the identity of ORDERS has changed"},
-		"the journal's identity is unknown": {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "" }), "the identity of ORDERS has changed"},
-		"another queue manager responds":    {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.QueueManager = "STOCK" }), "STOCK responded instead of ORDERS"},
-		"one more queue manager":            {snapshotOf(baseJournal.Inventory(), baseJournal.Inventory()), "number of queue managers"},
-		"no queue manager":                  {snapshotOf(), "number of queue managers"},
-		"the queue manager restarted":       {restarted, "was restarted"},
-	}
-}
-
-// baseSnapshot returns a snapshot of baseJournal with a known queue manager start time.
-func baseSnapshot() snapshot.Snapshot {
-	snap := snapshotOf(baseJournal.Inventory())
-	snap.StartTime = "2026-05-01 06.00.00"
-	return snap
-}
-
-func TestDiscontinuity(t *testing.T) {
-	for name, test := range laterSnapshots() {
-		t.Run(name, func(t *testing.T) {
-			why := snapshot.Discontinuity(baseSnapshot(), test.later)
-			if (why == "") != (test.want == "") || !strings.Contains(why, test.want) {
-				t.Errorf("Discontinuity = %q, want %q", why, test.want)
-			}
-		})
-	}
-	noStartTime := snapshotOf(baseJournal.Inventory())
-	if why := snapshot.Discontinuity(noStartTime, baseSnapshot()); why != "" {
-		t.Errorf("with an unknown earlier start time: Discontinuity = %q, want none", why)
-	}
-}
-
-// If a new snapshot is not a continuation of the same log, the guard stops the run and
-// keeps its previous snapshot.
-func TestGuardStopsOnDiscontinuity(t *testing.T) {
-	for name, test := range laterSnapshots() {
-		t.Run(name, func(t *testing.T) {
-			guard := newDeletionGuard(testJob().target, nil, baseSnapshot(), time.Now, func(context.Context) (snapshot.Snapshot, error) { return test.later, nil })
-			err := guard.refresh(t.Context())
-			var stop *StopError
-			switch {
-			case test.want == "" && (err != nil || len(guard.snapshot.Present) != len(test.later.Present)):
-				t.Errorf("error %v, %d segments in the snapshot; want the later snapshot adopted", err, len(guard.snapshot.Present))
-			case test.want != "" && (!errors.As(err, &stop) || stop.Code != finding.RunStopped || !strings.Contains(stop.Why, test.want)):
-				t.Errorf("error %v, want one containing %q", err, test.want)
-			case test.want != "" && (!guard.isStale || guard.snapshot.StartTime != baseSnapshot().StartTime):
-				t.Error("the guard adopted the snapshot of another log")
-			}
-		})
-	}
 }
 
 // ebcdicDigits encodes digits in EBCDIC, as they are stored in an IBM i user space.

@@ -34,9 +34,9 @@ import (
 
 // Canceling the context, as a signal does, ends a run after the current action, here the
 // third delete. The run is recorded as interrupted and leaves no open intent.
-func TestCanceledRunEndsAfterCurrentAction(table *testing.T) {
-	fixture := newDeletableFixture(table)
-	ctx, cancel := context.WithCancel(table.Context())
+func TestCanceledRunEndsAfterCurrentAction(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	ctx, cancel := context.WithCancel(t.Context())
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
 		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
@@ -49,25 +49,25 @@ func TestCanceledRunEndsAfterCurrentAction(table *testing.T) {
 	}
 	rec, err := Run(ctx, fixture.options(connect.Apply, "unsaved"))
 	if !errors.Is(err, context.Canceled) || rec.Run.Outcome != Interrupted {
-		table.Errorf("error %v, outcome %s", err, rec.Run.Outcome)
+		t.Errorf("error %v, outcome %s", err, rec.Run.Outcome)
 	}
 	if got := actionOutcomes(rec); !strings.HasPrefix(got, "done done done skipped") || strings.HasSuffix(got, "done") {
-		table.Errorf("outcomes %s, want three done and the rest skipped", got)
+		t.Errorf("outcomes %s, want three done and the rest skipped", got)
 	}
-	saved, err := fixture.ledger.Run(table.Context(), rec.Run.ID)
+	saved, err := fixture.ledger.Run(t.Context(), rec.Run.ID)
 	if err != nil || saved.Run.Outcome != Interrupted || actionOutcomes(saved) != actionOutcomes(rec) {
-		table.Errorf("the ledger has outcome %s (error %v), want the interrupted run", saved.Run.Outcome, err)
+		t.Errorf("the ledger has outcome %s (error %v), want the interrupted run", saved.Run.Outcome, err)
 	}
-	if open, err := fixture.ledger.OpenIntents(table.Context(), "ORDERS"); err != nil || len(open) > 0 {
-		table.Errorf("open intents: %v, %v", open, err)
+	if open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS"); err != nil || len(open) > 0 {
+		t.Errorf("open intents: %v, %v", open, err)
 	}
 }
 
 // A run that was suspended until its lease expired deletes nothing more, whether or not
 // another agent has taken over.
-func TestExpiredLeaseStopsDeletes(table *testing.T) {
+func TestExpiredLeaseStopsDeletes(t *testing.T) {
 	for _, takenOver := range []bool{false, true} {
-		fixture := newDeletableFixture(table)
+		fixture := newDeletableFixture(t)
 		var clockOffset time.Duration
 		fixture.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) } // Round(0) drops the monotonic clock reading
 		fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
@@ -77,8 +77,8 @@ func TestExpiredLeaseStopsDeletes(table *testing.T) {
 				if n == 2 {
 					clockOffset = 10 * time.Minute // longer than the lease
 					if takenOver {
-						if _, err := fixture.ledger.Claim(table.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour}); err != nil {
-							table.Error(err)
+						if _, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour}); err != nil {
+							t.Error(err)
 						}
 					}
 				}
@@ -87,19 +87,19 @@ func TestExpiredLeaseStopsDeletes(table *testing.T) {
 			return faulty
 		}
 		before := len(fixture.receivers())
-		rec, err := Run(table.Context(), fixture.options(connect.Apply, "unsaved"))
+		rec, err := Run(t.Context(), fixture.options(connect.Apply, "unsaved"))
 		if err != nil {
-			table.Fatal(err)
+			t.Fatal(err)
 		}
 		if left := len(fixture.receivers()); left != before-2 {
-			table.Errorf("taken over = %v: %d of %d receivers remain, want 2 deleted", takenOver, left, before)
+			t.Errorf("taken over = %v: %d of %d receivers remain, want 2 deleted", takenOver, left, before)
 		}
 		if !hasFinding(rec.Targets[0], finding.RunStopped) && rec.Targets[0].Error == "" {
-			table.Errorf("taken over = %v: outcome %s, findings %v; want RunStopped or an error", takenOver, rec.Run.Outcome, rec.Targets[0].Findings)
+			t.Errorf("taken over = %v: outcome %s, findings %v; want RunStopped or an error", takenOver, rec.Run.Outcome, rec.Targets[0].Findings)
 		}
-		open, err := fixture.ledger.OpenIntents(table.Context(), "ORDERS")
+		open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS")
 		if err != nil || (len(open) > 0) != takenOver {
-			table.Errorf("taken over = %v: open intents %v, error %v; want open intents only after a takeover", takenOver, open, err)
+			t.Errorf("taken over = %v: open intents %v, error %v; want open intents only after a takeover", takenOver, open, err)
 		}
 	}
 }
@@ -107,36 +107,36 @@ func TestExpiredLeaseStopsDeletes(table *testing.T) {
 // A run is skipped while another agent holds the lease on its task ("unsaved/receivers")
 // or on its target (operation.ApplyTask). A scheduled run, identified by its Key, is also
 // skipped if it has already taken place.
-func TestLockedTaskOrTargetIsSkipped(table *testing.T) {
-	fixture := newDeletableFixture(table)
+func TestLockedTaskOrTargetIsSkipped(t *testing.T) {
+	fixture := newDeletableFixture(t)
 	for _, task := range []string{"unsaved/receivers", operation.ApplyTask} {
-		lease, err := fixture.ledger.Claim(table.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Holder: "another", TTL: time.Hour})
+		lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Holder: "another", TTL: time.Hour})
 		fixture.must(err)
 		before := len(fixture.receivers())
 		rec := fixture.run(connect.Apply, "unsaved")
 		if len(fixture.receivers()) != before {
-			table.Errorf("%s: something was deleted", task)
+			t.Errorf("%s: something was deleted", task)
 		}
 		if len(rec.Targets) > 0 || len(rec.Run.Skipped) != 1 || rec.Run.Outcome != Skipped || rec.Run.Skipped[0].Until == "" {
-			table.Errorf("lease on %s: run %+v, want it skipped", task, rec.Run)
+			t.Errorf("lease on %s: run %+v, want it skipped", task, rec.Run)
 		}
-		fixture.must(lease.Release(table.Context(), "done"))
+		fixture.must(lease.Release(t.Context(), "done"))
 	}
 	opts := fixture.options(connect.Apply, "unsaved")
 	opts.Key = "2026-06-02T02:00"
-	if rec, err := Run(table.Context(), opts); err != nil || rec.Run.Outcome != Applied {
-		table.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
+	if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Applied {
+		t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
 	}
 	opts = fixture.options(connect.Apply, "unsaved")
 	opts.Key = "2026-06-02T02:00"
-	if rec, err := Run(table.Context(), opts); err != nil || len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun {
-		table.Errorf("second run with the same key: %+v, error %v; want it skipped as already run", rec.Run, err)
+	if rec, err := Run(t.Context(), opts); err != nil || len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun {
+		t.Errorf("second run with the same key: %+v, error %v; want it skipped as already run", rec.Run, err)
 	}
 }
 
-func TestInterruptedScheduledRunCanBeRetried(table *testing.T) {
-	fixture := newDeletableFixture(table)
-	ctx, cancel := context.WithCancel(table.Context())
+func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	ctx, cancel := context.WithCancel(t.Context())
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
 		faulty.remove = func(_ int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
@@ -148,47 +148,47 @@ func TestInterruptedScheduledRunCanBeRetried(table *testing.T) {
 	opts := fixture.options(connect.Apply, "unsaved")
 	opts.Key = "2026-06-02T02:00"
 	if _, err := Run(ctx, opts); !errors.Is(err, context.Canceled) {
-		table.Fatal(err)
+		t.Fatal(err)
 	}
 	fixture.wrapDialer = nil
 	for _, alreadyRun := range []bool{false, true} { // the first retry runs; the second is skipped
 		opts := fixture.options(connect.Apply, "unsaved")
 		opts.Key = "2026-06-02T02:00"
-		rec, err := Run(table.Context(), opts)
+		rec, err := Run(t.Context(), opts)
 		wasSkipped := len(rec.Run.Skipped) > 0
 		if err != nil || wasSkipped != alreadyRun || !alreadyRun && (rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0) {
-			table.Errorf("run %+v, error %v", rec.Run, err)
+			t.Errorf("run %+v, error %v", rec.Run, err)
 		}
 	}
 }
 
-func TestSkippedScheduledRunCanBeRetried(table *testing.T) {
-	fixture := newDeletableFixture(table)
+func TestSkippedScheduledRunCanBeRetried(t *testing.T) {
+	fixture := newDeletableFixture(t)
 	runScheduled := func() record.Record {
 		opts := fixture.options(connect.Apply, "unsaved")
 		opts.Key = "2026-06-02T02:00"
-		rec, err := Run(table.Context(), opts)
+		rec, err := Run(t.Context(), opts)
 		fixture.must(err)
 		return rec
 	}
-	lease, err := fixture.ledger.Claim(table.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour})
+	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour})
 	fixture.must(err)
 	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || rec.Run.Skipped[0].AlreadyRun {
-		table.Fatalf("while the target is locked: run %+v, want it skipped", rec.Run)
+		t.Fatalf("while the target is locked: run %+v, want it skipped", rec.Run)
 	}
-	fixture.must(lease.Release(table.Context(), "done"))
+	fixture.must(lease.Release(t.Context(), "done"))
 	if rec := runScheduled(); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
-		table.Errorf("after the lease was released: run %+v, want applied with deletes", rec.Run)
+		t.Errorf("after the lease was released: run %+v, want applied with deletes", rec.Run)
 	}
 	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun {
-		table.Errorf("third attempt: run %+v, want it skipped as already run", rec.Run)
+		t.Errorf("third attempt: run %+v, want it skipped as already run", rec.Run)
 	}
 }
 
 // A run that outlasts the lease duration keeps its leases and completes.
-func TestLeaseIsRenewed(table *testing.T) {
-	synctest.Test(table, func(table *testing.T) {
-		fixture := newDeletableFixture(table)
+func TestLeaseIsRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fixture := newDeletableFixture(t)
 		removed := 0
 		fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			faulty := newFaultyDialer(d)
@@ -198,8 +198,8 @@ func TestLeaseIsRenewed(table *testing.T) {
 				if n == 2 {
 					time.Sleep(5 * operation.DefaultLeaseDuration)
 					for _, task := range []string{operation.ApplyTask, "unsaved/receivers"} {
-						if _, err := fixture.ledger.Claim(table.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Holder: "another", TTL: time.Hour}); err == nil {
-							table.Errorf("%s: another agent acquired the lease", task)
+						if _, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Holder: "another", TTL: time.Hour}); err == nil {
+							t.Errorf("%s: another agent acquired the lease", task)
 						}
 					}
 				}
@@ -209,7 +209,7 @@ func TestLeaseIsRenewed(table *testing.T) {
 		}
 		rec := fixture.run(connect.Apply, "unsaved")
 		if rec.Run.Outcome != Applied || removed < 3 || rec.Targets[0].ReadBack.Deleted != removed {
-			table.Errorf("%s, %d deleted: %v", rec.Run.Outcome, removed, rec.Targets[0].Findings)
+			t.Errorf("%s, %d deleted: %v", rec.Run.Outcome, removed, rec.Targets[0].Findings)
 		}
 		fixture.wrapDialer = nil
 		fixture.must(fixture.ledger.Close())
@@ -219,9 +219,9 @@ func TestLeaseIsRenewed(table *testing.T) {
 // A run waits for a command while the plugin reports it as pending. If the run loses its
 // lease meanwhile, the wait ends immediately. The command here, changeReceiver, creates a
 // new receiver.
-func TestLostLeaseEndsWait(table *testing.T) {
-	synctest.Test(table, func(table *testing.T) {
-		fixture := newDeletableFixture(table)
+func TestLostLeaseEndsWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fixture := newDeletableFixture(t)
 		var suspended atomic.Int64 // how long the process appears to have been suspended
 		fixture.now = func() time.Time { return time.Now().Round(0).Add(time.Duration(suspended.Load())) }
 		plugin := newCommandPlugin(changeReceiver)
@@ -235,16 +235,16 @@ func TestLostLeaseEndsWait(table *testing.T) {
 		opts := fixture.options(connect.Apply, "unsaved")
 		opts.Now = time.Now
 		start := time.Now()
-		rec, err := Run(table.Context(), opts)
+		rec, err := Run(t.Context(), opts)
 		fixture.must(err)
 		if took := time.Since(start); took > operation.DefaultLeaseDuration {
-			table.Errorf("the run took %s, want at most the lease duration", took)
+			t.Errorf("the run took %s, want at most the lease duration", took)
 		}
 		if got := rec.Targets[0].Actions[0]; got.Outcome != "unknown" || !strings.Contains(got.Evidence, "interrupted") {
-			table.Errorf("outcome %s, evidence %s", got.Outcome, got.Evidence)
+			t.Errorf("outcome %s, evidence %s", got.Outcome, got.Evidence)
 		}
 		if left := len(fixture.receivers()); left != before+1 {
-			table.Errorf("%d receivers after the run and %d before, want one new receiver and no deletes", left, before)
+			t.Errorf("%d receivers after the run and %d before, want one new receiver and no deletes", left, before)
 		}
 		fixture.must(fixture.ledger.Close())
 	})
@@ -252,10 +252,10 @@ func TestLostLeaseEndsWait(table *testing.T) {
 
 // A plugin that keeps answering "pending" cannot delay a run beyond the run's deadline,
 // whatever polling delay the plugin asks for.
-func TestDeadlineEndsPendingCommand(table *testing.T) {
+func TestDeadlineEndsPendingCommand(t *testing.T) {
 	for _, pollAfter := range []time.Duration{-time.Hour, 0, 5 * time.Second, 1000 * time.Hour} {
-		synctest.Test(table, func(table *testing.T) {
-			fixture := newDeletableFixture(table)
+		synctest.Test(t, func(t *testing.T) {
+			fixture := newDeletableFixture(t)
 			plugin := newCommandPlugin(changeReceiver)
 			plugin.timeout = plugins.MaxTimeout
 			plugin.confirm = func(int) (plugins.Result, error) {
@@ -265,18 +265,18 @@ func TestDeadlineEndsPendingCommand(table *testing.T) {
 			opts := fixture.options(connect.Apply, "unsaved")
 			opts.Now = time.Now
 			const timeout = 10 * time.Minute
-			ctx, cancel := context.WithTimeout(table.Context(), timeout)
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			start := time.Now()
 			rec, err := Run(ctx, opts)
 			if !errors.Is(err, context.DeadlineExceeded) {
-				table.Errorf("PollAfter %s: error %v, want context.DeadlineExceeded", pollAfter, err)
+				t.Errorf("PollAfter %s: error %v, want context.DeadlineExceeded", pollAfter, err)
 			}
 			if took := time.Since(start); took > timeout+time.Second {
-				table.Errorf("PollAfter %s: the run took %s, longer than its deadline", pollAfter, took)
+				t.Errorf("PollAfter %s: the run took %s, longer than its deadline", pollAfter, took)
 			}
 			if got := rec.Targets[0].Actions[0]; got.Outcome != "unknown" || !strings.Contains(got.Evidence, "interrupted") {
-				table.Errorf("PollAfter %s: outcome %s, evidence %s; want unknown and interrupted", pollAfter, got.Outcome, got.Evidence)
+				t.Errorf("PollAfter %s: outcome %s, evidence %s; want unknown and interrupted", pollAfter, got.Outcome, got.Evidence)
 			}
 			fixture.must(fixture.ledger.Close())
 		})
@@ -306,30 +306,30 @@ func (s *journalFixture) applierWithLostLease() (*applier, *spyDialer) {
 
 // A process can be suspended between an intent and its action, so the lease is checked
 // again before a command or an archive.
-func TestActionsRequireLease(table *testing.T) {
-	fixture := newDeletableFixture(table)
+func TestActionsRequireLease(t *testing.T) {
+	fixture := newDeletableFixture(t)
 	a, writerSpy := fixture.applierWithLostLease()
 	first := a.guard.snapshot.Inventories[0].Segments[0]
 	for name, result := range map[string]plugins.Result{
-		"command": a.sendCommand(table.Context(), plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS",
+		"command": a.sendCommand(t.Context(), plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS",
 			Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: changeReceiver}}),
-		"archive": a.archive(table.Context(), plugins.Action{ID: "save", Kind: plugins.KindArchive, QueueManager: "ORDERS",
+		"archive": a.archive(t.Context(), plugins.Action{ID: "save", Kind: plugins.KindArchive, QueueManager: "ORDERS",
 			Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"}),
 	} {
 		// "not s" matches both "not sent" and "not saved".
 		if result.State != plugins.Failed || !strings.Contains(result.Evidence, "not s") || !strings.Contains(result.Evidence, ledger.ErrLeaseLost.Error()) {
-			table.Errorf("%s: state %s, evidence %s", name, result.State, result.Evidence)
+			t.Errorf("%s: state %s, evidence %s", name, result.State, result.Evidence)
 		}
 	}
 	if len(writerSpy.sent) > 0 || len(writerSpy.saved) > 0 {
-		table.Errorf("commands %v were sent and receivers %v saved, want none", writerSpy.sent, writerSpy.saved)
+		t.Errorf("commands %v were sent and receivers %v saved, want none", writerSpy.sent, writerSpy.saved)
 	}
 }
 
 // If the lease expires before a command is retried, the command is not sent again and
 // nothing is deleted.
-func TestRetryRequiresLease(table *testing.T) {
-	fixture := newDeletableFixture(table)
+func TestRetryRequiresLease(t *testing.T) {
+	fixture := newDeletableFixture(t)
 	var suspended time.Duration
 	fixture.now = func() time.Time { return time.Now().Round(0).Add(suspended) }
 	plugin := newCommandPlugin(changeReceiver)
@@ -350,10 +350,10 @@ func TestRetryRequiresLease(table *testing.T) {
 	writerSpy.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
 	rec := fixture.run(connect.Apply, "unsaved")
 	if got := rec.Targets[0].Actions[0]; len(writerSpy.sent) != 1 || got.Outcome != "failed" || !strings.Contains(got.Evidence, "not sent") {
-		table.Errorf("the command was sent %d times, outcome %s, evidence %s; want once and failed", len(writerSpy.sent), got.Outcome, got.Evidence)
+		t.Errorf("the command was sent %d times, outcome %s, evidence %s; want once and failed", len(writerSpy.sent), got.Outcome, got.Evidence)
 	}
 	if removed > 0 {
-		table.Errorf("%d receivers were deleted, want none", removed)
+		t.Errorf("%d receivers were deleted, want none", removed)
 	}
 }
 
@@ -365,8 +365,8 @@ func shiftedClock(offset time.Duration) func() time.Time {
 // The agent's clock changes after a process has crashed. The crashed process's lease
 // lasts until the expiry time stored in the ledger, and the same receivers are deleted
 // whatever the agent's clock shows.
-func TestClockChangeBetweenRuns(table *testing.T) {
-	skipSequentialIfShort(table)
+func TestClockChangeBetweenRuns(t *testing.T) {
+	skipSequentialIfShort(t)
 	for name, test := range map[string]struct {
 		offset  time.Duration
 		expired bool // whether the crashed process's lease has expired
@@ -378,26 +378,26 @@ func TestClockChangeBetweenRuns(table *testing.T) {
 		"clock set forward by a month":   {30 * 24 * time.Hour, true},
 		"clock set forward by ten years": {10 * 365 * 24 * time.Hour, true},
 	} {
-		table.Run(name, func(table *testing.T) {
-			fixture := newDeletableFixture(table)
+		t.Run(name, func(t *testing.T) {
+			fixture := newDeletableFixture(t)
 			planOptions := fixture.options(connect.Plan, "unsaved")
-			planned, err := Run(table.Context(), planOptions)
+			planned, err := Run(t.Context(), planOptions)
 			fixture.must(err)
 			fixture.leaveCrashedRun()
 			before := fixture.receivers()
 			fixture.now = shiftedClock(test.offset)
-			rec, err := Run(table.Context(), fixture.options(connect.Apply, "unsaved"))
+			rec, err := Run(t.Context(), fixture.options(connect.Apply, "unsaved"))
 			fixture.must(err)
 			if !test.expired {
 				if len(rec.Targets) != 0 || len(rec.Run.Skipped) != 1 || !slices.Equal(before, fixture.receivers()) {
-					table.Fatalf("the lease is still valid, but the run is %+v and %v of %v remain", rec.Run, fixture.receivers(), before)
+					t.Fatalf("the lease is still valid, but the run is %+v and %v of %v remain", rec.Run, fixture.receivers(), before)
 				}
 				fixture.now = shiftedClock(test.offset + 48*time.Hour) // the lease expires eventually
-				rec, err = Run(table.Context(), fixture.options(connect.Apply, "unsaved"))
+				rec, err = Run(t.Context(), fixture.options(connect.Apply, "unsaved"))
 				fixture.must(err)
 			}
 			if rec.Run.Outcome != Applied || !slices.Equal(fixture.receivers(), before[len(planned.Targets[0].Actions):]) {
-				table.Errorf("%s: %v are left of %v", rec.Run.Outcome, fixture.receivers(), before)
+				t.Errorf("%s: %v are left of %v", rec.Run.Outcome, fixture.receivers(), before)
 			}
 		})
 	}
@@ -406,7 +406,7 @@ func TestClockChangeBetweenRuns(table *testing.T) {
 // The agent's clock jumps after the second delete. If it jumps forward, the lease has
 // expired and deletion stops. If it jumps back, the age of the guard's snapshot is
 // unknown, so the guard takes a new snapshot and deletion continues.
-func TestClockJumpsWhileDeleting(table *testing.T) {
+func TestClockJumpsWhileDeleting(t *testing.T) {
 	const allPlanned = -1
 	for name, test := range map[string]struct {
 		offset  time.Duration
@@ -415,8 +415,8 @@ func TestClockJumpsWhileDeleting(table *testing.T) {
 		"clock jumps forward": {30 * 24 * time.Hour, 2},
 		"clock jumps back":    {-2 * time.Hour, allPlanned},
 	} {
-		table.Run(name, func(table *testing.T) {
-			fixture := newDeletableFixture(table)
+		t.Run(name, func(t *testing.T) {
+			fixture := newDeletableFixture(t)
 			fixture.run(connect.Plan, "unsaved")
 			before := fixture.receivers()
 			fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
@@ -432,21 +432,21 @@ func TestClockJumpsWhileDeleting(table *testing.T) {
 			}
 			opts := fixture.options(connect.Apply, "unsaved")
 			opts.Now = func() time.Time { return fixture.now() }
-			rec, err := Run(table.Context(), opts)
+			rec, err := Run(t.Context(), opts)
 			if err != nil && test.deleted == allPlanned {
-				table.Fatal(err)
+				t.Fatal(err)
 			}
 			deleted := len(before) - len(fixture.receivers())
 			switch {
 			case test.deleted == allPlanned && (rec.Run.Outcome != Applied || deleted == 0):
-				table.Errorf("outcome %s, %d deleted, actions %s; want all planned deletes", rec.Run.Outcome, deleted, actionOutcomes(rec))
+				t.Errorf("outcome %s, %d deleted, actions %s; want all planned deletes", rec.Run.Outcome, deleted, actionOutcomes(rec))
 			case test.deleted != allPlanned && deleted != test.deleted:
-				table.Errorf("%d deleted, want %d; actions %s", deleted, test.deleted, actionOutcomes(rec))
+				t.Errorf("%d deleted, want %d; actions %s", deleted, test.deleted, actionOutcomes(rec))
 			case test.deleted != allPlanned && !hasFinding(rec.Targets[0], finding.RunStopped):
-				table.Errorf("no RunStopped finding: %v", rec.Targets[0].Findings)
+				t.Errorf("no RunStopped finding: %v", rec.Targets[0].Findings)
 			}
-			if _, err := fixture.ledger.Verify(table.Context()); err != nil {
-				table.Error(err)
+			if _, err := fixture.ledger.Verify(t.Context()); err != nil {
+				t.Error(err)
 			}
 		})
 	}

@@ -16,8 +16,8 @@ import (
 
 // history returns what the ledger has recorded about earlier snapshots of ORDERS, as
 // comma-separated rows without the header. The second column is the kind of row:
-// "restart" or "media" for a recovery point, and "unneeded" for a segment that no
-// recovery needs.
+// "restart" or "media" for a recovery point (the log position from which a restart or a
+// media recovery reads), and "unneeded" for a segment that no recovery needs.
 func (s *journalFixture) history() string {
 	s.t.Helper()
 	response, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuery})

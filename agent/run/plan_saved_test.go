@@ -24,6 +24,9 @@ import (
 // This file tests plans that are saved to a file and applied later. The tests use the IBM
 // i fixture; see journal_fixture_test.go for it and for the policies that they run by
 // name, such as "unsaved".
+//
+// The policy "unsaved" deletes receivers without archiving them first. Its name has
+// nothing to do with saved plans.
 
 var updateGolden = flag.Bool("update", false, "update the golden files")
 

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -32,7 +33,9 @@ import (
 // groupPolicies are the policies that tests on a groupFixture run by name:
 //
 //   - "backup" backs up the coupling facility structures.
-//   - "delete" deletes archive logs, and "migrate" migrates them.
+//   - "delete" deletes archive logs, and "migrate" migrates them (has the system move
+//     them off disk). Both keep the logs that any page set backup needs. A page set is a
+//     data set in which a member stores messages.
 //   - "newest-backup" deletes archive logs that the newest page set backup does not need.
 //   - "one-each" is like "delete", with max_deletes = 1.
 //   - "report" does not allow deleting archive logs, so it only reports them.
@@ -191,6 +194,30 @@ func (g *groupFixture) cataloguedLogs() (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// archiveLog returns the data set name of a member's archive log, given its log copy (1
+// or 2) and its number.
+func (g *groupFixture) archiveLog(member string, logCopy, number int) string {
+	g.t.Helper()
+	for _, name := range g.cataloguedLogs() {
+		if strings.HasPrefix(name, fmt.Sprintf("MQ.%s.ARC%d.", member, logCopy)) && strings.HasSuffix(name, fmt.Sprintf(".A%07d", number)) {
+			return name
+		}
+	}
+	g.t.Fatalf("%s has no archive log %d of copy %d in %v", member, number, logCopy, g.cataloguedLogs())
+	return ""
+}
+
+// removeDataSet deletes a data set's file directly, as if the data set had been lost.
+func (g *groupFixture) removeDataSet(name string) {
+	g.t.Helper()
+	g.must(filepath.WalkDir(g.dir, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Name() == name {
+			return os.Remove(path)
+		}
+		return err
+	}))
 }
 
 // options returns the options for a new run of the named policies on the group.

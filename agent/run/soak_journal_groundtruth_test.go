@@ -18,33 +18,37 @@ import (
 
 // This file reads the ground truth for TestJournalSoak: the receivers and recovery
 // points as the simulator knows them internally. The test compares the agent's
-// observations and predictions with it.
+// observations and predictions with it. A receiver is one file of an IBM i journal, and a
+// recovery point is the position in the journal from which a recovery starts reading.
 
 // receiver is a current or deleted receiver of the journal.
 type receiver struct {
 	name   string
-	attach time.Time // in the system's zone, to the second
+	attach time.Time // when the journal began writing to it; in the system's zone, to the second
 	start  wal.LSN   // the log position (log sequence number) of its first entry
 }
 
-// groundTruth holds the simulator's internal recovery positions. It is independent of
+// groundTruth holds the recovery points as the simulator knows them. It is independent of
 // what the agent observes.
 type groundTruth struct {
 	restart wal.LSN // where a restart starts reading
 	media   wal.LSN // where media recovery of all objects starts
 	queues  wal.LSN // where media recovery of all queues starts
 	manager wal.LSN // where media recovery of the queue manager object starts
-	// lastPublished holds the recovery points that the queue manager last announced in
-	// its messages, which may be out of date. isPublishedCurrent is set if they are up to
-	// date.
-	lastPublished      qmgr.Points
-	isPublishedCurrent bool
+	// published holds the recovery points that the queue manager last published, that is,
+	// reported in the messages AMQ7460 (restart) and AMQ7462 (media recovery). The real
+	// points may have moved on since.
+	published qmgr.Points
+	// publishedPointsUpToDate is set if both published points equal the real ones.
+	publishedPointsUpToDate bool
 }
 
 // groundTruthOf reads the internal state of a running queue manager.
 func groundTruthOf(e *sim.Estate) groundTruth {
 	m := e.IBMiManager("ORDERS")
 	points := m.Engine().Status().RecoveryPoints
+	// queues and manager start at the last checkpoint. The loop moves each back to the
+	// oldest media recovery point of the objects that it covers.
 	truth := groundTruth{restart: points.Restart.LSN, media: points.Media.LSN, queues: points.Checkpoint.LSN, manager: points.Checkpoint.LSN}
 	for _, o := range m.Engine().Objects() {
 		if o.Ref.Kind == engine.Queue {
@@ -53,11 +57,11 @@ func groundTruthOf(e *sim.Estate) groundTruth {
 			truth.manager = min(truth.manager, o.Media.LSN)
 		}
 	}
-	truth.lastPublished = m.Points()
-	same := func(p qmgr.Point, actual engine.LogPoint) bool {
+	truth.published = m.Points()
+	sameTime := func(p qmgr.Point, actual engine.LogPoint) bool {
 		return p.Time.Equal(actual.Time.Truncate(time.Millisecond))
 	}
-	truth.isPublishedCurrent = same(truth.lastPublished.Startup, points.Restart) && same(truth.lastPublished.Media, points.Media)
+	truth.publishedPointsUpToDate = sameTime(truth.published.Startup, points.Restart) && sameTime(truth.published.Media, points.Media)
 	return truth
 }
 
@@ -68,8 +72,8 @@ type receiverChain struct {
 	readable map[wal.LSN]bool // by the receiver's start position
 }
 
-// scan reads the receivers from the simulated disk. The estate must not be open for
-// writing.
+// scan reads the receivers from the simulated disk. The estate (the simulated systems in
+// dir) must not be open for writing.
 func (c *receiverChain) scan(ctx context.Context, dir string) error {
 	e, err := sim.OpenReadOnly(ctx, dir)
 	if err != nil {
@@ -89,9 +93,10 @@ func (c *receiverChain) scan(ctx context.Context, dir string) error {
 			continue // nothing was written to it yet
 		}
 		isComplete := r.Status == os400.Attached || r.Status == os400.Online || r.Status == os400.Saved
+		// A receiver is associated if it is linked into the journal's chain of receivers.
 		c.readable[r.Start] = isComplete && r.Associated && !r.Damaged
 		if !slices.ContainsFunc(c.all, func(l receiver) bool { return l.start == r.Start }) {
-			c.all = append(c.all, receiver{r.Name, r.Attach.In(zone), r.Start})
+			c.all = append(c.all, receiver{name: r.Name, attach: r.Attach.In(zone), start: r.Start})
 		}
 	}
 	slices.SortFunc(c.all, func(a, b receiver) int { return cmp.Compare(a.start, b.start) })
@@ -121,13 +126,13 @@ func (c *receiverChain) missingFrom(position wal.LSN) []receiver {
 // isLagging reports whether a recovery point is old enough for the journal plugin to warn
 // about it: at least 20 receivers or 7 days behind.
 func (c *receiverChain) isLagging(p qmgr.Point, now time.Time) bool {
-	later := 0
+	attachedSince := 0
 	for _, r := range c.all {
 		if !r.attach.Before(p.Time.Truncate(time.Second)) {
-			later++
+			attachedSince++
 		}
 	}
-	return later >= 20 || now.Sub(p.Time) >= 7*24*time.Hour
+	return attachedSince >= 20 || now.Sub(p.Time) >= 7*24*time.Hour
 }
 
 func receiverNames(list []receiver) string {

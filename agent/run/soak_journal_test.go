@@ -46,9 +46,9 @@ func (t *tally) add(name string, n int) {
 //
 // On some nights, and on the last, it injects disasters into a copy of the system (see
 // soak_journal_disaster_test.go). A recovery that the policy guarantees must succeed
-// without a restore. Any other recovery may fail with AMQ7432 (journal entry not available), but must
-// succeed after restoring the range that the run predicted. No committed persistent
-// message may be lost.
+// without a restore. Any other recovery may fail with AMQ7432 (journal entry not
+// available), but must succeed after restoring the range that the run predicted. No
+// committed persistent message may be lost.
 func TestJournalSoak(t *testing.T) {
 	testrun.Checks(t, 1, 30)          // 1 random sequence normally, 30 in the nightly CI run
 	nightCount := testrun.Pick(8, 30) // 8 nights normally, 30 in the nightly CI run
@@ -98,11 +98,13 @@ func TestJournalSoak(t *testing.T) {
 // isJustified reports whether a finding is explained by the simulator's state or the
 // events so far. No event justifies a critical finding.
 func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth) bool {
+	// The agent knows a recovery point (where a recovery starts reading) only as the queue
+	// manager last published it in a message.
 	switch f.Code {
 	case finding.MediaPointNotMoving:
-		return s.isLagging(actual.lastPublished.Media, s.now())
+		return s.isLagging(actual.published.Media, s.now())
 	case finding.StartupPointNotMoving:
-		return s.isLagging(actual.lastPublished.Startup, s.now())
+		return s.isLagging(actual.published.Startup, s.now())
 	case finding.SaveDoubtful: // a receiver was saved while it was attached
 		return s.occurrences["save by the operator"] > 0
 	case finding.RemoteJournalBehind:
@@ -178,7 +180,7 @@ func (s *soakFixture) checkAgainstGroundTruth(t record.Target, predicted record.
 	// The agent can predict exactly only if the recovery points that it read are up to
 	// date. A warning can also mean that it had to assume an older point to be safe.
 	hasWarning := slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Severity == finding.Warning })
-	exact := actual.isPublishedCurrent && !hasWarning
+	exact := actual.publishedPointsUpToDate && !hasWarning
 	s.checkPrediction("restart", predicted.Restart, missingForRestart, exact)
 	s.checkPrediction("media recovery", predicted.MediaRecovery, s.missingFrom(actual.media), exact)
 	// A restart that finds a damaged object must recover it too, so it reads both ranges.
