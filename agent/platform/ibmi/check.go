@@ -22,7 +22,7 @@ type checker struct {
 	ctx     context.Context
 	target  mq.Target
 	querier mq.Querier
-	needs   platform.Needs // selects the checks to run
+	needs   platform.Needs // selects the operations to check, such as planning or deleting
 	user    profile
 }
 
@@ -39,8 +39,8 @@ func (c *checker) run() []platform.CheckResult {
 			results = append(results, result)
 		}
 	}
-	for _, check := range objects.objectChecks(c.needs.Stores, c.user) {
-		if result, ok := c.checkObjects(check, objects); ok {
+	for _, req := range objects.requirements(c.needs.Stores, c.user) {
+		if result, ok := c.checkRequirement(req, objects); ok {
 			results = append(results, result)
 		}
 	}
@@ -61,39 +61,39 @@ const mqsIni = "/QIBM/UserData/mqm/mqs.ini"
 // queryCheck is a query that must succeed.
 type queryCheck struct {
 	description string
-	uses        []platform.Use // the operations that need the query, such as planning
+	operations  []platform.Use // the operations that need the query, such as planning
 	optional    bool           // mqhk can work without the query
 	language    mq.Language
 	text        string
 	// validate, if not nil, returns the problem with a response, or "" if there is none.
 	validate func([]byte) string
-	// grant is the command that authorizes the query. It is empty if an [objectCheck]
-	// already suggests that command.
+	// grant is the command that authorizes the query. It is empty if the check of an
+	// object in check_authority.go already suggests that command.
 	grant string
 }
 
 // queryChecks returns the queries that docs/ibmi.md lists, for the library and journal of
 // this queue manager. Each must have the same text as in core/observe/ibmi, so that a
 // recorded transcript can answer it. An ASP (auxiliary storage pool) is a set of disks.
-func (l managerObjects) queryChecks(user profile) []queryCheck {
+func (m managerObjects) queryChecks(user profile) []queryCheck {
 	plan := []platform.Use{platform.ForPlan}
 	return []queryCheck{
-		{description: "mqs.ini", uses: plan, optional: true, language: mq.File, text: mqsIni,
+		{description: "mqs.ini", operations: plan, optional: true, language: mq.File, text: mqsIni,
 			grant: "CHGAUT OBJ('" + mqsIni + "') USER(" + user.name + ") DTAAUT(*R)"},
-		{description: "JOURNAL_INFO shows the journal", uses: plan, language: mq.SQL,
-			text:     "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='" + l.library + "'",
+		{description: "JOURNAL_INFO shows the journal", operations: plan, language: mq.SQL,
+			text:     "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='" + m.library + "'",
 			validate: requireTable(1, "JOURNAL_NAME", "JOURNAL_LIBRARY", "NUMBER_JOURNAL_RECEIVERS")},
-		{description: "JOURNAL_RECEIVER_INFO lists the receivers", uses: plan, language: mq.SQL,
-			text:     "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='" + l.library + "' JOURNAL_NAME='" + l.journal + "'",
-			validate: l.validateReceiverList},
-		{description: "AMQJRNINF can be read", uses: plan, language: mq.UsrSpc, text: l.library + "/AMQJRNINF", validate: validateJournalInfo},
-		{description: "MESSAGE_QUEUE_INFO can be read", uses: plan, optional: true, language: mq.SQL,
-			text:     "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='" + l.library + "' MESSAGE_QUEUE_NAME='QMQMMSG'",
+		{description: "JOURNAL_RECEIVER_INFO lists the receivers", operations: plan, language: mq.SQL,
+			text:     "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='" + m.library + "' JOURNAL_NAME='" + m.journal + "'",
+			validate: m.validateReceiverList},
+		{description: "AMQJRNINF can be read", operations: plan, language: mq.UsrSpc, text: m.library + "/AMQJRNINF", validate: validateJournalInfo},
+		{description: "MESSAGE_QUEUE_INFO can be read", operations: plan, optional: true, language: mq.SQL,
+			text:     "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='" + m.library + "' MESSAGE_QUEUE_NAME='QMQMMSG'",
 			validate: requireTable(0, "MESSAGE_ID", "MESSAGE_TEXT", "MESSAGE_TIMESTAMP")},
-		{description: "queue manager status", uses: plan, optional: true, language: mq.MQSC, text: "DISPLAY QMSTATUS ALL", grant: user.joinAdminsCommand()},
-		{description: "queue depths", uses: []platform.Use{platform.ForImages}, language: mq.MQSC,
+		{description: "queue manager status", operations: plan, optional: true, language: mq.MQSC, text: "DISPLAY QMSTATUS ALL", grant: user.joinAdminsCommand()},
+		{description: "queue depths", operations: []platform.Use{platform.ForImages}, language: mq.MQSC,
 			text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", grant: user.joinAdminsCommand()},
-		{description: "free space in the ASP", uses: []platform.Use{platform.ForImages}, language: mq.Space, text: "*SYSTEM"},
+		{description: "free space in the ASP", operations: []platform.Use{platform.ForImages}, language: mq.Space, text: "*SYSTEM"},
 	}
 }
 
@@ -117,12 +117,12 @@ func requireTable(minRows int, columns ...string) func([]byte) string {
 // validateReceiverList checks that the list of receivers has the needed columns and is as
 // long as the journal says. IBM i omits the receivers to which the user is not
 // authorized.
-func (l managerObjects) validateReceiverList(body []byte) string {
+func (m managerObjects) validateReceiverList(body []byte) string {
 	if problem := requireTable(1, "JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP")(body); problem != "" {
 		return problem
 	}
-	if l.journalReceivers > l.listedReceivers {
-		return fmt.Sprintf("%d of %d are listed: the user is not authorized to the others", l.listedReceivers, l.journalReceivers)
+	if m.journalReceivers > m.listedReceivers {
+		return fmt.Sprintf("%d of %d are listed: the user is not authorized to the others", m.listedReceivers, m.journalReceivers)
 	}
 	return ""
 }
@@ -140,7 +140,7 @@ func validateJournalInfo(body []byte) string {
 // checkQuery runs one check. It returns false if the check is skipped, because it
 // concerns none of the operations that c.needs selects.
 func (c *checker) checkQuery(check queryCheck) (platform.CheckResult, bool) {
-	result := platform.CheckResult{Description: check.description, Uses: c.needs.Filter(check.uses...), Optional: check.optional, Verdict: platform.Yes}
+	result := platform.CheckResult{Description: check.description, Uses: c.needs.Filter(check.operations...), Optional: check.optional, Verdict: platform.Yes}
 	if len(result.Uses) == 0 {
 		return result, false
 	}

@@ -14,44 +14,53 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file holds the preflight checks of the user's authorities to IBM i objects. An
-// authority is a permission such as *READ or *OBJEXIST (delete or save the object).
-// CHKOBJ tests it, and GRTOBJAUT grants it. A receiver is one log file of a journal.
+// This file holds the preflight checks ("mqhk target check") of the user's authorities to
+// IBM i objects. An authority is a permission such as *READ or *OBJEXIST (delete or save
+// the object); *USE is IBM's name for the set *OBJOPR, *READ and *EXECUTE. The command
+// CHKOBJ tests authorities, and GRTOBJAUT grants them. A receiver is one log file of a
+// journal.
 //
-// A use is a purpose for which mqhk needs an authority, such as planning or deleting; see
-// [platform.Use]. It is unrelated to *USE, IBM's name for a predefined set of
-// authorities. [platform.Needs] says which uses are to be checked.
+// Each operation of mqhk (a [platform.Use]), such as planning or deleting, needs
+// different authorities. The first part of the file lists them, as one requirement per
+// object. The second part, from checkRequirement on, tests the requirements on the
+// system.
 
-// objectCheck lists the authorities that each use requires on one object.
-type objectCheck struct {
+// requirement lists the authorities that mqhk needs on one object.
+type requirement struct {
 	description string
 	object      object
-	required    map[platform.Use][]string
-	optional    bool // mqhk works without the authorities, but observes less
-	// instances are the objects to test if the name of object is generic, that is, has a
-	// wildcard, as in AMQA*.
-	instances []object
-	// grant is the command to suggest for a failure that GRTOBJAUT cannot fix: it creates
-	// a missing library, or adds the user to the group that may run a command.
-	grant string
+	byOperation map[platform.Use][]string // the authorities that each operation needs
+	optional    bool                      // mqhk works without the authorities, but observes less
+	// receivers is set only if object stands for all receivers, with a name such as
+	// AMQA*. It lists the individual receivers to test.
+	receivers []object
+	// createLibraryCommand, if set, is suggested when object is a library that does not
+	// exist.
+	createLibraryCommand string
+	// joinGroupCommand, if set, is suggested instead of GRTOBJAUT when object is a
+	// command that only the members of a group may run.
+	joinGroupCommand string
 }
 
-// authoritiesFor returns the authorities on the object that the uses in needs require,
-// and which of those uses require any.
-func (check objectCheck) authoritiesFor(needs platform.Needs) (authorities []string, uses []platform.Use) {
-	for _, use := range platform.SegmentUses() {
-		if list := check.required[use]; len(list) > 0 && needs.Includes(use) {
-			authorities, uses = unionAuthorities(authorities, list), append(uses, use)
+// authoritiesFor returns the union of the authorities in req.byOperation, restricted to
+// the operations that are being checked (see [platform.Needs]). It also returns the
+// operations that contributed an authority. For example, planning and deleting together
+// need *OBJOPR and *READ on the journal.
+func (req requirement) authoritiesFor(needs platform.Needs) (authorities []string, operations []platform.Use) {
+	allOperations := platform.SegmentUses() // plan, delete, save, record images, restore
+	for _, operation := range allOperations {
+		if list := req.byOperation[operation]; len(list) > 0 && needs.Includes(operation) {
+			authorities, operations = unionAuthorities(authorities, list), append(operations, operation)
 		}
 	}
-	return authorities, uses
+	return authorities, operations
 }
 
 // managerObjects names the IBM i objects that belong to a queue manager.
 type managerObjects struct {
 	library, journal string
-	receiverPrefix   string
-	// receivers are the receivers to test.
+	receiverPrefix   string // the start of every receiver's name, such as AMQA
+	// receivers are the receivers to test, at most maxTestedReceivers.
 	receivers        []recovery.SegmentID
 	listedReceivers  int // number of receivers that the user can list
 	journalReceivers int // number of receivers that the journal reports; 0 if unknown
@@ -87,116 +96,120 @@ func newManagerObjects(target mq.Target, state ibmi.JournalState) managerObjects
 	return objects
 }
 
-// objectChecks returns one check for each object to which mqhk needs authorities. A user
+// requirements returns one entry for each object to which mqhk needs authorities. A user
 // with the special (system-wide) authority *SAVSYS needs fewer object authorities for
 // saving and restoring.
 //
 // Sources: the IBM i Security Reference (tables "Journal commands", "Journal receiver
 // commands", "Common commands for most objects" and "File commands"), the QSYS2 services,
 // and "Access authorities for IBM MQ objects on IBM i".
-func (l managerObjects) objectChecks(stores []connect.Store, user profile) []objectCheck {
+func (m managerObjects) requirements(stores []connect.Store, user profile) []requirement {
 	saveReceiver := []string{"*OBJEXIST"}
 	addToLibrary := []string{"*READ", "*ADD", "*EXECUTE"}
 	restoreToLibrary := addToLibrary
 	if user.hasSpecial("*SAVSYS") {
 		saveReceiver, restoreToLibrary = nil, []string{"*EXECUTE"}
 	}
-	checks := []objectCheck{
-		{description: "queue manager library", object: object{"QSYS", l.library, "*LIB"}, required: map[platform.Use][]string{
+	reqs := []requirement{
+		{description: "queue manager library", object: object{"QSYS", m.library, "*LIB"}, byOperation: map[platform.Use][]string{
 			platform.ForPlan: {"*EXECUTE"}, platform.ForDelete: {"*EXECUTE"}, platform.ForSave: {"*EXECUTE"}, platform.ForImages: {"*EXECUTE"}, platform.ForRestore: restoreToLibrary,
 		}},
-		{description: "journal", object: object{l.library, l.journal, "*JRN"}, required: map[platform.Use][]string{
+		{description: "journal", object: object{m.library, m.journal, "*JRN"}, byOperation: map[platform.Use][]string{
 			platform.ForPlan: {"*OBJOPR", "*READ"}, platform.ForDelete: {"*OBJOPR"}, platform.ForImages: {"*OBJOPR", "*OBJMGT", "*UPD"}, platform.ForRestore: {"*OBJOPR", "*OBJMGT"},
 		}},
-		{description: "receivers", object: object{l.library, l.receiverPrefix + "*", "*JRNRCV"}, instances: l.receiverObjects(), required: map[platform.Use][]string{
+		{description: "receivers", object: object{m.library, m.receiverPrefix + "*", "*JRNRCV"}, receivers: m.receiverObjects(), byOperation: map[platform.Use][]string{
 			platform.ForPlan: {"*OBJOPR", "*READ"}, platform.ForDelete: {"*OBJOPR", "*OBJEXIST", "*READ"}, platform.ForSave: saveReceiver, platform.ForImages: {"*OBJMGT", "*USE"},
 		}},
-		{description: "user space", object: object{l.library, "AMQJRNINF", "*USRSPC"}, required: map[platform.Use][]string{platform.ForPlan: {"*USE"}}},
+		{description: "user space", object: object{m.library, "AMQJRNINF", "*USRSPC"}, byOperation: map[platform.Use][]string{platform.ForPlan: {"*USE"}}},
 	}
-	for _, q := range l.messageQueues {
-		checks = append(checks, objectCheck{description: "message queue", object: q, optional: true, required: map[platform.Use][]string{platform.ForPlan: {"*USE"}}})
+	for _, q := range m.messageQueues {
+		reqs = append(reqs, requirement{description: "message queue", object: q, optional: true, byOperation: map[platform.Use][]string{platform.ForPlan: {"*USE"}}})
 	}
-	checks = append(checks, commandChecks(user)...)
+	reqs = append(reqs, commandRequirements(user)...)
 	for _, store := range stores {
 		if store.Library != "" {
-			checks = append(checks, objectCheck{
+			reqs = append(reqs, requirement{
 				description: "save file library", object: object{"QSYS", store.Library, "*LIB"},
-				required: map[platform.Use][]string{platform.ForSave: addToLibrary, platform.ForRestore: addToLibrary}, grant: "CRTLIB LIB(" + store.Library + ") AUT(*EXCLUDE)",
+				byOperation:          map[platform.Use][]string{platform.ForSave: addToLibrary, platform.ForRestore: addToLibrary},
+				createLibraryCommand: "CRTLIB LIB(" + store.Library + ") AUT(*EXCLUDE)",
 			})
 		}
 	}
 	if !user.hasSpecial("*SAVSYS") { // RSTOBJ restores the receiver's original owner
-		checks = append(checks, objectCheck{description: "owner of the receivers", object: object{"QSYS", "QMQM", "*USRPRF"}, required: map[platform.Use][]string{platform.ForRestore: {"*ADD"}}})
+		reqs = append(reqs, requirement{description: "owner of the receivers", object: object{"QSYS", "QMQM", "*USRPRF"}, byOperation: map[platform.Use][]string{platform.ForRestore: {"*ADD"}}})
 	}
-	return mergeChecks(checks)
+	return mergeRequirements(reqs)
 }
 
-func (l managerObjects) receiverObjects() []object {
-	objects := make([]object, len(l.receivers))
-	for i, id := range l.receivers {
+func (m managerObjects) receiverObjects() []object {
+	objects := make([]object, len(m.receivers))
+	for i, id := range m.receivers {
 		objects[i] = object{id.Library, id.Name, "*JRNRCV"}
 	}
 	return objects
 }
 
-// commandChecks returns the checks for the commands that mqhk runs. RCDMQMIMG (record
-// media images) requires membership of the group QMQMADM, regardless of other grants.
-func commandChecks(user profile) []objectCheck {
-	var checks []objectCheck
+// commandRequirements returns the requirements for the commands that mqhk runs. A command
+// is an object too, and running it needs *USE. RCDMQMIMG (record media images) requires
+// membership of the group QMQMADM, regardless of other authorities.
+func commandRequirements(user profile) []requirement {
+	var reqs []requirement
 	for _, c := range []struct {
-		name string
-		uses []platform.Use
+		name       string
+		operations []platform.Use
 	}{
 		{"DLTJRNRCV", []platform.Use{platform.ForDelete}}, {"CHGJRN", []platform.Use{platform.ForImages}}, {"CRTSAVF", []platform.Use{platform.ForSave, platform.ForRestore}},
 		{"SAVOBJ", []platform.Use{platform.ForSave}}, {"RSTOBJ", []platform.Use{platform.ForRestore}}, {"DLTF", []platform.Use{platform.ForSave, platform.ForRestore}},
 	} {
-		check := objectCheck{description: "command", object: object{"QSYS", c.name, "*CMD"}, required: map[platform.Use][]string{}}
-		for _, use := range c.uses {
-			check.required[use] = []string{"*USE"}
+		req := requirement{description: "command", object: object{"QSYS", c.name, "*CMD"}, byOperation: map[platform.Use][]string{}}
+		for _, operation := range c.operations {
+			req.byOperation[operation] = []string{"*USE"}
 		}
-		checks = append(checks, check)
+		reqs = append(reqs, req)
 	}
-	return append(checks, objectCheck{
-		description: "command", object: object{"QMQM", "RCDMQMIMG", "*CMD"}, required: map[platform.Use][]string{platform.ForImages: {"*USE"}}, grant: user.joinAdminsCommand(),
+	return append(reqs, requirement{
+		description: "command", object: object{"QMQM", "RCDMQMIMG", "*CMD"}, byOperation: map[platform.Use][]string{platform.ForImages: {"*USE"}},
+		joinGroupCommand: user.joinAdminsCommand(),
 	})
 }
 
-// mergeChecks combines the checks of the same object, so that one grant covers everything
-// required of it.
-func mergeChecks(checks []objectCheck) []objectCheck {
-	var merged []objectCheck
-	for _, check := range checks {
-		i := slices.IndexFunc(merged, func(a objectCheck) bool { return a.object == check.object })
+// mergeRequirements combines the requirements for the same object, so that one GRTOBJAUT
+// command can grant all its authorities.
+func mergeRequirements(reqs []requirement) []requirement {
+	var merged []requirement
+	for _, req := range reqs {
+		i := slices.IndexFunc(merged, func(a requirement) bool { return a.object == req.object })
 		if i < 0 {
-			merged = append(merged, check)
+			merged = append(merged, req)
 			continue
 		}
-		for use, authorities := range check.required {
-			merged[i].required[use] = unionAuthorities(merged[i].required[use], authorities)
+		for operation, authorities := range req.byOperation {
+			merged[i].byOperation[operation] = unionAuthorities(merged[i].byOperation[operation], authorities)
 		}
 	}
 	return merged
 }
 
-// checkObjects runs one check. It returns false if none of the uses in c.needs requires
-// an authority on the object.
-func (c *checker) checkObjects(check objectCheck, manager managerObjects) (platform.CheckResult, bool) {
-	authorities, uses := check.authoritiesFor(c.needs)
-	if len(uses) == 0 {
+// checkRequirement tests whether the user has the authorities in req. It returns false,
+// and tests nothing, if the operations that c.needs selects need no authority on the
+// object.
+func (c *checker) checkRequirement(req requirement, manager managerObjects) (platform.CheckResult, bool) {
+	authorities, operations := req.authoritiesFor(c.needs)
+	if len(operations) == 0 {
 		return platform.CheckResult{}, false
 	}
-	result := platform.CheckResult{Description: fmt.Sprintf("%s %s %s %s", check.description, check.object, check.object.kind, strings.Join(authorities, " ")), Uses: uses, Optional: check.optional, Verdict: platform.Yes}
-	objects := []object{check.object}
-	if check.object.kind == "*JRNRCV" { // journal receivers
-		objects = check.instances
+	result := platform.CheckResult{Description: fmt.Sprintf("%s %s %s %s", req.description, req.object, req.object.kind, strings.Join(authorities, " ")), Uses: operations, Optional: req.optional, Verdict: platform.Yes}
+	objects := []object{req.object}
+	if req.object.kind == "*JRNRCV" { // journal receivers
+		objects = req.receivers
 		c.checkReceiverCount(&result, manager)
 	}
 	for _, o := range objects {
-		c.checkInstance(&result, check, o, authorities)
+		c.testObject(&result, req, o, authorities)
 	}
-	// If only checkReceiverCount has failed, no grant has been suggested yet.
-	if result.Verdict == platform.No && len(result.Grant) == 0 && check.object.kind == "*JRNRCV" {
-		c.setGrant(&result, check, authorities)
+	// If the only failure came from checkReceiverCount, no fix has been suggested yet.
+	if result.Verdict == platform.No && len(result.Grant) == 0 && req.object.kind == "*JRNRCV" {
+		c.suggestFix(&result, req, authorities)
 	}
 	return result, true
 }
@@ -217,11 +230,12 @@ func (c *checker) checkReceiverCount(result *platform.CheckResult, manager manag
 	}
 }
 
-// checkInstance runs CHKOBJ for one object and keeps the worst verdict in result: No is
-// worse than Unknown, which is worse than Yes.
-func (c *checker) checkInstance(result *platform.CheckResult, check objectCheck, o object, authorities []string) {
+// testObject tests the authorities on o, which is req.object or one of req.receivers.
+// Several receivers share one result, so it keeps the worst verdict: No is worse than
+// Unknown, which is worse than Yes.
+func (c *checker) testObject(result *platform.CheckResult, req requirement, o object, authorities []string) {
 	if o.name == deleteCommand {
-		c.checkCommand(result, check, authorities)
+		c.lookUpCommandAuthority(result, req, authorities)
 		return
 	}
 	text, err := chkobjCommand(o, authorities)
@@ -236,12 +250,12 @@ func (c *checker) checkInstance(result *platform.CheckResult, check objectCheck,
 	switch cause {
 	case causeDenied:
 		result.Verdict = platform.No
-		c.setGrant(result, check, authorities)
+		c.suggestFix(result, req, authorities)
 	case causeNotFound:
 		result.Verdict = platform.No
-		if o.kind == "*LIB" && check.grant != "" {
-			result.Grant = []string{check.grant}
-			if text, err := grantCommand(check.object, c.user.name, authorities); err == nil {
+		if o.kind == "*LIB" && req.createLibraryCommand != "" {
+			result.Grant = []string{req.createLibraryCommand}
+			if text, err := grantCommand(req.object, c.user.name, authorities); err == nil {
 				result.Grant = append(result.Grant, text)
 			}
 		}
@@ -252,30 +266,32 @@ func (c *checker) checkInstance(result *platform.CheckResult, check objectCheck,
 	}
 }
 
-// setGrant records the command that grants the authorities.
-func (c *checker) setGrant(result *platform.CheckResult, check objectCheck, authorities []string) {
-	if check.object.kind == "*CMD" && check.grant != "" {
-		result.Grant = []string{check.grant}
+// suggestFix sets result.Grant to the command with which an administrator can give the
+// user the authorities.
+func (c *checker) suggestFix(result *platform.CheckResult, req requirement, authorities []string) {
+	if req.object.kind == "*CMD" && req.joinGroupCommand != "" {
+		result.Grant = []string{req.joinGroupCommand}
 		return
 	}
-	if text, err := grantCommand(check.object, c.user.name, authorities); err == nil {
+	if text, err := grantCommand(req.object, c.user.name, authorities); err == nil {
 		result.Grant = []string{text}
 	}
 }
 
-// deleteCommand is the command that deletes receivers. The authority to it is checked
-// with the SQL view OBJECT_PRIVILEGES instead of CHKOBJ, because [classify.Classify]
-// rejects any CL query that contains its name.
+// deleteCommand is the command that deletes receivers. The authority to it is read from
+// the SQL view OBJECT_PRIVILEGES. CHKOBJ cannot be sent for it, because the filter that
+// keeps queries read-only, [classify.Classify], rejects any CL query that contains this
+// name.
 const deleteCommand = "DLTJRNRCV"
 
 // sufficientForCommand lists the predefined authorities that allow a command to be run.
 var sufficientForCommand = []string{"*USE", "*CHANGE", "*ALL"}
 
-// checkCommand checks the authority to run a command. An authority granted to the user
-// takes precedence over that of the MQ administrators' group, QMQMADM, which takes
-// precedence over the public authority.
-func (c *checker) checkCommand(result *platform.CheckResult, check objectCheck, authorities []string) {
-	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+check.object.name+"' AND OBJECT_TYPE='*CMD'")
+// lookUpCommandAuthority sets the verdict for a command from the SQL view
+// OBJECT_PRIVILEGES. An authority granted to the user takes precedence over that of the
+// MQ administrators' group, QMQMADM, which takes precedence over the public authority.
+func (c *checker) lookUpCommandAuthority(result *platform.CheckResult, req requirement, authorities []string) {
+	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+req.object.name+"' AND OBJECT_TYPE='*CMD'")
 	if err != nil {
 		result.Verdict = platform.Unknown
 		_, result.Detail = classifyFailure(err)
@@ -290,12 +306,12 @@ func (c *checker) checkCommand(result *platform.CheckResult, check objectCheck, 
 		for _, privilege := range table.Rows() {
 			// The holder's name is in one of these two columns.
 			holder := privilege.Text("AUTHORIZATION_NAME") + privilege.Text("AUTHORIZATION_USER")
-			if holder != user || privilege.Text("SYSTEM_OBJECT_NAME") != check.object.name {
+			if holder != user || privilege.Text("SYSTEM_OBJECT_NAME") != req.object.name {
 				continue
 			}
 			result.Detail = user + " has " + privilege.Text("OBJECT_AUTHORITY")
 			if result.Verdict = commandAuthorityVerdict(privilege); result.Verdict == platform.No {
-				c.setGrant(result, check, authorities)
+				c.suggestFix(result, req, authorities)
 			}
 			return
 		}
@@ -334,18 +350,18 @@ var authorityOrder = []string{
 	"*OBJOPR", "*OBJMGT", "*OBJEXIST", "*OBJALTER", "*OBJREF", "*READ", "*ADD", "*UPD", "*DLT", "*EXECUTE",
 }
 
-// useAuthorities are the authorities that make up *USE.
-var useAuthorities = []string{"*OBJOPR", "*READ", "*EXECUTE"}
+// starUseAuthorities are the authorities that make up *USE.
+var starUseAuthorities = []string{"*OBJOPR", "*READ", "*EXECUTE"}
 
 // unionAuthorities returns the union of lists, in the order of authorityOrder. A union
-// that equals useAuthorities is abbreviated to *USE.
+// that equals starUseAuthorities is abbreviated to *USE.
 func unionAuthorities(lists ...[]string) []string {
 	all := slices.Concat(lists...)
 	if slices.Contains(all, "*USE") {
-		all = append(all, useAuthorities...)
+		all = append(all, starUseAuthorities...)
 	}
 	authorities := slices.DeleteFunc(slices.Clone(authorityOrder), func(authority string) bool { return !slices.Contains(all, authority) })
-	if slices.Equal(authorities, useAuthorities) {
+	if slices.Equal(authorities, starUseAuthorities) {
 		return []string{"*USE"}
 	}
 	return authorities
@@ -366,7 +382,7 @@ func grantCommand(o object, user string, authorities []string) (string, error) {
 
 // object identifies an IBM i object.
 type object struct {
-	library, name string // name may be generic, such as AMQA*
+	library, name string // name may end in a wildcard, as in AMQA*
 	kind          string // object type, such as *JRN
 }
 
@@ -375,7 +391,7 @@ type object struct {
 func (o object) command(commandName string, extra []cl.Param, authorities []string) (string, error) {
 	prefix := o.name
 	if n := len(prefix); n > 1 && prefix[n-1] == '*' {
-		prefix = prefix[:n-1]
+		prefix = prefix[:n-1] // validate AMQA* as AMQA
 	}
 	for _, name := range []string{o.library, prefix} {
 		if err := cl.CheckName(name); err != nil {

@@ -104,7 +104,7 @@ func (f *userFixture) revoke(o object, authorities []string, authority string) {
 	text, err := grantCommand(o, "MQHK", []string{"*EXCLUDE"})
 	if err == nil {
 		f.runAsAdmin(strings.Replace(text, "AUT()", "AUT(*EXCLUDE)", 1)) // grantCommand does not know *EXCLUDE
-		remaining := slices.DeleteFunc(expandUse(authorities), func(other string) bool { return other == authority })
+		remaining := slices.DeleteFunc(expandStarUse(authorities), func(other string) bool { return other == authority })
 		if len(remaining) > 0 {
 			text, err = grantCommand(o, "MQHK", remaining)
 			f.runAsAdmin(text)
@@ -113,12 +113,12 @@ func (f *userFixture) revoke(o object, authorities []string, authority string) {
 	f.must(err)
 }
 
-// expandUse replaces *USE with the individual authorities that it stands for.
-func expandUse(authorities []string) []string {
+// expandStarUse replaces *USE with the individual authorities that it stands for.
+func expandStarUse(authorities []string) []string {
 	var expanded []string
 	for _, authority := range authorities {
 		if authority == "*USE" {
-			expanded = append(expanded, useAuthorities...)
+			expanded = append(expanded, starUseAuthorities...)
 			continue
 		}
 		expanded = append(expanded, authority)
@@ -127,10 +127,9 @@ func expandUse(authorities []string) []string {
 }
 
 // needsFor selects the preflight checks for a run that plans and then performs one
-// operation. The argument use names that operation, such as [platform.ForDelete]. The
-// run's store is the test store vault.
-func needsFor(use platform.Use) platform.Needs {
-	return platform.Needs{Uses: []platform.Use{platform.ForPlan, use}, Stores: []connect.Store{vault}}
+// operation, such as [platform.ForDelete]. The run's store is the test store vault.
+func needsFor(operation platform.Use) platform.Needs {
+	return platform.Needs{Uses: []platform.Use{platform.ForPlan, operation}, Stores: []connect.Store{vault}}
 }
 
 // objects returns the current names of the queue manager's library, journal and
@@ -149,56 +148,56 @@ func (f *userFixture) objects() (objects managerObjects) {
 // operation fails, and the checks suggest exactly the grant that restores it. After that
 // grant, the checks and the operation succeed.
 func TestEachAuthorityIsNecessary(t *testing.T) {
-	for _, use := range platform.SegmentUses() {
-		t.Run(string(use), func(t *testing.T) {
+	allOperations := platform.SegmentUses() // plan, delete, save, record images, restore
+	for _, operation := range allOperations {
+		t.Run(string(operation), func(t *testing.T) {
 			t.Parallel()
 			f := newUserFixture(t)
-			needs := needsFor(use)
+			needs := needsFor(operation)
 			f.grantAll(needs)
-			f.must(f.perform(use))
+			f.must(f.perform(operation))
 			f.grantAll(needs) // a restored receiver has no private authorities
-			for _, check := range f.objects().objectChecks(needs.Stores, profile{name: "MQHK"}) {
-				authorities, _ := check.authoritiesFor(needs)
-				toRevoke := expandUse(check.required[use])
+			for _, req := range f.objects().requirements(needs.Stores, profile{name: "MQHK"}) {
+				authorities, _ := req.authoritiesFor(needs)
+				toRevoke := expandStarUse(req.byOperation[operation])
 				if testing.Short() {
 					toRevoke = toRevoke[:min(1, len(toRevoke))]
 				}
 				for _, authority := range toRevoke {
-					f.testWithout(use, check, authorities, authority)
+					f.testWithout(operation, req, authorities, authority)
 				}
 			}
 		})
 	}
 }
 
-// testWithout revokes one authority on the object of check and verifies that the
+// testWithout revokes one authority on the object of req and verifies that the
 // operation fails. It then runs the suggested grant and verifies that the operation
 // succeeds. authorities lists all the authorities that the run needs on that object.
-func (f *userFixture) testWithout(use platform.Use, check objectCheck, authorities []string, authority string) {
+func (f *userFixture) testWithout(operation platform.Use, req requirement, authorities []string, authority string) {
 	f.t.Helper()
-	needs := needsFor(use)
-	name := fmt.Sprintf("%s: %s without %s", use, check.object, authority)
-	f.revoke(check.object, authorities, authority)
-	// Most checks suggest a GRTOBJAUT command. check.grant is an alternative command; for
-	// a library, it applies only if the library is missing.
-	want := check.grant
-	if want == "" || check.object.kind == "*LIB" {
+	needs := needsFor(operation)
+	name := fmt.Sprintf("%s: %s without %s", operation, req.object, authority)
+	f.revoke(req.object, authorities, authority)
+	// The suggested fix is a GRTOBJAUT command, unless the user has to join a group.
+	want := req.joinGroupCommand
+	if want == "" {
 		var err error
-		want, err = grantCommand(check.object, "MQHK", authorities)
+		want, err = grantCommand(req.object, "MQHK", authorities)
 		f.must(err)
 	}
 	before := f.check(needs)
 	if got := grants(before); !slices.Equal(got, []string{want}) {
 		f.t.Errorf("%s: grants %q, want %q\n%+v", name, got, want, notPassed(before))
 	}
-	if err := f.perform(use); err == nil {
+	if err := f.perform(operation); err == nil {
 		f.t.Errorf("%s: the operation succeeded without the authority", name)
 	}
 	f.runAsAdmin(want)
 	if failing := notPassed(f.check(needs)); len(failing) > 0 {
 		f.t.Errorf("%s: checks fail after the grant: %+v", name, failing)
 	}
-	if err := f.perform(use); err != nil {
+	if err := f.perform(operation); err != nil {
 		f.t.Errorf("%s: the operation fails after the grant: %v", name, err)
 	}
 	f.grantAll(needs)
@@ -206,9 +205,9 @@ func (f *userFixture) testWithout(use platform.Use, check objectCheck, authoriti
 
 // perform runs a typical operation of the given kind as MQHK, such as deleting or saving
 // a receiver.
-func (f *userFixture) perform(use platform.Use) error {
+func (f *userFixture) perform(operation platform.Use) error {
 	f.t.Helper()
-	switch use {
+	switch operation {
 	case platform.ForPlan:
 		return f.plan()
 	case platform.ForDelete:

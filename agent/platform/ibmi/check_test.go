@@ -35,8 +35,8 @@ func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 // An authority check tests whether the user may use an object. The response to CHKOBJ
 // (Check Object) determines the check's verdict, and its grants: the commands that it
 // suggests as a remedy.
-func TestCheckObjects(t *testing.T) {
-	check := objectCheck{description: "library", object: object{"QSYS", "MQVAULT", "*LIB"}, required: map[platform.Use][]string{platform.ForSave: {"*READ", "*ADD"}}, grant: "CRTLIB LIB(MQVAULT)"}
+func TestCheckRequirement(t *testing.T) {
+	req := requirement{description: "library", object: object{"QSYS", "MQVAULT", "*LIB"}, byOperation: map[platform.Use][]string{platform.ForSave: {"*READ", "*ADD"}}, createLibraryCommand: "CRTLIB LIB(MQVAULT)"}
 	grant := "GRTOBJAUT OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) USER(MQHK) AUT(*READ *ADD)"
 	for _, test := range []struct {
 		name, chkobjResponse string
@@ -53,7 +53,7 @@ func TestCheckObjects(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": test.chkobjResponse}, user: profile{name: "MQHK"}}
-			got, ok := c.checkObjects(check, managerObjects{})
+			got, ok := c.checkRequirement(req, managerObjects{})
 			if !ok || got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
 				t.Errorf("ran: %t, result: %+v; want verdict %s, grants %q, detail %q", ok, got, test.want, test.grants, test.detail)
 			}
@@ -63,7 +63,7 @@ func TestCheckObjects(t *testing.T) {
 		})
 	}
 	c := &checker{ctx: t.Context(), querier: fakeSystem{}, needs: platform.Needs{Uses: []platform.Use{platform.ForPlan}}}
-	if got, ok := c.checkObjects(check, managerObjects{}); ok {
+	if got, ok := c.checkRequirement(req, managerObjects{}); ok {
 		t.Errorf("the check ran although a plan does not need it: %+v", got)
 	}
 }
@@ -73,7 +73,7 @@ func TestCheckObjects(t *testing.T) {
 // individual authorities in its last three columns decide.
 func TestCheckDeleteCommand(t *testing.T) {
 	const header = "SYSTEM_OBJECT_NAME,AUTHORIZATION_NAME,OBJECT_AUTHORITY,OBJECT_OPERATIONAL,DATA_READ,DATA_EXECUTE\n"
-	check := objectCheck{description: "command", object: object{"QSYS", deleteCommand, "*CMD"}, required: map[platform.Use][]string{platform.ForDelete: {"*USE"}}}
+	req := requirement{description: "command", object: object{"QSYS", deleteCommand, "*CMD"}, byOperation: map[platform.Use][]string{platform.ForDelete: {"*USE"}}}
 	for _, test := range []struct {
 		name, rows string
 		want       platform.Verdict
@@ -90,7 +90,7 @@ func TestCheckDeleteCommand(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := &checker{ctx: t.Context(), querier: fakeSystem{"QSYS2.OBJECT_PRIVILEGES": header + test.rows}, user: profile{name: "MQHK"}}
-			got, _ := c.checkObjects(check, managerObjects{})
+			got, _ := c.checkRequirement(req, managerObjects{})
 			if got.Verdict != test.want || (got.Verdict == platform.No) != (len(got.Grant) == 1) {
 				t.Errorf("result: %+v; want verdict %s, and a grant only with verdict no", got, test.want)
 			}
@@ -98,7 +98,7 @@ func TestCheckDeleteCommand(t *testing.T) {
 	}
 	for name, system := range map[string]fakeSystem{"no response": {}, "empty response": {"QSYS2": ""}, "no such service": {"QSYS2": "SQL0204: not found"}} {
 		c := &checker{ctx: t.Context(), querier: system, user: profile{name: "MQHK"}}
-		if got, _ := c.checkObjects(check, managerObjects{}); got.Verdict != platform.Unknown {
+		if got, _ := c.checkRequirement(req, managerObjects{}); got.Verdict != platform.Unknown {
 			t.Errorf("%s: got %+v, want verdict unknown", name, got)
 		}
 	}
@@ -152,13 +152,13 @@ func TestCheckManyReceivers(t *testing.T) {
 	}
 	objects := newManagerObjects(mq.Target{Name: "X", Platform: mq.IBMi}, state)
 	c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": ""}, user: profile{name: "MQHK"}}
-	for _, check := range objects.objectChecks(nil, c.user) {
-		if check.object.kind != "*JRNRCV" {
+	for _, req := range objects.requirements(nil, c.user) {
+		if req.object.kind != "*JRNRCV" {
 			continue
 		}
-		result, _ := c.checkObjects(check, objects)
-		if len(result.Queries) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || check.object.name != "AMQB*" {
-			t.Errorf("%s: got %d queries and detail %q; want 64 receivers named AMQB* to be tested and to pass", check.object, len(result.Queries), result.Detail)
+		result, _ := c.checkRequirement(req, objects)
+		if len(result.Queries) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || req.object.name != "AMQB*" {
+			t.Errorf("%s: got %d queries and detail %q; want 64 receivers named AMQB* to be tested and to pass", req.object, len(result.Queries), result.Detail)
 		}
 	}
 }
@@ -168,27 +168,27 @@ func TestCheckManyReceivers(t *testing.T) {
 // added to the check of that library.
 func TestRequiredAuthorities(t *testing.T) {
 	objects := managerObjects{library: "QMX", journal: "AMQAJRN", receiverPrefix: "AMQA"}
-	required := func(checks []objectCheck, name string) map[platform.Use][]string {
-		for _, check := range checks {
-			if check.object.name == name {
-				return check.required
+	required := func(reqs []requirement, name string) map[platform.Use][]string {
+		for _, req := range reqs {
+			if req.object.name == name {
+				return req.byOperation
 			}
 		}
 		return nil
 	}
-	withoutSavsys, withSavsys := objects.objectChecks(nil, profile{}), objects.objectChecks(nil, profile{specialAuthorities: []string{"*SAVSYS"}})
-	// Saving needs authority on the receivers (AMQA*) and a check of the object QMQM only
-	// if the user lacks *SAVSYS.
+	withoutSavsys, withSavsys := objects.requirements(nil, profile{}), objects.requirements(nil, profile{specialAuthorities: []string{"*SAVSYS"}})
+	// Only a user without *SAVSYS needs authorities to save the receivers (AMQA*), and an
+	// authority on their owner, the user profile QMQM, to restore them.
 	if len(required(withoutSavsys, "AMQA*")[platform.ForSave]) == 0 || len(required(withSavsys, "AMQA*")[platform.ForSave]) > 0 || required(withoutSavsys, "QMQM") == nil || required(withSavsys, "QMQM") != nil {
 		t.Errorf("checks without *SAVSYS: %v\nwith *SAVSYS: %v", withoutSavsys, withSavsys)
 	}
-	if got := required(objects.objectChecks([]connect.Store{{Kind: "savf", Library: "QMX"}}, profile{}), "QMX")[platform.ForSave]; !slices.Equal(got, []string{"*READ", "*ADD", "*EXECUTE"}) {
+	if got := required(objects.requirements([]connect.Store{{Kind: "savf", Library: "QMX"}}, profile{}), "QMX")[platform.ForSave]; !slices.Equal(got, []string{"*READ", "*ADD", "*EXECUTE"}) {
 		t.Errorf("authorities required to save into the library: got %v, want *READ *ADD *EXECUTE", got)
 	}
 }
 
 // The union is commutative, idempotent and contains exactly the given authorities. *USE
-// is a shorthand for several authorities, which expandUse lists.
+// is a shorthand for several authorities, which expandStarUse lists.
 func TestUnionAuthorities(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		authorityLists := rapid.SliceOf(rapid.SampledFrom(append([]string{"*USE"}, authorityOrder...)))
@@ -197,9 +197,9 @@ func TestUnionAuthorities(t *testing.T) {
 		if !slices.Equal(got, unionAuthorities(b, a)) || !slices.Equal(got, unionAuthorities(got)) {
 			t.Fatalf("union of %v and %v is %v, but changes if reordered or repeated", a, b, got)
 		}
-		want := expandUse(append(slices.Clone(a), b...))
+		want := expandStarUse(append(slices.Clone(a), b...))
 		for _, authority := range authorityOrder {
-			if slices.Contains(want, authority) != slices.Contains(expandUse(got), authority) {
+			if slices.Contains(want, authority) != slices.Contains(expandStarUse(got), authority) {
 				t.Fatalf("union of %v and %v is %v, which is wrong about %s", a, b, got, authority)
 			}
 		}

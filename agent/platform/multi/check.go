@@ -79,11 +79,25 @@ func (c *checker) query(result *platform.CheckResult, language mq.Language, text
 	return response.Body, err
 }
 
-// add runs check and appends its result. uses lists the uses of mqhk that depend on the
-// check; if c.needs has none of them, the check is skipped. isOptional means that mqhk
-// can work although the check fails.
-func (c *checker) add(description string, isOptional bool, uses []platform.Use, check func(*platform.CheckResult)) {
-	result := platform.CheckResult{Description: description, Uses: c.needs.Filter(uses...), Optional: isOptional, Verdict: platform.Unknown}
+// citeQuery adds a query to result.Queries, as evidence for the verdict. It is for
+// queries that gather has already sent; their responses are cached, so nothing is sent
+// again.
+func (c *checker) citeQuery(result *platform.CheckResult, language mq.Language, text string) {
+	_, _ = c.query(result, language, text)
+}
+
+// citeLogTypeQueries is like citeQuery, for the two sources of the log type: the queue
+// manager status and qm.ini.
+func (c *checker) citeLogTypeQueries(result *platform.CheckResult) {
+	_, _ = c.readStatus(result)
+	c.citeQuery(result, mq.File, c.qmIniPath())
+}
+
+// add runs check and appends its result. operations lists the operations of mqhk that
+// depend on the check, such as planning or deleting; if c.needs selects none of them, the
+// check is skipped. isOptional means that mqhk can work although the check fails.
+func (c *checker) add(description string, isOptional bool, operations []platform.Use, check func(*platform.CheckResult)) {
+	result := platform.CheckResult{Description: description, Uses: c.needs.Filter(operations...), Optional: isOptional, Verdict: platform.Unknown}
 	if len(result.Uses) == 0 {
 		return
 	}
@@ -93,7 +107,7 @@ func (c *checker) add(description string, isOptional bool, uses []platform.Use, 
 
 // gather collects the data that several checks share.
 func (c *checker) gather() {
-	// The checks that use these responses repeat the queries, and report them then.
+	// No result lists these queries yet. Each check later lists those that it relies on.
 	var discard platform.CheckResult
 	if body, err := c.query(&discard, mq.CTL, "id"); err == nil {
 		c.user = parseIdentity(string(body))

@@ -12,28 +12,23 @@ import (
 )
 
 // This file holds the preflight checks of file permissions and MQ authorities. A failed
-// check suggests grants: shell commands that give the user the missing permission.
+// check suggests grants: shell commands that give the user the missing permission. An
+// extent is one file of the queue manager's log.
 //
 // Each check fills in a result whose verdict starts as Unknown, so a check that sets only
-// the detail leaves it Unknown. The checker has already read the user (c.user, from the
-// command "id"), the extents (c.extents) and the log directory's own name, owner and mode
-// (c.logDirEntry, from the listing of its parent). A check that uses them repeats the
-// query and ignores the cached response. This lists the query in the result, as the
-// evidence for its verdict.
+// the detail leaves it Unknown.
+//
+// Before the checks run, [checker.gather] has queried and parsed the user (c.user, from
+// the command "id"), the extents (c.extents) and the log directory's name, owner and mode
+// (c.logDirEntry, from the listing of its parent). A result must list the queries that
+// its verdict is based on. c.citeQuery adds a query to that list. c.query does too, and
+// also returns the response and error. Neither sends a query a second time.
 
 // checkPermissions runs the checks for the permissions that mqhk needs to delete, save
 // and restore extents and to record media images.
 func (c *checker) checkPermissions() {
 	if !c.mayNeedDelete() {
-		kind, management, _ := c.logType()
-		explanation := "the queue manager does (LogManagement=" + string(management) + ")"
-		switch kind {
-		case mqini.Circular:
-			explanation = "a circular log has none to remove"
-		case mqini.Replicated:
-			explanation = "the queue manager does (a REPLICATED log)"
-		}
-		c.add("mqhk need not delete extents: "+explanation, mandatory, []platform.Use{platform.ForDelete}, c.checkDeleteNotNeeded)
+		c.add(c.describeDeleteNotNeeded(), mandatory, []platform.Use{platform.ForDelete}, c.checkDeleteNotNeeded)
 	} else {
 		c.add("delete in "+c.logDir, mandatory, []platform.Use{platform.ForDelete}, c.checkDelete)
 	}
@@ -46,11 +41,23 @@ func (c *checker) checkPermissions() {
 	c.add("rcdmqimg", mandatory, []platform.Use{platform.ForImages}, c.checkAdministrator)
 }
 
+// describeDeleteNotNeeded returns the description of the check that replaces checkDelete
+// if the log is circular, or if the queue manager deletes its extents itself.
+func (c *checker) describeDeleteNotNeeded() string {
+	switch kind, management, _ := c.logType(); kind {
+	case mqini.Circular:
+		return "mqhk need not delete extents: a circular log has none to remove"
+	case mqini.Replicated:
+		return "mqhk need not delete extents: the queue manager does (a REPLICATED log)"
+	default:
+		return "mqhk need not delete extents: the queue manager does (LogManagement=" + string(management) + ")"
+	}
+}
+
 // checkDeleteNotNeeded always passes. It only lists the queries that determined the log
 // type.
 func (c *checker) checkDeleteNotNeeded(result *platform.CheckResult) {
-	_, _ = c.readStatus(result)
-	_, _ = c.query(result, mq.File, c.qmIniPath())
+	c.citeLogTypeQueries(result)
 	result.Verdict = platform.Yes
 }
 
@@ -79,7 +86,7 @@ func (c *checker) checkDelete(result *platform.CheckResult) {
 func (c *checker) checkWrite(result *platform.CheckResult) {
 	_, idErr := c.query(result, mq.CTL, "id")
 	_, parentErr := c.query(result, mq.LogDir, parentDir(c.logDir))
-	if !c.checkLogDirUsable(result, parentErr) {
+	if !c.checkLogDirEntry(result, parentErr) {
 		return
 	}
 	result.Verdict = c.logDirEntry.allows(c.user, "wx")
@@ -94,10 +101,10 @@ func (c *checker) checkWrite(result *platform.CheckResult) {
 	}
 }
 
-// checkLogDirUsable reports whether the log directory exists and its owner and mode can
+// checkLogDirEntry reports whether the log directory exists and its owner and mode can
 // be evaluated; otherwise it records the reason in result. For root it is enough that the
 // directory exists. parentErr is the error from listing the parent directory.
-func (c *checker) checkLogDirUsable(result *platform.CheckResult, parentErr error) bool {
+func (c *checker) checkLogDirEntry(result *platform.CheckResult, parentErr error) bool {
 	_, dirErr := c.query(result, mq.LogDir, c.logDir)
 	// entry.name is empty if no listing of the parent has shown the log directory.
 	switch entry := c.logDirEntry; {
@@ -126,7 +133,7 @@ func (c *checker) checkReadExtents(result *platform.CheckResult) {
 		c.recordFailure(result, err, c.joinAdminGroupGrants)
 		return
 	}
-	_, _ = c.query(result, mq.CTL, "id")
+	c.citeQuery(result, mq.CTL, "id")
 	if len(c.extents) == 0 {
 		result.Detail = "no extent is listed"
 		return
@@ -150,8 +157,9 @@ func (c *checker) checkReadExtents(result *platform.CheckResult) {
 	}
 }
 
-// checkSetLog checks the chg authority on the queue manager, which SET LOG requires (IBM
-// Documentation, "SET LOG on Multiplatforms").
+// checkSetLog checks the authority for SET LOG, the command that marks extents as
+// archived. It requires chg (change) on the queue manager, which alladm and all include
+// (IBM Documentation, "SET LOG on Multiplatforms").
 func (c *checker) checkSetLog(result *platform.CheckResult) {
 	_, err := c.query(result, mq.CTL, "id")
 	if err != nil || !c.user.isKnown {
@@ -182,7 +190,7 @@ func (c *checker) checkSetLog(result *platform.CheckResult) {
 // extents, so that the queue manager can open it. Only that owner and root can create
 // such a file.
 func (c *checker) checkRestoredOwner(result *platform.CheckResult) {
-	_, _ = c.query(result, mq.CTL, "id")
+	c.citeQuery(result, mq.CTL, "id")
 	_, err := c.query(result, mq.LogDir, c.logDir)
 	firstWithOwner := slices.IndexFunc(c.extents, func(f dirEntry) bool { return f.owner != "" })
 	switch {
@@ -263,18 +271,20 @@ func (c *checker) grantClass(f dirEntry) (class int, letter string) {
 }
 
 // writeGrants returns the commands that let the user create and delete files in the log
-// directory. Apart from the user, only members of mqm gain that right. Running the
-// commands therefore never makes mqhk report that other users can delete extents (the
-// finding "others-may-delete").
+// directory. They must not give that right to other users outside the group mqm, because
+// mqhk reports a log directory in which such users can delete extents (as the finding
+// "others-may-delete").
 func (c *checker) writeGrants() []string {
 	dir := c.logDirEntry
 	var grants, modes []string
 	class, letter := c.grantClass(dir)
 	if class == groupOffset {
 		group := dir.group
-		// The directory keeps its group if that is mqm, root in the MQ container image,
-		// or a group that is named after the owner and that the user is already in. Any
-		// other group may have other members, so it is changed to mqm.
+		// Write permission for the group applies to all its members, so the directory's
+		// group is changed to mqm. These groups are kept:
+		//   - mqm itself;
+		//   - root, in the MQ container image, which has no group mqm;
+		//   - a group named after the directory's owner, if the user is already in it.
 		if group != adminGroup && !c.hasContainerLayout() && (group != dir.owner || !c.user.inGroup(group)) {
 			group = adminGroup
 			grants = append(grants, shellLine("chgrp", adminGroup, c.logDir))

@@ -14,7 +14,12 @@ import (
 
 // checkQueries runs the preflight checks of the queries that planning and recording media
 // images rely on. A check that fails for lack of authority suggests grants: commands that
-// give the user that authority. See check.go for the checker.
+// give the user that authority.
+//
+// Each check fills in a result whose verdict starts as Unknown. Fields such as c.user,
+// c.status and c.extents were parsed earlier, by [checker.gather]. A check that reads
+// them still calls c.query, to list the query in its result and to learn whether it
+// failed. The response then comes from a cache.
 func (c *checker) checkQueries() {
 	forPlan := []platform.Use{platform.ForPlan}
 	c.add(strings.TrimSuffix("user "+c.user.name, " "), optional, forPlan, c.checkUser)
@@ -134,9 +139,7 @@ func (c *checker) checkReadFile(result *platform.CheckResult, path string) {
 }
 
 func (c *checker) checkLogType(result *platform.CheckResult) {
-	// Failures of these two queries show in the result of logType.
-	_, _ = c.readStatus(result)
-	_, _ = c.query(result, mq.File, c.qmIniPath())
+	c.citeLogTypeQueries(result)
 	kind, management, problem := c.logType()
 	result.Detail = problem
 	switch {
