@@ -16,128 +16,128 @@ import (
 )
 
 // Each database failure has its own error, which tells the user what to do.
-func TestDatabaseErrors(table *testing.T) {
+func TestDatabaseErrors(t *testing.T) {
 	ctx := context.Background()
-	createLedger := func(table *testing.T) string {
-		dir := stateDir(table)
-		must(table, mustOpen(table, dir, Options{}).Close())
+	createLedger := func(t *testing.T) string {
+		dir := stateDir(t)
+		must(t, mustOpen(t, dir, Options{}).Close())
 		return dir
 	}
-	execSQL := func(table *testing.T, dir, query string) {
+	execSQL := func(t *testing.T, dir, query string) {
 		db, err := sql.Open(sqlite.DriverName, filepath.Join(dir, FileName))
-		must(table, err)
+		must(t, err)
 		defer db.Close()
 		_, err = db.Exec(query)
-		must(table, err)
+		must(t, err)
 	}
 	for _, test := range []struct {
 		name     string
-		run      func(table *testing.T) error // provokes the failure
+		run      func(t *testing.T) error // provokes the failure
 		want     error                        // nil if only the text is checked
 		wantText string
 	}{
-		{"locked by another process", func(table *testing.T) error {
-			dir := createLedger(table)
-			other := mustOpen(table, dir, Options{})
+		{"locked by another process", func(t *testing.T) error {
+			dir := createLedger(t)
+			other := mustOpen(t, dir, Options{})
 			tx, err := other.db.Begin()
-			must(table, err)
+			must(t, err)
 			defer tx.Rollback()
-			l := mustOpen(table, dir, Options{BusyTimeout: time.Millisecond})
+			l := mustOpen(t, dir, Options{BusyTimeout: time.Millisecond})
 			_, err = l.Claim(ctx, scheduledRun("k"))
 			return err
 		}, ErrBusy, "try again when it has finished"},
-		{"no space", func(table *testing.T) error {
-			dir := createLedger(table)
+		{"no space", func(t *testing.T) error {
+			dir := createLedger(t)
 			// The page limit simulates a full disk.
-			l := mustOpen(table, dir, Options{pragmas: []string{"max_page_count(40)"}})
+			l := mustOpen(t, dir, Options{pragmas: []string{"max_page_count(40)"}})
 			for i := range 100 {
 				h := Hold{Target: "ORDERS", Reason: strings.Repeat("x", maxFieldBytes)}
 				if _, err := l.AddHold(ctx, h); err != nil {
 					held, readErr := l.Holds(ctx, "ORDERS")
-					must(table, readErr)
+					must(t, readErr)
 					if len(held) != i {
-						table.Errorf("%d active holds, %d were acknowledged", len(held), i)
+						t.Errorf("%d active holds, %d were acknowledged", len(held), i)
 					}
 					if _, verifyErr := l.Verify(ctx); verifyErr != nil {
-						table.Error(verifyErr)
+						t.Error(verifyErr)
 					}
 					return err
 				}
 			}
 			return nil
 		}, ErrFull, "free some space"},
-		{"opened read-only", func(table *testing.T) error {
-			dir := createLedger(table)
+		{"opened read-only", func(t *testing.T) error {
+			dir := createLedger(t)
 			l, err := OpenReadOnly(ctx, dir, Options{})
-			must(table, err)
+			must(t, err)
 			defer l.Close()
 			_, err = l.Claim(ctx, scheduledRun("k"))
 			return err
 		}, ErrReadOnly, "opened for reading"},
-		{"read-only database", func(table *testing.T) error {
-			dir := createLedger(table)
-			l := mustOpen(table, dir, Options{pragmas: []string{"query_only(1)"}}) // root ignores file modes
+		{"read-only database", func(t *testing.T) error {
+			dir := createLedger(t)
+			l := mustOpen(t, dir, Options{pragmas: []string{"query_only(1)"}}) // root ignores file modes
 			_, err := l.Claim(ctx, scheduledRun("k"))
 			return err
 		}, ErrReadOnly, "permissions"},
-		{"text file", func(table *testing.T) error {
-			dir := stateDir(table)
-			must(table, os.Mkdir(dir, 0o700))
-			must(table, os.WriteFile(filepath.Join(dir, FileName), bytes.Repeat([]byte("not a database\n"), 100), 0o600))
+		{"text file", func(t *testing.T) error {
+			dir := stateDir(t)
+			must(t, os.Mkdir(dir, 0o700))
+			must(t, os.WriteFile(filepath.Join(dir, FileName), bytes.Repeat([]byte("not a database\n"), 100), 0o600))
 			_, err := Open(ctx, dir, Options{})
 			return err
 		}, ErrNotLedger, "move it away"},
-		{"database of another program", func(table *testing.T) error {
-			dir := stateDir(table)
-			must(table, os.Mkdir(dir, 0o700))
-			execSQL(table, dir, "CREATE TABLE t (x)")
+		{"database of another program", func(t *testing.T) error {
+			dir := stateDir(t)
+			must(t, os.Mkdir(dir, 0o700))
+			execSQL(t, dir, "CREATE TABLE t (x)")
 			_, err := Open(ctx, dir, Options{})
 			return err
 		}, ErrNotLedger, "move it away"},
-		{"schema of a later mqhk version", func(table *testing.T) error {
-			dir := createLedger(table)
-			execSQL(table, dir, "PRAGMA user_version = 99")
+		{"schema of a later mqhk version", func(t *testing.T) error {
+			dir := createLedger(t)
+			execSQL(t, dir, "PRAGMA user_version = 99")
 			_, err := OpenReadOnly(ctx, dir, Options{})
 			newer := new(sqlite.VersionError)
 			if !errors.As(err, &newer) || newer.Found != 99 || newer.Supported != 2 {
-				table.Errorf("OpenReadOnly returned %v, want a version error", err)
+				t.Errorf("OpenReadOnly returned %v, want a version error", err)
 			}
 			_, err = Open(ctx, dir, Options{})
 			return err
 		}, nil, "use the newer mqhk"},
-		{"no ledger", func(table *testing.T) error {
-			_, err := OpenReadOnly(ctx, stateDir(table), Options{})
+		{"no ledger", func(t *testing.T) error {
+			_, err := OpenReadOnly(ctx, stateDir(t), Options{})
 			return err
 		}, ErrNotExist, "there is no ledger"},
-		{"writable by others", func(table *testing.T) error {
-			dir := stateDir(table)
-			must(table, os.Mkdir(dir, 0o700))
-			must(table, os.Chmod(dir, 0o770))
+		{"writable by others", func(t *testing.T) error {
+			dir := stateDir(t)
+			must(t, os.Mkdir(dir, 0o700))
+			must(t, os.Chmod(dir, 0o770))
 			_, err := Open(ctx, dir, Options{})
 			return err
 		}, nil, "chmod go-w"},
-		{"file instead of directory", func(table *testing.T) error {
-			dir := stateDir(table)
-			must(table, os.WriteFile(dir, nil, 0o600))
+		{"file instead of directory", func(t *testing.T) error {
+			dir := stateDir(t)
+			must(t, os.WriteFile(dir, nil, 0o600))
 			_, err := Open(ctx, dir, Options{})
 			return err
 		}, nil, "is not a directory"},
-		{"corrupt database file", func(table *testing.T) error {
-			dir := createLedger(table)
-			l := mustOpen(table, dir, Options{})
+		{"corrupt database file", func(t *testing.T) error {
+			dir := createLedger(t)
+			l := mustOpen(t, dir, Options{})
 			for range 30 {
 				_, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: strings.Repeat("x", maxFieldBytes)})
-				must(table, err)
+				must(t, err)
 			}
-			must(table, l.Close())
+			must(t, l.Close())
 			path := filepath.Join(dir, FileName)
 			content, err := os.ReadFile(path)
-			must(table, err)
+			must(t, err)
 			// Overwrite the start of every 4096-byte database page but the first.
 			for offset := 4096; offset < len(content); offset += 4096 {
 				copy(content[offset:], bytes.Repeat([]byte{0xff}, 100))
 			}
-			must(table, os.WriteFile(path, content, 0o600))
+			must(t, os.WriteFile(path, content, 0o600))
 			l, err = Open(ctx, dir, Options{})
 			if err != nil {
 				return err
@@ -147,10 +147,10 @@ func TestDatabaseErrors(table *testing.T) {
 			return err
 		}, ErrCorrupt, "restore a backup"},
 	} {
-		table.Run(test.name, func(table *testing.T) {
-			err := test.run(table)
+		t.Run(test.name, func(t *testing.T) {
+			err := test.run(t)
 			if err == nil || test.want != nil && !errors.Is(err, test.want) || !strings.Contains(err.Error(), test.wantText) {
-				table.Errorf("got error %v, want %v containing %q", err, test.want, test.wantText)
+				t.Errorf("got error %v, want %v containing %q", err, test.want, test.wantText)
 			}
 		})
 	}
@@ -158,8 +158,8 @@ func TestDatabaseErrors(table *testing.T) {
 
 // While another goroutine holds the write lock, a write with a canceled context fails
 // instead of waiting.
-func TestCancelWhileWaitingForLock(table *testing.T) {
-	l := mustOpen(table, stateDir(table), Options{})
+func TestCancelWhileWaitingForLock(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
 	locked, unlock := make(chan struct{}), make(chan struct{})
 	done := make(chan error)
 	go func() {
@@ -174,14 +174,14 @@ func TestCancelWhileWaitingForLock(table *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if _, err := l.Claim(ctx, scheduledRun("k")); !errors.Is(err, context.Canceled) {
-		table.Errorf("Claim returned %v, want context.Canceled", err)
+		t.Errorf("Claim returned %v, want context.Canceled", err)
 	}
 	close(unlock)
-	must(table, <-done)
+	must(t, <-done)
 }
 
-func TestUpdateRollsBackOnError(table *testing.T) {
-	l := mustOpen(table, stateDir(table), Options{})
+func TestUpdateRollsBackOnError(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
 	errInjected := errors.New("boom")
 	err := l.update(context.Background(), "failing", func(w *writeTx) error {
 		if _, err := w.appendRow(row{Kind: kindHold, Target: "ORDERS", Body: fmt.Appendf(nil, "{}")}); err != nil {
@@ -190,9 +190,9 @@ func TestUpdateRollsBackOnError(table *testing.T) {
 		return errInjected
 	})
 	if !errors.Is(err, errInjected) || !strings.HasPrefix(err.Error(), "failing: ") {
-		table.Errorf("update returned %v, want the error with the prefix \"failing: \"", err)
+		t.Errorf("update returned %v, want the error with the prefix \"failing: \"", err)
 	}
 	if holds, err := l.Holds(context.Background(), "ORDERS"); err != nil || len(holds) != 0 {
-		table.Errorf("holds after the rollback: %v, %v; want none", holds, err)
+		t.Errorf("holds after the rollback: %v, %v; want none", holds, err)
 	}
 }

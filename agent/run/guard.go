@@ -25,8 +25,7 @@ import (
 // stores. The retention rule itself is in package recovery.
 //
 // A plan can do three things to a segment besides deleting it:
-//   - Archive it: copy it to a store and verify the copy. The method AllowOnceSaved of
-//     recovery.Guard calls this "saved"; in this file the two words mean the same.
+//   - Archive it: copy it to a store and verify the copy.
 //   - Migrate it: have z/OS move it off disk. mqhk has no stores for z/OS, so this is
 //     what an archive action does there.
 //   - Mark it as archived: tell the queue manager that a copy exists (SET LOG ARCHIVED),
@@ -216,7 +215,7 @@ func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
 		retention.Migrate = a.Kind == plugins.KindArchive
 		policyGuard := recovery.GuardFor(g.snapshot.Decide(retention))
 		var policyRefusal *recovery.Refusal
-		if errors.As(policyGuard.AllowOnceSaved(a.Segment, a.Fingerprint), &policyRefusal) && policyRefusal.Why == refusal.Why {
+		if errors.As(policyGuard.AllowOnceArchived(a.Segment, a.Fingerprint), &policyRefusal) && policyRefusal.Why == refusal.Why {
 			return fmt.Errorf("policy %s: %w", c.Policy, refusal)
 		}
 	}
@@ -266,7 +265,7 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 		case a.Kind != plugins.KindDelete:
 			continue
 		case archivedByPlan[a.Segment]:
-			err = g.planGuard.AllowOnceSaved(a.Segment, a.Fingerprint) // like Allow, but assumes that the copy exists
+			err = g.planGuard.AllowOnceArchived(a.Segment, a.Fingerprint) // like Allow, but assumes that the copy exists
 		default:
 			err = g.planGuard.Allow(a.Segment, a.Fingerprint)
 		}

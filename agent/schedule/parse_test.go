@@ -10,7 +10,7 @@ import (
 var testStart = time.Date(2026, 5, 27, 1, 0, 0, 0, time.UTC)
 
 // Each valid expression gives the expected first run after testStart.
-func TestParseNext(table *testing.T) {
+func TestParseNext(t *testing.T) {
 	tests := []struct{ expression, zone, next string }{
 		{"0 2 * * *", "UTC", "2026-05-27T02:00:00Z"},
 		{"  0\t2 * *  * ", "UTC", "2026-05-27T02:00:00Z"},
@@ -31,16 +31,16 @@ func TestParseNext(table *testing.T) {
 	for _, test := range tests {
 		s, err := Parse(test.expression, test.zone)
 		if err != nil {
-			table.Errorf("Parse(%q, %q): %v", test.expression, test.zone, err)
+			t.Errorf("Parse(%q, %q): %v", test.expression, test.zone, err)
 			continue
 		}
 		if occurrence, ok := s.Next(testStart); !ok || occurrence.At.Format(time.RFC3339) != test.next {
-			table.Errorf("%s: next run %v, want %s", s, occurrence, test.next)
+			t.Errorf("%s: next run %v, want %s", s, occurrence, test.next)
 		}
 	}
 }
 
-func TestParseErrors(table *testing.T) {
+func TestParseErrors(t *testing.T) {
 	tests := []struct{ expression, zone, want string }{
 		{"", "UTC", "empty"},
 		{" ", "UTC", "empty"},
@@ -89,14 +89,14 @@ func TestParseErrors(table *testing.T) {
 	for _, test := range tests {
 		s, err := Parse(test.expression, test.zone)
 		if err == nil || !strings.Contains(err.Error(), test.want) {
-			table.Errorf("Parse(%q, %q) = %v, %v; want an error with %q", test.expression, test.zone, s, err, test.want)
+			t.Errorf("Parse(%q, %q) = %v, %v; want an error with %q", test.expression, test.zone, s, err, test.want)
 		}
 	}
 }
 
 // Parse warns if both the day of month and the day of week are restricted, because cron
 // then runs when either one matches.
-func TestDayFieldsWarning(table *testing.T) {
+func TestDayFieldsWarning(t *testing.T) {
 	for expression, warns := range map[string]bool{
 		"0 3 13 * 5":  true,
 		"0 3 */2 * 5": true, // */2 restricts the day of month, unlike a plain *
@@ -106,10 +106,10 @@ func TestDayFieldsWarning(table *testing.T) {
 	} {
 		s, err := Parse(expression, "UTC")
 		if err != nil {
-			table.Fatal(err)
+			t.Fatal(err)
 		}
 		if got := strings.Contains(s.Warning(), " OR "); got != warns {
-			table.Errorf("%s: got warning %q, want a warning: %v", s, s.Warning(), warns)
+			t.Errorf("%s: got warning %q, want a warning: %v", s, s.Warning(), warns)
 		}
 	}
 }
@@ -124,25 +124,25 @@ func FuzzParse(f *testing.F) {
 	f.Add("*/7 */5 29 2 *", "Pacific/Apia", int64(4e9))
 	f.Add("30 2 31 12 ?", "Africa/Casablanca", int64(-62135596800))
 	f.Add("@every 2562047h", "UTC", int64(-1<<62))
-	f.Fuzz(func(table *testing.T, expression, zone string, second int64) {
+	f.Fuzz(func(t *testing.T, expression, zone string, second int64) {
 		s, err := Parse(expression, zone)
 		if err != nil {
 			return
 		}
 		if reparsed, err := Parse(s.expression, zone); err != nil || reparsed.String() != s.String() {
-			table.Errorf("%q does not round-trip: %v, %v", s, reparsed, err)
+			t.Errorf("%q does not round-trip: %v, %v", s, reparsed, err)
 		}
 		after := time.Unix(second, 0)
 		for range 3 {
 			occurrence, ok := s.Next(after)
 			if !ok {
 				if after.Year() <= lastYear {
-					table.Errorf("Parse(%q, %q) succeeded, but there is no occurrence after %v", expression, zone, after)
+					t.Errorf("Parse(%q, %q) succeeded, but there is no occurrence after %v", expression, zone, after)
 				}
 				return
 			}
 			if !occurrence.At.After(after) {
-				table.Fatalf("Parse(%q, %q): Next(%v) = %v", expression, zone, after, occurrence)
+				t.Fatalf("Parse(%q, %q): Next(%v) = %v", expression, zone, after, occurrence)
 			}
 			after = occurrence.At
 		}

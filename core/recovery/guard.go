@@ -94,7 +94,7 @@ func (g Guard) addDeleteVerdict(s Segment, verdict Verdict, strategy Strategy) {
 // fingerprint is the one recorded in the plan; a segment that has changed since is
 // refused.
 func (g Guard) Allow(id SegmentID, fingerprint string) error {
-	if err := g.AllowOnceSaved(id, fingerprint); err != nil {
+	if err := g.AllowOnceArchived(id, fingerprint); err != nil {
 		return err
 	}
 	if refusal := g.segments[id].archiveFirstRefusal; refusal != nil {
@@ -103,9 +103,9 @@ func (g Guard) Allow(id SegmentID, fingerprint string) error {
 	return nil
 }
 
-// AllowOnceSaved is like [Guard.Allow] but assumes that the segment will first be saved,
+// AllowOnceArchived is like [Guard.Allow] but assumes that the segment will first be archived,
 // that is, copied to a store and verified. The agent calls it before it makes the copy.
-func (g Guard) AllowOnceSaved(id SegmentID, fingerprint string) error {
+func (g Guard) AllowOnceArchived(id SegmentID, fingerprint string) error {
 	combined, err := g.find(id)
 	switch {
 	case err != nil:

@@ -105,7 +105,7 @@ func TestZeroGuardAllowsNothing(t *testing.T) {
 	}
 }
 
-// AllowOnceSaved allows a segment that only has to be archived first. It still refuses
+// AllowOnceArchived allows a segment that only has to be archived first. It still refuses
 // all other segments that Allow refuses.
 func TestGuardAllowOnceSaved(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Required: []RequiredRange{rangeAt(Restart, 4), rangeAt(Media, 2)}}
@@ -114,17 +114,17 @@ func TestGuardAllowOnceSaved(t *testing.T) {
 	if err := g.Allow(id("2"), "f2"); err == nil || !strings.Contains(err.Error(), "not in the store yet") {
 		t.Errorf("Allow before archiving = %v, want a refusal because the segment is not in the store", err)
 	}
-	if err := g.AllowOnceSaved(id("2"), "f2"); err != nil {
+	if err := g.AllowOnceArchived(id("2"), "f2"); err != nil {
 		t.Error(err)
 	}
 	// Segment 4 is needed for restart, 5 is current, 9 does not exist, and 2 has the
 	// wrong fingerprint.
 	for name, fingerprint := range map[string]string{"4": "f4", "5": "f5", "9": "f9", "2": "f1"} {
-		if err := g.AllowOnceSaved(id(name), fingerprint); err == nil {
+		if err := g.AllowOnceArchived(id(name), fingerprint); err == nil {
 			t.Errorf("%s with fingerprint %s was allowed", name, fingerprint)
 		}
 	}
-	if err := NewGuard([]Inventory{inv}, nil).AllowOnceSaved(id("1"), "f1"); err == nil {
+	if err := NewGuard([]Inventory{inv}, nil).AllowOnceArchived(id("1"), "f1"); err == nil {
 		t.Error("allowed without a rule")
 	}
 }

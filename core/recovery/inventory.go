@@ -157,7 +157,7 @@ type Inventory struct {
 	SegmentKind     SegmentKind // selects finding codes such as extent-missing
 	Incarnation     string      // identifies the log and changes when it is recreated; until then, recovery points never move back
 	Observed        time.Time   // time of the snapshot; ages are relative to it
-	Ordered         bool        // segments must be deleted oldest first (journal receivers)
+	Ordered         bool        // segments must be deleted oldest first (receivers and extents)
 	Remover         Remover
 	WeakestStrategy Strategy // the weakest that may delete here; weaker ones only report. NoStrategy means no restriction
 	Segments        []Segment

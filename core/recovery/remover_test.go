@@ -129,7 +129,7 @@ func TestNotifyOnlyAwaitedSegments(t *testing.T) {
 			if guard.AllowNotify(s.ID, s.Fingerprint) == nil {
 				allowed += s.ID.Name
 			}
-			if guard.AllowOnceSaved(s.ID, s.Fingerprint) == nil {
+			if guard.AllowOnceArchived(s.ID, s.Fingerprint) == nil {
 				t.Errorf("remover %d: the guard allows deleting %s, want a refusal", remover, s.ID)
 			}
 		}

@@ -11,18 +11,18 @@ import (
 
 // For any script, Run does not panic, reports the right number of commands, returns an
 // exit code that agrees with its summary, and prints output that package mqsc can parse.
-func FuzzRun(fuzz *testing.F) {
+func FuzzRun(f *testing.F) {
 	for _, seed := range []string{
 		"DISPLAY QMSTATUS ALL", "DIS QL(*) WHERE(CURDEPTH GT 0)", "DEFINE QLOCAL(A) DESCR('x')\nDIS QL(A) DESCR\nDELETE QLOCAL(A)", "end\nDISPLAY QMGR",
 		"DEFINE QLOCAL(A) +\n* no\n MAXDEPTH(3) ; DIS QL(A)", "ALTER QMGR DESCR(')) ((')\nDISPLAY QMGR", "* x", "\xff\xfe", "DEFINE NAMELIST(N) NAMES(A,B,C)\nDIS NL(N)",
 		"SET LOG ARCHIVED(S0000001.LOG)", "RESET QMGR TYPE(REDUCELOG) REDUCE(3)", "DIS CONN(*) ALL", "AMQ8409I: x", "DEFINE QL(B) DESCR('AMQ8409I: QUEUE(X) TYPE(QLOCAL)')\nDIS QL(B)",
 	} {
-		fuzz.Add([]byte(seed))
+		f.Add([]byte(seed))
 	}
 	if body, err := os.ReadFile("../../../format/mqsc/testdata/dmpmqcfg.mqsc"); err == nil {
-		fuzz.Add(body)
+		f.Add(body)
 	}
-	fuzz.Fuzz(func(t *testing.T, script []byte) {
+	f.Fuzz(func(t *testing.T, script []byte) {
 		m := newFakeManager("9.4")
 		m.define(engine.Queue, "A", nil).Depth = 3
 		out, code := Options{}.Run(t.Context(), m, "QM1", script)
