@@ -50,7 +50,7 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 			fixture := newArchivedExtentFixture(t)
 			fixture.editQMIni("LogManagement=Manual", "LogManagement="+management)
 			fixture.changeManager(func(m *fakemq.Manager) { m.Management = management })
-			newContent := bytes.Repeat([]byte("put back "), 1000)[:8192]
+			newContent := bytes.Repeat([]byte("reverted "), 1000)[:8192]
 			fixture.must(os.WriteFile(fixture.extentPath(105), newContent, 0o660))
 			target := fixture.apply("fast-startup")
 			firstRetained := 100
@@ -74,7 +74,7 @@ func TestExtentDiffersFromItsCopy(t *testing.T) {
 	skipProcessesIfShort(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	runID := fixture.run(connect.Plan, "fast-startup").Run.ID
-	fixture.storeCopy(fixture.takeSnapshot(), runID, 105, []byte("of another life"))
+	fixture.storeCopy(fixture.takeSnapshot(), runID, 105, []byte("of another log"))
 	target := fixture.apply("fast-startup")
 	fixture.checkRetained(target, 105, "same segment with different content")
 	if got := fixture.extentNumbers(); got[0] != 105 {
@@ -140,7 +140,7 @@ func TestRestoreIgnoresCopyOfRevertedLog(t *testing.T) {
 	fixture.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
 	fixture.run(connect.Plan, "fast-startup") // the ledger records that both recovery points moved back
 	fixture.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 })
-	fixture.must(os.WriteFile(fixture.extentPath(110), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
+	fixture.must(os.WriteFile(fixture.extentPath(110), bytes.Repeat([]byte("another log "), 800)[:8192], 0o660))
 	fixture.run(connect.Plan, "fast-startup")
 	fixture.must(os.Remove(fixture.extentPath(110)))
 	opts := restore.Options{Env: fixture.options(connect.Apply, "fast-startup").Env(), Target: fixture.target, Needed: true, For: recovery.Media}
@@ -167,7 +167,7 @@ func TestRevertedLogStopsOneApply(t *testing.T) {
 	checkReverted(connect.Plan)
 	fixture.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 }) // both recovery points are back at their earlier values
 	checkReverted(connect.Plan)
-	fixture.must(os.WriteFile(fixture.extentPath(103), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
+	fixture.must(os.WriteFile(fixture.extentPath(103), bytes.Repeat([]byte("another log "), 800)[:8192], 0o660))
 	checkReverted(connect.Apply)
 	fixture.checkExtents(100, 120)
 	fixture.checkActions(fixture.run(connect.Apply, "saved").Targets[0], forExtents(100, 107, "archive N done", "delete N done"))

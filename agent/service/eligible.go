@@ -42,8 +42,6 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 	// S0000123.LOG. An invalid name is left as it is, and is later reported as not being
 	// in the log.
 	if driver := drivers.For(target); driver.Info().ShortNames {
-		// Complete a name that was given without its extension. An invalid name is left
-		// as it is, and is later reported as not being in the log.
 		if name, err := driver.ParseSegment(request.Segment); err == nil {
 			request.Segment = name
 		}

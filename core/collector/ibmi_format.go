@@ -14,8 +14,9 @@ import (
 //
 // These expressions are long, so the script abbreviates them with markers. For example,
 // N<SIZE>N stands for the column SIZE in the format numberCell, whose Letter is N. When
-// the script runs, it replaces "N<" with Open and ">N" with Close, which gives
-// COALESCE(VARCHAR(SIZE), ”).
+// the script runs, it replaces "N<" with Open and ">N" with Close, which gives:
+//
+//	COALESCE(VARCHAR(SIZE), '')
 type cellFormat struct {
 	Letter      string // identifies the format in a marker
 	Open, Close string // the SQL before and after the column's name

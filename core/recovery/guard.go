@@ -103,8 +103,8 @@ func (g Guard) Allow(id SegmentID, fingerprint string) error {
 	return nil
 }
 
-// AllowOnceArchived is like [Guard.Allow] but assumes that the segment will first be archived,
-// that is, copied to a store and verified. The agent calls it before it makes the copy.
+// AllowOnceArchived is like [Guard.Allow] but assumes that the segment will first be
+// copied to a store and verified. The agent calls it before it makes the copy.
 func (g Guard) AllowOnceArchived(id SegmentID, fingerprint string) error {
 	combined, err := g.find(id)
 	switch {

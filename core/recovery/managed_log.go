@@ -8,9 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// This file handles queue managers that remove their own segments (see [Remover]). mqhk
-// deletes nothing from their logs, but it may copy segments to a store (the verdict
-// Archive).
+// This file handles managed logs, whose segments the queue manager removes itself
+// (LogManagement=Automatic or Archive; see [Remover]). mqhk deletes nothing from such a
+// log, but it may copy segments to a store (the verdict Archive).
 //
 // With LogManagement=Archive, the queue manager keeps a segment until mqhk reports it as
 // archived, with the command SET LOG ARCHIVED. Such a report is called a notification. A
@@ -21,23 +21,23 @@ import (
 // needed to roll a backup forward, the log that a backup queue manager has yet to replay
 // (a "replay"), or an operator's hold.
 
-// applyRemover adjusts the verdicts if the queue manager removes segments itself:
+// adjustForManagedLog adjusts the verdicts if the queue manager removes segments itself:
 //   - No segment is deleted, whatever the strategy.
 //   - With LogManagement=Archive, every complete segment without a notification is copied
 //     and then reported as archived, even if a recovery still needs it. The queue manager
-//     can then remove it as soon as it is no longer needed. See notifyDelay for the
-//     segments that are copied but not yet reported.
+//     can then remove it as soon as it is no longer needed. See notificationDelayCheck
+//     for the segments that are copied but not yet reported.
 //   - A segment in an external range is copied even if it was already reported, because
 //     the queue manager may remove it at any time.
-func (d *decider) applyRemover() {
-	if d.Remover == ByHousekeeper {
+func (d *decider) adjustForManagedLog() {
+	if d.Remover == ByHousekeeper { // mqhk deletes the segments
 		return
 	}
 	// Each span gives the verdict of the segments from index span.from on.
 	externalSpans := d.verdictSpans(d.externalCopyVerdict)
 	var externalVerdict *Verdict // set if an external range includes segment i
 	firstIncomplete := d.firstIncomplete()
-	delayVerdict := d.notifyDelay()
+	delayVerdict := d.notificationDelayCheck()
 	for i := range d.Segments {
 		for len(externalSpans) > 0 && externalSpans[0].from <= i {
 			externalVerdict, externalSpans = &externalSpans[0].verdict, externalSpans[1:]
@@ -52,16 +52,17 @@ func (d *decider) applyRemover() {
 				v.Why = "needed for media recovery; the queue manager removes or reuses it when it is no longer needed"
 			}
 		}
-		_, copied := d.copies[s.ID]
+		_, hasCopy := d.copies[s.ID]
 		switch {
-		// Nothing is copied if deletion is blocked or the segment is incomplete.
+		// Nothing is copied if deletion is blocked, if the segment is the current one or
+		// newer, or if it is absent or unreadable.
 		case d.blocked != nil || i >= d.current || s.State != Online && s.State != Saved:
 		case d.Remover == ByManagerOnceArchived && s.State == Online:
 			*v = Verdict{Archive, reasonNotArchived, "the queue manager keeps it until it is reported as archived"}
 			if delayed, ok := delayVerdict(i); ok {
-				*v = withoutNotification(delayed, copied)
+				*v = withoutNotification(delayed, hasCopy)
 			}
-		case externalVerdict != nil && !copied && i < firstIncomplete:
+		case externalVerdict != nil && !hasCopy && i < firstIncomplete:
 			*v = *externalVerdict
 		}
 	}
@@ -69,8 +70,8 @@ func (d *decider) applyRemover() {
 }
 
 // firstIncomplete returns the index of the first segment that may still be written to. If
-// the restart point comes from the error log, only the segments before it are known to be
-// complete.
+// the restart point comes from the error log, the current segment may have been
+// inferred, so only the segments before that point are known to be complete.
 func (d *decider) firstIncomplete() int {
 	index := d.current
 	for _, required := range d.Required {
@@ -91,6 +92,7 @@ func (d *decider) externalCopyVerdict(i int) (Verdict, bool) {
 			sources = append(sources, cmp.Or(required.Source, "the "+required.describe()))
 		}
 	}
+	// The reason "not-kept" appears in JSON reports. It means "not in a store".
 	return Verdict{Archive, "not-kept", "needed by " + strings.Join(sources, " and ") + " and not in a store; the queue manager may remove or reuse it at any time"}, len(sources) > 0
 }
 
@@ -109,12 +111,12 @@ func (m ManagerDecision) ShouldNotify(i int) bool {
 // queue manager as archived.
 const reasonNotArchived = "not-archived"
 
-// notifyDelay returns a function that reports whether segment i must not be reported as
-// archived yet, with a verdict that says why. The queue manager may remove a segment as
-// soon as it is reported, so a notification is equivalent to a delete. Holds, replays and
-// the rule's Margin, KeepNewest and MinAge therefore delay it. A data backup does not
-// delay it, because a copy in a store is enough for the backup.
-func (d *decider) notifyDelay() func(i int) (Verdict, bool) {
+// notificationDelayCheck returns a function that reports whether segment i must not be
+// reported as archived yet, with a verdict that says why. The queue manager may remove a
+// segment as soon as it is reported, so a notification is equivalent to a delete. Holds,
+// replays and the rule's Margin, KeepNewest and MinAge therefore delay it. A data backup
+// does not delay it, because a copy in a store is enough for the backup.
+func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
 	marginStart, newestStart := len(d.Segments), d.indexBefore(len(d.Segments), d.rule.KeepNewest)
 	if d.rule.Margin > 0 {
 		marginStart = d.indexBefore(max(d.firstKept, 0), d.rule.Margin)
@@ -154,11 +156,12 @@ func (d *decider) oldestRange(kind RangeKind) (RequiredRange, int) {
 // withoutNotification returns the verdict of a segment whose notification is delayed. The
 // argument verdict says why it is delayed. If the segment has no copy yet, the result is
 // an Archive verdict, so that it is still copied.
-func withoutNotification(verdict Verdict, copied bool) Verdict {
-	if copied {
+func withoutNotification(verdict Verdict, hasCopy bool) Verdict {
+	if hasCopy {
 		verdict.Why += "; not yet reported to the queue manager as archived"
 		return verdict
 	}
+	// The text describes the state after this run, which makes the copy.
 	verdict.Why += "; copied, but not yet reported to the queue manager as archived"
 	verdict.Kind = Archive
 	return verdict
@@ -177,8 +180,8 @@ func (d *decider) limitNotifications() {
 			continue
 		}
 		if count++; count > limit {
-			_, copied := d.copies[d.Segments[i].ID]
-			d.verdicts[i] = withoutNotification(Verdict{HoldBack, string(finding.LimitReached), fmt.Sprintf("not among the oldest %d", limit)}, copied)
+			_, hasCopy := d.copies[d.Segments[i].ID]
+			d.verdicts[i] = withoutNotification(Verdict{HoldBack, string(finding.LimitReached), fmt.Sprintf("not among the oldest %d", limit)}, hasCopy)
 		}
 	}
 	if count > limit {
