@@ -33,7 +33,7 @@ func TestDatabaseErrors(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		run      func(t *testing.T) error // provokes the failure
-		want     error                        // nil if only the text is checked
+		want     error                    // nil if only the text is checked
 		wantText string
 	}{
 		{"locked by another process", func(t *testing.T) error {
