@@ -121,8 +121,8 @@ func (a *applier) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 // nothing or the platform keeps no history of its log (ObserveOnDemand).
 //
 // If the log was reverted, a dry run records only that fact and not the new state. The
-// next apply therefore detects the reversion too and stops, even if nobody read the dry
-// run's report.
+// next apply therefore detects the reversion too and stops, even if the operator missed
+// the dry run's report.
 func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
 	if !r.isRecorded || j.info().ObserveOnDemand {
 		return nil

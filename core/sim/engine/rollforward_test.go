@@ -86,7 +86,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 		f.define("LAST")
 		f.put("LAST", "5")
 		open := f.begin()
-		f.putInUnit(open, "LAST", "nobody commits it")
+		f.putInUnit(open, "LAST", "never committed")
 		f.must(f.engine.End(ctx))
 		for i, b := range backups {
 			f.restoreBackup(b)
