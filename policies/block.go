@@ -21,6 +21,8 @@ type block struct {
 	diags       *Diagnostics
 	knownArgs   []string // argument names requested so far
 	knownBlocks []string // block types requested so far
+	// unknownHint, if set, is shown for an unknown name in place of the list of known ones.
+	unknownHint string
 }
 
 // openBlock starts reading b, which must have one label for each of labelNames. Otherwise
@@ -249,7 +251,7 @@ func (b *block) finish() {
 			b.diags.add(at, "not an argument", "%s is a block: write it without an equals sign", name)
 			continue
 		}
-		b.diags.add(at, "unknown argument", "%s has no argument %q; %s", b.kind, name, suggest(name, b.knownArgs))
+		b.diags.add(at, "unknown argument", "%s has no argument %q; %s", b.kind, name, b.suggest(name, b.knownArgs))
 	}
 	for _, inner := range b.body.Blocks {
 		if slices.Contains(b.knownBlocks, inner.Type) {
@@ -260,6 +262,14 @@ func (b *block) finish() {
 			b.diags.add(at, "not a block", "%s is an argument: write %s = ...", inner.Type, inner.Type)
 			continue
 		}
-		b.diags.add(at, "unknown block", "%s has no block %q; %s", b.kind, inner.Type, suggest(inner.Type, b.knownBlocks))
+		b.diags.add(at, "unknown block", "%s has no block %q; %s", b.kind, inner.Type, b.suggest(inner.Type, b.knownBlocks))
 	}
+}
+
+// suggest returns the advice for an unknown argument or block.
+func (b *block) suggest(name string, known []string) string {
+	if _, isTypo := closestWord(name, known); !isTypo && b.unknownHint != "" {
+		return b.unknownHint
+	}
+	return suggest(name, known)
 }

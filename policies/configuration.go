@@ -155,8 +155,9 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	if len(policies)+len(diags) == 0 {
 		diags.add(Position{File: path}, "no policy in this file", "%s", `write policy "name" { ... }`)
 	}
-	// Store names can be checked only if the configuration defines any stores.
 	for _, p := range policies {
+		diags = append(diags, c.checkBase(p)...)
+		// Store names can be checked only if the configuration defines any stores.
 		if len(c.Stores) > 0 {
 			diags = append(diags, c.checkStoreReferences(p)...)
 		}

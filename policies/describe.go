@@ -16,6 +16,8 @@ func Describe(p Policy) string {
 	origin := ""
 	if p.Bundled {
 		origin = " (bundled)"
+	} else if p.Extends != "" {
+		origin = " (extends " + p.Extends + ")"
 	}
 	fmt.Fprintf(&b, "Policy %q%s", p.Name, origin)
 	if p.Description != "" {

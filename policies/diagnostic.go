@@ -199,7 +199,11 @@ type PluginDiagnostic struct{ Path, Text string }
 func LocateDiagnostics(t Task, diagnostics []PluginDiagnostic) Diagnostics {
 	var diags Diagnostics
 	for _, d := range diagnostics {
-		diags.add(t.locate(d.Path), "plugin "+t.Plugin+" rejected the configuration", "%s", textWithPath(d))
+		text := textWithPath(d)
+		if t.inheritedFrom != "" {
+			text += fmt.Sprintf(" (in task %q; see mqhk policy show %s --source)", t.Name, t.inheritedFrom)
+		}
+		diags.add(t.locate(d.Path), "plugin "+t.Plugin+" rejected the configuration", "%s", text)
 	}
 	return diags.sorted()
 }
@@ -216,6 +220,9 @@ func textWithPath(d PluginDiagnostic) string {
 func (t Task) locate(path string) Position {
 	if path == "" {
 		return t.At
+	}
+	if t.inheritedFrom != "" { // its config block is in a bundled file
+		return cmp.Or(t.argPositions[path], t.At)
 	}
 	inner := strings.TrimPrefix(path, "config.")
 	name, index, indexed := strings.Cut(inner, "[")

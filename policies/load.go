@@ -44,7 +44,8 @@ type reader struct {
 	checks   Checks
 	diags    *Diagnostics
 	config   *Configuration
-	patterns []value // all target patterns, with their positions
+	bundled  []Policy // the policies that can be extended
+	patterns []value  // all target patterns, with their positions
 
 	// These are the targets and stores whose blocks have no errors, for LoadPartial.
 	validTargets []Target
@@ -102,7 +103,7 @@ func Fingerprint(paths ...string) string {
 // readAll reads all files and collects their diagnostics.
 func readAll(checks Checks, paths []string) *reader {
 	var diags Diagnostics
-	r := &reader{checks: checks, diags: &diags, config: &Configuration{checks: checks}}
+	r := &reader{checks: checks, diags: &diags, config: &Configuration{checks: checks}, bundled: Bundled(checks)}
 	allFilesRead := true
 	for _, name := range r.listFiles(paths) {
 		s, problem := readSource(name)
@@ -115,6 +116,9 @@ func readAll(checks Checks, paths []string) *reader {
 	}
 	r.checkDuplicates()
 	r.config.sort()
+	for _, p := range r.config.Policies {
+		diags = append(diags, r.config.checkBase(p)...)
+	}
 	if allFilesRead { // an unreadable file may define the names that seem to be missing
 		r.checkStores()
 		r.checkMembers()
@@ -223,8 +227,14 @@ func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 		names[i] = s.Name
 	}
 	for _, t := range p.Tasks {
-		if t.Store != "" && !slices.Contains(names, t.Store) {
-			diags.add(t.argPositions["store"], fmt.Sprintf("unknown store %q", t.Store), "%s", suggest(t.Store, names))
+		if t.Store == "" || slices.Contains(names, t.Store) {
+			continue
+		}
+		summary := fmt.Sprintf("unknown store %q", t.Store)
+		if at, written := t.argPositions["store"]; written {
+			diags.add(at, summary, "%s", suggest(t.Store, names))
+		} else {
+			diags.add(t.At, summary, "policy %q saves to store %q; define it, or add store = %q to this policy", t.inheritedFrom, t.Store, names[0])
 		}
 	}
 	return diags
@@ -233,11 +243,15 @@ func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 // warnUnknownTargets warns of a pattern without a wildcard that matches no target, which
 // is probably a typo. It does nothing if no targets are defined.
 func (r *reader) warnUnknownTargets() {
-	names := make([]string, len(r.config.Targets))
-	for i, t := range r.config.Targets {
-		names[i] = t.String()
+	var fullNames, shortNames []string
+	for _, t := range r.config.Targets {
+		fullNames, shortNames = append(fullNames, t.String()), append(shortNames, t.Name)
 	}
 	for _, v := range r.patterns {
+		names := fullNames
+		if !strings.Contains(v.text, "/") {
+			names = shortNames
+		}
 		if len(names) > 0 && !strings.Contains(v.text, "*") && !slices.Contains(names, v.text) {
 			r.diags.warn(v.at, "no such target", "%q; %s", v.text, suggest(v.text, names))
 		}

@@ -13,8 +13,13 @@ type Policy struct {
 	Schedule    *Schedule // nil for manual runs only
 	Tasks       []Task    // in file order; there is at least one
 	Bundled     bool      // built into mqhk
+	// Extends names the bundled policy from which the tasks were copied, if any. The
+	// other fields hold the effective settings.
+	Extends string
 	// where the policy is defined, for diagnostics
 	At Position
+
+	extendsAt Position // position of the extends argument
 }
 
 // Task runs one plugin on the targets that match its patterns.
@@ -40,8 +45,9 @@ type Task struct {
 	// where the task is defined, for diagnostics
 	At Position
 
-	defaultAllow Capabilities        // value of Allow when there is no allow argument
-	argPositions map[string]Position // position of each argument, by name, for diagnostics
+	defaultAllow  Capabilities        // value of Allow when there is no allow argument
+	argPositions  map[string]Position // position of each argument, by name, for diagnostics
+	inheritedFrom string              // the bundled policy from which extends copied the task, if any
 }
 
 // Limits restricts how much one run may delete.

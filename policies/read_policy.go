@@ -39,6 +39,24 @@ func (r *reader) readPolicy(raw *hclsyntax.Block) {
 	if problem := checkName(p.Name); problem != "" {
 		r.diags.add(p.At, "invalid name", "%s", problem)
 	}
+	if b.has("extends") {
+		r.readExtension(b, &p)
+	} else {
+		r.readTasks(b, &p)
+	}
+	b.finish()
+	r.config.Policies = append(r.config.Policies, p)
+}
+
+// readTasks reads the schedule and the tasks of a policy that does not extend another.
+func (r *reader) readTasks(b *block, p *Policy) {
+	b.knownArgs = append(b.knownArgs, "extends") // suggested for a misspelling
+	for name, place := range map[string]string{"mode": "the schedule block", "targets": "each task", "store": "each task"} {
+		if b.has(name) && !r.source.hasSyntaxError {
+			b.knownArgs = append(b.knownArgs, name)
+			r.diags.add(b.pos(name), "misplaced argument", "a policy can set %s only together with extends; set it in %s", name, place)
+		}
+	}
 	if schedule := b.single("schedule"); schedule != nil {
 		p.Schedule = r.readSchedule(schedule)
 	}
@@ -56,10 +74,8 @@ func (r *reader) readPolicy(raw *hclsyntax.Block) {
 		p.Tasks = append(p.Tasks, task)
 	}
 	if len(b.blocks("task")) == 0 {
-		b.reportMissing(p.At, "missing task block", `write task "plugin" "name" { ... }`)
+		b.reportMissing(p.At, "missing task block", `write task "plugin" "name" { ... }, or extends = "conservative"`)
 	}
-	b.finish()
-	r.config.Policies = append(r.config.Policies, p)
 }
 
 // readTask reads a task block. It returns false if the labels cannot be read.
@@ -73,13 +89,11 @@ func (r *reader) readTask(raw *hclsyntax.Block) (Task, bool) {
 		r.diags.add(t.At, "invalid name", "%s", problem)
 	}
 	r.checkPlugin(t.Plugin, b.labelPos(raw, 0))
-	t.Targets = r.readPatterns(b)
+	b.require("targets", `specify where the task runs: targets = ["ibmi/*"], or ["multiplatforms/*"]`)
+	t.Targets = r.readPatterns(b, checkPattern)
 	t.Strategy = readStrategy(b)
 	r.readAllow(b, &t)
-	t.Store = b.text("store")
-	if b.hasKind("store", stringValue) && t.Store == "" {
-		r.diags.add(b.pos("store"), "invalid name", "omit store if the task has none")
-	}
+	t.Store = r.readStoreName(b)
 	t.Margin = b.count("margin", 0, maxSegments)
 	t.KeepNewest = b.count("keep_newest", 0, maxSegments)
 	t.MinAge = b.duration("min_age", 0, 0, maxMinAge)
@@ -138,15 +152,23 @@ func readStrategy(b *block) recovery.Strategy {
 	return strategy
 }
 
-// readPatterns reads the targets argument.
-func (r *reader) readPatterns(b *block) []string {
-	b.require("targets", `specify where the task runs: targets = ["ibmi/*"], or ["multiplatforms/*"]`)
+// readStoreName reads the store argument.
+func (r *reader) readStoreName(b *block) string {
+	name := b.text("store")
+	if b.hasKind("store", stringValue) && name == "" {
+		r.diags.add(b.pos("store"), "invalid name", "omit store if the %s has none", b.kind)
+	}
+	return name
+}
+
+// readPatterns reads the targets argument. check returns why a pattern is invalid, or "".
+func (r *reader) readPatterns(b *block, check func(string) string) []string {
 	var patterns []string
 	for _, v := range b.list("targets") {
 		if v.kind != stringValue {
 			continue // already reported
 		}
-		if problem := checkPattern(v.text); problem != "" {
+		if problem := check(v.text); problem != "" {
 			r.diags.add(v.at, "invalid target pattern", "%s", problem)
 		} else if slices.Contains(patterns, v.text) {
 			r.diags.add(v.at, "duplicate target pattern", "%q is already listed", v.text)

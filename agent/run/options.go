@@ -127,7 +127,8 @@ func (o Options) jobs() []job {
 
 // UnmatchedTasks returns the tasks that match no target, as "policy/task". A bundled
 // policy has a task for each platform, and few installations use all platforms. The tasks
-// of a bundled policy are therefore listed only if none of them matches.
+// of a bundled policy, or of one that extends it, are therefore listed only if none of
+// them matches.
 func (o Options) UnmatchedTasks() []string {
 	var unmatched []string
 	for _, policy := range o.Policies {
@@ -141,7 +142,7 @@ func (o Options) UnmatchedTasks() []string {
 				tasks = append(tasks, policy.Name+"/"+task.Name)
 			}
 		}
-		if !policy.Bundled || len(tasks) == len(policy.Tasks) {
+		if ownTasks := !policy.Bundled && policy.Extends == ""; ownTasks || len(tasks) == len(policy.Tasks) {
 			unmatched = append(unmatched, tasks...)
 		}
 	}

@@ -252,6 +252,10 @@ func stepInstructions(j job, rule recovery.RetentionRule) string {
 		return fmt.Sprintf("set %s in task %q of a copy of the bundled policy (mqhk policy show "+
 			"--source %s); then mqhk run --policy ./COPY.hcl --target %s --apply",
 			changes, j.task.Name, j.policy.Name, j.target)
+	case j.policy.Extends != "":
+		return fmt.Sprintf("replace policy %s with a copy of the policy it extends (mqhk policy show --source %s) "+
+			"and set %s in task %q; then mqhk run --policy %s --target %s --apply",
+			j.policy.Name, j.policy.Extends, changes, j.task.Name, j.policy.Name, j.target)
 	default:
 		return fmt.Sprintf("set %s in task %q of policy %s; then mqhk run --policy %s --target %s --apply",
 			changes, j.task.Name, j.policy.Name, j.policy.Name, j.target)

@@ -73,3 +73,32 @@ policy "by-hand" {
 		t.Errorf("constraints on PAY: %+v, want none", got)
 	}
 }
+
+// A policy that extends a bundled one constrains other runs by its own mode and targets.
+func TestRetentionConstraintsOfExtendingPolicy(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "policy.hcl")
+	text := `
+policy "live" {
+  extends = "conservative"
+  mode    = "apply"
+  targets = ["ORDERS"]
+}
+policy "trial" {
+  extends = "aggressive"
+}
+`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	config, err := policies.Load(policies.Checks{Allow: map[string]policies.Capabilities{journal.Name: policies.Actions(policies.AllowDelete)}}, file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	constraints := retentionConstraints(config)
+	if got := constraints(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "live" || got[0].Rule.Strategy != recovery.Conservative {
+		t.Errorf("constraints on ORDERS: %+v, want one conservative constraint of policy live", got)
+	}
+	if got := constraints(mq.Target{Name: "PAY", Platform: mq.IBMi}); len(got) != 0 {
+		t.Errorf("constraints on PAY: %+v, want none", got)
+	}
+}

@@ -80,6 +80,9 @@ func (a *app) policyList() error {
 }
 
 func (a *app) policyShow(names []string, printSource bool) error {
+	if printSource {
+		return a.policySource(names)
+	}
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
@@ -90,13 +93,20 @@ func (a *app) policyShow(names []string, printSource bool) error {
 	}
 	var texts []string
 	for _, p := range selected {
-		text := policies.Describe(p)
-		if printSource {
-			hcl, ok := policies.BundledSource(p.Name)
-			if !ok || !p.Bundled {
-				return cliutil.Usagef("--source works only for bundled policies; policy %s is defined in %s", p.Name, p.At)
-			}
-			text = hcl
+		texts = append(texts, policies.Describe(p))
+	}
+	return a.Print(strings.Join(texts, "\n"))
+}
+
+// policySource prints the source of bundled policies. It does not read the configuration,
+// because errors in the configuration recommend this command.
+func (a *app) policySource(names []string) error {
+	var texts []string
+	for _, name := range names {
+		text, ok := policies.BundledSource(name)
+		if !ok {
+			return cliutil.Usagef("--source works only for bundled policies: conservative, fast-startup and aggressive; "+
+				"mqhk policy list shows the file that defines %s", name)
 		}
 		texts = append(texts, text)
 	}

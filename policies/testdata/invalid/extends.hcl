@@ -1,0 +1,83 @@
+store "tape" {
+  kind = "external"
+}
+
+policy "typo" {
+  extends = "conservativ" # ERROR: did you mean "conservative"?
+  mode    = "live"        # ERROR: "live" is not valid
+}
+
+policy "second-hand" {
+  extends = "typo" # ERROR: only a bundled policy can be extended; expected one of aggressive, conservative, fast-startup; to reuse a policy of your own, copy its block
+}
+
+policy "unquoted" {
+  extends = conservative # ERROR: write it in quotes
+}
+
+policy "too-much" {
+  extends = "conservative"
+  min_age = "7d" # ERROR: copy the bundled policy with: mqhk policy show conservative --source
+  target  = []   # ERROR: did you mean "targets"?
+
+  task "journal" "receivers" {} # ERROR: mqhk policy show conservative --source
+
+  schedule {
+    jitter = "5m" # ERROR: mqhk policy show conservative --source
+  }
+}
+
+policy "twice" {
+  extends = "conservative"
+  mode    = "apply"
+
+  schedule {
+    mode     = "apply"        # ERROR: mode set twice: it is also set at testdata/invalid/extends.hcl:32:13
+    cron     = "TZ=UTC 0 * *" # ERROR: invalid schedule
+    timezone = "Berlin"       # ERROR: unknown time zone
+  }
+}
+
+policy "patterns" {
+  extends = "conservative"
+  targets = [
+    "linux/*", # ERROR: "linux" is not a platform
+    "x*/QM1",  # ERROR: "x*" is not a platform
+    "zos",     # ERROR: write "zos/*"
+    "QM?",     # ERROR: the only wildcard is *
+    "",        # ERROR: a pattern must be platform/name
+  ]
+}
+
+policy "nowhere" {
+  extends = "conservative"
+  targets = [] # ERROR: no targets
+  store   = "" # ERROR: omit store
+}
+
+policy "inherited-store" {
+  extends = "fast-startup" # ERROR: policy "fast-startup" saves to store "vault"; define it, or add store = "tape" to this policy
+}
+
+policy "wrong-store" {
+  extends = "fast-startup"
+  store   = "tap" # ERROR: did you mean "tape"?
+}
+
+policy "aggressive" {
+  extends = "conservative"
+}
+
+policy "ambiguous" {
+  extends = "aggressive" # ERROR: the policy at testdata/invalid/extends.hcl:67:8 replaces the bundled one
+  store   = "tape"
+}
+
+policy "no-base" {
+  mode = "apply" # ERROR: only together with extends; set it in the schedule block
+
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "conservative"
+  }
+}
