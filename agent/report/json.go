@@ -62,6 +62,7 @@ func Normalize(rec *record.Record) {
 		rec.Schema = record.Schema
 	}
 	rec.Run.Plugins = cloneNonNil(rec.Run.Plugins)
+	rec.Run.Skipped = slices.Clone(rec.Run.Skipped)
 	rec.Targets = cloneNonNil(rec.Targets)
 	for i := range rec.Targets {
 		normalizeTarget(&rec.Targets[i])
@@ -92,6 +93,7 @@ func normalizeTarget(target *record.Target) {
 	for i := range target.Charts {
 		target.Charts[i].Points = cloneNonNil(target.Charts[i].Points)
 		target.Charts[i].Marks = cloneNonNil(target.Charts[i].Marks)
+		target.Charts[i].Values = slices.Clone(target.Charts[i].Values)
 		target.Charts[i].Rows = slices.Clone(target.Charts[i].Rows)
 		for j := range target.Charts[i].Rows {
 			target.Charts[i].Rows[j].Spans = cloneNonNil(target.Charts[i].Rows[j].Spans)

@@ -64,6 +64,9 @@ func (o Options) width() int {
 // Write renders rec to w without modifying it.
 func Write(w io.Writer, rec record.Record, options Options) error {
 	Normalize(&rec)
+	if options.Format != JSON && options.Format != Script {
+		convertTimes(&rec, reportZone(rec))
+	}
 	var text string
 	switch options.Format {
 	case Text, "":

@@ -1,0 +1,199 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// status is the condition of a target. A greater value is worse.
+type status uint8
+
+const (
+	statusOK status = iota
+	statusWarning
+	statusCritical
+	statusFailed
+)
+
+func (s status) cell() cell {
+	return [...]cell{
+		statusOK:       styled(toneGood, "ok"),
+		statusWarning:  styled(toneWarning, "WARNING"),
+		statusCritical: styled(toneError, "CRITICAL"),
+		statusFailed:   styled(toneError, "FAILED"),
+	}[s]
+}
+
+// problem is something that needs an operator's attention: a finding of severity warning
+// or critical, or a condition that the record shows in another way, such as an error.
+type problem struct {
+	status status
+	code   string
+	text   string // without the name of the target
+	remedy string
+}
+
+// planProblems returns the problems of one plan.
+func planProblems(plan record.Target, isDryRun bool) []problem {
+	var problems []problem
+	add := func(s status, code, remedy, format string, args ...any) {
+		problems = append(problems, problem{s, code, fmt.Sprintf(format, args...), remedy})
+	}
+	if plan.Error != "" {
+		add(statusFailed, "task-failed", "", "%s: %s", summary.FailureLabel(plan), plan.Error)
+	}
+	if !isDryRun {
+		problems = append(problems, actionProblems(plan)...)
+	}
+	for _, f := range plan.Findings {
+		// OptInRequired is only informational, but explains why planned actions did not run.
+		if f.Severity == finding.Info && f.Code != finding.OptInRequired {
+			continue
+		}
+		s := statusWarning
+		if f.Severity >= finding.Critical {
+			s = statusCritical
+		}
+		entry, _ := finding.Lookup(f.Code) // the codes of third-party plugins have no entry
+		add(s, string(f.Code), entry.Remedy, "%s", strings.TrimPrefix(f.Text, plan.Name+": "))
+	}
+	for _, o := range outlooks(plan) {
+		if plan.Error == "" && o.isViolated() {
+			add(statusCritical, "guarantee-not-met", "", "%s: guaranteed %s, expected %s", o.name, o.guaranteed, o.expected.Ready)
+		}
+	}
+	if t := plan.Totals; t.Waiting > 0 && !lacksStore(plan) {
+		add(statusWarning, "waiting-for-store", "", "only %d of %s can be deleted until a store is available", t.Delete-t.Waiting, humanize.Count(t.Delete, segmentNoun(plan.Platform)))
+	}
+	if n := len(plan.Unanswered); n > 0 {
+		add(statusWarning, "missing-data", "", "no response to %s; --verbose lists the missing data", humanize.Count(n, "query"))
+	}
+	// Even if no custom action is planned, the plugin may add one when it plans again
+	// during an apply.
+	isCustom := func(a record.Action) bool { return plugins.Kind(a.Kind) == plugins.KindCustom }
+	if slices.ContainsFunc(plan.Actions, isCustom) || slices.Contains(plan.Allow, string(plugins.KindCustom)) {
+		add(statusWarning, "custom-actions", "", "plugin %s may run custom actions, which the deletion guard does not check", plan.Plugin)
+	}
+	return problems
+}
+
+// actionProblems returns one problem for each kind of action and outcome other than
+// success, with the evidence of the first such action.
+func actionProblems(plan record.Target) []problem {
+	unsuccessful := slices.DeleteFunc(slices.Clone(plan.Actions), func(a record.Action) bool {
+		return summary.Outcome(a) == plugins.Done || plan.Withheld(a)
+	})
+	var problems []problem
+	for _, actions := range groupBy(unsuccessful, func(a record.Action) string { return a.Kind + " " + a.Outcome }) {
+		first, state := actions[0], summary.Outcome(actions[0])
+		p := problem{status: statusWarning, code: "action-not-done"}
+		if state == plugins.Failed || state == plugins.Unknown {
+			p = problem{status: statusFailed, code: "action-" + string(state)}
+		}
+		p.text = humanize.Count(len(actions), first.Kind+" action") + " " + outcomeLabel(state)
+		if len(actions) > 1 {
+			p.text += ", starting with"
+		} else {
+			p.text += ":"
+		}
+		p.text = strings.TrimSuffix(p.text+" "+cmp.Or(first.Object, first.Command)+": "+first.Evidence, ": ")
+		problems = append(problems, p)
+	}
+	return problems
+}
+
+// compareProblems orders problems worst first. Within one status, the problem that states
+// the higher usage, as in "98% full", comes first: it is the closest to an outage.
+func compareProblems(a, b problem) int {
+	return cmp.Or(cmp.Compare(b.status, a.status), cmp.Compare(b.usage(), a.usage()))
+}
+
+var usagePattern = regexp.MustCompile(`(\d+)% (?:full|is in use)`)
+
+// usage returns the percentage of used space that the problem states, or 0.
+func (p problem) usage() int {
+	if !strings.Contains(p.text, "%") { // much faster than the pattern
+		return 0
+	}
+	match := usagePattern.FindStringSubmatch(p.text)
+	if match == nil {
+		return 0
+	}
+	percent, _ := strconv.Atoi(match[1]) // the pattern matches only digits
+	return percent
+}
+
+// problemGroup holds all problems of a report that have the same status and code.
+type problemGroup struct {
+	status       status
+	code, remedy string
+	occurrences  []occurrence // worst first
+}
+
+// occurrence is one text in a [problemGroup], with the targets that have it.
+type occurrence struct {
+	targets []string
+	text    string
+}
+
+// groupProblems groups the problems of all rows, worst first. A problem that a target has
+// under every policy is listed once, without the policies.
+func groupProblems(rows []overviewRow) []problemGroup {
+	type located struct {
+		problem
+		target string
+	}
+	var all []located
+	for _, policies := range groupBy(rows, func(r overviewRow) string { return r.name }) {
+		for _, r := range policies {
+			for _, p := range r.problems {
+				target := r.name
+				if slices.ContainsFunc(policies, func(other overviewRow) bool { return !slices.Contains(other.problems, p) }) {
+					target = r.label()
+				}
+				all = append(all, located{p, target})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b located) int { return compareProblems(a.problem, b.problem) })
+	var groups []problemGroup
+	for _, sameCode := range groupBy(all, func(p located) problem { return problem{status: p.status, code: p.code} }) {
+		g := problemGroup{status: sameCode[0].status, code: sameCode[0].code, remedy: sameCode[0].remedy}
+		for _, sameText := range groupBy(sameCode, func(p located) string { return p.text }) {
+			o := occurrence{text: sameText[0].text}
+			for _, sameTarget := range groupBy(sameText, func(p located) string { return p.target }) {
+				o.targets = append(o.targets, sameTarget[0].target)
+			}
+			g.occurrences = append(g.occurrences, o)
+		}
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+// groupBy partitions items by key. Groups and their items keep the order of first
+// appearance.
+func groupBy[E any, K comparable](items []E, key func(E) K) [][]E {
+	var groups [][]E
+	index := map[K]int{}
+	for _, item := range items {
+		k := key(item)
+		i, seen := index[k]
+		if !seen {
+			i, index[k] = len(groups), len(groups)
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], item)
+	}
+	return groups
+}
