@@ -316,7 +316,7 @@ func (s *subreaperState) enable() {
 		}
 	}
 	if !s.wasEnabled {
-		_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // fails before Linux 3.4; see docs/limits.md
+		_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // best effort: fails before Linux 3.4
 	}
 }
 

@@ -45,10 +45,10 @@ func (s Selection) String() string {
 
 const samplesKeyword = "samples"
 
-// SamplesQuery returns the text of a HISTORY query for the selected samples
-// (docs/transcript.md). The response has the rows of each selection in any order. A
-// response that is replayed from or recorded to a transcript may have other rows too, so
-// callers must filter it.
+// SamplesQuery returns the text of a HISTORY query for the selected samples: the word
+// "samples", followed by each [Selection.String]. The response has the rows of each
+// selection in any order. A response that is replayed from or recorded to a transcript
+// may have other rows too, so callers must filter it.
 func SamplesQuery(selections ...Selection) string {
 	words := []string{samplesKeyword}
 	for _, s := range selections {

@@ -171,7 +171,7 @@ func TestWriteToRejectsUnrepresentableQuery(t *testing.T) {
 
 // HISTORY queries return measurements of earlier runs as CSV. A query such as
 // "samples a:largest" asks for some of the rows, here the largest of kind "a" (see
-// docs/transcript.md). The recorder merges all responses into one transcript block
+// [mq.SamplesQuery]). The recorder merges all responses into one transcript block
 // without duplicate rows, and that block then answers any HISTORY query.
 func TestRecorderMergesHistory(t *testing.T) {
 	querier := &fakeQuerier{replies: []reply{{}, {body: []byte("AT,KIND\n1,a")}, {body: []byte("AT,KIND\n1,a\n2,b\n")}}}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"maps"
@@ -15,7 +16,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -188,28 +188,41 @@ func TestDocumentedConfigurationsAreValid(t *testing.T) {
 // its ">>> QMGR" line.
 var transcriptBlock = regexp.MustCompile("(?ms)^```\n([^`]*^>>> QMGR .*?)^```$")
 
-// The example transcripts in docs/transcript.md can be used for a plan. The
-// Multiplatforms one is complete enough for a plan without critical findings.
+// A plan on each example in docs/transcript.md has no critical finding, and deletes the
+// segments that the page says it does.
 func TestDocumentedTranscriptsAreValid(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	wantDeleted := [][]string{{"AMQA000007"}, {"S0000100.LOG", "S0000101.LOG"}}
 	examples := transcriptBlock.FindAllStringSubmatch(readDocs(t)["docs/transcript.md"], -1)
-	if len(examples) != 2 {
-		t.Fatalf("the page has %d transcripts, want 2", len(examples))
+	if len(examples) != len(wantDeleted) {
+		t.Fatalf("the page has %d transcripts, want %d", len(examples), len(wantDeleted))
 	}
-	for i, want := range []struct {
-		code   int
-		output string
-	}{
-		{cliutil.ExitCritical, "CRITICAL"}, // the IBM i example is incomplete; it only shows the format
-		{0, "S0000100.LOG .. S0000101.LOG      2  32.0 MiB  online   delete"},
-	} {
+	for i, want := range wantDeleted {
 		path := filepath.Join(t.TempDir(), "shown.mqt")
 		if err := os.WriteFile(path, []byte(examples[i][1]), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		var out, stderr strings.Builder
-		if code := execute([]string{"plan", "--policy", "conservative", "--transcript", path}, &out, &stderr); code != want.code || !strings.Contains(out.String(), want.output) {
-			t.Errorf("exit status %d, want %d with %q: %s%s", code, want.code, want.output, &stderr, &out)
+		var out, stderr bytes.Buffer
+		if code := execute([]string{"plan", "--policy", "conservative", "--transcript", path, "--format", "json"}, &out, &stderr); code != 0 {
+			t.Fatalf("example %d: exit status %d: %s%s", i+1, code, &stderr, &out)
+		}
+		var report struct {
+			Targets []struct {
+				Segments []struct{ Name, Verdict string }
+			}
+		}
+		if err := json.Unmarshal(out.Bytes(), &report); err != nil || len(report.Targets) != 1 {
+			t.Fatalf("example %d: want a report with one target: %v\n%s", i+1, err, &out)
+		}
+		var deleted []string
+		for _, segment := range report.Targets[0].Segments {
+			if segment.Verdict == "delete" {
+				deleted = append(deleted, segment.Name)
+			}
+		}
+		if !slices.Equal(deleted, want) {
+			t.Errorf("example %d deletes %v, want %v", i+1, deleted, want)
 		}
 	}
 }

@@ -192,7 +192,7 @@ const (
 )
 
 // causeByMessageID lists the messages that explain a failure. See docs/evidence.md for
-// which have been confirmed on a real system.
+// which are confirmed by published output.
 var causeByMessageID = map[string]failureCause{
 	"AMQ7077": causeDenied,   // not authorized to perform the requested operation
 	"AMQ8135": causeDenied,   // not authorized

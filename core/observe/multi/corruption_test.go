@@ -124,8 +124,7 @@ func unsafeAction(good, corrupt map[string]recovery.VerdictKind) string {
 }
 
 // isVerifiable reports whether corruption of block i must be detected. The notes and
-// holds that operators record cannot be checked against any other source
-// (docs/transcript.md).
+// holds that operators record cannot be checked against any other source.
 func (h corruptibleHost) isVerifiable(i int) bool {
 	header := h.blocks[i][0]
 	return header != notes && header != holds
