@@ -54,6 +54,11 @@ func checkManagerName(name string, platform mq.Platform) string {
 	return ""
 }
 
+// IsManagerName reports whether name is valid as the label of a queue_manager block.
+func IsManagerName(name string, platform mq.Platform) bool {
+	return checkManagerName(name, platform) == ""
+}
+
 var platformNames = []string{string(mq.IBMi), string(mq.Multiplatforms), string(mq.ZOS)}
 
 // checkPattern returns why a platform/name pattern is invalid, or "". As in

@@ -19,11 +19,33 @@ import (
 // directory contains.
 const LedgerDirName = "ledger"
 
-// stateDir returns StateDir or the user's state directory. It never defaults to the
-// working directory, which may differ from one command to the next.
+// SimulatorStateDirName is the name of a subdirectory that "mqhk init --simulator" creates
+// in a configuration directory. If it exists, it is the default state directory. The
+// ledger identifies targets by name alone, so each estate needs a ledger of its own. This
+// is not a setting, because holds must reach the right ledger even if the configuration
+// has syntax errors.
+const SimulatorStateDirName = "simulator-state"
+
+// simulatorStateDir returns the configuration's own state directory, if it is in use.
+func (s *Service) simulatorStateDir() (string, bool) {
+	config, ok := s.FindConfig()
+	if !ok || s.StateDir != "" {
+		return "", false
+	}
+	dir := filepath.Join(lockFileDir(config), SimulatorStateDirName)
+	info, err := os.Stat(dir)
+	return dir, err == nil && info.IsDir()
+}
+
+// stateDir returns StateDir, the state directory of a simulator configuration, or the
+// user's state directory. It never defaults to the working directory, which may differ
+// from one command to the next.
 func (s *Service) stateDir() (string, error) {
 	if s.StateDir != "" {
 		return s.StateDir, nil
+	}
+	if dir, ok := s.simulatorStateDir(); ok {
+		return dir, nil
 	}
 	// The XDG Base Directory Specification says to ignore a relative path.
 	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {

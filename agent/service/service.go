@@ -23,7 +23,7 @@ type Service struct {
 	ConfigPath string
 
 	// StateDir is the directory that contains the ledger. If it is empty, the
-	// user's state directory is used.
+	// user's state directory is used; but see [SimulatorStateDirName].
 	StateDir string
 
 	Builtins Builtins

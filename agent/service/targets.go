@@ -137,6 +137,7 @@ func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err 
 // effect.
 func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string) error {
 	estates := sim.NewEstates()
+	simulatorState, hasSimulatorState := s.simulatorStateDir()
 	for _, t := range config.Targets {
 		if t.Connection == nil {
 			continue // a group whose members have their own connections
@@ -146,6 +147,11 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 		if len(patterns) > 0 && !slices.ContainsFunc(patterns, selects) {
 			continue
 		}
+		// The holds and notes of a real target are in another ledger and would be ignored.
+		if t.Connection.Kind != simKind && hasSimulatorState {
+			return invalidErrorf("%s: %s is not simulated, but this configuration uses the simulator's ledger in %s; "+
+				"move the target to another configuration directory (mqhk init --config DIR)", t.At, t.Name, simulatorState)
+		}
 		conn, err := s.newConnection(t.Target, t.Connection, estates)
 		if err != nil {
 			return invalidError(err)
@@ -153,7 +159,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 		targets.connections[t.Name] = conn
 	}
 	if len(targets.list) == 0 {
-		return invalidErrorf("there are no targets: name a transcript with --transcript or a simulated estate with --estate, or write a configuration (docs/policies.md)")
+		return invalidErrorf("there are no targets: run mqhk init (or mqhk init --simulator), or name a transcript with --transcript or a simulated estate with --estate")
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/cli/demo"
 	"github.com/mqhk/mqhk/internal/cli/plugin"
+	"github.com/mqhk/mqhk/internal/cli/setup"
 	"github.com/mqhk/mqhk/internal/cli/sim"
 )
 
@@ -103,9 +104,13 @@ func (a *app) exitAfterGrace(ctx context.Context, restoreSignals func(), done <-
 // rootCommand builds the command tree.
 func (a *app) rootCommand() *cobra.Command {
 	root := &cobra.Command{
-		Use:           "mqhk",
-		Version:       cliutil.Version(a.Release),
-		Short:         "Housekeeping for IBM MQ that never deletes a log needed for recovery",
+		Use:     "mqhk",
+		Version: cliutil.Version(a.Release),
+		Short:   "Housekeeping for IBM MQ that never deletes a log needed for recovery",
+		Long: `Housekeeping for IBM MQ that never deletes a log needed for recovery.
+
+To start, run "mqhk init" on a host with queue managers, or "mqhk init --simulator"
+on any machine. Then run "mqhk plan", which changes nothing.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
@@ -122,10 +127,30 @@ func (a *app) rootCommand() *cobra.Command {
 	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
 	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag
-	root.AddCommand(demo.NewCommand(a.App, a.executeNested), a.planCommand(), a.runCommand(), a.agentCommand(), a.statusCommand(), a.historyCommand(), a.archiveCommand(),
-		a.holdCommand(), a.noteCommand(), a.eligibleCommand(), a.nextCommand(), a.targetCommand(), a.collectorCommand(),
-		a.policyCommand(), plugin.NewCommand(a.App), a.sizeCommand(), sim.NewCommand(a.App), plugin.NewServeCommand(a.App), a.versionCommand())
+	a.addCommands(root)
 	return root
+}
+
+// The help lists commands in the order in which they are added, not alphabetically.
+func init() { cobra.EnableCommandSorting = false }
+
+// addCommands adds the commands in groups, in the order in which a new user needs them.
+func (a *app) addCommands(root *cobra.Command) {
+	addGroup := func(id, title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: id, Title: title})
+		for _, cmd := range commands {
+			cmd.GroupID = id
+		}
+		root.AddCommand(commands...)
+	}
+	addGroup("start", "Get started:", setup.NewCommand(a.App, a.executeNested), demo.NewCommand(a.App, a.executeNested))
+	addGroup("run", "Plan and run:", a.planCommand(), a.runCommand(), a.agentCommand())
+	addGroup("monitor", "Monitor:", a.statusCommand(), a.historyCommand(), a.nextCommand())
+	addGroup("protect", "Protect and restore logs:", a.holdCommand(), a.noteCommand(), a.archiveCommand(), a.eligibleCommand())
+	addGroup("configure", "Configure:", a.targetCommand(), a.policyCommand(), a.collectorCommand(), a.sizeCommand(), plugin.NewCommand(a.App))
+	addGroup("other", "Other commands:", sim.NewCommand(a.App), a.versionCommand(), plugin.NewServeCommand(a.App))
+	root.SetHelpCommandGroupID("other")
+	root.SetCompletionCommandGroupID("other")
 }
 
 // annotationReport marks the commands that print a report of a plan or run. Only these

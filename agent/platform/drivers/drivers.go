@@ -2,6 +2,7 @@
 package drivers
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -67,3 +68,8 @@ func Dial(target mq.Target, transport connect.Transport) (connect.Dialer, error)
 // Multiplatforms is reached that way. If a target of another platform is configured with
 // it, the queries of that target fail, and the other targets of a run are not affected.
 func DialHost(transport connect.HostTransport) connect.Dialer { return multi.Dial(transport) }
+
+// Discover returns the queue managers of the host that transport reaches.
+func Discover(ctx context.Context, transport connect.HostTransport) ([]platform.QueueManager, error) {
+	return multi.Discover(ctx, transport)
+}

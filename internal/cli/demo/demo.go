@@ -103,7 +103,7 @@ func (a *app) runDemo(ctx context.Context, opts options) error {
 		return err
 	}
 	defer workDir.release()
-	s := &session{app: a, workDir: workDir, options: opts, started: time.Now()}
+	s := &session{app: a, workDir: workDir, estate: workDir.path(estateDir), options: opts, started: time.Now()}
 	if earlierDemo != "" {
 		if err := s.Print(fmt.Sprintf("Replacing %s: %s.\n", opts.dir, earlierDemo)); err != nil {
 			return err

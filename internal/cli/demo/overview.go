@@ -13,8 +13,6 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	simcli "github.com/mqhk/mqhk/internal/cli/sim"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -54,36 +52,11 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 	if err != nil {
 		return err
 	}
-	// Use --no-sync: no step depends on the simulated systems surviving a power failure,
-	// and their 10,000 syncs would take most of the time. mqhk's own ledger and stores
-	// are still synced.
-	for _, args := range [][]string{
-		s.simArgs("init", ibmiManager, "--zone", demoZone, "--start", demoTime(0, 6), "--threshold", "512KiB", "--no-sync"),
-		s.clArgs("CRTLIB LIB(MQVAULT)"),
-		s.simArgs("init", linuxManager, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
-		s.initGroupArgs("--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB", "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"),
-		s.simArgs("mqsc", "QM01", "ALTER CFSTRUCT("+demoStructure+") DSEXPAND(NO)"), // the smdsexpand plugin will turn expansion back on
-	} {
-		if _, err := s.runQuietly(ctx, args...); err != nil {
-			return err
-		}
-	}
-	profile, err := workload.BundledProfile("deep")
-	if err != nil {
+	if err := s.createEstate(ctx, demoZone, "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"); err != nil {
 		return err
 	}
-	profile.Messages = workload.Messages{Persistent: 1200, NonPersistent: 100}
-	profile.Queues[0].MinDepth = 500
-	profile.Long = workload.LongUnits{} // no long-running units of work; only the walkthrough shows those
-	err = s.updateEstate(ctx, func(e *sim.Estate) error {
-		for i, name := range []string{ibmiManager, linuxManager} {
-			if err := e.SetWorkload(name, profile, s.seed+uint64(i)); err != nil {
-				return err
-			}
-		}
-		return startGroupWorkload(e, s.seed)
-	})
-	if err != nil {
+	// The smdsexpand plugin will turn expansion back on.
+	if _, err := s.runQuietly(ctx, s.simArgs("mqsc", "QM01", "ALTER CFSTRUCT("+demoStructure+") DSEXPAND(NO)")...); err != nil {
 		return err
 	}
 	return s.workDir.write(overviewConfiguration, configDir, "demo.hcl")
@@ -107,7 +80,7 @@ func (s *session) runAgent(ctx context.Context) error {
 	}
 	silentApp := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
 	silentApp.ConfigPath, silentApp.StateDir = s.workDir.path(configDir), s.workDir.path(stateDir)
-	simulation := simcli.AgentSimulation{App: silentApp, Estate: s.workDir.path(estateDir), Until: until, OnRun: s.printRun}
+	simulation := simcli.AgentSimulation{App: silentApp, Estate: s.estate, Until: until, OnRun: s.printRun}
 	for day := range s.nights {
 		backupTime, err := simcli.ParseLocalTime(demoTime(day, 23), zone)
 		if err != nil {

@@ -19,7 +19,8 @@ import (
 type session struct {
 	*app
 	options
-	workDir  *directory
+	workDir  *directory // nil in [CreateEstate]
+	estate   string     // directory of the estate
 	started  time.Time
 	sections int // number of sections printed
 }
@@ -61,6 +62,16 @@ func (s *session) runQuietly(ctx context.Context, args ...string) (string, error
 		return "", fmt.Errorf("%s: exit status %d: %s", commandLine(args), result.status, strings.TrimSpace(result.stderr+result.stdout))
 	}
 	return result.stdout, nil
+}
+
+// runAllQuietly calls runQuietly for each command line and stops at the first error.
+func (s *session) runAllQuietly(ctx context.Context, commands ...[]string) error {
+	for _, args := range commands {
+		if _, err := s.runQuietly(ctx, args...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // outputFilter selects the part of a command's output to show.

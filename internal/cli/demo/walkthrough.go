@@ -80,12 +80,12 @@ func (s *session) runWalkthrough(ctx context.Context) error {
 
 // updateEstate calls update with the demo's estate open.
 func (s *session) updateEstate(ctx context.Context, update func(*sim.Estate) error) error {
-	return simcli.Update(ctx, s.App, s.workDir.path(estateDir), update)
+	return simcli.Update(ctx, s.App, s.estate, update)
 }
 
 // simArgs returns the arguments of an mqhk sim command on the demo's estate.
 func (s *session) simArgs(args ...string) []string {
-	return append([]string{"sim", "--estate", s.workDir.path(estateDir)}, args...)
+	return append([]string{"sim", "--estate", s.estate}, args...)
 }
 
 // clArgs returns the mqhk arguments that run CL commands on the IBM i queue manager.

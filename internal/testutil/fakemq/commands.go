@@ -1,11 +1,13 @@
 package fakemq
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
@@ -95,19 +97,39 @@ func (c *call) withManager(do func(*state, *Manager) int) int {
 	return code
 }
 
-// dspmq prints the queue manager's status.
+// dspmq prints the queue manager's status. With -o all, it lists all queue managers.
 func dspmq(c *call) int {
+	if slices.Equal(c.args, []string{"-o", "all"}) {
+		return listManagers(c)
+	}
 	return c.withManager(func(_ *state, m *Manager) int {
-		status := m.Status
-		switch {
-		case status == "" && m.Ended:
-			status = "Ended normally"
-		case status == "":
-			status = "Running"
-		}
+		status := m.status()
 		fmt.Fprintf(c.stdout, "QMNAME(%s)%*sSTATUS(%s)\n    INSTANCE(host1) MODE(Active)\n", m.Name, max(1, 50-len(m.Name)), "", status)
 		return 0
 	})
+}
+
+func listManagers(c *call) int {
+	err := updateState(c.bin, func(s *state) error {
+		for _, m := range s.Managers {
+			fmt.Fprintf(c.stdout, "%-58sSTATUS(%s) DEFAULT(no) STANDBY(Not permitted) INSTNAME(Installation1) INSTPATH(%s) INSTVER(9.4.0.0)\n",
+				"QMNAME("+m.Name+") ", m.status(), cmp.Or(m.Installation, filepath.Dir(c.bin)))
+		}
+		return nil
+	})
+	if err != nil {
+		fmt.Fprintln(c.stderr, err)
+		return 71 // unexpected error
+	}
+	return 0
+}
+
+// status returns the status that dspmq prints.
+func (m Manager) status() string {
+	if m.Ended {
+		return cmp.Or(m.Status, "Ended normally")
+	}
+	return cmp.Or(m.Status, "Running")
 }
 
 // dspmqinf prints the queue manager's stanza of mqs.ini.

@@ -28,6 +28,7 @@ type Manager struct {
 	ID           string // QMID; derived from Name by default
 	Ended        bool
 	Status       string // status that dspmq prints; "Running" or "Ended normally" by default
+	Installation string // INSTPATH; the parent of Host.Bin by default
 	LogType      string // LINEAR by default
 	Management   string // LogManagement in qm.ini; Manual by default
 	IsOldVersion bool   // before 9.0.2: no ARCHLOG, LOGTYPE or message severities

@@ -1,0 +1,136 @@
+package multi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+)
+
+// Discover returns the queue managers of a host, sorted by name. It runs only display
+// commands. dspmq lists the queue managers of all installations; each is then queried
+// with the runmqsc of its own installation, because no other can connect to it.
+func Discover(ctx context.Context, t connect.HostTransport) (_ []platform.QueueManager, err error) {
+	s, err := dialer{t, &statusCache{latest: map[string]logStatus{}}}.open(ctx, connect.Plan)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+	listed, err := s.listQueueManagers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var found []platform.QueueManager
+	for _, name := range slices.Sorted(maps.Keys(listed)) {
+		found = append(found, s.describe(ctx, name, listed[name]))
+	}
+	return found, ctx.Err()
+}
+
+// listQueueManagers returns the attributes that dspmq prints, by queue manager name.
+func (s *session) listQueueManagers(ctx context.Context) (map[string]mqsc.Object, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.host.Timeout)
+	defer cancel()
+	ini, iniErr := s.host.Files.ReadFile(ctx, s.mqsIniPath())
+	if iniErr != nil && s.host.DataRoot != defaultDataRoot {
+		return nil, fmt.Errorf("reading the list of queue managers: %w", iniErr)
+	}
+	output, err := s.runControl(ctx, "", "dspmq -o all")
+	switch {
+	case errors.Is(err, connect.ErrNotSent) && isNotExist(iniErr):
+		return nil, fmt.Errorf("%w: %s does not exist, and dspmq cannot be started", platform.ErrNotInstalled, s.mqsIniPath())
+	case err != nil:
+		return nil, fmt.Errorf("listing the queue managers with dspmq: %w", err)
+	}
+	listed := map[string]mqsc.Object{}
+	// dspmq knows only the default data directory, unless the environment selects another.
+	for _, manager := range mqini.Managers(mqini.Parse(ini)) {
+		if manager.Name != "" {
+			listed[manager.Name] = mqsc.Object{}
+		}
+	}
+	for line := range strings.Lines(string(output)) {
+		response, err := mqsc.ParseResponse([]byte(line))
+		if err != nil || len(response.Objects) != 1 {
+			continue
+		}
+		name := observe.Attribute(response.Objects[0], "QMNAME")
+		if _, isInIni := listed[name]; name != "" && (isInIni || iniErr != nil) {
+			listed[name] = response.Objects[0]
+		}
+	}
+	return listed, nil
+}
+
+// describe queries one queue manager. listing holds its attributes from dspmq.
+func (s *session) describe(ctx context.Context, name string, listing mqsc.Object) platform.QueueManager {
+	found := platform.QueueManager{
+		Name: name, Status: observe.Attribute(listing, "STATUS"), Version: observe.Attribute(listing, "INSTVER"),
+		Bin: cmp.Or(binDir(observe.Attribute(listing, "INSTPATH")), s.host.Bin),
+	}
+	if !validQueueManagerName.MatchString(name) {
+		found.Problem = "invalid queue manager name"
+		return found
+	}
+	installation := *s
+	installation.host.Bin = found.Bin
+	settings, settingsErr := installation.readLogSettings(ctx, name)
+	response, statusErr := installation.refreshStatus(ctx, name)
+	found.LogType = strings.ToLower(cmp.Or(s.latestStatus(name).logType, string(settings.Type.Value)))
+	if found.LogType == "linear" {
+		found.LogManagement = strings.ToLower(string(settings.Management.Value))
+	}
+	isRunning := statusErr == nil && !slices.ContainsFunc(response.Objects, func(o mqsc.Object) bool {
+		status, ok := o.Get("STATUS")
+		return ok && status != "RUNNING"
+	})
+	const advice = "; run mqhk as a member of group " + adminGroup
+	switch {
+	case !isRunning && found.Status != "" && found.Status != "Running":
+		found.Problem = "not running on this host"
+	case statusErr != nil:
+		found.Problem = "runmqsc failed: " + mq.FirstLine([]byte(statusErr.Error()))
+		if isNotAuthorized(statusErr) {
+			found.Problem += advice
+		}
+	case !isRunning:
+		found.Problem = "starting or ending"
+	case settingsErr != nil:
+		found.Problem = "cannot read qm.ini: " + mq.FirstLine([]byte(settingsErr.Error()))
+		if isNotAuthorized(settingsErr) {
+			found.Problem += advice
+		}
+	}
+	return found
+}
+
+// isNotAuthorized reports whether the operating system or MQ (AMQ8135, AMQ7077) denied
+// access.
+func isNotAuthorized(err error) bool {
+	text := err.Error()
+	return errors.Is(err, fs.ErrPermission) || strings.Contains(text, "AMQ8135") || strings.Contains(text, "AMQ7077")
+}
+
+// binDir returns the directory of an installation's commands, or "" if the path of the
+// installation is unknown.
+func binDir(installation string) string {
+	switch {
+	case mq.IsWindowsPath(installation):
+		return strings.TrimRight(installation, `\`) + `\bin64`
+	case path.IsAbs(installation):
+		return path.Join(installation, "bin")
+	}
+	return ""
+}

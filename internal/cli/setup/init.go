@@ -1,0 +1,310 @@
+// Package setup implements "mqhk init", which writes a first configuration for the queue
+// managers on this host or for a new simulated estate.
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/cli/demo"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// The directories that the other commands use by default.
+const (
+	defaultConfigDir = "mqhk.d"
+	defaultEstateDir = "estate"
+)
+
+const simulatorHint = "To try mqhk without IBM MQ, run: mqhk init --simulator"
+
+// app holds the flags of mqhk init.
+type app struct {
+	*cliutil.App
+	execute        demo.ExecuteFunc
+	simulator, all bool
+	bin, data      string
+	estate         string
+}
+
+// result is the output of mqhk init.
+type result struct {
+	Targets  []target `json:"targets"`
+	Files    []string `json:"files"`
+	Estate   string   `json:"estate,omitempty"`
+	State    string   `json:"state,omitempty"` // set only for a simulated estate
+	Timezone string   `json:"timezone"`
+	Next     []step   `json:"next"`
+}
+
+// target is a queue manager or queue-sharing group that was found or created.
+type target struct {
+	platform.QueueManager
+	Platform mq.Platform `json:"platform"`
+	Members  []string    `json:"members,omitempty"`
+	Backup   string      `json:"backup_queue_manager,omitempty"`
+	Enabled  bool        `json:"enabled"` // if false, its block is commented out
+}
+
+// step is a command to run next.
+type step struct {
+	Command     string `json:"command"`
+	Description string `json:"description"`
+}
+
+// NewCommand returns the command mqhk init.
+func NewCommand(shared *cliutil.App, execute demo.ExecuteFunc) *cobra.Command {
+	a := &app{App: shared, execute: execute}
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Write a configuration for this host's queue managers, or for simulated ones",
+		Long: `Find the queue managers on this host (Linux, AIX or Windows) and write site.hcl
+and policy.hcl to ./mqhk.d, or to the directory named by --config. Run it as the
+user who will run mqhk, normally a member of group mqm. It changes no queue
+manager and never overwrites a configuration. Scheduled runs are dry runs until
+you set mode = "apply" in policy.hcl.
+
+A queue manager that is not running on this host, or that you cannot query, is
+commented out in site.hcl unless you specify --all.
+
+With --simulator, no IBM MQ is needed: init creates a simulated estate with
+IBM i, Linux and z/OS systems and a day of history. Its runs, holds and notes are
+recorded in the configuration directory, apart from those of real targets.`,
+		Example: `  mqhk init
+  mqhk init --config /etc/mqhk --bin /opt/mqm94/bin
+  mqhk init --simulator`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := a.checkFlags(cmd.Flags().Changed); err != nil {
+				return err
+			}
+			return a.run(cmd.Context())
+		},
+	}
+	flags := cmd.Flags()
+	flags.BoolVar(&a.simulator, "simulator", false, "create a simulated estate with all three platforms and configure that")
+	flags.StringVar(&a.estate, "estate", defaultEstateDir, "with --simulator, the `DIR` to create for the estate")
+	flags.BoolVar(&a.all, "all", false, "also enable queue managers that are stopped, on standby or cannot be queried")
+	flags.StringVar(&a.bin, "bin", "", "`DIR` of dspmq (default from PATH, else /opt/mqm/bin)")
+	flags.StringVar(&a.data, "data", "", "`DIR` of mqs.ini (default /var/mqm)")
+	return cmd
+}
+
+func (a *app) checkFlags(isSet func(string) bool) error {
+	format, err := a.ReportFormat()
+	switch {
+	case err != nil:
+		return err
+	case format != report.Text && format != report.JSON:
+		return cliutil.Usagef("--format %s is not supported by init; use text or json", format)
+	case !a.simulator && isSet("estate"):
+		return cliutil.Usagef("--estate requires --simulator")
+	case a.estate == "":
+		return cliutil.Usagef("--estate is empty")
+	}
+	for _, name := range []string{"all", "bin", "data", "state"} {
+		if a.simulator && isSet(name) {
+			return cliutil.Usagef("--%s cannot be used with --simulator", name)
+		}
+	}
+	return nil
+}
+
+func (a *app) configDir() string { return cmp.Or(a.ConfigPath, defaultConfigDir) }
+
+func (a *app) run(ctx context.Context) error {
+	if err := checkUnconfigured(a.configDir()); err != nil {
+		return err
+	}
+	previous, hasPrevious := a.Service().FindConfig()
+	configure := a.configureHost
+	if a.simulator {
+		configure = a.configureSimulator
+	}
+	var created createdPaths
+	r := result{Timezone: localZone(os.Getenv("TZ"), "/etc")}
+	if err := configure(ctx, &r, &created); err != nil {
+		if err = errors.Join(err, created.remove()); cliutil.ExitCode(err) == 0 {
+			err = cliutil.Failed(err)
+		}
+		return err
+	}
+	if hasPrevious && previous != a.configDir() {
+		a.Log.Warn("in this directory, mqhk now uses the new configuration instead of your existing one", "existing", previous)
+	}
+	r.Next = a.nextSteps()
+	return a.PrintResult(r, r.text)
+}
+
+// configureHost writes the configuration for the queue managers on this host.
+func (a *app) configureHost(ctx context.Context, r *result, created *createdPaths) (err error) {
+	// A local connection resolves relative paths against the working directory.
+	for _, dir := range []*string{&a.bin, &a.data} {
+		if *dir != "" {
+			if *dir, err = filepath.Abs(*dir); err != nil {
+				return err
+			}
+		}
+	}
+	found, err := a.Service().Discover(ctx, a.bin, a.data)
+	const locationHint = "If IBM MQ is installed elsewhere, name its directories with --bin and --data."
+	switch {
+	case errors.Is(err, platform.ErrNotInstalled):
+		return cliutil.Failed(fmt.Errorf("%w\n%s\nFor IBM i, z/OS or another host, see: mqhk collector --help\n%s", err, simulatorHint, locationHint))
+	case err != nil:
+		return cliutil.Failed(fmt.Errorf("%w\nRun mqhk as a member of group mqm.\n%s", err, locationHint))
+	case len(found) == 0:
+		return fmt.Errorf("this host has no queue managers; create one with crtmqm\n%s", simulatorHint)
+	}
+	for _, manager := range found {
+		t := target{QueueManager: manager, Platform: mq.Multiplatforms, Enabled: manager.Problem == "" || a.all}
+		if !t.HasValidName() {
+			t.Enabled, t.Problem = false, "a configuration cannot contain this name; use mqhk collector and plan from its transcript"
+		}
+		r.Targets = append(r.Targets, t)
+	}
+	if !slices.ContainsFunc(r.Targets, func(t target) bool { return t.Enabled }) {
+		return fmt.Errorf("no queue manager on this host can be used now:\n%sCorrect this and run mqhk init again, or use --all to configure them anyway", formatTargets(r.Targets))
+	}
+	return a.writeConfig(r, created, "host.hcl.tmpl", siteData{Targets: r.Targets, Data: a.data})
+}
+
+// configureSimulator creates an estate and writes the configuration for it.
+func (a *app) configureSimulator(ctx context.Context, r *result, created *createdPaths) error {
+	if _, err := os.Lstat(a.estate); err == nil {
+		return cliutil.Usagef("%s already exists; remove it, or name a new directory with --estate", a.estate)
+	}
+	r.Estate, r.State = a.estate, filepath.Join(a.configDir(), service.SimulatorStateDirName)
+	if err := created.mkdirAll(a.configDir()); err != nil {
+		return err
+	}
+	for _, dir := range []string{r.State, r.Estate} {
+		if err := created.mkdirAll(dir); err != nil {
+			return err
+		}
+	}
+	targets, err := demo.CreateEstate(ctx, a.App, a.execute, a.estate, a.configDir())
+	if err != nil {
+		return fmt.Errorf("creating the simulated estate: %w", err)
+	}
+	for _, t := range targets {
+		manager := platform.QueueManager{Name: t.Name}
+		if t.Platform == mq.Multiplatforms {
+			manager.LogType, manager.LogManagement = "linear", "manual"
+		}
+		r.Targets = append(r.Targets, target{QueueManager: manager, Platform: t.Platform, Members: t.Members, Backup: t.Backup, Enabled: true})
+	}
+	estate, err := pathFrom(a.configDir(), a.estate)
+	if err != nil {
+		return err
+	}
+	return a.writeConfig(r, created, "simulator.hcl.tmpl", siteData{Targets: r.Targets, Estate: estate, State: service.SimulatorStateDirName})
+}
+
+// nextSteps returns the commands to run next, with the flags that select the new
+// configuration.
+func (a *app) nextSteps() []step {
+	flag := func(name, value, defaultValue string) string {
+		if value == "" || filepath.Clean(value) == defaultValue {
+			return ""
+		}
+		word, _ := shell.Word(value)
+		return " " + name + " " + word
+	}
+	flags := flag("--config", a.ConfigPath, defaultConfigDir) + flag("--state", a.StateDir, "")
+	second := step{"mqhk target check" + flags, "check that this user has the access that mqhk needs"}
+	if a.simulator {
+		second = step{"mqhk sim advance 24h" + flag("--estate", a.estate, defaultEstateDir), "simulate another day"}
+	}
+	return []step{
+		{"mqhk plan" + flags, "show what is eligible for deletion, and why"},
+		second,
+		{"mqhk agent" + flags, "run the policy on its schedule, as dry runs"},
+	}
+}
+
+func (r result) text() string {
+	var b strings.Builder
+	if r.Estate != "" {
+		fmt.Fprintf(&b, "Created a simulated estate with a day of history in %s:\n", r.Estate)
+	} else {
+		fmt.Fprintf(&b, "Found %s on this host:\n", humanize.Count(len(r.Targets), "queue manager"))
+	}
+	b.WriteString(formatTargets(r.Targets))
+	site, policy := r.Files[0], r.Files[1]
+	b.WriteString("\nWrote:\n" + formatColumns([][]string{
+		{site, "the targets"},
+		{policy, fmt.Sprintf("policy \"nightly\": a dry run at 04:00 (%s)", r.Timezone)},
+	}))
+	var steps [][]string
+	for _, s := range r.Next {
+		steps = append(steps, []string{s.Command, s.Description})
+	}
+	b.WriteString("\nNext:\n" + formatColumns(steps))
+	fmt.Fprintf(&b, "\nTo let the agent delete, set mode = \"apply\" in %s.\n", policy)
+	return b.String()
+}
+
+func formatTargets(targets []target) string {
+	var rows [][]string
+	for _, t := range targets {
+		row := []string{t.Name, cmp.Or(t.Status, string(t.Platform)), t.Description()}
+		switch {
+		case !t.Enabled:
+			row[2] = "skipped: " + t.Problem
+		case t.Problem != "":
+			row[2] += "; " + t.Problem
+		}
+		rows = append(rows, row)
+	}
+	return formatColumns(rows)
+}
+
+// HasValidName reports whether a configuration can contain the queue manager's name.
+func (t target) HasValidName() bool { return policies.IsManagerName(t.Name, t.Platform) }
+
+// Description says what kind of log the target has, and so what mqhk does for it.
+func (t target) Description() string {
+	switch {
+	case len(t.Members) > 0:
+		return "queue-sharing group of " + strings.Join(t.Members, ", ") + "; structure backups on " + t.Backup
+	case t.Platform == mq.IBMi:
+		return "journal receivers"
+	case t.LogType == "":
+		return "log type unknown"
+	case t.LogManagement == "archive":
+		return "linear log, LogManagement=Archive: add a store for its extents"
+	case t.LogManagement == "automatic":
+		return "linear log, LogManagement=Automatic: monitored only"
+	case t.LogType == "linear":
+		return "linear log"
+	}
+	return t.LogType + " log: monitored only"
+}
+
+// formatColumns returns the rows as indented lines with aligned columns.
+func formatColumns(rows [][]string) string {
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for _, row := range rows {
+		fmt.Fprintln(w, "  "+strings.Join(row, "\t"))
+	}
+	_ = w.Flush() // a strings.Builder cannot fail
+	return b.String()
+}
