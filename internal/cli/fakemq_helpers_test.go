@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,6 +28,7 @@ func localConnectionHCL(h *fakemq.Host, name string) string {
 // configuration in mqhk.d, or changes its state:
 //
 //	machine create NAME MANAGEMENT FIRST CURRENT RESTART MEDIA
+//	machine add NAME [JSON]             create it without a configuration; JSON sets fields of fakemq.Manager
 //	machine advance NAME COUNT          write COUNT more extents (log files)
 //	machine points NAME RESTART MEDIA   move the recovery points
 //	machine behave COMMAND [BEHAVIOUR]  give an IBM MQ command a fault, or clear it
@@ -63,6 +65,17 @@ func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Check(os.MkdirAll(ts.MkAbs("mqhk.d"), 0o700))
 		ts.Check(os.WriteFile(ts.MkAbs(filepath.Join("mqhk.d", args[1]+".hcl")), []byte(localConnectionHCL(h, args[1])), 0o600))
 		ts.Setenv("ACTIVE", filepath.Join(h.Root, "log", args[1], "active"))
+	case "add":
+		if _, err := os.Stat(dir); err != nil {
+			_, err = fakemq.New(dir)
+			ts.Check(err)
+		}
+		m := fakemq.Manager{Name: args[1], First: 1, Current: 9, Restart: 8, Media: 6, Bytes: 16384}
+		if len(args) > 2 {
+			ts.Check(json.Unmarshal([]byte(args[2]), &m))
+		}
+		_, err := h.Create(m)
+		ts.Check(err)
 	case "advance":
 		ts.Check(h.Advance(args[1], intArg(2)))
 	case "points":

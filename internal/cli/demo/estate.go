@@ -15,7 +15,7 @@ import (
 func CreateEstate(ctx context.Context, shared *cliutil.App, execute ExecuteFunc, estate, config string) ([]mq.Target, error) {
 	shared.ExtendGrace(extraShutdownGrace)
 	s := &session{app: &app{shared, execute}, options: options{seed: 1}, estate: estate}
-	if err := s.createEstate(ctx, "UTC"); err != nil {
+	if err := s.createEstate(ctx, "UTC", "--log-size", "512KiB", "--active-logs", "30"); err != nil {
 		return nil, err
 	}
 	// These are a site's own nightly jobs. Without them, the recovery points stay at the
@@ -51,7 +51,7 @@ func (s *session) createEstate(ctx context.Context, zone string, groupFlags ...s
 		s.simArgs("init", ibmiManager, "--zone", zone, "--start", demoTime(0, 6), "--threshold", "512KiB", "--no-sync"),
 		s.clArgs("CRTLIB LIB(MQVAULT)"),
 		s.simArgs("init", linuxManager, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
-		append(s.initGroupArgs("--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB"), groupFlags...),
+		s.initGroupArgs(groupFlags...),
 	)
 	if err != nil {
 		return err

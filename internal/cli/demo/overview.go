@@ -52,7 +52,8 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 	if err != nil {
 		return err
 	}
-	if err := s.createEstate(ctx, demoZone, "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"); err != nil {
+	groupFlags := []string{"--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB", "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"}
+	if err := s.createEstate(ctx, demoZone, groupFlags...); err != nil {
 		return err
 	}
 	// The smdsexpand plugin will turn expansion back on.
