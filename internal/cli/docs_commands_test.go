@@ -33,7 +33,7 @@ var (
 func TestSimulatorPage(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	const minCommands = 20
+	const minCommands = 50
 	newPageRunner(t, "simulator.md").runAll(minCommands)
 }
 

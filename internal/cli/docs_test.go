@@ -163,7 +163,7 @@ var hclBlock = regexp.MustCompile("(?ms)^```hcl\n(.*?)^```$")
 // The configuration examples in the documentation are valid for the built-in plugins,
 // connections and stores.
 func TestDocumentedConfigurationsAreValid(t *testing.T) {
-	for page, minExamples := range map[string]int{"docs/policies.md": 4, "docs/multiplatforms.md": 3, "docs/apply.md": 1, "docs/smds.md": 1, "docs/zos.md": 2, "../README.md": 1} {
+	for page, minExamples := range map[string]int{"docs/policies.md": 4, "docs/multiplatforms.md": 3, "docs/apply.md": 1, "docs/zos.md": 2, "../README.md": 1} {
 		examples := hclBlock.FindAllStringSubmatch(readDocs(t)[page], -1)
 		complete := slices.DeleteFunc(examples, func(e []string) bool {
 			// Leave out deliberately invalid examples, and fragments that have no quoted text.
@@ -258,8 +258,6 @@ func TestDocumentedSettingsMatchSchemas(t *testing.T) {
 		text := strings.ReplaceAll(between("The settings of `"+name+"`", endMarker), "\n| `", "\n| `"+name+"` | `")
 		checkSettingsTable(t, "plugin", map[string]schema.Schema{name: plugins[name]}, text)
 	}
-	_, table, _ := strings.Cut(readDocs(t)["docs/smds.md"], "\n## Settings\n")
-	checkSettingsTable(t, "plugin", map[string]schema.Schema{"smdsexpand": plugins["smdsexpand"]}, strings.ReplaceAll(table, "\n| `", "\n| `smdsexpand` | `"))
 }
 
 // checkSettingsTable compares the tables in text with the schemas, which are keyed by

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +19,7 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// These tests run the commands of the z/OS documentation pages; see pageRunner in
+// These tests run the commands of docs/zos.md; see pageRunner in
 // docs_commands_test.go. On z/OS, "mqhk collector" generates a batch job (written in JCL)
 // that queries a queue-sharing group. The job writes a transcript: a file of queries and
 // responses from which mqhk plans.
@@ -65,14 +67,27 @@ func TestZOSPage(t *testing.T) {
 	}
 	runner.beforeCommand = map[string]func(){
 		"mqhk collector zos --transcript first.mqt --bsds 'MQ.*.BSDS01' --hlq MQ940.HLQ --output /u/mqadm/qsg1.mqt > qsg1.jcl": submit("first.jcl", "/u/mqadm/first.mqt", "first.mqt"),
-		"mqhk target list --transcript qsg1.mqt": submit("qsg1.jcl", "/u/mqadm/qsg1.mqt", "qsg1.mqt"),
+		"mqhk target check --transcript qsg1.mqt": submit("qsg1.jcl", "/u/mqadm/qsg1.mqt", "qsg1.mqt"),
 	}
-	runner.runAll(16 /* minCommands */)
+	// The fake group has a fixed date, so its transcript is older than any max_age.
+	runner.rewrite = strings.NewReplacer(`max_age = "26h"`, "").Replace
+	runner.runAll(13 /* minCommands */)
+	// The jobs back up the structures, and delete only copy 2 (ARC2) of the archive logs.
+	jobs, err := os.ReadFile(filepath.Join(runner.dir, "jobs.jcl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	deleted := regexp.MustCompile(`(?m)^ DELETE '.*\.ARC(\d)\.`).FindAllSubmatch(jobs, -1)
+	isCopy1 := func(match [][]byte) bool { return string(match[1]) == "1" }
+	if !bytes.Contains(jobs, []byte("BACKUP CFSTRUCT(")) || len(deleted) == 0 || slices.ContainsFunc(deleted, isCopy1) {
+		t.Errorf("jobs.jcl must back up structures and delete only copy 2:\n%s", jobs)
+	}
 	if err := os.WriteFile(filepath.Join(runner.dir, "plain.mqt"), reference, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	collected := planOnTranscript(t, filepath.Join(runner.dir, "group.hcl"), filepath.Join(runner.dir, "qsg1.mqt"))
-	if diff := cmp.Diff(planOnTranscript(t, filepath.Join(runner.dir, "group.hcl"), filepath.Join(runner.dir, "plain.mqt")), collected); diff != "" {
+	policy := filepath.Join(runner.dir, "mqhk.d", "group.hcl")
+	collected := planOnTranscript(t, policy, filepath.Join(runner.dir, "qsg1.mqt"))
+	if diff := cmp.Diff(planOnTranscript(t, policy, filepath.Join(runner.dir, "plain.mqt")), collected); diff != "" {
 		t.Errorf("plan on the reference transcript (-), on the output of the jobs (+):\n%s", diff)
 	}
 }
@@ -132,63 +147,4 @@ func TestZOSFailedStep(t *testing.T) {
 			t.Errorf("%q not found in\n%s", want, &out)
 		}
 	}
-}
-
-// clearExpiration removes the expiration dates (year.day) from the archive logs in
-// examples/qsg1.mqt, so that they no longer prevent deletion.
-var clearExpiration = strings.NewReplacer(
-	"EXPIRATION------2026.148", "EXPIRATION------0000.000", "EXPIRATION------2026.149", "EXPIRATION------0000.000",
-	"EXPIRATION------2026.161", "EXPIRATION------0000.000", "EXPIRATION------2026.162", "EXPIRATION------0000.000",
-)
-
-// exampleWithoutExpiration returns the example transcript of a queue-sharing group, with
-// archive logs that have no expiration date.
-func exampleWithoutExpiration(tb testing.TB) string {
-	tb.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "qsg1.mqt"))
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return clearExpiration.Replace(string(text))
-}
-
-// The commands of docs/archive-zos.md run on the example transcript of a group.
-func TestArchiveZOSPage(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	runner := newPageRunner(t, "archive-zos.md")
-	for name, text := range map[string]string{"qsg1.mqt": exampleWithoutExpiration(t), "mqhk.d/group.hcl": configuredGroup} {
-		path := filepath.Join(runner.dir, filepath.FromSlash(name))
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	runner.runAll(8 /* minCommands */)
-	// The page's commands write jobs.jcl, which must delete copy 2 (ARC2) of the oldest
-	// archive log of each of the three members.
-	jobs, err := os.ReadFile(filepath.Join(runner.dir, "jobs.jcl"))
-	if err != nil || strings.Count(string(jobs), "\n DELETE 'MQP.QM") != 3 || strings.Count(string(jobs), ".ARC2.A0000001' NONVSAM NOPURGE") != 3 {
-		t.Errorf("jobs.jcl does not have the 3 expected deletions: %s, %v", jobs, err)
-	}
-}
-
-// configuredGroup configures the group QSG1 with the example transcript as its
-// connection.
-const configuredGroup = `sharing_group "QSG1" {
-  members              = ["QMA1", "QMA2", "QMBK"]
-  backup_queue_manager = "QMBK"
-  zone                 = "Europe/Berlin"
-  connection "transcript" {
-    path = "../qsg1.mqt"
-  }
-}
-`
-
-func TestSimulatorZOSPage(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	newPageRunner(t, "simulator-zos.md").runAll(25 /* minCommands */)
 }

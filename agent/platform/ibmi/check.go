@@ -72,7 +72,7 @@ type queryCheck struct {
 	grant string
 }
 
-// queryChecks returns the queries that docs/ibmi.md lists, for the library and journal of
+// queryChecks returns the queries that a plan sends, for the library and journal of
 // this queue manager. Each must have the same text as in core/observe/ibmi, so that a
 // recorded transcript can answer it. An ASP (auxiliary storage pool) is a set of disks.
 func (m managerObjects) queryChecks(user profile) []queryCheck {

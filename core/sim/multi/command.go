@@ -79,7 +79,7 @@ type command struct {
 	usageCode int
 	run       func(*invocation) int
 	// ignored lists flags that are accepted but have no effect, because clients,
-	// authorities and services are not simulated. docs/simulator.md lists them.
+	// authorities and services are not simulated.
 	ignored []string
 	// unsupported lists flags of the real command that are rejected as not simulated.
 	unsupported []string
@@ -103,6 +103,19 @@ func commands() map[string]command {
 	for _, group := range []map[string]command{lifecycleCommands, displayCommands, transactionCommands, mediaCommands, mqscCommands, dumpLogCommands, migrateCommands} {
 		maps.Copy(all, group)
 	}
+	return all
+}
+
+// IgnoredFlags returns the flags that are accepted but have no effect, sorted, in the form
+// "strmqm -ns".
+func IgnoredFlags() []string {
+	var all []string
+	for name, c := range commands() {
+		for _, flag := range c.ignored {
+			all = append(all, name+" -"+strings.TrimSuffix(flag, "="))
+		}
+	}
+	slices.Sort(all)
 	return all
 }
 

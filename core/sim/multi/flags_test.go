@@ -1,7 +1,6 @@
 package multi
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,20 +9,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 )
 
-// A control command lists the flags that it accepts but ignores in command.ignored; a
-// trailing "=" marks a flag that takes a value. Every ignored flag must be in
-// docs/simulator.md, and every accepted flag must be in the usage text.
-func TestIgnoredFlagsAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/simulator.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+// No flag of a control command is declared twice, and every accepted flag is in the usage
+// text. A trailing "=" marks a flag that takes a value.
+func TestFlagsAreInUsage(t *testing.T) {
 	for name, c := range commands() {
-		for _, flag := range c.ignored {
-			if entry := "`" + name + " -" + strings.TrimSuffix(flag, "=") + "`"; !strings.Contains(string(text), entry) {
-				t.Errorf("docs/simulator.md does not name %s", entry)
-			}
-		}
 		all := c.flagNames()
 		slices.Sort(all)
 		if len(slices.Compact(slices.Clone(all))) != len(all) {

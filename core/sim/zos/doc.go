@@ -49,5 +49,21 @@
 // LRSN. Both locate log data sets through the BSDS and fail if a required range
 // is unreadable in every copy.
 //
-// See docs/simulator-zos.md for the commands and the differences from IBM MQ.
+// # Differences from IBM MQ
+//
+//   - The files have their own formats, and many message texts are unconfirmed.
+//   - Offload, checkpoints, restart, peer recovery and RECOVER CFSTRUCT take no
+//     simulated time, so STATUS(INRECOVER) is never shown.
+//   - RECOVER reads the logs of all members, forwards. IBM MQ may need fewer.
+//   - When the active logs are full, a put fails. IBM MQ makes it wait.
+//   - Defining a structure activates it and allocates its SMDS.
+//   - Db2 holds only definitions and CSQ.ADMIN_B_STRBACKUP. Messages with
+//     OFFLOAD(DB2) need Db2 to be available, but are kept with the structure.
+//   - SMDS buffer waits are counted, but take no time.
+//   - Each member has one page set. There are no message priorities, channels,
+//     RACF, JES, tapes or CF connectivity failures; CFCONLOS has no effect.
+//   - SYSLOG holds each member's last 500 messages of 48 hours, and is lost in a
+//     power failure.
+//
+// docs/simulator.md shows how to use the simulator.
 package zos

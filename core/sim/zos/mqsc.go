@@ -3,6 +3,7 @@ package zos
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,6 +49,10 @@ var commands = map[string]command{
 	"START SMDSCONN":   {csect: "CSQMSSMD", run: setSMDSConnection, groupOnly: true, scopeAll: true, keywords: []string{"CFSTRUCT"}},
 	"STOP SMDSCONN":    {csect: "CSQMSSMD", run: setSMDSConnection, groupOnly: true, scopeAll: true, keywords: []string{"CFSTRUCT"}},
 }
+
+// Commands returns the verb and object type of each supported command other than
+// DISPLAY, sorted.
+func Commands() []string { return slices.Sorted(maps.Keys(commands)) }
 
 // Result is the outcome of an MQSC command.
 type Result struct {

@@ -16,6 +16,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/multi"
+	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/shell"
 )
@@ -24,6 +26,21 @@ import (
 // MQSC (the command language of queue managers), control commands (programs such as
 // strmqm on Multiplatforms) and CL (the command language of IBM i).
 
+// helpList formats items as indented, comma-separated lines for a help text. It never
+// breaks a line inside an item, which may contain spaces.
+func helpList(items []string) string {
+	const width = 78
+	var lines []string
+	for _, item := range items {
+		if last := len(lines) - 1; last >= 0 && len(lines[last])+len(", ")+len(item) <= width {
+			lines[last] += ", " + item
+		} else {
+			lines = append(lines, "  "+item)
+		}
+	}
+	return strings.Join(lines, ",\n")
+}
+
 func (a *app) mqscCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "mqsc QUEUE-MANAGER [COMMAND]...",
@@ -31,7 +48,16 @@ func (a *app) mqscCommand() *cobra.Command {
 		Long: `Send the commands, or standard input if none are given, to a queue manager
 and print the runmqsc output. The exit status is that of runmqsc: 10 if a
 command failed, 20 if the queue manager is not available.
-On z/OS it prints the replies and messages that the console would show.`,
+On z/OS it prints the replies and messages that the console would show.
+
+On Multiplatforms, the commands for queues, logs, media images, units of work
+and object definitions are supported. On z/OS, these are supported:
+
+` + helpList(simzos.Commands()) + `
+  DISPLAY ARCHIVE, CFSTATUS, CFSTRUCT, CONN, GROUP, LOG, QSTATUS, QUEUE, SMDS,
+    SMDSCONN, SYSTEM, USAGE
+
+BACKUP CFSTRUCT only starts a backup; "mqhk sim advance 1m" lets it finish.`,
 		Example: `  mqhk sim mqsc QM1 'DISPLAY QMSTATUS ALL'
   mqhk sim mqsc QM1 'ALTER QMGR IMGSCHED(AUTO) IMGINTVL(60)' 'DEFINE QLOCAL(PAYMENTS)'
   mqhk sim mqsc QM1 < queues.mqsc
@@ -68,7 +94,16 @@ func (a *app) controlCommand() *cobra.Command {
 		Long: `Run a control command on a simulated system and pass on its output and
 exit status. runmqsc reads its commands from standard input. If the estate has
 several systems, the command runs on the system of the queue manager it names.
-Use --system for a command that names no queue manager.`,
+Use --system for a command that names no queue manager.
+
+Supported commands:
+
+` + helpList(sim.ControlCommands()) + `
+
+Flags for features that are not simulated are rejected, except for these, which
+have no effect:
+
+` + helpList(multi.IgnoredFlags()),
 		Example: `  mqhk sim control -- rcdmqimg -m QM1 -t all '*'
   mqhk sim control -- endmqm -i QM1
   mqhk sim control -- dmpmqlog -m QM1 -b`,
@@ -136,7 +171,14 @@ func (a *app) clCommand() *cobra.Command {
 		Short: "Run CL commands in one batch job on a queue manager's system",
 		Long: `Run the commands in order in one job and stop at the first failure. CHGJOB
 settings apply to the commands that follow. An inquiry such as CPA7025 leaves the
-job waiting (MSGW) until SNDRPY replies to it or ENDJOB ends the job.`,
+job waiting (MSGW) until SNDRPY replies to it or ENDJOB ends the job.
+
+Supported commands:
+
+` + helpList(ibmi.Commands()) + `
+
+CHGJRN with JRNRCV(*ASSOC) exists only in the simulator. It associates restored
+receivers with the journal, like option 9 of WRKJRN.`,
 		Example: `  mqhk sim cl ORDERS 'CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)'
   mqhk sim cl ORDERS 'CHGJOB INQMSGRPY(*DFT)' 'DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)'
   mqhk plan --estate estate --policy conservative --format script | mqhk sim cl ORDERS --file -`,
