@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -81,6 +82,11 @@ type agentProcess struct {
 // waitForLog on any of them sees the records of all.
 func startAgents(t *testing.T, home string, n int) []*agentProcess {
 	t.Helper()
+	return startAgentsWithFlags(t, home, n, "--state", filepath.Join(home, "state"))
+}
+
+func startAgentsWithFlags(t *testing.T, home string, n int, flags ...string) []*agentProcess {
+	t.Helper()
 	stderr, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -90,7 +96,7 @@ func startAgents(t *testing.T, home string, n int) []*agentProcess {
 	log := bufio.NewScanner(stderr)
 	var agents []*agentProcess
 	for range n {
-		cmd := exec.Command(os.Args[0], "agent", "--state", filepath.Join(home, "state"), "--log-format", "json")
+		cmd := exec.Command(os.Args[0], append([]string{"agent", "--log-format", "json"}, flags...)...)
 		cmd.Dir, cmd.Stderr = home, w
 		cmd.Env = append(os.Environ(), envRunAsMqhk+"=1", "TMPDIR="+filepath.Join(home, "tmp"))
 		if err := cmd.Start(); err != nil {
@@ -225,5 +231,73 @@ func TestTwoAgentsCatchUpOnce(t *testing.T) {
 	runs, err := l.ScheduledRuns(t.Context(), "ORDERS", "nightly/receivers", 1)
 	if err != nil || len(runs) != 1 || runs[0].Attempts != 1 || runs[0].State != ledger.StateDone {
 		t.Errorf("scheduled runs in the ledger: %+v, %v; want one, done at the first attempt", runs, err)
+	}
+}
+
+// After mqhk init --simulator, the agent needs no flags and performs dry runs. Changing
+// one word of the policy makes it delete.
+func TestAgentAfterInit(t *testing.T) {
+	skipIfShort(t)
+	home := t.TempDir()
+	config := filepath.Join(home, "mqhk.d")
+	var out bytes.Buffer
+	if code := execute([]string{"init", "--simulator", "--config", config, "--estate", filepath.Join(home, "estate")}, &out, &out); code != 0 {
+		t.Fatalf("init: %d: %s", code, &out)
+	}
+	if err := os.Mkdir(filepath.Join(home, "tmp"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	// runAgent records that a task last ran days ago, so that the agent runs it at once,
+	// and returns the log record of that run.
+	runAgent := func(target, task string) map[string]any {
+		last := time.Now().UTC().Add(-72 * time.Hour).Truncate(time.Minute)
+		dir := filepath.Join(config, service.SimulatorStateDirName, service.LedgerDirName)
+		l, err := ledger.Open(t.Context(), dir, ledger.Options{Clock: func() time.Time { return last }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		missed := ledger.ScheduledRun{Target: target, Task: "nightly/" + task, Policy: "nightly", Key: last.Format(time.RFC3339)}
+		if err := errors.Join(l.RecordMissed(t.Context(), missed, "missed"), l.Close()); err != nil {
+			t.Fatal(err)
+		}
+		daemon := startAgentsWithFlags(t, home, 1)[0]
+		defer daemon.stop(t)
+		for { // other tasks may be due too
+			if record := daemon.waitForLog(t, "run completed", "run failed"); record["task"] == task {
+				return record
+			}
+		}
+	}
+	receivers := func() int {
+		t.Helper()
+		files, err := filepath.Glob(filepath.Join(home, "estate", "systems", "*", "QSYS.LIB", "QMORDERS.LIB", "AMQA0*"))
+		if err != nil || len(files) == 0 {
+			t.Fatalf("no receivers: %v", err)
+		}
+		return len(files)
+	}
+
+	before := receivers()
+	if record := runAgent("ORDERS", "receivers"); record["mode"] != "plan" || record["outcome"] != "planned" || receivers() != before {
+		t.Errorf("%d of %d receivers remain after the dry run %v", receivers(), before, record)
+	}
+
+	policyFile := filepath.Join(config, "policy.hcl")
+	policy, err := os.ReadFile(policyFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(policyFile, bytes.Replace(policy, []byte(`mode = "plan"`), []byte(`mode = "apply"`), 1), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	// The first run on a target is always a dry run.
+	if code := execute([]string{"run", "--config", config, "--target", "PAYMENTS"}, &out, &out); code != 0 {
+		t.Fatalf("run: %d: %s", code, &out)
+	}
+	oldest := filepath.Join(home, "estate", "systems", "*", "var", "mqm", "log", "PAYMENTS", "active", "S0000000.LOG")
+	existed, _ := filepath.Glob(oldest)
+	record := runAgent("PAYMENTS", "extents")
+	if remains, _ := filepath.Glob(oldest); record["mode"] != "apply" || len(existed) != 1 || len(remains) != 0 {
+		t.Errorf("the oldest extent was %q and is %q after the run %v", existed, remains, record)
 	}
 }

@@ -25,6 +25,7 @@ func CreateEstate(ctx context.Context, shared *cliutil.App, execute ExecuteFunc,
 		s.clArgs(changeReceivers, recordImages, "CRTSAVF FILE(QGPL/INITIAL)",
 			"SAVOBJ OBJ(AMQA*) LIB(QM"+ibmiManager+") DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/INITIAL)"),
 		s.controlArgs("rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
+		s.simArgs("mqsc", linuxManager, "ALTER QMGR IMGSCHED(AUTO) IMGINTVL(720)"), // so that later days have extents to delete too
 		[]string{"note", "pageset-backup", demoGroup, "--estate", estate, "--config", config},
 		s.simArgs("advance", "4h"),
 		s.simArgs("mqsc", demoBackupMember, "BACKUP CFSTRUCT(*)"),

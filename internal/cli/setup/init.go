@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -167,8 +168,10 @@ func (a *app) configureHost(ctx context.Context, r *result, created *createdPath
 	switch {
 	case errors.Is(err, platform.ErrNotInstalled):
 		return cliutil.Failed(fmt.Errorf("%w\n%s\nFor IBM i, z/OS or another host, see: mqhk collector --help\n%s", err, simulatorHint, locationHint))
+	case errors.Is(err, fs.ErrPermission):
+		return cliutil.Failed(fmt.Errorf("%w; run mqhk as a member of group mqm", err))
 	case err != nil:
-		return cliutil.Failed(fmt.Errorf("%w\nRun mqhk as a member of group mqm.\n%s", err, locationHint))
+		return cliutil.Failed(fmt.Errorf("%w\n%s", err, locationHint))
 	case len(found) == 0:
 		return fmt.Errorf("this host has no queue managers; create one with crtmqm\n%s", simulatorHint)
 	}
@@ -230,7 +233,7 @@ func (a *app) nextSteps() []step {
 	flags := flag("--config", a.ConfigPath, defaultConfigDir) + flag("--state", a.StateDir, "")
 	second := step{"mqhk target check" + flags, "check that this user has the access that mqhk needs"}
 	if a.simulator {
-		second = step{"mqhk sim advance 24h" + flag("--estate", a.estate, defaultEstateDir), "simulate another day"}
+		second = step{"mqhk sim advance 24h" + flag("--estate", a.estate, defaultEstateDir), "simulate another day; the structure backups then become overdue"}
 	}
 	return []step{
 		{"mqhk plan" + flags, "show what is eligible for deletion, and why"},
