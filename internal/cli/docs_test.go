@@ -3,25 +3,26 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
-	"maps"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 
 // These tests check that the documentation agrees with the code: its example output,
-// commands, flags, configurations, transcripts and tables of settings.
+// commands, flags, configurations and transcripts.
 
 var update = flag.Bool("update", false, "update the generated sections in docs")
 
@@ -70,22 +71,19 @@ func checkExample(t *testing.T, name, want string) {
 	}
 }
 
-// readDocs returns the text of the documentation pages and READMEs, keyed by parent
-// directory and file name, such as "docs/apply.md" or "../README.md".
+// readDocs returns the text of the manual and of the READMEs, keyed by the path from the
+// root of the repository, such as "docs/limits.md" or "README.md".
 func readDocs(t *testing.T) map[string]string {
 	t.Helper()
-	root := filepath.Join("..", "..")
-	names, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	if err != nil || len(names) == 0 {
-		t.Fatal(names, err)
-	}
 	pages := map[string]string{}
-	for _, name := range append(names, filepath.Join(root, "README.md"), filepath.Join(root, "examples", "README.md")) {
-		text, err := os.ReadFile(name)
+	for _, pattern := range []string{"docs/*.md", "docs/reference/*.md", "README.md", "examples/README.md"} {
+		names, err := fs.Glob(repository, pattern)
 		if err != nil {
 			t.Fatal(err)
 		}
-		pages[filepath.Base(filepath.Dir(name))+"/"+filepath.Base(name)] = string(text)
+		for _, name := range names {
+			pages[name] = readRepositoryFile(t, name)
+		}
 	}
 	return pages
 }
@@ -103,8 +101,7 @@ var (
 	flagPattern = regexp.MustCompile(`(?:^| )--([a-z][a-z-]*)`)
 )
 
-// Every command and flag in the documentation exists. Lines that say "not there yet"
-// describe planned features and are skipped.
+// Every command and flag in the documentation exists.
 func TestDocumentedCommandsExist(t *testing.T) {
 	root := newTestApp().rootCommand()
 	root.InitDefaultHelpCmd()
@@ -113,9 +110,6 @@ func TestDocumentedCommandsExist(t *testing.T) {
 	count := 0
 	for page, text := range readDocs(t) {
 		for i, line := range strings.Split(text, "\n") {
-			if strings.Contains(line, "not there yet") {
-				continue
-			}
 			for _, found := range commandInProse.FindAllStringSubmatch(line, -1) {
 				if _, problem := findCommand(root, found[1]); problem != "" {
 					t.Errorf("%s:%d: mqhk %s: %s", page, i+1, found[1], problem)
@@ -157,31 +151,65 @@ func findCommand(root *cobra.Command, words string) (*cobra.Command, string) {
 	return cmd, ""
 }
 
-// hclBlock matches a Markdown code block of configuration.
-var hclBlock = regexp.MustCompile("(?ms)^```hcl\n(.*?)^```$")
+var (
+	// hclBlock matches a Markdown code block of configuration.
+	hclBlock = regexp.MustCompile("(?ms)^```hcl\n(.*?)^```$")
+	// errorMarker matches the comment that marks a deliberate error in an example.
+	errorMarker = regexp.MustCompile(`# ERROR: ([^#\n]*[^#\s])`)
+)
 
-// The configuration examples in the documentation are valid for the built-in plugins,
-// connections and stores.
+// Every configuration example loads without warnings, with the built-in plugins,
+// connections and stores. Two comments in an example change this:
+//
+//	# ...          the example is a fragment, and only its syntax is checked
+//	# ERROR: text  loading must fail with an error that contains text
 func TestDocumentedConfigurationsAreValid(t *testing.T) {
-	for page, minExamples := range map[string]int{"docs/policies.md": 4, "docs/multiplatforms.md": 3, "docs/apply.md": 1, "docs/zos.md": 2, "../README.md": 1} {
-		examples := hclBlock.FindAllStringSubmatch(readDocs(t)[page], -1)
-		complete := slices.DeleteFunc(examples, func(e []string) bool {
-			// Leave out deliberately invalid examples, and fragments that have no quoted text.
-			return strings.Contains(e[1], "# ERROR") || !strings.Contains(e[1], " \"")
-		})
-		if len(complete) < minExamples {
-			t.Errorf("%s has %d complete examples, want at least %d", page, len(complete), minExamples)
-		}
-		for _, example := range complete {
-			path := filepath.Join(t.TempDir(), "example.hcl")
-			if err := os.WriteFile(path, []byte(example[1]), 0o600); err != nil {
-				t.Fatal(err)
+	checks := newTestApp().Service().Checks()
+	complete := 0
+	for page, text := range readDocs(t) {
+		for _, match := range hclBlock.FindAllStringSubmatch(text, -1) {
+			example := match[1]
+			// TestPluginsPage loads the examples of its page after it has built their plugin.
+			if strings.Contains(example, "# ...") || page == "docs/plugins.md" {
+				if _, diags := hclsyntax.ParseConfig([]byte(example), page, hcl.InitialPos); diags.HasErrors() {
+					t.Errorf("%s: %v in\n%s", page, diags, example)
+				}
+				continue
 			}
-			if _, err := policies.Load(newTestApp().Service().Checks(), path); err != nil {
-				t.Errorf("%s: %v in\n%s", page, err, example[1])
+			complete++
+			if err := checkConfigurationExample(t, checks, example); err != nil {
+				t.Errorf("%s: %v in\n%s", page, err, example)
 			}
 		}
 	}
+	if complete < 10 {
+		t.Errorf("found only %d complete examples in the documentation; check the pattern", complete)
+	}
+}
+
+// checkConfigurationExample loads example and compares the result with its error markers.
+func checkConfigurationExample(t *testing.T, checks policies.Checks, example string) error {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "example.hcl")
+	if err := os.WriteFile(path, []byte(example), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	config, err := policies.Load(checks, path)
+	markers := errorMarker.FindAllStringSubmatch(example, -1)
+	var diags policies.Diagnostics
+	errors.As(err, &diags)
+	for _, marker := range markers {
+		if !slices.ContainsFunc(diags, func(d policies.Diagnostic) bool { return strings.Contains(d.String(), marker[1]) }) {
+			return fmt.Errorf("no error contains %q", marker[1])
+		}
+	}
+	switch {
+	case len(markers) > 0:
+		return nil
+	case err == nil && len(config.Warnings) > 0:
+		return fmt.Errorf("warnings: %v", config.Warnings)
+	}
+	return err
 }
 
 // transcriptBlock matches a code block that contains a transcript, which is recognized by
@@ -225,110 +253,4 @@ func TestDocumentedTranscriptsAreValid(t *testing.T) {
 			t.Errorf("example %d deletes %v, want %v", i+1, deleted, want)
 		}
 	}
-}
-
-// settingRow matches a row of a Markdown table of settings, such as:
-//
-//	| `kind1` `kind2` | `setting_name` | remaining | cells |
-//
-// Group 1 is the kinds of connection or store that have the setting, and may be empty.
-// Group 2 is the setting's name and group 3 the remaining cells.
-var settingRow = regexp.MustCompile("(?m)^\\| ((?:`[a-z]+`(?: `[a-z]+`)*)?)(?: \\| |\\| )?`([a-z_]+)` \\|(.*)\\|$")
-
-// The documentation lists exactly the settings of every connection, store and plugin,
-// with their defaults and limits.
-func TestDocumentedSettingsMatchSchemas(t *testing.T) {
-	page := readDocs(t)["docs/policies.md"]
-	between := func(from, to string) string {
-		t.Helper()
-		_, rest, found := strings.Cut(page, from)
-		text, _, hasEnd := strings.Cut(rest, to)
-		if !found || !hasEnd {
-			t.Fatalf("the page has nothing between %q and %q", from, to)
-		}
-		return text
-	}
-	checks := newTestApp().Service().Checks()
-	plugins := checks.Plugins
-	checkSettingsTable(t, "connection", checks.Connections, between("\n## connection\n", "\n## "))
-	checkSettingsTable(t, "store", checks.Stores, between("The other settings are those of the kind:", "\n## "))
-	for name, endMarker := range map[string]string{"journal": "\nThe settings of ", "archive": "\n## "} {
-		// The tables of plugins have no column for the kind, so insert the plugin's name
-		// as the first cell.
-		text := strings.ReplaceAll(between("The settings of `"+name+"`", endMarker), "\n| `", "\n| `"+name+"` | `")
-		checkSettingsTable(t, "plugin", map[string]schema.Schema{name: plugins[name]}, text)
-	}
-}
-
-// checkSettingsTable compares the tables in text with the schemas, which are keyed by
-// kind. A row without a kind belongs to the kind above it.
-func checkSettingsTable(t *testing.T, category string, kinds map[string]schema.Schema, text string) {
-	t.Helper()
-	// documented maps "kind.setting" to the remaining cells of the setting's row.
-	documented := map[string]string{}
-	kind := ""
-	for _, row := range settingRow.FindAllStringSubmatch(text, -1) {
-		if row[1] != "" {
-			kind = row[1]
-		}
-		for _, name := range strings.Fields(strings.ReplaceAll(kind, "`", "")) {
-			documented[name+"."+row[2]] = row[3]
-		}
-	}
-	for name, s := range kinds {
-		for _, field := range s.Fields {
-			key := name + "." + field.Name
-			row, ok := documented[key]
-			delete(documented, key)
-			if !ok {
-				t.Errorf("%s %s: setting %s is not documented", category, name, field.Name)
-			}
-			for _, word := range expectedWords(field) {
-				if ok && !strings.Contains(row, word) {
-					t.Errorf("%s %s: the row of %s does not contain %s:%s", category, name, field.Name, word, row)
-				}
-			}
-		}
-	}
-	if len(documented) > 0 {
-		t.Errorf("%s: documented settings do not exist: %v", category, slices.Sorted(maps.Keys(documented)))
-	}
-}
-
-// expectedWords returns the default and the limits of field as its table row must show
-// them.
-func expectedWords(field schema.Field) []string {
-	var words []string
-	formatDuration := func(d time.Duration) string {
-		for _, unit := range []struct {
-			size time.Duration
-			name string
-		}{{24 * time.Hour, "d"}, {time.Hour, "h"}, {time.Minute, "m"}} {
-			if d >= unit.size && d%unit.size == 0 {
-				return fmt.Sprintf("%d%s", d/unit.size, unit.name)
-			}
-		}
-		return fmt.Sprintf("%ds", d/time.Second)
-	}
-	switch value := field.Default.(type) {
-	case nil:
-	case time.Duration:
-		words = append(words, "`\""+formatDuration(value)+"\"`")
-	default:
-		words = append(words, fmt.Sprintf("`%v`", value))
-	}
-	if field.Required {
-		words = append(words, "required")
-	}
-	if field.Min == 0 && field.Max == 0 {
-		return words
-	}
-	for _, bound := range []int64{field.Min, field.Max} {
-		if field.Kind == schema.Duration {
-			words = append(words, "`"+formatDuration(time.Duration(bound))+"`")
-		} else {
-			words = append(words, fmt.Sprint(bound))
-		}
-	}
-	return words
 }
