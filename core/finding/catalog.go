@@ -12,10 +12,10 @@ type Entry struct {
 	Severity Severity
 	Meaning  string // what the finding means
 	Remedy   string // what the operator should do
-	Docs     string // page and section under docs/, such as "ibmi.md#restoring"; space-separated if the platforms differ
+	Docs     string // page under docs/, such as "ibmi.md"; space-separated if the platforms differ
 }
 
-// Links returns the individual links in [Entry.Docs].
+// Links returns the individual pages in [Entry.Docs].
 func (e Entry) Links() []string { return strings.Fields(e.Docs) }
 
 // Finding codes that are general or specific to IBM i, in the order of generalCatalog.
@@ -92,7 +92,7 @@ const (
 	NoTargetMatched         Code = "nothing-matched"
 )
 
-// Catalog returns all finding codes, in the order of docs/findings.md.
+// Catalog returns all finding codes, in the order of docs/reference/findings.md.
 func Catalog() []Entry {
 	return slices.Concat(generalCatalog, extentCatalog, dataSetCatalog, structureCatalog, archiveLogCatalog)
 }
@@ -112,32 +112,19 @@ func Lookup(code Code) (Entry, bool) {
 	return entry, ok
 }
 
-// Documentation sections for IBM i and for applying a plan.
+// The pages under docs/ to which the entries refer.
 const (
-	ibmiQueries     = "ibmi.md#what-it-asks"
-	ibmiPoints      = "ibmi.md#the-two-recovery-points"
-	ibmiManualCheck = "ibmi.md#checking-by-hand"
-	ibmiVerdicts    = "ibmi.md#verdicts"
-	ibmiBlocked     = "ibmi.md#when-deletion-is-blocked"
-	ibmiAuthority   = "ibmi.md#authorities-for-reading"
-	ibmiRemedies    = "ibmi.md#what-to-do-about-a-finding"
-	ibmiSaving      = "ibmi.md#saving-by-hand"
-	ibmiImages      = "ibmi.md#recording-images-the-order-of-work"
-	ibmiRestoring   = "ibmi.md#restoring"
-	applyGuard      = "apply.md#the-deletion-guard"
-)
-
-// Documentation sections for codes that IBM i and Multiplatforms share.
-const (
-	sharedQueries     = ibmiQueries + " " + extentQueries
-	sharedPoints      = ibmiPoints + " " + extentPoints
-	sharedManualCheck = ibmiManualCheck + " " + extentManualCheck
-	sharedVerdicts    = ibmiVerdicts + " " + extentRemoval
-	sharedBlocked     = ibmiBlocked + " " + extentBlocked
-	sharedRemedies    = ibmiRemedies + " " + extentHealth
-	sharedSaving      = ibmiSaving + " " + extentArchive
-	sharedImages      = ibmiImages + " " + extentImages
-	sharedRestoring   = ibmiRestoring + " " + extentRestoring
+	ibmiPage           = "ibmi.md"
+	multiplatformsPage = "multiplatforms.md"
+	zosPage            = "zos.md"
+	sharedPages        = ibmiPage + " " + multiplatformsPage
+	conceptsPage       = "concepts.md"
+	policiesPage       = "policies.md"
+	operatingPage      = "operating.md"
+	diskFullPage       = "disk-full.md"
+	restorePage        = "will-not-start.md"
+	ibmiRestorePages   = ibmiPage + " " + restorePage
+	extentRestorePages = multiplatformsPage + " " + restorePage
 )
 
 // recordImagesCommands advances the recovery points on IBM i. CHGJRN comes first so that
@@ -146,219 +133,219 @@ const recordImagesCommands = "CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN), then " +
 	"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(name) DSPJRNDTA(*YES); docs/ibmi.md explains the cost and the order."
 
 // generalCatalog documents the codes above. Each entry has the code, its severity, its
-// meaning, the remedy and the documentation links.
+// meaning, the remedy and the pages of the manual.
 var generalCatalog = []Entry{
 	{NoResponse, Critical, "A query that the plan requires got no response.",
 		"Add the response to the transcript (mqhk collector prints the script), or grant " +
-			"the connection the missing authority, which mqhk target check names.", sharedQueries},
+			"the connection the missing authority, which mqhk target check names.", sharedPages},
 	{NotChecked, Warning, "An optional check was skipped because its query got no response or the response lacks a column.",
 		"Collect the data if you can; the collector script includes the " +
-			"query. Until then, check manually before you delete.", sharedQueries},
+			"query. Until then, check manually before you delete.", sharedPages},
 	{ResponseInvalid, Critical, "A response could not be parsed or is inconsistent.",
-		"Inspect the named response and query the system again.", sharedQueries},
+		"Inspect the named response and query the system again.", sharedPages},
 	{SQLServiceMissing, Critical, "The system does not have the SQL service, or the response lacks a required column.",
 		"Install the Db2 for i group PTF that provides the service. If the response was " +
-			"recorded without the column, record it again. Until then, prune manually.", ibmiQueries},
+			"recorded without the column, record it again. Until then, prune manually.", ibmiPage},
 	{LibraryUnknown, Critical, "The queue manager library could not be determined.",
-		"Set library = \"...\" in the target, or allow the connection to read /QIBM/UserData/mqm/mqs.ini.", ibmiQueries},
+		"Set library = \"...\" in the target, or allow the connection to read /QIBM/UserData/mqm/mqs.ini.", ibmiPage},
 	{JournalUnknown, Critical, "The queue manager's local journal (AMQxJRN) could not be identified.",
-		"Check WRKMQMJRN. Exactly one journal in the library must be local.", ibmiQueries},
+		"Check WRKMQMJRN. Exactly one journal in the library must be local.", ibmiPage},
 	{RecoveryPointMissing, Critical, "A recovery point that the strategy requires is unknown.",
 		"Check the other critical findings first; one of them may be the cause. " +
 			"On Multiplatforms: make sure that the queue manager is running, has a linear log, and permits DISPLAY QMSTATUS (mqhk target check tests this). " +
 			"On z/OS: collect again while all members are running. " +
-			"On IBM i: make the queue manager publish the recovery point again: " + recordImagesCommands, sharedImages},
+			"On IBM i: make the queue manager publish the recovery point again: " + recordImagesCommands, sharedPages},
 	{RecoveryPointInvalid, Critical, "A recovery point is invalid: it has a bad date or name, is in " +
 		"the future, or is ahead of the current log position.",
 		"Check it manually. On IBM i: see AMQJRNINF and the newest AMQ7460 and AMQ7462 messages. " +
-			"On Multiplatforms: see RECLOG, MEDIALOG and CURRLOG in DISPLAY QMSTATUS ALL.", sharedManualCheck},
+			"On Multiplatforms: see RECLOG, MEDIALOG and CURRLOG in DISPLAY QMSTATUS ALL.", sharedPages},
 	{RecoveryPointNotInChain, Critical, "A recovery point names a receiver that is not in the chain, and there is no other way to locate it.",
-		"Find the receiver and restore it before you delete anything.", ibmiRestoring},
+		"Find the receiver and restore it before you delete anything.", ibmiRestorePages},
 	{ReceiverNotListed, Warning, "A recovery point names a receiver that is not listed on the system. mqhk " +
 		"searches the stores and reports receiver-lost if it is not there either.",
-		"If the receiver is on the system, grant the user authority to it. Otherwise see receiver-lost.", ibmiAuthority},
+		"If the receiver is on the system, grant the user authority to it. Otherwise see receiver-lost.", ibmiPage},
 	{RecoveryPointsDisagree, Warning, "Two sources report different recovery points, or a name and a " +
 		"time indicate different receivers. The older one was used.",
-		"The plan is safe. If this persists, look for a failover, a restore or a clock change.", ibmiPoints},
+		"The plan is safe. If this persists, look for a failover, a restore or a clock change.", ibmiPage},
 	{RecoveryPointByTime, Warning, "A recovery point has a time but no receiver name, so it was located by time alone.",
-		"The plan is safe. MQ 5.3 and later also report the receiver name.", ibmiPoints},
+		"The plan is safe. MQ 5.3 and later also report the receiver name.", ibmiPage},
 	{RecoveryPointTie, Warning, "An entry was written in the same second in which a receiver was attached. One extra receiver is kept.",
-		"No action needed. The next recovery point resolves it.", ibmiPoints},
+		"No action needed. The next recovery point resolves it.", ibmiPage},
 	{RecoveryPointMoved, Info, "A recovery point moved forward while the receivers or extents were being listed. The first reading was used.",
-		"No action needed.", sharedPoints},
+		"No action needed.", sharedPages},
 	{RecoveryPointWentBack, Critical, "A recovery point moved backwards, either while the receivers or extents were being " +
 		"listed or since an earlier run. This is also reported if the queue manager restarted " +
 		"during the listing, or if the stores hold extents that it has not written yet.",
 		"Find out whether the queue manager failed over, was restored to an older state " +
 			"or was re-created, then plan again. If the point moved back since an earlier " +
 			"run, the next run with --apply records the new state and changes nothing; " +
-			"later runs proceed normally. Dry runs do not clear this finding.", sharedManualCheck},
+			"later runs proceed normally. Dry runs do not clear this finding.", sharedPages},
 	{ClockWentBack, Warning, "Local times repeat along the chain, so a time alone is ambiguous. The older " +
 		"interpretation was used unless the queue manager named the receiver.",
-		"The plan is safe. Set the target's time zone (zone) to keep fewer receivers.", ibmiPoints},
+		"The plan is safe. Set the target's time zone (zone) to keep fewer receivers.", ibmiPage},
 	{ListIncomplete, Critical, "Fewer receivers were listed than the journal reports, or the list cannot be shown to be complete.",
 		"Grant the user authority to all receivers of the journal, or record the complete response. The " +
-			"list is accepted if it matches NUMBER_JOURNAL_RECEIVERS or if links join all receivers.", ibmiAuthority},
+			"list is accepted if it matches NUMBER_JOURNAL_RECEIVERS or if links join all receivers.", ibmiPage},
 	{SegmentOrderUnknown, Critical, "The order of the log segments cannot be determined. On IBM i: receiver links are " +
 		"missing and attach times do not increase. On Multiplatforms: some extent numbers " +
 		"are neither older than the current extent nor directly after it.",
 		"On IBM i: also record PREVIOUS_JOURNAL_RECEIVER and NEXT_JOURNAL_RECEIVER. On Multiplatforms: " +
-			"compare CURRLOG with the file names in LOGPATH, and find out where the named extents came from.", sharedQueries},
+			"compare CURRLOG with the file names in LOGPATH, and find out where the named extents came from.", sharedPages},
 	{ChainBreak, Warning, "A receiver is missing between two others: no link joins them or, if there are no " +
 		"links, the first one's detach time is not the second one's attach time.",
-		"No action needed. If a recovery needs the receiver, the plan reports that and blocks deletion.", ibmiRestoring},
+		"No action needed. If a recovery needs the receiver, the plan reports that and blocks deletion.", ibmiRestorePages},
 	{ChainLong, Warning, "The receiver chain is long, which slows down restart, media recovery and listing.",
-		"Prune more often, or find out why the recovery points do not advance.", ibmiRemedies},
+		"Prune more often, or find out why the recovery points do not advance.", ibmiPage},
 	{NameClash, Critical, "The system could not attach a new receiver because its name is " +
 		"already in use (CPI70E3). The attached receiver keeps growing.",
-		"Attach a receiver with an unused name: CHGJRN JRN(lib/AMQxJRN) JRNRCV(lib/name).", ibmiRemedies},
+		"Attach a receiver with an unused name: CHGJRN JRN(lib/AMQxJRN) JRNRCV(lib/name).", ibmiPage},
 	{JournalingStopped, Warning, "Journaling has stopped: an entry could not be written (CPA7090, CPF7091), the write was not " +
 		"retried, and no later recovery point shows that journaling has resumed. Deletion is not blocked.",
 		"For reason 1 (storage), delete the eligible receivers or enlarge the ASP (or MAXSTG " +
 			"of the profile that owns the receivers). For reason 4 (sequence numbers), end the " +
 			"queue manager and reset them: CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN) SEQOPT(*RESET). " +
-			"Then reply R to the message to retry; C cancels the job's operation.", ibmiRemedies},
+			"Then reply R to the message to retry; C cancels the job's operation.", ibmiPage},
 	{JobWaiting, Warning, "A job that is deleting a receiver is waiting for a reply (CPA7025: never saved; CPA705E: " +
 		"inactive remote journal). It holds a lock on the receiver, so later deletes fail.",
 		"Reply C on the named message queue to keep the receiver. Reply I, " +
 			"which deletes without saving, only if the plan would delete the " +
-			"receiver without a save. Then find the job that issued the delete.", ibmiRemedies},
+			"receiver without a save. Then find the job that issued the delete.", ibmiPage},
 	{CurrentSegmentUnknown, Critical, "The segment being written cannot be identified. On IBM i: there is not " +
 		"exactly one attached receiver, or it is not the newest. On " +
 		"Multiplatforms: CURRLOG is not reported, or its extent is missing.",
 		"Try again; the list can be briefly inconsistent after a log switch. On " +
-			"Multiplatforms: check that CURRLOG in DISPLAY QMSTATUS names a file in LOGPATH.", sharedBlocked},
+			"Multiplatforms: check that CURRLOG in DISPLAY QMSTATUS names a file in LOGPATH.", sharedPages},
 	{StateUnknown, Warning, "A receiver has an unrecognized status, or an extent has a " +
 		"different owner than the current extent. mqhk never deletes it.",
 		"On IBM i: report the status to the mqhk maintainers, and delete the receiver manually if you " +
 			"are sure. On Multiplatforms: find out where the extent came from. If it was restored by another " +
-			"user, give it the owner of the other extents, or the queue manager cannot open it.", sharedVerdicts},
+			"user, give it the owner of the other extents, or the queue manager cannot open it.", sharedPages},
 	{SaveDoubtful, Warning, "A receiver has status SAVED or FREED, but its save time is not after its detach time. A " +
 		"save of an attached receiver is partial, so the receiver is treated as never saved.",
 		"Save it again now that it is detached (SAVOBJ " +
 			"OBJTYPE(*JRNRCV)), and exclude the attached receiver from the " +
-			"save job.", ibmiSaving},
+			"save job.", ibmiPage},
 	{QueueManagerNotRunning, Critical, "The queue manager is not running normally: it is starting, ending or recovering.",
-		"Plan again when it is running.", ibmiQueries},
+		"Plan again when it is running.", ibmiPage},
 	{ReceiverLost, Critical, "A receiver that a recovery needs is neither on the system nor in a store.",
-		missingSegmentRemedy + " On IBM i, it fails with AMQ7432.", ibmiRestoring},
+		missingSegmentRemedy + " On IBM i, it fails with AMQ7432.", ibmiRestorePages},
 	{ReceiverArchived, Info, "Receivers that media recovery or restart needs are only in a store, as the strategy allows.",
-		"Restore them before such a recovery: mqhk archive restore QM --needed.", ibmiRestoring},
+		"Restore them before such a recovery: mqhk archive restore QM --needed.", ibmiRestorePages},
 	{RestoreRequired, Critical, "The strategy guarantees recovery without a restore, but a receiver or extent that the recovery needs is only in a store.",
 		"Restore it from the store. On IBM i: mqhk archive restore QM --needed. " +
-			"On Multiplatforms: mqhk archive restore QM --for restart (or --for media). Do so before you stop the queue manager, or it may not start (AMQ7017).", sharedRestoring},
+			"On Multiplatforms: mqhk archive restore QM --for restart (or --for media). Do so before you stop the queue manager, or it may not start (AMQ7017).", restorePage},
 	{ReceiverUnreadable, Critical, "A receiver that a recovery needs is on the system but incomplete or unreadable, for example PARTIAL or FREED.",
-		"Restore a complete copy of it.", ibmiRestoring},
+		"Restore a complete copy of it.", ibmiRestorePages},
 	{NotSaved, Warning, "Receivers or extents that no recovery needs have not been saved since " +
 		"they were completed, and the policy keeps them (unsaved = \"hold\").",
 		"On IBM i: save them (SAVOBJ OBJTYPE(*JRNRCV)), or set unsaved = \"save\" or \"delete\" in " +
 			"the policy. On Multiplatforms: the system does not record what your jobs have saved. " +
 			"Set unsaved = \"delete\", since no recovery needs these extents, or \"save\" with a " +
-			"store, or make your save job run mqhk note saved QM --segment EXTENT.", sharedSaving},
+			"store, or make your save job run mqhk note saved QM --segment EXTENT.", sharedPages},
 	{RemoteJournalBehind, Warning, "On IBM i: a remote journal has not received all entries. Receivers that it may still need are kept.",
-		"Bring the remote journal up to date.", ibmiRemedies},
+		"Bring the remote journal up to date.", ibmiPage},
 	{SystemDeletesReceivers, Critical, "The system deletes the journal's receivers itself (DLTRCV(*YES)), without regard to MQ's recovery points.",
 		"Run CHGJRN JRN(lib/AMQxJRN) DLTRCV(*NO). An exit program can protect the receivers " +
-			"(docs/eligible.md), but mqhk cannot detect one, so the finding stays critical.", ibmiRemedies},
+			"(docs/eligible.md), but mqhk cannot detect one, so the finding stays critical.", ibmiPage},
 	{SequenceNearEnd, Warning, "The journal's sequence numbers are at or near their maximum, at which journaling stops.",
-		"End the queue manager at a quiet time and reset them: CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN) SEQOPT(*RESET).", ibmiRemedies},
+		"End the queue manager at a quiet time and reset them: CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN) SEQOPT(*RESET).", ibmiPage},
 	{MediaPointNotMoving, Warning, "The media recovery point is not advancing.",
 		"Record media images. Check the free space first: deep queues are written to the log uncompressed. " +
-			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedImages},
+			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedPages},
 	{StartupPointNotMoving, Warning, "The startup recovery point is not advancing.",
-		"Look for a long-running unit of work or an in-doubt channel (WRKMQMTRN). Media images do not move this point.", ibmiRemedies},
+		"Look for a long-running unit of work or an in-doubt channel (WRKMQMTRN). Media images do not move this point.", ibmiPage},
 	{PinnedByUnitOfWork, Info, "The listed units of work prevent the startup recovery point (restart point) from advancing.",
 		"End or resolve them (on IBM i: WRKMQMTRN, RSVMQMTRN; on " +
 			"Multiplatforms: dspmqtrn, rsvmqtrn). Media images do not move this " +
-			"point.", sharedRemedies},
+			"point.", sharedPages},
 	{PinnedByQueue, Info, "The last images of the listed queues prevent the media recovery point from advancing.",
 		"Record images of them (on IBM i: RCDMQMIMG; on Multiplatforms: rcdmqimg). An empty " +
-			"queue uses almost no log space; a deep one is written to the log in full.", sharedImages},
+			"queue uses almost no log space; a deep one is written to the log in full.", sharedPages},
 	{ObjectDamaged, Warning, "The queue manager reported a damaged object (AMQ7472).",
-		"Run RCRMQMOBJ while all receivers since the media recovery point are available.", ibmiRestoring},
+		"Run RCRMQMOBJ while all receivers since the media recovery point are available.", ibmiRestorePages},
 	{RecoveryFailed, Critical, "A restart or media recovery could not find a journal entry (AMQ7432).",
-		"Restore the receivers from the time given in the message. Deletion is blocked until then.", ibmiRestoring},
+		"Restore the receivers from the time given in the message. Deletion is blocked until then.", ibmiRestorePages},
 	{AfterImages, Info, "The plan records media images. The finding gives the maximum number of " +
 		"existing receivers or extents that could be deleted afterwards.",
-		"No action needed. Deletions are planned again after the recovery points have moved.", sharedImages},
+		"No action needed. Deletions are planned again after the recovery points have moved.", sharedPages},
 	{NoImages, Info, "The task records media images, but this plan has none, because they " +
 		"would not move the recovery point or another problem comes first.",
 		"The finding gives the reason. If the restart point (on IBM i: startup point) or a hold is " +
-			"as old as the media recovery point, resolve that first; images do not move it.", sharedImages},
+			"as old as the media recovery point, resolve that first; images do not move it.", sharedPages},
 	{ImageWouldNotFit, Warning, "No images are recorded because they might exceed the free space in the file " +
 		"system (on IBM i: auxiliary storage pool), less the configured reserve.",
 		"Free space first: apply the plan's deletes, drain the named queues, or enlarge the file system (on IBM i: pool). " +
 			"If you know that the messages are small, record the images manually. " +
-			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedImages},
+			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedPages},
 	{ImageSizeUnknown, Warning, "No images are recorded because their size or the free space could not be determined.",
 		"Grant the connection authority for the named query, or compare the queue sizes with the free space and record the images manually. " +
-			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedImages},
+			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedPages},
 	{OnHold, Info, "An operator hold prevents receivers or extents from being deleted.",
-		"Lift the hold when it is no longer needed.", "apply.md#holds"},
+		"Lift the hold when it is no longer needed.", operatingPage},
 	{LimitReached, Warning, "More segments are eligible for deletion than max_deletes allows in one run. The oldest are deleted first.",
-		"No action needed. Later runs delete the rest.", "policies.md#task"},
+		"No action needed. Later runs delete the rest.", policiesPage},
 	{PercentLimitExceeded, Critical, "The plan would delete more segments than max_percent allows, so deletion is blocked.",
-		"Check whether that many deletions are expected. If so, raise limits.max_percent for one run.", "policies.md#task"},
+		"Check whether that many deletions are expected. If so, raise limits.max_percent for one run.", policiesPage},
 	{SpaceGoalNotMet, Warning, "The space requested with plan --need is more than all steps together are known to free.",
 		"The report shows why the rest is kept: restart needs it, it is on hold, or the recovery " +
-			"points are not advancing. Enlarge the file system or advance the recovery points.", "operating.md#when-a-disk-is-filling"},
+			"points are not advancing. Enlarge the file system or advance the recovery points.", diskFullPage},
 	{StoreNotConfigured, Warning, "Receivers or extents must be saved before deletion, but the task has no configured store.",
-		"Configure a store and name it in the task.", sharedSaving},
+		"Configure a store and name it in the task.", sharedPages},
 	{StoreUnsuitable, Warning, "The task's store cannot take these segments, or the site saves them itself. " +
 		"mqhk does not save them, and does not delete them until they are saved.",
 		"Give the task a suitable store. With an external store, wait for the site's own saves. On " +
 			"Multiplatforms: use kind directory, on a different file system from the log, inaccessible to " +
-			"other users. On IBM i: use kind savf, or another kind with a library for save files.", "policies.md#store"},
+			"other users. On IBM i: use kind savf, or another kind with a library for save files.", policiesPage},
 	{StoreUnreadable, Critical, "A store is missing, is accessible to other users, or has a damaged manifest. Its contents are unknown, so deletion is blocked.",
-		"Missing store: mount it or correct its path; if its copies are permanently lost, create the named directory with mode 0700. Accessible store: find out who could write to it, then chmod 700 it. Damaged manifest: mqhk archive verify names it; restore it from a backup, or move it away with its copy.", "policies.md#store"},
+		"Missing store: mount it or correct its path; if its copies are permanently lost, create the named directory with mode 0700. Accessible store: find out who could write to it, then chmod 700 it. Damaged manifest: mqhk archive verify names it; restore it from a backup, or move it away with its copy.", policiesPage},
 	{StoreSameFilesystem, Warning, "The store has same_filesystem = true, so it could be lost together with the log that it protects.",
-		"Move the store to another disk, or preferably another machine. The setting is fine for a rehearsal.", "policies.md#store"},
+		"Move the store to another disk, or preferably another machine. The setting is fine for a rehearsal.", policiesPage},
 	{GuardRefused, Critical, "The deletion guard, which observes the target independently, " +
 		"rejected a deletion in the plan. Nothing was changed.",
 		"The finding names the segment and the reason. For a third-party plugin, contact its author. " +
-			"If another policy also applies to the target, compare the two with mqhk policy diff.", applyGuard},
+			"If another policy also applies to the target, compare the two with mqhk policy diff.", conceptsPage},
 	{ActionRefused, Critical, "The plan contains a forbidden action: a command that is read-only or unrecognized, a " +
 		"command that releases log segments indirectly, an action kind that the plugin did not " +
 		"declare, or something that the task does not allow. Nothing was changed.",
 		"The finding names the action and the reason. If it shows a line that would permit the action, and " +
 			"you want the plugin to do this, add the line to the task. Otherwise no task can allow the action " +
-			"and the plugin is faulty or malicious: stop using it and send the finding to its author.", applyGuard},
+			"and the plugin is faulty or malicious: stop using it and send the finding to its author.", conceptsPage},
 	{QueryRefused, Critical, "The plugin issued a query that is not read-only. The query was not sent and nothing was changed.",
-		"The plugin is faulty or malicious. Stop using it.", applyGuard},
+		"The plugin is faulty or malicious. Stop using it.", conceptsPage},
 	{RunStopped, Critical, "The run stopped early because the target changed after planning or the " +
 		"run lost its lease. The remaining actions were not attempted.",
-		"The finding gives the reason. After a failover, restart or restore, plan again.", applyGuard},
+		"The finding gives the reason. After a failover, restart or restore, plan again.", conceptsPage},
 	{FirstRun, Warning, "The ledger has no record of this target. The first run on a target only records a plan and changes nothing.",
-		"Review the plan, then run again.", applyGuard},
+		"Review the plan, then run again.", conceptsPage},
 	{LedgerEmpty, Critical, "A store holds segments of this queue manager that were saved by runs " +
 		"missing from the ledger. The ledger was lost, is an older copy, or is the " +
 		"wrong one, so holds and notes may be missing. Deletion is blocked.",
 		"Pass the correct directory with --state, or restore the ledger. If it is lost, enter its holds " +
-			"and notes again, then run mqhk history accept --reason ... to accept the new ledger.", applyGuard},
+			"and notes again, then run mqhk history accept --reason ... to accept the new ledger.", conceptsPage},
 	{LedgerBroken, Critical, "The ledger fails verification: rows were changed or deleted, or it is an older copy. A hold may be missing, so deletion is blocked.",
-		"Follow the steps in the message; mqhk history verify repeats the check.", "operating.md#recovering-the-ledger"},
+		"Follow the steps in the message; mqhk history verify repeats the check.", operatingPage},
 	{ConfigChanged, Critical, "The configuration files have changed since this process read them. It changes nothing on any target.",
-		"Run mqhk policy validate, then restart the agent or repeat the command.", "agent.md#changing-the-configuration"},
+		"Run mqhk policy validate, then restart the agent or repeat the command.", operatingPage},
 	{GuaranteeViolated, Critical, "The check after the run shows that the policy's recovery guarantee is not met.",
 		"Verify the stores (mqhk archive verify) and read the report's outlook for each " +
-			"recovery. Put the target on hold (mqhk hold) until you know the cause.", applyGuard},
+			"recovery. Put the target on hold (mqhk hold) until you know the cause.", conceptsPage},
 	{OtherPolicyKeeps, Warning, "Another policy that deletes automatically on this target keeps segments that this policy " +
 		"would delete. In a dry run this is only a comparison; an apply would do nothing.",
-		"Compare the two with mqhk policy diff and decide which one should apply to the target.", applyGuard},
+		"Compare the two with mqhk policy diff and decide which one should apply to the target.", conceptsPage},
 	{CopyDamaged, Warning, "A copy in a store is damaged or its content is missing, so it is ignored.",
 		"mqhk archive verify checks all copies. If the segment is still on the system, the " +
 			"next run saves it again. If the copy verifies but differs from the extent, the " +
-			"extent may be damaged: move it out of the log directory and restore it.", applyGuard},
+			"extent may be damaged: move it out of the log directory and restore it.", conceptsPage},
 	{CopyAmbiguous, Warning, "A receiver that a recovery needs has a copy in a store, but the copy could not " +
 		"be identified reliably once the receiver is deleted: it does not link to the " +
 		"chain, or copies from another incarnation of the queue manager do too. The " +
 		"copy is ignored, so the receiver is not deleted on its account.",
 		"Use mqhk archive list to look for copies from another queue manager with the same name, or " +
-			"from before the queue manager was restored to an older state. Give each its own store.", applyGuard},
+			"from before the queue manager was restored to an older state. Give each its own store.", conceptsPage},
 	{OutcomeUnknown, Warning, "The outcome of an earlier action is unknown. The action is not sent again.",
-		"Check the system manually. mqhk history shows the action and what was observed.", applyGuard},
+		"Check the system manually. mqhk history shows the action and what was observed.", conceptsPage},
 	{OptInRequired, Info, "The plan deletes or migrates z/OS archive logs, and the task has not opted in to that. Those actions were not run; the rest of the run was.",
-		"Add the allow line that the finding shows to the task, or submit the jobs from --format script yourself.", applyGuard},
+		"Add the allow line that the finding shows to the task, or submit the jobs from --format script yourself.", conceptsPage},
 	{NoTargetMatched, Warning, "A task in the policy matched no targets.",
-		"Compare the patterns in targets with the output of mqhk target list.", "policies.md#task"},
+		"Compare the patterns in targets with the output of mqhk target list.", policiesPage},
 }

@@ -2,7 +2,7 @@
 // its verdicts. A finding has a severity, a code and a message.
 //
 // Alerts and scripts match on codes, so list any change in CHANGELOG.md. [Catalog]
-// lists every code with its severity, meaning and remedy, and docs/findings.md is
+// lists every code with its severity, meaning and remedy, and docs/reference/findings.md is
 // generated from it.
 package finding
 

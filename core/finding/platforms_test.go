@@ -119,7 +119,7 @@ func TestSharedCodesCoverBothPlatforms(t *testing.T) {
 	codes := sharedCodes(t)
 	for _, entry := range finding.Catalog() {
 		// A code that is documented on the Multiplatforms page is specific to that platform.
-		if !codes[entry.Code] || strings.HasPrefix(entry.Docs, "multiplatforms.md#") {
+		if !codes[entry.Code] || strings.HasPrefix(entry.Docs, "multiplatforms.md") {
 			continue
 		}
 		commonText, ibmi, multi := splitByPlatform(entry.Remedy)
@@ -137,7 +137,7 @@ func TestSharedCodesCoverBothPlatforms(t *testing.T) {
 		if ibmiTerms.MatchString(entry.Meaning) && !strings.Contains(entry.Meaning, "extent") && platformPrefix.FindStringIndex(entry.Meaning) == nil {
 			t.Errorf("%s mentions receivers but not extents: %s", entry.Code, entry.Meaning)
 		}
-		if links := entry.Links(); len(links) == 1 && strings.HasPrefix(links[0], "ibmi.md#") {
+		if strings.HasPrefix(entry.Docs, "ibmi.md") && !strings.Contains(entry.Docs, "multiplatforms.md") {
 			t.Errorf("%s links only to the IBM i page", entry.Code)
 		}
 	}
