@@ -6,6 +6,14 @@
 // ordered actions. Planning is read-only: the host runs the actions, and runs none in a
 // dry run. A plugin can ask to plan again after the actions have run; each such cycle of
 // planning and acting is a round.
+//
+// The host refuses a whole plan if the plugin sent a forbidden query, or if an action
+//   - is of a kind that the [Description] does not list or the task does not allow,
+//   - is for a queue manager outside the target,
+//   - is an alert with a command, or has a timeout above [MaxTimeout],
+//   - has a command that is unknown, is only a query, removes log segments, or must be
+//     issued by an operator, or
+//   - deletes a segment that the host's own check (the deletion guard) retains.
 package plugins
 
 import (
@@ -27,7 +35,8 @@ type Plugin interface {
 	// Plan queries request.Target through host and returns findings and actions. It must
 	// not change anything, must return the same plan for the same responses, and must
 	// return promptly when ctx is done. It is called concurrently for different targets.
-	// An error fails the task on this target only.
+	// An error fails the task on this target only. To stay deterministic, take the time
+	// from [mq.Response.At] instead of the clock.
 	Plan(ctx context.Context, request Request, host Host) (Plan, error)
 }
 
@@ -38,13 +47,15 @@ type Checker interface {
 }
 
 // Confirmer is implemented by plugins that can verify that an accepted action has taken
-// effect. Confirm returns [Pending] to be called again after Result.PollAfter.
+// effect. Confirm returns [Pending] to be called again after Result.PollAfter. It must
+// work from the action alone, because after a crash it is called in a new process.
 type Confirmer interface {
 	Confirm(ctx context.Context, action Action, host Host) (Result, error)
 }
 
 // Performer is implemented by plugins that run their own actions of kind [KindCustom].
-// Perform is never called in a dry run.
+// Perform is never called in a dry run. The host does not check what Perform changes, so
+// Perform must reject an action that the plugin could not have planned.
 type Performer interface {
 	Perform(ctx context.Context, action Action, executor Executor) (Result, error)
 }
@@ -65,7 +76,8 @@ type Description struct {
 // query that is not a display command.
 type Host interface {
 	mq.Querier
-	// Progress reports progress to the user. A total of 0 means unknown.
+	// Progress reports progress to the user. A total of 0 means unknown. Calls may be
+	// dropped if they are too frequent.
 	Progress(done, total int64, label string)
 	// Log returns a logger whose records are forwarded to the agent's log.
 	Log() *slog.Logger
@@ -97,6 +109,10 @@ type Request struct {
 type Diagnostic struct{ Path, Text string }
 
 // Plan is the outcome of planning for one target.
+//
+// A finding may have a code that package finding does not define. Reports have no
+// explanation for such a code, so the text should say what to do. Keep codes stable,
+// because alerts refer to them.
 type Plan struct {
 	// the retention verdict for each log segment; zero if the plugin does not prune logs
 	Decision recovery.Decision

@@ -85,6 +85,9 @@ type Options struct {
 	// Rounds is how often the determinism check repeats its plans in each process.
 	// The default is 5; fewer are faster, but may miss a dependence on map order.
 	Rounds int
+	// OnVerdict, if not nil, is called with the result of each check before the next check
+	// starts. It is not called for a check that was interrupted.
+	OnVerdict func(Verdict)
 }
 
 // State is the outcome of a check.
@@ -118,7 +121,11 @@ func Run(ctx context.Context, subject Subject, options Options) []Verdict {
 		if len(options.Only) > 0 && check.Name != "start" && !slices.Contains(options.Only, check.Name) {
 			continue
 		}
-		verdicts = append(verdicts, s.runCheck(ctx, check))
+		verdict := s.runCheck(ctx, check)
+		verdicts = append(verdicts, verdict)
+		if options.OnVerdict != nil && ctx.Err() == nil {
+			options.OnVerdict(verdict)
+		}
 	}
 	return verdicts
 }

@@ -7,7 +7,7 @@
 // in a run.
 //
 // [Conform] runs the checks of package conformance, which "mqhk plugin check" also runs.
-// docs/plugins.md lists them.
+// "mqhk plugin check --help" lists them.
 package plugintest
 
 import (

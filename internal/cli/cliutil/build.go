@@ -17,18 +17,8 @@ func Version(release string) string {
 	if release != "" {
 		return release
 	}
-	if v := ModuleVersion(); v != "" && v != "(devel)" {
-		return v
+	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
+		return info.Main.Version
 	}
 	return "devel"
-}
-
-// ModuleVersion returns the version that the Go toolchain recorded. It is empty or
-// "(devel)" if there is none.
-func ModuleVersion() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return ""
-	}
-	return info.Main.Version
 }

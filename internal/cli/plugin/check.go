@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mitchellh/go-wordwrap"
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
+	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
@@ -30,13 +33,15 @@ func (a *app) pluginCheckCommand() *cobra.Command {
 		Use:   "check BINARY",
 		Short: "Run the conformance checks on a plugin",
 		Long: `Start a plugin several times and verify that it describes itself, plans
-deterministically, handles failed queries and stops on request. docs/plugins.md
-explains each check.
+deterministically, handles failed queries and stops on request. The exit status
+is 5 if a check fails.
 
 BINARY is the path of a plugin or the name of a built-in one. It is executed even
 if it is not locked, so check only plugins that you trust. Queries are answered
 from the transcript, never by a real system. Without a transcript all queries
-fail and some checks are skipped.`,
+fail and some checks are skipped.
+
+` + describeChecks(),
 		Example: `  mqhk plugin check bin/mqhk-plugin-depths --transcript testdata/queues.mqt
   mqhk plugin check journal --transcript examples/orders.mqt`,
 		Args: cobra.ExactArgs(1),
@@ -49,6 +54,21 @@ fail and some checks are skipped.`,
 	return cmd
 }
 
+// describeChecks lists the checks and their requirements for the help text.
+func describeChecks() string {
+	const nameWidth, textWidth = 20, 58
+	var b strings.Builder
+	b.WriteString("The checks:\n")
+	for _, check := range conformance.Checks() {
+		name := check.Name
+		for line := range strings.SplitSeq(wordwrap.WrapString(check.Requirement, textWidth), "\n") {
+			fmt.Fprintf(&b, "\n  %-*s%s", nameWidth, name, line)
+			name = ""
+		}
+	}
+	return b.String()
+}
+
 // checkResult is the output of mqhk plugin check.
 type checkResult struct {
 	Plugin  string                `json:"plugin"`
@@ -59,6 +79,10 @@ type checkResult struct {
 }
 
 func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions) error {
+	format, err := a.ReportFormat()
+	if err != nil {
+		return err
+	}
 	pluginUnderTest, suiteOptions := a.newProcessSubject(binary), conformance.Options{Tree: opts.tree}
 	if pluginUnderTest.source.Path != "" { // a third-party plugin must not use the name of a built-in one
 		suiteOptions.ReservedNames = a.Builtins.Names()
@@ -81,13 +105,23 @@ func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions)
 			return errors.Join(cliutil.Usage(err), stopErr)
 		}
 	}
+	var printErr error
+	if format == report.Text { // the checks can take minutes, so print each result at once
+		if result.Plugin != "" {
+			printErr = a.Print(fmt.Sprintf("%s %s, SHA-256 %s\n\n", result.Plugin, result.Version, result.SHA256))
+		}
+		suiteOptions.OnVerdict = func(v conformance.Verdict) { printErr = cmp.Or(printErr, a.Print(formatVerdict(v))) }
+	}
 	result.Checks = conformance.Run(ctx, pluginUnderTest, suiteOptions)
 	if err := ctx.Err(); err != nil {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
 	result.Passed = !slices.ContainsFunc(result.Checks, func(v conformance.Verdict) bool { return v.State == conformance.Failed })
-	if err := a.PrintResult(result, func() string { return formatCheckResult(result) }); err != nil {
-		return err
+	if format != report.Text {
+		printErr = a.PrintResult(result, nil)
+	}
+	if printErr != nil {
+		return printErr
 	}
 	if !result.Passed {
 		return cliutil.Exit(cliutil.ExitPlugin, nil)
@@ -108,28 +142,21 @@ func loadSettings(file string, description plugins.Description) (map[string]any,
 	return config.Settings(), err
 }
 
-// formatCheckResult returns a line for each check, followed by the problems and impact of
-// a failed one.
-func formatCheckResult(result checkResult) string {
+// formatVerdict returns a line with the result of a check, followed by the problems and
+// impact if it failed.
+func formatVerdict(v conformance.Verdict) string {
 	var b strings.Builder
-	if result.Plugin != "" {
-		fmt.Fprintf(&b, "%s %s, SHA-256 %s\n\n", result.Plugin, result.Version, result.SHA256)
+	fmt.Fprintf(&b, "%-20s %s", v.Check, v.State)
+	if v.SkipReason != "" {
+		fmt.Fprintf(&b, ": %s", v.SkipReason)
 	}
-	impact := make(map[string]string)
+	b.WriteString("\n")
+	for _, problem := range v.Problems {
+		fmt.Fprintf(&b, "    %s\n", strings.ReplaceAll(problem, "\n", "\n    "))
+	}
 	for _, check := range conformance.Checks() {
-		impact[check.Name] = check.Impact
-	}
-	for _, v := range result.Checks {
-		fmt.Fprintf(&b, "%-20s %s", v.Check, v.State)
-		if v.SkipReason != "" {
-			fmt.Fprintf(&b, ": %s", v.SkipReason)
-		}
-		b.WriteString("\n")
-		for _, problem := range v.Problems {
-			fmt.Fprintf(&b, "    %s\n", strings.ReplaceAll(problem, "\n", "\n    "))
-		}
-		if v.State == conformance.Failed {
-			fmt.Fprintf(&b, "  Impact: %s\n", impact[v.Check])
+		if check.Name == v.Check && v.State == conformance.Failed {
+			fmt.Fprintf(&b, "  Impact: %s\n", check.Impact)
 		}
 	}
 	return b.String()

@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -120,6 +121,36 @@ func TestBuiltinsConform(t *testing.T) {
 			t.Errorf("no transcript for %s", name)
 		}
 	}
+}
+
+// The text output has the result of a check before the next check runs, so a run that is
+// interrupted at the first result prints that result and no other.
+func TestCheckPrintsEachResultAtOnce(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	stdout := &cancellingWriter{trigger: "passed", cancel: cancel}
+	a := newTestApp()
+	a.Stdout, a.Format = stdout, "text"
+	if err := a.pluginCheck(ctx, "journal", checkOptions{}); !errors.Is(err, context.Canceled) {
+		t.Errorf("got error %v, want context.Canceled", err)
+	}
+	if _, got, _ := strings.Cut(stdout.written, "\n\n"); got != "start                passed\n" {
+		t.Errorf("want the heading and the result of the first check, got:\n%s", stdout.written)
+	}
+}
+
+// cancellingWriter calls cancel when its output contains trigger.
+type cancellingWriter struct {
+	trigger, written string
+	cancel           func()
+}
+
+func (w *cancellingWriter) Write(p []byte) (int, error) {
+	w.written += string(p)
+	if strings.Contains(w.written, w.trigger) {
+		w.cancel()
+	}
+	return len(p), nil
 }
 
 // faultyPlugin is a plugin with one defect. Its value names the defect.

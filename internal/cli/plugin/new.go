@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"embed"
 	"errors"
@@ -16,9 +17,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
-	"golang.org/x/mod/semver"
 
-	versions "github.com/mqhk/mqhk"
+	"github.com/mqhk/mqhk"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins"
@@ -41,14 +41,16 @@ var templatePaths = map[string]string{
 	"gitignore":      ".gitignore",
 }
 
+// sdkDir is the directory of a new module that holds its copy of the SDK.
+const sdkDir = "third_party/mqhk"
+
 // scaffold describes the plugin module that "mqhk plugin new" generates. The templates
 // use its exported fields.
 type scaffold struct {
-	Name    string // of the plugin
-	Module  string // Go module path
-	dir     string // output directory
-	replace string // checkout of mqhk to build against; empty to use a release
-	build   cliutil.Build
+	Name     string // of the plugin
+	Module   string // Go module path
+	Checkout string // checkout of mqhk to build against; empty to copy the embedded SDK
+	dir      string // output directory
 }
 
 func (a *app) pluginNewCommand() *cobra.Command {
@@ -60,24 +62,28 @@ func (a *app) pluginNewCommand() *cobra.Command {
 are filling up. It includes tests, a transcript, a policy and a README. See
 docs/plugins.md for the next steps.
 
+The module gets a copy of the plugin SDK in ` + sdkDir + `, so you need only Go
+to build it. Go downloads the SDK's dependencies as usual.
+
 The directory must be new or empty; no file is overwritten.`,
 		Example: `  mqhk plugin new depths
-  mqhk plugin new depths --module git.example.com/mq/mqhk-plugin-depths --replace ~/src/mqhk`,
+  mqhk plugin new depths --module git.example.com/mq/mqhk-plugin-depths
+  mqhk plugin new depths --replace ~/src/mqhk`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			opts.Name, opts.build = args[0], a.Build
+			opts.Name = args[0]
 			return a.pluginNew(cmd.Context(), opts)
 		},
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&opts.dir, "dir", "", "output `DIR` (default mqhk-plugin-NAME)")
 	flags.StringVar(&opts.Module, "module", "", "`PATH` of the module (default example.com/mqhk-plugin-NAME)")
-	flags.StringVar(&opts.replace, "replace", "", "build against the mqhk checkout in `DIR` instead of a release")
+	flags.StringVar(&opts.Checkout, "replace", "", "build against the mqhk checkout in `DIR` instead of a copy of the SDK")
 	return cmd
 }
 
 func (a *app) pluginNew(ctx context.Context, opts scaffold) error {
-	if err := opts.validateAndSetDefaults(); err != nil {
+	if err := opts.validateAndSetDefaults(a.Builtins.Names()); err != nil {
 		return err
 	}
 	files, err := opts.files()
@@ -91,11 +97,11 @@ func (a *app) pluginNew(ctx context.Context, opts scaffold) error {
 }
 
 // validateAndSetDefaults checks the arguments and fills in those that were omitted.
-func (s *scaffold) validateAndSetDefaults() error {
+func (s *scaffold) validateAndSetDefaults(builtins []string) error {
 	if problem := plugins.CheckName(s.Name); problem != "" {
 		return cliutil.Usagef("%s", problem)
 	}
-	if slices.Contains(s.build.Builtins.Names(), s.Name) {
+	if slices.Contains(builtins, s.Name) {
 		return cliutil.Usagef("%s is the name of a built-in plugin; choose another name", s.Name)
 	}
 	if s.dir == "" {
@@ -107,15 +113,15 @@ func (s *scaffold) validateAndSetDefaults() error {
 	if err := module.CheckPath(s.Module); err != nil {
 		return cliutil.Usagef("--module: %v", err)
 	}
-	if s.replace == "" {
+	if s.Checkout == "" {
 		return nil
 	}
-	replace, err := filepath.Abs(s.replace)
+	checkout, err := filepath.Abs(s.Checkout)
 	if err != nil {
 		return cliutil.Usagef("--replace: %v", err)
 	}
-	s.replace = filepath.ToSlash(replace)
-	if _, err := os.Stat(filepath.Join(replace, "go.mod")); err != nil {
+	s.Checkout = filepath.ToSlash(checkout)
+	if _, err := os.Stat(filepath.Join(checkout, "go.mod")); err != nil {
 		return cliutil.Usagef("--replace: not a checkout of mqhk: %v", err)
 	}
 	return nil
@@ -123,7 +129,7 @@ func (s *scaffold) validateAndSetDefaults() error {
 
 // files returns the contents of the new module, keyed by path.
 func (s *scaffold) files() (map[string][]byte, error) {
-	files := make(map[string][]byte, len(templatePaths)+2)
+	files := make(map[string][]byte)
 	for name, path := range templatePaths {
 		text, err := templates.ReadFile("template/" + name + ".tmpl")
 		if err != nil {
@@ -141,7 +147,21 @@ func (s *scaffold) files() (map[string][]byte, error) {
 	}
 	var err error
 	files["go.mod"], files["go.sum"], err = s.modFiles()
+	if err == nil && s.Checkout == "" {
+		err = addSDK(files)
+	}
 	return files, err
+}
+
+// addSDK adds the files of the embedded SDK to files, under sdkDir.
+func addSDK(files map[string][]byte) error {
+	return fs.WalkDir(mqhk.SDK, ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		files[sdkDir+"/"+path], err = mqhk.SDK.ReadFile(path)
+		return err
+	})
 }
 
 // render executes a template. The delimiters are [[ and ]], because Go source contains {{
@@ -200,9 +220,6 @@ func (s *scaffold) nextSteps() string {
 		{"mqhk", "plugin", "lock", s.Name},
 		{"mqhk", "plan", "--policy", s.Name, "--transcript", "testdata/queues.mqt"},
 	}
-	if s.replace == "" {
-		lines = slices.Insert(lines, 1, []string{"go", "mod", "tidy"})
-	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "Created plugin %s in %s. Next steps:\n\n", s.Name, s.dir)
 	for _, args := range lines {
@@ -233,37 +250,21 @@ var sdkModules = []string{
 	"google.golang.org/protobuf",
 }
 
-// placeholderVersion is the version of mqhk that the generated go.mod requires when a
-// replace directive points to a checkout.
+// placeholderVersion is the version of mqhk that the generated go.mod requires. Go never
+// looks it up, because a replace directive points to a directory.
 const placeholderVersion = "v0.0.0"
-
-// releasedVersion returns the version of mqhk that a module can require. It returns "" if
-// there is none, because mqhk is a development build or was built from a modified
-// checkout (version suffix "+dirty").
-func releasedVersion(release string) string {
-	version := cliutil.ModuleVersion()
-	if release != "" {
-		version = "v" + release
-	}
-	if !semver.IsValid(version) || semver.Build(version) != "" {
-		return ""
-	}
-	return version
-}
 
 // modFiles returns go.mod and go.sum for a new plugin, with the dependency versions that
 // mqhk was built with.
 func (s *scaffold) modFiles() (mod, sum []byte, err error) {
-	mqhkMod, err := modfile.Parse("go.mod", versions.GoMod, nil)
+	mod, modErr := mqhk.SDK.ReadFile("go.mod")
+	sum, sumErr := mqhk.SDK.ReadFile("go.sum")
+	if err := errors.Join(modErr, sumErr); err != nil {
+		return nil, nil, fmt.Errorf("reading the embedded SDK: %w", err)
+	}
+	mqhkMod, err := modfile.Parse("go.mod", mod, nil)
 	if err != nil {
 		return nil, nil, fmt.Errorf("parsing the go.mod of mqhk: %w", err)
-	}
-	version := releasedVersion(s.build.Release)
-	if s.replace == "" && version == "" {
-		return nil, nil, cliutil.Usagef("this mqhk is a development build with no released module version; specify its checkout with --replace DIR")
-	}
-	if s.replace != "" {
-		version = placeholderVersion
 	}
 	file := new(modfile.File)
 	if err := file.AddModuleStmt(s.Module); err != nil {
@@ -272,18 +273,17 @@ func (s *scaffold) modFiles() (mod, sum []byte, err error) {
 	if err := file.AddGoStmt(mqhkMod.Go.Version); err != nil {
 		return nil, nil, fmt.Errorf("writing go.mod: %w", err)
 	}
-	requires := []*modfile.Require{{Mod: module.Version{Path: mqhkMod.Module.Mod.Path, Version: version}}}
+	requires := []*modfile.Require{{Mod: module.Version{Path: mqhkMod.Module.Mod.Path, Version: placeholderVersion}}}
 	for _, r := range mqhkMod.Require {
 		if slices.Contains(sdkModules, r.Mod.Path) {
 			requires = append(requires, &modfile.Require{Mod: r.Mod, Indirect: true})
 		}
 	}
 	file.SetRequireSeparateIndirect(requires)
-	if s.replace != "" {
-		if err := file.AddReplace(mqhkMod.Module.Mod.Path, "", s.replace, ""); err != nil {
-			return nil, nil, fmt.Errorf("writing go.mod: %w", err)
-		}
+	if err := file.AddReplace(mqhkMod.Module.Mod.Path, "", cmp.Or(s.Checkout, "./"+sdkDir), ""); err != nil {
+		return nil, nil, fmt.Errorf("writing go.mod: %w", err)
 	}
+	file.Cleanup()
 	mod, err = file.Format()
-	return mod, versions.GoSum, err
+	return mod, sum, err
 }

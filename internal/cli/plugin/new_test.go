@@ -8,12 +8,10 @@ import (
 	"testing"
 
 	"golang.org/x/mod/modfile"
-
-	versions "github.com/mqhk/mqhk"
 )
 
-// sdkModules must match the SDK's dependencies, and mqhk's go.mod and go.sum must list
-// each of them.
+// sdkModules must match the SDK's dependencies, and the generated go.mod and go.sum must
+// list each of them.
 func TestSDKModules(t *testing.T) {
 	cmd := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "./plugins/serve", "./plugins/plugintest")
 	cmd.Dir = filepath.Join("..", "..", "..")
@@ -27,13 +25,17 @@ func TestSDKModules(t *testing.T) {
 	if !slices.Equal(used, sdkModules) {
 		t.Errorf("the SDK depends on\n%q, but sdkModules is\n%q", used, sdkModules)
 	}
-	mqhkMod, err := modfile.Parse("go.mod", versions.GoMod, nil)
+	mod, sum, err := (&scaffold{Module: "example.com/plugin"}).modFiles()
+	if err != nil {
+		t.Fatal(err)
+	}
+	generated, err := modfile.Parse("go.mod", mod, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range sdkModules {
-		i := slices.IndexFunc(mqhkMod.Require, func(r *modfile.Require) bool { return r.Mod.Path == path })
-		if i < 0 || !strings.Contains(string(versions.GoSum), path+" "+mqhkMod.Require[i].Mod.Version+" h1:") {
+		i := slices.IndexFunc(generated.Require, func(r *modfile.Require) bool { return r.Mod.Path == path })
+		if i < 0 || !strings.Contains(string(sum), path+" "+generated.Require[i].Mod.Version+" h1:") {
 			t.Errorf("%s is missing from go.mod or go.sum", path)
 		}
 	}
