@@ -86,8 +86,13 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 	}
 	installation := *s
 	installation.host.Bin = found.Bin
-	settings, settingsErr := installation.readLogSettings(ctx, name)
 	response, statusErr := installation.refreshStatus(ctx, name)
+	if errors.Is(statusErr, connect.ErrNotSent) && s.host.Bin != "" {
+		// The given directory may hold wrappers for an installation that is not visible here.
+		installation.host.Bin, found.Bin = s.host.Bin, s.host.Bin
+		response, statusErr = installation.refreshStatus(ctx, name)
+	}
+	settings, settingsErr := installation.readLogSettings(ctx, name)
 	found.LogType = strings.ToLower(cmp.Or(s.latestStatus(name).logType, string(settings.Type.Value)))
 	if found.LogType == "linear" {
 		found.LogManagement = strings.ToLower(string(settings.Management.Value))
