@@ -19,6 +19,18 @@ type Record struct {
 	Totals  Totals   `json:"totals"` // sum over Targets
 }
 
+// Only returns the part of the record that is about one target.
+func (r Record) Only(target string) Record {
+	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(t Target) bool { return t.Name != target })
+	r.Run.Skipped = slices.DeleteFunc(slices.Clone(r.Run.Skipped), func(s Skipped) bool { return s.Target != target })
+	r.Run.Simulated = slices.DeleteFunc(slices.Clone(r.Run.Simulated), func(name string) bool { return name != target })
+	r.Totals = Totals{}
+	for _, t := range r.Targets {
+		r.Totals.Add(t.Totals)
+	}
+	return r
+}
+
 // Run holds the fields that differ between two runs over identical observations.
 type Run struct {
 	ID       string   `json:"id"`

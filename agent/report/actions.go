@@ -42,13 +42,8 @@ func groupActions(actions []record.Action, verbose bool) []actionGroup {
 // isGroupable reports whether an action is a routine per-segment action with no details
 // of its own to show.
 func isGroupable(action record.Action) bool {
-	switch plugins.Kind(action.Kind) {
-	case plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete:
-	default:
-		return false
-	}
 	state := summary.Outcome(action)
-	return state == plugins.Planned || state == plugins.Done || state == plugins.Skipped
+	return isSegmentAction(action) && (state == plugins.Planned || state == plugins.Done || state == plugins.Skipped)
 }
 
 // commandPattern returns the action's command with the object's name and the save file's
@@ -141,7 +136,7 @@ func addActions(d *document, target record.Target, options Options) {
 		shorten = func(text string) string { return pathPattern.ReplaceAllString(text, "$1") }
 	}
 	t := table{header: []string{"action", "object", "count", "outcome", "command"}, rightAligned: []int{2}}
-	for _, group := range groupActions(target.Actions, options.Verbose) {
+	for _, group := range groupActions(target.Actions, options.Detail >= EverySegment) {
 		first, last := group.actions[0], group.actions[len(group.actions)-1]
 		state := summary.Outcome(first)
 		t.rows = append(t.rows, []cell{

@@ -3,47 +3,59 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// buildDocument builds the content of the text and Markdown reports. The banner, which
-// states whether anything was changed, is both the first and the last line of a report.
+// buildDocument builds the content of the text and Markdown reports.
 func buildDocument(rec record.Record, options Options) document {
 	var d document
-	d.addParagraph(banner(rec))
-	d.addList(highlights(rec))
-	if len(rec.Targets) == 0 && len(rec.Run.Skipped) == 0 {
-		d.addParagraph(styled(toneWarning, "No targets: no policy task matched a target, so nothing was inspected or planned."))
+	o := newOverview(rec)
+	addSummary(&d, rec, o)
+	if options.Detail == Summary {
+		if o.isSingleTarget() {
+			addTargetSummary(&d, rec, o)
+		}
+		for _, plan := range rec.Targets {
+			addReclaim(&d, plan)
+		}
+		d.addBreak()
+		addFooter(&d, rec)
+	} else {
+		addDetails(&d, rec, options)
+		d.addBreak()
 	}
+	d.addParagraph(banner(rec))
+	addNextCommands(&d, rec, o, options)
+	return d
+}
+
+// addDetails adds a section for each task on each target.
+func addDetails(d *document, rec record.Record, options Options) {
 	groups := summary.GroupTargets(rec.Targets)
 	for _, g := range groups {
 		if g.HasAlternatives() {
-			addComparison(&d, g)
+			addComparison(d, g)
 		}
 	}
 	for _, g := range groups {
 		for _, plan := range g.Plans {
-			addTarget(&d, plan, options)
+			addTarget(d, plan, options)
 		}
 	}
-	addGrandTotals(&d, rec, groups)
-	addRunInfo(&d, rec.Run, options)
-	d.addParagraph(banner(rec))
-	return d
+	addGrandTotals(d, rec, groups)
+	addRunInfo(d, rec.Run, options)
 }
 
 // banner states whether the run changed anything and which targets are simulated.
 func banner(rec record.Record) cell {
 	b := describeChanges(rec)
 	if names := rec.Run.Simulated; len(names) > 0 {
-		b.text += " SIMULATED: " + strings.Join(names, ", ") + "."
+		b.text += " SIMULATED: " + abbreviateList(names) + "."
 	}
 	return b
 }
@@ -111,76 +123,6 @@ func outcomeLabel(state plugins.State) string {
 	}
 }
 
-// highlights lists the problems that are shown at the top of the report.
-func highlights(rec record.Record) [][]cell {
-	var items [][]cell
-	for _, s := range rec.Run.Skipped {
-		items = append(items, []cell{styled(toneWarning, fmt.Sprintf("%s, task %s: SKIPPED: %s.", s.Target, s.Task, s.Reason))})
-	}
-	add := func(t tone, target record.Target, text string) {
-		items = append(items, []cell{styled(t, fmt.Sprintf("%s, policy %s: %s", target.Name, target.Policy, text))})
-	}
-	for _, target := range rec.Targets {
-		if target.Error != "" {
-			add(toneError, target, summary.FailureLabel(target)+".")
-		}
-		if n := summary.CountCritical(target); n > 0 {
-			add(toneError, target, fmt.Sprintf("CRITICAL: %s: %s.", humanize.Count(n, "critical finding"), strings.Join(criticalCodes(target), ", ")))
-		}
-		// An outlook compares what the policy guarantees for one kind of recovery, such
-		// as a restart, with what is expected of it in fact.
-		for _, o := range outlooks(target) {
-			if target.Error == "" && o.isViolated() {
-				add(toneError, target, fmt.Sprintf("RECOVERY GUARANTEE NOT MET: %s: guaranteed %s, expected %s.", o.name, o.guaranteed, o.expected.Ready))
-			}
-		}
-		// Waiting counts the segments that cannot be deleted until a store is available.
-		if t := target.Totals; t.Waiting > 0 {
-			add(toneWarning, target, fmt.Sprintf("NO STORE is available for archiving: only %d of %s can be deleted.", t.Delete-t.Waiting, humanize.Count(t.Delete, segmentNoun(target.Platform))))
-		}
-		for _, f := range target.Findings {
-			if f.Code == finding.OptInRequired {
-				add(toneWarning, target, "NOT RUN: "+strings.TrimPrefix(f.Text, target.Name+": "))
-			}
-		}
-		if n := len(target.Unanswered); n > 0 {
-			add(toneWarning, target, "missing data: no response to "+humanize.Count(n, "query")+".")
-		}
-		switch n := countCustomActions(target); {
-		case n > 0:
-			add(toneWarning, target, fmt.Sprintf("%s planned: the deletion guard does not check custom actions.", humanize.Count(n, "custom action")))
-		case slices.Contains(target.Allow, string(plugins.KindCustom)):
-			// The plugin may plan again during an apply, and add a custom action then.
-			add(toneWarning, target, fmt.Sprintf("the task allows plugin %s to run custom actions: the deletion guard does not check custom actions.", target.Plugin))
-		}
-	}
-	return items
-}
-
-// criticalCodes returns the distinct codes of the target's critical findings.
-func criticalCodes(target record.Target) []string {
-	var codes []string
-	seen := map[finding.Code]bool{}
-	for _, f := range target.Findings {
-		if f.Severity >= finding.Critical && !seen[f.Code] {
-			seen[f.Code] = true
-			codes = append(codes, string(f.Code))
-		}
-	}
-	return codes
-}
-
-// countCustomActions counts the actions that the plugin, not mqhk, performs.
-func countCustomActions(target record.Target) int {
-	n := 0
-	for _, action := range target.Actions {
-		if action.Kind == string(plugins.KindCustom) {
-			n++
-		}
-	}
-	return n
-}
-
 // addRunInfo identifies the run and the plugins it used.
 func addRunInfo(d *document, run record.Run, options Options) {
 	d.addHeading(1, "About this run")
@@ -203,7 +145,7 @@ func addRunInfo(d *document, run record.Run, options Options) {
 	var rows [][]cell
 	for _, p := range run.Plugins {
 		hash := p.SHA256
-		if !options.Verbose && len(hash) > 16 {
+		if options.Detail < EverySegment && len(hash) > 16 {
 			hash = hash[:16] + ".."
 		}
 		rows = append(rows, row(p.Name, p.Version, hash))

@@ -39,13 +39,18 @@ type (
 		level int
 		text  string
 	}
-	paragraph struct{ cell }
-	list      struct{ items [][]cell }
-	table     struct {
+	paragraph    struct{ cell }
+	line         struct{ cell }        // a paragraph that is not wrapped
+	command      struct{ text string } // a line to copy into a shell
+	sectionBreak struct{}              // a blank line that also ends the current section
+	list         struct{ items [][]cell }
+	table        struct {
 		header       []string // empty for a table of names and values
 		rows         [][]cell
 		rightAligned []int // indexes of numeric columns
 		flexible     []int // columns that share the remaining width; by default the last
+		noWrap       bool  // one line per row, however wide
+		compact      bool  // the header is in upper case, and has no line under it
 	}
 	figure       struct{ lines []string } // preformatted and already escaped
 	propertyList struct {                 // the attributes of one object
@@ -61,6 +66,10 @@ func (d *document) addHeading(level int, text string) {
 }
 func (d *document) addParagraph(c cell)      { d.blocks = append(d.blocks, paragraph{c}) }
 func (d *document) addFigure(lines []string) { d.blocks = append(d.blocks, figure{lines}) }
+
+func (d *document) addLine(c cell)         { d.blocks = append(d.blocks, line{c}) }
+func (d *document) addCommand(text string) { d.blocks = append(d.blocks, command{text}) }
+func (d *document) addBreak()              { d.blocks = append(d.blocks, sectionBreak{}) }
 
 // addTable adds a table unless it has no rows.
 func (d *document) addTable(t table) {

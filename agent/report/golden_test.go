@@ -44,7 +44,7 @@ func render(t *testing.T, r record.Record, o Options) string {
 func TestGolden(t *testing.T) {
 	variants := map[string]Options{
 		"text":     {Format: Text},
-		"narrow":   {Format: Text, Width: 80, Verbose: true},
+		"narrow":   {Format: Text, Width: 80, Detail: EverySegment},
 		"markdown": {Format: Markdown},
 		"script":   {Format: Script},
 		"json":     {Format: JSON},

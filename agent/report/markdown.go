@@ -12,7 +12,7 @@ import (
 func renderMarkdown(d document) string {
 	var out strings.Builder
 	for i, block := range d.blocks {
-		if i > 0 {
+		if _, isBreak := block.(sectionBreak); i > 0 && !isBreak {
 			out.WriteByte('\n')
 		}
 		switch b := block.(type) {
@@ -20,6 +20,10 @@ func renderMarkdown(d document) string {
 			fmt.Fprintf(&out, "%s %s\n", strings.Repeat("#", b.level+1), escapeMarkdown(b.text))
 		case paragraph:
 			out.WriteString(markdownCell(b.cell) + "\n")
+		case line:
+			out.WriteString(markdownCell(b.cell) + "\n")
+		case command:
+			out.WriteString(markdownCode([]string{plaintext.EscapeControl(b.text)}))
 		case list:
 			for _, item := range b.items {
 				out.WriteString(markdownItem(item))
@@ -28,12 +32,17 @@ func renderMarkdown(d document) string {
 			out.WriteString(markdownTable(b))
 		case propertyList:
 			out.WriteString(markdownProperties(b))
-		case figure: // the fence must be longer than any run of backquotes in the figure
-			fence := strings.Repeat("`", longestRepetition(b.lines, '`')+3)
-			fmt.Fprintf(&out, "%stext\n%s\n%s\n", fence, strings.Join(b.lines, "\n"), fence)
+		case figure:
+			out.WriteString(markdownCode(b.lines))
 		}
 	}
 	return out.String()
+}
+
+// markdownCode returns a code block. Its fence is longer than any run of backquotes in it.
+func markdownCode(lines []string) string {
+	fence := strings.Repeat("`", longestRepetition(lines, '`')+3)
+	return fmt.Sprintf("%stext\n%s\n%s\n", fence, strings.Join(lines, "\n"), fence)
 }
 
 func markdownItem(item []cell) string {

@@ -123,6 +123,10 @@ func (o *overview) sortRows() {
 	})
 }
 
+func (o overview) isSingleTarget() bool {
+	return len(o.rows) > 0 && o.rows[0].name == o.rows[len(o.rows)-1].name
+}
+
 // total adds up the changes of all rows. It is meaningless if they are alternatives.
 func (o overview) total() (total changes) {
 	for _, r := range o.rows {
@@ -146,6 +150,7 @@ func (o overview) targetsByStatus() (counts [statusFailed + 1]int, total int) {
 // changes counts what a dry run would do, or what an apply did.
 type changes struct {
 	deleted, archived int // segments
+	waiting           int // segments that cannot be deleted until a store is available
 	freed             int64
 	other             int // commands and custom actions, such as media images and backups
 }
@@ -153,6 +158,7 @@ type changes struct {
 func (c *changes) add(other changes) {
 	c.deleted += other.deleted
 	c.archived += other.archived
+	c.waiting += other.waiting
 	c.freed += other.freed
 	c.other += other.other
 }
@@ -181,6 +187,7 @@ func countChanges(plan record.Target, isDryRun bool) (c changes) {
 	switch t := plan.Totals; {
 	case isDryRun && plan.Error == "":
 		c.deleted, c.archived, c.freed = t.Delete-t.Waiting, t.Archive, t.BytesFreed-t.BytesWaiting
+		c.waiting = t.Waiting
 		if lacksStore(plan) {
 			c.archived = 0
 		}

@@ -43,6 +43,14 @@ type problem struct {
 	remedy string
 }
 
+// label returns the problem's code, with the usage if it states one.
+func (p problem) label() string {
+	if usage := p.usage(); usage > 0 {
+		return fmt.Sprintf("%s (%d%%)", p.code, usage)
+	}
+	return p.code
+}
+
 // planProblems returns the problems of one plan.
 func planProblems(plan record.Target, isDryRun bool) []problem {
 	var problems []problem
@@ -70,6 +78,7 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 	for _, o := range outlooks(plan) {
 		if plan.Error == "" && o.isViolated() {
 			add(statusCritical, "guarantee-not-met", "", "%s: guaranteed %s, expected %s", o.name, o.guaranteed, o.expected.Ready)
+			break // the later kinds of recovery depend on this one
 		}
 	}
 	if t := plan.Totals; t.Waiting > 0 && !lacksStore(plan) {
@@ -90,8 +99,9 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 // actionProblems returns one problem for each kind of action and outcome other than
 // success, with the evidence of the first such action.
 func actionProblems(plan record.Target) []problem {
+	isFirstRun := slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.Code == finding.FirstRun })
 	unsuccessful := slices.DeleteFunc(slices.Clone(plan.Actions), func(a record.Action) bool {
-		return summary.Outcome(a) == plugins.Done || plan.Withheld(a)
+		return summary.Outcome(a) == plugins.Done || plan.Withheld(a) || isFirstRun && summary.Outcome(a) == plugins.Planned
 	})
 	var problems []problem
 	for _, actions := range groupBy(unsuccessful, func(a record.Action) string { return a.Kind + " " + a.Outcome }) {

@@ -17,7 +17,7 @@ func addReclaim(d *document, target record.Target) {
 	if reclaim == nil {
 		return
 	}
-	d.addHeading(2, fmt.Sprintf("Options to free %s, lowest recovery impact first", humanize.Bytes(reclaim.Bytes)))
+	d.addHeading(2, fmt.Sprintf("Options to free %s on %s (policy %s), lowest recovery impact first", humanize.Bytes(reclaim.Bytes), target.Name, target.Policy))
 	d.addParagraph(reclaimSummary(*reclaim, target))
 	d.addTable(reclaimStepsTable(*reclaim, target))
 	d.addList(reclaimStepDetails(*reclaim))

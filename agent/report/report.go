@@ -45,13 +45,24 @@ const (
 	MinimumWidth = 80
 )
 
-// Options control how a record is rendered. The zero value selects uncoloured text,
-// [DefaultWidth] columns wide, with one row per range of segments.
+// Detail is the level of detail of a text or Markdown report.
+type Detail int
+
+// Levels of detail. Each includes the one before it.
+const (
+	Summary      Detail = iota // the outcome, one row per target, and the problems
+	Details                    // a section for each task on each target
+	EverySegment               // one row per segment and per action instead of one per range
+)
+
+// Options control how a record is rendered. The zero value selects a summary as
+// uncoloured text, [DefaultWidth] columns wide.
 type Options struct {
-	Format  Format
-	Verbose bool // one row per segment and per action
-	Colour  bool // use terminal colours (text only)
-	Width   int  // in columns; 0 means DefaultWidth; raised to MinimumWidth if lower
+	Format     Format
+	Detail     Detail // raised to Details for Markdown, which is meant for change requests
+	Colour     bool   // use terminal colours (text only)
+	Width      int    // in columns; 0 means DefaultWidth; raised to MinimumWidth if lower
+	Invocation Invocation
 }
 
 func (o Options) width() int {
@@ -72,6 +83,7 @@ func Write(w io.Writer, rec record.Record, options Options) error {
 	case Text, "":
 		text = renderText(buildDocument(rec, options), options)
 	case Markdown:
+		options.Detail = max(options.Detail, Details)
 		text = renderMarkdown(buildDocument(rec, options))
 	case Script:
 		text = script.Render(rec, banner(rec).text)

@@ -143,8 +143,8 @@ func TestNoTotalsForAlternatives(t *testing.T) {
 func TestTextFitsWidth(t *testing.T) {
 	for name, build := range goldenRecords {
 		for _, width := range []int{MinimumWidth, 80, DefaultWidth, 132} {
-			for _, verbose := range []bool{false, true} {
-				for _, l := range strings.Split(render(t, build(), Options{Width: width, Verbose: verbose}), "\n") {
+			for _, detail := range []Detail{Summary, Details, EverySegment} {
+				for _, l := range strings.Split(render(t, build(), Options{Width: width, Detail: detail}), "\n") {
 					if len(l) > width {
 						t.Errorf("%s: line has %d columns, limit is %d: %q", name, len(l), width, l)
 					}
@@ -172,7 +172,7 @@ func TestColour(t *testing.T) {
 func TestUntrustedTextEscaped(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := fixture.Hostile(t)
-		for _, o := range []Options{{Format: Text, Verbose: rapid.Bool().Draw(t, "verbose")}, {Format: Script}, {Format: Markdown}} {
+		for _, o := range []Options{{Format: Text, Detail: Detail(rapid.IntRange(0, 2).Draw(t, "detail"))}, {Format: Script}, {Format: Markdown}} {
 			var out strings.Builder
 			if err := Write(&out, r, o); err != nil {
 				t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 )
 
 // addSegments adds the table of the target's segments. It has one row per [segmentRange]
-// or, in verbose mode, one row per segment.
+// or, at level [EverySegment], one row per segment.
 func addSegments(d *document, target record.Target, options Options) {
 	if len(target.Segments) == 0 {
 		return
@@ -34,7 +34,7 @@ func addSegments(d *document, target record.Target, options Options) {
 		}
 		return text
 	}
-	if options.Verbose {
+	if options.Detail >= EverySegment {
 		d.addTable(verboseSegmentTable(target, qualify))
 		return
 	}

@@ -65,8 +65,8 @@ func extentPlan(outcome string) record.Target {
 // If all files are in one directory, the directory is printed once above the actions
 // table, so that the table fits the line width.
 func TestCommonDirPrintedOnce(t *testing.T) {
-	for _, verbose := range []bool{false, true} {
-		text := render(t, fixture.NewRecord(extentPlan("planned")), Options{Verbose: verbose})
+	for _, detail := range []Detail{Summary, Details, EverySegment} {
+		text := render(t, fixture.NewRecord(extentPlan("planned")), Options{Detail: detail})
 		if got := strings.Count(text, longDir); got != 1 || !strings.Contains(text, "All files are in "+longDir+"/") {
 			t.Errorf("the directory appears %d times, want once:\n%s", got, text)
 		}
@@ -86,7 +86,7 @@ func TestCommonDirPrintedOnce(t *testing.T) {
 // mqhk copies and deletes files directly. A plan shows rm as the manual equivalent, but
 // the report of an apply must not show it, because that command was never run.
 func TestUnsentCommandsHidden(t *testing.T) {
-	planned := strings.Join(strings.Fields(render(t, fixture.NewRecord(extentPlan("planned")), Options{Verbose: true, Width: 200})), " ")
+	planned := strings.Join(strings.Fields(render(t, fixture.NewRecord(extentPlan("planned")), Options{Detail: EverySegment, Width: 200})), " ")
 	for _, want := range []string{"rm -- 'S0000100.LOG'", "no command: mqhk copies the file to the store and verifies the copy"} {
 		if !strings.Contains(planned, want) {
 			t.Errorf("%q is missing in\n%s", want, planned)
@@ -96,7 +96,7 @@ func TestUnsentCommandsHidden(t *testing.T) {
 		r := fixture.NewRecord(extentPlan(outcome))
 		r.DryRun = false
 		for _, format := range []Format{Text, Markdown} {
-			if text := render(t, r, Options{Format: format, Verbose: true}); strings.Contains(text, "rm --") {
+			if text := render(t, r, Options{Format: format, Detail: EverySegment}); strings.Contains(text, "rm --") {
 				t.Errorf("the report of outcome %s as %s shows an rm command:\n%s", outcome, format, text)
 			}
 		}

@@ -22,6 +22,13 @@ func renderText(d document, options Options) string {
 			p.printHeading(b)
 		case paragraph:
 			p.printParagraph(b.cell)
+		case line:
+			p.printLines([]string{p.colorize(plaintext.ASCII(b.text), b.tone)})
+		case command:
+			p.printLines([]string{plaintext.EscapeControl(b.text)})
+		case sectionBreak:
+			p.prefix = ""
+			p.out.WriteByte('\n')
 		case list:
 			p.printList(b)
 		case table:
@@ -112,7 +119,8 @@ func (p *textPrinter) colorize(text string, t tone) string {
 	if !p.colour || codes[t] == "" || text == "" {
 		return text
 	}
-	return "\x1b[" + codes[t] + "m" + text + "\x1b[0m"
+	start, reset := "\x1b["+codes[t]+"m", "\x1b[0m"
+	return start + strings.ReplaceAll(text, "\n", reset+"\n"+start) + reset
 }
 
 // printProperties writes a property list. Properties that fit in half a line are arranged

@@ -4,14 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	pretty "github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
+
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 )
-
-// This file lays out tables for the text report. Columns are normally "inline": printed
-// side by side, with their text wrapped. A flexible column takes the width that the
-// fixed columns leave. If a table is too wide even then, its widest columns are taken
-// out, and their "overflow" cells are printed on separate lines above or below the rest
-// of the row.
 
 // Table dimensions. Cells are ASCII when they are measured, so one byte is one column.
 const (
@@ -20,48 +17,66 @@ const (
 	maxFixedWidth    = 46 // fits a quoted z/OS data set name
 )
 
-// printTable writes a table. The table has no borders other than a line under the header,
-// so columns can be extracted with command-line tools.
+// printTable writes a table. It has no borders other than a line under the header, so
+// that columns can be extracted with command-line tools. Cells are wrapped at spaces. If
+// the table is too wide even then, as when a row has two z/OS data set names, each row is
+// written as a property list.
 func (p *textPrinter) printTable(t table) {
-	escaped := make([][]cell, 0, len(t.rows)+1)
+	var rows [][]cell
 	if len(t.header) > 0 {
-		escaped = append(escaped, row(t.header...))
+		rows = append(rows, row(t.header...))
 	}
 	for _, cells := range t.rows {
-		escapedRow := slices.Clone(cells)
-		for i := range escapedRow {
-			escapedRow[i].text = plaintext.ASCII(escapedRow[i].text)
+		cells = slices.Clone(cells)
+		for i := range cells {
+			cells[i].text = plaintext.ASCII(cells[i].text)
 		}
-		escaped = append(escaped, escapedRow)
+		rows = append(rows, cells)
 	}
-	columns := p.inlineColumns(t, escaped)
-	layout, rows := t.layoutFor(columns), selectColumns(escaped, columns)
-	outer := p.prefix
-	if len(columns) < len(escaped[0]) {
-		p.prefix += indent
+	limits, _ := measure(rows)
+	if !t.noWrap {
+		limits = p.columnLimits(t, rows)
 	}
-	wrapped, widths := wrapCells(rows, p.columnLimits(layout, rows))
-	inner := p.prefix
-	for i, cells := range wrapped {
-		p.prefix = outer
-		p.printOverflowCells(escaped[i], columns, aboveRow)
-		p.prefix = inner
-		p.printTableRow(cells, rows[i], widths, layout.rightAligned)
-		p.printOverflowCells(escaped[i], columns, belowRow)
+	if width := wrapCells(rows, limits); width > p.width-len(p.prefix) && !t.noWrap && len(t.header) > 0 {
+		p.printRowsAsProperties(t)
+		return
+	}
+
+	w := pretty.NewWriter()
+	w.SetStyle(pretty.Style{
+		Box:     pretty.BoxStyle{MiddleVertical: strings.Repeat(" ", gutter), MiddleHorizontal: "-", MiddleSeparator: strings.Repeat("-", gutter)},
+		Options: pretty.Options{SeparateColumns: true, SeparateHeader: !t.compact},
+	})
+	var columns []pretty.ColumnConfig
+	for _, i := range t.rightAligned {
+		columns = append(columns, pretty.ColumnConfig{Number: i + 1, Align: text.AlignRight, AlignHeader: text.AlignRight})
+	}
+	w.SetColumnConfigs(columns)
+	for i, cells := range rows {
+		values := make(pretty.Row, len(cells))
+		for j, c := range cells {
+			if i == 0 && len(t.header) > 0 && t.compact {
+				c.text = strings.ToUpper(c.text)
+			}
+			values[j] = p.colorize(c.text, c.tone)
+		}
 		if i == 0 && len(t.header) > 0 {
-			p.printLines([]string{strings.Repeat("-", totalWidth(widths))})
+			w.AppendHeader(values)
+		} else {
+			w.AppendRow(values)
 		}
 	}
-	p.prefix = outer
+	p.printLines(strings.Split(w.Render(), "\n"))
 }
 
-// totalWidth returns the width of the columns including gutters.
-func totalWidth(widths []int) int {
-	total := -gutter
-	for _, width := range widths {
-		total += width + gutter
+func (p *textPrinter) printRowsAsProperties(t table) {
+	for _, cells := range t.rows {
+		props := propertyList{title: t.header[0] + ": " + cells[0].text}
+		for i, c := range cells[1:] {
+			props.properties = append(props.properties, property{t.header[i+1], c.text})
+		}
+		p.printProperties(props)
 	}
-	return total
 }
 
 // columnLimits returns the maximum width of each column. A fixed column gets the width of
@@ -122,123 +137,19 @@ func shrinkWidest(limits, longestWords []int) bool {
 	return widest >= 0
 }
 
-// wrapCells wraps every cell to its column's limit. It returns the text, indexed by row,
-// column and line, and the resulting column widths.
-func wrapCells(rows [][]cell, limits []int) (wrapped [][][]string, widths []int) {
-	widths = make([]int, len(limits))
-	for _, cells := range rows {
-		lines := make([][]string, len(cells))
-		for i, c := range cells {
-			lines[i] = strings.Split(plaintext.Wrap(c.text, limits[i]), "\n")
-			for _, l := range lines[i] {
-				widths[i] = max(widths[i], len(l))
-			}
-		}
-		wrapped = append(wrapped, lines)
-	}
-	return wrapped, widths
-}
-
-// printTableRow writes one row, which is as high as its tallest cell. cells holds the
-// wrapped lines of each cell. styles holds the unwrapped cells, of which only the tones
-// are used.
-func (p *textPrinter) printTableRow(cells [][]string, styles []cell, widths, rightAligned []int) {
-	height := 0
-	for _, lines := range cells {
-		height = max(height, len(lines))
-	}
-	for y := range height {
-		var out strings.Builder
-		for i, lines := range cells {
-			text := ""
-			if y < len(lines) {
-				text = lines[y]
-			}
-			blanks := strings.Repeat(" ", widths[i]-len(text))
-			coloured := p.colorize(text, styles[i].tone)
-			if slices.Contains(rightAligned, i) {
-				coloured, blanks = blanks+coloured, ""
-			}
-			out.WriteString(coloured + blanks + strings.Repeat(" ", gutter))
-		}
-		p.printLines([]string{out.String()})
-	}
-}
-
-// inlineColumns returns the indexes of the columns that are printed side by side. If the
-// table does not fit without splitting words, as when a row has two z/OS data set names,
-// the widest columns are left out until it fits.
-func (p *textPrinter) inlineColumns(t table, rows [][]cell) []int {
-	columns := make([]int, len(rows[0]))
-	for i := range columns {
-		columns[i] = i
-	}
-	_, longestWords := measure(rows)
-	for len(columns) > 1 && !p.fits(t.layoutFor(columns), selectColumns(rows, columns), len(columns) < len(longestWords)) {
+// wrapCells wraps every cell to its column's limit, and returns the resulting width of the
+// table.
+func wrapCells(rows [][]cell, limits []int) int {
+	width := gutter * (len(limits) - 1)
+	for i, limit := range limits {
 		widest := 0
-		for i, column := range columns {
-			if longestWords[column] > longestWords[columns[widest]] {
-				widest = i
+		for _, cells := range rows {
+			cells[i].text = plaintext.Wrap(cells[i].text, limit)
+			for l := range strings.SplitSeq(cells[i].text, "\n") {
+				widest = max(widest, len(l))
 			}
 		}
-		columns = slices.Delete(columns, widest, widest+1)
+		width += widest
 	}
-	return columns
-}
-
-// fits reports whether a table fits the line width, with an extra indent if indented is
-// set.
-func (p *textPrinter) fits(t table, rows [][]cell, indented bool) bool {
-	inner := *p
-	if indented {
-		inner.prefix += indent
-	}
-	_, widths := wrapCells(rows, inner.columnLimits(t, rows))
-	return totalWidth(widths) <= inner.width-len(inner.prefix)
-}
-
-// layoutFor returns the layout (alignment and flexible columns, but no rows) of t reduced
-// to the given columns.
-func (t table) layoutFor(columns []int) table {
-	remap := func(all []int) (remapped []int) {
-		for i, column := range columns {
-			if slices.Contains(all, column) {
-				remapped = append(remapped, i)
-			}
-		}
-		return remapped
-	}
-	return table{rightAligned: remap(t.rightAligned), flexible: remap(t.flexible)}
-}
-
-// selectColumns returns rows reduced to the given columns.
-func selectColumns(rows [][]cell, columns []int) [][]cell {
-	reduced := make([][]cell, len(rows))
-	for i, cells := range rows {
-		for _, column := range columns {
-			reduced[i] = append(reduced[i], cells[column])
-		}
-	}
-	return reduced
-}
-
-// placement says where an overflow cell is printed, relative to its row.
-type placement bool
-
-const (
-	aboveRow placement = false
-	belowRow placement = true // for columns to the right of the last inline column
-)
-
-// printOverflowCells writes those overflow cells of a row that have the given placement.
-// inline holds the indexes of the inline columns.
-func (p *textPrinter) printOverflowCells(cells []cell, inline []int, where placement) {
-	for i, c := range cells {
-		if slices.Contains(inline, i) || placement(i > slices.Max(inline)) != where || c.text == "" {
-			continue
-		}
-		for _, l := range strings.Split(plaintext.Wrap(c.text, p.width-len(p.prefix)), "\n") {
-			p.printLines([]string{p.colorize(l, c.tone)})
-		}
-	}
+	return width
 }

@@ -32,8 +32,8 @@ func TestLongDataSetNames(t *testing.T) {
 	}
 	target.Objects = []record.Object{{Kind: "data-set", Name: longDataSetName, Owner: "QMA1", Verdict: "cannot-be-told", Reason: "it is not catalogued", Attributes: map[string]string{"name": longDataSetName}}}
 	for _, width := range []int{80, DefaultWidth, 132} {
-		for _, verbose := range []bool{false, true} {
-			text := render(t, fixture.NewRecord(target), Options{Width: width, Verbose: verbose})
+		for _, detail := range []Detail{Summary, Details, EverySegment} {
+			text := render(t, fixture.NewRecord(target), Options{Width: width, Detail: detail})
 			for _, l := range strings.Split(text, "\n") {
 				if len(l) > width {
 					t.Errorf("line has %d columns, limit is %d: %q", len(l), width, l)

@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 )
 
@@ -41,4 +42,15 @@ func (a *app) addSelectionFlags(cmd *cobra.Command, selection *service.Selection
 
 func addNoRateLimitFlag(cmd *cobra.Command, selection *service.Selection) {
 	cmd.Flags().BoolVar(&selection.NoRateLimit, "no-limit", false, "ignore the rate limits of the stores when saving")
+}
+
+// addDetailFlag adds --verbose to a command that prints a report.
+func addDetailFlag(cmd *cobra.Command, detail *report.Detail) {
+	cmd.Flags().CountVarP((*int)(detail), "verbose", "v", "show the details of each target; -vv also lists every segment and action")
+}
+
+// invocation describes a plan or run command to the report, which suggests the next one.
+func invocation(command string, selection service.Selection, savedPlan string) report.Invocation {
+	return report.Invocation{Command: command, Policies: selection.Policies, Targets: selection.Targets,
+		Transcript: selection.Transcript, Estate: selection.Estate, SavedPlan: savedPlan}
 }

@@ -29,7 +29,7 @@ type historyOptions struct {
 	since   string
 	outcome string
 	limit   int
-	verbose bool
+	detail  report.Detail
 }
 
 func (a *app) historyCommand() *cobra.Command {
@@ -45,22 +45,22 @@ report of that run, in any --format.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				return a.historyShow(cmd.Context(), args[0], opts.verbose)
+				return a.historyShow(cmd.Context(), args[0], opts)
 			}
 			return a.historyList(cmd.Context(), opts)
 		},
 	}
-	cmd.Flags().StringVar(&opts.target, "target", "", "list only runs on `TARGET`")
+	cmd.Flags().StringVar(&opts.target, "target", "", "list only runs on `TARGET`; with a run ID, show only that target")
 	cmd.Flags().StringVar(&opts.since, "since", "", "list only runs started since `TIME`, such as 7d (ago) or 2026-05-28T00:00:00+02:00")
 	cmd.Flags().StringVar(&opts.outcome, "outcome", "", "list only runs with this `OUTCOME`")
 	cmd.Flags().IntVar(&opts.limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all")
-	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "with a run ID, print one line per segment")
+	addDetailFlag(cmd, &opts.detail)
 	cmd.AddCommand(a.historyVerifyCommand(), a.historyAcceptCommand())
 	return cmd
 }
 
 // historyShow prints the report of one recorded run.
-func (a *app) historyShow(ctx context.Context, id string, verbose bool) error {
+func (a *app) historyShow(ctx context.Context, id string, opts historyOptions) error {
 	format, err := a.ReportFormat()
 	if err != nil {
 		return err
@@ -72,7 +72,15 @@ func (a *app) historyShow(ctx context.Context, id string, verbose bool) error {
 	if record.Run.Mode == service.RestoreMode && format == report.Text {
 		return a.Print(formatRestoreRecord(record))
 	}
-	return a.WriteReport(record, format, verbose)
+	if opts.target != "" {
+		if record = record.Only(opts.target); len(record.Targets) == 0 && len(record.Run.Skipped) == 0 {
+			return cliutil.Usagef("run %s has no target %q; omit --target to see its targets", id, opts.target)
+		}
+	}
+	if record.Run.Mode != "plan" && record.Run.Mode != "apply" {
+		opts.detail = max(opts.detail, report.Details) // the summary describes only plans and applies
+	}
+	return a.WriteReport(record, report.Options{Format: format, Detail: opts.detail, Invocation: report.Invocation{Command: "history"}})
 }
 
 func (a *app) historyList(ctx context.Context, opts historyOptions) error {

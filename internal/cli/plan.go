@@ -20,7 +20,7 @@ import (
 type planOptions struct {
 	service.Selection
 	output           string
-	verbose          bool
+	detail           report.Detail
 	detailedExitCode bool
 	failOn           string
 	need             string
@@ -52,7 +52,7 @@ are suggestions and are not part of the plan.`,
 	a.addSelectionFlags(cmd, &opts.Selection)
 	addNoRateLimitFlag(cmd, &opts.Selection)
 	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "save the plan to `FILE` for mqhk run --plan; the file must not exist")
-	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "print one line per segment instead of one per range")
+	addDetailFlag(cmd, &opts.detail)
 	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with status 2 if the plan has actions")
 	cmd.Flags().StringVar(&opts.need, "need", "", "show ways to free `SIZE`, such as 20GiB, and the effect of each on recovery")
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
@@ -82,7 +82,11 @@ func (a *app) plan(ctx context.Context, opts planOptions) error {
 	if format == report.Script {
 		a.warnIfStale(record)
 	}
-	if writeErr := a.WriteReport(record, format, opts.verbose); writeErr != nil {
+	options := report.Options{Format: format, Detail: opts.detail, Invocation: invocation("plan", opts.Selection, "")}
+	if err == nil {
+		options.Invocation.SavedPlan = opts.output
+	}
+	if writeErr := a.WriteReport(record, options); writeErr != nil {
 		return writeErr
 	}
 	// The record decides the exit code if Plan returned no error. It also does so if it

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins"
@@ -15,8 +16,8 @@ import (
 // runOptions holds the flags of mqhk run.
 type runOptions struct {
 	service.RunRequest
-	verbose bool
-	failOn  string
+	detail report.Detail
+	failOn string
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -45,7 +46,7 @@ A signal stops the run after the current action. See docs/apply.md.`,
 	addNoRateLimitFlag(cmd, &opts.Selection)
 	cmd.Flags().BoolVar(&opts.Apply, "apply", false, "perform the planned actions, including deletions")
 	cmd.Flags().StringVar(&opts.PlanFile, "plan", "", "check the plan that mqhk plan -o saved in `FILE`, or with --apply apply it (once only)")
-	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "print one line per segment instead of one per range")
+	addDetailFlag(cmd, &opts.detail)
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
 	cmd.Flags().DurationVar(&opts.Lease, "lease", 0, "how long the lease on a target lasts without renewal, at least 1s (default 2m)")
 	_ = cmd.Flags().MarkHidden("lease") // the flag is for tests; MarkHidden fails only for an unknown flag
@@ -64,8 +65,9 @@ func (a *app) run(ctx context.Context, opts runOptions) error {
 	if err != nil && len(record.Targets) == 0 {
 		return err
 	}
+	options := report.Options{Format: format, Detail: opts.detail, Invocation: invocation("run", opts.Selection, opts.PlanFile)}
 	// The report is written even after an interruption, to show what was done.
-	return cmp.Or(a.WriteReport(record, format, opts.verbose), err, runExitError(record, opts.failOn))
+	return cmp.Or(a.WriteReport(record, options), err, runExitError(record, opts.failOn))
 }
 
 // runExitError returns the error that sets the exit code of a run. The first case that

@@ -38,3 +38,6 @@ func Count[N ~int | ~int64](n N, noun string) string {
 
 // Plural returns the regular English plural of a noun or noun phrase.
 func Plural(noun string) string { return english.PluralWord(2, noun, "") }
+
+// List joins items as in a sentence: "a, b and c".
+func List(items []string) string { return english.WordSeries(items, "and") }

@@ -130,10 +130,17 @@ func (a *App) PrintResult(value any, text func() string) error {
 	}
 }
 
-// WriteReport writes the report of a plan or run to standard output.
-func (a *App) WriteReport(result record.Record, format report.Format, verbose bool) error {
+// WriteReport writes the report of a plan or run to standard output. It adds the
+// properties of the terminal and the global flags to options.
+func (a *App) WriteReport(result record.Record, options report.Options) error {
 	setGCPercent(defaultGCPercent) // undo the tuning in gc.go: the plugins have exited, so memory is no longer scarce
-	options := report.Options{Format: format, Verbose: verbose, Colour: UseColor(a.Stdout), Width: a.reportWidth()}
+	options.Colour, options.Width = UseColor(a.Stdout), a.reportWidth()
+	if a.ConfigPath != "" {
+		options.Invocation.Global = append(options.Invocation.Global, "--config", a.ConfigPath)
+	}
+	if a.StateDir != "" {
+		options.Invocation.Global = append(options.Invocation.Global, "--state", a.StateDir)
+	}
 	if err := report.Write(a.Stdout, result, options); err != nil {
 		return Failed(fmt.Errorf("writing the report: %w", err))
 	}

@@ -107,7 +107,7 @@ func formatRunLine(when, target, plugin, result string) string {
 func (s *session) printRun(scheduled agent.ScheduledRun, record record.Record) error {
 	name := scheduled.At.Format("2006-01-02-1504-") + scheduled.Task.Policy.Tasks[0].Name + ".txt"
 	var fullReport strings.Builder
-	if err := report.Write(&fullReport, record, report.Options{Format: report.Text}); err != nil {
+	if err := report.Write(&fullReport, record, report.Options{Format: report.Text, Detail: report.Details}); err != nil {
 		return err
 	}
 	if err := s.workDir.write(fullReport.String(), reportsDir, name); err != nil {

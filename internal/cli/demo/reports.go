@@ -79,7 +79,7 @@ func (s *session) saveLastRun(ctx context.Context, name string) (record.Record, 
 	}
 	for ext, format := range reportFormats {
 		var b bytes.Buffer
-		if err := report.Write(&b, record, report.Options{Format: format}); err != nil {
+		if err := report.Write(&b, record, report.Options{Format: format, Detail: report.Details}); err != nil {
 			return record, fmt.Errorf("writing the report %s: %w", name, err)
 		}
 		if err := s.workDir.write(b.String(), reportsDir, name+"."+ext); err != nil {

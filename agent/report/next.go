@@ -1,0 +1,93 @@
+package report
+
+import (
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/internal/shell"
+)
+
+// Invocation describes the command that produced a report, so that the report can suggest
+// the next one. The zero value suggests nothing.
+type Invocation struct {
+	Command    string   // plan, run or history
+	Global     []string // --config and --state with their values, if given
+	Policies   []string // values of --policy
+	Targets    []string // values of --target
+	Transcript string   // value of --transcript
+	Estate     string   // value of --estate
+	SavedPlan  string   // the file that "plan -o" wrote or "run --plan" read
+}
+
+// addNextCommands suggests how to investigate the worst problem and, after a dry run, how
+// to carry out the plan.
+func addNextCommands(d *document, rec record.Record, o overview, options Options) {
+	inv := options.Invocation
+	if inv.Command == "" || len(o.rows) == 0 {
+		return
+	}
+	suggest := func(purpose string, args ...string) {
+		if line, ok := shell.Line(slices.Concat([]string{"mqhk"}, args, inv.Global)...); ok {
+			d.addCommand("Next: " + line + "  # " + purpose)
+		}
+	}
+	worst := o.rows[0]
+	isUnreachable := slices.ContainsFunc(worst.plans, func(p record.Target) bool { return p.Failure == "connection" })
+	switch {
+	case isUnreachable && inv.Command != "history":
+		suggest("test the connection", slices.Concat([]string{"target", "check", worst.name}, inv.sourceFlags())...)
+	case options.Detail != Summary || worst.status() == statusOK:
+	case !o.isSingleTarget():
+		suggest("look at the worst target", inv.showAgain(rec, []string{worst.name})...)
+	case worst.status() >= statusCritical:
+		suggest("see the details", append(inv.showAgain(rec, inv.Targets), "--verbose")...)
+	}
+
+	// Applying is not suggested if it would do nothing, or if the only target is in trouble.
+	canApply := slices.ContainsFunc(o.rows, func(r overviewRow) bool {
+		return r.changes.deleted+r.changes.archived+r.changes.other > 0 && r.status() < statusCritical
+	})
+	switch {
+	case !rec.DryRun || !canApply || inv.Command == "history":
+	case inv.SavedPlan != "":
+		suggest("apply this plan", slices.Concat([]string{"run", "--plan", inv.SavedPlan, "--apply"}, inv.sourceFlags())...)
+	case o.alternatives:
+		inv.Policies = append(slices.Clone(inv.Policies), rec.Targets[0].Policy)[:1]
+		suggest("choose one policy", inv.selection("plan", inv.Targets)...)
+	case inv.Transcript != "":
+		suggest("print the commands", append(inv.selection("plan", inv.Targets), "--format", "script")...)
+	default:
+		suggest("make these changes", append(inv.selection("run", inv.Targets), "--apply")...)
+	}
+}
+
+// showAgain returns the arguments that show the report of the given targets again.
+func (inv Invocation) showAgain(rec record.Record, targets []string) []string {
+	if inv.Command == "plan" {
+		return inv.selection("plan", targets)
+	}
+	return append([]string{"history", rec.Run.ID}, repeatFlag("--target", targets)...)
+}
+
+// selection returns command followed by the flags that select the same policies and source
+// of data, and the given targets.
+func (inv Invocation) selection(command string, targets []string) []string {
+	return slices.Concat([]string{command}, repeatFlag("--policy", inv.Policies), repeatFlag("--target", targets), inv.sourceFlags())
+}
+
+func (inv Invocation) sourceFlags() []string {
+	switch {
+	case inv.Transcript != "":
+		return []string{"--transcript", inv.Transcript}
+	case inv.Estate != "":
+		return []string{"--estate", inv.Estate}
+	}
+	return nil
+}
+
+func repeatFlag(flag string, values []string) (args []string) {
+	for _, value := range values {
+		args = append(args, flag, value)
+	}
+	return args
+}

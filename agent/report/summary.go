@@ -1,0 +1,186 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// This file builds the beginning of every report: the outcome in one line, a table of
+// the targets, and the problems that need action.
+
+// addSummary adds the outcome, the table of targets and the problems.
+func addSummary(d *document, rec record.Record, o overview) {
+	d.addLine(outcome(rec, o))
+	if len(o.rows) == 0 {
+		d.addParagraph(styled(toneWarning, "No targets: no policy task matched a target, so nothing was inspected or planned."))
+		return
+	}
+	d.addBreak()
+	d.addTable(overviewTable(rec, o))
+	addProblems(d, o.problems)
+}
+
+// outcome states the result of a run in one line, such as "DRY RUN: would delete 5
+// extents, freeing 80.0 MiB. 25 targets: 1 critical, 24 ok."
+func outcome(rec record.Record, o overview) cell {
+	if b := describeChanges(rec); rec.DryRun && b.tone == toneError {
+		return b // the record contradicts itself
+	}
+	mode, changed := "APPLY", describeTotal(rec, o.total())
+	if rec.DryRun {
+		mode = "DRY RUN"
+	}
+	if len(rec.Run.Simulated) > 0 {
+		mode += " (simulated)"
+	}
+	if o.alternatives {
+		changed = "comparison of policies"
+	}
+	if rec.Run.Outcome == "interrupted" {
+		changed = "INTERRUPTED; " + changed
+	}
+	counts, total := o.targetsByStatus()
+	if total == 0 {
+		return styled(toneWarning, mode+": no targets.")
+	}
+	var parts []string
+	worst := statusOK
+	for s, label := range slices.Backward([]string{statusOK: "ok", statusWarning: "with warnings", statusCritical: "critical", statusFailed: "failed"}) {
+		if counts[s] > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", counts[s], label))
+			worst = max(worst, status(s))
+		}
+	}
+	statuses := humanize.Count(total, "target") + ": " + strings.Join(parts, ", ")
+	if total == 1 {
+		statuses = o.rows[0].name + [...]string{statusOK: " is ok", statusWarning: " has warnings", statusCritical: " is CRITICAL", statusFailed: " FAILED"}[worst]
+	}
+	return styled(worst.cell().tone, fmt.Sprintf("%s: %s. %s.", mode, changed, statuses))
+}
+
+// describeTotal describes what a run would change, or changed.
+func describeTotal(rec record.Record, c changes) string {
+	archive, remove, run, nothing := "archived", "deleted", "ran", "no changes completed"
+	prefix := ""
+	if rec.DryRun {
+		prefix, archive, remove, run, nothing = "would ", "archive", "delete", "run", "nothing would change"
+	}
+	var parts []string
+	if c.other > 0 {
+		parts = append(parts, run+" "+humanize.Count(c.other, "command"))
+	}
+	switch {
+	case c.archived > 0 && c.deleted > 0:
+		parts = append(parts, fmt.Sprintf("%s %d", archive, c.archived))
+	case c.archived > 0:
+		parts = append(parts, archive+" "+humanize.Count(c.archived, commonNoun(rec.Targets)))
+	}
+	if c.deleted > 0 {
+		parts = append(parts, fmt.Sprintf("%s %s (%s)", remove, humanize.Count(c.deleted, commonNoun(rec.Targets)), humanize.Bytes(c.freed)))
+	}
+	if len(parts) == 0 {
+		return nothing
+	}
+	return prefix + humanize.List(parts)
+}
+
+// overviewTable returns the table of targets, worst first.
+func overviewTable(rec record.Record, o overview) table {
+	t := table{header: []string{"target", "status", "to delete", "to archive", "frees", "recoverable"}, rightAligned: []int{2, 3, 4}, noWrap: true, compact: true}
+	if !rec.DryRun {
+		copy(t.header[2:], []string{"deleted", "archived", "freed"})
+	}
+	// A single target's problems follow directly below the table.
+	showProblem := len(o.problems) > 0 && !o.isSingleTarget()
+	if showProblem {
+		t.header = append(t.header, "main problem")
+	}
+	for _, r := range o.rows {
+		deleted := strconv.Itoa(r.changes.deleted)
+		if r.changes.waiting > 0 {
+			deleted += " of " + strconv.Itoa(r.changes.deleted+r.changes.waiting)
+		}
+		cells := []cell{plain(r.label()), r.status().cell(), plain(deleted), plain(strconv.Itoa(r.changes.archived)),
+			plain(segmentSize(r.changes.freed)), r.recoverable.cell()}
+		if showProblem {
+			cells = append(cells, plain(r.worstProblem().label()))
+		}
+		t.rows = append(t.rows, cells)
+	}
+	return t
+}
+
+// maxListed limits the texts per problem code, and the names per list, in a summary.
+const maxListed = 3
+
+// addProblems lists the problems. To keep the list short, only the worst warning is shown
+// with its remedy; the detailed report has all remedies.
+func addProblems(d *document, groups []problemGroup) {
+	var items [][]cell
+	for i, g := range groups {
+		title := g.status.cell()
+		title.text += " " + g.code + ":"
+		var item []cell
+		for _, o := range g.occurrences[:min(len(g.occurrences), maxListed)] {
+			item = append(item, plain(abbreviateList(o.targets)+": "+o.text))
+		}
+		item[0] = styled(title.tone, title.text+" "+item[0].text)
+		if more := len(g.occurrences) - maxListed; more > 0 {
+			item = append(item, plain(fmt.Sprintf("and %d more", more)))
+		}
+		if g.remedy != "" && (i == 0 || g.status >= statusCritical) {
+			item = append(item, plain("Remedy: "+g.remedy))
+		}
+		items = append(items, item)
+	}
+	if len(items) > 0 {
+		d.addBreak()
+		d.addList(items)
+	}
+}
+
+// abbreviateList joins names, replacing the end of a long list with a count.
+func abbreviateList(names []string) string {
+	if len(names) <= maxListed+1 {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), len(names)-maxListed)
+}
+
+// addFooter ends a summary with whether anything was changed, and when and how the
+// targets were observed.
+func addFooter(d *document, rec record.Record) {
+	var policies []string
+	observed := ""
+	for _, plan := range rec.Targets {
+		if !slices.Contains(policies, plan.Policy) {
+			policies = append(policies, plan.Policy)
+		}
+		if observed == "" || plan.Observed != "" && plan.Observed < observed {
+			observed = plan.Observed
+		}
+	}
+	var facts []string
+	if observed != "" {
+		facts = append(facts, "Observed "+observed+".")
+	}
+	if len(policies) == 1 {
+		facts = append(facts, "Policy "+policies[0]+".")
+	}
+	if len(facts) > 0 {
+		d.addParagraph(styled(toneDim, strings.Join(facts, " ")+" Add --verbose for details."))
+	}
+}
+
+// isSegmentAction reports whether an action handles one segment, so that the table of
+// segments already describes it.
+func isSegmentAction(action record.Action) bool {
+	kind := plugins.Kind(action.Kind)
+	return kind == plugins.KindArchive || kind == plugins.KindMarkArchived || kind == plugins.KindDelete
+}

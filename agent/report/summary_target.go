@@ -1,0 +1,280 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+// This file builds the part of the summary that is shown only if a run has a single
+// target: its recovery points, segment ranges, other objects and commands.
+
+// maxSummaryRows limits the length of each of these tables.
+const maxSummaryRows = 15
+
+func addTargetSummary(d *document, rec record.Record, o overview) {
+	var objects []record.Object
+	for _, g := range summary.GroupTargets(rec.Targets) {
+		g.Plans = slices.DeleteFunc(g.Plans, func(p record.Target) bool { return p.Error != "" && len(p.Actions) == 0 })
+		switch {
+		case len(g.Plans) == 0:
+		case summary.HasNoLog(g.Plans[0]):
+			objects = append(objects, g.Plans[0].Objects...)
+		case o.alternatives && g.HasAlternatives():
+			addShortTable(d, pointSummary(g.Plans[0]))
+			addShortTable(d, verdictComparison(g))
+		default:
+			for _, plan := range g.Plans {
+				addShortTable(d, pointSummary(plan))
+				addShortTable(d, rangeSummary(plan))
+			}
+		}
+	}
+	addShortTable(d, objectSummary(objects))
+	if !o.alternatives {
+		addShortTable(d, commandSummary(rec.Targets))
+	}
+}
+
+// addShortTable adds at most maxSummaryRows rows of t.
+func addShortTable(d *document, t table) {
+	if len(t.rows) == 0 {
+		return
+	}
+	total := len(t.rows)
+	t.rows, t.compact = t.rows[:min(total, maxSummaryRows)], true
+	d.addBreak()
+	d.addTable(t)
+	if total > len(t.rows) {
+		d.addList([][]cell{{styled(toneDim, fmt.Sprintf("%s not shown; add --verbose", humanize.Count(total-len(t.rows), "more row")))}})
+	}
+}
+
+// pointSummary has one row for each segment that contains recovery points.
+func pointSummary(plan record.Target) table {
+	if hasSeveralQueueManagers(plan) {
+		return memberPointSummary(plan)
+	}
+	t := table{header: []string{"recovery point", segmentNoun(plan.Platform), "source"}}
+	location := func(p summary.NamedPoint) string {
+		if p.Point == nil {
+			return ""
+		}
+		return cmp.Or(p.Point.Segment, p.Point.Position, "unspecified")
+	}
+	for _, together := range groupBy(summary.RecoveryPoints(plan), location) {
+		var kinds []string
+		for _, sameKind := range groupBy(together, func(p summary.NamedPoint) string { return p.Name }) {
+			kinds = append(kinds, sameKind[0].Name)
+		}
+		cells := []cell{plain(strings.Join(kinds, ", ")), styled(toneWarning, "unknown"), plain("")}
+		if first := together[0]; first.Point != nil {
+			cells[1], cells[2] = plain(location(first)), plain(first.Point.Source)
+		}
+		t.rows = append(t.rows, cells)
+	}
+	return t
+}
+
+// memberPointSummary shows, for each member of a queue-sharing group, the log data set
+// with its oldest recovery point of each kind.
+func memberPointSummary(plan record.Target) table {
+	age := map[string]int{} // 0 for a data set that is not listed, which counts as the oldest
+	for i, s := range plan.Segments {
+		age[s.Name] = i + 1
+	}
+	t := table{header: []string{"recovery points"}}
+	kinds := groupBy(plan.Recovery.Needs, func(p record.Point) string { return p.Kind })
+	for i, points := range kinds {
+		t.header, t.flexible = append(t.header, points[0].Kind), append(t.flexible, i+1)
+	}
+	for _, segments := range groupBy(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
+		member := segments[0].QueueManager
+		prefix := sharedQualifiers(segments[0].Name, segments[len(segments)-1].Name)
+		cells := row(member)
+		for _, points := range kinds {
+			text := "-"
+			if own := slices.DeleteFunc(slices.Clone(points), func(p record.Point) bool { return p.QueueManager != member }); len(own) > 0 {
+				oldest := slices.MinFunc(own, func(a, b record.Point) int { return age[a.Segment] - age[b.Segment] })
+				text = cmp.Or(strings.TrimPrefix(oldest.Segment, prefix), "unknown")
+			}
+			cells = append(cells, plain(text))
+		}
+		t.rows = append(t.rows, cells)
+	}
+	if len(kinds) == 0 {
+		return table{}
+	}
+	return t
+}
+
+// rangeSummary has one row for each range of segments with the same verdict and reason.
+// If there are too many, the ranges that are kept are moved to the end.
+func rangeSummary(plan record.Target) table {
+	t := table{header: []string{humanize.Plural(segmentNoun(plan.Platform)), "count", "size", "verdict", "reason"}, rightAligned: []int{1, 2}}
+	segments := slices.Clone(plan.Segments)
+	for i := range segments {
+		segments[i].Explanation = shortReason(segments[i])
+	}
+	ranges := segmentRanges(segments)
+	if len(ranges) > maxSummaryRows {
+		isKept := func(r segmentRange) bool { return r.Verdict == recovery.Keep.String() }
+		kept := slices.DeleteFunc(slices.Clone(ranges), func(r segmentRange) bool { return !isKept(r) })
+		ranges = append(slices.DeleteFunc(ranges, isKept), kept...)
+	}
+	for _, r := range ranges {
+		t.rows = append(t.rows, []cell{
+			plain(shortRange(r.First, r.Last)), plain(formatRangeCount(r)), plain(segmentSize(r.Bytes)),
+			styled(verdictTone(r.Verdict), r.Verdict), plain(r.Explanation),
+		})
+	}
+	return t
+}
+
+// shortReasons replaces the explanations that repeat the table of recovery points.
+var shortReasons = map[string]string{
+	"needed-restart":      "needed for a restart",
+	"needed-media":        "needed for media recovery",
+	"needed-page-set":     "needed for page set recovery",
+	"needed-structure":    "needed for structure recovery",
+	"needed-unit-of-work": "needed by an open unit of work",
+}
+
+// shortReason returns the reason for a segment's verdict, without the details that a
+// summary shows elsewhere.
+func shortReason(s record.Segment) string {
+	if isBlocked(s) {
+		return "deletion blocked; see above"
+	}
+	if s.Verdict == recovery.Keep.String() && shortReasons[s.Reason] != "" {
+		return shortReasons[s.Reason]
+	}
+	return cmp.Or(s.Explanation, s.Reason)
+}
+
+// isBlocked reports whether a critical finding prevents the deletion of a segment.
+func isBlocked(s record.Segment) bool { return strings.HasPrefix(s.Explanation, "deletion blocked: ") }
+
+// shortRange is like formatRange, but does not repeat the leading qualifiers of a data
+// set name.
+func shortRange(first, last string) string {
+	if first == last {
+		return first
+	}
+	return first + " .. " + strings.TrimPrefix(last, sharedQualifiers(first, last))
+}
+
+// sharedQualifiers returns the longest common prefix of a and b that ends with a dot.
+func sharedQualifiers(a, b string) string {
+	end := 0
+	for i := 0; i < min(len(a), len(b)) && a[i] == b[i]; i++ {
+		if a[i] == '.' {
+			end = i + 1
+		}
+	}
+	return a[:end]
+}
+
+// verdictComparison shows the verdicts of several policies side by side, with one row for
+// each range of segments that every policy treats alike.
+func verdictComparison(g summary.Group) table {
+	t := table{header: []string{humanize.Plural(segmentNoun(g.Plans[0].Platform)), "count"}, rightAligned: []int{1}}
+	type name struct{ manager, library, segment string }
+	verdicts := map[name][]cell{}
+	for i, plan := range g.Plans {
+		t.header, t.flexible = append(t.header, g.Label(plan)), append(t.flexible, i+2)
+		for _, s := range plan.Segments {
+			key := name{s.QueueManager, s.Library, s.Name}
+			if verdicts[key] == nil {
+				verdicts[key] = slices.Repeat(row("-"), len(g.Plans))
+			}
+			verdicts[key][i] = shortVerdict(s)
+		}
+	}
+	// Make segmentRanges split wherever any policy's verdict changes.
+	segments := slices.Clone(g.Plans[0].Segments)
+	for i, s := range segments {
+		segments[i].Explanation = fmt.Sprint(verdicts[name{s.QueueManager, s.Library, s.Name}])
+	}
+	for _, r := range segmentRanges(segments) {
+		t.rows = append(t.rows, append(row(shortRange(r.First, r.Last), formatRangeCount(r)), verdicts[name{r.QueueManager, r.Library, r.First}]...))
+	}
+	return t
+}
+
+// shortVerdict returns a segment's verdict, with the reason code if the segment stays.
+func shortVerdict(s record.Segment) cell {
+	c := styled(verdictTone(s.Verdict), s.Verdict)
+	switch kind := recovery.ParseVerdictKind(s.Verdict); {
+	case isBlocked(s):
+		c.text += " (blocked)"
+	case kind == recovery.Keep || kind == recovery.HoldBack:
+		c.text += " (" + strings.TrimPrefix(s.Reason, "needed-") + ")"
+	}
+	return c
+}
+
+// objectSummary has one row for each set of objects of the same kind, verdict and reason.
+func objectSummary(objects []record.Object) table {
+	// The table of targets already says that recovery would succeed.
+	objects = slices.DeleteFunc(objects, func(o record.Object) bool { return o.Kind == "recovery" && o.Verdict == "yes" })
+	t := table{header: []string{"objects", "verdict", "details"}}
+	for _, alike := range groupBy(objects, func(o record.Object) [3]string { return [3]string{o.Kind, o.Verdict, o.Reason} }) {
+		var names []string
+		for _, object := range alike {
+			names = append(names, describeObject(object))
+		}
+		first := alike[0]
+		details := abbreviateList(names)
+		if first.Reason != "" {
+			details += ": " + first.Reason
+		}
+		kind := first.Kind
+		if len(alike) > 1 {
+			kind = strconv.Itoa(len(alike)) + " " + humanize.Plural(kind)
+		}
+		verdict := label(first.Verdict)
+		if first.Kind == "structure" && verdict == "yes" {
+			verdict, details = "recoverable", abbreviateList(names)
+		}
+		t.rows = append(t.rows, row(kind, verdict, details))
+	}
+	return t
+}
+
+// describeObject returns an object's name with its most important attribute.
+func describeObject(object record.Object) string {
+	name := object.Name
+	if object.Owner != "" {
+		name += "/" + object.Owner
+	}
+	if age := object.Attributes["backup_age"]; age != "" {
+		return name + " (backup " + age + " old)"
+	}
+	if used := object.Attributes["used_percent"]; used != "" {
+		return name + " (" + used + "% used)"
+	}
+	return name
+}
+
+// commandSummary lists the actions that do not handle a segment, such as backups and
+// media images.
+func commandSummary(plans []record.Target) table {
+	t := table{header: []string{"action", "outcome", "details"}}
+	for _, plan := range plans {
+		for _, action := range plan.Actions {
+			if state := summary.Outcome(action); !isSegmentAction(action) {
+				details := cmp.Or(action.Command, strings.Trim(action.Object+": "+action.Reason, ": "))
+				t.rows = append(t.rows, []cell{plain(action.Kind), styled(outcomeTone(state), string(state)), plain(details)})
+			}
+		}
+	}
+	return t
+}
