@@ -55,6 +55,7 @@ func (s *session) runScheduled(ctx context.Context, selection Selection, schedul
 	if err != nil {
 		return record.Record{}, err
 	}
+	targets = targets.withAgentState(s.state)
 	for name, conn := range s.targets.connections {
 		if !conn.isTranscript {
 			targets.connections[name] = conn

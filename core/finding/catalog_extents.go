@@ -99,8 +99,7 @@ var extentCatalog = []Entry{
 	{LogFilling, Warning, "A large part of the log is in use for restart recovery (LOGINUSE, LOGUTIL).",
 		"Find out why the restart point is not advancing. If the load is expected, define more primary files.", multiplatformsPage},
 	{FileSystemFilling, Warning, "The file system that holds the log is filling up.",
-		"mqhk plan --need SIZE shows what can be deleted, starting with " +
-			"the steps that least weaken the recovery guarantee.", multiplatformsPage},
+		"Enlarge it, or for a linear log run mqhk plan --need SIZE to see what can be deleted.", multiplatformsPage},
 	{MessagesSuppressed, Info, "qm.ini suppresses error log messages about recovery points or a full log.",
 		"Remove the messages from ExcludeMessage and SuppressMessage, and include I in Severities.", multiplatformsPage},
 	{LogSpaceExhausted, Warning, "The error log reports that the recovery log or its file system was full, or that transactions were rolled back to release log space (AMQ6708, AMQ6709, AMQ7463, AMQ7465, AMQ7466, AMQ7469). Deletion is not blocked.",

@@ -77,11 +77,7 @@ func checkFileSystemUsage(log observemulti.Log, request plugins.Request) string 
 	if used < float64(request.Config.Int("file_system_percent")) {
 		return ""
 	}
-	text := fmt.Sprintf("the file system of %s is %.0f%% full, %s free", log.Directory, math.Ceil(used), humanize.Bytes(log.Free))
-	if log.Type == observemulti.Circular {
-		return text
-	}
-	return fmt.Sprintf("%s; run mqhk plan --need SIZE --target %s to see what can be deleted", text, request.Target)
+	return fmt.Sprintf("the file system of %s is %.0f%% full, %s free", log.Directory, math.Ceil(used), humanize.Bytes(log.Free))
 }
 
 // mqmGroup is the group that owns a queue manager's files.
