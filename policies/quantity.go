@@ -33,8 +33,10 @@ var sizeUnits = []unit{
 
 // ParseDuration parses "30s", "90m", "7d", "1w" or a combination with the largest unit
 // first, such as "1d12h". Units are w, d, h, m, s and ms; a day is 24 hours. Empty,
-// negative, unitless and overflowing values are errors.
+// negative, unitless and overflowing values are errors. Surrounding white space is
+// ignored.
 func ParseDuration(text string) (time.Duration, error) {
+	text = strings.TrimSpace(text)
 	var total int64
 	rest, firstAllowedUnit := text, 0
 	for more := true; more; more = rest != "" {
@@ -58,8 +60,10 @@ func ParseDuration(text string) (time.Duration, error) {
 
 // ParseSize parses a size such as "16MiB" or "100MB" and returns bytes. KiB, MiB, GiB and
 // TiB are powers of 1024; KB, MB, GB and TB are powers of 1000; B is bytes. Empty,
-// negative, unitless and overflowing values are errors.
+// negative, unitless and overflowing values are errors. Surrounding white space is
+// ignored.
 func ParseSize(text string) (int64, error) {
+	text = strings.TrimSpace(text)
 	n, suffix, rest, err := cutQuantity(text, `write "16MiB" or "16MB"`)
 	if err != nil {
 		return 0, fmt.Errorf("size %q: %w", text, err)

@@ -31,7 +31,8 @@ func TestParseDuration(t *testing.T) {
 		{"-5m", 0, "must not be negative"},
 		{"1h-5m", 0, `unit "h-" is not known`},
 		{"h", 0, "not a number"},
-		{" 5m", 0, "not a number"},
+		{" 24h\t", 24 * time.Hour, ""},
+		{" ", 0, "empty"},
 		{"5 m", 0, `unit " m" is not known`},
 		{"+5m", 0, "not a number"},
 		{"1.5h", 0, "fractions are not allowed"},
@@ -60,6 +61,7 @@ func TestParseSize(t *testing.T) {
 		err  string
 	}{
 		{"16MiB", 16 << 20, ""},
+		{" 16MiB ", 16 << 20, ""},
 		{"100MB", 100e6, ""},
 		{"10GiB", 10 << 30, ""},
 		{"1TB", 1e12, ""},

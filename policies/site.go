@@ -4,6 +4,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -185,7 +186,10 @@ func (r *reader) readStore(raw *hclsyntax.Block) {
 	valid := r.checkSettings(s.Settings, s.Kind, b.pos("kind"), "store", r.checks.Stores)
 	if valid && s.Path != "" && r.checks.Store != nil { // checks that a schema cannot express
 		if err := r.checks.Store(s); err != nil {
-			r.diags.add(s.At, "invalid store", "%v", err)
+			// Joined errors are separated by newlines, which a diagnostic cannot show.
+			for problem := range strings.SplitSeq(strings.TrimPrefix(err.Error(), "store "+s.Name+": "), "\n") {
+				r.diags.add(s.At, "invalid store", "%s", problem)
+			}
 		}
 	}
 	r.config.Stores = append(r.config.Stores, s)

@@ -152,11 +152,20 @@ func parse(s *source) (body *hclsyntax.Body, diags Diagnostics) {
 			diags.add(Position{File: s.name}, "cannot read file", "the parser failed: %v", r)
 		}
 	}()
-	if diags = checkNesting(s); len(diags) > 0 {
+	tokens, _ := hclsyntax.LexConfig(s.text, s.name, hcl.InitialPos) // the parser reports the same errors
+	if diags = checkNesting(s, tokens); len(diags) > 0 {
+		return nil, diags
+	}
+	diags, unterminated := checkBackslashes(s, tokens)
+	s.hasSyntaxError = diags.err() != nil
+	if unterminated { // the parser would report every later line
 		return nil, diags
 	}
 	file, problems := hclsyntax.ParseConfig(s.text, s.name, hcl.InitialPos)
 	for _, problem := range problems {
+		if problem.Summary == "Invalid escape sequence" && reportsLine(diags, problem.Subject) {
+			continue
+		}
 		diags = append(diags, s.syntaxError(problem))
 		s.hasSyntaxError = s.hasSyntaxError || problem.Summary != "Attribute redefined"
 	}
@@ -169,8 +178,7 @@ func parse(s *source) (body *hclsyntax.Body, diags Diagnostics) {
 // checkNesting rejects input that would make the parser overflow the stack; a Go program
 // cannot recover from that. The parser recurses on brackets, operators and template
 // directives.
-func checkNesting(s *source) (diags Diagnostics) {
-	tokens, _ := hclsyntax.LexConfig(s.text, s.name, hcl.InitialPos)
+func checkNesting(s *source, tokens hclsyntax.Tokens) (diags Diagnostics) {
 	depth, operators := 0, 0
 	for _, token := range tokens {
 		switch token.Type {

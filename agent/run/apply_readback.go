@@ -46,11 +46,17 @@ func (a *applier) readBack(ctx context.Context) error {
 		if !inv.Observed.IsZero() {
 			result.Observed = inv.Observed.Format(time.RFC3339)
 		}
-		// Only the outlook of the decision is used, so an empty retention rule suffices.
-		result.Outlook = outlookRecord(recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook)
-		if guaranteeViolation(a.record.Recovery.Guarantee, result.Outlook) != "" {
-			break // in a queue-sharing group, report the first member that violates the guarantee
+	}
+	if outlooks := currentOutlooks(snap.Inventories); len(outlooks) > 0 {
+		// In a queue-sharing group, a member whose outlook is unknown must not hide one that
+		// violates the guarantee.
+		violating := slices.DeleteFunc(slices.Clone(outlooks), func(o recovery.Outlook) bool {
+			return guaranteeViolation(a.record.Recovery.Guarantee, outlookRecord(o)) == ""
+		})
+		if len(violating) > 0 {
+			outlooks = violating[:1]
 		}
+		result.Outlook = outlookRecord(worstOutlook(outlooks))
 	}
 	a.record.ReadBack = result
 	if violation := guaranteeViolation(a.record.Recovery.Guarantee, result.Outlook); violation != "" {

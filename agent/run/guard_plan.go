@@ -131,10 +131,9 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
 	// Nothing is deleted now, so work out again whether each recovery could start (the
-	// outlook). The zero retention rule keeps all segments.
-	for _, inv := range planned.snapshot.Inventories {
-		outlook := recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook
-		rec.Recovery.Outlook = outlookRecord(outlook)
+	// outlook).
+	if inventories := planned.snapshot.Inventories; len(inventories) > 0 {
+		rec.Recovery.Outlook = outlookRecord(worstOutlook(currentOutlooks(inventories)))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // This file builds the report for "mqhk plan --need SIZE", which is stored as a
@@ -24,6 +25,9 @@ import (
 func (r *runner) reportFreeSpace(j job, planned *jobPlan) {
 	if r.BytesToFree <= 0 {
 		return
+	}
+	if len(planned.record.Segments) == 0 && !j.task.Allow.Has(policies.Capability{Kind: policies.AllowDelete}) {
+		return // the task does not manage the log, so it can neither free space nor block that
 	}
 	reclaim := &record.Reclaim{Bytes: r.BytesToFree, Steps: []record.ReclaimStep{}, Retained: []record.RetainedGroup{}, Hints: recoveryPointHints(planned.record.Findings)}
 	planned.record.Reclaim = reclaim
@@ -113,27 +117,6 @@ func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) 
 		}
 	}
 	return entry
-}
-
-// worstOutlook returns the worst outlook (predicted readiness for recovery) of several
-// queue managers, separately for each kind of recovery. An unknown readiness counts as
-// the worst.
-func worstOutlook(all []recovery.Outlook) recovery.Outlook {
-	worstOf := func(get func(recovery.Outlook) recovery.Recovery) recovery.Recovery {
-		worst := get(all[0])
-		for _, o := range all[1:] {
-			// Among known values, a higher Readiness is worse.
-			if other := get(o); other.Readiness == recovery.ReadinessUnknown || worst.Readiness != recovery.ReadinessUnknown && other.Readiness > worst.Readiness {
-				worst = other
-			}
-		}
-		return worst
-	}
-	return recovery.Outlook{
-		Restart:       worstOf(func(o recovery.Outlook) recovery.Recovery { return o.Restart }),
-		Media:         worstOf(func(o recovery.Outlook) recovery.Recovery { return o.Media }),
-		StartupDamage: worstOf(func(o recovery.Outlook) recovery.Recovery { return o.StartupDamage }),
-	}
 }
 
 // storeProblems returns why segments cannot be archived first, or why that would free no

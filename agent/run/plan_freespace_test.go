@@ -40,7 +40,7 @@ func extentInventory() recovery.Inventory {
 func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *jobPlan)) record.Target {
 	r := newRunner(Options{Constraints: noConstraints, BytesToFree: bytesToFree, Gate: connect.NewGate(connect.Plan, nil)})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
-		task: policies.Task{Name: "extents", Store: "vault"}}
+		task: policies.Task{Name: "extents", Store: "vault", Allow: policies.Actions(policies.AllowDelete)}}
 	j.request.Retention = recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	p := jobPlan{snapshot: snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}}}}
 	r.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
@@ -247,5 +247,34 @@ func TestWorstOutlook(t *testing.T) {
 	got := worstOutlook([]recovery.Outlook{outlook(recovery.Immediate, recovery.RestoreFirst), outlook(recovery.RestoreFirst, recovery.Immediate), outlook(recovery.Immediate, recovery.ReadinessUnknown)})
 	if got.Restart.Readiness != recovery.RestoreFirst || got.Media.Readiness != recovery.ReadinessUnknown {
 		t.Errorf("worstOutlook = %+v, want restart after a restore and unknown media recovery", got)
+	}
+}
+
+// The record of a queue-sharing group has the outlook of its worst member, wherever that
+// member is listed and whether or not the plan is blocked.
+func TestGroupOutlookIsTheWorst(t *testing.T) {
+	healthy, damaged, unknown := extentInventory(), extentInventory(), extentInventory()
+	damaged.Segments[2].State = recovery.Absent // holds the media recovery point
+	unknown.Required = unknown.Required[:1]     // has no media recovery point
+	r := newRunner(Options{Constraints: noConstraints, Gate: connect.NewGate(connect.Plan, nil)})
+	j := job{target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}}
+	for i, test := range []struct {
+		members []recovery.Inventory
+		want    recovery.Readiness
+	}{
+		{[]recovery.Inventory{healthy, healthy}, recovery.Immediate},
+		{[]recovery.Inventory{damaged, healthy}, recovery.Impossible},
+		{[]recovery.Inventory{unknown, healthy}, recovery.ReadinessUnknown},
+		{[]recovery.Inventory{unknown, damaged, unknown, healthy}, recovery.Impossible},
+	} {
+		plan := plugins.Plan{Decision: recovery.Decide(test.members, recovery.RetentionRule{Strategy: recovery.Conservative})}
+		planned := jobPlan{record: r.planRecord(j, plan, nil), snapshot: snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: test.members}}}
+		if got := planned.record.Recovery.Outlook.MediaRecovery.Ready; got != test.want.String() {
+			t.Errorf("case %d: media recovery is %q, want %q", i, got, test.want)
+		}
+		r.blockPlan(&planned, []finding.Finding{finding.New(finding.FirstRun, "first run")})
+		if got := planned.record.Recovery.Outlook.MediaRecovery.Ready; got != test.want.String() {
+			t.Errorf("case %d, blocked: media recovery is %q, want %q", i, got, test.want)
+		}
 	}
 }

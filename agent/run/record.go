@@ -109,6 +109,7 @@ func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) recor
 	for _, manager := range plan.Decision.Managers {
 		addManagerToRecord(&rec, manager, drivers.For(j.target))
 	}
+	rec.Recovery.Outlook = outlookRecord(worstOutlook(outlooksOf(plan.Decision)))
 	for _, o := range plan.Objects {
 		rec.Objects = append(rec.Objects, record.Object(o))
 	}
@@ -147,7 +148,6 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision, id
 	}
 	rec.Recovery.Restart = cmp.Or(rec.Recovery.Restart, oldestPoint(inv, recovery.Restart))
 	rec.Recovery.Media = cmp.Or(rec.Recovery.Media, oldestPoint(inv, recovery.Media))
-	rec.Recovery.Outlook = outlookRecord(manager.Outlook)
 	if chart, ok := timelineChart(manager, identity.LogTitle(inv)); ok {
 		rec.Charts = append(rec.Charts, chart)
 	}
@@ -186,6 +186,46 @@ func guaranteeRecord(s recovery.Strategy) record.Guarantee {
 		MediaRecovery: guarantee.Media.Readiness.String(),
 		StartUpDamage: guarantee.StartupDamage.Readiness.String(),
 	}
+}
+
+// outlooksOf returns the outlook of each queue manager of a decision.
+func outlooksOf(decision recovery.Decision) []recovery.Outlook {
+	outlooks := make([]recovery.Outlook, len(decision.Managers))
+	for i, manager := range decision.Managers {
+		outlooks[i] = manager.Outlook
+	}
+	return outlooks
+}
+
+// currentOutlooks returns the outlook of each queue manager if nothing is deleted. The
+// zero retention rule keeps all segments.
+func currentOutlooks(inventories []recovery.Inventory) []recovery.Outlook {
+	return outlooksOf(recovery.Decide(inventories, recovery.RetentionRule{}))
+}
+
+// worstOutlook returns the worst outlook (predicted readiness for recovery) of several
+// queue managers, separately for each kind of recovery. Only a recovery that is known to
+// be impossible is worse than an unknown one. If there is no outlook, all are unknown.
+func worstOutlook(all []recovery.Outlook) recovery.Outlook {
+	if len(all) == 0 {
+		return recovery.Outlook{}
+	}
+	bestFirst := []recovery.Readiness{recovery.Immediate, recovery.RestoreFirst, recovery.ReadinessUnknown, recovery.Impossible}
+	worse := func(a, b recovery.Recovery) recovery.Recovery {
+		if slices.Index(bestFirst, b.Readiness) > slices.Index(bestFirst, a.Readiness) {
+			return b
+		}
+		return a
+	}
+	worst := all[0]
+	for _, o := range all[1:] {
+		worst = recovery.Outlook{
+			Restart:       worse(worst.Restart, o.Restart),
+			Media:         worse(worst.Media, o.Media),
+			StartupDamage: worse(worst.StartupDamage, o.StartupDamage),
+		}
+	}
+	return worst
 }
 
 func outlookRecord(o recovery.Outlook) record.Outlook {

@@ -110,7 +110,8 @@ func (s *Service) addTranscriptTargets(targets *targetSet, config *policies.Conf
 		if configured, ok := config.Target(t.Name); ok && configured.Platform == t.Platform {
 			t.Library = cmp.Or(t.Library, configured.Library)
 			t.Zone = cmp.Or(t.Zone, configured.Zone)
-			t.Backup = cmp.Or(t.Backup, configured.Backup)
+			// The backup member is the site's choice, which may have changed since the recording.
+			t.Backup = cmp.Or(configured.Backup, t.Backup)
 		}
 	}
 	return nil

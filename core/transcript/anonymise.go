@@ -73,7 +73,7 @@ func (s *anonymiser) rewriteTranscript(t *Transcript) (*Transcript, error) {
 		case *zone:
 			out.entries = append(out.entries, &zone{name: s.rewriteName(e.name), location: e.location})
 		case *member:
-			out.entries = append(out.entries, &member{manager: s.rewriteName(e.manager), group: s.rewriteName(e.group), active: e.active})
+			out.entries = append(out.entries, &member{manager: s.rewriteName(e.manager), group: s.rewriteName(e.group), active: e.active, backup: e.backup})
 		case *block:
 			b, err := s.rewriteBlock(e)
 			if err != nil {

@@ -144,7 +144,7 @@ func parseDirective(keyword string, args []string) (entry, error) {
 		"QMGR":   "QMGR NAME ibmi|multiplatforms|zos",
 		"QSG":    "QSG NAME zos",
 		"ZONE":   "ZONE QM Area/City",
-		"MEMBER": "MEMBER QM QSG active|ended",
+		"MEMBER": "MEMBER QM QSG active|ended [backup]",
 	}[keyword]
 	switch {
 	case keyword == "CLOCK" && len(args) == 1:
@@ -155,8 +155,8 @@ func parseDirective(keyword string, args []string) (entry, error) {
 		return parseTarget(keyword, args[0], args[1])
 	case keyword == "ZONE" && len(args) == 2:
 		return parseZone(args[0], args[1])
-	case keyword == "MEMBER" && len(args) == 3 && (args[2] == "active" || args[2] == "ended"):
-		return &member{manager: args[0], group: args[1], active: args[2] == "active"}, checkManagerName(args[0])
+	case keyword == "MEMBER" && (len(args) == 3 || len(args) == 4 && args[3] == "backup") && (args[2] == "active" || args[2] == "ended"):
+		return &member{manager: args[0], group: args[1], active: args[2] == "active", backup: len(args) == 4}, checkManagerName(args[0])
 	}
 	return nil, fmt.Errorf("invalid %s directive; the syntax is %s", keyword, usage)
 }

@@ -208,6 +208,7 @@ func (p *parser) readAttached(name string) ([]byte, error) {
 func (p *parser) checkDeclarations() error {
 	names, groups := map[string]bool{}, map[string]bool{}
 	members := map[member]bool{}
+	hasBackup := map[string]bool{} // by group
 	// Each rule returns the problem with an entry, or "". A rule is applied to all
 	// entries before the next rule starts, because it collects the names that the later
 	// rules need.
@@ -233,7 +234,10 @@ func (p *parser) checkDeclarations() error {
 				return fmt.Sprintf("%s is a member of %s, which no QSG line declares", m.manager, m.group)
 			case members[key]:
 				return fmt.Sprintf("%s is a member of %s twice", m.manager, m.group)
+			case m.backup && hasBackup[m.group]:
+				return fmt.Sprintf("%s has two backup members; mark only one MEMBER line with backup", m.group)
 			}
+			hasBackup[m.group] = hasBackup[m.group] || m.backup
 			members[key], names[m.manager] = true, true
 			return ""
 		},

@@ -121,6 +121,8 @@ func TestSyntaxErrors(t *testing.T) {
 		"zone of undeclared name":           {">>> ZONE Q Europe/Berlin\n", 1, "zone of Q"},
 		"member of undeclared group":        {">>> MEMBER Q G active\n", 1, "no QSG line"},
 		"invalid member state":              {">>> QSG G zos\n>>> MEMBER Q G asleep\n", 2, "invalid MEMBER directive"},
+		"two backup members":                {">>> QSG G zos\n>>> MEMBER Q G active backup\n>>> MEMBER R G active backup\n", 3, "two backup members"},
+		"unknown word after the state":      {">>> QSG G zos\n>>> MEMBER Q G active spare\n", 2, "active|ended [backup]"},
 		"member twice":                      {">>> QSG G zos\n>>> MEMBER Q G ended\n>>> MEMBER Q G active\n", 3, "twice"},
 		"text after a directive":            {">>> FILE Q: x\n>>> CLOCK 2026-05-28T02:00:00Z\nwords\n", 3, "a directive has no body"},
 		"error without language":            {">>> ERROR\n", 1, "neither a language"},

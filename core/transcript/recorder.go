@@ -226,7 +226,7 @@ func declarations(targets []mq.Target) []entry {
 		entries = append(entries, &target{name: t.Name, platform: t.Platform, group: t.Group})
 		for _, m := range t.Members {
 			if t.Group {
-				entries = append(entries, &member{manager: m, group: t.Name, active: true})
+				entries = append(entries, &member{manager: m, group: t.Name, active: true, backup: m == t.Backup})
 			}
 		}
 		if t.Zone != "" {

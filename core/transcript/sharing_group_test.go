@@ -123,3 +123,29 @@ func TestRecordGroup(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+// The backup member of a group survives recording, anonymising, writing and parsing.
+func TestBackupMember(t *testing.T) {
+	source, err := transcript.Open(groupExample)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := source.Targets()[0].Backup; got != "QMBK" {
+		t.Fatalf("backup member %q, want QMBK", got)
+	}
+	anonymised, err := transcript.Anonymise(transcript.NewRecorder(source.Player(), source.Targets()).Transcript(), []byte("a key"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text bytes.Buffer
+	if _, err := anonymised.WriteTo(&text); err != nil {
+		t.Fatal(err)
+	}
+	parsed, err := transcript.Parse("copy.mqt", &text, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if group := parsed.Targets()[0]; group.Backup != group.Members[2] {
+		t.Errorf("backup member %q, want the last of %q", group.Backup, group.Members)
+	}
+}

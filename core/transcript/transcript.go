@@ -53,13 +53,15 @@ type zone struct{ name, location string }
 type member struct {
 	manager, group string
 	active         bool
+	backup         bool // the site has chosen it to back up the group's structures
 }
 
 // Member is a queue manager of a queue-sharing group. Active reports whether it was
-// running when the transcript was made.
+// running when the transcript was made, and Backup whether it is the group's backup member.
 type Member struct {
 	QueueManager string
 	Active       bool
+	Backup       bool
 }
 
 // Members returns the members of a queue-sharing group in file order, or nil for an
@@ -68,7 +70,7 @@ func (t *Transcript) Members(group string) []Member {
 	var members []Member
 	for _, e := range t.entries {
 		if m, ok := e.(*member); ok && m.group == group {
-			members = append(members, Member{QueueManager: m.manager, Active: m.active})
+			members = append(members, Member{QueueManager: m.manager, Active: m.active, Backup: m.backup})
 		}
 	}
 	return members
@@ -90,6 +92,9 @@ func (t *Transcript) Targets() []mq.Target {
 		result := mq.Target{Name: declared.name, Platform: declared.platform, Group: declared.group, Zone: zones[declared.name]}
 		for _, m := range t.Members(declared.name) {
 			result.Members = append(result.Members, m.QueueManager)
+			if m.Backup {
+				result.Backup = m.QueueManager
+			}
 		}
 		if result.Group && result.Zone == "" {
 			result.Zone = commonZone(result.Members, zones)

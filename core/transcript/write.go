@@ -73,6 +73,9 @@ func headerLine(e entry) string {
 		if e.active {
 			state = "active"
 		}
+		if e.backup {
+			state += " backup"
+		}
 		return fmt.Sprintf("MEMBER %s %s %s", e.manager, e.group, state)
 	case *block:
 		line := string(e.language) + " " + e.manager

@@ -24,9 +24,8 @@ import (
 // groupExample is the transcript of a queue-sharing group used in the README.
 const groupExample = "../../examples/qsg1.mqt"
 
-// exampleText returns the example transcript, edited so that the archive logs of member
-// QMA1 expire as late as those of the other members. Expiration dates have the form
-// year.day. pairs lists further replacements, each as old text followed by new text.
+// exampleText returns the example transcript. pairs lists replacements, each as old text
+// followed by new text.
 func exampleText(tb testing.TB, pairs ...string) string {
 	tb.Helper()
 	text, err := os.ReadFile(groupExample)
@@ -34,7 +33,6 @@ func exampleText(tb testing.TB, pairs ...string) string {
 		tb.Fatal(err)
 	}
 	edited := strings.ReplaceAll(string(text), "\r\n", "\n")
-	pairs = append([]string{"EXPIRATION------2026.148", "EXPIRATION------2026.161", "EXPIRATION------2026.149", "EXPIRATION------2026.161"}, pairs...)
 	for i := 0; i < len(pairs); i += 2 {
 		if !strings.Contains(edited, pairs[i]) {
 			tb.Fatalf("the example has no %q", pairs[i])
@@ -44,8 +42,11 @@ func exampleText(tb testing.TB, pairs ...string) string {
 	return edited
 }
 
-// noExpiration lists the replacements that remove the example's expiration dates.
-var noExpiration = []string{"EXPIRATION------2026.161", "EXPIRATION------0000.000", "EXPIRATION------2026.162", "EXPIRATION------0000.000"}
+// expiringOn returns the replacement that gives the example's data sets an expiration
+// date, which has the form year.day. The example was recorded on 2026.148.
+func expiringOn(date string) []string {
+	return []string{"EXPIRATION------0000.000", "EXPIRATION------" + date}
+}
 
 // planText plans the queue-sharing group in a transcript, which is given as text.
 func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Plan {
@@ -62,26 +63,25 @@ func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Pla
 
 // In the example, each of the three members has one archive log that recovery does not
 // need. Each archive log is written as two data sets, copy 1 and copy 2. The data sets
-// are kept until their expiration date, which is two weeks away; if they have no
-// expiration date, one copy is deleted per member. plantest.ArchiveLogs shows only QMA1's
+// are kept until their expiration date; if they have no expiration date, as in the
+// example, one copy is deleted per member. plantest.ArchiveLogs shows only QMA1's
 // actions; "2:1" is copy 2 of its first archive log.
 func TestGroupExample(t *testing.T) {
-	plan := planText(t, exampleText(t), recovery.Conservative)
+	plan := planText(t, exampleText(t, expiringOn("2026.161")...), recovery.Conservative)
 	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.ArchivesSkipped), "6 (1.5 GiB) are still under retention") {
 		t.Errorf("under retention: actions %s\nfindings %v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
-	plan = planText(t, exampleText(t, noExpiration...), recovery.Conservative)
+	plan = planText(t, exampleText(t), recovery.Conservative)
 	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "may go" || plan.Objects[0].Attributes["in_this_run"] != "3 data sets, 768.0 MiB" {
 		t.Errorf("without retention: actions %s\nfindings %v\nsummary %v", got, plan.Findings, plan.Objects[0])
 	}
-	// With its original expiration date restored, QMA1's archive logs expire today
-	// although its page set backup needs them.
-	plan = planText(t, exampleText(t, "EXPIRATION------2026.161", "EXPIRATION------2026.148"), recovery.Conservative)
+	// The archive logs expire today although the page set backups need them.
+	plan = planText(t, exampleText(t, expiringOn("2026.148")...), recovery.Conservative)
 	if plantest.Severity(plan, finding.ArchiveExpiresEarly) != "critical" || len(plan.Actions) > 0 {
 		t.Errorf("expiring today: findings %v", plan.Findings)
 	}
 	// Under fast-startup the logs are migrated to cheaper storage, which is an archive action.
-	plan = planText(t, exampleText(t), recovery.FastStartup)
+	plan = planText(t, exampleText(t, expiringOn("2026.161")...), recovery.FastStartup)
 	if len(plan.Actions) != 3 || plan.Actions[0].Kind != plugins.KindArchive || plan.Objects[0].Verdict != "may be moved" {
 		t.Errorf("fast-startup: actions %+v", plan.Actions)
 	}
@@ -90,7 +90,7 @@ func TestGroupExample(t *testing.T) {
 // Each query is sent once, is read-only and uses a language that Describe lists. If any
 // of the essential queries fails, nothing is deleted.
 func TestGroupQueries(t *testing.T) {
-	text := exampleText(t, noExpiration...)
+	text := exampleText(t)
 	tr := plantest.Parse(t, text)
 	request := newGroupRequest(t, recovery.Conservative, nil)
 	request.Target = tr.Targets()[0]
@@ -132,7 +132,7 @@ func (h countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error
 func TestGroupConformance(t *testing.T) {
 	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
 		Rounds:     testrun.Pick(1, 5),
-		Transcript: plantest.Parse(t, exampleText(t, noExpiration...)), Tree: t.TempDir(),
+		Transcript: plantest.Parse(t, exampleText(t)), Tree: t.TempDir(),
 	})
 }
 

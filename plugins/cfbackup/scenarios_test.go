@@ -48,7 +48,7 @@ func TestExample(t *testing.T) {
 
 // Without a backup member nothing is planned, and the eligible members are listed.
 func TestNoBackupMemberConfigured(t *testing.T) {
-	plan := planText(t, exampleText(t), nil)
+	plan := planText(t, exampleText(t, "active backup", "active"), nil)
 	if len(plan.Actions) > 0 || !strings.Contains(findingText(plan, finding.NoBackupMember), "eligible but not configured: QMA1, QMA2, QMBK") {
 		t.Errorf("%s\n%s", formatCommands(plan), dumpPlan(plan))
 	}
@@ -150,7 +150,9 @@ func TestArchiveLogLifetimes(t *testing.T) {
 // The retention of archive logs is checked on every member that used the structure, not
 // only on the member that took the backup.
 func TestRetentionCheckedOnAllMembers(t *testing.T) {
-	plan := planText(t, exampleText(t, "BKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)", "BKUPTIME(20.00.00)\nBKUPDATE(2026-05-26)"), withBackupMember(nil))
+	text := exampleText(t, "BKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)", "BKUPTIME(20.00.00)\nBKUPDATE(2026-05-26)",
+		"MQP.QMA1.ARC2\nARCRETN     0", "MQP.QMA1.ARC2\nARCRETN     1")
+	plan := planText(t, text, withBackupMember(nil))
 	got := findingText(plan, finding.NeededLogsExpire)
 	if !strings.Contains(got, "APPSTR1: ARCRETN(1) keeps the archive logs of QMA1 for 24 h; they are needed for 31 h") || strings.Contains(got, "CSQSYSAPPL") {
 		t.Errorf("NeededLogsExpire findings: %q", got)

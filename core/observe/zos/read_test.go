@@ -351,7 +351,7 @@ func TestExample(t *testing.T) {
 		t.Errorf("got %d notes, %d backup rows, %d allocations, %d samples; want one note per member, 2, 5, 36", len(g.Notes), len(g.Repository), len(g.Allocated), len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")))
 	}
 	m, _ := g.Member("QMA1")
-	if m.ArchiveRetention() != zos.KnownNumber(1) || m.ArchiveCapacity() != zos.KnownNumber(1000) || m.BSDS == nil || len(m.Archives.NonVSAM) != 16 {
-		t.Errorf("QMA1: retention %v, capacity %v, %d archives; want 1, 1000, 16", m.ArchiveRetention(), m.ArchiveCapacity(), len(m.Archives.NonVSAM))
+	if m.ArchiveRetention() != zos.KnownNumber(0) || m.ArchiveCapacity() != zos.KnownNumber(1000) || m.BSDS == nil || len(m.Archives.NonVSAM) != 16 {
+		t.Errorf("QMA1: retention %v, capacity %v, %d archives; want 0, 1000, 16", m.ArchiveRetention(), m.ArchiveCapacity(), len(m.Archives.NonVSAM))
 	}
 }
