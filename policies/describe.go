@@ -279,7 +279,7 @@ func (s *Schedule) describe() string {
 	}
 	mode := "in plan mode: a scheduled run changes nothing"
 	if s.Mode == Apply {
-		mode = "and APPLIES its plan: it deletes unattended"
+		mode = "and APPLIES its plan unattended"
 	}
 	return fmt.Sprintf("It runs %s (%s) %s. %s %s It times out after %s.",
 		describeCron(s.Cron), s.Timezone, mode, s.describeDelay(), s.describeOverlap(), formatDuration(s.Timeout))
