@@ -43,7 +43,8 @@ func render(t *testing.T, r record.Record, o Options) string {
 // Every record in goldenRecords, in every format, must match its file in testdata.
 func TestGolden(t *testing.T) {
 	variants := map[string]Options{
-		"text":     {Format: Text},
+		"summary":  {Format: Text, Invocation: Invocation{Command: "plan"}},
+		"text":     {Format: Text, Detail: Details},
 		"narrow":   {Format: Text, Width: 80, Detail: EverySegment},
 		"markdown": {Format: Markdown},
 		"script":   {Format: Script},
@@ -52,7 +53,7 @@ func TestGolden(t *testing.T) {
 	for name, build := range goldenRecords {
 		for variant, options := range variants {
 			isLarge := name == "thousand" || name == "applied"
-			if isLarge && variant != "text" && variant != "markdown" {
+			if isLarge && variant != "summary" && variant != "text" && variant != "markdown" {
 				continue // these would be 1,000 lines long and add no coverage
 			}
 			t.Run(name+"/"+variant, func(t *testing.T) {

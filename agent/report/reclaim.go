@@ -53,20 +53,26 @@ func reclaimSummary(reclaim record.Reclaim, target record.Target) cell {
 	return styled(toneError, fmt.Sprintf("NOT ENOUGH: all steps together free %s.", exactSize(total)))
 }
 
-// reclaimStepsTable has one row per step. The column "outlook" says whether a restart and
-// a media recovery could start at once after the step.
+// stepOutlook names the most basic recovery that could not start at once after a step.
+func stepOutlook(o record.Outlook) cell {
+	restart, media := readinessCell(o.Restart.Ready), readinessCell(o.MediaRecovery.Ready)
+	switch {
+	case restart.tone == toneGood && media.tone == toneGood:
+		return styled(toneGood, "no restore needed")
+	case restart.tone == toneGood || media.tone == toneError && restart.tone != toneError:
+		return styled(media.tone, "media recovery: "+media.text)
+	default:
+		return styled(restart.tone, "restart: "+restart.text)
+	}
+}
+
+// reclaimStepsTable has one row per step.
 func reclaimStepsTable(reclaim record.Reclaim, target record.Target) table {
 	t := table{header: []string{"impact", humanize.Plural(segmentNoun(target.Platform)), "count", "to archive", "frees", "total", "outlook"}, rightAligned: []int{2, 3, 4, 5}}
 	for _, step := range reclaim.Steps {
-		restart, media := readinessCell(step.Outlook.Restart.Ready), readinessCell(step.Outlook.MediaRecovery.Ready)
-		outlook := styled(restart.tone, fmt.Sprintf("restart: %s; media recovery: %s", restart.text, media.text))
-		// The cell is coloured for the restart if that has a problem, else for media recovery.
-		if outlook.tone == toneGood {
-			outlook.tone = media.tone
-		}
 		t.rows = append(t.rows, []cell{
 			plain(label(step.Cost)), plain(formatRange(trimLibrary(step.First, target), trimLibrary(step.Last, target))), plain(strconv.Itoa(step.Segments)), plain(strconv.Itoa(step.Save)),
-			plain(humanize.Bytes(step.Bytes)), plain(humanize.Bytes(step.TotalBytes)), outlook,
+			plain(humanize.Bytes(step.Bytes)), plain(humanize.Bytes(step.TotalBytes)), stepOutlook(step.Outlook),
 		})
 	}
 	return t

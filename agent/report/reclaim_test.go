@@ -49,7 +49,7 @@ func TestReclaimSummary(t *testing.T) {
 		target := record.Target{Name: "QM1", Platform: "multiplatforms", Reclaim: &reclaim}
 		var d document
 		addReclaim(&d, target)
-		for _, output := range []string{renderText(d, Options{}), strings.ReplaceAll(renderMarkdown(d), "*", "")} {
+		for _, output := range []string{renderText(d, Options{Detail: Details}), strings.ReplaceAll(renderMarkdown(d), "*", "")} {
 			if !strings.Contains(output, "Options to free 20.0 GiB") || !strings.Contains(strings.Join(strings.Fields(output), " "), want) {
 				t.Errorf("%q is not in\n%s", want, output)
 			}

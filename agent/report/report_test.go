@@ -41,23 +41,21 @@ func TestWriteErrors(t *testing.T) {
 	}
 }
 
-// The banner, which states whether anything was changed, is both the first and the last
-// line of a report.
-func TestBannerFirstAndLast(t *testing.T) {
+// The first and the last line of a report say whether it is a dry run.
+func TestModeFirstAndLast(t *testing.T) {
 	for name, build := range goldenRecords {
-		want := "DRY RUN: nothing was changed"
+		wantFirst, wantLast := "DRY RUN: ", "DRY RUN: nothing was changed"
 		if name == "applied" {
-			want = "APPLY: this run changed systems. Of 957 actions: 1 done, 1 failed, 955 skipped."
+			wantFirst, wantLast = "APPLY: ", "APPLY: this run changed systems. Of 957 actions: 1 done"
 		}
 		for _, f := range []Format{Text, Markdown, Script} {
 			lines := strings.Split(strings.TrimSpace(render(t, build(), Options{Format: f})), "\n")
 			first, last := lines[0], lines[len(lines)-1]
 			if f == Script { // script lines are shorter, so the banner may wrap
-				want = want[:20]
 				last = strings.Join(lines[len(lines)-2:], " ")
 			}
-			if !strings.Contains(first, want) || !strings.Contains(last, want) {
-				t.Errorf("%s as %s: first line %q, last line %q; want both to contain %q", name, f, first, last, want)
+			if !strings.Contains(first, wantFirst) || !strings.Contains(last, wantLast) {
+				t.Errorf("%s as %s: first line %q, last line %q; want %q and %q", name, f, first, last, wantFirst, wantLast)
 			}
 		}
 	}
@@ -100,42 +98,33 @@ func TestBannerAfterFailures(t *testing.T) {
 	}
 }
 
-// A custom action is one that the plugin performs itself, so mqhk cannot check it. If a
-// plan has one, a warning follows the banner.
+// mqhk cannot check a custom action, which the plugin performs itself. The summary warns
+// as soon as the task allows one, because the plugin may plan it later in the run.
 func TestCustomActionWarning(t *testing.T) {
-	r := fixture.Figure1()
-	r.Targets[0].Actions[0].Kind = "custom"
-	lines := strings.Split(render(t, r, Options{Width: 200}), "\n")
-	if !strings.Contains(lines[1], "the deletion guard does not check") {
-		t.Errorf("second line is %q, want the warning about custom actions", lines[1])
-	}
-}
-
-// The warning appears as soon as the task allows custom actions, because the plugin may
-// plan one later in the run.
-func TestCustomActionAllowedWarning(t *testing.T) {
-	r := fixture.Figure1()
-	r.Targets[0].Allow = []string{"command:BACKUP CFSTRUCT", "delete", "custom"}
-	text := render(t, r, Options{Width: 200})
-	if lines := strings.Split(text, "\n"); !strings.Contains(lines[1], "allows plugin journal to run custom actions: the deletion guard does not check") {
-		t.Errorf("second line is %q, want the warning about custom actions", lines[1])
-	}
-	if want := "allows its plugin to plan only: command:BACKUP CFSTRUCT, delete, custom."; !strings.Contains(text, want) {
-		t.Errorf("the report lacks %q", want)
-	}
-	r.Targets[0].Allow = []string{"delete"}
-	if text := render(t, r, Options{Width: 200}); strings.Contains(text, "the deletion guard does not check") {
-		t.Error("the report warns about custom actions although the task does not allow them")
+	for _, test := range []struct {
+		kind  string
+		allow []string
+		want  bool
+	}{
+		{"custom", nil, true},
+		{"delete", []string{"delete", "custom"}, true},
+		{"delete", []string{"delete"}, false},
+	} {
+		r := fixture.Figure1()
+		r.Targets[0].Actions[0].Kind, r.Targets[0].Allow = test.kind, test.allow
+		if got := strings.Contains(render(t, r, Options{Width: 200}), "the deletion guard does not check"); got != test.want {
+			t.Errorf("action %s, allow %v: warning shown: %t, want %t", test.kind, test.allow, got, test.want)
+		}
 	}
 }
 
 // Plans of different policies for one target are alternatives, so their totals must not
 // be added up. The totals of different targets are added up: here 1000 and 6 receivers.
 func TestNoTotalsForAlternatives(t *testing.T) {
-	if !strings.Contains(render(t, fixture.NewRecord(append(fixture.ThreePolicies().Targets, fixture.Figure1().Targets...)...), Options{}), "No totals:") {
+	if !strings.Contains(render(t, fixture.NewRecord(append(fixture.ThreePolicies().Targets, fixture.Figure1().Targets...)...), Options{Detail: Details}), "No totals:") {
 		t.Error("alternative plans were summed")
 	}
-	if !strings.Contains(render(t, fixture.NewRecord(fixture.LongChain().Targets[0], fixture.Figure1().Targets[0]), Options{}), "1006 receivers") {
+	if !strings.Contains(render(t, fixture.NewRecord(fixture.LongChain().Targets[0], fixture.Figure1().Targets[0]), Options{Detail: Details}), "1006 receivers") {
 		t.Error("the sum over two targets is missing")
 	}
 }

@@ -82,7 +82,10 @@ func describeTotal(rec record.Record, c changes) string {
 		parts = append(parts, archive+" "+humanize.Count(c.archived, commonNoun(rec.Targets)))
 	}
 	if c.deleted > 0 {
-		parts = append(parts, fmt.Sprintf("%s %s (%s)", remove, humanize.Count(c.deleted, commonNoun(rec.Targets)), humanize.Bytes(c.freed)))
+		parts = append(parts, remove+" "+humanize.Count(c.deleted, commonNoun(rec.Targets)))
+		if c.freed > 0 { // 0 means unknown
+			parts[len(parts)-1] += " (" + humanize.Bytes(c.freed) + ")"
+		}
 	}
 	if len(parts) == 0 {
 		return nothing

@@ -33,7 +33,7 @@ func addTargetSummary(d *document, rec record.Record, o overview) {
 		default:
 			for _, plan := range g.Plans {
 				addShortTable(d, pointSummary(plan))
-				addShortTable(d, rangeSummary(plan))
+				addShortTable(d, rangeSummary(plan, rec.DryRun))
 			}
 		}
 	}
@@ -117,8 +117,11 @@ func memberPointSummary(plan record.Target) table {
 
 // rangeSummary has one row for each range of segments with the same verdict and reason.
 // If there are too many, the ranges that are kept are moved to the end.
-func rangeSummary(plan record.Target) table {
+func rangeSummary(plan record.Target, isDryRun bool) table {
 	t := table{header: []string{humanize.Plural(segmentNoun(plan.Platform)), "count", "size", "verdict", "reason"}, rightAligned: []int{1, 2}}
+	if !isDryRun {
+		t.header[3] = "planned" // the table of targets shows what was done
+	}
 	segments := slices.Clone(plan.Segments)
 	for i := range segments {
 		segments[i].Explanation = shortReason(segments[i])

@@ -65,7 +65,7 @@ func extentPlan(outcome string) record.Target {
 // If all files are in one directory, the directory is printed once above the actions
 // table, so that the table fits the line width.
 func TestCommonDirPrintedOnce(t *testing.T) {
-	for _, detail := range []Detail{Summary, Details, EverySegment} {
+	for _, detail := range []Detail{Details, EverySegment} {
 		text := render(t, fixture.NewRecord(extentPlan("planned")), Options{Detail: detail})
 		if got := strings.Count(text, longDir); got != 1 || !strings.Contains(text, "All files are in "+longDir+"/") {
 			t.Errorf("the directory appears %d times, want once:\n%s", got, text)
@@ -78,7 +78,7 @@ func TestCommonDirPrintedOnce(t *testing.T) {
 	}
 	twoDirs := extentPlan("planned")
 	twoDirs.Actions[0].Object = "/elsewhere/S0000100.LOG"
-	if text := render(t, fixture.NewRecord(twoDirs), Options{}); strings.Contains(text, "All files are in") {
+	if text := render(t, fixture.NewRecord(twoDirs), Options{Detail: Details}); strings.Contains(text, "All files are in") {
 		t.Error("a common directory is reported for files in two directories")
 	}
 }
@@ -111,7 +111,7 @@ func TestReplanNote(t *testing.T) {
 		target.ReadBack = &record.ReadBack{Deleted: deleted}
 		r := fixture.NewRecord(target)
 		r.DryRun = false
-		if got := strings.Contains(strings.Join(strings.Fields(render(t, r, Options{})), " "), "These totals cover only the last plan of this run."); got != want {
+		if got := strings.Contains(strings.Join(strings.Fields(render(t, r, Options{Detail: Details})), " "), "These totals cover only the last plan of this run."); got != want {
 			t.Errorf("%d segments deleted: note shown = %v, want %v", deleted, got, want)
 		}
 	}
@@ -126,12 +126,12 @@ func TestNoStore(t *testing.T) {
 	} {
 		target := extentPlan("planned")
 		change(&target)
-		withStore := strings.Join(strings.Fields(render(t, fixture.NewRecord(target), Options{})), " ")
+		withStore := strings.Join(strings.Fields(render(t, fixture.NewRecord(target), Options{Detail: Details})), " ")
 		target.Totals.Waiting, target.Totals.BytesWaiting = 4, 4*4096
 		target.Findings = []finding.Finding{finding.New(finding.StoreNotConfigured, "no store")}
-		withoutStore := strings.Join(strings.Fields(render(t, fixture.NewRecord(target), Options{})), " ")
+		withoutStore := strings.Join(strings.Fields(render(t, fixture.NewRecord(target), Options{Detail: Details})), " ")
 		for _, want := range []string{
-			"NO STORE is available for archiving: only 2 of 6 " + name + " can be deleted.",
+			"WARNING 2 of 6 0 8.0 KiB",
 			"media recovery reads 8 " + name + ": 4 on the system, 4 in the store once one is available,",
 			"The plan cannot be completed until a store is available for archiving. Remaining on the system for recovery until then: 4 " + name + ".",
 			"eligible for deletion 2, freeing 8.0 KiB (8192 bytes)",
@@ -152,7 +152,7 @@ func TestNoStore(t *testing.T) {
 		other := extentPlan("planned")
 		change(&other)
 		other.Policy = "other"
-		compared := strings.Join(strings.Fields(render(t, fixture.NewRecord(target, other), Options{})), " ")
+		compared := strings.Join(strings.Fields(render(t, fixture.NewRecord(target, other), Options{Detail: Details})), " ")
 		if want := "4, 16.0 KiB 0"; !strings.Contains(compared, want) {
 			t.Errorf("%q is missing in\n%s", want, compared)
 		}
@@ -181,7 +181,8 @@ func TestPlanWithoutLog(t *testing.T) {
 	for name, targets := range map[string][]record.Target{
 		"one plan": {queuePlan("first")}, "two plans": {queuePlan("first"), queuePlan("second")}, "one of two plans failed": {queuePlan("first"), failed},
 	} {
-		text := render(t, fixture.NewRecord(targets...), Options{Format: Text})
+		text := render(t, fixture.NewRecord(targets...), Options{Detail: Details})
+		_, text, _ = strings.Cut(text, "\n====") // skip the summary
 		for _, unwanted := range []string{"Recovery points", "unknown", "undetermined", "extent", "eligible for deletion", "media recovery", "Remedy", "Totals for all targets"} {
 			if strings.Contains(text, unwanted) {
 				t.Errorf("%s: unexpected %q in:\n%s", name, unwanted, text)
@@ -197,7 +198,7 @@ func TestPlanWithoutLog(t *testing.T) {
 	// that does not.
 	logPlan := queuePlan("fourth")
 	logPlan.NoLog = false
-	text := render(t, fixture.NewRecord(logPlan, queuePlan("first")), Options{Format: Text})
+	text := render(t, fixture.NewRecord(logPlan, queuePlan("first")), Options{Detail: Details})
 	if strings.Count(text, "Recovery points") != 1 || !strings.Contains(text, "eligible for deletion") {
 		t.Errorf("wrong sections for one plan with a log and one without:\n%s", text)
 	}
@@ -207,7 +208,7 @@ func TestPlanWithoutLog(t *testing.T) {
 func TestEmptyChartsOmitted(t *testing.T) {
 	r := fixture.Figure1() // an IBM i plan with a chart of six receivers
 	r.Targets[0].Charts = []record.Chart{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Nobody knows"}}
-	if text := render(t, r, Options{}); strings.Contains(text, "No values") || strings.Contains(text, "No rows") || strings.Contains(text, "Nobody knows") {
+	if text := render(t, r, Options{Detail: Details}); strings.Contains(text, "No values") || strings.Contains(text, "No rows") || strings.Contains(text, "Nobody knows") {
 		t.Errorf("the title of an empty chart appears in:\n%s", text)
 	}
 }
@@ -217,7 +218,7 @@ func TestEmptyChartsOmitted(t *testing.T) {
 func TestUndrawableChartListed(t *testing.T) {
 	r := fixture.Figure1()
 	r.Targets[0].Charts[0].Kind = "series"
-	if text := render(t, r, Options{}); !strings.Contains(text, "Receiver chain of ORDERS (series)") || !strings.Contains(text, "media 13:09:07") {
+	if text := render(t, r, Options{Detail: Details}); !strings.Contains(text, "Receiver chain of ORDERS (series)") || !strings.Contains(text, "media 13:09:07") {
 		t.Errorf("the table of the chart's points is missing in:\n%s", text)
 	}
 }

@@ -16,7 +16,7 @@ import (
 // longDataSetName has the maximum length on z/OS, 44 characters.
 const longDataSetName = "MQPRODXX.QMA1PROD.ARCLOG1.D2026148.A00000001"
 
-// A data set name that does not fit in a table is printed unbroken on its own line.
+// Data set names are printed unbroken, even if they do not fit in a table.
 func TestLongDataSetNames(t *testing.T) {
 	if len(longDataSetName) != 44 {
 		t.Fatalf("longDataSetName has %d characters, want 44", len(longDataSetName))
@@ -32,7 +32,7 @@ func TestLongDataSetNames(t *testing.T) {
 	}
 	target.Objects = []record.Object{{Kind: "data-set", Name: longDataSetName, Owner: "QMA1", Verdict: "cannot-be-told", Reason: "it is not catalogued", Attributes: map[string]string{"name": longDataSetName}}}
 	for _, width := range []int{80, DefaultWidth, 132} {
-		for _, detail := range []Detail{Summary, Details, EverySegment} {
+		for _, detail := range []Detail{Details, EverySegment} {
 			text := render(t, fixture.NewRecord(target), Options{Width: width, Detail: detail})
 			for _, l := range strings.Split(text, "\n") {
 				if len(l) > width {

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -166,9 +167,9 @@ func (o otherPolicy) countRetained(segments []recovery.SegmentID) int {
 
 // warnSpaceGoalNotMet adds a warning, keeping the findings sorted by severity.
 func (r *runner) warnSpaceGoalNotMet(j job, planned *jobPlan, reclaim *record.Reclaim) {
-	text := fmt.Sprintf("%s: %d bytes were requested, but at most %d can be freed", j.target.Name, reclaim.Bytes, totalBytes(reclaim.Steps))
+	text := fmt.Sprintf("%s: %s was requested, but at most %s can be freed", j.target.Name, humanize.Bytes(reclaim.Bytes), humanize.Bytes(totalBytes(reclaim.Steps)))
 	if reclaim.Blocked != "" {
-		text = fmt.Sprintf("%s: %d bytes were requested, but nothing can be freed: %s", j.target.Name, reclaim.Bytes, reclaim.Blocked)
+		text = fmt.Sprintf("%s: %s was requested, but nothing can be freed: %s", j.target.Name, humanize.Bytes(reclaim.Bytes), reclaim.Blocked)
 	}
 	findings := append(slices.Clone(planned.record.Findings), finding.New(finding.SpaceGoalNotMet, "%s", text))
 	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
