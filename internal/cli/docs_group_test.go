@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -27,10 +26,10 @@ import (
 // newFakeZOS returns a fake z/OS system that runs the queue-sharing group QSG1 and can
 // execute collector jobs. It also returns a reference transcript, generated directly from
 // the same group without a job.
-func newFakeZOS(t *testing.T) (*jobtest.Site, []byte) {
+func newFakeZOS(t *testing.T) (*jobtest.System, []byte) {
 	t.Helper()
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 3, Archives: 8})
-	g.Repository, g.Log = nil, nil // a collector job does not query these
+	g.Repository, g.Events = nil, nil // a collector job does not query these
 	g.Observed = g.Observed.UTC()  // a collector job writes the time in UTC
 	reference := zostest.Transcript(g, zostest.CommandServer)
 	reference = append([]byte(">>> ZONE "+g.Name+" Europe/Berlin\n"), reference...)
@@ -38,7 +37,7 @@ func newFakeZOS(t *testing.T) (*jobtest.Site, []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &jobtest.Site{Group: g, Querier: parsed.Player(), Now: g.Observed}, reference
+	return &jobtest.System{Group: g, Querier: parsed.Player(), Now: g.Observed}, reference
 }
 
 // The commands of docs/zos.md run with a fake z/OS system that executes the jobs. The
@@ -72,15 +71,12 @@ func TestZOSPage(t *testing.T) {
 	// The fake group has a fixed date, so its transcript is older than any max_age.
 	runner.rewrite = strings.NewReplacer(`max_age = "26h"`, "").Replace
 	runner.runAll(13 /* minCommands */)
-	// The jobs back up the structures, and delete only copy 2 (ARC2) of the archive logs.
+	// The fake group's archive logs have not expired, so the jobs only back up its three
+	// structures. plan_archives.txtar tests jobs that delete.
+	backupCommand := regexp.MustCompile(`(?m)^ *BACKUP CFSTRUCT\(`)
 	jobs, err := os.ReadFile(filepath.Join(runner.dir, "jobs.jcl"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	deleted := regexp.MustCompile(`(?m)^ DELETE '.*\.ARC(\d)\.`).FindAllSubmatch(jobs, -1)
-	isCopy1 := func(match [][]byte) bool { return string(match[1]) == "1" }
-	if !bytes.Contains(jobs, []byte("BACKUP CFSTRUCT(")) || len(deleted) == 0 || slices.ContainsFunc(deleted, isCopy1) {
-		t.Errorf("jobs.jcl must back up structures and delete only copy 2:\n%s", jobs)
+	if err != nil || len(backupCommand.FindAll(jobs, -1)) != 3 || bytes.Contains(jobs, []byte("\n DELETE ")) {
+		t.Errorf("jobs.jcl must have 3 backups and no deletion: %s, %v", jobs, err)
 	}
 	if err := os.WriteFile(filepath.Join(runner.dir, "plain.mqt"), reference, 0o600); err != nil {
 		t.Fatal(err)
@@ -118,7 +114,7 @@ func TestZOSFailedStep(t *testing.T) {
 	system, _ := newFakeZOS(t)
 	dir := t.TempDir()
 	const failingStep = "JOB QMA2: CSQJU004" // the step that prints the log inventory of member QMA2
-	system.Fails = map[string]jobtest.Failure{failingStep: jobtest.Truncated}
+	system.Failures = map[string]jobtest.Failure{failingStep: jobtest.Truncated}
 	var jcl, stderr bytes.Buffer
 	args := []string{"collector", "zos", "--group", "QSG1", "--zone", "Europe/Berlin", "--output", "/u/me/a", "--bsds", "MQ.*.BSDS01"}
 	for _, m := range system.Group.Members {
