@@ -106,6 +106,10 @@ linters:
           deny:
             - {pkg: github.com/hashicorp/hcl, desc: only for policies and the CLI}
             - {pkg: github.com/zclconf/go-cty, desc: only for policies and the CLI}
+        progress-bars:
+          files: ["$all", "!${config-path}/internal/cli/**"]
+          deny:
+            - {pkg: github.com/vbauerster/mpb, desc: report progress through internal/progress}
         sqlite:
           files: ["$all", "!${config-path}/agent/ledger/**"]
           deny:

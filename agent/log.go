@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/repeat"
 )
 
 // runResult is the result of one scheduled run, as it is logged.
@@ -101,10 +102,13 @@ func (h *handler) logTargets(scheduled ScheduledRun, rec record.Record) {
 		if t.Error != "" {
 			log.Error("target failed", "err", t.Error)
 		}
-		for _, found := range t.Findings {
-			if found.Severity == finding.Critical {
-				log.Error("critical finding", "code", string(found.Code), "text", found.Text)
+		critical := slices.DeleteFunc(slices.Clone(t.Findings), func(f finding.Finding) bool { return f.Severity != finding.Critical })
+		for _, group := range repeat.Group(critical, func(f finding.Finding) string { return string(f.Code) + " " + repeat.Pattern(f.Text) }) {
+			attrs := []any{"code", string(group[0].Code), "text", group[0].Text}
+			if len(group) > 1 {
+				attrs = append(attrs, "count", len(group), "last", group[len(group)-1].Text)
 			}
+			log.Error("critical finding", attrs...)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -56,6 +57,10 @@ type applier struct {
 	deletedBytes        map[recovery.SegmentID]int64
 	deletedFingerprints map[recovery.SegmentID]string
 	reconcileFindings   []finding.Finding // from checking the unfinished actions of earlier runs; reported with the plan's findings
+
+	unsuccessful   []actionResult     // results that logUnsuccessful has yet to log
+	loggedFailures map[resultKey]bool // the failures among them that were logged at once
+	archiveMeter   *progress.Meter    // bytes archived; nil if progress is not shown
 }
 
 func (r *runner) newApplier(j job) *applier {
@@ -63,6 +68,7 @@ func (r *runner) newApplier(j job) *applier {
 		runner: r, job: j, shared: &targetState{},
 		results:             map[string]plugins.Result{},
 		unresolved:          map[string]string{},
+		loggedFailures:      map[resultKey]bool{},
 		actionIndex:         map[string]int{},
 		verifiedAt:          map[recovery.SegmentID]time.Time{},
 		deletedBytes:        map[recovery.SegmentID]int64{},
@@ -76,6 +82,7 @@ func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) recor
 	a := r.newApplier(j)
 	a.shared = shared
 	rec, err := a.apply(ctx)
+	a.logUnsuccessful() // of a plan that was not performed
 	var stop *StopError
 	switch {
 	case err == nil:
@@ -238,6 +245,7 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 		return err
 	}
 	err = a.perform(ctx, a.skipArchivesWithoutStore(planned.plan))
+	a.logUnsuccessful()
 	a.Log.Info("plan executed", "run", a.ID, "target", a.job.target.Name, "policy", a.job.policy.Name, "task", a.job.task.Name,
 		"round", a.round, "actions", len(planned.plan.Actions), "dur", time.Since(start))
 	return err

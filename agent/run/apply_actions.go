@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -65,6 +66,14 @@ func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
 // performArchives runs the ready archive, mark-archived and alert actions, and returns
 // the actions that have not run.
 func (a *applier) performArchives(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+	var total int64
+	for _, action := range pending {
+		if action.Kind == plugins.KindArchive {
+			total += a.segmentBytes(action)
+		}
+	}
+	a.archiveMeter = a.ShowProgress.Start("archiving "+a.job.target.Name, total, progress.Bytes)
+	defer a.archiveMeter.Finish()
 	return a.performReadyExcept(ctx, pending, plugins.KindDelete, plugins.KindCommand, plugins.KindCustom)
 }
 
@@ -179,7 +188,9 @@ func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
 		result = a.sendCommand(ctx, action)
 	case plugins.KindArchive:
 		if a.job.info().Migrates { // z/OS moves a log to cheaper storage instead of copying it to a store
+			size := a.segmentBytes(action)
 			result, runErr = a.migrate(ctx, action)
+			a.archiveMeter.Add(size)
 			break
 		}
 		result = a.archive(ctx, action)
@@ -223,42 +234,20 @@ func (a *applier) recordIntent(ctx context.Context, actions []plugins.Action) er
 	return err
 }
 
-// setResult records an action's result and logs a warning unless it succeeded.
+// setResult records and logs an action's result.
 func (a *applier) setResult(action plugins.Action, state plugins.State, evidence string) {
-	log := a.Log.Debug
-	if state != plugins.Done {
-		log = a.Log.Warn
-	}
-	a.setResultAndLog(log, action, state, evidence)
-}
-
-// setResultAndLog records an action's result and logs it with the given function.
-func (a *applier) setResultAndLog(log func(string, ...any), action plugins.Action, state plugins.State, evidence string) {
 	a.results[action.ID] = plugins.Result{Action: action.ID, State: state, Evidence: evidence}
 	if i, ok := a.actionIndex[action.ID]; ok {
 		a.record.Actions[i].Outcome, a.record.Actions[i].Evidence = string(state), evidence
 	}
-	log("action", "target", a.job.target.Name, "policy", a.job.policy.Name, "action", action.ID, "object", action.Object, "outcome", state, "evidence", evidence)
+	a.logResult(actionResult{action: action, state: state, evidence: evidence})
 }
 
 // skipRemaining marks the actions that have no result yet as skipped.
 func (a *applier) skipRemaining(actions []plugins.Action, why string) {
-	a.skipAll(slices.DeleteFunc(slices.Clone(actions), func(action plugins.Action) bool {
-		_, hasResult := a.results[action.ID]
-		return hasResult
-	}), "not attempted: "+why)
-}
-
-// skipAll marks actions as skipped for one reason, and logs a single warning.
-func (a *applier) skipAll(actions []plugins.Action, why string) {
-	if len(actions) == 1 {
-		a.setResult(actions[0], plugins.Skipped, why)
-		return
-	}
 	for _, action := range actions {
-		a.setResultAndLog(a.Log.Debug, action, plugins.Skipped, why)
-	}
-	if len(actions) > 1 {
-		a.Log.Warn("actions skipped", "target", a.job.target.Name, "policy", a.job.policy.Name, "actions", len(actions), "first", actions[0].Object, "evidence", why)
+		if _, hasResult := a.results[action.ID]; !hasResult {
+			a.setResult(action, plugins.Skipped, "not attempted: "+why)
+		}
 	}
 }

@@ -29,6 +29,8 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	failedResult := func(format string, args ...any) plugins.Result {
 		return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf(format, args...)}
 	}
+	item := a.archiveMeter.Item(a.segmentBytes(action))
+	defer item.Finish()
 	backend, ok := a.Backends[action.Store]
 	if !ok {
 		return failedResult("store %q is not configured", action.Store)
@@ -57,11 +59,17 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if content.SaveFile {
 		metadata.Form = store.SaveFile
 	}
-	stored, err := backend.Put(actionCtx, segment, metadata, content)
+	stored, err := backend.Put(actionCtx, segment, metadata, item.Reader(content))
 	if err = errors.Join(err, content.Close()); err != nil {
 		return failedResult("%v", err)
 	}
 	return plugins.Result{State: plugins.Done, Evidence: ledger.ArchiveEvidence(stored)}
+}
+
+// segmentBytes returns the size of an action's segment, or 0 if it is unknown.
+func (a *applier) segmentBytes(action plugins.Action) int64 {
+	segment, _ := a.guard.snapshot.Segment(action.Segment)
+	return segment.Bytes
 }
 
 // closeErrorSuffix closes c and returns any error as a suffix for a message.

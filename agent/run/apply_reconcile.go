@@ -42,7 +42,6 @@ func (a *applier) reconcile(ctx context.Context) error {
 	var reconciled []ledger.Reconciliation
 	for _, intent := range open {
 		state, evidence := a.intentOutcome(ctx, intent, snap)
-		a.Log.Info("reconciled an open intent of an earlier run", "target", a.job.target.Name, "run", intent.Run, "action", intent.Action.ID, "object", intent.Action.Object, "outcome", state, "evidence", evidence)
 		if state == plugins.Unknown {
 			if key := idempotencyKey(intent.Action); key != "" {
 				a.unresolved[key] = evidence
@@ -51,6 +50,7 @@ func (a *applier) reconcile(ctx context.Context) error {
 		}
 		reconciled = append(reconciled, ledger.Reconciliation{Intent: intent.ID, State: state, Evidence: evidence})
 	}
+	a.logReconciled(open, reconciled)
 	return a.Ledger.Reconcile(ctx, a.lease.Lease, reconciled)
 }
 

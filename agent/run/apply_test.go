@@ -5,13 +5,16 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
 )
@@ -257,29 +260,47 @@ func TestPercentLimitSpansRounds(t *testing.T) {
 	}
 }
 
-// Each skipped action has its result in the record, but only one warning is logged.
-func TestSkipAllLogsOnce(t *testing.T) {
-	// The keys are the number of skipped actions, and the values are text that the log
-	// must contain.
-	for n, want := range map[int]string{0: "", 1: "outcome=skipped evidence=why", 3: "actions=3 first=S0.LOG evidence=why"} {
-		var out bytes.Buffer
-		a := &applier{runner: &runner{Options: Options{Log: slog.New(slog.NewTextHandler(&out, nil))}}, results: map[string]plugins.Result{}, actionIndex: map[string]int{}, record: &record.Target{}}
-		var actions []plugins.Action
-		for i := range n {
-			id := fmt.Sprint(i)
-			actions = append(actions, plugins.Action{ID: id, Object: "S" + id + ".LOG"})
-			a.actionIndex[id] = i
-			a.record.Actions = append(a.record.Actions, record.Action{ID: id})
+// Each action has its result in the record, but similar results share a warning.
+func TestSimilarResultsAreLoggedOnce(t *testing.T) {
+	var out bytes.Buffer
+	a := newRunner(Options{Log: slog.New(slog.NewTextHandler(&out, nil))}).newApplier(job{})
+	a.record = &record.Target{}
+	add := func(kind plugins.Kind, n int, state plugins.State, evidence string) {
+		name := fmt.Sprintf("S%07d.LOG", n)
+		action := plugins.Action{ID: fmt.Sprint(kind, "-", n), Kind: kind, Object: "/log/" + name, Segment: recovery.SegmentID{Name: name}}
+		a.actionIndex[action.ID] = len(a.record.Actions)
+		a.record.Actions = append(a.record.Actions, record.Action{ID: action.ID})
+		a.setResult(action, state, evidence)
+		if got := a.record.Actions[a.actionIndex[action.ID]]; got.Outcome != string(state) || got.Evidence != evidence {
+			t.Errorf("recorded %+v, want %s: %s", got, state, evidence)
 		}
-		a.skipAll(actions, "why")
-		if got := out.String(); strings.Count(got, "\n") != min(n, 1) || !strings.Contains(got, want) {
-			t.Errorf("skipping %d actions logged: %s", n, got)
-		}
-		for _, action := range a.record.Actions {
-			if action.Outcome != string(plugins.Skipped) || action.Evidence != "why" {
-				t.Errorf("action %+v, want it skipped with the given reason", action)
-			}
-		}
+	}
+	for n := range 200 {
+		add(plugins.KindArchive, n, plugins.Failed, fmt.Sprintf("archiving S%07d.LOG: no space left on device", n))
+		add(plugins.KindDelete, n, plugins.Skipped, fmt.Sprintf("it depends on archive-%d, whose outcome is failed", n))
+	}
+	add(plugins.KindArchive, 200, plugins.Failed, "archiving S0000200.LOG: input/output error")
+	add(plugins.KindDelete, 200, plugins.Skipped, "limit reached")
+	add(plugins.KindDelete, 201, plugins.Done, "")
+	a.unsuccessful[0], a.unsuccessful[10] = a.unsuccessful[10], a.unsuccessful[0] // results need not arrive in plan order
+	a.logUnsuccessful()
+	var intents []ledger.OpenIntent
+	for n := range 256 {
+		intents = append(intents, ledger.OpenIntent{Run: "r1", Action: plugins.Action{Kind: plugins.KindDelete, Object: fmt.Sprint("o", n)}})
+	}
+	outcomes := slices.Repeat([]ledger.Reconciliation{{State: plugins.Done}}, len(intents))
+	outcomes[255].State = plugins.Failed
+	a.logReconciled(intents, outcomes)
+
+	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+	want := []string{
+		"action=archive-0 ", "input/output error",
+		"kind=archive actions=200 objects=S0000000.LOG..S0000199.LOG outcome=failed",
+		"kind=delete actions=200 objects=S0000000.LOG..S0000199.LOG outcome=skipped", "limit reached",
+		"run=r1 kind=delete actions=255 objects=o0..o254 outcome=done", "object=o255 outcome=failed",
+	}
+	if !slices.EqualFunc(lines, want, strings.Contains) {
+		t.Errorf("logged\n%s\nwant lines with %q", &out, want)
 	}
 }
 

@@ -120,7 +120,7 @@ func (a *applier) withholdWithoutOptIn(actions []plugins.Action) []plugins.Actio
 			continue
 		}
 		missing = missing.With(c)
-		a.setResultAndLog(a.Log.Debug, action, plugins.Planned, fmt.Sprintf("not run: the task does not allow %q", c))
+		a.setResult(action, plugins.Planned, fmt.Sprintf("not run: the task does not allow %q", c))
 	}
 	if len(missing) > 0 {
 		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.OptInRequired,

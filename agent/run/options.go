@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -31,6 +32,8 @@ type Options struct {
 	Log       *slog.Logger
 	Progress  func(target, message string) // optional
 	Now       func() time.Time
+	// ShowProgress, if set, receives a meter when a task starts to archive segments.
+	ShowProgress progress.Func
 	// After is used to wait. The default is time.After.
 	After func(time.Duration) <-chan time.Time
 	// BytesToFree, if positive, adds to each plan a report on how to free that much space
@@ -71,7 +74,7 @@ func (o Options) Env() operation.Env {
 	return operation.Env{
 		ID: o.ID, Host: o.Host, By: o.By, Gate: o.Gate, Simulated: o.Simulated,
 		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Backends,
-		Log: o.Log, Now: o.Now,
+		Log: o.Log, Now: o.Now, ShowProgress: o.ShowProgress,
 	}
 }
 

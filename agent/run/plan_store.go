@@ -74,15 +74,14 @@ func (a *applier) skipArchivesWithoutStore(plan plugins.Plan) []plugins.Action {
 	if !a.lacksStore(a.job, plan) {
 		return plan.Actions
 	}
-	var archives, others []plugins.Action
+	var others []plugins.Action
 	for _, action := range plan.Actions {
 		if action.Kind == plugins.KindArchive {
-			archives = append(archives, action)
+			a.setResult(action, plugins.Skipped, "no usable store")
 		} else {
 			others = append(others, action)
 		}
 	}
-	a.skipAll(archives, "no usable store")
 	return others
 }
 

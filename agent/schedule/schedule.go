@@ -73,6 +73,21 @@ type Occurrence struct {
 	Key string
 }
 
+// KeyTime returns the time that an [Occurrence.Key] of the schedule names. It returns the
+// zero time for the zero Schedule or an invalid key.
+func (s Schedule) KeyTime(key string) time.Time {
+	key, _, _ = strings.Cut(key, "#") // marks a repetition after the clock was set back
+	if s.zone == nil {
+		return time.Time{}
+	}
+	for _, layout := range []string{nominalKeyLayout, elapsedKeyLayout} {
+		if at, err := time.ParseInLocation(layout, key, s.zone); err == nil {
+			return at
+		}
+	}
+	return time.Time{}
+}
+
 // The range of years that an [Occurrence.Key] can represent.
 const (
 	firstYear = 1

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/progress"
 )
 
 // CopyFilter selects archived copies of segments in the stores.
@@ -75,9 +76,16 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList
 	}
 	list := contents.newCopyList()
 	list.Damaged = len(list.Problems) > 0
+	var total int64
+	for _, e := range contents.entries {
+		total += e.Manifest.Bytes
+	}
+	meter := s.Hooks.Progress.Start("verifying", total, progress.Bytes)
+	defer meter.Finish()
 	for _, e := range contents.entries {
 		s.Log.Debug("verifying", "store", e.catalog.Name(), "segment", e.Copy.Segment.String())
 		err := e.catalog.Verify(ctx, e.Copy)
+		meter.Add(e.Manifest.Bytes)
 		switch {
 		case ctx.Err() != nil:
 			return CopyList{}, ctx.Err()
@@ -167,8 +175,9 @@ func (c *storeContents) newCopyList() CopyList {
 // readStores lists the selected copies.
 //
 // A store whose directory does not exist is a problem if the ledger shows that the store
-// has been used, because its copies are then lost. Without a ledger that cannot be
-// determined, and the missing directory is a problem only if mustExist is set.
+// has been used, because its copies are then lost. If mustExist is set, it is also a
+// problem if there is no ledger or the filter names the store, and otherwise a warning:
+// the first copy creates the directory, so a new installation has none.
 func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist bool) (storeContents, error) {
 	contents := storeContents{targets: []string{anyTarget}}
 	config, err := s.LoadConfig()
@@ -207,12 +216,18 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 			s.Log.Info("cannot list an external store: the site manages its copies", "store", name)
 			continue
 		}
-		for _, target := range contents.targets {
-			missingErr := state.CheckStore(ctx, name, target)
-			if state.Ledger == nil && mustExist {
-				missingErr = catalog.CheckExists("")
+		var absentErr error
+		if mustExist {
+			absentErr = catalog.CheckExists("")
+		}
+		if absentErr != nil && state.Ledger != nil && filter.Store == "" {
+			if state.CheckStore(ctx, name, anyTarget) == nil {
+				s.Log.Warn("store not verified: the ledger records no copy in it", "store", name, "err", absentErr)
 			}
-			contents.addProblem(name, target, missingErr)
+			absentErr = nil
+		}
+		for _, target := range contents.targets {
+			contents.addProblem(name, target, cmp.Or(state.CheckStore(ctx, name, target), absentErr))
 			for e, err := range catalog.Entries(ctx, target) {
 				contents.addProblem(name, target, err)
 				if err == nil {

@@ -14,6 +14,8 @@ import (
 	"log/slog"
 	"os"
 	"os/user"
+
+	"github.com/mqhk/mqhk/internal/progress"
 )
 
 // Service performs operations on one configuration and one state directory.
@@ -43,6 +45,9 @@ type Hooks struct {
 	// BeforeApply is called before a run or restore that may change a target. If
 	// such an operation is canceled, it first finishes its current action.
 	BeforeApply func()
+
+	// Progress receives a meter when segments start to be archived, verified or restored.
+	Progress progress.Func
 }
 
 func callHook(hook func()) {

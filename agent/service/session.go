@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -107,6 +108,7 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		Constraints: retentionConstraints(s.config),
 		By:          currentUser(),
 
+		ShowProgress:  s.Hooks.Progress,
 		ConfigChanged: s.configChanged,
 	}
 	var err error
@@ -157,12 +159,16 @@ func newRunID(now time.Time) string {
 	return now.UTC().Format("20060102T150405.000Z") + "-" + hex.EncodeToString(suffix)
 }
 
-// warnUnmatchedTargets logs each target that no task of the selected policies matches.
+// warnUnmatchedTargets logs the targets that no task of the selected policies matches.
 func (s *session) warnUnmatchedTargets() {
+	var unmatched []string
 	for _, t := range s.targets.list {
 		if !s.hasTaskFor(t) {
-			s.Log.Warn("target skipped: no task of the selected policies matches it", "target", t.String())
+			unmatched = append(unmatched, t.String())
 		}
+	}
+	if len(unmatched) > 0 {
+		s.Log.Warn("target skipped: no task of the selected policies matches it", "target", strings.Join(unmatched, ","))
 	}
 }
 

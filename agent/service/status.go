@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -69,8 +70,9 @@ type RunStatus struct {
 
 // MissedRun is a scheduled run that did not take place.
 type MissedRun struct {
-	Key string `json:"key"` // the wall-clock time for which it was scheduled
-	Why string `json:"why"`
+	Key string    `json:"key"`         // the wall-clock time for which it was scheduled
+	At  time.Time `json:"at,omitzero"` // Key as an instant; zero if the task no longer has a schedule
+	Why string    `json:"why"`
 }
 
 // OpenAction is an action that a run was about to perform, according to the ledger, but
@@ -79,7 +81,9 @@ type OpenAction struct {
 	Task   string    `json:"task"`
 	Run    string    `json:"run"`
 	Action string    `json:"action"`
+	Kind   string    `json:"kind"`
 	Object string    `json:"object"`
+	Name   string    `json:"-"` // short form of Object
 	At     time.Time `json:"at"`
 	State  string    `json:"state,omitempty"` // pending or unknown, once a later run has checked the action
 	Live   bool      `json:"live"`            // another process may be performing it now
@@ -143,7 +147,8 @@ func (s *TargetStatus) loadFromLedger(ctx context.Context, l *ledger.Ledger, tar
 	}
 	for _, intent := range intents {
 		s.Open = append(s.Open, OpenAction{
-			Task: intent.Task, Run: intent.Run, Action: intent.Action.ID, Object: intent.Action.Object,
+			Task: intent.Task, Run: intent.Run, Action: intent.Action.ID, Kind: string(intent.Action.Kind),
+			Object: intent.Action.Object, Name: run.ObjectName(intent.Action),
 			At: intent.At, State: string(intent.State), Live: intent.Live,
 		})
 	}
@@ -160,13 +165,14 @@ func (s *TargetStatus) addTasks(ctx context.Context, l *ledger.Ledger, selected 
 				continue
 			}
 			status := newTaskStatus(s.runs, target.Name, policy.Name, task.Name, s.Now)
-			if block := policy.ScheduleOf(task); block != nil {
+			block := policy.ScheduleOf(task)
+			if block != nil {
 				status.Mode = string(block.Mode)
 			}
 			if err := status.addFindings(ctx, l, target.Name, policy.Name, task.Name); err != nil {
 				return err
 			}
-			if status.Missed, err = missedRuns(ctx, l, target.Name, status.Task); err != nil {
+			if status.Missed, err = missedRuns(ctx, l, target.Name, status.Task, block); err != nil {
 				return err
 			}
 			s.Tasks = append(s.Tasks, status)
@@ -231,8 +237,8 @@ func (s *TaskStatus) addFindings(ctx context.Context, l *ledger.Ledger, target, 
 const maxMissedRuns = 100
 
 // missedRuns returns the scheduled runs missed since the last one that took place,
-// newest first. l may be nil.
-func missedRuns(ctx context.Context, l *ledger.Ledger, target, task string) ([]MissedRun, error) {
+// newest first. l and block may be nil.
+func missedRuns(ctx context.Context, l *ledger.Ledger, target, task string, block *policies.Schedule) ([]MissedRun, error) {
 	missed := []MissedRun{}
 	if l == nil {
 		return missed, nil
@@ -241,11 +247,15 @@ func missedRuns(ctx context.Context, l *ledger.Ledger, target, task string) ([]M
 	if err != nil {
 		return nil, err
 	}
+	var parsed schedule.Schedule
+	if block != nil {
+		parsed, _ = schedule.Parse(block.Cron, block.Timezone) // an invalid schedule only leaves At unset
+	}
 	for _, r := range scheduled {
 		if r.State != ledger.StateMissed {
 			break
 		}
-		missed = append(missed, MissedRun{Key: r.Key, Why: r.Outcome})
+		missed = append(missed, MissedRun{Key: r.Key, At: parsed.KeyTime(r.Key).UTC(), Why: r.Outcome})
 	}
 	return missed, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/policies"
 )
 
 func TestFormatAge(t *testing.T) {
@@ -69,8 +70,11 @@ func TestMissedRuns(t *testing.T) {
 	if err = errors.Join(err, lease.Release(t.Context(), "done"), recordMissed("2026-05-27T02:00"), recordMissed("2026-05-28T02:00")); err != nil {
 		t.Fatal(err)
 	}
-	got, err := missedRuns(t.Context(), l, "ORDERS", "night/receivers")
-	want := []MissedRun{{"2026-05-28T02:00", "nothing was running"}, {"2026-05-27T02:00", "nothing was running"}}
+	got, err := missedRuns(t.Context(), l, "ORDERS", "night/receivers", &policies.Schedule{Cron: "0 2 * * *", Timezone: "Europe/Berlin"})
+	want := []MissedRun{
+		{"2026-05-28T02:00", time.Date(2026, 5, 28, 0, 0, 0, 0, time.UTC), "nothing was running"},
+		{"2026-05-27T02:00", time.Date(2026, 5, 27, 0, 0, 0, 0, time.UTC), "nothing was running"},
+	}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("missed %v, %v; want %v", got, err, want)
 	}

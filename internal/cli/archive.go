@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -36,23 +36,33 @@ func addCopyFilterFlags(cmd *cobra.Command, filter *service.CopyFilter) {
 
 func (a *app) archiveListCommand() *cobra.Command {
 	var filter service.CopyFilter
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "list [TARGET]",
 		Short: "List the copies in the stores, oldest first",
-		Args:  cobra.MaximumNArgs(1),
-		RunE:  func(cmd *cobra.Command, args []string) error { return a.archiveList(cmd.Context(), filter, args) },
+		Long: `List the copies in the stores. Copies of consecutive segments share a row, whose
+range FIRST..LAST has no gaps. CREATED is the time of the newest copy, in UTC.
+
+With --verbose, each copy has a row. For journal receivers it also shows the
+attach and detach times (OPENED, CLOSED) as the IBM i system reported them, in its
+local time.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.archiveList(cmd.Context(), filter, args, verbose)
+		},
 	}
+	addPerSegmentFlag(cmd, &verbose)
 	addCopyFilterFlags(cmd, &filter)
 	return cmd
 }
 
-func (a *app) archiveList(ctx context.Context, filter service.CopyFilter, patterns []string) error {
+func (a *app) archiveList(ctx context.Context, filter service.CopyFilter, patterns []string, verbose bool) error {
 	filter.Targets = patterns
 	list, err := a.Service().ListCopies(ctx, filter)
 	if err != nil {
 		return err
 	}
-	if err := a.PrintResult(list, func() string { return formatCopies(list) }); err != nil {
+	if err := a.PrintText(list, func(out *cliutil.Text) { writeCopies(out, list, verbose) }); err != nil {
 		return err
 	}
 	if len(list.Problems) > 0 {
@@ -63,6 +73,7 @@ func (a *app) archiveList(ctx context.Context, filter service.CopyFilter, patter
 
 func (a *app) archiveVerifyCommand() *cobra.Command {
 	var filter service.CopyFilter
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "verify [TARGET]",
 		Short: "Verify the content of every copy against its manifest",
@@ -71,21 +82,27 @@ results. A copy that does not match is marked as damaged. It no longer counts as
 a copy until it passes a later verification or the segment is saved again.
 
 The exit status is 3 if a copy is damaged or a store is missing. "mqhk status"
-then reports a failure until a later verification succeeds.`,
+then reports a failure until a later verification succeeds.
+
+A store's directory is created with its first copy. If the ledger records no copy
+in a store, a missing directory is only a warning, unless --store names the store.`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.archiveVerify(cmd.Context(), filter, args) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.archiveVerify(cmd.Context(), filter, args, verbose)
+		},
 	}
+	addPerSegmentFlag(cmd, &verbose)
 	addCopyFilterFlags(cmd, &filter)
 	return cmd
 }
 
-func (a *app) archiveVerify(ctx context.Context, filter service.CopyFilter, patterns []string) error {
+func (a *app) archiveVerify(ctx context.Context, filter service.CopyFilter, patterns []string, verbose bool) error {
 	filter.Targets = patterns
-	list, err := a.Service().VerifyCopies(ctx, filter)
+	list, err := cliutil.WithProgress(a.App, func(s *service.Service) (service.CopyList, error) { return s.VerifyCopies(ctx, filter) })
 	if err != nil {
 		return err
 	}
-	if err := a.PrintResult(list, func() string { return formatCopies(list) }); err != nil {
+	if err := a.PrintText(list, func(out *cliutil.Text) { writeCopies(out, list, verbose) }); err != nil {
 		return err
 	}
 	switch {
@@ -97,58 +114,91 @@ func (a *app) archiveVerify(ctx context.Context, filter service.CopyFilter, patt
 	return nil
 }
 
-// formatCopies formats a table of copies and a total. Problems come first, so that they
-// are not overlooked in a long list.
-func formatCopies(result service.CopyList) string {
+// writeCopies writes a table of copies and a total. Problems come first, so that they are
+// not overlooked in a long list.
+func writeCopies(out *cliutil.Text, result service.CopyList, verbose bool) {
 	if len(result.Copies)+len(result.Problems) == 0 {
-		return "no copies found\n"
+		out.Printf("no copies found\n")
+		return
 	}
-	var b strings.Builder
-	for _, p := range result.Problems {
-		fmt.Fprintf(&b, "PROBLEM: %s\n", report.Printable(p))
-	}
-	for _, c := range result.Copies {
-		if !c.Verified {
-			fmt.Fprintf(&b, "NOT VERIFIED: %s of %s in store %s: %s\n", report.Printable(segmentName(c.Library, c.Segment)),
-				report.Printable(c.QueueManager), report.Printable(c.Store), report.Printable(c.Problem))
+	for _, group := range groupUnless(verbose, result.Problems, repeat.Pattern) {
+		out.Statusf(cliutil.Bad("PROBLEM"), ": %s\n", report.Printable(group[0]))
+		if len(group) > 1 {
+			out.Printf("  and %d more like it (--verbose lists them); the last: %s\n", len(group)-1, report.Printable(group[len(group)-1]))
 		}
 	}
 	if len(result.Copies) == 0 {
-		return b.String()
+		return
 	}
-	hasTimes := slices.ContainsFunc(result.Copies, func(c service.Copy) bool { return c.Opened != "" })
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "STORE\tQUEUE MANAGER\tSEGMENT\t"+optionalTimeCells(hasTimes, "OPENED", "CLOSED")+"CREATED\tSIZE\tSTATE")
+	ranges := copyRanges(result.Copies, verbose)
 	var totalBytes int64
 	verified := 0
-	for _, c := range result.Copies {
-		state := "NOT VERIFIED"
-		if c.Verified {
-			state = "verified"
-			verified++
+	for _, copies := range ranges {
+		totalBytes += sizeOf(copies)
+		if c := copies[0]; c.Verified {
+			verified += len(copies)
+		} else {
+			out.Statusf(cliutil.Bad("NOT VERIFIED"), ": %s of %s in store %s: %s\n", report.Printable(repeat.Range(copies, copyName)),
+				report.Printable(c.QueueManager), report.Printable(c.Store), report.Printable(groupMessage(copies, func(c service.Copy) string { return c.Problem })))
 		}
-		totalBytes += c.Bytes
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s%s\t%s\t%s\n", report.Printable(c.Store), report.Printable(c.QueueManager),
-			report.Printable(segmentName(c.Library, c.Segment)), optionalTimeCells(hasTimes, cmp.Or(report.Printable(c.Opened), "-"), cmp.Or(report.Printable(c.Closed), "-")),
-			report.Printable(c.Made), humanize.Bytes(c.Bytes), state)
 	}
-	_ = w.Flush() // writes to a strings.Builder cannot fail
-	fmt.Fprintf(&b, "%s, %s, %d of them verified\n", humanize.Count(len(result.Copies), "copy"), humanize.Bytes(totalBytes), verified)
-	return b.String()
+	out.Table(copyTable(ranges, verbose))
+	out.Printf("%s, %s, %d of them verified\n", humanize.Count(len(result.Copies), "copy"), humanize.Bytes(totalBytes), verified)
 }
 
-// optionalTimeCells returns the OPENED and CLOSED cells of a row, or "" if the table has
-// no such columns. Journal receivers have these times. Extents do not, because their
-// files are created before they are used.
-func optionalTimeCells(hasTimes bool, opened, closed string) string {
-	if !hasTimes {
-		return ""
+func copyName(c service.Copy) string { return segmentName(c.Library, c.Segment) }
+
+func sizeOf(copies []service.Copy) (bytes int64) {
+	for _, c := range copies {
+		bytes += c.Bytes
 	}
-	return opened + "\t" + closed + "\t"
+	return bytes
+}
+
+// copyRanges returns the copies as ranges of consecutive segments of one log in one store,
+// with the same state. If verbose is set, each range has one copy.
+func copyRanges(copies []service.Copy, verbose bool) [][]service.Copy {
+	var ranges [][]service.Copy
+	for _, group := range groupUnless(verbose, copies, func(c service.Copy) [3]string { return [3]string{c.Store, c.QueueManager, c.Incarnation} }) {
+		ranges = append(ranges, repeat.Split(group, func(previous, c service.Copy) bool {
+			return repeat.Follows(copyName(previous), copyName(c)) && previous.Verified == c.Verified && repeat.Pattern(previous.Problem) == repeat.Pattern(c.Problem)
+		})...)
+	}
+	return ranges
+}
+
+// copyTable returns a table with one row per range. Only journal receivers have the times
+// OPENED and CLOSED, because the files of extents are created before they are used.
+func copyTable(ranges [][]service.Copy, verbose bool) *cliutil.Table {
+	hasTimes := slices.ContainsFunc(ranges, func(copies []service.Copy) bool { return copies[0].Opened != "" })
+	var table cliutil.Table
+	row := func(store, queueManager, segment, count, opened, closed, created, size, state any) {
+		switch {
+		case !verbose:
+			table.Row(store, queueManager, segment, count, created, size, state)
+		case hasTimes:
+			table.Row(store, queueManager, segment, opened, closed, created, size, state)
+		default:
+			table.Row(store, queueManager, segment, created, size, state)
+		}
+	}
+	row("STORE", "QUEUE MANAGER", "SEGMENT", "COPIES", "OPENED (TARGET TIME)", "CLOSED (TARGET TIME)", "CREATED (UTC)", "SIZE", "STATE")
+	for _, copies := range ranges {
+		c, state, created := copies[0], cliutil.Bad("NOT VERIFIED"), ""
+		if c.Verified {
+			state = cliutil.Good("verified")
+		}
+		for _, c := range copies {
+			created = max(created, inUTC(c.Made))
+		}
+		row(c.Store, c.QueueManager, repeat.Range(copies, copyName), len(copies), cmp.Or(c.Opened, "-"), cmp.Or(c.Closed, "-"), created, humanize.Bytes(sizeOf(copies)), state)
+	}
+	return &table
 }
 
 func (a *app) archivePruneCommand() *cobra.Command {
 	var request service.PruneRequest
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "prune TARGET",
 		Short: "Show copies that are no longer needed; delete them with --apply",
@@ -168,65 +218,70 @@ are deleted; an external archive must expire its own copies.`,
 		Example: `  mqhk archive prune QM1
   mqhk archive prune QM1 --store vault --apply`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.archivePrune(cmd.Context(), request, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.archivePrune(cmd.Context(), request, args[0], verbose)
+		},
 	}
+	addPerSegmentFlag(cmd, &verbose)
 	addEstateFlag(cmd, &request.Source)
 	cmd.Flags().StringVar(&request.Store, "store", "", "prune only the store `NAME`")
 	cmd.Flags().BoolVar(&request.Apply, "apply", false, "delete the copies (default is a dry run)")
 	return cmd
 }
 
-func (a *app) archivePrune(ctx context.Context, request service.PruneRequest, target string) error {
+func (a *app) archivePrune(ctx context.Context, request service.PruneRequest, target string, verbose bool) error {
 	request.Target = target
 	decisions, err := a.Service().Prune(ctx, request)
 	if decisions == nil {
 		return err
 	}
-	return cmp.Or(a.PrintResult(decisions, func() string { return formatPruneDecisions(decisions, request.Apply) }), err)
+	return cmp.Or(a.PrintText(decisions, func(out *cliutil.Text) { writePruneDecisions(out, decisions, request.Apply, verbose) }), err)
 }
 
 // pruneLabels maps the JSON values of PruneDecision.Outcome to their text labels.
-var pruneLabels = map[string]string{
-	service.PruneKept:     "keep",
-	service.PruneEligible: "eligible",
-	service.PruneRemoved:  "deleted",
+var pruneLabels = map[string]cliutil.Status{
+	service.PruneKept:     cliutil.Neutral("keep"),
+	service.PruneEligible: cliutil.Warning("eligible"),
+	service.PruneRemoved:  cliutil.Good("deleted"),
 }
 
-// formatPruneDecisions formats one line for each eligible or deleted copy, and one for
-// each range of copies that are kept for the same reason.
-func formatPruneDecisions(rows []service.PruneDecision, applied bool) string {
-	var b strings.Builder
+// writePruneDecisions writes one line for each range of copies with the same outcome and
+// reason or, if verbose is set, for each copy.
+func writePruneDecisions(out *cliutil.Text, rows []service.PruneDecision, applied, verbose bool) {
 	if !applied {
-		b.WriteString("dry run: nothing was changed\n")
+		out.Printf("dry run: nothing was changed\n")
 	}
 	freedBytes, kept := int64(0), 0
-	for start := 0; start < len(rows); {
-		row, end := rows[start], start+1
+	for _, row := range rows {
 		if row.Outcome == service.PruneKept {
-			for end < len(rows) && rows[end].Outcome == row.Outcome && rows[end].Store == row.Store && rows[end].Why == row.Why {
-				end++
-			}
-			kept += end - start
+			kept++
 		} else {
 			freedBytes += row.Bytes
 		}
-		label := row.Segment
-		if last := rows[end-1].Segment; end-start > 1 {
-			label = fmt.Sprintf("%d copies, %s .. %s,", end-start, label, last)
-		}
-		fmt.Fprintf(&b, "%-9s %s in store %s: %s\n", cmp.Or(pruneLabels[row.Outcome], row.Outcome), report.Printable(label), report.Printable(row.Store), report.Printable(row.Why))
-		start = end
 	}
+	var table cliutil.Table
+	for _, group := range repeat.Split(rows, func(previous, row service.PruneDecision) bool {
+		return !verbose && row.Outcome == previous.Outcome && row.Store == previous.Store &&
+			(row.Why == previous.Why || repeat.Pattern(row.Why) == repeat.Pattern(previous.Why))
+	}) {
+		label := repeat.Range(group, func(row service.PruneDecision) string { return row.Segment })
+		if len(group) > 1 {
+			label = fmt.Sprintf("%d copies, %s,", len(group), label)
+		}
+		why := groupMessage(group, func(row service.PruneDecision) string { return row.Why })
+		table.Row(pruneLabels[group[0].Outcome], fmt.Sprintf("%s in store %s: %s", label, group[0].Store, why))
+	}
+	out.Table(&table)
 	verdict := "eligible for deletion"
 	if applied {
 		verdict = "deleted"
 	}
-	fmt.Fprintf(&b, "%s kept, %s %s (%s)\n", humanize.Count(kept, "copy"), humanize.Count(len(rows)-kept, "copy"), verdict, humanize.Bytes(freedBytes))
-	return b.String()
+	out.Printf("%s kept, %s %s (%s)\n", humanize.Count(kept, "copy"), humanize.Count(len(rows)-kept, "copy"), verdict, humanize.Bytes(freedBytes))
 }
 
 func (a *app) archiveRestoreCommand() *cobra.Command {
 	var request service.RestoreRequest
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "restore TARGET [SEGMENT]...",
 		Short: "Restore segments from the stores and place a hold on them",
@@ -247,15 +302,17 @@ are held until --until. A damaged ledger or a full state disk does not prevent a
 restore, but it is then not recorded and no hold is placed.
 
 mqhk never restores automatically, so this command needs no --apply. Use
---dry-run to print the commands without changing anything.`,
+--dry-run to print the commands without changing anything: for the first segment
+of each range or, with --verbose, for every segment.`,
 		Example: `  mqhk archive restore ORDERS --needed --dry-run
   mqhk archive restore ORDERS AMQA000003..AMQA000007
   mqhk archive restore QM1 --for restart`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.archiveRestore(cmd.Context(), request, args[0], args[1:])
+			return a.archiveRestore(cmd.Context(), request, args[0], args[1:], verbose)
 		},
 	}
+	addPerSegmentFlag(cmd, &verbose)
 	addEstateFlag(cmd, &request.Source)
 	cmd.Flags().StringVar(&request.Store, "store", "", "restore only from the store `NAME`")
 	cmd.Flags().BoolVar(&request.Needed, "needed", false, "restore all missing segments that a restart or a media recovery needs")
@@ -265,13 +322,13 @@ mqhk never restores automatically, so this command needs no --apply. Use
 	return cmd
 }
 
-func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest, target string, segments []string) error {
+func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest, target string, segments []string, verbose bool) error {
 	request.Target, request.Segments = target, segments
-	list, err := a.Service().Restore(ctx, request)
+	list, err := cliutil.WithProgress(a.App, func(s *service.Service) ([]restore.Result, error) { return s.Restore(ctx, request) })
 	if len(list) == 0 && err == nil {
 		return a.PrintResult([]restoreRow{}, func() string { return "nothing to restore: all segments needed for recovery are on the system\n" })
 	}
-	return cmp.Or(a.printRestoreResults(list), err, restoreExitError(list))
+	return cmp.Or(a.printRestoreResults(list, verbose), err, restoreExitError(list))
 }
 
 // restoreRow is the result of restoring one segment, as it is printed in text and JSON.
@@ -290,7 +347,7 @@ type restoreRow struct {
 	displayName string // name of the segment or range in text output
 }
 
-func (a *app) printRestoreResults(list []restore.Result) error {
+func (a *app) printRestoreResults(list []restore.Result, verbose bool) error {
 	rows := make([]restoreRow, len(list))
 	for i, result := range list {
 		rows[i] = restoreRow{
@@ -301,34 +358,47 @@ func (a *app) printRestoreResults(list []restore.Result) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	return a.PrintResult(rows, func() string { return formatRestoreRows(rows) })
+	return a.PrintText(rows, func(out *cliutil.Text) { writeRestoreRows(out, rows, verbose) })
 }
 
-// formatRestoreRows formats one line per segment. In a dry run, the outcome is "planned"
-// and the steps of the restore follow. On IBM i these steps go through a save file, which
-// is IBM i's archive file format.
-func formatRestoreRows(rows []restoreRow) string {
-	var b strings.Builder
-	for _, r := range rows {
-		fmt.Fprintf(&b, "%-8s %s", r.Outcome, report.Printable(r.displayName))
-		if r.Evidence != "" {
-			fmt.Fprintf(&b, ": %s", report.Printable(r.Evidence))
+// writeRestoreRows writes one line for each range of consecutive segments with the same
+// outcome or, if verbose is set, for each segment. rows are in the order of the restore,
+// newest first. In a dry run, the outcome is "planned" and the steps for the first segment
+// follow. On IBM i these steps go through a save file, which is IBM i's archive file format.
+func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
+	var table cliutil.Table
+	for _, group := range repeat.Split(rows, func(previous, r restoreRow) bool {
+		// A row may itself be a range of missing segments, whose name has two dots.
+		return !verbose && !strings.Contains(previous.displayName+r.displayName, "..") && repeat.Follows(r.displayName, previous.displayName) &&
+			r.Outcome == previous.Outcome && r.Store == previous.Store && repeat.Pattern(r.Evidence) == repeat.Pattern(previous.Evidence)
+	}) {
+		r := group[0]
+		text, evidence := r.displayName, groupMessage(group, func(r restoreRow) string { return r.Evidence })
+		if len(group) > 1 {
+			text = fmt.Sprintf("%s..%s (%d segments)", group[len(group)-1].displayName, r.displayName, len(group))
+			if r.Outcome == string(plugins.Done) {
+				evidence, _, _ = strings.Cut(r.Evidence, ", SHA-256 ")
+			}
 		}
-		b.WriteByte('\n')
+		table.Row(outcomeStatus(r.Outcome), text+colonPrefixed(evidence))
 		if r.Outcome != string(plugins.Planned) {
 			continue
 		}
 		if r.Path != "" {
-			fmt.Fprintf(&b, "  from store %s, SHA-256 %s\n  to %s\n", report.Printable(r.Store), report.Printable(r.SHA256), report.Printable(r.Path))
+			table.Detailf("from store %s, SHA-256 %s", r.Store, r.SHA256)
+			table.Detailf("to %s", r.Path)
 		}
 		for i, statement := range r.Statements {
-			fmt.Fprintf(&b, "  %s\n", report.Printable(statement))
+			table.Detailf("%s", statement)
 			if i == 0 { // the first command creates the save file
-				fmt.Fprintf(&b, "    (the copy from store %s is written to the save file)\n", report.Printable(r.Store))
+				table.Detailf("  (the copy from store %s is written to the save file)", r.Store)
 			}
 		}
+		if len(group) > 1 && (r.Path != "" || len(r.Statements) > 0) {
+			table.Detailf("and likewise for %s (--verbose shows all steps)", humanize.Count(len(group)-1, "older segment"))
+		}
 	}
-	return b.String()
+	out.Table(&table)
 }
 
 // restoreExitError returns the error that sets the exit code of a restore: ExitCritical

@@ -176,7 +176,7 @@ func (a *app) setUpLog() error {
 	}
 	switch a.logFormat {
 	case "tint":
-		a.Log = slog.New(newTextHandler(a.Stderr, level, cliutil.UseColor(a.Stderr)))
+		a.Log = slog.New(newTextHandler(a.EnableProgress(), level, cliutil.UseColor(a.Stderr)))
 	case "json":
 		a.Log = slog.New(slog.NewJSONHandler(a.Stderr, &slog.HandlerOptions{Level: level}))
 	default:

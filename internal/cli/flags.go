@@ -54,3 +54,8 @@ func invocation(command string, selection service.Selection, savedPlan string) r
 	return report.Invocation{Command: command, Policies: selection.Policies, Targets: selection.Targets,
 		Transcript: selection.Transcript, Estate: selection.Estate, SavedPlan: savedPlan}
 }
+
+// addPerSegmentFlag adds --verbose to a command that prints ranges of segments.
+func addPerSegmentFlag(cmd *cobra.Command, verbose *bool) {
+	cmd.Flags().BoolVarP(verbose, "verbose", "v", false, "print one line per segment instead of one per range")
+}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,7 +38,7 @@ func (a *app) historyCommand() *cobra.Command {
 		Annotations: map[string]string{annotationReport: ""},
 		Short:       "List recorded runs, or show the report of one run",
 		Long: `List the runs in the ledger, newest first. With a run ID, show the recorded
-report of that run, in any --format.`,
+report of that run, in any --format. A run ID begins with the start time in UTC.`,
 		Example: `  mqhk history --target ORDERS --since 7d
   mqhk history --format json 20260528T000001.114Z-3fa2b1`,
 		Args: cobra.MaximumNArgs(1),
@@ -70,7 +69,7 @@ func (a *app) historyShow(ctx context.Context, id string, opts historyOptions) e
 		return err
 	}
 	if record.Run.Mode == service.RestoreMode && format == report.Text {
-		return a.Print(formatRestoreRecord(record))
+		return a.PrintText(record, func(out *cliutil.Text) { writeRestoreRecord(out, record, opts.detail > report.Summary) })
 	}
 	if opts.target != "" {
 		if record = record.Only(opts.target); len(record.Targets) == 0 && len(record.Run.Skipped) == 0 {
@@ -92,11 +91,12 @@ func (a *app) historyList(ctx context.Context, opts historyOptions) error {
 	if err != nil {
 		return err
 	}
-	return a.PrintResult(history, func() string {
+	return a.PrintText(history, func(out *cliutil.Text) {
 		if history.NoLedger {
-			return fmt.Sprintf("no runs recorded: there is no ledger in %s\n", report.Printable(history.Ledger))
+			out.Printf("no runs recorded: there is no ledger in %s\n", report.Printable(history.Ledger))
+			return
 		}
-		return formatHistory(history.Runs)
+		writeHistory(out, history.Runs)
 	})
 }
 
@@ -120,24 +120,26 @@ func (h historyOptions) filter(now time.Time) (ledger.Filter, error) {
 	return filter, nil
 }
 
-// formatHistory formats a table with one row per run.
-func formatHistory(runs []service.RunSummary) string {
+// writeHistory writes a table with one row per run.
+func writeHistory(out *cliutil.Text, runs []service.RunSummary) {
 	if len(runs) == 0 {
-		return "no matching runs\n"
+		out.Printf("no matching runs\n")
+		return
 	}
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "RUN\tMODE\tOUTCOME\tDURATION\tTARGETS\tPOLICIES: RESULT")
+	var table cliutil.Table
+	table.Row("RUN", "MODE", "OUTCOME", "DURATION", "TARGETS", "POLICIES: RESULT")
 	for _, r := range runs {
 		duration := "-"
 		if !r.Finished.IsZero() {
 			duration = r.Finished.Sub(r.Started).Round(time.Second).String()
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", report.Printable(r.ID), report.Printable(r.Mode), report.Printable(r.Outcome), duration,
-			report.Printable(cmp.Or(strings.Join(r.Targets, ","), "-")), formatRunResult(r))
+		targets := r.Targets
+		if shown := 3; len(targets) > shown+1 {
+			targets = append(targets[:shown:shown], fmt.Sprintf("+%d", len(targets)-shown))
+		}
+		table.Row(r.ID, r.Mode, outcomeStatus(r.Outcome), duration, cmp.Or(strings.Join(targets, ","), "-"), formatRunResult(r))
 	}
-	_ = w.Flush() // writes to a strings.Builder cannot fail
-	return b.String()
+	out.Table(&table)
 }
 
 // formatRunResult formats the last column of the history table.
@@ -200,30 +202,26 @@ func formatPlanCounts(totals record.Totals) string {
 	return text
 }
 
-// formatRestoreRecord formats the record of a restore. A restore makes no retention
+// writeRestoreRecord writes the record of a restore. A restore makes no retention
 // decisions, so the usual report would show mostly unknown values.
-func formatRestoreRecord(rec record.Record) string {
-	var b strings.Builder
+func writeRestoreRecord(out *cliutil.Text, rec record.Record, verbose bool) {
 	for _, t := range rec.Targets {
-		fmt.Fprintf(&b, "RESTORE on %s: %s\n", report.Printable(t.Name), formatRestoreCounts(service.CountRestored(t)))
-		for _, action := range t.Actions {
-			fmt.Fprintf(&b, "  %-8s %s", report.Printable(action.Outcome), report.Printable(action.Object))
-			if action.Evidence != "" {
-				fmt.Fprintf(&b, ": %s", report.Printable(action.Evidence))
-			}
-			b.WriteByte('\n')
+		out.Printf("RESTORE on %s: %s\n", report.Printable(t.Name), formatRestoreCounts(service.CountRestored(t)))
+		rows := make([]restoreRow, len(t.Actions))
+		for i, action := range t.Actions {
+			rows[i] = restoreRow{Outcome: action.Outcome, Evidence: action.Evidence, displayName: action.Object}
 		}
+		writeRestoreRows(out, rows, verbose)
 		if t.Error != "" {
-			fmt.Fprintf(&b, "  aborted: %s\n", report.Printable(t.Error))
+			out.Statusf(cliutil.Bad("aborted"), ": %s\n", report.Printable(t.Error))
 		}
 	}
 	reason := ""
 	if len(rec.Targets) > 0 && len(rec.Targets[0].Actions) > 0 {
 		reason = ", " + report.Printable(rec.Targets[0].Actions[0].Reason)
 	}
-	fmt.Fprintf(&b, "run %s%s, %s\n  started %s, finished %s on %s\n", report.Printable(rec.Run.ID), reason, report.Printable(rec.Run.Outcome),
-		report.Printable(rec.Run.Started), report.Printable(cmp.Or(rec.Run.Finished, "-")), report.Printable(rec.Run.Host))
-	return b.String()
+	out.Printf("run %s%s, %s\n  started %s, finished %s on %s\n", report.Printable(rec.Run.ID), reason, report.Printable(rec.Run.Outcome),
+		report.Printable(inUTC(rec.Run.Started)), report.Printable(cmp.Or(inUTC(rec.Run.Finished), "-")), report.Printable(rec.Run.Host))
 }
 
 // historyVerifyCommand returns "mqhk history verify". The ledger's records form a hash

@@ -46,7 +46,9 @@ func (a *app) addHold(ctx context.Context, request service.HoldRequest, target s
 	if err != nil {
 		return err
 	}
-	return a.PrintResult(added, func() string { return "held: " + formatHold(added.Hold) + formatReceipt(added.Receipt) })
+	return a.PrintResult(added, func() string {
+		return "held: " + formatHold(added.Hold, added.Hold.Since.Location()) + "\n" + formatReceipt(added.Receipt)
+	})
 }
 
 func (a *app) holdListCommand() *cobra.Command {
@@ -72,16 +74,31 @@ func (a *app) holdList(ctx context.Context, source service.Source, patterns []st
 	if err != nil {
 		return err
 	}
-	return a.PrintResult(holds, func() string {
-		if len(holds) == 0 {
-			return "no holds\n"
+	return a.PrintText(holds, func(out *cliutil.Text) { writeHolds(out, holds) })
+}
+
+// writeHolds writes a table of holds. Times are in the targets' time zone, or in UTC if
+// their zones differ.
+func writeHolds(out *cliutil.Text, holds []service.Hold) {
+	if len(holds) == 0 {
+		out.Printf("no holds\n")
+		return
+	}
+	var times []time.Time
+	for _, h := range holds {
+		times = append(times, h.Since)
+	}
+	zone := cliutil.CommonZone(times)
+	var table cliutil.Table
+	table.Row("ID", "TARGET", "STATE", "SEGMENTS", "SINCE", "END", "BY", "REASON")
+	for _, h := range holds {
+		state := cliutil.Neutral("expired")
+		if h.Active {
+			state = cliutil.Warning("active")
 		}
-		var b strings.Builder
-		for _, h := range holds {
-			b.WriteString(formatHold(h))
-		}
-		return b.String()
-	})
+		table.Row(h.ID, h.Target, state, holdScope(h), formatTime(h.Since, zone), holdEnd(h, zone), h.By, h.Reason)
+	}
+	out.Table(&table)
 }
 
 func (a *app) holdLiftCommand() *cobra.Command {
@@ -106,23 +123,29 @@ func (a *app) holdLiftCommand() *cobra.Command {
 }
 
 // formatHold formats a hold as one line: ID, target, scope, expiry, reason and author.
-func formatHold(h service.Hold) string {
-	scope := "all"
-	if h.Segment != "" {
-		scope = "from " + segmentName(h.Library, h.Segment) + " onwards"
+func formatHold(h service.Hold, zone *time.Location) string {
+	return report.Printable(fmt.Sprintf("%d  %s  %s, %s: %s (%s, %s)", h.ID, h.Target, holdScope(h), holdEnd(h, zone), h.Reason, h.By, formatTime(h.Since, zone)))
+}
+
+func holdScope(h service.Hold) string {
+	if h.Segment == "" {
+		return "all"
 	}
-	until := "until lifted"
+	return "from " + segmentName(h.Library, h.Segment) + " onwards"
+}
+
+func holdEnd(h service.Hold, zone *time.Location) string {
+	end := "until lifted"
 	switch {
 	case !h.Active:
-		until = "expired " + h.Until.Format(time.RFC3339)
+		return "expired " + formatTime(h.Until, zone)
 	case !h.Until.IsZero():
-		until = "until " + h.Until.Format(time.RFC3339)
+		end = "until " + formatTime(h.Until, zone)
 	}
-	if h.Active && h.UntilStart {
-		until += " or the next clean start"
+	if h.UntilStart {
+		end += " or the next clean start"
 	}
-	return fmt.Sprintf("%d  %s  %s, %s: %s (%s, %s)\n", h.ID, report.Printable(h.Target), report.Printable(scope), until,
-		report.Printable(h.Reason), report.Printable(h.By), h.Since.Format(time.RFC3339))
+	return end
 }
 
 // segmentName returns LIBRARY/NAME, or NAME if library is empty. Only IBM i journal

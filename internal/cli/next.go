@@ -26,9 +26,10 @@ func (a *app) nextCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "next",
 		Short: "Show the next scheduled runs of each task",
-		Long: `Show the next runs of each scheduled task, in the schedule's time zone and in
-local time, with the start time after jitter. The list takes daylight saving
-time into account, when a time of day is skipped or occurs twice. No task is run.`,
+		Long: `Show the next runs of each scheduled task, in this machine's time zone, with the
+start time after jitter. Set TZ to see them in another zone. The list takes daylight
+saving time into account, when a time of day is skipped or occurs twice. No task
+is run.`,
 		Example: `  mqhk next
   mqhk next --policy nightly --count 7 --from 2026-03-28T00:00:00+01:00`,
 		Args: cobra.NoArgs,
@@ -52,7 +53,7 @@ func (a *app) printUpcomingRuns(opts nextOptions) error {
 	if err != nil {
 		return err
 	}
-	return a.PrintResult(result, func() string { return formatUpcomingRuns(result) })
+	return a.PrintText(result, func(out *cliutil.Text) { writeUpcomingRuns(out, result) })
 }
 
 // parseFrom parses --from. An empty value means now.
@@ -70,42 +71,44 @@ func parseFrom(text string) (time.Time, error) {
 	return t, nil
 }
 
-// formatUpcomingRuns formats one paragraph per task.
-func formatUpcomingRuns(result service.UpcomingRuns) string {
-	var b strings.Builder
+// writeUpcomingRuns writes one paragraph per task, with times in the local time zone.
+func writeUpcomingRuns(out *cliutil.Text, result service.UpcomingRuns) {
 	for i, task := range result.Tasks {
 		if i > 0 {
-			b.WriteByte('\n')
+			out.Printf("\n")
 		}
-		fmt.Fprintf(&b, "policy %s, task %s %s: ", task.Policy, task.Plugin, task.Task)
+		out.Printf("policy %s, task %s %s: ", task.Policy, task.Plugin, task.Task)
 		if task.Cron == "" {
-			b.WriteString("no schedule, manual runs only\n")
+			out.Printf("no schedule, manual runs only\n")
 			continue
 		}
-		fmt.Fprintf(&b, "%s %s, mode %s", task.Cron, task.Timezone, task.Mode)
+		out.Printf("%s %s, mode %s", task.Cron, task.Timezone, task.Mode)
 		if task.Jitter != "" {
-			fmt.Fprintf(&b, ", jitter up to %s", task.Jitter)
+			out.Printf(", jitter up to %s", task.Jitter)
 		}
-		b.WriteByte('\n')
+		out.Printf("\n")
 		if task.Warning != "" {
-			fmt.Fprintf(&b, "  warning: %s\n", task.Warning)
+			out.Printf("  ")
+			out.Statusf(cliutil.Warning("warning"), ": %s\n", task.Warning)
 		}
+		table := cliutil.Table{Indent: "  "}
 		for _, upcoming := range task.Runs {
-			fmt.Fprintf(&b, "  %s  local %s%s\n", formatRunTime(upcoming, task.Jitter != ""), upcoming.Local.Format("2006-01-02 15:04:05 MST"), daylightSavingRemark(upcoming))
+			table.Row(formatRunTime(upcoming, task.Jitter != ""), daylightSavingRemark(upcoming, task.Timezone))
 		}
+		out.Table(&table)
 	}
-	return b.String()
 }
 
-// formatRunTime formats the scheduled time of r in its time zone. If the schedule has
-// jitter (a delay that spreads out the runs), it adds the time at which r actually
+// formatRunTime formats the scheduled time of r in the local time zone. If the schedule
+// has jitter (a delay that spreads out the runs), it adds the time at which r actually
 // starts.
 func formatRunTime(r service.UpcomingRun, hasJitter bool) string {
-	text := r.At.Format("Mon 2006-01-02 15:04:05 MST")
+	at, starts := r.At.Local(), r.Starts.Local()
+	text := at.Format("Mon 2006-01-02 15:04:05 MST")
 	if hasJitter {
-		text += "  starts " + r.Starts.Format(time.TimeOnly)
-		if r.Starts.Format(time.DateOnly) != r.At.Format(time.DateOnly) {
-			text += " on " + r.Starts.Format(time.DateOnly)
+		text += "  starts " + starts.Format(time.TimeOnly)
+		if starts.Format(time.DateOnly) != at.Format(time.DateOnly) {
+			text += " on " + starts.Format(time.DateOnly)
 		}
 	}
 	return text
@@ -113,11 +116,11 @@ func formatRunTime(r service.UpcomingRun, hasJitter bool) string {
 
 // daylightSavingRemark returns a remark if r was moved because its scheduled time does
 // not exist on that day, and "" otherwise.
-func daylightSavingRemark(r service.UpcomingRun) string {
+func daylightSavingRemark(r service.UpcomingRun, zone string) string {
 	// r.Key starts with the local time that the schedule specifies, in the form
 	// 2006-01-02T15:04 (16 characters). r.At differs from it if the run was moved.
 	if strings.HasPrefix(r.At.Format("2006-01-02T15:04"), r.Key[:16]) {
 		return ""
 	}
-	return fmt.Sprintf("  (instead of %s, which is skipped by daylight saving time)", strings.Replace(r.Key, "T", " ", 1))
+	return fmt.Sprintf("(instead of %s in %s, which is skipped by daylight saving time)", strings.Replace(r.Key, "T", " ", 1), zone)
 }

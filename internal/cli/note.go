@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/repeat"
 )
 
 // This file implements "mqhk note". A note is an operator's record of an event that mqhk
@@ -143,44 +145,73 @@ func (a *app) addNote(ctx context.Context, request service.NoteRequest) error {
 }
 
 func (a *app) noteListCommand() *cobra.Command {
-	var all bool
+	var all, verbose bool
 	cmd := a.listCommand("List active notes", func(ctx context.Context, source service.Source, patterns []string) error {
-		return a.noteList(ctx, source, patterns, all)
+		return a.noteList(ctx, source, patterns, all, verbose)
 	})
+	addPerSegmentFlag(cmd, &verbose)
 	cmd.Flags().BoolVar(&all, "all", false, "include notes that have ended")
 	return cmd
 }
 
-func (a *app) noteList(ctx context.Context, source service.Source, patterns []string, all bool) error {
+func (a *app) noteList(ctx context.Context, source service.Source, patterns []string, all, verbose bool) error {
 	notes, err := a.Service().Notes(ctx, source, patterns, all)
 	if err != nil {
 		return err
 	}
-	return a.PrintResult(notes, func() string {
-		if len(notes) == 0 {
-			return "no notes\n"
-		}
-		var b strings.Builder
-		for _, n := range notes {
-			b.WriteString(formatNote(n))
-		}
-		return b.String()
-	})
+	return a.PrintText(notes, func(out *cliutil.Text) { writeNotes(out, notes, verbose) })
 }
 
-// formatNote formats a note as one line: ID, target, kind, log position, text and author,
-// followed by who ended it, if it has ended.
+// writeNotes writes a table of notes. Unless verbose is set, equal active notes that
+// consecutive segments were saved or shipped share a row, which has the time of the last.
+// Times are in the targets' time zone, or in UTC if their zones differ.
+func writeNotes(out *cliutil.Text, notes []service.Note, verbose bool) {
+	if len(notes) == 0 {
+		out.Printf("no notes\n")
+		return
+	}
+	var times []time.Time
+	for _, n := range notes {
+		times = append(times, n.At)
+	}
+	zone := cliutil.CommonZone(times)
+	var table cliutil.Table
+	table.Row("ID", "TARGET", "KIND", "POSITION", "TIME", "BY", "TEXT")
+	for _, group := range repeat.Split(notes, func(previous, n service.Note) bool { return !verbose && continuesNote(previous, n) }) {
+		n := group[len(group)-1]
+		position := repeat.Range(group, notePosition)
+		if len(group) > 1 {
+			position += fmt.Sprintf(" (%d notes)", len(group))
+		}
+		ids := repeat.Range(group, func(n service.Note) string { return strconv.FormatInt(n.ID, 10) })
+		table.Row(ids, n.Target, n.Kind, cmp.Or(position, "-"), formatTime(n.At, zone), n.By, cmp.Or(n.Text, "-")+formatNoteEnd(n, zone))
+	}
+	out.Table(&table)
+}
+
+// continuesNote reports whether n says the same as previous about the next segment.
+func continuesNote(previous, n service.Note) bool {
+	perSegment := n.Kind == string(ledger.Saved) || n.Kind == string(ledger.Shipped)
+	return perSegment && n.Kind == previous.Kind && n.Target == previous.Target && n.Text == previous.Text && n.By == previous.By &&
+		n.Ended == nil && previous.Ended == nil && repeat.Follows(notePosition(previous), notePosition(n))
+}
+
+// formatNote formats a new note as one line: ID, target, kind, log position, text and
+// author.
 func formatNote(n service.Note) string {
-	position := segmentName(n.Library, n.Segment)
-	if n.Position != "" {
-		position = strings.TrimSpace(position + " " + n.Position)
+	return report.Printable(fmt.Sprintf("%d  %s  %s %s%s (%s, %s)", n.ID, n.Target, n.Kind, notePosition(n), colonPrefixed(n.Text), n.By, n.At.Format(time.RFC3339))) + "\n"
+}
+
+func notePosition(n service.Note) string {
+	return strings.TrimSpace(segmentName(n.Library, n.Segment) + " " + n.Position)
+}
+
+// formatNoteEnd returns who ended a note, as a suffix for its text, or "" if it is active.
+func formatNoteEnd(n service.Note, zone *time.Location) string {
+	if n.Ended == nil {
+		return ""
 	}
-	line := fmt.Sprintf("%d  %s  %s %s%s (%s, %s)", n.ID, report.Printable(n.Target), n.Kind, report.Printable(position),
-		report.Printable(colonPrefixed(n.Text)), report.Printable(n.By), n.At.Format(time.RFC3339))
-	if n.Ended != nil {
-		line += fmt.Sprintf("; ended%s (%s, %s)", report.Printable(colonPrefixed(n.Ended.Text)), report.Printable(n.Ended.By), n.Ended.At.Format(time.RFC3339))
-	}
-	return line + "\n"
+	return fmt.Sprintf("; ended%s (%s, %s)", colonPrefixed(n.Ended.Text), n.Ended.By, formatTime(n.Ended.At, zone))
 }
 
 // colonPrefixed returns ": " + text, or "" if text is empty.
@@ -224,10 +255,14 @@ func (a *app) noteEnd(ctx context.Context, request service.EndNoteRequest) error
 		return err
 	}
 	return a.PrintResult(ended, func() string {
-		var b strings.Builder
-		for _, id := range ended.IDs {
-			fmt.Fprintf(&b, "note %d of %s ended\n", id, report.Printable(ended.Target))
+		ids := make([]string, len(ended.IDs))
+		for i, id := range ended.IDs {
+			ids[i] = strconv.FormatInt(id, 10)
 		}
-		return b.String() + formatReceipt(service.Receipt{Ledger: ended.Ledger})
+		noun := "note"
+		if len(ids) > 1 {
+			noun = "notes"
+		}
+		return fmt.Sprintf("%s %s of %s ended\n", noun, strings.Join(ids, ", "), report.Printable(ended.Target)) + formatReceipt(service.Receipt{Ledger: ended.Ledger})
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -118,20 +119,27 @@ func parseNeed(text string) (int64, error) {
 // manager's log and recovery points change every day.
 const staleAge = 24 * time.Hour
 
-// warnIfStale logs a warning for each target whose plan is based on old data, such as an
+// warnIfStale logs one warning for the targets whose plans are based on old data, such as an
 // old transcript. The warning is not part of the record, because the same data must give
 // the same record at any time.
 func (a *app) warnIfStale(record record.Record) {
-	warned := make(map[string]bool)
+	var stale []string
+	var oldest time.Time
 	for _, t := range record.Targets {
 		if slices.Contains(record.Run.Simulated, t.Name) {
 			continue // a simulated target has its own clock
 		}
 		observed, err := time.Parse(time.RFC3339, t.Observed)
-		if age := time.Since(observed); err == nil && age > staleAge && !warned[t.Name] {
-			warned[t.Name] = true
-			a.Log.Warn("the plan is based on old data; record a new transcript before submitting any command", "target", t.Name, "observed", t.Observed, "days", int(age/staleAge))
+		if err != nil || time.Since(observed) <= staleAge || slices.Contains(stale, t.Name) {
+			continue
 		}
+		if stale = append(stale, t.Name); oldest.IsZero() || observed.Before(oldest) {
+			oldest = observed
+		}
+	}
+	if len(stale) > 0 {
+		a.Log.Warn("the plan is based on old data; record a new transcript before submitting any command",
+			"target", strings.Join(stale, ","), "observed", oldest.Format(time.RFC3339), "days", int(time.Since(oldest)/staleAge))
 	}
 }
 

@@ -70,12 +70,12 @@ func (a *app) policyList() error {
 		}
 		list = append(list, policyEntry{p.Name, origin, p.Description, policies.Digest(p)})
 	}
-	return a.PrintResult(list, func() string {
-		var b strings.Builder
+	return a.PrintText(list, func(out *cliutil.Text) {
+		var table cliutil.Table
 		for _, p := range list {
-			fmt.Fprintf(&b, "%-20s %-24s %s\n", p.Name, p.Origin, p.Description)
+			table.Row(p.Name, cliutil.Prose(p.Origin), cliutil.Prose(p.Description))
 		}
-		return b.String()
+		out.Table(&table)
 	})
 }
 

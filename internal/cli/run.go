@@ -61,7 +61,7 @@ func (a *app) run(ctx context.Context, opts runOptions) error {
 	if _, err := service.ParseThreshold(opts.failOn); err != nil {
 		return err
 	}
-	record, err := a.Service().Run(ctx, opts.RunRequest)
+	record, err := cliutil.WithProgress(a.App, func(s *service.Service) (record.Record, error) { return s.Run(ctx, opts.RunRequest) })
 	if err != nil && len(record.Targets) == 0 {
 		return err
 	}

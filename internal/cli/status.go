@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,14 +16,17 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
 
 // statusOptions holds the flags of mqhk status.
 type statusOptions struct {
 	service.Selection
-	maxAge string
-	failOn string
+	maxAge  string
+	failOn  string
+	verbose bool
 }
 
 func (a *app) statusCommand() *cobra.Command {
@@ -31,7 +36,7 @@ func (a *app) statusCommand() *cobra.Command {
 		Short: "Show the last successful run of each task, and unresolved problems",
 		Long: `Show, for each target and task, the last successful run and its age, missed
 scheduled runs, actions with an unknown outcome, and holds. Only the ledger is
-read; no system is queried.
+read; no system is queried. Times are in UTC.
 
 For monitoring, use --max-age and --fail-on: the command then prints one line per
 problem and exits with status 3. Both flags check every scheduled task or, if no
@@ -49,6 +54,7 @@ fails verification.`,
 	cmd.Flags().StringVar(&opts.maxAge, "max-age", "", "exit with status 3 if a task has no successful run that started within `DURATION`, such as 26h or 2d")
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "never", "exit with status 3 if the last run of a task failed or has findings "+
 		"of this `SEVERITY` or higher: warning, critical or never")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "print one line for each missed run and unresolved action")
 	return cmd
 }
 
@@ -65,7 +71,7 @@ func (a *app) status(ctx context.Context, opts statusOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := a.PrintResult(status, func() string { return formatStatus(status) }); err != nil {
+	if err := a.PrintText(status, func(out *cliutil.Text) { writeStatus(out, status, opts.verbose) }); err != nil {
 		return err
 	}
 	if len(status.Reasons) > 0 {
@@ -90,23 +96,29 @@ func (o statusOptions) limits() (service.StatusLimits, error) {
 	return limits, nil
 }
 
-// formatStatus formats the status of each target, followed by the recorded failures and
+// writeStatus writes the status of each target, followed by the recorded failures and
 // by r.Reasons, which are the reasons for a non-zero exit status. A failure that is also
 // a reason is printed once.
-func formatStatus(r service.Status) string {
-	text := formatTargetStatus(r.Targets)
+func writeStatus(out *cliutil.Text, r service.Status, verbose bool) {
 	if r.NoLedger {
-		text = fmt.Sprintf("no runs recorded: there is no ledger in %s\n", report.Printable(r.Ledger)) + text
+		out.Printf("no runs recorded: there is no ledger in %s\n", report.Printable(r.Ledger))
 	}
+	var table cliutil.Table
+	table.Row("TARGET", "TASK", "LAST SUCCESS", "LAST APPLY", "LAST RUN", "MODE", "OUTCOME", "RUN")
+	for _, target := range r.Targets {
+		addTargetStatus(&table, target, verbose)
+	}
+	out.Table(&table)
+	var problems []string
 	for _, f := range r.Failures {
 		if !slices.Contains(r.Reasons, f.String()) {
-			text += report.Printable(f.String()) + "\n"
+			problems = append(problems, f.String())
 		}
 	}
-	for _, reason := range r.Reasons {
-		text += report.Printable(reason) + "\n"
+	for _, problem := range append(problems, r.Reasons...) {
+		label, text, _ := strings.Cut(problem, ": ") // as in "TOO OLD: ..."
+		out.Statusf(cliutil.Bad(label), "%s\n", report.Printable(colonPrefixed(text)))
 	}
-	return text
 }
 
 // formatLastFindings lists the warnings and critical findings of a task's last run.
@@ -120,47 +132,69 @@ func formatLastFindings(task service.TaskStatus) string {
 	return strings.Join(labels, ", ")
 }
 
-// formatTargetStatus formats one paragraph per target: its tasks, its unresolved intents
-// (actions that were started but have no final outcome in the ledger) and its holds.
-func formatTargetStatus(targets []service.TargetStatus) string {
-	var b strings.Builder
-	for _, target := range targets {
-		fmt.Fprintf(&b, "%s\n", report.Printable(target.Name))
-		if len(target.Tasks) == 0 {
-			b.WriteString("  no task applies to this target\n")
+// addTargetStatus adds a row for each task of a target. The last row is followed by the
+// target's unresolved actions, which have no final outcome in the ledger, and its holds.
+func addTargetStatus(table *cliutil.Table, target service.TargetStatus, verbose bool) {
+	if len(target.Tasks) == 0 {
+		table.Row(target.Name, "-", "-", "-", "-", "-", "-", "-")
+		table.Detailf("no task applies to this target")
+	}
+	for _, task := range target.Tasks {
+		last := cmp.Or(task.Last, &service.RunStatus{Mode: "-", Outcome: "-", Run: "-"})
+		table.Row(target.Name, task.Task, formatRunAge(task.LastSuccess), formatRunAge(task.LastApply), formatRunAge(task.Last),
+			last.Mode, outcomeStatus(last.Outcome), last.Run)
+		if findings := formatLastFindings(task); findings != "" {
+			table.Detailf("findings of the last run: %s", findings)
 		}
-		for _, task := range target.Tasks {
-			fmt.Fprintf(&b, "  %-32s last success %s, last apply %s\n", report.Printable(task.Task), formatRunStatus(task.LastSuccess), formatRunStatus(task.LastApply))
-			if task.Last != nil && (task.LastSuccess == nil || task.Last.Run != task.LastSuccess.Run) {
-				fmt.Fprintf(&b, "    last run %s: %s\n", task.Last.Outcome, formatRunStatus(task.Last))
-			}
-			if findings := formatLastFindings(task); findings != "" {
-				fmt.Fprintf(&b, "    findings of the last run: %s\n", findings)
-			}
-			for _, m := range task.Missed {
-				fmt.Fprintf(&b, "    missed: %s, %s\n", report.Printable(m.Key), report.Printable(m.Why))
-			}
-		}
-		for _, intent := range target.Open {
-			state := "outcome not yet known"
-			switch {
-			case intent.Live:
-				state = "in progress"
-			case intent.State != "":
-				state = intent.State
-			}
-			fmt.Fprintf(&b, "  unresolved: %s %s, %s (run %s)\n", report.Printable(intent.Action), report.Printable(intent.Object), state, report.Printable(intent.Run))
-		}
-		for _, h := range target.Holds {
-			fmt.Fprintf(&b, "  held: %s", formatHold(h))
+		for _, group := range groupUnless(verbose, task.Missed, func(m service.MissedRun) string { return repeat.Pattern(m.Why) }) {
+			table.Detailf("missed: %s", formatMissedRuns(group))
 		}
 	}
-	return b.String()
+	key := func(a service.OpenAction) [3]string {
+		if a.Kind == string(plugins.KindCommand) || a.Kind == string(plugins.KindCustom) {
+			return [3]string{a.Run, a.Action, a.Object} // their objects are not segments, so they form no range
+		}
+		return [3]string{a.Run, a.Kind, openActionState(a)}
+	}
+	for _, group := range groupUnless(verbose, target.Open, key) {
+		first := group[0]
+		actions := first.Action + " " + first.Object
+		if len(group) > 1 {
+			actions = fmt.Sprintf("%d %s actions, %s", len(group), first.Kind, repeat.Range(group, func(a service.OpenAction) string { return a.Name }))
+		}
+		table.Detailf("unresolved: %s, %s (run %s)", actions, openActionState(first), first.Run)
+	}
+	for _, h := range target.Holds {
+		table.Detailf("held: %s", formatHold(h, time.UTC))
+	}
 }
 
-func formatRunStatus(r *service.RunStatus) string {
+// formatMissedRuns formats missed runs with a similar reason, which are given newest first.
+func formatMissedRuns(runs []service.MissedRun) string {
+	runs = slices.Clone(runs)
+	slices.Reverse(runs)
+	text := repeat.Range(runs, func(m service.MissedRun) string {
+		if m.At.IsZero() {
+			return m.Key
+		}
+		return formatTime(m.At, time.UTC)
+	})
+	if len(runs) > 1 {
+		text = fmt.Sprintf("%d runs, %s", len(runs), text)
+	}
+	return text + ", " + groupMessage(runs, func(m service.MissedRun) string { return m.Why })
+}
+
+func openActionState(a service.OpenAction) string {
+	if a.Live {
+		return "in progress"
+	}
+	return cmp.Or(a.State, "outcome not yet known")
+}
+
+func formatRunAge(r *service.RunStatus) string {
 	if r == nil {
 		return "never"
 	}
-	return fmt.Sprintf("%s ago (%s, %s)", r.Age, r.Mode, report.Printable(r.Run))
+	return r.Age + " ago"
 }

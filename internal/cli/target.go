@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -158,7 +157,7 @@ func (a *app) targetCheck(ctx context.Context, opts checkOptions, patterns []str
 	if err != nil {
 		return err
 	}
-	if err := a.PrintResult(result, func() string { return formatCheckReport(result) }); err != nil {
+	if err := a.PrintText(result, func(out *cliutil.Text) { writeCheckReport(out, result) }); err != nil {
 		return err
 	}
 	if result.Failed(opts.strict) {
@@ -167,46 +166,55 @@ func (a *app) targetCheck(ctx context.Context, opts checkOptions, patterns []str
 	return nil
 }
 
-// formatCheckReport formats the checks of each target and of this machine, each followed
+// writeCheckReport writes the checks of each target and of this machine, each followed
 // by the commands that grant the missing authorities.
-func formatCheckReport(r service.CheckReport) string {
-	var b strings.Builder
+func writeCheckReport(out *cliutil.Text, r service.CheckReport) {
 	for _, t := range r.Targets {
 		if t.Unresponsive {
-			fmt.Fprintf(&b, "%s DID NOT RESPOND: its results below are not meaningful.\n", report.Printable(t.Name))
+			out.Printf("%s DID NOT RESPOND: its results below are not meaningful.\n", report.Printable(t.Name))
 		}
 	}
 	for _, t := range r.Targets {
-		writeChecks(&b, t.Name, t.Checks)
-		writeGrants(&b, "To grant the missing authorities, run:", t.Checks)
+		writeChecks(out, t.Name, t.Checks)
+		writeGrants(out, "To grant the missing authorities, run:", t.Checks)
 	}
-	writeChecks(&b, "this machine", r.Host)
-	writeGrants(&b, "To fix the failed checks on this machine:", r.Host)
-	return b.String()
+	writeChecks(out, "this machine", r.Host)
+	writeGrants(out, "To fix the failed checks on this machine:", r.Host)
 }
 
 // writeChecks writes a summary line and a table with one row per check.
-func writeChecks(b *strings.Builder, title string, rows []platform.CheckResult) {
+func writeChecks(out *cliutil.Text, title string, rows []platform.CheckResult) {
 	passed := 0
 	for _, row := range rows {
 		if row.Verdict == platform.Yes {
 			passed++
 		}
 	}
-	fmt.Fprintf(b, "%s: %d of %d checks passed\n", report.Printable(title), passed, len(rows))
-	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	out.Printf("%s: %d of %d checks passed\n", report.Printable(title), passed, len(rows))
+	table := cliutil.Table{Indent: "  "}
 	for _, row := range rows {
 		level := "required"
 		if row.Optional {
 			level = "optional"
 		}
-		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", row.Verdict, level, joinUses(row.Uses), report.Printable(row.Description))
+		table.Row(verdictStatus(row), level, joinUses(row.Uses), row.Description)
 		if row.Detail != "" && row.Verdict != platform.Yes {
-			fmt.Fprintf(w, "  \t\t\t  %s\n", report.Printable(row.Detail))
+			table.Row("", "", "", "  "+row.Detail)
 		}
 	}
-	_ = w.Flush() // writes to a strings.Builder cannot fail
-	b.WriteString("\n")
+	out.Table(&table)
+	out.Printf("\n")
+}
+
+func verdictStatus(row platform.CheckResult) cliutil.Status {
+	switch word := string(row.Verdict); {
+	case row.Verdict == platform.Yes:
+		return cliutil.Good(word)
+	case row.Verdict == platform.No && !row.Optional:
+		return cliutil.Bad(word)
+	default:
+		return cliutil.Warning(word)
+	}
 }
 
 // joinUses formats the operations for which a checked item is needed.
@@ -220,7 +228,7 @@ func joinUses(list []platform.Use) string {
 
 // writeGrants writes the commands that grant the authorities (IBM's term for permissions)
 // that rows report as missing. Each command is written once.
-func writeGrants(b *strings.Builder, title string, rows []platform.CheckResult) {
+func writeGrants(out *cliutil.Text, title string, rows []platform.CheckResult) {
 	var commands []string
 	for _, row := range rows {
 		for _, text := range row.Grant {
@@ -232,9 +240,9 @@ func writeGrants(b *strings.Builder, title string, rows []platform.CheckResult) 
 	if len(commands) == 0 {
 		return
 	}
-	b.WriteString(title + "\n")
+	out.Printf("%s\n", title)
 	for _, text := range commands {
-		b.WriteString("  " + report.Printable(text) + "\n")
+		out.Printf("  %s\n", report.Printable(text))
 	}
-	b.WriteString("\n")
+	out.Printf("\n")
 }

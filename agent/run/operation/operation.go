@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/progress"
 )
 
 // Env is the environment of one run, restore or prune.
@@ -39,8 +40,9 @@ type Env struct {
 	Stores   map[string]connect.Store // the settings that commands need, by store name
 	Backends map[string]store.Store   // the stores, by name
 
-	Log *slog.Logger
-	Now func() time.Time
+	Log          *slog.Logger
+	Now          func() time.Time
+	ShowProgress progress.Func // may be nil
 }
 
 // Owner returns the name under which the operation takes leases and changes holds.

@@ -117,7 +117,7 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 			}
 			id := recovery.SegmentID{QueueManager: t.Name, Library: library, Name: name}
 			if err := writer.Discard(ctx, id, settings); err != nil {
-				r.Log.Warn("cannot delete a temporary file of an interrupted restore", "run", rec.Run.ID, "segment", o.Name, "err", err)
+				r.warnings.Add("cannot delete a temporary file of an interrupted restore", err, "run", rec.Run.ID, "segment", o.Name)
 			}
 		}
 		for k := range t.Actions {

@@ -22,6 +22,8 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/progress"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -77,6 +79,7 @@ func Run(ctx context.Context, opts Options) ([]Result, error) {
 		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	r := &restorer{Options: opts}
+	defer r.warnings.Log(ctx, r.Log)
 	if opts.Gate.Mode() != connect.Apply {
 		return r.dryRun(ctx)
 	}
@@ -121,9 +124,11 @@ func (r *restorer) tryLedger(update func() error) {
 type restorer struct {
 	Options
 
-	holdID int64 // the hold that this restore placed, or 0
+	holdID int64           // the hold that this restore placed, or 0
+	meter  *progress.Meter // bytes restored; nil if progress is not shown
 
-	ledgerFailed bool // a ledger update failed, and the warning has been logged
+	warnings     repeat.Warnings // about single copies and files; logged at the end
+	ledgerFailed bool            // a ledger update failed, and the warning has been logged
 }
 
 // dryRun returns what would be restored.
@@ -150,7 +155,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	}
 	// A store may also hold segments of other logs with the same names, for example from
 	// before the queue manager was re-created.
-	storedOfAllLogs := sortStored(listStored(ctx, r.Backends, r.Store, r.Target.Name, r.Log), snap)
+	storedOfAllLogs := sortStored(listStored(ctx, r.Backends, r.Store, r.Target.Name, &r.warnings), snap)
 	restorable, err := restorableExtents(storedOfAllLogs, snap, r.Segments)
 	if err != nil {
 		return snap, nil, nil, err
@@ -292,6 +297,14 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 // receiver into the journal's chain of receivers only if the next newer receiver is
 // present. It returns an error only if ctx is canceled.
 func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wanted []storedSegment, results []Result) error {
+	var total int64
+	for _, result := range results {
+		if result.State == plugins.Planned {
+			total += result.Copy.Bytes
+		}
+	}
+	r.meter = r.ShowProgress.Start("restoring "+r.Target.Name, total, progress.Bytes)
+	defer r.meter.Finish()
 	stopReason := ""
 	for i := range results {
 		result := &results[i]
@@ -342,9 +355,11 @@ func (r *restorer) holdRestored(ctx context.Context, snap snapshot.Snapshot, res
 // restored. It goes on to the next copy only if a copy is damaged or unreadable, or if
 // its store has no library for save files (IBM i).
 func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Writer, seg storedSegment) (recovery.Copy, error) {
+	item := r.meter.Item(seg.copies[0].Bytes)
+	defer item.Finish()
 	var problems []error
 	for _, c := range seg.copies {
-		damaged, err := r.restoreCopy(ctx, writer, c)
+		damaged, err := r.restoreCopy(ctx, writer, c, item)
 		if err == nil {
 			return c, nil
 		}
@@ -358,20 +373,20 @@ func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Write
 
 // restoreCopy restores one copy. If that fails, damaged reports whether the cause was a
 // damaged or unreadable copy.
-func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) (damaged bool, err error) {
+func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c recovery.Copy, item *progress.Item) (damaged bool, err error) {
 	backend := r.Backends[c.Store]
 	content, err := backend.Open(ctx, c)
 	if err != nil {
 		return true, err
 	}
-	reader := &errorRecordingReader{Reader: content}
+	reader := &errorRecordingReader{Reader: item.Reader(content)}
 	_, err = writer.Restore(ctx, c, r.Stores[c.Store], reader)
 	err = errors.Join(err, content.Close())
 	damaged = errors.Is(reader.err, store.ErrDamaged) || errors.Is(err, store.ErrDamaged)
 	if damaged {
 		// Verify marks the copy as damaged in its store.
 		if verifyErr := backend.Verify(ctx, c); verifyErr != nil {
-			r.Log.Warn("the copy is damaged", "store", c.Store, "segment", c.Segment.String(), "err", verifyErr)
+			r.warnings.Add("the copy is damaged", verifyErr, "store", c.Store, "segment", c.Segment.String())
 		}
 	}
 	return damaged, err

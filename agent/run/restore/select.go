@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/repeat"
 )
 
 // This file selects the stored segments to restore, either by the operator's arguments or
@@ -48,7 +48,7 @@ func (seg storedSegment) key() observe.CopyKey { return observe.KeyOf(seg.copies
 // listStored returns a queue manager's segments that have a verified copy in the stores,
 // or only in the store named onlyStore if that is not empty. Names are reused, so several
 // segments may have the same name. Unreadable manifests are skipped.
-func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, queueManager string, log *slog.Logger) []storedSegment {
+func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, queueManager string, warnings *repeat.Warnings) []storedSegment {
 	found := make(map[observe.CopyKey][]recovery.Copy)
 	for name, s := range stores {
 		if onlyStore != "" && onlyStore != name {
@@ -57,7 +57,7 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 		for c, err := range s.List(ctx, queueManager) {
 			switch {
 			case err != nil:
-				log.Warn("cannot read a stored copy", "store", name, "err", err)
+				warnings.Add("cannot read a stored copy", err, "store", name)
 			case c.Verified && c.Segment.QueueManager == queueManager:
 				found[observe.KeyOf(c)] = append(found[observe.KeyOf(c)], c)
 			}
@@ -247,10 +247,11 @@ func ambiguousError(all []storedSegment, id recovery.SegmentID) error {
 	return fmt.Errorf("%s: %w; select one by its attach or detach time: %s", id, ErrAmbiguous, strings.Join(list, "; "))
 }
 
-// qualifiedName returns the name with the times that findByName accepts.
+// qualifiedName returns the name with the times that findByName accepts. An extent has no
+// times, so its log is named instead.
 func (seg storedSegment) qualifiedName() string {
 	if seg.opened.IsZero() {
-		return seg.id().Name + " of " + seg.describe()
+		return fmt.Sprintf("%s (%s)", seg.id().Name, cmp.Or(seg.copies[0].Incarnation, "unknown log"))
 	}
 	return fmt.Sprintf("%s@%s to %s", seg.id().Name, seg.opened.Format("2006-01-02T15:04:05"), seg.closed.Format("2006-01-02T15:04:05"))
 }

@@ -30,7 +30,8 @@ type App struct {
 	StateDir   string // --state
 	Format     string // --format
 
-	extraGrace    atomic.Int64 // set by ExtendGrace, in nanoseconds
+	bars          *progressBars // nil unless progress bars are enabled
+	extraGrace    atomic.Int64  // set by ExtendGrace, in nanoseconds
 	stopsBySignal atomic.Bool
 }
 
@@ -74,9 +75,12 @@ func (a *App) SetStopsBySignal() { a.stopsBySignal.Store(true) }
 func (a *App) StopsBySignal() bool { return a.stopsBySignal.Load() }
 
 // UseColor reports whether w is a terminal and neither NO_COLOR nor TERM=dumb is set.
-func UseColor(w io.Writer) bool {
+func UseColor(w io.Writer) bool { return os.Getenv("NO_COLOR") == "" && isTerminal(w) }
+
+// isTerminal reports whether w is a terminal that interprets escape sequences.
+func isTerminal(w io.Writer) bool {
 	file, ok := w.(*os.File)
-	return ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(file.Fd()))
+	return ok && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(file.Fd()))
 }
 
 // reportWidth returns the width of the terminal, up to 160 columns, or 0 (the default
@@ -101,8 +105,11 @@ func (a *App) ReportFormat() (report.Format, error) {
 
 // Print writes text to standard output. It escapes control characters, because the
 // text may contain names from files and targets.
-func (a *App) Print(text string) error {
-	if _, err := io.WriteString(a.Stdout, report.EscapeLines(text)); err != nil {
+func (a *App) Print(text string) error { return a.write(report.EscapeLines(text)) }
+
+// write writes escaped text to standard output.
+func (a *App) write(escaped string) error {
+	if _, err := io.WriteString(a.Stdout, escaped); err != nil {
 		return Failed(fmt.Errorf("writing the result: %w", err))
 	}
 	return nil
@@ -110,13 +117,20 @@ func (a *App) Print(text string) error {
 
 // PrintResult writes value as JSON or prints text(), depending on --format.
 func (a *App) PrintResult(value any, text func() string) error {
+	return a.PrintText(value, func(out *Text) { out.Printf("%s", text()) })
+}
+
+// PrintText is like [App.PrintResult] for text with tables or colour.
+func (a *App) PrintText(value any, writeText func(*Text)) error {
 	format, err := a.ReportFormat()
 	if err != nil {
 		return err
 	}
 	switch format {
 	case report.Text:
-		return a.Print(text())
+		out := Text{colour: UseColor(a.Stdout)}
+		writeText(&out)
+		return a.write(out.String())
 	case report.JSON:
 		encoder := json.NewEncoder(a.Stdout)
 		encoder.SetIndent("", "  ")

@@ -6,11 +6,11 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -68,7 +68,7 @@ func (a *app) pluginList(ctx context.Context) error {
 	}
 	thirdParty, listErr := reg.List()
 	list = append(list, thirdParty...)
-	if err := a.PrintResult(list, func() string { return formatList(list) }); err != nil {
+	if err := a.PrintText(list, func(out *cliutil.Text) { writeList(out, list) }); err != nil {
 		return err
 	}
 	if listErr != nil {
@@ -77,13 +77,11 @@ func (a *app) pluginList(ctx context.Context) error {
 	return nil
 }
 
-// formatList returns a line for each plugin, followed by any reason why it cannot be
+// writeList writes a line for each plugin, followed by any reason why it cannot be
 // started.
-func formatList(list []registry.Entry) string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.DiscardEmptyColumns)
-	detailsByRow := make(map[int]string)
-	for i, p := range list {
+func writeList(out *cliutil.Text, list []registry.Entry) {
+	var table cliutil.Table
+	for _, p := range list {
 		name, origin := p.Name, p.Origin
 		// Names and paths of third-party files are untrusted, so quote unusual ones.
 		if plugins.CheckName(name) != "" {
@@ -92,32 +90,22 @@ func formatList(list []registry.Entry) string {
 		if !shell.Printable(origin) {
 			origin = strconv.QuoteToASCII(origin)
 		}
-		if p.State == registry.BuiltIn {
-			origin = ""
+		state := cliutil.Bad(string(p.State))
+		switch p.State {
+		case registry.BuiltIn:
+			state, origin = cliutil.Good(string(p.State)), ""
+		case registry.Locked:
+			state = cliutil.Good(string(p.State))
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", name, orDash(p.Version), p.State, orDash(p.SHA256), origin)
+		table.Row(name, cmp.Or(p.Version, "-"), state, cmp.Or(p.SHA256, "-"), cliutil.Prose(origin))
 		if p.Reason != "" {
-			detailsByRow[i] = "    " + p.Reason + "\n"
+			table.Detailf("%s", p.Reason)
 		}
 		if p.Fix != "" {
-			detailsByRow[i] += "    to trust it, run: " + p.Fix + "\n"
+			table.Detailf("to trust it, run: %s", p.Fix)
 		}
 	}
-	_ = w.Flush() // cannot fail
-	// Insert the details after the table has been aligned, so that they do not affect the
-	// column widths.
-	var text strings.Builder
-	for i, line := range strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n") {
-		text.WriteString(strings.TrimRight(line, " ") + "\n" + detailsByRow[i])
-	}
-	return text.String()
-}
-
-func orDash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
+	out.Table(&table)
 }
 
 func (a *app) pluginDescribe(ctx context.Context, name string) error {
@@ -129,26 +117,24 @@ func (a *app) pluginDescribe(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return a.PrintResult(description, func() string { return formatDescription(description, hash) })
+	return a.PrintText(description, func(out *cliutil.Text) { writeDescription(out, description, hash) })
 }
 
-func formatDescription(description plugins.Description, hash string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s %s\n%s\n\n", description.Name, description.Version, description.Doc)
-	fmt.Fprintf(&b, "platforms  %s\n", joinStrings(description.Platforms))
-	fmt.Fprintf(&b, "queries    %s\n", joinStrings(description.Languages))
-	fmt.Fprintf(&b, "actions    %s\n", joinStrings(description.Actions))
-	fmt.Fprintf(&b, "sha256     %s\n", hash)
+func writeDescription(out *cliutil.Text, description plugins.Description, hash string) {
+	out.Printf("%s %s\n%s\n\n", description.Name, description.Version, description.Doc)
+	out.Printf("platforms  %s\n", joinStrings(description.Platforms))
+	out.Printf("queries    %s\n", joinStrings(description.Languages))
+	out.Printf("actions    %s\n", joinStrings(description.Actions))
+	out.Printf("sha256     %s\n", hash)
 	if len(description.Schema.Fields) > 0 {
-		fmt.Fprintf(&b, "\nconfig {    # %s\n", description.Schema.Doc)
-		w := tabwriter.NewWriter(&b, 0, 0, 1, ' ', 0)
+		out.Printf("\nconfig {    # %s\n", description.Schema.Doc)
+		table := cliutil.Table{Indent: "  "}
 		for _, f := range description.Schema.Fields {
-			fmt.Fprintf(w, "  %s\t# %s%s: %s\n", f.Name, f.Kind, formatFieldConstraints(f), f.Doc)
+			table.Row(f.Name, cliutil.Prose(fmt.Sprintf("# %s%s: %s", f.Kind, formatFieldConstraints(f), f.Doc)))
 		}
-		_ = w.Flush() // cannot fail
-		b.WriteString("}\n")
+		out.Table(&table)
+		out.Printf("}\n")
 	}
-	return b.String()
 }
 
 func joinStrings[T ~string](list []T) string {

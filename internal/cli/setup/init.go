@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -303,11 +302,15 @@ func (t target) Description() string {
 
 // formatColumns returns the rows as indented lines with aligned columns.
 func formatColumns(rows [][]string) string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	table := cliutil.Table{Indent: "  "}
 	for _, row := range rows {
-		fmt.Fprintln(w, "  "+strings.Join(row, "\t"))
+		cells := make([]any, len(row))
+		for i, cell := range row {
+			cells[i] = cliutil.Prose(cell)
+		}
+		table.Row(cells...)
 	}
-	_ = w.Flush() // a strings.Builder cannot fail
-	return b.String()
+	var out cliutil.Text
+	out.Table(&table)
+	return out.String()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/progress"
 )
 
 func (a *app) advanceCommand() *cobra.Command {
@@ -82,7 +83,7 @@ type advanceResult struct {
 }
 
 func (a *app) advance(ctx context.Context, e *sim.Estate, duration time.Duration) error {
-	workloads, err := e.Advance(ctx, duration, a.logProgress)
+	workloads, err := a.advanceWithProgress(ctx, e, duration)
 	if err != nil {
 		return err
 	}
@@ -100,8 +101,17 @@ func (a *app) advance(ctx context.Context, e *sim.Estate, duration time.Duration
 	})
 }
 
-func (a *app) logProgress(now time.Time) {
-	a.Log.Debug("clock advanced", "estate", a.dir, "now", now.Format(time.DateTime))
+func (a *app) advanceWithProgress(ctx context.Context, e *sim.Estate, duration time.Duration) ([]sim.WorkloadResult, error) {
+	show, stop := a.StartProgress()
+	defer stop()
+	meter := show.Start("simulating", int64(duration), progress.Nanoseconds)
+	defer meter.Finish()
+	previous := e.Now()
+	return e.Advance(ctx, duration, func(now time.Time) {
+		a.Log.Debug("clock advanced", "estate", a.dir, "now", now.Format(time.DateTime))
+		meter.Add(int64(now.Sub(previous)))
+		previous = now
+	})
 }
 
 // formatWorkload returns a summary line, followed by a line for each kind of failure.

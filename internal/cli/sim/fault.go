@@ -1,10 +1,6 @@
 package sim
 
 import (
-	"fmt"
-	"strings"
-	"text/tabwriter"
-
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/core/mq"
@@ -53,18 +49,22 @@ type faultInfo struct {
 
 func (a *app) listFaults() error {
 	var list []faultInfo
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	for i, platform := range sim.Platforms() {
-		if i > 0 {
-			fmt.Fprintln(w)
-		}
-		fmt.Fprintf(w, "%s:\n", platform)
+	for _, platform := range sim.Platforms() {
 		for _, fault := range sim.Faults(platform) {
 			list = append(list, faultInfo{platform, fault.Name, fault.Args, fault.Doc})
-			fmt.Fprintf(w, "  %s\t%s\n", fault.Usage(), fault.Doc)
 		}
 	}
-	_ = w.Flush() // cannot fail
-	return a.PrintResult(list, b.String)
+	return a.PrintText(list, func(out *cliutil.Text) {
+		for i, platform := range sim.Platforms() {
+			if i > 0 {
+				out.Printf("\n")
+			}
+			out.Printf("%s:\n", platform)
+			table := cliutil.Table{Indent: "  "}
+			for _, fault := range sim.Faults(platform) {
+				table.Row(fault.Usage(), fault.Doc)
+			}
+			out.Table(&table)
+		}
+	})
 }

@@ -2,8 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -67,13 +65,11 @@ func (a *app) listProfiles() error {
 		}
 		all = append(all, p)
 	}
-	return a.PrintResult(all, func() string {
-		var b strings.Builder
-		w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	return a.PrintText(all, func(out *cliutil.Text) {
+		var table cliutil.Table
 		for _, p := range all {
-			fmt.Fprintf(w, "%s\t%s\n", p.Name, p.Description)
+			table.Row(p.Name, p.Description)
 		}
-		_ = w.Flush() // cannot fail
-		return b.String()
+		out.Table(&table)
 	})
 }

@@ -1,0 +1,216 @@
+package cliutil
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/vbauerster/mpb/v8"
+	"github.com/vbauerster/mpb/v8/decor"
+	"golang.org/x/term"
+
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/progress"
+)
+
+// EnableProgress allows progress bars if standard error is a terminal. It returns the
+// writer that the log must use, so that log lines appear above the bars.
+func (a *App) EnableProgress() io.Writer {
+	if !isTerminal(a.Stderr) {
+		return a.Stderr
+	}
+	a.bars = &progressBars{out: a.Stderr}
+	return a.bars
+}
+
+// StartProgress returns a function that shows a bar for each meter, or nil if bars are
+// not enabled. The caller must call stop, which removes the bars, before it prints.
+func (a *App) StartProgress() (show progress.Func, stop func()) {
+	if a.bars == nil {
+		return nil, func() {}
+	}
+	return a.bars.show, a.bars.stop
+}
+
+// WithProgress calls operation with a service that shows progress bars, and removes the
+// bars before it returns.
+func WithProgress[T any](a *App, operation func(*service.Service) (T, error)) (T, error) {
+	show, stop := a.StartProgress()
+	defer stop()
+	svc := a.Service()
+	svc.Hooks.Progress = show
+	return operation(svc)
+}
+
+// refreshInterval is the time between two updates of the bars.
+const refreshInterval = 100 * time.Millisecond
+
+// progressBars draws meters on a terminal. From the first meter until stop, only its own
+// goroutine writes to the terminal, and show and Write only add to queues. A terminal that
+// accepts no output, as after Ctrl-S, therefore does not delay the operation.
+type progressBars struct {
+	out io.Writer
+
+	mu       sync.Mutex
+	meters   []*progress.Meter // not yet shown
+	log      []byte            // not yet written
+	stopping chan struct{}     // closed by stop; nil unless the goroutine is running
+	stopped  sync.WaitGroup
+}
+
+func (p *progressBars) show(m *progress.Meter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.meters = append(p.meters, m)
+	if p.stopping == nil {
+		stopping := make(chan struct{})
+		p.stopping = stopping
+		p.stopped.Go(func() { p.draw(stopping) })
+	}
+}
+
+// Write writes or queues log lines.
+func (p *progressBars) Write(lines []byte) (int, error) {
+	p.mu.Lock()
+	if p.stopping == nil {
+		p.mu.Unlock()
+		return p.out.Write(lines)
+	}
+	defer p.mu.Unlock()
+	p.log = append(p.log, lines...)
+	return len(lines), nil
+}
+
+// stop removes the bars and writes the queued log lines.
+func (p *progressBars) stop() {
+	p.mu.Lock()
+	if p.stopping != nil {
+		close(p.stopping)
+	}
+	p.mu.Unlock()
+	p.stopped.Wait()
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.log) > 0 {
+		_, _ = p.out.Write(p.log) // slog ignores write errors too
+	}
+	p.stopping, p.meters, p.log = nil, nil, nil
+}
+
+// draw updates the terminal until stopping is closed.
+func (p *progressBars) draw(stopping <-chan struct{}) {
+	ticker := time.NewTicker(refreshInterval)
+	defer ticker.Stop()
+	display := barDisplay{out: p.out, bars: make(map[*progress.Meter]*mpb.Bar)}
+	for last := false; ; {
+		p.mu.Lock()
+		meters, log := p.meters, p.log
+		p.meters, p.log = nil, nil
+		p.mu.Unlock()
+		for _, m := range meters {
+			display.add(m)
+		}
+		display.writeLog(log)
+		display.update(last)
+		if last {
+			return
+		}
+		select {
+		case <-ticker.C:
+		case <-stopping:
+			last = true
+		}
+	}
+}
+
+// barDisplay is the set of bars on the terminal.
+type barDisplay struct {
+	out  io.Writer
+	bars map[*progress.Meter]*mpb.Bar
+	// container is nil while there are no bars. mpb writes log lines with the next frame,
+	// and would lose them if it were shut down with no bar left to draw.
+	container *mpb.Progress
+}
+
+func (d *barDisplay) add(m *progress.Meter) {
+	if d.container == nil {
+		// The last column stays empty, because some terminals wrap a full line.
+		d.container = mpb.New(mpb.WithOutput(frameWriter{d.out}), mpb.ForceTTY(), mpb.WithAutoRefresh(),
+			mpb.WithWidth(min(terminalWidth(d.out), 100)-1), mpb.WithRefreshRate(refreshInterval))
+	}
+	started := time.Now()
+	// With a total of 0, mpb leaves it to update to end the bar.
+	bar := d.container.AddBar(0,
+		mpb.PrependDecorators(decor.Name(report.Printable(m.Label), decor.WCSyncWidthR)),
+		mpb.AppendDecorators(decor.Any(func(s decor.Statistics) string { return formatProgress(m, s.Current, time.Since(started)) })))
+	bar.SetTotal(m.Total, false)
+	d.bars[m] = bar
+}
+
+func (d *barDisplay) writeLog(lines []byte) {
+	out := d.out
+	if d.container != nil {
+		out = d.container
+	}
+	if len(lines) > 0 {
+		_, _ = out.Write(lines) // slog ignores write errors too
+	}
+}
+
+// update copies the meters' values to their bars, and removes the bars of finished meters.
+func (d *barDisplay) update(removeAll bool) {
+	for m, bar := range d.bars {
+		done, finished := m.State()
+		bar.SetCurrent(done)
+		if finished || removeAll {
+			bar.Abort(true /* drop */)
+			delete(d.bars, m)
+		}
+	}
+	if len(d.bars) == 0 && d.container != nil {
+		d.container.Wait()
+		d.container = nil
+	}
+}
+
+// frameWriter writes mpb's frames. It starts each in the first column, because the
+// terminal's echo of Ctrl-C moves the cursor, and it ignores errors, which would shut mpb
+// down.
+type frameWriter struct{ out io.Writer }
+
+func (w frameWriter) Write(frame []byte) (int, error) {
+	_, _ = w.out.Write(append([]byte{'\r'}, frame...))
+	return len(frame), nil
+}
+
+// terminalWidth returns the width of w, or 80 if it reports none, like a serial console.
+func terminalWidth(w io.Writer) int {
+	if file, ok := w.(*os.File); ok {
+		if columns, _, err := term.GetSize(int(file.Fd())); err == nil && columns > 1 {
+			return columns
+		}
+	}
+	return 80
+}
+
+// formatProgress formats the amount done, the average rate and the estimated remaining
+// time. The text is padded, so that the bar keeps its length.
+func formatProgress(m *progress.Meter, done int64, elapsed time.Duration) string {
+	format := humanize.Bytes
+	if m.Unit == progress.Nanoseconds {
+		format = func(n int64) string { return fmt.Sprintf("%.1fh", time.Duration(n).Hours()) }
+	}
+	rate, eta := "-", "-"
+	if done > 0 && elapsed >= refreshInterval {
+		perSecond := float64(done) / elapsed.Seconds()
+		rate = format(int64(perSecond)) + "/s"
+		seconds := min(float64(m.Total-done)/perSecond, (999 * time.Hour).Seconds())
+		eta = (time.Duration(seconds+0.5) * time.Second).String()
+	}
+	return fmt.Sprintf("%9s / %s %11s  ETA %-6s", format(done), format(m.Total), rate, eta)
+}

@@ -1,0 +1,128 @@
+package cliutil
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"github.com/mqhk/mqhk/agent/report"
+)
+
+// Text is the text output of a command. It escapes everything that is written to it, so
+// its only control characters are line breaks and the colours of a [Status]. The zero
+// value is empty and uses no colour.
+type Text struct {
+	colour bool
+	b      strings.Builder
+}
+
+// Printf appends formatted text. Line breaks in the arguments are kept.
+func (t *Text) Printf(format string, args ...any) {
+	t.b.WriteString(report.EscapeLines(fmt.Sprintf(format, args...)))
+}
+
+// Statusf appends a status, followed by formatted text.
+func (t *Text) Statusf(status Status, format string, args ...any) {
+	t.b.WriteString(t.cell(status))
+	t.Printf(format, args...)
+}
+
+// String returns the text.
+func (t *Text) String() string { return t.b.String() }
+
+// Status is a word that is coloured on a terminal.
+type Status struct {
+	word   string
+	colour text.Color
+}
+
+// Good returns a green status.
+func Good(word string) Status { return Status{word, text.FgGreen} }
+
+// Warning returns a yellow status.
+func Warning(word string) Status { return Status{word, text.FgYellow} }
+
+// Bad returns a red status.
+func Bad(word string) Status { return Status{word, text.FgRed} }
+
+// Neutral returns a status without colour.
+func Neutral(word string) Status { return Status{word: word} }
+
+// Prose is a table cell that may contain letters outside ASCII. They are escaped in all
+// other cells, so that two different names never look the same.
+type Prose string
+
+// Table is a table without borders. Each row is one line, and columns are separated by at
+// least two spaces.
+type Table struct {
+	Indent string
+
+	rows    [][]any
+	details map[int][]string // by the number of rows that precede them
+}
+
+// Row adds a row. A cell is a [Status], [Prose] or any value that fmt can print. An empty
+// cell stays empty.
+func (t *Table) Row(cells ...any) { t.rows = append(t.rows, cells) }
+
+// Detailf adds an indented line below the last row. It does not affect the column widths.
+func (t *Table) Detailf(format string, args ...any) {
+	if t.details == nil {
+		t.details = make(map[int][]string)
+	}
+	t.details[len(t.rows)] = append(t.details[len(t.rows)], fmt.Sprintf(format, args...))
+}
+
+// Table appends a table.
+func (t *Text) Table(content *Table) {
+	if len(content.rows) == 0 {
+		return
+	}
+	w := table.NewWriter()
+	w.SetStyle(table.Style{Box: table.BoxStyle{PaddingRight: "  "}})
+	for _, cells := range content.rows {
+		row := make(table.Row, len(cells))
+		for i, cell := range cells {
+			row[i] = t.cell(cell)
+		}
+		w.AppendRow(row)
+	}
+	for i, line := range strings.Split(w.Render(), "\n") {
+		t.b.WriteString(strings.TrimRight(content.Indent+line, " ") + "\n")
+		for _, detail := range content.details[i+1] {
+			t.b.WriteString(content.Indent + "    " + t.cell(detail) + "\n")
+		}
+	}
+}
+
+// cell returns a value as one escaped line.
+func (t *Text) cell(value any) string {
+	switch v := value.(type) {
+	case Status:
+		if t.colour && v.colour != text.Reset {
+			return v.colour.EscapeSeq() + report.Printable(v.word) + text.Reset.EscapeSeq()
+		}
+		return report.Printable(v.word)
+	case Prose:
+		return report.EscapeLines(strings.ReplaceAll(string(v), "\n", " "))
+	default:
+		return report.Printable(fmt.Sprint(v))
+	}
+}
+
+// CommonZone returns the time zone of the times if they all have the same, and otherwise
+// UTC.
+func CommonZone(times []time.Time) *time.Location {
+	if len(times) == 0 {
+		return time.UTC
+	}
+	for _, t := range times {
+		if t.Format(time.RFC3339) != t.In(times[0].Location()).Format(time.RFC3339) {
+			return time.UTC
+		}
+	}
+	return times[0].Location()
+}

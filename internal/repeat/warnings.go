@@ -1,0 +1,38 @@
+package repeat
+
+import (
+	"context"
+	"log/slog"
+)
+
+// Warnings collects warnings so that similar ones can be logged as one. The zero value is
+// empty. It is not safe for concurrent use.
+type Warnings struct{ list []warning }
+
+type warning struct {
+	message string
+	err     error
+	attrs   []any
+}
+
+// Add collects a warning about err. attrs are further log attributes.
+func (w *Warnings) Add(message string, err error, attrs ...any) {
+	w.list = append(w.list, warning{message, err, attrs})
+}
+
+// Log logs the first of each group of similar warnings, with their count and the last
+// error. It logs the others at debug level.
+func (w *Warnings) Log(ctx context.Context, log *slog.Logger) {
+	for _, group := range Group(w.list, func(w warning) [2]string { return [2]string{w.message, Pattern(w.err.Error())} }) {
+		for i, item := range group {
+			level, itemLog := slog.LevelDebug, log.With(item.attrs...).With("err", item.err)
+			if i == 0 {
+				level = slog.LevelWarn
+			}
+			if i == 0 && len(group) > 1 {
+				itemLog = itemLog.With("count", len(group), "last", group[len(group)-1].err)
+			}
+			itemLog.Log(ctx, level, item.message) //nolint:sloglint // the callers of Add pass constants
+		}
+	}
+}
