@@ -52,7 +52,7 @@ func (b *block) labelPos(raw *hclsyntax.Block, i int) Position {
 // argument reads an argument of the given kind. It returns false if the argument is
 // absent or, after reporting an error, if it has another kind.
 func (b *block) argument(name string, want valueKind) (value, bool) {
-	b.knownArgs = append(b.knownArgs, name)
+	b.declare(name)
 	attribute, ok := b.body.Attributes[name]
 	if !ok {
 		return value{}, false
@@ -140,9 +140,10 @@ func (b *block) flag(name string) bool {
 	return v.flag
 }
 
-// enum reads a string that must be one of choices; the first is the default. For any
-// other value it reports an error and returns "".
-func (b *block) enum(name string, choices ...string) string {
+// enum reads a string that must be one of the declared values; the first is the
+// default. For any other value it reports an error and returns "".
+func (b *block) enum(name string) string {
+	choices := b.declare(name).OneOf
 	v, ok := b.argument(name, stringValue)
 	switch {
 	case !b.has(name):
@@ -156,8 +157,10 @@ func (b *block) enum(name string, choices ...string) string {
 	return v.text
 }
 
-// count reads an integer between low and high.
-func (b *block) count(name string, low, high int64) int {
+// count reads an integer within the declared bounds.
+func (b *block) count(name string) int {
+	field := b.declare(name)
+	low, high := field.Min, field.Max
 	v, ok := b.argument(name, numberValue)
 	if ok && (v.number < low || v.number > high) {
 		b.diags.add(v.at, "out of range", "%s must be between %d and %d", name, low, high)
@@ -166,10 +169,12 @@ func (b *block) count(name string, low, high int64) int {
 	return int(v.number)
 }
 
-// duration reads a duration such as "30m", which must be between low and high. A number
-// without a unit is an error. It returns fallback if the argument is absent.
-func (b *block) duration(name string, fallback, low, high time.Duration) time.Duration {
-	b.knownArgs = append(b.knownArgs, name)
+// duration reads a duration such as "30m", within the declared bounds. A number
+// without a unit is an error. It returns the declared default if the argument is absent.
+func (b *block) duration(name string) time.Duration {
+	field := b.declare(name)
+	fallback, _ := field.Default.(time.Duration)
+	low, high := time.Duration(field.Min), time.Duration(field.Max)
 	if !b.has(name) {
 		return fallback
 	}
@@ -186,10 +191,11 @@ func (b *block) duration(name string, fallback, low, high time.Duration) time.Du
 	return d
 }
 
-// size reads a size such as "100MiB", which must be between low and high bytes. A number
+// size reads a size such as "100MiB", within the declared bounds. A number
 // without a unit is an error. It returns 0 if the argument is absent.
-func (b *block) size(name string, low, high int64) int64 {
-	b.knownArgs = append(b.knownArgs, name)
+func (b *block) size(name string) int64 {
+	field := b.declare(name)
+	low, high := field.Min, field.Max
 	if !b.has(name) {
 		return 0
 	}
@@ -214,7 +220,7 @@ func (b *block) list(name string) []value {
 
 // blocks returns the nested blocks of a type, in file order.
 func (b *block) blocks(kind string) []*hclsyntax.Block {
-	b.knownBlocks = append(b.knownBlocks, kind)
+	b.knownBlocks = append(b.knownBlocks, declaredBlock(kind).Name)
 	var found []*hclsyntax.Block
 	for _, inner := range b.body.Blocks {
 		if inner.Type == kind {

@@ -10,5 +10,6 @@
 // The caller passes validators and schemas for cron expressions, plugin settings and the
 // like in [Checks]; their errors are reported as diagnostics too.
 //
-// The language is documented in docs/policies.md.
+// The language is declared in language.go and documented in
+// docs/reference/configuration.md.
 package policies

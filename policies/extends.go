@@ -137,7 +137,7 @@ func (r *reader) overrideStore(b *block, p *Policy) {
 // mode apply to every task.
 func (r *reader) overrideSchedules(b *block, p *Policy, s Schedule) {
 	s.At = p.extendsAt
-	if mode := b.enum("mode", string(Plan), string(Apply)); b.has("mode") {
+	if mode := b.enum("mode"); b.has("mode") {
 		s.Mode, s.At = Mode(mode), b.pos("mode")
 	}
 	if raw := b.single("schedule"); raw != nil {
@@ -164,7 +164,7 @@ func (r *reader) readScheduleOverride(policy, b *block, s *Schedule) {
 	if zone := b.text("timezone"); b.has("timezone") {
 		s.Timezone = zone
 	}
-	if mode := b.enum("mode", string(Plan), string(Apply)); b.has("mode") {
+	if mode := b.enum("mode"); b.has("mode") {
 		s.Mode = Mode(mode)
 		if policy.has("mode") {
 			r.diags.add(b.pos("mode"), "mode set twice", "it is also set at %s; remove one of them", policy.pos("mode"))

@@ -31,10 +31,6 @@ import (
 //	}
 const LockName = "plugins.lock.hcl"
 
-// maxProtocol is the highest protocol version accepted in a lock file. It only catches
-// typos.
-const maxProtocol = 1000
-
 // Lock is a parsed lock file: the third-party plugins that may be started, with the
 // hashes of their executables.
 type Lock struct {
@@ -133,7 +129,7 @@ func readLockedPlugin(s *source, raw *hclsyntax.Block, diags *Diagnostics) (Lock
 		diags.add(b.pos("version"), "invalid version", "%s", problem)
 	}
 	b.require("protocol", "write protocol = 1, the plugin's protocol version")
-	p.Protocol = b.count("protocol", 1, maxProtocol)
+	p.Protocol = b.count("protocol")
 	seen := make(map[string]Position)
 	for _, raw := range b.blocks("file") {
 		platform, hash, at := readLockedFile(s, raw, diags)

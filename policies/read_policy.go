@@ -16,19 +16,6 @@ import (
 // schedule) into the types of policy.go. Errors are collected as diagnostics, and reading
 // continues. See [reader] and [block].
 
-// These are the bounds for task arguments. They catch typos and are not a safety mechanism.
-const (
-	maxSegments = 100000
-	maxMinAge   = 3650 * day
-	maxDeletes  = 1000000
-)
-
-// Valid values of the strategy and unsaved arguments.
-var (
-	strategyNames = []string{recovery.Conservative.String(), recovery.FastStartup.String(), recovery.Aggressive.String()}
-	unsavedNames  = []string{recovery.HoldUnsaved.String(), recovery.SaveUnsaved.String(), recovery.DeleteUnsaved.String()}
-)
-
 // readPolicy reads a policy block.
 func (r *reader) readPolicy(raw *hclsyntax.Block) {
 	b := openBlock(r.source, raw, r.diags, "name")
@@ -94,10 +81,10 @@ func (r *reader) readTask(raw *hclsyntax.Block) (Task, bool) {
 	t.Strategy = readStrategy(b)
 	r.readAllow(b, &t)
 	t.Store = r.readStoreName(b)
-	t.Margin = b.count("margin", 0, maxSegments)
-	t.KeepNewest = b.count("keep_newest", 0, maxSegments)
-	t.MinAge = b.duration("min_age", 0, 0, maxMinAge)
-	t.Unsaved, _ = recovery.ParseUnsaved(b.enum("unsaved", unsavedNames...))
+	t.Margin = b.count("margin")
+	t.KeepNewest = b.count("keep_newest")
+	t.MinAge = b.duration("min_age")
+	t.Unsaved, _ = recovery.ParseUnsaved(b.enum("unsaved"))
 	if t.Unsaved == recovery.SaveUnsaved && !b.has("store") {
 		b.reportMissing(b.pos("unsaved"), "missing store", `unsaved = "save" needs a store: store = "NAME"`)
 	}
@@ -138,8 +125,8 @@ func (r *reader) readLimits(raw *hclsyntax.Block) Limits {
 		return Limits{}
 	}
 	limits := Limits{
-		MaxDeletes: b.count("max_deletes", 1, maxDeletes),
-		MaxPercent: b.count("max_percent", 1, 100),
+		MaxDeletes: b.count("max_deletes"),
+		MaxPercent: b.count("max_percent"),
 	}
 	b.finish()
 	return limits
@@ -148,7 +135,7 @@ func (r *reader) readLimits(raw *hclsyntax.Block) Limits {
 func readStrategy(b *block) recovery.Strategy {
 	const hint = `specify which recoveries must work without a restore: strategy = "conservative", "fast-startup" or "aggressive"`
 	b.require("strategy", hint)
-	strategy, _ := recovery.ParseStrategy(b.enum("strategy", strategyNames...))
+	strategy, _ := recovery.ParseStrategy(b.enum("strategy"))
 	return strategy
 }
 
@@ -214,14 +201,14 @@ func (r *reader) readSchedule(raw *hclsyntax.Block) *Schedule {
 	s := &Schedule{
 		Cron:     b.text("cron"),
 		Timezone: b.text("timezone"),
-		Mode:     Mode(b.enum("mode", string(Plan), string(Apply))),
-		CatchUp:  CatchUp(b.enum("catch_up", string(Once), string(Skip))),
-		Overlap:  Overlap(b.enum("overlap", string(SkipRun), string(QueueRun))),
-		Jitter:   b.duration("jitter", 0, 0, day),
-		Timeout:  b.duration("timeout", DefaultTimeout, time.Minute, 7*day),
+		Mode:     Mode(b.enum("mode")),
+		CatchUp:  CatchUp(b.enum("catch_up")),
+		Overlap:  Overlap(b.enum("overlap")),
+		Jitter:   b.duration("jitter"),
+		Timeout:  b.duration("timeout"),
 		At:       b.at,
 	}
-	s.CatchUpWithin = b.duration("catch_up_within", defaultCatchUpWithin, time.Minute, 7*day)
+	s.CatchUpWithin = b.duration("catch_up_within")
 	if s.CatchUp == Skip {
 		if b.has("catch_up_within") {
 			r.diags.add(b.pos("catch_up_within"), "argument has no effect", `with catch_up = "skip" missed runs are never started`)

@@ -41,7 +41,7 @@ func (r *reader) readManager(raw *hclsyntax.Block) {
 	t := Target{At: b.labelPos(raw, 0)}
 	t.Name = b.labels[0]
 	b.require("platform", `write platform = "ibmi", "multiplatforms" or "zos"`)
-	t.Platform = mq.Platform(b.enum("platform", platformNames...))
+	t.Platform = mq.Platform(b.enum("platform"))
 	if problem := checkManagerName(t.Name, t.Platform); problem != "" && (b.hasKind("platform", stringValue) || t.Name == "") {
 		r.diags.add(t.At, "invalid queue manager name", "%s", problem)
 	}
@@ -151,8 +151,6 @@ func (r *reader) checkMembers() {
 	}
 }
 
-var storeKinds = []string{"directory", "savf", "external", "command"}
-
 // Store defines where segments are saved before they are deleted.
 type Store struct {
 	Name           string
@@ -175,7 +173,7 @@ func (r *reader) readStore(raw *hclsyntax.Block) {
 		r.diags.add(s.At, "invalid name", "%s", problem)
 	}
 	b.require("kind", `write kind = "directory", "savf", "external" or "command"`)
-	s.Kind = b.enum("kind", storeKinds...)
+	s.Kind = b.enum("kind")
 	s.Path = r.readStorePath(b, s.Kind)
 	s.SameFilesystem = b.flag("same_filesystem")
 	if r.checks.Stores == nil { // no schemas were supplied
@@ -257,21 +255,6 @@ func (r *reader) checkSettings(s Settings, kind string, at Position, blockType s
 	return len(problems) == 0
 }
 
-// These are the bounds for the limits in a plugins block. They catch typos: a limit below
-// the minimum would stop a well-behaved plugin.
-const (
-	maxStartLimit  = 10 * time.Minute
-	maxCallLimit   = day
-	maxStopLimit   = time.Minute
-	minMemory      = 32 << 20
-	maxMemory      = 1 << 40
-	maxQueries     = 100_000_000
-	minMessageSize = 1 << 20
-	maxMessageSize = 256 << 20
-	maxPlanSize    = 64 << 30
-	maxLogRate     = 1_000_000
-)
-
 // PluginSettings holds the directory of third-party plugins and the resource limits for
 // each plugin. A zero limit selects the plugin host's default.
 type PluginSettings struct {
@@ -300,14 +283,14 @@ func (r *reader) readPlugins(raw *hclsyntax.Block) {
 	}
 	r.config.Plugins = PluginSettings{
 		Directory:  r.readPluginDirectory(b),
-		StartLimit: b.duration("start_limit", 0, time.Second, maxStartLimit),
-		CallLimit:  b.duration("call_limit", 0, time.Second, maxCallLimit),
-		StopLimit:  b.duration("stop_limit", 0, 100*time.Millisecond, maxStopLimit),
-		Memory:     b.size("memory", minMemory, maxMemory),
-		Queries:    b.count("questions", 1, maxQueries), // in HCL, queries are called "questions"
-		Message:    b.size("message", minMessageSize, maxMessageSize),
-		Plan:       b.size("plan", minMessageSize, maxPlanSize),
-		LogRate:    b.count("log_rate", 1, maxLogRate),
+		StartLimit: b.duration("start_limit"),
+		CallLimit:  b.duration("call_limit"),
+		StopLimit:  b.duration("stop_limit"),
+		Memory:     b.size("memory"),
+		Queries:    b.count("questions"), // in HCL, queries are called "questions"
+		Message:    b.size("message"),
+		Plan:       b.size("plan"),
+		LogRate:    b.count("log_rate"),
 		At:         b.at,
 	}
 	b.finish()

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Settings limits the resources of a plugin. A zero field selects the default.
+// Settings limits the resources of a plugin. A zero field selects the default. The
+// defaults are also documented in policies/language.go.
 type Settings struct {
 	StartTimeout         time.Duration // launch, handshake and Describe; default 10 s
 	CallTimeout          time.Duration // one call; default 10 min

@@ -2,7 +2,7 @@ package record
 
 // Reclaim is the answer to "mqhk plan --need", which asks how to free a given amount of
 // space on a target. The answer is a list of steps. Each step gives up one more policy
-// setting or recovery guarantee, and so allows more segments to be deleted. Reclaim is
+// setting or recovery guarantee, and so allows more segments to be deleted. It is
 // advice only and adds no actions to the plan.
 type Reclaim struct {
 	Bytes    int64           `json:"bytes"`             // requested amount
@@ -26,13 +26,13 @@ type ReclaimStep struct {
 	//   - rebuild: media recovery then needs a restore first
 	//   - restart: a restart then needs a restore first
 	Cost        string `json:"cost"`
-	Explanation string `json:"why"`   // Cost as a sentence
-	First       string `json:"first"` // oldest segment
-	Last        string `json:"last"`  // newest segment
-	Segments    int    `json:"segments"`
-	Save        int    `json:"save"` // how many of Segments must be archived ("saved") first
-	Bytes       int64  `json:"bytes"`
-	TotalBytes  int64  `json:"total_bytes"` // including earlier steps
+	Explanation string `json:"why"`         // Cost as a sentence
+	First       string `json:"first"`       // oldest segment
+	Last        string `json:"last"`        // newest segment
+	Segments    int    `json:"segments"`    // number of segments
+	Save        int    `json:"save"`        // how many of Segments must be archived ("saved") first
+	Bytes       int64  `json:"bytes"`       // space that the step frees; an unknown size counts as 0
+	TotalBytes  int64  `json:"total_bytes"` // space freed, including earlier steps
 	// SegmentsToDelete is how many of the step's segments, oldest first, must be deleted
 	// to reach Reclaim.Bytes. It is 0 if even all of them free too little, or if the
 	// earlier steps suffice.
@@ -46,11 +46,11 @@ type ReclaimStep struct {
 // RetainedGroup describes segments that no step frees and that are all kept for the same
 // reason.
 type RetainedGroup struct {
-	Reason      string `json:"reason"` // stable code, such as "min-age"; see Segment.Reason
-	Explanation string `json:"why"`    // Reason as a sentence
-	First       string `json:"first"`
-	Last        string `json:"last"`
-	Segments    int    `json:"segments"`
-	Bytes       int64  `json:"bytes"`
+	Reason      string `json:"reason"`         // stable code, such as "min-age"; see Segment.Reason
+	Explanation string `json:"why"`            // Reason as a sentence
+	First       string `json:"first"`          // oldest segment
+	Last        string `json:"last"`           // newest segment; other segments may lie between the two
+	Segments    int    `json:"segments"`       // number of segments
+	Bytes       int64  `json:"bytes"`          // their total size
 	Hint        string `json:"hint,omitempty"` // suggested remedy
 }

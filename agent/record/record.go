@@ -12,11 +12,11 @@ const Schema = "mqhk.report/v1"
 
 // Record is the result of one run.
 type Record struct {
-	Schema  string   `json:"schema"`
+	Schema  string   `json:"schema"`  // always "mqhk.report/v1"
 	DryRun  bool     `json:"dry_run"` // no action was started
 	Run     Run      `json:"run"`
 	Targets []Target `json:"targets"`
-	Totals  Totals   `json:"totals"` // sum over Targets
+	Totals  Totals   `json:"totals"` // sum over Targets; not meaningful if a target has several policies
 }
 
 // Only returns the part of the record that is about one target.
@@ -33,30 +33,29 @@ func (r Record) Only(target string) Record {
 
 // Run holds the fields that differ between two runs over identical observations.
 type Run struct {
-	ID       string   `json:"id"`
+	ID       string   `json:"id"`       // as shown by mqhk history
 	Mode     string   `json:"mode"`     // plan, apply, or a command such as prune
-	Started  string   `json:"started"`  // RFC 3339
-	Finished string   `json:"finished"` // RFC 3339
-	Outcome  string   `json:"outcome"`
-	Host     string   `json:"host"` // where the agent ran
-	Plugins  []Plugin `json:"plugins"`
+	Started  string   `json:"started"`  // start time, RFC 3339
+	Finished string   `json:"finished"` // end time, RFC 3339
+	Outcome  string   `json:"outcome"`  // planned, done, partial, failed, interrupted, skipped or unfinished
+	Host     string   `json:"host"`     // where the agent ran
+	Plugins  []Plugin `json:"plugins"`  // plugins that the run started
 	// Simulated lists the targets that are simulated.
 	Simulated []string `json:"simulated,omitempty"`
 	// Key identifies the scheduled run by its due time, and is empty for a manual run.
-	// Late is set if this run catches up on a missed one.
 	Key  string `json:"key,omitempty"`
-	Late bool   `json:"late,omitempty"`
+	Late bool   `json:"late,omitempty"` // the run catches up on a missed scheduled run
 	// Skipped lists the tasks that another agent had locked or already run.
 	Skipped []Skipped `json:"skipped,omitempty"`
-	// Plan is the ID of the saved plan that was applied, if any.
+	// Plan identifies the saved plan that was applied, if any.
 	Plan string `json:"plan,omitempty"`
 }
 
 // Skipped is a task that this run did not perform because of another agent.
 type Skipped struct {
-	Target string `json:"target"`
-	Task   string `json:"task"` // policy/task
-	Reason string `json:"why"`
+	Target string `json:"target"`          // name of the target
+	Task   string `json:"task"`            // as POLICY/TASK
+	Reason string `json:"why"`             // which agent has locked or run the task
 	Until  string `json:"until,omitempty"` // expiry of the other agent's lease, RFC 3339
 	// AlreadyRun is set if another agent completed the same scheduled run.
 	AlreadyRun bool `json:"fired,omitempty"`
@@ -64,45 +63,43 @@ type Skipped struct {
 
 // Plugin is a plugin that the run started.
 type Plugin struct {
-	Name    string `json:"name"`
-	Version string `json:"version"`
-	SHA256  string `json:"sha256"` // of the executable
+	Name    string `json:"name"`    // as written in tasks
+	Version string `json:"version"` // as reported by the plugin
+	SHA256  string `json:"sha256"`  // hash of the executable
 }
 
 // Target is the result of one task of one policy on one target. If several policies apply
-// to a target, the record has one Target for each policy, all based on the same
+// to a target, the record has one entry for each policy, all based on the same
 // observation.
 type Target struct {
-	Name         string            `json:"name"`
+	Name         string            `json:"name"`              // queue manager or queue-sharing group
 	Platform     string            `json:"platform"`          // ibmi, multiplatforms or zos
 	Windows      bool              `json:"windows,omitempty"` // commands are for PowerShell
-	Policy       string            `json:"policy"`
-	PolicyDigest string            `json:"policy_digest"` // digest of the policy text
-	Task         string            `json:"task"`
-	Plugin       string            `json:"plugin"`
-	Strategy     string            `json:"strategy"`
+	Policy       string            `json:"policy"`            // name of the policy
+	PolicyDigest string            `json:"policy_digest"`     // digest of the policy text
+	Task         string            `json:"task"`              // name of the task
+	Plugin       string            `json:"plugin"`            // name of the task's plugin
+	Strategy     string            `json:"strategy"`          // conservative, fast-startup or aggressive
 	Allow        []string          `json:"allow,omitempty"`   // the task's allow list, if it is not the default
 	Observed     string            `json:"observed"`          // observation time, by the target's clock
 	Error        string            `json:"error,omitempty"`   // why planning or applying stopped
-	Failure      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, claimed, plan-refused or other
-	NoLog        bool              `json:"no_log,omitempty"`  // the plan does not cover log segments
+	Failure      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, claimed (locked by another agent), plan-refused or other
+	NoLog        bool              `json:"no_log,omitempty"`  // the plan does not cover log segments, so Recovery, Segments and Totals are empty
 	Recovery     Recovery          `json:"recovery"`
-	Segments     []Segment         `json:"segments"` // oldest first
-	Objects      []Object          `json:"objects"`
-	Actions      []Action          `json:"actions"` // in plan order
-	Findings     []finding.Finding `json:"findings"`
-	Unanswered   []string          `json:"unanswered"` // queries that got no response
-	// Charts are the diagrams for the report. "pictures" is their key in the published
-	// JSON format.
-	Charts   []Chart   `json:"pictures"`
-	ReadBack *ReadBack `json:"read_back,omitempty"` // set after an apply
-	Reclaim  *Reclaim  `json:"need,omitempty"`      // ways to free space; set by plan --need
-	Totals   Totals    `json:"totals"`
+	Segments     []Segment         `json:"segments"`            // all log segments, oldest first
+	Objects      []Object          `json:"objects"`             // other items in the plan
+	Actions      []Action          `json:"actions"`             // in plan order
+	Findings     []finding.Finding `json:"findings"`            // problems and observations; see docs/reference/findings.md
+	Unanswered   []string          `json:"unanswered"`          // queries that got no response
+	Charts       []Chart           `json:"pictures"`            // data for the diagrams in a report
+	ReadBack     *ReadBack         `json:"read_back,omitempty"` // state of the target after an apply
+	Reclaim      *Reclaim          `json:"need,omitempty"`      // ways to free space; set by plan --need
+	Totals       Totals            `json:"totals"`
 }
 
 // ReadBack is the state of the target as observed again after an apply.
 type ReadBack struct {
-	Observed   string  `json:"observed"`    // by the target's clock
+	Observed   string  `json:"observed"`    // observation time, by the target's clock
 	Segments   int     `json:"segments"`    // number of segments on the system
 	Bytes      int64   `json:"bytes"`       // their total size
 	Deleted    int     `json:"deleted"`     // segments whose deletion by this run was confirmed
@@ -113,87 +110,108 @@ type ReadBack struct {
 // Recovery describes the recovery points, what the policy guarantees about recovery, and
 // whether each recovery could start.
 type Recovery struct {
-	Restart   *Point    `json:"restart"` // nil if unknown
-	Media     *Point    `json:"media"`   // nil if unknown
+	Restart   *Point    `json:"restart"` // restart recovery point (AMQ7460, RECLOG); nil if unknown
+	Media     *Point    `json:"media"`   // media recovery point (AMQ7462, MEDIALOG); nil if unknown
 	Needs     []Point   `json:"needs"`   // the start of every range of the log that must be kept
-	Guarantee Guarantee `json:"promise"`
+	Guarantee Guarantee `json:"promise"` // what the policy guarantees after a failure
 	Outlook   Outlook   `json:"outlook"`
 }
 
 // Point is a recovery point: the oldest log position that one kind of recovery reads.
 type Point struct {
-	Kind         string `json:"kind"` // a recovery.RangeKind, such as restart, media or hold
-	QueueManager string `json:"queue_manager"`
-	Segment      string `json:"segment"`  // contains the oldest required entry; empty if unknown
-	Position     string `json:"position"` // a time or, on z/OS, a log address (RBA or LRSN), as MQ reported it
-	Source       string `json:"source"`   // where an administrator can verify it
+	// Kind is restart, media, published (the older of the two, from AMQJRNINF),
+	// unit-of-work, page-set, structure, data-backup, recovery-set, replay or hold.
+	Kind         string `json:"kind"`
+	QueueManager string `json:"queue_manager"` // owner of the log
+	Segment      string `json:"segment"`       // contains the oldest required entry; empty if unknown
+	Position     string `json:"position"`      // a time or, on z/OS, a log address (RBA or LRSN), as MQ reported it
+	Source       string `json:"source"`        // where an administrator can verify it
 }
 
-// Guarantee says what the task's strategy guarantees for each scenario of [Outlook]: "at
+// Guarantee says what the task's strategy guarantees for each recovery scenario: "at
 // once" (recovery needs no restore), "restore first" (segments must first be restored
 // from a store), or "" (no guarantee).
 type Guarantee struct {
-	Restart       string `json:"restart"`
-	MediaRecovery string `json:"rebuild"`
-	StartUpDamage string `json:"start_up_damage"`
+	Restart       string `json:"restart"`         // restart after a failure
+	MediaRecovery string `json:"rebuild"`         // media recovery of any damaged object
+	StartUpDamage string `json:"start_up_damage"` // restart with a damaged object that startup needs
 }
 
 // Outlook is the readiness for each recovery scenario once the plan is applied.
 type Outlook struct {
 	Restart       Readiness `json:"restart"`         // restart after a failure
-	MediaRecovery Readiness `json:"rebuild"`         // re-creation of any damaged object
+	MediaRecovery Readiness `json:"rebuild"`         // media recovery of any damaged object
 	StartUpDamage Readiness `json:"start_up_damage"` // restart with a damaged object that startup needs
 }
 
 // Readiness says whether a recovery can start, and counts the segments that it reads by
 // their location.
 type Readiness struct {
-	Ready    string `json:"ready"` // at once, restore first, impossible or unknown
-	Needs    int    `json:"needs"` // segments required in total; a lower bound if Missing > 0
-	OnSystem int    `json:"on_system"`
-	InStore  int    `json:"in_store"`        // must be restored first
-	Missing  int    `json:"missing"`         // neither on the system nor in a store
+	Ready    string `json:"ready"`           // at once, restore first, impossible or unknown
+	Needs    int    `json:"needs"`           // segments required in total; a lower bound if Missing is not 0
+	OnSystem int    `json:"on_system"`       // required segments that are readable on the system
+	InStore  int    `json:"in_store"`        // required segments that must be restored first
+	Missing  int    `json:"missing"`         // required segments that are neither on the system nor in a store
 	First    string `json:"first,omitempty"` // oldest segment to restore
 	Last     string `json:"last,omitempty"`  // newest segment to restore
 }
 
-// Segment is a receiver, extent or archive log, and the verdict on it. The values of
-// Verdict and State are explained at recovery.VerdictKind and recovery.State.
+// Segment is a receiver, extent or archive log, and the verdict on it.
+//
+// The verdicts are:
+//   - keep: a recovery or a retention setting needs it on the system
+//   - delete: eligible for deletion
+//   - archive+delete: eligible for deletion once it is in the store
+//   - archive: copied to the store and kept
+//   - hold: no recovery needs it on the system, but something else prevents deletion
+//   - archived: needed, and only in a store
+//   - lost: needed, and neither on the system nor in a store
+//
+// The states are:
+//   - current: being written
+//   - online: complete, and not saved since it was completed
+//   - saved: complete, and saved outside mqhk or reported as archived
+//   - freed: saved with its storage freed (IBM i)
+//   - partial: incomplete
+//   - empty: never written
+//   - reuse: kept by the queue manager for reuse, without log data
+//   - absent: not on the system
+//   - unknown: never deleted
 type Segment struct {
-	Name         string `json:"name"`
-	Library      string `json:"library,omitempty"` // IBM i only
-	QueueManager string `json:"queue_manager"`
-	Verdict      string `json:"verdict"`          // keep, archive, delete, archive+delete, hold, archived, lost
-	Reason       string `json:"reason"`           // stable code
-	Explanation  string `json:"why"`              // Reason as a sentence
-	Bytes        int64  `json:"bytes"`            // 0 if unknown or not on the system
-	State        string `json:"state"`            // current, online, saved, freed, partial, empty, reuse, absent or unknown
-	Opened       string `json:"opened,omitempty"` // time of its first entry, by the target's clock
+	Name         string `json:"name"`              // as IBM MQ names it
+	Library      string `json:"library,omitempty"` // library of a receiver on IBM i
+	QueueManager string `json:"queue_manager"`     // owner of the log
+	Verdict      string `json:"verdict"`           // one of the verdicts above
+	Reason       string `json:"reason"`            // stable code for the reason of the verdict, such as "min-age"
+	Explanation  string `json:"why"`               // Reason as a sentence
+	Bytes        int64  `json:"bytes"`             // size; 0 if unknown or not on the system
+	State        string `json:"state"`             // one of the states above
+	Opened       string `json:"opened,omitempty"`  // time of its first entry, by the target's clock
 }
 
 // Object is an item in the plan other than a log segment.
 type Object struct {
-	Kind       string            `json:"kind"` // structure, data-set, queue or member
-	Name       string            `json:"name"`
+	Kind       string            `json:"kind"`    // structure, data-set, queue or member
+	Name       string            `json:"name"`    // as IBM MQ names it
 	Owner      string            `json:"owner"`   // queue manager or group
 	Attributes map[string]string `json:"facts"`   // observed values
 	Verdict    string            `json:"verdict"` // defined by the plugin
-	Reason     string            `json:"reason"`
+	Reason     string            `json:"reason"`  // why the object has this verdict
 }
 
 // Action is one step of a plan.
 type Action struct {
-	ID           string   `json:"id"`   // unique within the plan
-	Kind         string   `json:"kind"` // command, archive, mark-archived, delete, alert or custom
-	Object       string   `json:"object"`
-	QueueManager string   `json:"queue_manager"`
-	Language     string   `json:"language,omitempty"` // of Command: CL (IBM i), MQSC, CTL (a control command), IDCAMS or TSO (z/OS)
+	ID           string   `json:"id"`                 // unique within the plan
+	Kind         string   `json:"kind"`               // command, archive, mark-archived, delete, alert or custom
+	Object       string   `json:"object"`             // the segment or object that it affects
+	QueueManager string   `json:"queue_manager"`      // where the action is performed
+	Language     string   `json:"language,omitempty"` // language of Command: CL (IBM i), MQSC, CTL (a control command), IDCAMS or TSO (z/OS)
 	Command      string   `json:"command"`            // what the agent sends, or its manual equivalent; may be empty
 	Prepare      []string `json:"prepare,omitempty"`  // commands to run first, such as CRTSAVF
 	After        []string `json:"after"`              // IDs of prerequisite actions
-	Reason       string   `json:"reason"`
-	Outcome      string   `json:"outcome"`  // planned, done, failed, unknown, skipped
-	Evidence     string   `json:"evidence"` // how the outcome was determined
+	Reason       string   `json:"reason"`             // why the action is planned
+	Outcome      string   `json:"outcome"`            // planned, done, failed, unknown or skipped; in an apply, planned means that the task does not allow it
+	Evidence     string   `json:"evidence"`           // how the outcome was determined
 }
 
 // Totals counts segments by verdict.
@@ -203,15 +221,15 @@ type Totals struct {
 	Archive    int   `json:"archive"`     // to be archived, whether or not then deleted
 	Keep       int   `json:"keep"`        // needed for recovery, or retained by a setting such as keep-newest
 	Hold       int   `json:"hold"`        // not needed, but held for another reason
-	Archived   int   `json:"archived"`    // needed, and only in a store
-	Lost       int   `json:"lost"`        // needed, but neither on the system nor in a store
+	Archived   int   `json:"archived"`    // needed and only in a store
+	Lost       int   `json:"lost"`        // needed but neither on the system nor in a store
 	BytesFreed int64 `json:"bytes_freed"` // size of the Delete segments
 	BytesKept  int64 `json:"bytes_kept"`  // size of the others on the system
-	// Waiting and BytesWaiting are the part of Delete and BytesFreed that cannot be
-	// deleted yet: segments that must be archived although no store can take them, and
-	// all newer segments.
+
+	// Waiting is the part of Delete that cannot be deleted yet: segments that must be
+	// archived although no store can take them, and all newer ones.
 	Waiting      int   `json:"waiting,omitempty"`
-	BytesWaiting int64 `json:"bytes_waiting,omitempty"`
+	BytesWaiting int64 `json:"bytes_waiting,omitempty"` // part of BytesFreed that belongs to the Waiting segments
 }
 
 // Add adds other to t.

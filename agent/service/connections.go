@@ -36,8 +36,8 @@ func connectionSchemas() map[string]schema.Schema {
 			{Name: "user", Kind: schema.String, Doc: "IBM i: user profile for queries and commands (default QMQM, which has all authorities)."},
 		}},
 		localKind: {Doc: "A queue manager on this machine (Multiplatforms), accessed as the user who runs mqhk.", Fields: []schema.Field{
-			{Name: "prefix", Kind: schema.Strings, Doc: "Prefix of every command, for a container: [\"docker\", \"exec\", \"-i\", \"NAME\"]. Files are read and changed through it too."},
-			{Name: "bin", Kind: schema.String, Doc: "Directory of runmqsc and the other commands (default from PATH, else /opt/mqm/bin)."},
+			{Name: "prefix", Kind: schema.Strings, Doc: "Prefix of every command, for a container: `[\"docker\", \"exec\", \"-i\", \"NAME\"]`. Files are read and changed through it too."},
+			{Name: "bin", Kind: schema.String, Doc: "Directory of runmqsc and the other commands; with a prefix, in the container (default from PATH, else /opt/mqm/bin; on AIX /usr/mqm/bin)."},
 			{Name: "data", Kind: schema.String, Doc: "Directory of mqs.ini (default /var/mqm)."},
 			{Name: "timeout", Kind: schema.Duration, Default: time.Minute, Min: int64(time.Second), Max: int64(time.Hour), Doc: "Timeout of a query."},
 		}},

@@ -20,28 +20,35 @@ const (
 	externalKind  = "external" // segments are saved outside mqhk
 )
 
+const commandStoreDoc = "Your own commands archive, verify and restore segments. Each is a list of an absolute program path " +
+	"and arguments, run without a shell. An exit status other than 0 is a failure.\n\n" +
+	"Arguments may contain `{key}` (a name for the copy that is safe as a file name), `{queue_manager}`, `{library}`, " +
+	"`{segment}`, `{opened}` and `{closed}`; for verify and restore also `{bytes}` and `{sha256}`."
+
 // storeSchemas returns, for each kind of store, the schema of its block in the
 // configuration. The attributes kind, path and same_filesystem are common to all kinds
 // and are not included.
 func storeSchemas() map[string]schema.Schema {
-	compress := schema.Field{Name: "compress", Kind: schema.Bool, Doc: "Compress copies with zstd."}
+	compress := schema.Field{Name: "compress", Kind: schema.Bool, Doc: "Compress copies with zstd. `zstd -dc` can read them."}
 	compressByDefault := compress
 	compressByDefault.Default = true
 	rate := schema.Field{Name: "rate", Kind: schema.Size, Doc: "Maximum bytes per second read from the log (default unlimited)."}
 	localRate := rate
-	localRate.Doc = "Maximum bytes per second read from the log (default 100MiB for a log on this machine)."
-	library := schema.Field{Name: "library", Kind: schema.String, Doc: "IBM i: library that holds a save file while it is downloaded."}
+	localRate.Doc = "Maximum bytes per second read from the log. On Linux, a local log is also read at low priority. " +
+		"`--no-limit` disables both (default 100MiB for a log on this machine, else unlimited)."
+	library := schema.Field{Name: "library", Kind: schema.String, Doc: "IBM i: library that holds a save file while it is downloaded. Required to archive receivers."}
 	requiredLibrary := library
 	requiredLibrary.Required, requiredLibrary.Doc = true, "Library of the save files; queue managers may share it."
 	return map[string]schema.Schema{
 		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compressByDefault, localRate, library}},
-		saveFileKind:  {Doc: "A save file for each receiver, downloaded to a directory.", Fields: []schema.Field{requiredLibrary, compress, localRate}},
-		externalKind:  {Doc: "The site saves segments itself; mqhk waits for proof that a segment is saved."},
-		commandKind: {Doc: "The site's commands archive, verify and restore segments.", Fields: []schema.Field{
+		saveFileKind:  {Doc: "IBM i: a save file for each receiver, downloaded to a directory.", Fields: []schema.Field{requiredLibrary, compress, localRate}},
+		externalKind: {Doc: "Your own backups save the segments. A receiver is kept until the system shows that it was saved " +
+			"after it was detached, an extent until `mqhk note saved` names it."},
+		commandKind: {Doc: commandStoreDoc, Fields: []schema.Field{
 			{Name: "archive", Kind: schema.Strings, Required: true, Doc: "Program and arguments that store a segment read from standard input."},
-			{Name: "verify", Kind: schema.Strings, Required: true, Doc: "Command that verifies that the archive has a copy."},
+			{Name: "verify", Kind: schema.Strings, Required: true, Doc: "Command that verifies that the archive has an intact copy."},
 			{Name: "restore", Kind: schema.Strings, Required: true, Doc: "Command that writes a segment to standard output."},
-			{Name: "env", Kind: schema.Strings, Doc: "Names of the environment variables passed to the commands."},
+			{Name: "env", Kind: schema.Strings, Doc: "Names of the environment variables passed to the commands, in addition to basic ones such as PATH and HOME."},
 			{Name: "timeout", Kind: schema.Duration, Default: cmdstore.DefaultTimeout, Min: int64(time.Second), Max: int64(7 * 24 * time.Hour), Doc: "Timeout of a command."},
 			rate, library,
 		}},

@@ -61,9 +61,9 @@ type Code string
 
 // Finding is a problem or observation to report to the operator.
 type Finding struct {
-	Severity Severity `json:"severity"`
-	Code     Code     `json:"code"`
-	Text     string   `json:"text"`
+	Severity Severity `json:"severity"` // info, warning or critical
+	Code     Code     `json:"code"`     // see docs/reference/findings.md
+	Text     string   `json:"text"`     // the message
 }
 
 // New returns a finding with the catalog's severity for code. An unknown code is

@@ -18,14 +18,19 @@ func (a *app) agentCommand() *cobra.Command {
 		Short: "Run the scheduler in the foreground",
 		Long: `Run each scheduled task at the times set in its policy. A task is a dry run
 unless its schedule has mode = "apply". At startup the agent logs each task and
-its next run; use "mqhk next" to see later runs.
+its next run; use "mqhk next" to see later runs. It exits with status 4 if the
+configuration is invalid, no task has a schedule, or no task matches a target.
+
+Runs that were missed while no agent was running are recorded, and one late run
+replaces them (see catch_up in the schedule). Several agents on one host may
+share a state directory; each scheduled run then takes place only once.
 
 If a configuration file changes, the agent performs no actions until it is
 restarted.
 
 SIGTERM, SIGINT or SIGHUP stops the agent: running tasks finish their current
 action and are recorded, and the exit status is 0. After one minute, or on a
-second signal, the agent exits immediately. See docs/agent.md.`,
+second signal, the agent exits immediately. See docs/going-live.md.`,
 		Example: `  mqhk agent --config /etc/mqhk --state /var/lib/mqhk --log-format json`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runAgent(cmd.Context(), selection) },

@@ -298,8 +298,9 @@ running on another host, or if its state on this host is unknown.
 
 Segments are restored newest first, and each copy is verified as it is read.
 Identical segments that are already on the system are skipped. Restored segments
-are held until --until. A damaged ledger or a full state disk does not prevent a
-restore, but it is then not recorded and no hold is placed.
+are held until --until, or until an apply finds that the queue manager has started
+again. A damaged ledger or a full state disk does not prevent a restore, but it is
+then not recorded and no hold is placed.
 
 mqhk never restores automatically, so this command needs no --apply. Use
 --dry-run to print the commands without changing anything: for the first segment

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
@@ -27,6 +28,23 @@ var exitCodes = []struct {
 	{0, "Success."},
 }
 
+const globalFlagNotes = `
+| Directory | Linux and AIX | Windows |
+| --- | --- | --- |
+| user configuration | '$XDG_CONFIG_HOME/mqhk', else '~/.config/mqhk' | '%AppData%\mqhk' |
+| user state | '$XDG_STATE_HOME/mqhk', else '~/.local/state/mqhk' | '%LocalAppData%\mqhk' |
+
+The defaults depend on the user and the working directory, so specify '--config' and '--state' in scripts.
+Results go to standard output, the log to standard error.
+`
+
+// commonFlags returns the flags that the page describes only once.
+func commonFlags() *pflag.FlagSet {
+	cmd := &cobra.Command{}
+	newTestApp().addSelectionFlags(cmd, &service.Selection{})
+	return cmd.Flags()
+}
+
 func TestReferenceCLI(t *testing.T) {
 	root := newTestApp().rootCommand()
 	root.InitDefaultCompletionCmd()
@@ -35,8 +53,11 @@ func TestReferenceCLI(t *testing.T) {
 		"[Global flags](#global-flags) and [exit codes](#exit-codes) apply to all commands.\n")
 	writeContents(&page, root)
 	page.WriteString("\n## Global flags\n")
-	writeFlags(&page, root.PersistentFlags())
-	page.WriteString("\nResults go to standard output, the log to standard error.\n")
+	writeFlags(&page, root.PersistentFlags(), nil)
+	page.WriteString(backquoted(globalFlagNotes))
+	page.WriteString("\n## Common flags\n\nSeveral commands have these flags.\n")
+	common := commonFlags()
+	writeFlags(&page, common, nil)
 	page.WriteString("\n## Exit codes\n\nIf several codes apply, the first one in the table is used. " +
 		"[mqhk eligible](#mqhk-eligible) has its own codes.\n")
 	writeTableHeader(&page, "Code", "Meaning")
@@ -44,7 +65,7 @@ func TestReferenceCLI(t *testing.T) {
 		writeTableRow(&page, fmt.Sprint(exit.code), exit.meaning)
 	}
 	for _, cmd := range documentedSubcommands(root) {
-		writeCommand(&page, cmd)
+		writeCommand(&page, cmd, common)
 	}
 	checkReferencePage(t, "cli.md", "Command reference", "the help texts in internal/cli", page.String())
 }
@@ -77,7 +98,7 @@ func writeContents(w io.Writer, root *cobra.Command) {
 }
 
 // writeCommand writes the section of cmd and those of its subcommands.
-func writeCommand(w io.Writer, cmd *cobra.Command) {
+func writeCommand(w io.Writer, cmd *cobra.Command, common *pflag.FlagSet) {
 	path := cmd.CommandPath()
 	fmt.Fprintf(w, "\n%s %s\n\n", strings.Repeat("#", len(strings.Fields(path))), path)
 	usage := strings.TrimSuffix(cmd.UseLine(), " [flags]")
@@ -93,12 +114,12 @@ func writeCommand(w io.Writer, cmd *cobra.Command) {
 	} else {
 		writeLongHelp(w, cmd.Long)
 	}
-	writeFlags(w, cmd.LocalFlags())
+	writeFlags(w, cmd.LocalFlags(), common)
 	if cmd.Example != "" {
 		fmt.Fprintf(w, "\n```sh\n%s\n```\n", helpIndent.ReplaceAllString(strings.Trim(cmd.Example, "\n"), ""))
 	}
 	for _, sub := range documentedSubcommands(cmd) {
-		writeCommand(w, sub)
+		writeCommand(w, sub, common)
 	}
 }
 
@@ -138,29 +159,45 @@ func writeLongHelp(w io.Writer, text string) {
 	fmt.Fprintln(w, strings.Join(parts, "\n\n"))
 }
 
-func writeFlags(w io.Writer, flags *pflag.FlagSet) {
-	if !flags.HasAvailableFlags() {
-		return
-	}
-	writeTableHeader(w, "Flag", "Description")
+// writeFlags writes a table of flags. A flag that is also in common, which may be nil, is
+// only named.
+func writeFlags(w io.Writer, flags, common *pflag.FlagSet) {
+	var own []*pflag.Flag
+	var shared []string
 	flags.VisitAll(func(flag *pflag.Flag) {
-		if flag.Hidden {
-			return
-		}
-		value, usage := pflag.UnquoteUsage(flag)
-		name := "--" + flag.Name
-		if flag.Shorthand != "" {
-			name = "-" + flag.Shorthand + ", " + name
-		}
-		if value != "" && flag.Value.Type() != "count" {
-			name += " " + value
-		}
-		usage = helpText(usage)
-		switch flag.DefValue {
-		case "", "0", "0s", "false", "[]":
+		switch {
+		case flag.Hidden:
+		case common != nil && common.Lookup(flag.Name) != nil && common.Lookup(flag.Name).Usage == flag.Usage:
+			shared = append(shared, "`--"+flag.Name+"`")
 		default:
-			usage += " (default `" + flag.DefValue + "`)"
+			own = append(own, flag)
 		}
-		writeTableRow(w, markdownText("`"+name+"`"), usage)
 	})
+	if len(own) > 0 {
+		writeTableHeader(w, "Flag", "Description")
+	}
+	for _, flag := range own {
+		writeFlag(w, flag)
+	}
+	if len(shared) > 0 {
+		fmt.Fprintf(w, "\n[Common flags](#common-flags): %s\n", strings.Join(shared, ", "))
+	}
+}
+
+func writeFlag(w io.Writer, flag *pflag.Flag) {
+	value, usage := pflag.UnquoteUsage(flag)
+	name := "--" + flag.Name
+	if flag.Shorthand != "" {
+		name = "-" + flag.Shorthand + ", " + name
+	}
+	if value != "" && flag.Value.Type() != "count" {
+		name += " " + value
+	}
+	usage = helpText(usage)
+	switch flag.DefValue {
+	case "", "0", "0s", "false", "[]":
+	default:
+		usage += " (default `" + flag.DefValue + "`)"
+	}
+	writeTableRow(w, markdownText("`"+name+"`"), usage)
 }

@@ -51,7 +51,7 @@ report of that run, in any --format. A run ID begins with the start time in UTC.
 	}
 	cmd.Flags().StringVar(&opts.target, "target", "", "list only runs on `TARGET`; with a run ID, show only that target")
 	cmd.Flags().StringVar(&opts.since, "since", "", "list only runs started since `TIME`, such as 7d (ago) or 2026-05-28T00:00:00+02:00")
-	cmd.Flags().StringVar(&opts.outcome, "outcome", "", "list only runs with this `OUTCOME`")
+	cmd.Flags().StringVar(&opts.outcome, "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
 	cmd.Flags().IntVar(&opts.limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all")
 	addDetailFlag(cmd, &opts.detail)
 	cmd.AddCommand(a.historyVerifyCommand(), a.historyAcceptCommand())
@@ -232,7 +232,8 @@ func (a *app) historyVerifyCommand() *cobra.Command {
 		Short: "Verify the integrity of the ledger",
 		Long: `Read the whole ledger and report the first record that was modified or damaged.
 On success, print the head: the number of records and the hash over all of them.
-Store the head on another system and compare it next time.`,
+Store the head on another system and compare it next time. The exit status is 3
+if the verification fails.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			head, err := a.Service().VerifyLedger(cmd.Context())
@@ -256,11 +257,12 @@ not end at the last recorded head (finding ledger-broken) or has no record of th
 copies in the stores (finding ledger-empty).
 
 Check the holds and notes first: recent ones may be missing. If there is nothing
-to accept, the ledger is not changed.`,
+to accept, the ledger is not changed. A ledger with modified or deleted records
+cannot be accepted; restore it from a backup.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.historyAccept(cmd.Context(), reason) },
 	}
-	cmd.Flags().StringVar(&reason, "reason", "", "reason for accepting, recorded in the ledger")
+	cmd.Flags().StringVar(&reason, "reason", "", "`TEXT` that explains why, recorded in the ledger (required)")
 	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
 	return cmd
 }

@@ -23,7 +23,11 @@ func (a *app) holdCommand() *cobra.Command {
 		Short: "Block deletion of a target's log, or of part of it",
 		Long: `Keep all segments of a target, regardless of policy, until the hold is lifted or
 expires. Use it during a support case, a migration or a recovery. With --segment,
-keep that segment and all later ones. Times refer to the target's clock.`,
+keep that segment and all later ones; if the target does not list that segment,
+all are kept. Times refer to the target's clock.
+
+The hold is recorded in the ledger, so it applies only to runs that use the same
+state directory.`,
 		Example: `  mqhk hold ORDERS --reason 'case 4711'
   mqhk hold ORDERS --segment QMORDERS/AMQA000007 --until 7d --reason 'migration'
   mqhk hold QM1 --segment S0000123.LOG --reason 'case 4712'
@@ -34,7 +38,7 @@ keep that segment and all later ones. Times refer to the target's clock.`,
 	addSourceFlags(cmd, &request.Source, "look up the target in the transcript `FILE`")
 	cmd.Flags().StringVar(&request.Segment, "segment", "", "hold the log from this segment onwards, as `NAME` or LIBRARY/NAME (default the whole log)")
 	cmd.Flags().StringVar(&request.Until, "until", "", "expiry `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default until lifted)")
-	cmd.Flags().StringVar(&request.Reason, "reason", "", "reason for the hold, shown in reports")
+	cmd.Flags().StringVar(&request.Reason, "reason", "", "`TEXT` that explains the hold, shown in reports (required)")
 	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
 	cmd.AddCommand(a.holdListCommand(), a.holdLiftCommand())
 	return cmd

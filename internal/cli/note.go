@@ -34,7 +34,7 @@ func noteKindHelps() []noteKindHelp {
 	return []noteKindHelp{
 		{ledger.DataBackup, "Record a backup of the queue manager's data and keep the log that it needs", backupHelp},
 		{ledger.PageSetBackup, "Record a page set backup (z/OS) and keep the log that it needs", pageSetHelp},
-		{ledger.Saved, "Record that a segment was saved outside mqhk", ""},
+		{ledger.Saved, "Record that a segment was saved outside mqhk", savedHelp},
 		{ledger.Shipped, "Record that a segment or a z/OS recovery set was sent to another site", shippedHelp},
 		{ledger.Replayed, "Record how far another site has replayed the log", replayedHelp},
 	}
@@ -53,6 +53,10 @@ On Multiplatforms the default position is the older of the current RECLOG and
 MEDIALOG. In that case, add the note before taking the snapshot, or while the
 queue manager is still stopped: these points only move forward, so an earlier
 position is safe and a later one is not.`
+
+	savedHelp = `Record that your own backup saved a segment. IBM MQ does not show whether an
+extent was saved, so with unsaved = "hold" or an external store, an extent is kept
+until it has this note.`
 
 	replayedHelp = `Record that a backup queue manager or another site has replayed the log up to and
 including a segment. Later segments are kept until the next such note.
@@ -91,7 +95,9 @@ record the next page set backup.`
 func (a *app) noteCommand() *cobra.Command {
 	cmd := cliutil.Group("note", "Record backups and other external events that affect log retention")
 	cmd.Long = `Record in the ledger what your backups and other jobs did with a target's log,
-together with the log position at that time. Call it at the end of such a job.`
+together with the log position at that time. Call it from such a job; the help of
+each kind of note says when. On IBM i, notes are recorded but do not affect
+retention.`
 	for _, entry := range noteKindHelps() {
 		cmd.AddCommand(a.noteKindCommand(entry))
 	}
@@ -118,7 +124,7 @@ func (a *app) noteKindCommand(entry noteKindHelp) *cobra.Command {
 		cmd.MarkFlagsMutuallyExclusive("transcript", "estate")
 	}
 	cmd.Flags().StringVar(&request.Segment, "segment", "", "the segment, as `NAME` or LIBRARY/NAME")
-	cmd.Flags().StringVar(&request.Position, "position", "", "log `POSITION`, in the platform's format")
+	cmd.Flags().StringVar(&request.Position, "position", "", "log `POSITION`, in the platform's format; on z/OS an RBA")
 	return cmd
 }
 

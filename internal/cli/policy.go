@@ -28,9 +28,15 @@ func (a *app) policyCommand() *cobra.Command {
 			RunE: func(*cobra.Command, []string) error { return a.policyList() }},
 		show,
 		&cobra.Command{Use: "validate [FILE|DIR]...", Short: "Validate policy files and report all errors",
+			Long: `Validate the given files and directories, or the whole configuration if there are
+none. All errors are shown with file, line and column, and the exit status is 4.
+No target is queried.`,
 			RunE: func(cmd *cobra.Command, args []string) error { return a.policyValidate(cmd.Context(), args) }},
 		&cobra.Command{Use: "diff OLD NEW", Short: "Compare the effective settings of two policies", Args: cobra.ExactArgs(2),
-			RunE: func(_ *cobra.Command, args []string) error { return a.policyDiff(args[0], args[1]) }},
+			Long: `Compare the effective settings of two policies. OLD and NEW are each the name of
+a policy, or a file that contains one policy.`,
+			Example: "  mqhk policy diff conservative fast-startup",
+			RunE:    func(_ *cobra.Command, args []string) error { return a.policyDiff(args[0], args[1]) }},
 	)
 	return cmd
 }

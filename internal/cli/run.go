@@ -34,8 +34,11 @@ compare the target with.
 With --plan, use a saved plan instead of making a new one. Without --apply, the
 saved plan is checked against the current state, and the report shows what it
 would do or why it is refused. You can repeat this check as often as you like.
+A saved plan is refused if it was edited, already applied or is older than a day,
+or if its policy, plugin, queue manager or segments have changed. Use the same
+--config and --state as for "mqhk plan".
 
-A signal stops the run after the current action. See docs/apply.md.`,
+A signal stops the run after the current action. See docs/going-live.md.`,
 		Example: `  mqhk run --policy conservative --target ORDERS
   mqhk run --policy conservative --target ORDERS --apply
   mqhk run --plan tonight.plan`,

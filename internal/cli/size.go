@@ -42,9 +42,14 @@ func (a *app) sizeLogCommand() *cobra.Command {
 		Long: `Calculate the LogFilePages, LogPrimaryFiles and LogSecondaryFiles that a queue
 manager on Multiplatforms needs for a workload, its log write rate and the
 required file system size. Each formula is shown with its values and its source.
-No system is queried. See docs/size.md.
+No system is queried. The results are approximate, as IBM's figures are.
 
-Give the rates of a typical busy hour, and count only persistent messages.`,
+Give the rates of a typical busy hour, and count only persistent messages. To
+find long units of work, use DISPLAY CONN(*) TYPE(CONN) ALL. For --depth, give
+the greatest depth, not the usual one.
+
+The exit status is 1 if the largest log that the release allows is too small.
+The longest unit of work must then be shortened.`,
 		Example: `  mqhk size log --puts 50 --length 2KiB --longest 5m --burst 3
   mqhk size log --puts 50 --length 2KiB --longest 5m --type linear --depth 10000 --images 1h --keep 2h`,
 		Args: cobra.NoArgs,
@@ -79,7 +84,7 @@ Give the rates of a typical busy hour, and count only persistent messages.`,
 }
 
 // sizeResult is the output of "mqhk size log". The figures are described at
-// [logsize.Size] and in docs/size.md.
+// [logsize.Size].
 type sizeResult struct {
 	Schema    string `json:"schema"`
 	Type      string `json:"log_type"`

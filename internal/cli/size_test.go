@@ -63,10 +63,3 @@ func TestSizeLogRejectsInvalidInput(t *testing.T) {
 		}
 	}
 }
-
-// The example in docs/size.md matches the output.
-func TestSizeExampleInDocs(t *testing.T) {
-	out, _ := runSizeLog(t, 0, "--puts", "50", "--length", "2KiB", "--longest", "5m", "--burst", "3",
-		"--type", "linear", "--depth", "10000", "--images", "1h", "--keep", "2h")
-	checkExample(t, "size.md", out)
-}

@@ -11,7 +11,7 @@ import (
 )
 
 // The exit codes of mqhk. If several apply, the one listed first is used. See
-// docs/report.md.
+// docs/reference/cli.md.
 const (
 	ExitInterrupted = 130 // stopped by a signal
 	ExitUsage       = 4   // invalid command line or configuration

@@ -1,0 +1,197 @@
+package policies
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// This file declares the blocks and arguments of the language. The parser takes defaults,
+// bounds and valid values from here and cannot read an undeclared name, so
+// docs/reference/configuration.md, which is generated from here, is always complete. The
+// bounds catch typos and are not a safety mechanism.
+
+// BlockType declares one type of block.
+type BlockType struct {
+	Name   string
+	Labels string // as written after Name, such as `"PLUGIN" "NAME"`
+	Parent string // the blocks that may contain it; empty at the top level of a file
+	Doc    string // Markdown
+	Fields []schema.Field
+}
+
+// Language returns all types of block, including those of the lock file.
+func Language() []BlockType { return slices.Clone(language) }
+
+// declaredBlock returns the declaration of a block type. A missing one is a bug in this
+// package.
+func declaredBlock(kind string) BlockType {
+	declared, ok := findFirst(language, func(t BlockType) bool { return t.Name == kind })
+	if !ok {
+		panic(fmt.Sprintf("block %s is not declared in language.go", kind))
+	}
+	return declared
+}
+
+// declare records an argument of b as known, and returns its declaration. A missing one
+// is a bug in this package.
+func (b *block) declare(name string) schema.Field {
+	field, ok := schema.Schema{Fields: declaredBlock(b.kind).Fields}.Field(name)
+	if !ok {
+		panic(fmt.Sprintf("argument %s of %s is not declared in language.go", name, b.kind))
+	}
+	if !slices.Contains(b.knownArgs, name) {
+		b.knownArgs = append(b.knownArgs, name)
+	}
+	return field
+}
+
+var modeNames = []string{string(Plan), string(Apply)}
+
+var zoneField = schema.Field{Name: "zone", Kind: schema.String, Doc: "Time zone of the system's local timestamps, as Area/City."}
+
+var language = []BlockType{{
+	Name: "policy", Labels: `"NAME"`,
+	Doc: "A policy contains at least one [task](#task) and an optional [schedule](#schedule), or extends a bundled policy. " +
+		"A policy with the name of a bundled one replaces it.",
+	Fields: []schema.Field{
+		{Name: "description", Kind: schema.String, Doc: "Text shown by `mqhk policy list`."},
+		{Name: "extends", Kind: schema.String,
+			Doc: "Bundled policy whose tasks and schedules this policy inherits: `conservative`, `fast-startup` or `aggressive`. " +
+				"The policy then has no `task` blocks, and its `schedule` may set only `cron`, `timezone` and `mode`, all optional. " +
+				"`cron` does not affect inherited tasks that have their own schedule; `timezone` and `mode` do."},
+		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Only with `extends`: the mode of all inherited schedules."},
+		{Name: "targets", Kind: schema.Strings,
+			Doc: "Only with `extends`: restricts the inherited tasks to these target patterns. The platform may be omitted, as in `\"QM1\"` (default all)."},
+		{Name: "store", Kind: schema.String, Doc: "Only with `extends`: the store for receivers and extents (default inherited)."},
+	},
+}, {
+	Name: "schedule", Parent: "`policy` or `task`",
+	Doc: "A schedule says when `mqhk agent` runs tasks. If neither a task nor its policy has one, the task runs only manually. " +
+		"The schedule of a task replaces that of its policy completely, including `mode`.\n\n" +
+		"When daylight saving time begins or ends, a fixed time runs once: right after the skipped hour, or in the first pass of the repeated hour. " +
+		"An expression with `*` or `*/n` hours runs in both passes. `mqhk next` shows the resulting times.",
+	Fields: []schema.Field{
+		{Name: "cron", Kind: schema.String, Required: true,
+			Doc: "Minute, hour, day of month, month and day of week; or `@hourly`, `@daily`, `@weekly`, `@monthly`, `@yearly`, " +
+				"or an interval of at least a minute, such as `@every 90m`. If both days are restricted, either one matches."},
+		{Name: "timezone", Kind: schema.String, Default: "UTC", Doc: "Time zone of `cron`, as Area/City or `UTC`. Omitting it causes a warning."},
+		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "`plan` is a recorded dry run. `apply` performs the actions."},
+		{Name: "catch_up", Kind: schema.String, OneOf: []string{string(Once), string(Skip)}, Default: string(Once),
+			Doc: "Whether one late run replaces the runs that were missed while no agent was running."},
+		{Name: "catch_up_within", Kind: schema.Duration, Default: defaultCatchUpWithin, Min: int64(time.Minute), Max: int64(7 * day),
+			Doc: "How late a missed run may still start. Not allowed with `catch_up = \"skip\"`."},
+		{Name: "overlap", Kind: schema.String, OneOf: []string{string(SkipRun), string(QueueRun)}, Default: string(SkipRun),
+			Doc: "Whether a run that is due during the previous run is skipped or waits."},
+		{Name: "jitter", Kind: schema.Duration, Default: time.Duration(0), Max: int64(day),
+			Doc: "Maximum delay of the start, to spread the load. All agents calculate the same delay."},
+		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day), Doc: "Maximum duration of a run."},
+	},
+}, {
+	Name: "task", Labels: `"PLUGIN" "NAME"`, Parent: "`policy`",
+	Doc: "A task runs one plugin on a set of targets. Its name is unique within the policy. " +
+		"It may contain one [limits](#limits), [config](#config) and [schedule](#schedule) block each. " +
+		"`margin`, `keep_newest` and `min_age` can only keep more than the strategy does.",
+	Fields: []schema.Field{
+		{Name: "targets", Kind: schema.Strings, Required: true, Doc: "Target patterns; at least one."},
+		{Name: "strategy", Kind: schema.String, Required: true,
+			OneOf: []string{recovery.Conservative.String(), recovery.FastStartup.String(), recovery.Aggressive.String()},
+			Doc:   "Which recoveries must work without a restore; see docs/policies.md."},
+		{Name: "store", Kind: schema.String, Doc: "Name of the store to which segments are archived."},
+		{Name: "unsaved", Kind: schema.String, Default: recovery.HoldUnsaved.String(),
+			OneOf: []string{recovery.HoldUnsaved.String(), recovery.SaveUnsaved.String(), recovery.DeleteUnsaved.String()},
+			Doc: "What happens to a segment that no recovery needs and that was never saved. " +
+				"`hold` keeps it until your backup has saved it; an extent needs `mqhk note saved`. " +
+				"`save` archives it first and requires `store`. `delete` deletes it without a copy."},
+		{Name: "margin", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of segments to keep before the oldest needed one."},
+		{Name: "keep_newest", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of newest segments that are always kept, including the current one."},
+		{Name: "min_age", Kind: schema.Duration, Default: time.Duration(0), Max: int64(3650 * day),
+			Doc: "How long a segment is kept after a recorded run first found that it is not needed. File times are not used."},
+		{Name: "trust_error_log", Kind: schema.Bool,
+			Doc: "Multiplatforms: if DISPLAY QMSTATUS does not give the recovery points, take them from messages AMQ7467 and AMQ7468 " +
+				"in the error log. An outdated or incomplete error log still blocks deletion."},
+		{Name: "allow", Kind: schema.Strings,
+			Doc: "The [actions](#allowed-actions) that the plugin may plan. A plan with any other action is refused as a whole (default depends on the plugin)."},
+	},
+}, {
+	Name: "limits", Parent: "`task`",
+	Doc: "Limits restrict the deletions of one run, for each queue manager.",
+	Fields: []schema.Field{
+		{Name: "max_deletes", Kind: schema.Int, Min: 1, Max: 1_000_000,
+			Doc: "Maximum number of segments. If more are eligible, the oldest are deleted and a finding reports the rest (default no limit)."},
+		{Name: "max_percent", Kind: schema.Int, Min: 1, Max: 100,
+			Doc: "If a larger percentage of the segments on the system is eligible, deletion is blocked with a critical finding (default no limit)."},
+	},
+}, {
+	Name: "config", Parent: "`task`",
+	Doc: "The block holds the settings of the task's plugin. For a third-party plugin, see `mqhk plugin describe NAME`.",
+}, {
+	Name: "queue_manager", Labels: `"NAME"`,
+	Doc: "A queue manager is a target and needs one [connection](#connection). All targets must have different names. " +
+		"A name has up to 48 letters, digits, `.`, `_` and `%`; on z/OS, up to four of `A-Z 0-9 $ # @`. " +
+		"A queue manager with a slash in its name can be planned only with `--transcript`.",
+	Fields: []schema.Field{
+		{Name: "platform", Kind: schema.String, Required: true, OneOf: platformNames, Doc: "`multiplatforms` is Linux, AIX or Windows."},
+		{Name: "library", Kind: schema.String, Doc: "IBM i: the queue manager library, if mqhk cannot determine it."},
+		zoneField,
+	},
+}, {
+	Name: "sharing_group", Labels: `"NAME"`,
+	Doc: "A z/OS queue-sharing group is a target. It needs one [connection](#connection), or a `queue_manager` block for every member.",
+	Fields: []schema.Field{
+		{Name: "members", Kind: schema.Strings, Required: true, Doc: "Names of the group's queue managers."},
+		{Name: "backup_queue_manager", Kind: schema.String,
+			Doc: "Member that runs BACKUP CFSTRUCT. If neither the group nor the task names one, no backup is planned."},
+		zoneField,
+	},
+}, {
+	Name: "connection", Labels: `"KIND"`, Parent: "`queue_manager` or `sharing_group`",
+	Doc: "A connection says how mqhk reaches a target. Its arguments depend on the kind.",
+}, {
+	Name: "store", Labels: `"NAME"`,
+	Doc: "A store holds copies of segments. The copies contain message data, and mqhk does not encrypt them. " +
+		"Each kind has further arguments.",
+	Fields: []schema.Field{
+		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{"directory", "savf", "external", "command"}, Doc: "Kind of store."},
+		{Name: "path", Kind: schema.String,
+			Doc: "Directory of the copies; for kind `command`, of their manifests. Required, except for kind `external`. " +
+				"It is created with mode 0700; an existing directory must not be accessible to other users."},
+		{Name: "same_filesystem", Kind: schema.Bool,
+			Doc: "Allow the store to be on the file system of the log, where one failure destroys both. Use it only for tests."},
+	},
+}, {
+	// The defaults are those of pluginhost.Settings; the parser returns 0 for them.
+	Name: "plugins",
+	Doc: "A configuration has at most one such block. The limits also apply to the built-in plugins. " +
+		"A plugin that exceeds a limit is stopped, and the run names the limit.",
+	Fields: []schema.Field{
+		{Name: "directory", Kind: schema.String, Doc: "Directory of third-party plugins, whose files are named `mqhk-plugin-NAME` (with `.exe` on Windows)."},
+		{Name: "start_limit", Kind: schema.Duration, Min: int64(time.Second), Max: int64(10 * time.Minute), Doc: "Timeout for starting a plugin (default `\"10s\"`)."},
+		{Name: "call_limit", Kind: schema.Duration, Min: int64(time.Second), Max: int64(day), Doc: "Timeout for one call, such as a plan (default `\"10m\"`)."},
+		{Name: "stop_limit", Kind: schema.Duration, Min: int64(100 * time.Millisecond), Max: int64(time.Minute),
+			Doc: "Time that a plugin has to stop before it is killed (default `\"2s\"`)."},
+		{Name: "memory", Kind: schema.Size, Min: 32 << 20, Max: 1 << 40, Doc: "Resident memory of a plugin and its child processes (default `\"2GiB\"`)."},
+		{Name: "questions", Kind: schema.Int, Min: 1, Max: 100_000_000, Doc: "Number of queries in one call (default `100000`)."},
+		{Name: "message", Kind: schema.Size, Min: 1 << 20, Max: 256 << 20, Doc: "Size of one message from a plugin (default `\"4MiB\"`)."},
+		{Name: "plan", Kind: schema.Size, Min: 1 << 20, Max: 64 << 30, Doc: "Size of one plan in memory (default `\"512MiB\"`)."},
+		{Name: "log_rate", Kind: schema.Int, Min: 1, Max: 1_000_000,
+			Doc: "Log records per second. Further records are counted and dropped; the plugin is not stopped (default `200`)."},
+	},
+}, {
+	Name: "plugin", Labels: `"NAME"`, Parent: "`" + LockName + "`",
+	Doc: "`mqhk plugin lock` writes this block to the lock file in the configuration directory. It contains at least one [file](#file). " +
+		"A third-party plugin is started only if it matches. If the lock file has an error or is writable by all users, none is started.",
+	Fields: []schema.Field{
+		{Name: "version", Kind: schema.String, Required: true, Doc: "Version that the plugin reports."},
+		{Name: "protocol", Kind: schema.Int, Required: true, Min: 1, Max: 1000, Doc: "Version of the plugin protocol."},
+	},
+}, {
+	Name: "file", Labels: `"GOOS/GOARCH"`, Parent: "`plugin`",
+	Doc: "The block identifies the plugin's executable for one platform, such as `linux/amd64`.",
+	Fields: []schema.Field{
+		{Name: "sha256", Kind: schema.String, Required: true, Doc: "SHA-256 of the executable, as 64 lower-case hexadecimal digits."},
+	},
+}}
