@@ -66,7 +66,8 @@ var language = []BlockType{{
 		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Only with `extends`: the mode of all inherited schedules."},
 		{Name: "targets", Kind: schema.Strings,
 			Doc: "Only with `extends`: restricts the inherited tasks to these target patterns. The platform may be omitted, as in `\"QM1\"` (default all)."},
-		{Name: "store", Kind: schema.String, Doc: "Only with `extends`: the store for receivers and extents (default inherited)."},
+		{Name: "store", Kind: schema.String,
+			Doc: "Only with `extends`: the store for receivers and extents. It does not change `unsaved` (default inherited)."},
 	},
 }, {
 	Name: "schedule", Parent: "`policy` or `task`",
