@@ -109,7 +109,14 @@ func TestDocumentedCommandsExist(t *testing.T) {
 	root.InitDefaultVersionFlag()
 	count := 0
 	for page, text := range readDocs(t) {
+		inCodeBlock := false
 		for i, line := range strings.Split(text, "\n") {
+			if strings.HasPrefix(strings.TrimSpace(line), "```") {
+				inCodeBlock = !inCodeBlock
+			}
+			if !inCodeBlock {
+				line = " " + line // a sentence that starts with "mqhk" is not a command
+			}
 			for _, found := range commandInProse.FindAllStringSubmatch(line, -1) {
 				if _, problem := findCommand(root, found[1]); problem != "" {
 					t.Errorf("%s:%d: mqhk %s: %s", page, i+1, found[1], problem)
