@@ -35,7 +35,8 @@ func (s status) cell() cell {
 }
 
 // problem is something that needs an operator's attention: a finding of severity warning
-// or critical, or a condition that the record shows in another way, such as an error.
+// or critical, or a condition that the record shows in another way, such as an error. A
+// problem with statusOK is a note.
 type problem struct {
 	status status
 	code   string
@@ -43,8 +44,19 @@ type problem struct {
 	remedy string
 }
 
-// label returns the problem's code, with the usage if it states one.
+// title returns the status as shown in a list of problems.
+func (s status) title() cell {
+	if s == statusOK {
+		return plain("NOTE")
+	}
+	return s.cell()
+}
+
+// label returns the problem's code, with the usage if it states one. A note has no label.
 func (p problem) label() string {
+	if p.status == statusOK {
+		return ""
+	}
 	if usage := p.usage(); usage > 0 {
 		return fmt.Sprintf("%s (%d%%)", p.code, usage)
 	}
@@ -64,13 +76,14 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 		problems = append(problems, actionProblems(plan)...)
 	}
 	for _, f := range plan.Findings {
-		// OptInRequired is only informational, but explains why planned actions did not run.
-		if f.Severity == finding.Info && f.Code != finding.OptInRequired {
-			continue
-		}
-		s := statusWarning
-		if f.Severity >= finding.Critical {
+		var s status
+		switch {
+		case f.Severity >= finding.Critical:
 			s = statusCritical
+		case f.Severity == finding.Warning:
+			s = statusWarning
+		case f.Code != finding.OptInRequired: // informational, but explains why planned actions do not run
+			continue
 		}
 		entry, _ := finding.Lookup(f.Code) // the codes of third-party plugins have no entry
 		add(s, string(f.Code), entry.Remedy, "%s", strings.TrimPrefix(f.Text, plan.Name+": "))

@@ -100,7 +100,7 @@ func overviewTable(rec record.Record, o overview) table {
 		copy(t.header[2:], []string{"deleted", "archived", "freed"})
 	}
 	// A single target's problems follow directly below the table.
-	showProblem := len(o.problems) > 0 && !o.isSingleTarget()
+	showProblem := !o.isSingleTarget() && slices.ContainsFunc(o.rows, func(r overviewRow) bool { return r.status() > statusOK })
 	if showProblem {
 		t.header = append(t.header, "main problem")
 	}
@@ -127,7 +127,7 @@ const maxListed = 3
 func addProblems(d *document, groups []problemGroup) {
 	var items [][]cell
 	for i, g := range groups {
-		title := g.status.cell()
+		title := g.status.title()
 		title.text += " " + g.code + ":"
 		var item []cell
 		for _, o := range g.occurrences[:min(len(g.occurrences), maxListed)] {
@@ -137,7 +137,7 @@ func addProblems(d *document, groups []problemGroup) {
 		if more := len(g.occurrences) - maxListed; more > 0 {
 			item = append(item, plain(fmt.Sprintf("and %d more", more)))
 		}
-		if g.remedy != "" && (i == 0 || g.status >= statusCritical) {
+		if g.remedy != "" && (i == 0 && g.status == statusWarning || g.status >= statusCritical) {
 			item = append(item, plain("Remedy: "+g.remedy))
 		}
 		items = append(items, item)

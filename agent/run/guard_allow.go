@@ -107,25 +107,40 @@ func (j job) capabilityToRun(c policies.Capability) policies.Capability {
 	return c
 }
 
-// withholdWithoutOptIn returns the actions that may run. An action whose opt-in
-// capability is missing from the allow list is left out and recorded as planned.
-func (a *applier) withholdWithoutOptIn(actions []plugins.Action) []plugins.Action {
-	optIn := a.job.info().OptIn
-	var toRun []plugins.Action
-	var missing policies.Capabilities
+// splitByOptIn separates the actions that may run from those whose opt-in capability is
+// missing from the task's allow list. It also returns the missing capabilities.
+func (j job) splitByOptIn(actions []plugins.Action) (toRun, withheld []plugins.Action, missing policies.Capabilities) {
 	for _, action := range actions {
-		c := policies.Capability{Kind: optIn[action.Kind]}
-		if c.Kind == "" || a.job.task.Allow.Has(c) {
+		if c := (policies.Capability{Kind: j.info().OptIn[action.Kind]}); c.Kind == "" || j.task.Allow.Has(c) {
 			toRun = append(toRun, action)
-			continue
+		} else {
+			withheld, missing = append(withheld, action), missing.With(c)
 		}
-		missing = missing.With(c)
-		a.setResult(action, plugins.Planned, fmt.Sprintf("not run: the task does not allow %q", c))
 	}
-	if len(missing) > 0 {
+	return toRun, withheld, missing
+}
+
+// reportMissingOptIn adds a finding to a dry run if an apply would withhold some of its
+// actions.
+func (j job) reportMissingOptIn(planned *jobPlan) {
+	if _, withheld, missing := j.splitByOptIn(planned.plan.Actions); len(withheld) > 0 && !planned.blocked {
+		planned.record.Findings = append(planned.record.Findings, finding.ForTarget(j.target.Name, finding.OptInRequired,
+			"an apply skips the statements for %s unless task %s has this line: %s",
+			j.target.Platform.CountSegments(len(withheld)), j.name(), j.allowLine(missing)))
+	}
+}
+
+// withholdWithoutOptIn returns the actions that may run. The others are recorded as
+// planned.
+func (a *applier) withholdWithoutOptIn(actions []plugins.Action) []plugins.Action {
+	toRun, withheld, missing := a.job.splitByOptIn(actions)
+	for _, action := range withheld {
+		a.setResult(action, plugins.Planned, fmt.Sprintf("not run: the task does not allow %q", a.job.info().OptIn[action.Kind]))
+	}
+	if len(withheld) > 0 {
 		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.OptInRequired,
 			"the statements for %s were not run; to run them, add this line to task %s: %s",
-			a.job.target.Platform.CountSegments(len(actions)-len(toRun)), a.job.name(), a.job.allowLine(missing)))
+			a.job.target.Platform.CountSegments(len(withheld)), a.job.name(), a.job.allowLine(missing)))
 	}
 	return toRun
 }

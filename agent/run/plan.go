@@ -32,6 +32,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 				if err != nil {
 					planned.record = r.failedRecord(jobs[i], err)
 				}
+				jobs[i].reportMissingOptIn(&planned)
 				out[i] = planned.record
 			}
 		})

@@ -344,7 +344,7 @@ var generalCatalog = []Entry{
 			"from before the queue manager was restored to an older state. Give each its own store.", conceptsPage},
 	{OutcomeUnknown, Warning, "The outcome of an earlier action is unknown. The action is not sent again.",
 		"Check the system manually. mqhk history shows the action and what was observed.", conceptsPage},
-	{OptInRequired, Info, "The plan deletes or migrates z/OS archive logs, and the task has not opted in to that. Those actions were not run; the rest of the run was.",
+	{OptInRequired, Info, "The plan deletes or migrates z/OS archive logs, and the task has not opted in to that. An apply skips those actions and performs the rest.",
 		"Add the allow line that the finding shows to the task, or submit the jobs from --format script yourself. " +
 			"If your policy uses extends, start from a full copy instead: mqhk policy show conservative --source.", conceptsPage},
 	{NoTargetMatched, Warning, "A task in the policy matched no targets.",
