@@ -23,7 +23,9 @@ type Record struct {
 func (r Record) Only(target string) Record {
 	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(t Target) bool { return t.Name != target })
 	r.Run.Skipped = slices.DeleteFunc(slices.Clone(r.Run.Skipped), func(s Skipped) bool { return s.Target != target })
-	r.Run.Simulated = slices.DeleteFunc(slices.Clone(r.Run.Simulated), func(name string) bool { return name != target })
+	isOther := func(name string) bool { return name != target }
+	r.Run.Simulated = slices.DeleteFunc(slices.Clone(r.Run.Simulated), isOther)
+	r.Run.Transcripts = slices.DeleteFunc(slices.Clone(r.Run.Transcripts), isOther)
 	r.Totals = Totals{}
 	for _, t := range r.Targets {
 		r.Totals.Add(t.Totals)
@@ -42,6 +44,8 @@ type Run struct {
 	Plugins  []Plugin `json:"plugins"`  // plugins that the run started
 	// Simulated lists the targets that are simulated.
 	Simulated []string `json:"simulated,omitempty"`
+	// Transcripts lists the targets that were read from a transcript. They cannot be changed.
+	Transcripts []string `json:"transcripts,omitempty"`
 	// Key identifies the scheduled run by its due time, and is empty for a manual run.
 	Key  string `json:"key,omitempty"`
 	Late bool   `json:"late,omitempty"` // the run catches up on a missed scheduled run

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
@@ -36,7 +37,7 @@ func addNextCommands(d *document, rec record.Record, o overview, options Options
 	switch {
 	case isUnreachable && inv.Command != "history":
 		suggest("test the connection", slices.Concat([]string{"target", "check", worst.name}, inv.sourceFlags())...)
-	case options.Detail != Summary || worst.status() == statusOK:
+	case options.Detail != Summary || worst.status() == statusOK || worst.worstProblem().code == string(finding.FirstRun):
 	case !o.isSingleTarget():
 		suggest("look at the worst target", inv.showAgain(rec, []string{worst.name})...)
 	case worst.status() >= statusCritical:
@@ -48,13 +49,16 @@ func addNextCommands(d *document, rec record.Record, o overview, options Options
 		return r.changes.deleted+r.changes.archived+r.changes.other > 0 && r.status() < statusCritical
 	})
 	switch {
-	case !rec.DryRun || !canApply || inv.Command == "history":
+	case inv.Command == "history":
+	case isFirstRun(rec) && inv.SavedPlan == "" && worst.status() < statusCritical:
+		suggest("review the plan, then repeat this run", inv.selection("plan", inv.Targets)...)
+	case !rec.DryRun || !canApply:
 	case inv.SavedPlan != "":
 		suggest("apply this plan", slices.Concat([]string{"run", "--plan", inv.SavedPlan, "--apply"}, inv.sourceFlags())...)
 	case o.alternatives:
 		inv.Policies = append(slices.Clone(inv.Policies), rec.Targets[0].Policy)[:1]
 		suggest("choose one policy", inv.selection("plan", inv.Targets)...)
-	case inv.Transcript != "":
+	case len(rec.Run.Transcripts) > 0:
 		suggest("print the commands", append(inv.selection("plan", inv.Targets), "--format", "script")...)
 	default:
 		suggest("make these changes", append(inv.selection("run", inv.Targets), "--apply")...)

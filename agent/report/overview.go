@@ -66,6 +66,9 @@ func newOverview(rec record.Record) overview {
 	}
 	o.sortRows()
 	o.problems = groupProblems(o.rows)
+	if o.alternatives { // notes matter only once a policy has been chosen
+		o.problems = slices.DeleteFunc(o.problems, func(g problemGroup) bool { return g.status == statusOK })
+	}
 	return o
 }
 

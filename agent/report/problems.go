@@ -112,9 +112,11 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 // actionProblems returns one problem for each kind of action and outcome other than
 // success, with the evidence of the first such action.
 func actionProblems(plan record.Target) []problem {
-	isFirstRun := slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.Code == finding.FirstRun })
+	// An error, a critical finding or a first run already explains why actions did not start.
+	isStopped := plan.Error != "" || summary.CountCritical(plan) > 0 || hasFinding(plan, finding.FirstRun)
 	unsuccessful := slices.DeleteFunc(slices.Clone(plan.Actions), func(a record.Action) bool {
-		return summary.Outcome(a) == plugins.Done || plan.Withheld(a) || isFirstRun && summary.Outcome(a) == plugins.Planned
+		state := summary.Outcome(a)
+		return state == plugins.Done || plan.Withheld(a) || isStopped && (state == plugins.Planned || state == plugins.Skipped)
 	})
 	var problems []problem
 	for _, actions := range groupBy(unsuccessful, func(a record.Action) string { return a.Kind + " " + a.Outcome }) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -42,6 +43,9 @@ func outcome(rec record.Record, o overview) cell {
 	if o.alternatives {
 		changed = "comparison of policies"
 	}
+	if isFirstRun(rec) {
+		changed = "no changes; the first run is always a dry run"
+	}
 	if rec.Run.Outcome == "interrupted" {
 		changed = "INTERRUPTED; " + changed
 	}
@@ -62,6 +66,13 @@ func outcome(rec record.Record, o overview) cell {
 		statuses = o.rows[0].name + [...]string{statusOK: " is ok", statusWarning: " has warnings", statusCritical: " is CRITICAL", statusFailed: " FAILED"}[worst]
 	}
 	return styled(worst.cell().tone, fmt.Sprintf("%s: %s. %s.", mode, changed, statuses))
+}
+
+// isFirstRun reports whether an apply changed nothing because it was the first run on each
+// of its targets.
+func isFirstRun(rec record.Record) bool {
+	return !rec.DryRun && len(rec.Targets) > 0 &&
+		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return !hasFinding(t, finding.FirstRun) })
 }
 
 // describeTotal describes what a run would change, or changed.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
@@ -141,13 +140,15 @@ func rangeSummary(plan record.Target, isDryRun bool) table {
 	return t
 }
 
-// shortReasons replaces the explanations that repeat the table of recovery points.
+// shortReasons replaces explanations that are long, or that repeat the table of recovery
+// points.
 var shortReasons = map[string]string{
 	"needed-restart":      "needed for a restart",
 	"needed-media":        "needed for media recovery",
 	"needed-page-set":     "needed for page set recovery",
 	"needed-structure":    "needed for structure recovery",
 	"needed-unit-of-work": "needed by an open unit of work",
+	"other-copy":          "other log copy; left for later",
 }
 
 // shortReason returns the reason for a segment's verdict, without the details that a
@@ -225,29 +226,34 @@ func shortVerdict(s record.Segment) cell {
 }
 
 // objectSummary has one row for each set of objects of the same kind, verdict and reason.
+// It shortens the text in objects.
 func objectSummary(objects []record.Object) table {
-	// The table of targets already says that recovery would succeed.
-	objects = slices.DeleteFunc(objects, func(o record.Object) bool { return o.Kind == "recovery" && o.Verdict == "yes" })
 	t := table{header: []string{"objects", "verdict", "details"}}
+	for i, o := range objects {
+		switch {
+		case o.Kind == "structure" && o.Verdict == "yes":
+			objects[i].Verdict, objects[i].Reason = "recoverable", ""
+		case o.Kind == "structure" && o.Attributes["recover"] == "NO":
+			objects[i].Reason = "RECOVER(NO), so messages are lost in a failure"
+		}
+	}
 	for _, alike := range groupBy(objects, func(o record.Object) [3]string { return [3]string{o.Kind, o.Verdict, o.Reason} }) {
+		first := alike[0]
+		if first.Kind == "recovery" && first.Verdict == "yes" {
+			continue // the table of targets already says so
+		}
 		var names []string
 		for _, object := range alike {
 			names = append(names, describeObject(object))
 		}
-		first := alike[0]
-		details := abbreviateList(names)
+		kind, details := first.Kind, abbreviateList(names)
+		if len(alike) > 1 {
+			kind = humanize.Count(len(alike), kind)
+		}
 		if first.Reason != "" {
 			details += ": " + first.Reason
 		}
-		kind := first.Kind
-		if len(alike) > 1 {
-			kind = strconv.Itoa(len(alike)) + " " + humanize.Plural(kind)
-		}
-		verdict := label(first.Verdict)
-		if first.Kind == "structure" && verdict == "yes" {
-			verdict, details = "recoverable", abbreviateList(names)
-		}
-		t.rows = append(t.rows, row(kind, verdict, details))
+		t.rows = append(t.rows, row(kind, label(first.Verdict), details))
 	}
 	return t
 }

@@ -144,6 +144,11 @@ func TestNextCommand(t *testing.T) {
 	unreachable := healthyFleet(1)
 	unreachable.Targets[0].Error, unreachable.Targets[0].Failure = "timeout", "connection"
 	unreachable.Targets[0].Actions = nil
+	fromTranscript := healthyFleet(1)
+	fromTranscript.Run.Transcripts = []string{"QM00"}
+	firstRun := healthyFleet(1)
+	firstRun.DryRun = false
+	addFinding(&firstRun.Targets[0], finding.FirstRun, "first run")
 	plan := Invocation{Command: "plan"}
 	for name, test := range map[string]struct {
 		rec  record.Record
@@ -153,10 +158,11 @@ func TestNextCommand(t *testing.T) {
 		"same selection": {healthyFleet(1), Invocation{Command: "plan", Policies: []string{"my policy.hcl"}, Targets: []string{"QM*"}, Estate: "e", Global: []string{"--state", "s"}},
 			[]string{"mqhk run --policy 'my policy.hcl' --target 'QM*' --estate e --apply --state s"}},
 		"saved plan":   {healthyFleet(1), Invocation{Command: "plan", SavedPlan: "p"}, []string{"mqhk run --plan p --apply"}},
-		"transcript":   {healthyFleet(1), Invocation{Command: "plan", Transcript: "t"}, []string{"mqhk plan --transcript t --format script"}},
+		"transcript":   {fromTranscript, Invocation{Command: "plan", Transcript: "t"}, []string{"mqhk plan --transcript t --format script"}},
 		"alternatives": {fixture.ThreePolicies(), plan, []string{"mqhk plan --policy " + fixture.ThreePolicies().Targets[0].Policy}},
 		"fleet":        {oneInTrouble, plan, []string{"mqhk plan --target QM01", "mqhk run --apply"}},
 		"recorded":     {oneInTrouble, Invocation{Command: "history"}, []string{"mqhk history " + oneInTrouble.Run.ID + " --target QM01"}},
+		"first run":    {firstRun, Invocation{Command: "run"}, []string{"mqhk plan"}},
 		"critical":     {fixture.Lost(), plan, []string{"mqhk plan --verbose"}},
 		"unreachable":  {unreachable, plan, []string{"mqhk target check QM00"}},
 	} {

@@ -84,9 +84,11 @@ func commonNoun(targets []record.Target) string {
 
 // lacksStore reports whether the target has no usable store to archive to.
 func lacksStore(target record.Target) bool {
-	return slices.ContainsFunc(target.Findings, func(f finding.Finding) bool {
-		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnsuitable
-	})
+	return hasFinding(target, finding.StoreNotConfigured) || hasFinding(target, finding.StoreUnsuitable)
+}
+
+func hasFinding(target record.Target, code finding.Code) bool {
+	return slices.ContainsFunc(target.Findings, func(f finding.Finding) bool { return f.Code == code })
 }
 
 // sizesNote defines the units used in text and Markdown reports.

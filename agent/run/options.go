@@ -28,10 +28,12 @@ type Options struct {
 	Gate     connect.Gate             // opens the connections; its mode selects a dry run or an apply
 	// Simulated names the targets that are simulated.
 	Simulated []string
-	Plugins   Plugins
-	Log       *slog.Logger
-	Progress  func(target, message string) // optional
-	Now       func() time.Time
+	// Transcripts names the targets that are read from a transcript.
+	Transcripts []string
+	Plugins     Plugins
+	Log         *slog.Logger
+	Progress    func(target, message string) // optional
+	Now         func() time.Time
 	// ShowProgress, if set, receives a meter when a task starts to archive segments.
 	ShowProgress progress.Func
 	// After is used to wait. The default is time.After.

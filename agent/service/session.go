@@ -119,6 +119,9 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		if s.targets.isSimulated(t) {
 			options.Simulated = append(options.Simulated, t.Name)
 		}
+		if s.targets.isTranscript(t) {
+			options.Transcripts = append(options.Transcripts, t.Name)
+		}
 	}
 	for _, task := range options.UnmatchedTasks() {
 		s.Log.Warn("task matches no target", "task", task)

@@ -30,7 +30,7 @@ func newFakeZOS(t *testing.T) (*jobtest.System, []byte) {
 	t.Helper()
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 3, Archives: 8})
 	g.Repository, g.Events = nil, nil // a collector job does not query these
-	g.Observed = g.Observed.UTC()  // a collector job writes the time in UTC
+	g.Observed = g.Observed.UTC()     // a collector job writes the time in UTC
 	reference := zostest.Transcript(g, zostest.CommandServer)
 	reference = append([]byte(">>> ZONE "+g.Name+" Europe/Berlin\n"), reference...)
 	parsed, err := transcript.Parse("plain.mqt", bytes.NewReader(reference), nil)
