@@ -56,7 +56,7 @@ func measureGroup(b *testing.B, binary string, g zos.Group, stateDir string) {
 	b.Helper()
 	config, transcriptSize := writeGroupConfig(b, g)
 	plan := func(watch func(pid int) func()) (time.Duration, *syscall.Rusage) {
-		command := exec.Command(binary, "plan", "--config", config, "--state", stateDir, "--policy", "conservative", "--fail-on", "never")
+		command := exec.Command(binary, "plan", "--config", config, "--state", stateDir, "--policy", "conservative", "--fail-on", "never", "--verbose")
 		var stdout, stderr bytes.Buffer
 		command.Stdout, command.Stderr = &stdout, &stderr
 		start := time.Now()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
@@ -23,35 +22,25 @@ var reportFormats = map[string]report.Format{"txt": report.Text, "json": report.
 // every format. It also saves the plan of the policy "conservative" as a script of IBM i
 // (CL) commands.
 func (s *session) savePlans(ctx context.Context) error {
-	const wantStatus = 0
-	result, err := s.runAndShow(ctx, wantStatus, comparisonOnly, s.withConfig("plan")...)
-	if err != nil {
-		return err
-	}
-	if err := s.workDir.write(result.stdout, reportsDir, "three-policies.txt"); err != nil {
+	if err := s.showComparison(ctx, "three-policies.txt", s.withConfig("plan")); err != nil {
 		return err
 	}
 	if err := s.saveOutput(ctx, "three-policies.json", s.withConfig("plan", "--format", "json")...); err != nil {
 		return err
 	}
-	if err := s.saveOutput(ctx, "three-policies.md", s.withConfig("plan", "--format", "markdown")...); err != nil {
+	if err := s.saveOutput(ctx, "three-policies.md", s.withConfig("plan", "--verbose", "--format", "markdown")...); err != nil {
 		return err
 	}
 	return s.saveOutput(ctx, "conservative.cl", s.withConfig("plan", "--policy", "conservative", "--format", "script")...)
 }
 
-// comparisonOnly is an [outputFilter] that shows the start of a report, which compares
-// the policies. It omits everything from the first heading of a single policy's section,
-// which contains ": policy ".
-func comparisonOnly(text string) string {
-	var b strings.Builder
-	for line := range strings.Lines(text) {
-		if strings.Contains(line, ": policy ") {
-			break
-		}
-		b.WriteString(line)
+// showComparison prints the summary of a plan with several policies, and saves the
+// detailed report under name.
+func (s *session) showComparison(ctx context.Context, name string, args []string) error {
+	if _, err := s.runAndShow(ctx, exitSuccess, unabridged, args...); err != nil {
+		return err
 	}
-	return strings.TrimRight(b.String(), "\n") + "\n"
+	return s.saveOutput(ctx, name, append(args, "--verbose")...)
 }
 
 // saveOutput runs a command line and writes its output to the reports directory.

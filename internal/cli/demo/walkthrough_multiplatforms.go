@@ -83,11 +83,7 @@ func (s *session) applyFastStartup(ctx context.Context) error {
 	if err := s.printSection("Policy fast-startup on Linux: apply, crash and restart"); err != nil {
 		return err
 	}
-	result, err := s.runAndShow(ctx, exitSuccess, comparisonOnly, s.withLinuxConfig("plan")...)
-	if err != nil {
-		return err
-	}
-	if err := s.workDir.write(result.stdout, reportsDir, "linux-three-policies.txt"); err != nil {
+	if err := s.showComparison(ctx, "linux-three-policies.txt", s.withLinuxConfig("plan")); err != nil {
 		return err
 	}
 	args := s.withLinuxConfig("run", "--policy", "fast-startup", "--apply")

@@ -31,7 +31,7 @@ func TestLogFindings(t *testing.T) {
 		{"no restart point", func(l *observemulti.Log) { l.Restart, l.Primary = "", 1 }, ""},
 		{"primary log space in use reaches the threshold", func(l *observemulti.Log) { l.InUse, l.Utilised = 80, 79 }, "log-filling: 80% of the primary log space is in use for restart recovery (LOGINUSE)"},
 		{"utilisation over 100%", func(l *observemulti.Log) { l.InUse, l.Utilised = 79, 112 }, "log-filling: the recent workload needs 112% of the primary log space (LOGUTIL)"},
-		{"file system at the threshold", func(l *observemulti.Log) { l.Free = 200 }, "file-system-filling: the file system of /log/active is 80% full, 200 B free; run mqhk plan --need SIZE --target multiplatforms/QM1 to see what can be deleted"},
+		{"file system at the threshold", func(l *observemulti.Log) { l.Free = 200 }, "file-system-filling: the file system of /log/active is 80% full, 200 B free"},
 		{"file system usage is rounded up", func(l *observemulti.Log) { l.Free = 191 }, "file-system-filling: the file system of /log/active is 81% full"},
 		{"file system full", func(l *observemulti.Log) { l.Free = 0 }, "file-system-filling: is 100% full"},
 		{"suppressed messages", func(l *observemulti.Log) { l.Suppressed = []string{"AMQ7467", "AMQ7468"} }, "messages-suppressed: qm.ini suppresses AMQ7467, AMQ7468 in the error log"},
