@@ -1,5 +1,5 @@
-// Package report renders the record of a run as terminal text, JSON, Markdown for a
-// change ticket, or a script of commands for an operator to submit.
+// Package report renders the record of a run as terminal text, JSON, Markdown or HTML for
+// a change ticket, or a script of commands for an operator to submit.
 //
 // Text and Markdown are rendered from the same document, so they have the same content.
 // Text from target systems, files and plugins is escaped by the renderers, not by the
@@ -25,16 +25,17 @@ const (
 	Text     Format = "text"     // plain ASCII, optionally coloured
 	JSON     Format = "json"     // the record itself, schema mqhk.report/v1
 	Markdown Format = "markdown" // the same content as Text
+	HTML     Format = "html"     // one self-contained page with charts
 	Script   Format = "script"   // commands for an operator to submit
 )
 
 // ParseFormat parses a format name, ignoring case.
 func ParseFormat(name string) (Format, error) {
 	switch f := Format(strings.ToLower(name)); f {
-	case Text, JSON, Markdown, Script:
+	case Text, JSON, Markdown, HTML, Script:
 		return f, nil
 	default:
-		return "", fmt.Errorf("unknown format %q: use one of text, json, markdown, script", name)
+		return "", fmt.Errorf("unknown format %q: use one of text, json, markdown, html, script", name)
 	}
 }
 
@@ -63,6 +64,7 @@ type Options struct {
 	Colour     bool   // use terminal colours (text only)
 	Width      int    // in columns; 0 means DefaultWidth; raised to MinimumWidth if lower
 	Invocation Invocation
+	Previous   Previous // HTML only
 }
 
 func (o Options) width() int {
@@ -85,6 +87,12 @@ func Write(w io.Writer, rec record.Record, options Options) error {
 	case Markdown:
 		options.Detail = max(options.Detail, Details)
 		text = renderMarkdown(buildDocument(rec, options))
+	case HTML:
+		page, err := renderHTML(rec, options, maxHTMLSize)
+		if err != nil {
+			return fmt.Errorf("writing the report of run %s as HTML: %w", plaintext.EscapeControl(rec.Run.ID), err)
+		}
+		text = page
 	case Script:
 		text = script.Render(rec, banner(rec).text)
 	case JSON:
@@ -94,7 +102,7 @@ func Write(w io.Writer, rec record.Record, options Options) error {
 		}
 		text = encoded
 	default:
-		return fmt.Errorf("writing report: unknown format %q: use one of text, json, markdown, script", options.Format)
+		return fmt.Errorf("writing report: unknown format %q: use one of text, json, markdown, html, script", options.Format)
 	}
 	if _, err := io.WriteString(w, text); err != nil {
 		return fmt.Errorf("writing the report of run %s as %s: %w", plaintext.EscapeControl(rec.Run.ID), options.Format, err)

@@ -21,7 +21,7 @@ func TestParseFormat(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if _, err := ParseFormat("html"); err == nil || !strings.Contains(err.Error(), "text, json, markdown, script") {
+	if _, err := ParseFormat("pdf"); err == nil || !strings.Contains(err.Error(), "text, json, markdown, html, script") {
 		t.Errorf("ParseFormat(\"html\") returned %v, want an error listing the formats", err)
 	}
 }

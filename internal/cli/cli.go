@@ -124,7 +124,7 @@ on any machine. Then run "mqhk plan", which changes nothing.`,
 		"(default ./mqhk.d, then the user's configuration directory)")
 	flags.StringVar(&a.StateDir, "state", "", "state `DIR` with the ledger of earlier runs "+
 		"(default the user's state directory; simulator-state in the configuration directory after init --simulator)")
-	flags.StringVar(&a.Format, "format", "text", "output `FORMAT`: text or json; for plans and runs also markdown or script")
+	flags.StringVar(&a.Format, "format", "text", "output `FORMAT`: text or json; for plans and runs also markdown, html or script")
 	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
 	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag
@@ -155,14 +155,14 @@ func (a *app) addCommands(root *cobra.Command) {
 }
 
 // annotationReport marks the commands that print a report of a plan or run. Only these
-// support the formats markdown and script.
+// support the formats markdown, html and script.
 const annotationReport = "reported"
 
 // completeFormats is the shell completion function for --format.
 func completeFormats(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	formats := []string{"text", "json"}
 	if _, ok := cmd.Annotations[annotationReport]; ok {
-		formats = append(formats, "markdown", "script")
+		formats = append(formats, "markdown", "html", "script")
 	}
 	return formats, cobra.ShellCompDirectiveNoFileComp
 }

@@ -79,7 +79,7 @@ func (a *app) historyShow(ctx context.Context, id string, opts historyOptions) e
 	if record.Run.Mode != "plan" && record.Run.Mode != "apply" {
 		opts.detail = max(opts.detail, report.Details) // the summary describes only plans and applies
 	}
-	return a.WriteReport(record, report.Options{Format: format, Detail: opts.detail, Invocation: report.Invocation{Command: "history"}})
+	return a.WriteReport(ctx, record, report.Options{Format: format, Detail: opts.detail, Invocation: report.Invocation{Command: "history"}})
 }
 
 func (a *app) historyList(ctx context.Context, opts historyOptions) error {

@@ -45,7 +45,7 @@ Use --need when a disk is filling up. The report then also lists ways to free
 space beyond the policy, starting with the one that weakens recovery least. These
 are suggestions and are not part of the plan.`,
 		Example: `  mqhk plan --policy conservative --transcript orders.mqt
-  mqhk plan --policy conservative --policy aggressive --target 'ibmi/*' --format markdown
+  mqhk plan --policy conservative --policy aggressive --target 'ibmi/*' --format html > plan.html
   mqhk plan --policy conservative --target QM1 --need 20GiB`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.plan(cmd.Context(), opts) },
@@ -87,7 +87,7 @@ func (a *app) plan(ctx context.Context, opts planOptions) error {
 	if err == nil {
 		options.Invocation.SavedPlan = opts.output
 	}
-	if writeErr := a.WriteReport(record, options); writeErr != nil {
+	if writeErr := a.WriteReport(ctx, record, options); writeErr != nil {
 		return writeErr
 	}
 	// The record decides the exit code if Plan returned no error. It also does so if it

@@ -70,7 +70,7 @@ func (a *app) run(ctx context.Context, opts runOptions) error {
 	}
 	options := report.Options{Format: format, Detail: opts.detail, Invocation: invocation("run", opts.Selection, opts.PlanFile)}
 	// The report is written even after an interruption, to show what was done.
-	return cmp.Or(a.WriteReport(record, options), err, runExitError(record, opts.failOn))
+	return cmp.Or(a.WriteReport(ctx, record, options), err, runExitError(record, opts.failOn))
 }
 
 // runExitError returns the error that sets the exit code of a run. The first case that

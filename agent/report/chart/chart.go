@@ -1,5 +1,7 @@
 // Package chart draws the charts of a run record as ASCII art. [Timeline], [Series] and
 // [Window] each draw one kind of chart, and return lines that are already escaped.
+// [TimelineLanes], [SeriesGraph] and [WindowLanes] lay out the same charts for the HTML
+// report.
 package chart
 
 import (

@@ -16,7 +16,7 @@ import (
 )
 
 // reportFormats maps file extensions to the formats in which reports are saved.
-var reportFormats = map[string]report.Format{"txt": report.Text, "json": report.JSON, "md": report.Markdown}
+var reportFormats = map[string]report.Format{"txt": report.Text, "json": report.JSON, "md": report.Markdown, "html": report.HTML}
 
 // savePlans runs "mqhk plan" with the three bundled policies and saves the report in
 // every format. It also saves the plan of the policy "conservative" as a script of IBM i
@@ -29,6 +29,9 @@ func (s *session) savePlans(ctx context.Context) error {
 		return err
 	}
 	if err := s.saveOutput(ctx, "three-policies.md", s.withConfig("plan", "--verbose", "--format", "markdown")...); err != nil {
+		return err
+	}
+	if err := s.saveOutput(ctx, "three-policies.html", s.withConfig("plan", "--format", "html")...); err != nil {
 		return err
 	}
 	return s.saveOutput(ctx, "conservative.cl", s.withConfig("plan", "--policy", "conservative", "--format", "script")...)
@@ -66,9 +69,11 @@ func (s *session) saveLastRun(ctx context.Context, name string) (record.Record, 
 	if err != nil {
 		return record, err
 	}
+	var previous report.Previous
+	previous.Runs, previous.Err = reader.PreviousRuns(ctx, record)
 	for ext, format := range reportFormats {
 		var b bytes.Buffer
-		if err := report.Write(&b, record, report.Options{Format: format, Detail: report.Details}); err != nil {
+		if err := report.Write(&b, record, report.Options{Format: format, Detail: report.Details, Previous: previous}); err != nil {
 			return record, fmt.Errorf("writing the report %s: %w", name, err)
 		}
 		if err := s.workDir.write(b.String(), reportsDir, name+"."+ext); err != nil {

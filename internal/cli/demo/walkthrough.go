@@ -211,7 +211,7 @@ func (s *session) comparePolicies(ctx context.Context) error {
 		return err
 	}
 	return s.explain(`Full report, with the reason for every receiver: %s
-(also as .json and .md). conservative.cl has the CL commands for a manual run.`, s.workDir.path(reportsDir, "three-policies.txt"))
+(also as .html, .json and .md). conservative.cl has the CL commands for a manual run.`, s.workDir.path(reportsDir, "three-policies.txt"))
 }
 
 // printWalkthroughSummary lists the demo's files and commands to try next.
