@@ -122,6 +122,7 @@ linters:
             - {pkg: pgregory.net/rapid, desc: only for tests}
             - {pkg: github.com/rogpeppe/go-internal, desc: only for tests}
             - {pkg: github.com/google/go-cmp, desc: only for tests}
+            - {pkg: github.com/chromedp, desc: only for tests}
             - {pkg: go.uber.org/goleak, desc: only for tests}
     errcheck:
       exclude-functions:

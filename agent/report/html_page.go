@@ -219,11 +219,12 @@ func keyFigures(rec record.Record, o overview, targets []*htmlTarget) []keyFigur
 func statusFigure(o overview) keyFigure {
 	counts, total := o.targetsByStatus()
 	worst := statusOK
+	labels := [...]string{statusWarning: " with warnings", statusCritical: " critical", statusFailed: " failed"}
 	var parts []string
 	for s := statusFailed; s > statusOK; s-- {
 		if counts[s] > 0 {
 			worst = max(worst, s)
-			parts = append(parts, humanize.Comma(counts[s])+" "+strings.ToLower(s.cell().text))
+			parts = append(parts, humanize.Comma(counts[s])+labels[s])
 		}
 	}
 	return keyFigure{

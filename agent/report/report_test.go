@@ -161,7 +161,7 @@ func TestColour(t *testing.T) {
 func TestUntrustedTextEscaped(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := fixture.Hostile(t)
-		for _, o := range []Options{{Format: Text, Detail: Detail(rapid.IntRange(0, 2).Draw(t, "detail"))}, {Format: Script}, {Format: Markdown}} {
+		for _, o := range []Options{{Format: Text, Detail: Detail(rapid.IntRange(0, 2).Draw(t, "detail"))}, {Format: Script}, {Format: Markdown}, {Format: HTML}} {
 			var out strings.Builder
 			if err := Write(&out, r, o); err != nil {
 				t.Fatal(err)
