@@ -103,14 +103,14 @@ func (b browser) expect(expression, want string) {
 	got, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](`{
 		const all = (selector) => [...document.querySelectorAll(selector)];
 		const shown = (selector) => all(selector).filter((e) => e.checkVisibility());
-		String(`+expression+`) }`))
+		String((`+expression+`)) }`))
 	b.check(err)
 	if got != want {
 		b.t.Errorf("%s = %s, want %s", expression, got, want)
 	}
 }
 
-const listedTargets = `shown("#fleet tbody th").map((e) => e.textContent)`
+const listedTargets = `shown("#fleet tbody a").map((e) => e.textContent)`
 
 func TestBrowserSortAndFilter(t *testing.T) {
 	b := newBrowser(t)
