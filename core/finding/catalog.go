@@ -125,6 +125,11 @@ const (
 	restorePage        = "will-not-start.md"
 	ibmiRestorePages   = ibmiPage + " " + restorePage
 	extentRestorePages = multiplatformsPage + " " + restorePage
+	zosRestorePages    = zosPage + " " + restorePage
+	ibmiSpacePages     = ibmiPage + " " + diskFullPage
+	extentSpacePages   = multiplatformsPage + " " + diskFullPage
+	sharedSpacePages   = sharedPages + " " + diskFullPage
+	zosSpacePages      = zosPage + " " + diskFullPage
 )
 
 // recordImagesCommands advances the recovery points on IBM i. CHGJRN comes first so that
@@ -204,7 +209,7 @@ var generalCatalog = []Entry{
 		"For reason 1 (storage), delete the eligible receivers or enlarge the ASP (or MAXSTG " +
 			"of the profile that owns the receivers). For reason 4 (sequence numbers), end the " +
 			"queue manager and reset them: CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN) SEQOPT(*RESET). " +
-			"Then reply R to the message to retry; C cancels the job's operation.", ibmiPage},
+			"Then reply R to the message to retry; C cancels the job's operation.", ibmiSpacePages},
 	{JobWaiting, Warning, "A job that is deleting a receiver is waiting for a reply (CPA7025: never saved; CPA705E: " +
 		"inactive remote journal). It holds a lock on the receiver, so later deletes fail.",
 		"Reply C on the named message queue to keep the receiver. Reply I, " +
@@ -276,7 +281,7 @@ var generalCatalog = []Entry{
 		"system (on IBM i: auxiliary storage pool), less the configured reserve.",
 		"Free space first: apply the plan's deletes, drain the named queues, or enlarge the file system (on IBM i: pool). " +
 			"If you know that the messages are small, record the images manually. " +
-			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedPages},
+			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedSpacePages},
 	{ImageSizeUnknown, Warning, "No images are recorded because their size or the free space could not be determined.",
 		"Grant the connection authority for the named query, or compare the queue sizes with the free space and record the images manually. " +
 			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedPages},

@@ -60,7 +60,7 @@ var archiveLogCatalog = []Entry{
 			"the older archive logs again (CSQJU003 NEWLOG) and raise MAXARCH.", zosPage},
 	{LogDataSetMissing, Critical, "A part of a member's log that a recovery needs is in no usable active log and in no catalogued archive log.",
 		"Restore the archive log from your own backups and catalog it. If no copy exists, take new page set " +
-			"and structure backups, so that no recovery reads that part of the log.", zosPage},
+			"and structure backups, so that no recovery reads that part of the log.", zosRestorePages},
 	{LogDataSetUnreadable, Critical, "A part of a member's log that a recovery needs is only in archive logs that " +
 		"are not known to be readable: they were written with CATALOG(NO), the catalog was not queried, or a data set was re-created under the same name.",
 		"If the catalog was not queried, collect its listing and plan again. Otherwise check that the data sets can be read. " +
@@ -88,7 +88,7 @@ var archiveLogCatalog = []Entry{
 	{CheckpointBeyondLog, Critical, "The BSDS of a member lists a checkpoint beyond the end of its log. A restart of that member may fail (CSQJ151I).",
 		"Run CSQJU004 again on the member's own z/OS system, for both BSDS copies. If the result is the same, keep all logs and contact IBM Support before you restart the member.", zosPage},
 	{ActiveLogsFull, Critical, "The active logs of a member are full and not offloaded, so it cannot write log records. This is a warning while the current log still has space.",
-		"Check for an outstanding reply or tape mount (CSQJ008E) and for allocation errors (CSQJ103E). DEFINE LOG adds an active log without a restart.", zosPage},
+		"Check for an outstanding reply or tape mount (CSQJ008E) and for allocation errors (CSQJ103E). DEFINE LOG adds an active log without a restart.", zosSpacePages},
 	{LoggingError, Warning, "A member reported an error in logging, offload or its BSDS. This is critical while the log is out of space or offload is still failing.",
 		"Look up the message ID in IBM Documentation and correct the cause. Check the result with DISPLAY LOG.", zosPage},
 	{ReportIncomplete, Warning, "The output of a DISPLAY command on z/OS is truncated. Missing values are treated as unknown.",

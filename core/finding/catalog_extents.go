@@ -67,7 +67,7 @@ var extentCatalog = []Entry{
 	{CircularLog, Info, "The log is circular. It has a fixed number of files, all in use, and none may be deleted.",
 		"No action needed. Media recovery requires a linear log (migmqlog).", multiplatformsPage},
 	{LogFileMissing, Critical, "A primary file of a circular log is missing or empty. The queue manager can fail when it reaches that file, and may not restart (AMQ7017).",
-		"Do not stop the queue manager. If the file was moved, move it back. Otherwise save the definitions (dmpmqcfg) and messages, and contact IBM support. If LogPrimaryFiles was just increased, the new files may not be allocated yet.", multiplatformsPage},
+		"Do not stop the queue manager. If the file was moved, move it back. Otherwise save the definitions (dmpmqcfg) and messages, and contact IBM support. If LogPrimaryFiles was just increased, the new files may not be allocated yet.", extentRestorePages},
 	{DirectoryNotVerified, Critical, "The directory could not be verified as this queue manager's log directory: " +
 		"amqhlctl.lfh is missing, the paths differ, or the current extent is not in " +
 		"it. Db2 uses the same log file names. Deletion is blocked.",
@@ -90,7 +90,7 @@ var extentCatalog = []Entry{
 		"a standby or a replica, or runs elsewhere. Deletion is blocked.",
 		"Only a running queue manager reports which extents it needs. If it has " +
 			"ended, start it. If it is starting or ending, plan again shortly. If it " +
-			"runs elsewhere (dspmq -o status -x), run mqhk on that host.", multiplatformsPage},
+			"runs elsewhere (dspmq -o status -x), run mqhk on that host.", extentRestorePages},
 	{RestartPointNotMoving, Warning, "The restart point (RECLOG) is not advancing or is far behind the current extent.",
 		"Look for a long-running or in-doubt unit of work (DISPLAY CONN(*) UOWLOG, dspmqtrn). Media images do not help.", multiplatformsPage},
 	{ActiveSpanLong, Warning, "The log since the restart point exceeds the primary files, so secondary files are in " +
@@ -99,11 +99,11 @@ var extentCatalog = []Entry{
 	{LogFilling, Warning, "A large part of the log is in use for restart recovery (LOGINUSE, LOGUTIL).",
 		"Find out why the restart point is not advancing. If the load is expected, define more primary files.", multiplatformsPage},
 	{FileSystemFilling, Warning, "The file system that holds the log is filling up.",
-		"Enlarge it, or for a linear log run mqhk plan --need SIZE to see what can be deleted.", multiplatformsPage},
+		"Enlarge it, or for a linear log run mqhk plan --need SIZE to see what can be deleted.", extentSpacePages},
 	{MessagesSuppressed, Info, "qm.ini suppresses error log messages about recovery points or a full log.",
 		"Remove the messages from ExcludeMessage and SuppressMessage, and include I in Severities.", multiplatformsPage},
 	{LogSpaceExhausted, Warning, "The error log reports that the recovery log or its file system was full, or that transactions were rolled back to release log space (AMQ6708, AMQ6709, AMQ7463, AMQ7465, AMQ7466, AMQ7469). Deletion is not blocked.",
-		"For AMQ6708, free space in the file system: mqhk plan --need SIZE. Otherwise end long units of work, or raise LogPrimaryFiles and LogSecondaryFiles and restart the queue manager.", multiplatformsPage},
+		"For AMQ6708, free space in the file system: mqhk plan --need SIZE. Otherwise end long units of work, or raise LogPrimaryFiles and LogSecondaryFiles and restart the queue manager.", extentSpacePages},
 	{LogDamageReported, Warning, "A message reports a corrupt, missing or unavailable log extent (AMQ6762, AMQ6767, AMQ7017) or, on IBM i, a damaged journal or receiver (CPF8135, CPF8136, CPF8137). A recovery that reads it may fail. Deletion is not blocked.",
 		"Restore the extent or receiver from a copy (mqhk archive restore). If the queue manager is running, record media images so that recovery no longer needs it. On IBM i, WRKJRN recovers a damaged journal or receiver.", extentRestorePages},
 	{NeverImaged, Warning, "A queue has no media image newer than the oldest extent. It prevents the media " +
@@ -134,7 +134,7 @@ var extentCatalog = []Entry{
 		"those numbers belong to another log. The queue manager was re-created, given a " +
 		"new log, or restored to an older state. The copies are ignored.",
 		"Look elsewhere for the extents that extent-missing names. Copies of the older " +
-			"log are useful only for restoring the older queue manager as a whole.", multiplatformsPage},
+			"log are useful only for restoring the older queue manager as a whole.", extentRestorePages},
 	{BackupNotProtected, Critical, "The queue manager removes extents itself and is unaware of noted data backups, backup queue " +
 		"managers and holds. Extents that these need are not in any store and can be removed at any time.",
 		"Give the task a store so that each extent is copied in time. If the backup will " +

@@ -37,7 +37,7 @@ var dataSetCatalog = []Entry{
 			"with larger extents. Then run ALTER SMDS(owner) CFSTRUCT(structure) DSEXPAND(YES).", zosPage},
 	{DataSetFull, Critical, "A shared message data set is full, or needs to expand and " +
 		"cannot. Puts of large messages through its owner fail (2192).",
-		"Let the consumers drain its queues, and fix the problem that prevents expansion, which the finding names.", zosPage},
+		"Let the consumers drain its queues, and fix the problem that prevents expansion, which the finding names.", zosSpacePages},
 	{DataSetFilling, Warning, "A shared message data set is filling up. The queue manager expands it at 90% unless DSEXPAND is NO.",
 		"Check that the consumers of its queues are running. If this level is normal, expand it before the next peak.", zosPage},
 	{DataSetExtentsLow, Warning, "A shared message data set is close to its maximum number of extents.",

@@ -1,6 +1,27 @@
 // Package logsize calculates LogFilePages, LogPrimaryFiles and LogSecondaryFiles for a
 // Multiplatforms queue manager from a description of its workload. It follows IBM's topic
-// "Calculating the size of the log".
+// "Calculating the size of the log", whose table of approximate record sizes is in
+// [Overhead].
+//
+// Let N be the duration of the longest unit of work in seconds, and B the peak log rate in
+// bytes per second. Two rules apply, and the log must satisfy both:
+//
+//   - A restart reads from the last checkpoint, or from the first record of the oldest unit
+//     of work that was active then. The primary files must therefore hold
+//     (N + checkpoint interval + 1) x B, plus one checkpoint.
+//   - IBM's topic "Calculating the size of the active log" requires 2 x (N + 1) x B for the
+//     primary and secondary files together.
+//
+// Media images are written to the log, so those recorded in that time are added to both
+// amounts, although IBM's formula omits them.
+//
+// Both rules also apply to a linear log. The extents that only media recovery needs do not
+// count against its primary and secondary files, but they do take file system space. They
+// cover the interval between images, plus [Workload.ExtentRetention].
+//
+// IBM recommends a few large files, so LogFilePages is doubled from its default until eight
+// primary files are enough. There are always more primary than secondary files; otherwise
+// the queue manager allocates secondary files before a checkpoint frees the primary ones.
 package logsize
 
 import (

@@ -327,7 +327,12 @@ func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest
 	request.Target, request.Segments = target, segments
 	list, err := cliutil.WithProgress(a.App, func(s *service.Service) ([]restore.Result, error) { return s.Restore(ctx, request) })
 	if len(list) == 0 && err == nil {
-		return a.PrintResult([]restoreRow{}, func() string { return "nothing to restore: all segments needed for recovery are on the system\n" })
+		text := "nothing to restore: all segments needed for recovery are on the system\n"
+		if request.For == "restart" {
+			text = "nothing to restore: all segments needed for a restart are on the system\n" +
+				"A restart with a damaged object also needs those for media recovery; restore them with --for media.\n"
+		}
+		return a.PrintResult([]restoreRow{}, func() string { return text })
 	}
 	return cmp.Or(a.printRestoreResults(list, verbose), err, restoreExitError(list))
 }

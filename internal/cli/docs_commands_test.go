@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // The tests in this file run every command of a documentation page, in order, in an empty
@@ -127,81 +124,4 @@ func (r *pageRunner) run(line string) {
 	if got := cmd.ProcessState.ExitCode(); got != wantStatus || !strings.Contains(string(out), wantWord) {
 		r.t.Fatalf("%sexit %d (%v), the page says %d:\n%s", line, got, err, wantStatus, out)
 	}
-}
-
-// The commands of docs/multiplatforms.md, from configuration to restore, run on a host
-// with fake IBM MQ commands. Between the commands, the test checks which extents (log
-// files) exist.
-func TestMultiplatformsPage(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	runner := newPageRunner(t, "multiplatforms.md")
-	host, err := fakemq.New(filepath.Join(runner.dir, "machine"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	runner.binDir = runner.useFakeHost(host)
-	// First to Current are the numbers of the existing extents. Restart and Media are the
-	// oldest extents that a restart and media recovery need.
-	for _, m := range []fakemq.Manager{
-		{Name: "QM1", First: 100, Current: 120, Restart: 112, Media: 108, Bytes: 16384},
-		{Name: "QM2", Management: "Archive", First: 100, Current: 105, Restart: 104, Media: 103, Bytes: 16384},
-	} {
-		if _, err := host.Create(m); err != nil {
-			t.Fatal(err)
-		}
-	}
-	checkExtents := func(name string, wantExists bool, numbers ...string) {
-		t.Helper()
-		for _, number := range numbers {
-			_, err := os.Stat(filepath.Join(host.Root, "log", name, "active", "S0000"+number+".LOG"))
-			if (err == nil) != wantExists {
-				t.Errorf("%s: S0000%s.LOG exists: %v, want %v", name, number, err == nil, wantExists)
-			}
-		}
-	}
-	const present, absent = true, false
-	runner.beforeCommand = map[string]func(){
-		"mqhk run --policy extents --apply":      func() { checkExtents("QM1", present, "100", "107") },
-		"mqhk history --target QM1":              func() { checkExtents("QM1", absent, "100", "105"); checkExtents("QM1", present, "106", "108") },
-		"mqhk archive list QM1":                  func() { checkExtents("QM1", absent, "111"); checkExtents("QM1", present, "112") },
-		"mqhk archive list QM2":                  func() { checkExtents("QM2", absent, "100", "102"); checkExtents("QM2", present, "103") },
-		"mqhk archive restore QM1 --for restart": func() { checkExtents("QM1", present, "108", "111") },
-		"mqhk archive restore QM1 --for media":   func() { checkExtents("QM1", absent, "108", "111") },
-		"sh qm1.sh":                              func() { checkExtents("QM1", present, "108") },
-	}
-	const minCommands = 25
-	runner.runAll(minCommands)
-	if _, err := os.Stat(filepath.Join(runner.dir, "mqhk-QM1.mqt")); err != nil {
-		t.Error(err)
-	}
-}
-
-// useFakeHost rewrites the page's commands and files for the fake host h and returns h's
-// command directory. The store gets same_filesystem, because the test has only one file
-// system.
-func (r *pageRunner) useFakeHost(h *fakemq.Host) string {
-	r.t.Helper()
-	err := errors.Join(
-		os.Symlink(filepath.Join(r.binDir, "mqhk"), filepath.Join(h.Bin, "mqhk")),
-		os.WriteFile(filepath.Join(h.Bin, "setmqenv"), []byte("#!/bin/sh\n"), 0o700), // the page sources this IBM script
-	)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	replacer := strings.NewReplacer(
-		"/etc/mqhk", filepath.Join(r.dir, "etc", "mqhk"),
-		"/var/lib/mqhk", filepath.Join(r.dir, "var", "lib", "mqhk"),
-		". /opt/mqm/bin", ". '"+h.Bin+"'",
-		"--queue-manager", "--data-root '"+h.Root+"' --queue-manager",
-		"connection \"local\" {\n", "connection \"local\" {\n    data = \""+h.Root+"\"\n",
-		"kind     = \"directory\"\n", "kind     = \"directory\"\n  same_filesystem = true\n",
-	)
-	r.rewrite = func(text string) string {
-		if command, ok := strings.CutPrefix(text, "mqhk "); ok && !strings.Contains(command, "--config") {
-			text = "mqhk --config /etc/mqhk --state /var/lib/mqhk " + command // the page defines a shell alias that adds these flags
-		}
-		return replacer.Replace(text)
-	}
-	return h.Bin
 }

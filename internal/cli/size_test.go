@@ -63,3 +63,20 @@ func TestSizeLogRejectsInvalidInput(t *testing.T) {
 		}
 	}
 }
+
+// The text output has the qm.ini stanza, the crtmqm options, the disk space and the source
+// of each formula.
+func TestSizeLogText(t *testing.T) {
+	out, _ := runSizeLog(t, 0, "--puts", "50", "--length", "2KiB", "--longest", "5m", "--burst", "3",
+		"--type", "linear", "--depth", "10000", "--images", "1h", "--keep", "2h")
+	for _, want := range []string{
+		"Log:\n   LogPrimaryFiles=5\n   LogSecondaryFiles=3\n   LogFilePages=16384\n   LogType=LINEAR\n",
+		"crtmqm options: -ll -lf 16384 -lp 5 -ls 3\n",
+		"2.6 GiB for 43 files",
+		"  a put: 2798 bytes\n      put + length\n    = 750 + 2048\n    source: IBM's table",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output does not contain %q:\n%s", want, out)
+		}
+	}
+}

@@ -13,9 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// The queries that docs/multiplatforms.md lists, and the default paths. Each query must
-// have the same text as in core/observe/multi, so that a recorded transcript can answer
-// it.
+// The queries that a plan sends, and the default paths. Each query must have the same
+// text as in core/observe/multi, so that a recorded transcript can answer it.
 const (
 	queryStatus      = "DISPLAY QMSTATUS ALL"
 	queryLogStatus   = "DISPLAY QMSTATUS LOG"

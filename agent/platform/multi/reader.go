@@ -105,9 +105,9 @@ func isNotExist(err error) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// allowedQueryCommands lists the programs that a query may run. None of them prints
-// message bodies.
-var allowedQueryCommands = []string{"dspmq", "dspmqver", "dspmqinf", "dspmqinst", "dspmqtrn", "dspmqfls", "id"}
+// allowedQueryCommands lists the programs that a query may run. None of them changes
+// anything, whatever its arguments, or prints message bodies.
+var allowedQueryCommands = []string{"dspmq", "dspmqaut", "dspmqver", "dspmqinf", "dspmqinst", "dspmqtrn", "dspmqfls", "id"}
 
 var qmnamePattern = regexp.MustCompile(`\bQMNAME\(([^)]*)\)`)
 

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
@@ -61,6 +63,37 @@ func testQueries(t *testing.T, fx *fixture) {
 	}
 }
 
+// nonAdminQuerier reports a user outside group mqm, and passes on all other queries.
+type nonAdminQuerier struct{ mq.Querier }
+
+func (n nonAdminQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language == mq.CTL && q.Text == "id" {
+		return mq.Response{Body: []byte("uid=54321(mqhk) gid=54321(mqhk) groups=54321(mqhk)\n")}, nil
+	}
+	return n.Querier.Query(ctx, q)
+}
+
+// The reader runs dspmqaut, so the SET LOG authority of a user outside group mqm is known.
+func TestSetLogAuthorityThroughReader(t *testing.T) {
+	for want, authorities := range map[platform.Verdict][]string{
+		platform.Yes: {"connect", "inq", "dsp", "chg"},
+		platform.No:  {"connect", "inq", "dsp"},
+	} {
+		m := defaultManager()
+		m.Management, m.Authorities = "Archive", authorities
+		fx := newFixture(t, m)
+		reader, err := fx.dialer.Reader(t.Context())
+		fx.must(err)
+		target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}
+		results, err := platform.Check(t.Context(), Driver{}, target, nonAdminQuerier{reader}, platform.Needs{Uses: []platform.Use{platform.ForSave}})
+		fx.must(errors.Join(err, reader.Close()))
+		i := slices.IndexFunc(results, func(r platform.CheckResult) bool { return strings.HasPrefix(r.Description, "SET LOG") })
+		if i < 0 || results[i].Verdict != want {
+			t.Errorf("authorities %v: got %+v, want the verdict %v for SET LOG", authorities, results, want)
+		}
+	}
+}
+
 // A query that could change something is refused, an unsupported one gets no response,
 // and an unreadable file is an error. None of them runs an MQ command.
 func TestRefusedAndUnsupportedQueries(t *testing.T) {
@@ -74,6 +107,7 @@ func TestRefusedAndUnsupportedQueries(t *testing.T) {
 		{mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)", new(*mq.RefusedError)},
 		{mq.MQSC, "DISPLAY QMSTATUS\nDELETE QLOCAL(A)", new(*mq.RefusedError)},
 		{mq.CTL, "rcdmqimg -m QM.1 -t all '*'", new(*mq.RefusedError)},
+		{mq.CTL, "setmqaut -m QM.1 -t qmgr -p mqhk +chg", new(*mq.RefusedError)},
 		{mq.CTL, "sh -c 'rm x'", new(*mq.RefusedError)},
 		{mq.CTL, "dspmq; rm x", new(*mq.RefusedError)},
 		{mq.CTL, "dmpmqlog -m QM.1", new(*mq.NoResponseError)}, // not supported, because it prints message bodies

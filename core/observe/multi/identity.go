@@ -18,8 +18,8 @@ import (
 // MQ reports no identifier for a log, so the identity combines the queue manager's ID
 // with the time of the last revert. A revert returns the log to an older state, after
 // which extent names are used again. It is caused by a restored backup or by a cold
-// start, that is, a start with a new, empty log. See revert.go, and "Log identity" in
-// docs/multiplatforms.md.
+// start, that is, a start with a new, empty log. A restart, failover, upgrade or moved log
+// directory does not invalidate copies. See revert.go.
 type identity struct {
 	// qmid is the attribute QMID: the name and creation time of the queue manager.
 	qmid string

@@ -15,7 +15,9 @@ import (
 
 // commands maps the name of each fake MQ command to a function that runs it and returns
 // its exit code.
-var commands = map[string]func(*call) int{"runmqsc": runmqsc, "dspmq": dspmq, "dspmqinf": dspmqinf, "rcdmqimg": rcdmqimg}
+var commands = map[string]func(*call) int{
+	"runmqsc": runmqsc, "dspmq": dspmq, "dspmqaut": dspmqaut, "dspmqinf": dspmqinf, "rcdmqimg": rcdmqimg,
+}
 
 // call is one invocation of a command.
 type call struct {
@@ -130,6 +132,18 @@ func (m Manager) status() string {
 		return cmp.Or(m.Status, "Ended normally")
 	}
 	return cmp.Or(m.Status, "Running")
+}
+
+// dspmqaut prints the authorities that the principal in its last argument has on the queue
+// manager.
+func dspmqaut(c *call) int {
+	return c.withManager(func(_ *state, m *Manager) int {
+		fmt.Fprintf(c.stdout, "Entity %s has the following authorizations for object %s:\n", c.args[len(c.args)-1], m.Name)
+		for _, authority := range m.Authorities {
+			fmt.Fprintln(c.stdout, "\t"+authority)
+		}
+		return 0
+	})
 }
 
 // dspmqinf prints the queue manager's stanza of mqs.ini.

@@ -1,4 +1,4 @@
-// Package fakemq provides fake runmqsc, dspmq, dspmqinf and rcdmqimg commands for tests.
+// Package fakemq provides fake MQ commands, such as runmqsc and dspmq, for tests.
 // They operate on a state file and a directory tree, and are symbolic links to a small
 // program or to the test binary. A package that uses them calls [Main] first in its
 // TestMain, then [Prepare].
@@ -46,6 +46,8 @@ type Manager struct {
 	// Objects overrides the lines that DISPLAY CONN, QSTATUS or QLOCAL prints below its
 	// header. By default each prints one object.
 	Objects map[string]string
+	// Authorities are those that dspmqaut prints for every user, such as "chg".
+	Authorities []string
 	// ImageCode is the exit code of rcdmqimg. Unless it is 0, the recovery points do not
 	// move.
 	ImageCode int
