@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -16,34 +17,24 @@ import (
 // object.
 type actionGroup struct{ actions []record.Action }
 
-// groupActions combines actions that can share a table row, in order of first appearance.
-// An action that failed always has its own row. If verbose is set, every action does.
-func groupActions(actions []record.Action, verbose bool) []actionGroup {
-	type key struct{ manager, kind, language, outcome, reason, pattern string }
+// groupActions combines the actions on segments that have the same command and result, in
+// order of first appearance. If separate is set, every action has its own group.
+func groupActions(actions []record.Action, separate bool) []actionGroup {
+	type key struct {
+		index                                      int
+		manager, language, result, reason, command string
+	}
 	var groups []actionGroup
-	index := map[key]int{}
-	for _, action := range actions {
-		if verbose || !isGroupable(action) {
-			groups = append(groups, actionGroup{[]record.Action{action}})
-			continue
+	count := 0
+	for _, alike := range repeat.Group(actions, func(a record.Action) key {
+		if count++; separate || !isSegmentAction(a) {
+			return key{index: count}
 		}
-		k := key{action.QueueManager, action.Kind, action.Language, string(summary.Outcome(action)), action.Reason, commandPattern(action)}
-		i, seen := index[k]
-		if !seen {
-			i = len(groups)
-			index[k] = i
-			groups = append(groups, actionGroup{})
-		}
-		groups[i].actions = append(groups[i].actions, action)
+		return key{0, a.QueueManager, a.Language, actionResult(a), a.Reason, commandPattern(a)}
+	}) {
+		groups = append(groups, actionGroup{alike})
 	}
 	return groups
-}
-
-// isGroupable reports whether an action is a routine per-segment action with no details
-// of its own to show.
-func isGroupable(action record.Action) bool {
-	state := summary.Outcome(action)
-	return isSegmentAction(action) && (state == plugins.Planned || state == plugins.Done || state == plugins.Skipped)
 }
 
 // commandPattern returns the action's command with the object's name and the save file's
@@ -63,8 +54,8 @@ func commandPattern(action record.Action) string {
 // is archived to a save file with a different name.
 var saveFileName = regexp.MustCompile(`(SAVF\([^/)]*/)[^)]*`)
 
-// describe returns the text of the "command" column: the group's first command and, if
-// the group has a single action, its reason and the evidence for its outcome.
+// describe returns the text of the "command" column: the command of the group's first
+// action, with its reason and evidence where these matter.
 func (g actionGroup) describe(platform string) string {
 	first := g.actions[0]
 	var parts []string
@@ -76,13 +67,11 @@ func (g actionGroup) describe(platform string) string {
 	case first.Command != "":
 		parts = append(parts, first.Command)
 	}
-	if len(g.actions) == 1 {
-		if first.Reason != "" {
-			parts = append(parts, "reason: "+first.Reason)
-		}
-		if first.Evidence != "" {
-			parts = append(parts, "evidence: "+first.Evidence)
-		}
+	if len(g.actions) == 1 && first.Reason != "" {
+		parts = append(parts, "reason: "+first.Reason)
+	}
+	if first.Evidence != "" && (len(g.actions) == 1 || summary.Outcome(first) != plugins.Done) {
+		parts = append(parts, "evidence: "+first.Evidence)
 	}
 	return strings.Join(parts, "; ")
 }

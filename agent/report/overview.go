@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -236,6 +237,12 @@ func planRecoverability(plan record.Target) (worst recoverability) {
 			}
 		}
 		return worst
+	}
+	if hasFinding(plan, finding.CircularLog) {
+		return notAssessed // a circular log has no media recovery
+	}
+	if hasFinding(plan, finding.PageSetBackupNotNoted) {
+		worst = recoverabilityUnknown // the outlook cannot include a backup that is not known
 	}
 	if plan.ReadBack != nil {
 		plan.Recovery.Outlook = plan.ReadBack.Outlook

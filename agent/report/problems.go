@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -63,6 +64,10 @@ func (p problem) label() string {
 	return p.code
 }
 
+// noteCodes are the informational findings that a summary shows, because they explain why
+// mqhk deletes nothing.
+var noteCodes = []finding.Code{finding.OptInRequired, finding.OnHold, finding.CircularLog, finding.QueueManagerRemoves, finding.ReportOnly}
+
 // planProblems returns the problems of one plan.
 func planProblems(plan record.Target, isDryRun bool) []problem {
 	var problems []problem
@@ -82,7 +87,7 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 			s = statusCritical
 		case f.Severity == finding.Warning:
 			s = statusWarning
-		case f.Code != finding.OptInRequired: // informational, but explains why planned actions do not run
+		case !slices.Contains(noteCodes, f.Code):
 			continue
 		}
 		entry, _ := finding.Lookup(f.Code) // the codes of third-party plugins have no entry
@@ -109,8 +114,8 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 	return problems
 }
 
-// actionProblems returns one problem for each kind of action and outcome other than
-// success, with the evidence of the first such action.
+// actionProblems returns one problem for each set of actions that did not succeed for
+// the same reason, with the evidence of the first.
 func actionProblems(plan record.Target) []problem {
 	// An error, a critical finding or a first run already explains why actions did not start.
 	isStopped := plan.Error != "" || summary.CountCritical(plan) > 0 || hasFinding(plan, finding.FirstRun)
@@ -119,7 +124,7 @@ func actionProblems(plan record.Target) []problem {
 		return state == plugins.Done || plan.Withheld(a) || isStopped && (state == plugins.Planned || state == plugins.Skipped)
 	})
 	var problems []problem
-	for _, actions := range groupBy(unsuccessful, func(a record.Action) string { return a.Kind + " " + a.Outcome }) {
+	for _, actions := range repeat.Group(unsuccessful, actionResult) {
 		first, state := actions[0], summary.Outcome(actions[0])
 		p := problem{status: statusWarning, code: "action-not-done"}
 		if state == plugins.Failed || state == plugins.Unknown {
@@ -135,6 +140,17 @@ func actionProblems(plan record.Target) []problem {
 		problems = append(problems, p)
 	}
 	return problems
+}
+
+// actionResult returns a text that is equal for actions of one kind with the same result.
+// Different errors are different results; different reasons for skipping are not, because
+// they only name the preceding action.
+func actionResult(a record.Action) string {
+	result := a.Kind + " " + string(summary.Outcome(a))
+	if state := summary.Outcome(a); state == plugins.Planned || state == plugins.Done || state == plugins.Skipped {
+		return result
+	}
+	return result + " " + repeat.Pattern(a.Evidence)
 }
 
 // compareProblems orders problems worst first. Within one status, the problem that states
@@ -179,7 +195,7 @@ func groupProblems(rows []overviewRow) []problemGroup {
 		target string
 	}
 	var all []located
-	for _, policies := range groupBy(rows, func(r overviewRow) string { return r.name }) {
+	for _, policies := range repeat.Group(rows, func(r overviewRow) string { return r.name }) {
 		for _, r := range policies {
 			for _, p := range r.problems {
 				target := r.name
@@ -192,33 +208,16 @@ func groupProblems(rows []overviewRow) []problemGroup {
 	}
 	slices.SortStableFunc(all, func(a, b located) int { return compareProblems(a.problem, b.problem) })
 	var groups []problemGroup
-	for _, sameCode := range groupBy(all, func(p located) problem { return problem{status: p.status, code: p.code} }) {
+	for _, sameCode := range repeat.Group(all, func(p located) problem { return problem{status: p.status, code: p.code} }) {
 		g := problemGroup{status: sameCode[0].status, code: sameCode[0].code, remedy: sameCode[0].remedy}
-		for _, sameText := range groupBy(sameCode, func(p located) string { return p.text }) {
+		for _, sameText := range repeat.Group(sameCode, func(p located) string { return p.text }) {
 			o := occurrence{text: sameText[0].text}
-			for _, sameTarget := range groupBy(sameText, func(p located) string { return p.target }) {
+			for _, sameTarget := range repeat.Group(sameText, func(p located) string { return p.target }) {
 				o.targets = append(o.targets, sameTarget[0].target)
 			}
 			g.occurrences = append(g.occurrences, o)
 		}
 		groups = append(groups, g)
-	}
-	return groups
-}
-
-// groupBy partitions items by key. Groups and their items keep the order of first
-// appearance.
-func groupBy[E any, K comparable](items []E, key func(E) K) [][]E {
-	var groups [][]E
-	index := map[K]int{}
-	for _, item := range items {
-		k := key(item)
-		i, seen := index[k]
-		if !seen {
-			i, index[k] = len(groups), len(groups)
-			groups = append(groups, nil)
-		}
-		groups[i] = append(groups[i], item)
 	}
 	return groups
 }

@@ -104,6 +104,9 @@ func commonLibrary(target record.Target) string {
 // no recovery needs the segment but something else prevents its deletion, such as a minimum
 // age or a lagging remote journal. It does not imply an operator's hold in the ledger.
 func verdictTone(verdict string) tone {
+	if verdict == notDeleted || verdict == resultUnknown {
+		return toneWarning
+	}
 	switch recovery.ParseVerdictKind(verdict) {
 	case recovery.Delete, recovery.ArchiveDelete, recovery.HoldBack:
 		return toneWarning

@@ -3,13 +3,18 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins"
 )
 
 // This file builds the part of the summary that is shown only if a run has a single
@@ -58,7 +63,10 @@ func addShortTable(d *document, t table) {
 
 // pointSummary has one row for each segment that contains recovery points.
 func pointSummary(plan record.Target) table {
-	if hasSeveralQueueManagers(plan) {
+	switch {
+	case len(plan.Segments) == 0 && len(plan.Recovery.Needs) == 0:
+		return table{} // a finding says why
+	case mq.Platform(plan.Platform) == mq.ZOS:
 		return memberPointSummary(plan)
 	}
 	t := table{header: []string{"recovery point", segmentNoun(plan.Platform), "source"}}
@@ -68,9 +76,9 @@ func pointSummary(plan record.Target) table {
 		}
 		return cmp.Or(p.Point.Segment, p.Point.Position, "unspecified")
 	}
-	for _, together := range groupBy(summary.RecoveryPoints(plan), location) {
+	for _, together := range repeat.Group(summary.RecoveryPoints(plan), location) {
 		var kinds []string
-		for _, sameKind := range groupBy(together, func(p summary.NamedPoint) string { return p.Name }) {
+		for _, sameKind := range repeat.Group(together, func(p summary.NamedPoint) string { return p.Name }) {
 			kinds = append(kinds, sameKind[0].Name)
 		}
 		cells := []cell{plain(strings.Join(kinds, ", ")), styled(toneWarning, "unknown"), plain("")}
@@ -82,7 +90,11 @@ func pointSummary(plan record.Target) table {
 	return t
 }
 
-// memberPointSummary shows, for each member of a queue-sharing group, the log data set
+// lastQualifiers matches the end of a log data set's name that identifies it within a
+// member's log: the sequence number of an archive log, or else two qualifiers.
+var lastQualifiers = regexp.MustCompile(`A\d{7}$|[^.]+\.[^.]{1,7}$|[^.]+$`)
+
+// memberPointSummary shows, for each z/OS queue manager, the log data set
 // with its oldest recovery point of each kind.
 func memberPointSummary(plan record.Target) table {
 	age := map[string]int{} // 0 for a data set that is not listed, which counts as the oldest
@@ -90,19 +102,18 @@ func memberPointSummary(plan record.Target) table {
 		age[s.Name] = i + 1
 	}
 	t := table{header: []string{"recovery points"}}
-	kinds := groupBy(plan.Recovery.Needs, func(p record.Point) string { return p.Kind })
+	kinds := repeat.Group(plan.Recovery.Needs, func(p record.Point) string { return p.Kind })
 	for i, points := range kinds {
 		t.header, t.flexible = append(t.header, points[0].Kind), append(t.flexible, i+1)
 	}
-	for _, segments := range groupBy(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
+	for _, segments := range repeat.Group(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
 		member := segments[0].QueueManager
-		prefix := sharedQualifiers(segments[0].Name, segments[len(segments)-1].Name)
 		cells := row(member)
 		for _, points := range kinds {
 			text := "-"
 			if own := slices.DeleteFunc(slices.Clone(points), func(p record.Point) bool { return p.QueueManager != member }); len(own) > 0 {
 				oldest := slices.MinFunc(own, func(a, b record.Point) int { return age[a.Segment] - age[b.Segment] })
-				text = cmp.Or(strings.TrimPrefix(oldest.Segment, prefix), "unknown")
+				text = cmp.Or(lastQualifiers.FindString(oldest.Segment), "unknown")
 			}
 			cells = append(cells, plain(text))
 		}
@@ -118,14 +129,18 @@ func memberPointSummary(plan record.Target) table {
 // If there are too many, the ranges that are kept are moved to the end.
 func rangeSummary(plan record.Target, isDryRun bool) table {
 	t := table{header: []string{humanize.Plural(segmentNoun(plan.Platform)), "count", "size", "verdict", "reason"}, rightAligned: []int{1, 2}}
-	if !isDryRun {
-		t.header[3] = "planned" // the table of targets shows what was done
-	}
 	segments := slices.Clone(plan.Segments)
-	for i := range segments {
-		segments[i].Explanation = shortReason(segments[i])
+	for i, s := range segments {
+		segments[i].Explanation = shortReason(s)
+		if s.Verdict == recovery.ArchiveDelete.String() && lacksStore(plan) {
+			segments[i].Explanation = "waiting for a store"
+		}
 	}
-	ranges := segmentRanges(segments)
+	if !isDryRun {
+		t.header[3] = "result"
+		replaceVerdictsWithResults(segments, plan.Actions)
+	}
+	ranges := summaryRanges(plan.Platform, segments)
 	if len(ranges) > maxSummaryRows {
 		isKept := func(r segmentRange) bool { return r.Verdict == recovery.Keep.String() }
 		kept := slices.DeleteFunc(slices.Clone(ranges), func(r segmentRange) bool { return !isKept(r) })
@@ -140,15 +155,59 @@ func rangeSummary(plan record.Target, isDryRun bool) table {
 	return t
 }
 
+// replaceVerdictsWithResults replaces each verdict that calls for an action with what an
+// apply did.
+func replaceVerdictsWithResults(segments []record.Segment, actions []record.Action) {
+	type key struct {
+		kind             plugins.Kind
+		manager, segment string
+	}
+	outcomes := map[key]plugins.State{}
+	for _, a := range actions {
+		outcomes[key{plugins.Kind(a.Kind), a.QueueManager, path.Base(a.Object)}] = summary.Outcome(a)
+	}
+	for i, s := range segments {
+		deletion := outcomes[key{plugins.KindDelete, s.QueueManager, s.Name}]
+		archived, deleted := outcomes[key{plugins.KindArchive, s.QueueManager, s.Name}] == plugins.Done, deletion == plugins.Done
+		switch kind := recovery.ParseVerdictKind(s.Verdict); {
+		case deletion == plugins.Unknown || deletion == plugins.Pending:
+			segments[i].Verdict = resultUnknown
+		case archived && deleted:
+			segments[i].Verdict = "archived, deleted"
+		case deleted:
+			segments[i].Verdict = "deleted"
+		case archived:
+			segments[i].Verdict = "archived"
+		case kind == recovery.Delete || kind == recovery.ArchiveDelete:
+			segments[i].Verdict = notDeleted
+		}
+	}
+}
+
+// Results for a segment that an apply did not delete as planned.
+const (
+	notDeleted    = "NOT deleted"
+	resultUnknown = "UNKNOWN"
+)
+
+// summaryRanges is like segmentRanges. On z/OS, where the two copies of each archive log
+// alternate and often have different verdicts, a range need not be contiguous.
+func summaryRanges(platform string, segments []record.Segment) []segmentRange {
+	if mq.Platform(platform) == mq.ZOS {
+		segments = slices.Concat(repeat.Group(segments, func(s record.Segment) [3]string { return [3]string{s.QueueManager, s.Verdict, s.Explanation} })...)
+	}
+	return segmentRanges(segments)
+}
+
 // shortReasons replaces explanations that are long, or that repeat the table of recovery
 // points.
 var shortReasons = map[string]string{
 	"needed-restart":      "needed for a restart",
 	"needed-media":        "needed for media recovery",
-	"needed-page-set":     "needed for page set recovery",
-	"needed-structure":    "needed for structure recovery",
+	"needed-page-set":     "needed to recover page sets",
+	"needed-structure":    "needed to recover structures",
 	"needed-unit-of-work": "needed by an open unit of work",
-	"other-copy":          "other log copy; left for later",
+	"other-copy":          "other copy; in a later run",
 }
 
 // shortReason returns the reason for a segment's verdict, without the details that a
@@ -166,9 +225,13 @@ func shortReason(s record.Segment) string {
 // isBlocked reports whether a critical finding prevents the deletion of a segment.
 func isBlocked(s record.Segment) bool { return strings.HasPrefix(s.Explanation, "deletion blocked: ") }
 
-// shortRange is like formatRange, but does not repeat the leading qualifiers of a data
-// set name.
+// timestampQualifiers matches the date and time in an archive log's name (TSTAMP).
+var timestampQualifiers = regexp.MustCompile(`\.[DE]\d{5,7}\.T\d{7}\.`)
+
+// shortRange is like formatRange, but shortens data set names: it masks their date and
+// time, and does not repeat their leading qualifiers.
 func shortRange(first, last string) string {
+	first, last = timestampQualifiers.ReplaceAllString(first, ".**."), timestampQualifiers.ReplaceAllString(last, ".**.")
 	if first == last {
 		return first
 	}
@@ -207,7 +270,7 @@ func verdictComparison(g summary.Group) table {
 	for i, s := range segments {
 		segments[i].Explanation = fmt.Sprint(verdicts[name{s.QueueManager, s.Library, s.Name}])
 	}
-	for _, r := range segmentRanges(segments) {
+	for _, r := range summaryRanges(g.Plans[0].Platform, segments) {
 		t.rows = append(t.rows, append(row(shortRange(r.First, r.Last), formatRangeCount(r)), verdicts[name{r.QueueManager, r.Library, r.First}]...))
 	}
 	return t
@@ -237,7 +300,7 @@ func objectSummary(objects []record.Object) table {
 			objects[i].Reason = "RECOVER(NO), so messages are lost in a failure"
 		}
 	}
-	for _, alike := range groupBy(objects, func(o record.Object) [3]string { return [3]string{o.Kind, o.Verdict, o.Reason} }) {
+	for _, alike := range repeat.Group(objects, func(o record.Object) [3]string { return [3]string{o.Kind, o.Verdict, o.Reason} }) {
 		first := alike[0]
 		if first.Kind == "recovery" && first.Verdict == "yes" {
 			continue // the table of targets already says so

@@ -83,8 +83,8 @@ func TestWorstTargetFirst(t *testing.T) {
 	}
 }
 
-// The table of an apply counts what was done, not what was planned, and failed actions
-// are reported once, however many there are.
+// The table of an apply counts what was done, not what was planned, and each distinct error
+// is reported once, however often it occurred.
 func TestApplySummary(t *testing.T) {
 	rec := fixture.LongChain()
 	rec.DryRun = false
@@ -92,14 +92,19 @@ func TestApplySummary(t *testing.T) {
 	for i := range actions {
 		actions[i].Outcome, actions[i].Evidence = "failed", fmt.Sprintf("CPF7022 for %s", actions[i].Object)
 	}
-	actions[0].Outcome = "done"
+	actions[0].Outcome, actions[0].Evidence, actions[500].Evidence = "done", "", "CPF9803"
 	lines := summaryLines(t, rec)
 	if got := strings.Fields(lines[3])[1:3]; !slices.Equal(got, []string{"FAILED", "1"}) {
 		t.Errorf("row %q, want status FAILED and 1 deleted", lines[3])
 	}
 	text := words(strings.Join(lines, " "))
-	if want := fmt.Sprintf("%d delete actions failed", len(actions)-1); !strings.Contains(text, want) || strings.Count(text, "CPF7022") != 1 {
-		t.Errorf("want %q with one example:\n%s", want, strings.Join(lines, "\n"))
+	for _, want := range []string{"955 delete actions failed", "CPF7022", "CPF9803", "AMQA000000 1 98.0 MiB deleted", "AMQA000001 .. AMQA000956 956 91.5 GiB NOT deleted"} {
+		if strings.Count(text, want) != 1 {
+			t.Errorf("want %q once:\n%s", want, strings.Join(lines, "\n"))
+		}
+	}
+	if details := render(t, rec, Options{Detail: Details}); strings.Count(details, "CPF7022") != 2 {
+		t.Errorf("want the repeated error once in the summary and once in the details:\n%s", details)
 	}
 }
 

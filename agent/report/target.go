@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
 )
 
 // addTarget adds the section for one task of one policy on one target. The parts about
@@ -32,7 +33,7 @@ func addTarget(d *document, target record.Target, options Options) {
 	}
 	if target.Error != "" && len(target.Actions) == 0 {
 		d.addParagraph(plain("Nothing was planned or changed on this target."))
-		addFindings(d, target)
+		addFindings(d, target, options)
 		addMissingData(d, target)
 		return
 	}
@@ -52,7 +53,7 @@ func addTarget(d *document, target record.Target, options Options) {
 	addActions(d, target, options)
 	addVerification(d, target)
 	addReclaim(d, target)
-	addFindings(d, target)
+	addFindings(d, target, options)
 	addMissingData(d, target)
 	if summary.HasNoLog(target) {
 		return
@@ -87,7 +88,7 @@ func noneManagesLog(plans []record.Target) bool {
 // addFindings lists the findings, most severe first. A finding whose code is in mqhk's
 // catalogue (package finding) is shown with its remedy. For other codes, the report
 // refers to the plugin's documentation.
-func addFindings(d *document, target record.Target) {
+func addFindings(d *document, target record.Target, options Options) {
 	if len(target.Findings) == 0 {
 		return
 	}
@@ -96,7 +97,16 @@ func addFindings(d *document, target record.Target) {
 	slices.SortStableFunc(sorted, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
 	var items [][]cell
 	var uncataloguedCodes []string
-	for _, found := range sorted {
+	for _, alike := range repeat.Group(sorted, func(f finding.Finding) finding.Finding {
+		if options.Detail < EverySegment {
+			f.Text = repeat.Pattern(f.Text)
+		}
+		return f
+	}) {
+		found := alike[0]
+		if len(alike) > 1 {
+			found.Text += fmt.Sprintf(" (and %d similar; -vv lists them)", len(alike)-1)
+		}
 		tonesBySeverity := []tone{finding.Info: toneDim, finding.Warning: toneWarning, finding.Critical: toneError}
 		severityTone := tonesBySeverity[min(found.Severity, finding.Critical)]
 		item := []cell{styled(severityTone, fmt.Sprintf("%s %s: %s", strings.ToUpper(found.Severity.String()), found.Code, found.Text))}
