@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
 )
 
 // Previous holds the earlier runs with which an HTML report compares its run.
@@ -163,7 +164,7 @@ func worstStatus(problems []problem) (worst status) {
 // problemsNotIn returns one of problems for each code that does not occur in others. The
 // texts are not compared, because they contain times and sizes.
 func problemsNotIn(problems, others []problem) (result []problem) {
-	for _, same := range groupBy(problems, func(p problem) string { return p.code }) {
+	for _, same := range repeat.Group(problems, func(p problem) string { return p.code }) {
 		if !slices.ContainsFunc(others, func(other problem) bool { return other.code == same[0].code }) {
 			result = append(result, slices.MinFunc(same, compareProblems))
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -141,7 +142,7 @@ func formatTime(text string) string {
 
 func newFleetRow(target *htmlTarget, r overviewRow) fleetRow {
 	var policies []string
-	for _, same := range groupBy(r.plans, func(p record.Target) string { return p.Policy }) {
+	for _, same := range repeat.Group(r.plans, func(p record.Target) string { return p.Policy }) {
 		policies = append(policies, same[0].Policy)
 	}
 	result := fleetRow{

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -60,7 +61,7 @@ type htmlDetails struct {
 var platformNames = map[string]string{"ibmi": "IBM i", "multiplatforms": "Multiplatforms", "zos": "z/OS"}
 
 func newHTMLTargets(rec record.Record, o overview, options Options) (targets []*htmlTarget) {
-	groups := groupBy(o.rows, func(r overviewRow) [2]string { return [2]string{r.name, r.platform} })
+	groups := repeat.Group(o.rows, func(r overviewRow) [2]string { return [2]string{r.name, r.platform} })
 	for i, rows := range groups {
 		t := &htmlTarget{
 			ID: "t" + strconv.Itoa(i+1), Name: rows[0].name, Platform: cmp.Or(platformNames[rows[0].platform], rows[0].platform),
@@ -205,7 +206,7 @@ func operationTask(plan record.Target) htmlTask {
 	}
 	var d document
 	d.addTable(t)
-	addFindings(&d, plan)
+	addFindings(&d, plan, Options{})
 	return htmlTask{Title: "Actions", Blocks: newHTMLBlocks(d)}
 }
 

@@ -74,7 +74,7 @@ func pointSummary(plan record.Target) table {
 		if p.Point == nil {
 			return ""
 		}
-		return cmp.Or(p.Point.Segment, p.Point.Position, "unspecified")
+		return cmp.Or(p.Point.Segment, p.Point.Position, "-")
 	}
 	for _, together := range repeat.Group(summary.RecoveryPoints(plan), location) {
 		var kinds []string
