@@ -136,7 +136,7 @@ func (s *session) runZOSWalkthrough(ctx context.Context) error {
 		{s.simArgs("workload", demoGroup, demoGroupProfile, "--seed", fmt.Sprint(s.seed)), 0, abridged, ""},
 		{s.simArgs("advance", "3h"), 0, firstLine, ""},
 		{s.withZOSConfig("note", "pageset-backup", demoGroup), 0, silent, ""},
-		{s.withZOSConfig("run", "--policy", "conservative"), cliutil.ExitCritical, unabridged, "The dry run reports a critical finding: the structures have never been backed up."},
+		{s.withZOSConfig("run", "--policy", "conservative"), cliutil.ExitCritical, unabridged, "The dry run reports that the structures have never been backed up."},
 		{s.withZOSConfig("run", "--policy", "conservative", "--apply"), 0, firstLine, "The structures were backed up on the dedicated member."},
 		{s.simArgs("mqsc", "QM01", "DISPLAY CFSTATUS("+demoStructure+") TYPE(BACKUP)"), 0, unabridged, ""},
 		{s.simArgs("advance", "1h"), 0, firstLine, ""},
