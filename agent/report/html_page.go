@@ -27,6 +27,7 @@ type htmlPage struct {
 	Outcome         string
 	Banner          htmlCell
 	HasAlternatives bool
+	HasProblems     bool // Problems has more than notes
 	Figures         []keyFigure
 	Fleet           []fleetRow
 	Problems        []htmlProblem
@@ -117,6 +118,7 @@ func newHTMLPage(rec record.Record, options Options) (*htmlPage, []*htmlTarget) 
 		}
 	}
 	for _, group := range o.problems {
+		p.HasProblems = p.HasProblems || group.status > statusOK
 		p.Problems = append(p.Problems, newHTMLProblem(group, byLabel))
 	}
 	var d document
@@ -179,9 +181,17 @@ func newHTMLProblem(group problemGroup, byLabel map[string]*htmlTarget) htmlProb
 		occurrences = append(occurrences, occurrence)
 	}
 	return htmlProblem{
-		Status: newHTMLCell(group.status.cell()), Code: group.code, Remedy: group.remedy,
+		Status: newHTMLCell(problemLabel(group.status)), Code: group.code, Remedy: group.remedy,
 		Targets: len(affected), Occurrences: fold(occurrences, shown, limit),
 	}
+}
+
+// problemLabel names the status of a problem. One with statusOK is only for information.
+func problemLabel(s status) cell {
+	if s == statusOK {
+		return styled(toneDim, "NOTE")
+	}
+	return s.cell()
 }
 
 // keyFigures returns the figures of a plan or apply.
@@ -228,6 +238,9 @@ func statusFigure(o overview) keyFigure {
 			parts = append(parts, humanize.Comma(counts[s])+labels[s])
 		}
 	}
+	if total == 1 {
+		return keyFigure{Label: "Status", Value: strings.ToUpper(worst.cell().text), Note: o.rows[0].worstProblem().label(), Class: newHTMLCell(worst.cell()).Class}
+	}
 	return keyFigure{
 		Label: "Need attention", Value: humanize.Comma(total-counts[statusOK]) + " of " + humanize.Comma(total),
 		Note: cmp.Or(strings.Join(parts, ", "), "no problems"), Class: newHTMLCell(worst.cell()).Class,
@@ -244,6 +257,14 @@ func recoveryFigure(targets []*htmlTarget) keyFigure {
 	}
 	if worst == notAssessed {
 		return keyFigure{Label: "Recoverable", Value: "-", Note: "no task checks recovery"}
+	}
+	if len(targets) == 1 {
+		c := newHTMLCell(worst.cell())
+		figure := keyFigure{Label: "Recoverable", Value: capitalize(c.Text), Class: c.Class}
+		if slices.ContainsFunc(targets[0].rows, func(r overviewRow) bool { return r.recoverable != worst }) {
+			figure.Note = "under the weakest policy"
+		}
+		return figure
 	}
 	var parts []string
 	for _, kind := range []struct {

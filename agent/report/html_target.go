@@ -35,6 +35,7 @@ type htmlTarget struct {
 // targetSection is the data of the template "target".
 type targetSection struct {
 	*htmlTarget
+	IsShortened bool
 	Recoverable htmlCell
 	Problems    folded[htmlCell]
 	Tasks       []htmlTask
@@ -88,6 +89,7 @@ func (t *htmlTarget) section(withDetails bool) targetSection {
 		}
 		return s
 	}
+	s.IsShortened = !withDetails
 	if t.recoverable != notAssessed && len(t.rows) == 1 {
 		s.Recoverable = newHTMLCell(t.recoverable.cell())
 	}
@@ -95,7 +97,7 @@ func (t *htmlTarget) section(withDetails bool) targetSection {
 		var problems []htmlCell
 		for _, group := range groupProblems(t.rows) {
 			for _, o := range group.occurrences {
-				label := group.status.cell()
+				label := problemLabel(group.status)
 				if o.targets[0] != t.Name {
 					label.text += " " + strings.Join(o.targets, ", ")
 				}

@@ -42,7 +42,7 @@ func TestHTMLContent(t *testing.T) {
 	want := map[string][]string{
 		"figure1":      {">DRY RUN<", "Nothing was changed on any system.", "<b>media recovery</b>", "<b>restart</b>", ">cutoff<", "DLTJRNRCV"},
 		"sidebyside":   {"3 policies side by side", "<b>conservative</b>", "<b>aggressive</b>", "depending on the policy"},
-		"lost":         {">CRITICAL<", `class="bad">NO`, "1 not recoverable", "required but missing", "What to do:"},
+		"lost":         {">CRITICAL<", `class="bad">NO`, "required but missing", "What to do:"},
 		"pluginfailed": {">FAILED<"},
 		"applied":      {">APPLY<", ">Space freed<"},
 		"noroom":       {"Options to free"},
@@ -187,7 +187,7 @@ func TestHTMLOfThousandTargets(t *testing.T) {
 			t.Fatalf("target %d has no chart, or is critical and has no details", i+1)
 		}
 	}
-	checkPageContains(t, page, "To keep this file under 10 MB")
+	checkPageContains(t, page, "100 not recoverable", "Details are left out", "To keep this file under 10 MB")
 }
 
 // withoutSegments returns an earlier run that differs from rec for every target.

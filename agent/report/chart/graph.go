@@ -23,8 +23,9 @@ type Graph struct {
 
 // LimitLine is a horizontal line in a [Graph]. X is the position of its label.
 type LimitLine struct {
-	X, Y  Percent
-	Label string
+	X, Y       Percent
+	Label      string
+	LabelBelow bool
 }
 
 // SeriesGraph lays out a series chart. It returns false if no value has a valid time.
@@ -63,8 +64,9 @@ func SeriesGraph(ch record.Chart) (Graph, bool) {
 		}
 	}
 	for i, limit := range ch.Limits {
-		// The labels are staggered, because limits are often close to each other.
-		g.Limits = append(g.Limits, LimitLine{Percent(1 + 40*(i%2)), y(limit.Value), cmp.Or(limit.Name, "limit") + " at " + formatValue(limit.Value)})
+		// Limits are often close to each other, so only the highest has its label above.
+		isLower := slices.ContainsFunc(ch.Limits, func(other record.Limit) bool { return other.Value > limit.Value })
+		g.Limits = append(g.Limits, LimitLine{Percent(1 + 40*(i/2%2)), y(limit.Value), cmp.Or(limit.Name, "limit") + " at " + formatValue(limit.Value), isLower})
 	}
 	return g, true
 }

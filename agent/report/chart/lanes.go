@@ -166,12 +166,13 @@ func pointLanes(ch record.Chart, slots []slot, offsets []int) (lanes []Lane) {
 	for i, s := range slots {
 		var kinds []string
 		var oldest record.Mark
-		within := 1.0
+		var within float64
 		for _, mark := range ch.Marks {
 			if s.omitted > 0 || mark.Point != s.index {
 				continue
 			}
-			if at := relativePosition(s, mark.At); at <= within {
+			// A mark with a time is more precise than one without.
+			if at := relativePosition(s, mark.At); oldest.At == "" || mark.At != "" && at < within {
 				oldest, within = mark, at
 			}
 			kind := mark.Kind
@@ -181,6 +182,9 @@ func pointLanes(ch record.Chart, slots []slot, offsets []int) (lanes []Lane) {
 			if !slices.Contains(kinds, kind) {
 				kinds = append(kinds, kind)
 			}
+		}
+		if len(kinds) > 1 { // on IBM i, the published point repeats the older of the other two
+			kinds = slices.DeleteFunc(kinds, func(kind string) bool { return kind == "published" })
 		}
 		if len(kinds) > 0 {
 			x := PercentOf(float64(offsets[i])+within, float64(offsets[len(slots)]))

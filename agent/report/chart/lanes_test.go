@@ -66,7 +66,7 @@ func TestSeriesGraph(t *testing.T) {
 		{At: "2026-05-03T00:00:00Z", Value: 54, Low: new(36.0), High: new(72.0)},
 	}})
 	got := []string{g.Measured, g.Forecast, g.Band, fmt.Sprint(g.Limits)}
-	want := []string{"0,1000 500,500", "500,500 1000,400", "500,500 1000,200 1000,600 500,500", "[{1% 11.11% full at 80}]"}
+	want := []string{"0,1000 500,500", "500,500 1000,400", "500,500 1000,200 1000,600 500,500", "[{1% 11.11% full at 80 false}]"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
