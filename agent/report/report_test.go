@@ -36,7 +36,7 @@ func TestWriteErrors(t *testing.T) {
 	if err := Write(closedWriter{}, fixture.Figure1(), Options{}); !errors.Is(err, errClosed) {
 		t.Errorf("writing to a closed writer returned %v, want errClosed", err)
 	}
-	if err := Write(&strings.Builder{}, fixture.Figure1(), Options{Format: "html"}); err == nil {
+	if err := Write(&strings.Builder{}, fixture.Figure1(), Options{Format: "pdf"}); err == nil {
 		t.Error("Write accepted an unknown format")
 	}
 }
