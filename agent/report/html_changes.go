@@ -113,7 +113,11 @@ func comparePlans(before, now pastPlan) (found []cell) {
 			found = append(found, styled(t, what+": "+from+" → "+to))
 		}
 	}
-	oldProblems, newProblems := planProblems(before.Target, before.dryRun), planProblems(now.Target, now.dryRun)
+	// A dry run attempts no actions, so it cannot show that their problems are resolved.
+	if now.dryRun && !before.dryRun && len(actionProblems(before.Target)) > 0 {
+		found = append(found, styled(toneWarning, "The previous apply did not complete all its actions"))
+	}
+	oldProblems, newProblems := planProblems(before.Target, before.dryRun || now.dryRun), planProblems(now.Target, now.dryRun)
 	oldStatus, newStatus := worstStatus(oldProblems).cell(), worstStatus(newProblems).cell()
 	add(newStatus.tone, "Status", oldStatus.text, newStatus.text)
 	recoverable := planRecoverability(now.Target).cell()

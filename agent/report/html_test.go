@@ -114,6 +114,15 @@ func TestComparePlans(t *testing.T) {
 	}
 }
 
+func TestDryRunDoesNotResolveFailedActions(t *testing.T) {
+	before, now := fixture.Archived().Targets[0], fixture.Archived().Targets[0]
+	before.Actions[0].Outcome = "failed"
+	got := comparePlans(pastPlan{Target: before}, pastPlan{Target: now, dryRun: true})
+	if want := []cell{styled(toneWarning, "The previous apply did not complete all its actions")}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestHTMLPreviousRun(t *testing.T) {
 	page := func(rec record.Record, previous Previous) string {
 		return render(t, rec, Options{Format: HTML, Previous: previous})
