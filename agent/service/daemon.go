@@ -45,6 +45,30 @@ func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func
 	return classifyLedgerError(serve(&agent.Agent{Tasks: tasks, Ledger: sess.state.Ledger, Run: runScheduled, Log: s.Log, Clock: schedule.SystemClock()}))
 }
 
+// RequireEstate returns an error unless every configured target is simulated in the estate
+// in dir. The agent may follow that estate's clock only if this is so.
+func (s *Service) RequireEstate(ctx context.Context, dir string) error {
+	config, err := s.LoadConfig()
+	if err != nil {
+		return err
+	}
+	targets, err := s.resolveTargets(ctx, config, Source{}, nil)
+	if err != nil {
+		return err
+	}
+	estate, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	for _, t := range targets.list {
+		if info, err := os.Stat(targets.connections[t.Name].estateDir); err != nil || !os.SameFile(info, estate) {
+			return invalidErrorf("%s is not simulated in %s, so the agent cannot follow that estate's clock; "+
+				"use --config to select a configuration with only the estate's targets", t.Name, dir)
+		}
+	}
+	return nil
+}
+
 // runScheduled performs one scheduled run. It may be called concurrently.
 func (s *session) runScheduled(ctx context.Context, selection Selection, scheduled agent.ScheduledRun) (record.Record, error) {
 	// A target may be a transcript, a file of recorded queries and responses. Read such

@@ -16,15 +16,26 @@ import (
 
 func (a *app) advanceCommand() *cobra.Command {
 	var until string
+	var withAgent bool
 	cmd := &cobra.Command{
 		Use:   "advance [DURATION]",
 		Short: "Advance the simulated clock, running workloads, checkpoints and due events",
+		Long: `Advance the simulated clock. Workloads, checkpoints and due events run meanwhile.
+
+With --agent, the scheduled tasks of the configuration also run, as they would
+under "mqhk agent", and are recorded in the ledger. Every configured target must
+be in the estate. If you later start "mqhk agent" on the same ledger, it records
+the runs between the simulated time and the real time as missed.`,
 		Example: `  mqhk sim advance 24h
+  mqhk sim advance 48h --agent
   mqhk sim advance --until 2026-03-29T06:00:00`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (len(args) == 1) == (until != "") {
 				return cliutil.Usagef("specify either DURATION or --until")
+			}
+			if withAgent {
+				return a.advanceWithAgent(cmd.Context(), args, until)
 			}
 			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
 				duration, err := parseAdvance(e, args, until)
@@ -36,6 +47,7 @@ func (a *app) advanceCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&until, "until", "", "advance to this `TIME`, in the estate's time zone")
+	cmd.Flags().BoolVar(&withAgent, "agent", false, "also run the configuration's scheduled tasks, on the simulated clock")
 	return cmd
 }
 

@@ -1,0 +1,115 @@
+package sim
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/progress"
+)
+
+// agentResult is the output of sim advance --agent.
+type agentResult struct {
+	Time  time.Time    `json:"time"`
+	Tasks []taskTotals `json:"tasks"` // in the order of their first runs
+}
+
+// taskTotals adds up the scheduled runs of one task.
+type taskTotals struct {
+	Task       string   `json:"task"`
+	Mode       string   `json:"mode"`
+	Runs       int      `json:"runs"`
+	Failed     int      `json:"failed"`
+	Deleted    int      `json:"deleted"`
+	BytesFreed int64    `json:"bytes_freed"`
+	Findings   []string `json:"findings"` // codes of warnings and critical findings
+}
+
+// advanceWithAgent advances the clock while the agent runs the configured schedules.
+func (a *app) advanceWithAgent(ctx context.Context, args []string, until string) error {
+	var start time.Time
+	var duration time.Duration
+	err := a.viewEstate(ctx, func(e *sim.Estate) (err error) {
+		start = e.Now()
+		duration, err = parseAdvance(e, args, until)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := a.Service().RequireEstate(ctx, a.dir); err != nil {
+		return err
+	}
+	result, err := a.simulateAgent(ctx, start, duration)
+	if err != nil {
+		return err
+	}
+	return a.PrintText(result, result.writeText)
+}
+
+func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.Duration) (agentResult, error) {
+	show, stop := a.StartProgress()
+	defer stop()
+	meter := show.Start("simulating", int64(duration), progress.Nanoseconds)
+	defer meter.Finish()
+
+	// The agent would log several lines for each simulated hour. The result summarizes them.
+	silent := cliutil.NewApp(a.Build, a.Stdout, a.Stderr)
+	silent.ConfigPath, silent.StateDir = a.ConfigPath, a.StateDir
+	result := agentResult{Tasks: []taskTotals{}}
+	simulation := AgentSimulation{App: silent, Estate: a.dir, Until: start.Add(duration)}
+	previous := start
+	simulation.OnRun = func(scheduled agent.ScheduledRun, rec record.Record) error {
+		meter.Add(int64(simulation.now.Sub(previous)))
+		previous = simulation.now
+		result.add(scheduled.Task, rec)
+		return nil
+	}
+	err := simulation.Run(ctx)
+	result.Time = simulation.now
+	return result, err
+}
+
+func (r *agentResult) add(task agent.Task, rec record.Record) {
+	i := slices.IndexFunc(r.Tasks, func(t taskTotals) bool { return t.Task == task.Name() })
+	if i < 0 {
+		i = len(r.Tasks)
+		r.Tasks = append(r.Tasks, taskTotals{Task: task.Name(), Mode: string(task.Schedule.Mode), Findings: []string{}})
+	}
+	totals, summary := &r.Tasks[i], agent.Summarize(rec)
+	totals.Runs++
+	totals.Deleted += summary.CompletedDeletes
+	totals.BytesFreed += summary.BytesFreed
+	if rec.Run.Outcome == operation.Failed {
+		totals.Failed++
+	}
+	for _, target := range rec.Targets {
+		for _, f := range target.Findings {
+			if f.Severity > finding.Info && !slices.Contains(totals.Findings, string(f.Code)) {
+				totals.Findings = append(totals.Findings, string(f.Code))
+			}
+		}
+	}
+}
+
+func (r agentResult) writeText(out *cliutil.Text) {
+	out.Printf("Simulated time: %s\n", r.Time.Format("2006-01-02 15:04:05 MST"))
+	if len(r.Tasks) == 0 {
+		out.Printf("No scheduled run was due.\n")
+		return
+	}
+	var table cliutil.Table
+	table.Row("TASK", "MODE", "RUNS", "FAILED", "DELETED", "FREED", "FINDINGS")
+	for _, t := range r.Tasks {
+		table.Row(t.Task, t.Mode, t.Runs, t.Failed, t.Deleted, humanize.Bytes(t.BytesFreed), strings.Join(t.Findings, ", "))
+	}
+	out.Table(&table)
+}
