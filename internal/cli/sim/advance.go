@@ -24,8 +24,7 @@ func (a *app) advanceCommand() *cobra.Command {
 
 With --agent, the scheduled tasks of the configuration also run, as they would
 under "mqhk agent", and are recorded in the ledger. Every configured target must
-be in the estate. If you later start "mqhk agent" on the same ledger, it records
-the runs between the simulated time and the real time as missed.`,
+be in the estate.`,
 		Example: `  mqhk sim advance 24h
   mqhk sim advance 48h --agent
   mqhk sim advance --until 2026-03-29T06:00:00`,
