@@ -120,6 +120,7 @@ const (
 	sharedPages        = ibmiPage + " " + multiplatformsPage
 	conceptsPage       = "concepts.md"
 	policiesPage       = "policies.md"
+	goingLivePage      = "going-live.md"
 	operatingPage      = "operating.md"
 	diskFullPage       = "disk-full.md"
 	restorePage        = "will-not-start.md"
@@ -286,7 +287,7 @@ var generalCatalog = []Entry{
 		"Grant the connection authority for the named query, or compare the queue sizes with the free space and record the images manually. " +
 			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedPages},
 	{OnHold, Info, "An operator hold prevents receivers or extents from being deleted.",
-		"Lift the hold when it is no longer needed.", operatingPage},
+		"Lift the hold when it is no longer needed.", goingLivePage},
 	{LimitReached, Warning, "More segments are eligible for deletion than max_deletes allows in one run. The oldest are deleted first.",
 		"No action needed. Later runs delete the rest.", policiesPage},
 	{PercentLimitExceeded, Critical, "The plan would delete more segments than max_percent allows, so deletion is blocked.",
@@ -326,11 +327,11 @@ var generalCatalog = []Entry{
 		"missing from the ledger. The ledger was lost, is an older copy, or is the " +
 		"wrong one, so holds and notes may be missing. Deletion is blocked.",
 		"Pass the correct directory with --state, or restore the ledger. If it is lost, enter its holds " +
-			"and notes again, then run mqhk history accept --reason ... to accept the new ledger.", conceptsPage},
+			"and notes again, then run mqhk history accept --reason ... to accept the new ledger.", operatingPage},
 	{LedgerBroken, Critical, "The ledger fails verification: rows were changed or deleted, or it is an older copy. A hold may be missing, so deletion is blocked.",
 		"Follow the steps in the message; mqhk history verify repeats the check.", operatingPage},
 	{ConfigChanged, Critical, "The configuration files have changed since this process read them. It changes nothing on any target.",
-		"Run mqhk policy validate, then restart the agent or repeat the command.", operatingPage},
+		"Run mqhk policy validate, then restart the agent or repeat the command.", goingLivePage},
 	{GuaranteeViolated, Critical, "The check after the run shows that the policy's recovery guarantee is not met.",
 		"Verify the stores (mqhk archive verify) and read the report's outlook for each " +
 			"recovery. Put the target on hold (mqhk hold) until you know the cause.", conceptsPage},

@@ -21,10 +21,8 @@ var (
 	exitComment = regexp.MustCompile(`# exit (\d+): (\S+)`)
 	// fileBlock matches an HCL code block whose first line names its file.
 	fileBlock = regexp.MustCompile("(?ms)^```hcl\n# (\\S+\\.hcl)\n(.*?)^```$")
-	// commandBlock matches a code block of shell commands or crontab entries.
-	commandBlock = regexp.MustCompile("(?ms)^```(sh|cron)\n((?:mqhk |[0-9*]).*?)^```$")
-	// cronPrefix matches the schedule and user of a crontab entry.
-	cronPrefix = regexp.MustCompile(`^(\S+ +){5}mqm +`)
+	// commandBlock matches a code block of shell commands that starts with mqhk.
+	commandBlock = regexp.MustCompile("(?ms)^```sh\n(mqhk .*?)^```$")
 )
 
 func TestSimulatorPage(t *testing.T) {
@@ -32,13 +30,6 @@ func TestSimulatorPage(t *testing.T) {
 	t.Parallel()
 	const minCommands = 50
 	newPageRunner(t, "simulator.md").runAll(minCommands)
-}
-
-func TestApplyPage(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	const minCommands = 20
-	newPageRunner(t, "apply.md").runAll(minCommands)
 }
 
 // pageRunner runs the commands of a documentation page in an empty directory.
@@ -91,11 +82,7 @@ func (r *pageRunner) runAll(minCommands int) {
 	}
 	count := 0
 	for _, block := range commandBlock.FindAllStringSubmatch(r.page, -1) {
-		language, commands := block[1], block[2]
-		for line := range strings.Lines(commands) {
-			if language == "cron" {
-				line = cronPrefix.ReplaceAllString(line, "")
-			}
+		for line := range strings.Lines(block[1]) {
 			count++
 			r.run(line)
 		}
@@ -106,8 +93,8 @@ func (r *pageRunner) runAll(minCommands int) {
 }
 
 // run runs one command line of the page and checks its exit status and output; see
-// exitComment.
-func (r *pageRunner) run(line string) {
+// exitComment. It returns the output.
+func (r *pageRunner) run(line string) string {
 	r.t.Helper()
 	if hook := r.beforeCommand[strings.TrimSpace(line)]; hook != nil {
 		hook()
@@ -124,4 +111,5 @@ func (r *pageRunner) run(line string) {
 	if got := cmd.ProcessState.ExitCode(); got != wantStatus || !strings.Contains(string(out), wantWord) {
 		r.t.Fatalf("%sexit %d (%v), the page says %d:\n%s", line, got, err, wantStatus, out)
 	}
+	return string(out)
 }

@@ -32,19 +32,19 @@ const (
 	exampleEnd   = "```\n<!-- end of example -->"
 )
 
-// The example report in docs/report.md matches the output for the README example.
+// docs/report.md shows the plan for an example transcript, and the README shows it up to
+// the end of its first problem.
 func TestDocsExample(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
-	orders := filepath.Join("..", "..", "examples", "orders.mqt")
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	var out, stderr bytes.Buffer
-	if code := execute([]string{"plan", "--policy", "conservative", "--transcript", orders}, &out, &stderr); code != 0 {
+	const transcript = "../../examples/qm1.mqt"
+	if code := execute([]string{"plan", "--policy", "conservative", "--transcript", transcript}, &out, &stderr); code != 0 {
 		t.Fatalf("exit status %d: %s", code, &stderr)
 	}
-	want, _, found := strings.Cut(out.String(), "About this run\n")
-	if !found {
-		t.Fatal("the report does not end with a section about the run")
-	}
-	checkExample(t, "report.md", want)
+	report := strings.ReplaceAll(out.String(), transcript, "examples/qm1.mqt")
+	checkExample(t, "report.md", report)
+	checkExample(t, "../README.md", regexp.MustCompile(`(?s)^.*?\n\* [^\n]*\n(  [^\n]*\n)*`).FindString(report))
 }
 
 // checkExample compares the generated example on a documentation page with want. With
