@@ -21,7 +21,7 @@ import (
 // These tests run the plugin for a z/OS target, using edited copies of the example
 // transcript of the queue-sharing group QSG1. Its members are QMA1, QMA2 and QMBK.
 
-// groupExample is the transcript of a queue-sharing group used in the README.
+// groupExample is the example transcript of a queue-sharing group.
 const groupExample = "../../examples/qsg1.mqt"
 
 // exampleText returns the example transcript. pairs lists replacements, each as old text

@@ -9,7 +9,7 @@ import (
 )
 
 // Under each of the three bundled policies, the transcripts in examples/ must give the
-// results that their comments and README describe.
+// results that their comments and examples/README.md describe.
 //
 // In the verdicts, "AMQA000031-AMQA000035 delete" means that those five receivers are to
 // be deleted. "hold" means that a receiver is not needed but its deletion is withheld,
