@@ -57,7 +57,13 @@ func newOverview(rec record.Record) overview {
 		r := &o.rows[i]
 		for _, plan := range r.plans {
 			r.problems = append(r.problems, planProblems(plan, rec.DryRun)...)
-			r.changes.add(countChanges(plan, rec.DryRun))
+			c := countChanges(plan, rec.DryRun)
+			// An apply would skip these segments. With a transcript there is no apply: the
+			// operator submits the commands.
+			if rec.DryRun && hasFinding(plan, finding.OptInRequired) && !slices.Contains(rec.Run.Transcripts, plan.Name) {
+				c = changes{waiting: c.deleted, other: c.other}
+			}
+			r.changes.add(c)
 			r.recoverable = max(r.recoverable, planRecoverability(plan))
 		}
 	}
@@ -154,7 +160,7 @@ func (o overview) targetsByStatus() (counts [statusFailed + 1]int, total int) {
 // changes counts what a dry run would do, or what an apply did.
 type changes struct {
 	deleted, archived int // segments
-	waiting           int // segments that cannot be deleted until a store is available
+	waiting           int // segments that cannot be deleted until the task has a store, or an opt-in
 	freed             int64
 	other             int // commands and custom actions, such as media images and backups
 }

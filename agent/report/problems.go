@@ -103,15 +103,18 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 		add(statusWarning, "waiting-for-store", "", "only %d of %s can be deleted until a store is available", t.Delete-t.Waiting, humanize.Count(t.Delete, segmentNoun(plan.Platform)))
 	}
 	if n := len(plan.Unanswered); n > 0 {
-		add(statusWarning, "missing-data", "", "no response to %s; --verbose lists the missing data", humanize.Count(n, "query"))
+		add(statusWarning, "missing-data", "", "no response to %s; the details list the missing data", humanize.Count(n, "query"))
 	}
 	// Even if no custom action is planned, the plugin may add one when it plans again
 	// during an apply.
-	isCustom := func(a record.Action) bool { return plugins.Kind(a.Kind) == plugins.KindCustom }
-	if slices.ContainsFunc(plan.Actions, isCustom) || slices.Contains(plan.Allow, string(plugins.KindCustom)) {
+	if hasCustomAction(plan) || slices.Contains(plan.Allow, string(plugins.KindCustom)) {
 		add(statusWarning, "custom-actions", "", "plugin %s may run custom actions, which the deletion guard does not check", plan.Plugin)
 	}
 	return problems
+}
+
+func hasCustomAction(plan record.Target) bool {
+	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return plugins.Kind(a.Kind) == plugins.KindCustom })
 }
 
 // actionProblems returns one problem for each set of actions that did not succeed for

@@ -84,7 +84,11 @@ func describeTotal(rec record.Record, c changes) string {
 	}
 	var parts []string
 	if c.other > 0 {
-		parts = append(parts, run+" "+humanize.Count(c.other, "command"))
+		noun := "command"
+		if slices.ContainsFunc(rec.Targets, hasCustomAction) {
+			noun = "action"
+		}
+		parts = append(parts, run+" "+humanize.Count(c.other, noun))
 	}
 	switch {
 	case c.archived > 0 && c.deleted > 0:
@@ -98,7 +102,11 @@ func describeTotal(rec record.Record, c changes) string {
 			parts[len(parts)-1] += " (" + humanize.Bytes(c.freed) + ")"
 		}
 	}
-	if len(parts) == 0 {
+	switch {
+	case len(parts) > 0:
+	case !rec.DryRun && slices.ContainsFunc(rec.Targets, hasCustomAction):
+		return "no action succeeded, but a failed custom action may have made changes"
+	default:
 		return nothing
 	}
 	return prefix + humanize.List(parts)

@@ -324,7 +324,7 @@ func objectSummary(objects []record.Object) table {
 // describeObject returns an object's name with its most important attribute.
 func describeObject(object record.Object) string {
 	name := object.Name
-	if object.Owner != "" {
+	if object.Kind == "data-set" && object.Owner != "" { // each member has one per structure
 		name += "/" + object.Owner
 	}
 	if age := object.Attributes["backup_age"]; age != "" {

@@ -108,6 +108,19 @@ func TestApplySummary(t *testing.T) {
 	}
 }
 
+// A dry run does not promise deletions that an apply would skip.
+func TestDeletionsWithoutOptIn(t *testing.T) {
+	rec := healthyFleet(1)
+	addFinding(&rec.Targets[0], finding.OptInRequired, "add an allow line")
+	if got, want := words(summaryLines(t, rec)[3]), "QM00 ok 0 of 2 0 - yes"; got != want {
+		t.Errorf("row %q, want %q", got, want)
+	}
+	rec.Run.Transcripts = []string{"QM00"}
+	if got, want := words(summaryLines(t, rec)[3]), "QM00 ok 2 0 196.1 MiB yes"; got != want {
+		t.Errorf("row for a transcript %q, want %q", got, want)
+	}
+}
+
 func TestRecoverability(t *testing.T) {
 	withMedia := func(ready string) record.Target {
 		target := fixture.Figure1().Targets[0]
