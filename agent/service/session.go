@@ -116,6 +116,9 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		return options, err
 	}
 	for _, t := range s.targets.list {
+		if !s.hasTaskFor(t) {
+			continue
+		}
 		if s.targets.isSimulated(t) {
 			options.Simulated = append(options.Simulated, t.Name)
 		}
