@@ -36,7 +36,8 @@ func (l *Ledger) PreviousRuns(ctx context.Context, rec record.Record) ([]record.
 // findPreviousRuns returns the IDs of the runs, newest first, and the ID for each target
 // and task. It reads the index backwards and stops when it has found them all.
 func (l *Ledger) findPreviousRuns(ctx context.Context, rec record.Record) (ids []string, selected map[targetTask]string, err error) {
-	// A target without other runs would make the search read the whole index.
+	// A new target or task, which has no other runs, would make the search read the whole
+	// index.
 	wanted := map[targetTask]bool{}
 	for _, t := range rec.Targets {
 		var exists bool

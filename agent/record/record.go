@@ -195,7 +195,7 @@ type Segment struct {
 
 // Object is an item in the plan other than a log segment.
 type Object struct {
-	Kind       string            `json:"kind"`    // structure, data-set, queue or member
+	Kind       string            `json:"kind"`    // such as structure, data-set, queue or member; recovery stands for all structures
 	Name       string            `json:"name"`    // as IBM MQ names it
 	Owner      string            `json:"owner"`   // queue manager or group
 	Attributes map[string]string `json:"facts"`   // observed values

@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -42,7 +43,7 @@ func groupActions(actions []record.Action, separate bool) []actionGroup {
 // names, and only such commands are grouped. For example, "DLTJRNRCV
 // JRNRCV(QMA/AMQA000007)" becomes "DLTJRNRCV JRNRCV(QMA/*)".
 func commandPattern(action record.Action) string {
-	name := action.Object[strings.LastIndexByte(action.Object, '/')+1:]
+	_, name := mq.SplitPath(action.Object)
 	if name == "" {
 		return action.Command
 	}

@@ -14,6 +14,12 @@ import (
 // buildDocument builds the content of the text and Markdown reports.
 func buildDocument(rec record.Record, options Options) document {
 	var d document
+	if isOperation(rec.Run) {
+		text, _ := operationSummary(rec)
+		d.addParagraph(plain(strings.ToUpper(rec.Run.Mode) + ": " + text))
+		addDetails(&d, rec, options)
+		return d
+	}
 	o := newOverview(rec)
 	addSummary(&d, rec, o)
 	if options.Detail == Summary {
@@ -53,16 +59,25 @@ func addDetails(d *document, rec record.Record, options Options) {
 
 // banner states whether the run changed anything and which targets are simulated.
 func banner(rec record.Record) cell {
-	b := describeChanges(rec)
-	if names := rec.Run.Simulated; len(names) > 0 {
-		b.text += " SIMULATED: " + abbreviateList(names) + "."
-	}
-	return b
+	mode, c := describeChanges(rec)
+	return styled(c.tone, mode+": "+c.text+simulatedNote(rec))
 }
 
-// describeChanges states whether the run changed anything. If the record is marked as a
-// dry run although an action was attempted, it says so instead of trusting the mark.
-func describeChanges(rec record.Record) cell {
+func simulatedNote(rec record.Record) string {
+	if len(rec.Run.Simulated) == 0 {
+		return ""
+	}
+	return " SIMULATED: " + abbreviateList(rec.Run.Simulated) + "."
+}
+
+// isUnfinished reports whether the run was killed or is still running. The ledger then has
+// only the names of its targets and tasks.
+func isUnfinished(rec record.Record) bool { return rec.Run.Outcome == "unfinished" }
+
+// describeChanges returns the mode of the run, and whether it changed anything. If the
+// record is marked as a dry run although an action was attempted, it says so instead of
+// trusting the mark.
+func describeChanges(rec record.Record) (mode string, changes cell) {
 	states, alertsSent := map[plugins.State]int{}, 0
 	total := 0
 	for _, target := range rec.Targets {
@@ -76,12 +91,14 @@ func describeChanges(rec record.Record) cell {
 	}
 	attempted := total - states[plugins.Planned] - states[plugins.Skipped]
 	switch {
+	case isUnfinished(rec) && !rec.DryRun:
+		return "UNFINISHED", styled(toneError, "this run was killed or is still running, and may have changed systems. See mqhk status.")
 	case rec.DryRun && attempted == 0:
-		return styled(toneGood, "DRY RUN: nothing was changed on any system.")
+		return "DRY RUN", styled(toneGood, "nothing was changed on any system.")
 	case rec.DryRun:
-		return styled(toneError, fmt.Sprintf("NOT A DRY RUN: the record is marked as a dry run, but %s reached a system.", humanize.Count(attempted, "action")))
+		return "NOT A DRY RUN", styled(toneError, fmt.Sprintf("the record is marked as a dry run, but %s reached a system.", humanize.Count(attempted, "action")))
 	case total == 0:
-		return styled(toneWarning, "APPLY: this run was allowed to change systems; there was nothing to do and nothing was changed.")
+		return "APPLY", styled(toneWarning, "this run was allowed to change systems; there was nothing to do and nothing was changed.")
 	}
 	parts := []string{fmt.Sprintf("%d done", states[plugins.Done])}
 	for _, state := range []plugins.State{plugins.Failed, plugins.Unknown, plugins.Pending, plugins.Retry, plugins.Skipped, plugins.Planned} {
@@ -89,7 +106,7 @@ func describeChanges(rec record.Record) cell {
 			parts = append(parts, fmt.Sprintf("%d %s", n, outcomeLabel(state)))
 		}
 	}
-	return styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", describeApply(states, states[plugins.Done]-alertsSent), humanize.Count(total, "action"), strings.Join(parts, ", ")))
+	return "APPLY", styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", describeApply(states, states[plugins.Done]-alertsSent), humanize.Count(total, "action"), strings.Join(parts, ", ")))
 }
 
 // describeApply states whether an apply changed any system. states counts the actions by
@@ -100,13 +117,13 @@ func describeApply(states map[plugins.State]int, completedChanges int) string {
 	unresolved := states[plugins.Unknown] + states[plugins.Pending] + states[plugins.Retry]
 	switch {
 	case completedChanges > 0:
-		return "APPLY: this run changed systems."
+		return "this run changed systems."
 	case unresolved > 0:
-		return fmt.Sprintf("APPLY: this run may have changed systems: the outcome of %s is unknown.", humanize.Count(unresolved, "action"))
+		return fmt.Sprintf("this run may have changed systems: the outcome of %s is unknown.", humanize.Count(unresolved, "action"))
 	case states[plugins.Failed] > 0:
-		return "APPLY: no known changes: all attempted changes failed."
+		return "no known changes: all attempted changes failed."
 	default:
-		return "APPLY: this run was allowed to change systems; nothing was changed."
+		return "this run was allowed to change systems; nothing was changed."
 	}
 }
 

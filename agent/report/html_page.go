@@ -13,7 +13,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -93,16 +92,15 @@ func newHTMLPage(rec record.Record, options Options) (*htmlPage, []*htmlTarget) 
 		Run: rec.Run, DryRun: rec.DryRun, Started: formatTime(rec.Run.Started), Zone: reportZone(rec).String(),
 		IsOperation: isOperation(rec.Run), HasAlternatives: o.alternatives, Notes: []string{recoveryKindsNote, sizesNote},
 	}
-	b := banner(rec)
-	_, b.text, _ = strings.Cut(b.text, ": ") // the page shows the mode separately
-	p.Banner = newHTMLCell(styled(b.tone, capitalize(b.text)))
+	_, changed := describeChanges(rec)
+	p.Banner = newHTMLCell(styled(changed.tone, capitalize(changed.text)+simulatedNote(rec)))
 	targets := newHTMLTargets(rec, o, options)
 	if p.IsOperation {
 		p.Mode, p.Notes = strings.ToUpper(rec.Run.Mode), nil
 		p.Outcome, p.Figures = operationSummary(rec)
 	} else {
-		mode, result, _ := strings.Cut(outcome(rec, o).text, ": ") // "DRY RUN: would delete ..."
-		p.Mode, p.Outcome, p.Figures = mode, capitalize(result), keyFigures(rec, o, targets)
+		mode, result := outcome(rec, o)
+		p.Mode, p.Outcome, p.Figures = mode, capitalize(result.text), keyFigures(rec, o, targets)
 		p.Changes = compareRuns(rec, targets, options.Previous)
 	}
 	p.Title = humanize.Count(len(targets), "target")
@@ -143,12 +141,8 @@ func formatTime(text string) string {
 }
 
 func newFleetRow(target *htmlTarget, r overviewRow) fleetRow {
-	var policies []string
-	for _, same := range repeat.Group(r.plans, func(p record.Target) string { return p.Policy }) {
-		policies = append(policies, same[0].Policy)
-	}
 	result := fleetRow{
-		Target: target, Policy: cmp.Or(r.policy, strings.Join(policies, ", ")), Problem: r.worstProblem().label(),
+		Target: target, Policy: cmp.Or(r.policy, strings.Join(policyNames(r.plans), ", ")), Problem: r.worstProblem().label(),
 		Status:      sortableCell{newHTMLCell(r.status().cell()), int64(r.status())},
 		Recoverable: sortableCell{newHTMLCell(r.recoverable.cell()), int64(r.recoverable)},
 	}
@@ -181,22 +175,14 @@ func newHTMLProblem(group problemGroup, byLabel map[string]*htmlTarget) htmlProb
 		occurrences = append(occurrences, occurrence)
 	}
 	return htmlProblem{
-		Status: newHTMLCell(problemLabel(group.status)), Code: group.code, Remedy: group.remedy,
+		Status: newHTMLCell(group.status.title()), Code: group.code, Remedy: group.remedy,
 		Targets: len(affected), Occurrences: fold(occurrences, shown, limit),
 	}
 }
 
-// problemLabel names the status of a problem. One with statusOK is only for information.
-func problemLabel(s status) cell {
-	if s == statusOK {
-		return styled(toneDim, "NOTE")
-	}
-	return s.cell()
-}
-
 // keyFigures returns the figures of a plan or apply.
 func keyFigures(rec record.Record, o overview, targets []*htmlTarget) []keyFigure {
-	if len(rec.Targets) == 0 {
+	if len(rec.Targets) == 0 || isUnfinished(rec) {
 		return nil
 	}
 	// If a target has alternative plans, a total is the range from the least to the most.
@@ -228,22 +214,13 @@ func keyFigures(rec record.Record, o overview, targets []*htmlTarget) []keyFigur
 }
 
 func statusFigure(o overview) keyFigure {
-	counts, total := o.targetsByStatus()
-	worst := statusOK
-	labels := [...]string{statusWarning: " with warnings", statusCritical: " critical", statusFailed: " failed"}
-	var parts []string
-	for s := statusFailed; s > statusOK; s-- {
-		if counts[s] > 0 {
-			worst = max(worst, s)
-			parts = append(parts, humanize.Comma(counts[s])+labels[s])
-		}
-	}
+	worst, counts, total := o.targetsByStatus()
 	if total == 1 {
 		return keyFigure{Label: "Status", Value: strings.ToUpper(worst.cell().text), Note: o.rows[0].worstProblem().label(), Class: newHTMLCell(worst.cell()).Class}
 	}
 	return keyFigure{
 		Label: "Need attention", Value: humanize.Comma(total-counts[statusOK]) + " of " + humanize.Comma(total),
-		Note: cmp.Or(strings.Join(parts, ", "), "no problems"), Class: newHTMLCell(worst.cell()).Class,
+		Note: cmp.Or(describeCounts(counts, statusWarning), "no problems"), Class: newHTMLCell(worst.cell()).Class,
 	}
 }
 

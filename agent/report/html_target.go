@@ -97,7 +97,7 @@ func (t *htmlTarget) section(withDetails bool) targetSection {
 		var problems []htmlCell
 		for _, group := range groupProblems(t.rows) {
 			for _, o := range group.occurrences {
-				label := problemLabel(group.status)
+				label := group.status.title()
 				if o.targets[0] != t.Name {
 					label.text += " " + strings.Join(o.targets, ", ")
 				}

@@ -35,6 +35,8 @@ func addNextCommands(d *document, rec record.Record, o overview, options Options
 	worst := o.rows[0]
 	isUnreachable := slices.ContainsFunc(worst.plans, func(p record.Target) bool { return p.Failure == "connection" })
 	switch {
+	case isUnfinished(rec):
+		suggest("see the open actions", "status")
 	case isUnreachable && inv.Command != "history":
 		suggest("test the connection", slices.Concat([]string{"target", "check", worst.name}, inv.sourceFlags())...)
 	case options.Detail != Summary || worst.status() == statusOK || worst.worstProblem().code == string(finding.FirstRun):
@@ -56,8 +58,14 @@ func addNextCommands(d *document, rec record.Record, o overview, options Options
 	case inv.SavedPlan != "":
 		suggest("apply this plan", slices.Concat([]string{"run", "--plan", inv.SavedPlan, "--apply"}, inv.sourceFlags())...)
 	case o.alternatives:
-		inv.Policies = append(slices.Clone(inv.Policies), rec.Targets[0].Policy)[:1]
-		suggest("choose one policy", inv.selection("plan", inv.Targets)...)
+		names := inv.Policies // these may be files
+		if len(names) == 0 {
+			names = policyNames(rec.Targets)
+		}
+		if len(names) > 1 {
+			inv.Policies = names[:1]
+			suggest("choose one policy", inv.selection("plan", inv.Targets)...)
+		}
 	case len(rec.Run.Transcripts) > 0:
 		suggest("print the commands", append(inv.selection("plan", inv.Targets), "--format", "script")...)
 	default:

@@ -55,13 +55,16 @@ func newOverview(rec record.Record) overview {
 	o.rows, o.alternatives = groupPlans(rec)
 	for i := range o.rows {
 		r := &o.rows[i]
+		if isUnfinished(rec) {
+			r.problems = append(r.problems, problem{status: statusFailed, code: "unfinished", text: "the run has no recorded result"})
+		}
 		for _, plan := range r.plans {
 			r.problems = append(r.problems, planProblems(plan, rec.DryRun)...)
 			c := countChanges(plan, rec.DryRun)
 			// An apply would skip these segments. With a transcript there is no apply: the
 			// operator submits the commands.
 			if rec.DryRun && hasFinding(plan, finding.OptInRequired) && !slices.Contains(rec.Run.Transcripts, plan.Name) {
-				c = changes{waiting: c.deleted, other: c.other}
+				c = changes{waiting: c.waiting + c.deleted, other: c.other}
 			}
 			r.changes.add(c)
 			r.recoverable = max(r.recoverable, planRecoverability(plan))
@@ -107,7 +110,7 @@ func groupPlans(rec record.Record) (rows []overviewRow, alternatives bool) {
 	return rows, len(hasAlternatives) > 0
 }
 
-// addSkipped adds a problem for each task that was left to another agent.
+// addSkipped adds a problem for each task that another agent had locked or already run.
 func (o *overview) addSkipped(skipped []record.Skipped) {
 	for _, s := range skipped {
 		i := slices.IndexFunc(o.rows, func(r overviewRow) bool { return r.name == s.Target })
@@ -145,16 +148,20 @@ func (o overview) total() (total changes) {
 	return total
 }
 
+// statusCounts holds a number of targets for each status.
+type statusCounts [statusFailed + 1]int
+
 // targetsByStatus counts the targets by the status of their worst row.
-func (o overview) targetsByStatus() (counts [statusFailed + 1]int, total int) {
-	worst := map[string]status{}
+func (o overview) targetsByStatus() (worst status, counts statusCounts, total int) {
+	byTarget := map[string]status{}
 	for _, r := range o.rows {
-		worst[r.platform+"/"+r.name] = max(worst[r.platform+"/"+r.name], r.status())
+		byTarget[r.name] = max(byTarget[r.name], r.status())
 	}
-	for _, s := range worst {
+	for _, s := range byTarget {
 		counts[s]++
+		worst = max(worst, s)
 	}
-	return counts, len(worst)
+	return worst, counts, len(byTarget)
 }
 
 // changes counts what a dry run would do, or what an apply did.

@@ -43,12 +43,13 @@ type problem struct {
 	code   string
 	text   string // without the name of the target
 	remedy string
+	usage  int // percentage of used space that the text states, or 0
 }
 
 // title returns the status as shown in a list of problems.
 func (s status) title() cell {
 	if s == statusOK {
-		return plain("NOTE")
+		return styled(toneDim, "NOTE")
 	}
 	return s.cell()
 }
@@ -58,8 +59,8 @@ func (p problem) label() string {
 	if p.status == statusOK {
 		return ""
 	}
-	if usage := p.usage(); usage > 0 {
-		return fmt.Sprintf("%s (%d%%)", p.code, usage)
+	if p.usage > 0 {
+		return fmt.Sprintf("%s (%d%%)", p.code, p.usage)
 	}
 	return p.code
 }
@@ -72,7 +73,8 @@ var noteCodes = []finding.Code{finding.OptInRequired, finding.OnHold, finding.Ci
 func planProblems(plan record.Target, isDryRun bool) []problem {
 	var problems []problem
 	add := func(s status, code, remedy, format string, args ...any) {
-		problems = append(problems, problem{s, code, fmt.Sprintf(format, args...), remedy})
+		text := fmt.Sprintf(format, args...)
+		problems = append(problems, problem{s, code, text, remedy, statedUsage(text)})
 	}
 	if plan.Error != "" {
 		add(statusFailed, "task-failed", "", "%s: %s", summary.FailureLabel(plan), plan.Error)
@@ -94,7 +96,8 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 		add(s, string(f.Code), entry.Remedy, "%s", strings.TrimPrefix(f.Text, plan.Name+": "))
 	}
 	for _, o := range outlooks(plan) {
-		if plan.Error == "" && o.isViolated() {
+		// After an apply, a finding reports a violation that was observed.
+		if plan.Error == "" && plan.ReadBack == nil && o.isViolated() {
 			add(statusCritical, "guarantee-not-met", "", "%s: guaranteed %s, expected %s", o.name, o.guaranteed, o.expected.Ready)
 			break // the later kinds of recovery depend on this one
 		}
@@ -130,8 +133,12 @@ func actionProblems(plan record.Target) []problem {
 	for _, actions := range repeat.Group(unsuccessful, actionResult) {
 		first, state := actions[0], summary.Outcome(actions[0])
 		p := problem{status: statusWarning, code: "action-not-done"}
-		if state == plugins.Failed || state == plugins.Unknown {
-			p = problem{status: statusFailed, code: "action-" + string(state)}
+		switch state {
+		case plugins.Failed:
+			p = problem{status: statusFailed, code: "action-failed"}
+		case plugins.Unknown, plugins.Pending, plugins.Retry:
+			p = problem{status: statusFailed, code: "action-unknown"}
+		default:
 		}
 		p.text = humanize.Count(len(actions), first.Kind+" action") + " " + outcomeLabel(state)
 		if len(actions) > 1 {
@@ -159,17 +166,14 @@ func actionResult(a record.Action) string {
 // compareProblems orders problems worst first. Within one status, the problem that states
 // the higher usage, as in "98% full", comes first: it is the closest to an outage.
 func compareProblems(a, b problem) int {
-	return cmp.Or(cmp.Compare(b.status, a.status), cmp.Compare(b.usage(), a.usage()))
+	return cmp.Or(cmp.Compare(b.status, a.status), cmp.Compare(b.usage, a.usage))
 }
 
 var usagePattern = regexp.MustCompile(`(\d+)% (?:full|is in use)`)
 
-// usage returns the percentage of used space that the problem states, or 0.
-func (p problem) usage() int {
-	if !strings.Contains(p.text, "%") { // much faster than the pattern
-		return 0
-	}
-	match := usagePattern.FindStringSubmatch(p.text)
+// statedUsage returns the percentage of used space that text states, or 0.
+func statedUsage(text string) int {
+	match := usagePattern.FindStringSubmatch(text)
 	if match == nil {
 		return 0
 	}
@@ -202,7 +206,7 @@ func groupProblems(rows []overviewRow) []problemGroup {
 		for _, r := range policies {
 			for _, p := range r.problems {
 				target := r.name
-				if slices.ContainsFunc(policies, func(other overviewRow) bool { return !slices.Contains(other.problems, p) }) {
+				if len(policies) > 1 && slices.ContainsFunc(policies, func(other overviewRow) bool { return !slices.Contains(other.problems, p) }) {
 					target = r.label()
 				}
 				all = append(all, located{p, target})
@@ -214,11 +218,8 @@ func groupProblems(rows []overviewRow) []problemGroup {
 	for _, sameCode := range repeat.Group(all, func(p located) problem { return problem{status: p.status, code: p.code} }) {
 		g := problemGroup{status: sameCode[0].status, code: sameCode[0].code, remedy: sameCode[0].remedy}
 		for _, sameText := range repeat.Group(sameCode, func(p located) string { return p.text }) {
-			o := occurrence{text: sameText[0].text}
-			for _, sameTarget := range repeat.Group(sameText, func(p located) string { return p.target }) {
-				o.targets = append(o.targets, sameTarget[0].target)
-			}
-			g.occurrences = append(g.occurrences, o)
+			targets := repeat.Distinct(sameText, func(p located) string { return p.target })
+			g.occurrences = append(g.occurrences, occurrence{targets, sameText[0].text})
 		}
 		groups = append(groups, g)
 	}

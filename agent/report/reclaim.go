@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
@@ -34,7 +35,7 @@ func addReclaim(d *document, target record.Target) {
 // reclaimSummary states which step, if any, frees enough space.
 func reclaimSummary(reclaim record.Reclaim, target record.Target) cell {
 	if reclaim.Blocked != "" {
-		return styled(toneError, "DELETION BLOCKED for every step: "+strings.TrimPrefix(reclaim.Blocked, "deletion blocked: "))
+		return styled(toneError, "DELETION BLOCKED for every step: "+strings.TrimPrefix(reclaim.Blocked, recovery.BlockedPrefix))
 	}
 	for _, step := range reclaim.Steps {
 		if step.SegmentsToDelete == 0 { // this step does not reach the requested amount

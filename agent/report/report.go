@@ -24,7 +24,7 @@ type Format string
 const (
 	Text     Format = "text"     // plain ASCII, optionally coloured
 	JSON     Format = "json"     // the record itself, schema mqhk.report/v1
-	Markdown Format = "markdown" // the same content as Text
+	Markdown Format = "markdown" // the same content as Text at level Details
 	HTML     Format = "html"     // one self-contained page with charts
 	Script   Format = "script"   // commands for an operator to submit
 )

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
 )
 
 // addSegments adds the table of the target's segments. It has one row per [segmentRange]
@@ -18,7 +19,7 @@ func addSegments(d *document, target record.Target, options Options) {
 	if len(target.Segments) == 0 {
 		return
 	}
-	title := strings.ToUpper(segmentNoun(target.Platform)[:1]) + humanize.Plural(segmentNoun(target.Platform))[1:]
+	title := capitalize(humanize.Plural(segmentNoun(target.Platform)))
 	library := commonLibrary(target)
 	if library != "" {
 		title += " in library " + library
@@ -125,9 +126,8 @@ type segmentRange struct {
 	QueueManager string
 	Library      string
 	First, Last  string // names of the oldest and newest segment
-	From, To     int    // their indexes in the source slice, inclusive
-	Count        int    // To - From + 1
-	Bytes        int64  // total size
+	Count        int
+	Bytes        int64 // total size
 	Verdict      string
 	Reason       string
 	Explanation  string
@@ -137,12 +137,8 @@ type segmentRange struct {
 // segmentRanges partitions segments into the fewest ranges, preserving their order.
 func segmentRanges(segments []record.Segment) []segmentRange {
 	var ranges []segmentRange
-	from := 0
-	for i := range segments {
-		if i+1 == len(segments) || !inSameRange(segments[i], segments[i+1]) {
-			ranges = append(ranges, makeRange(segments, from, i))
-			from = i + 1
-		}
+	for _, alike := range repeat.Split(segments, inSameRange) {
+		ranges = append(ranges, makeRange(alike))
 	}
 	return ranges
 }
@@ -152,15 +148,15 @@ func inSameRange(a, b record.Segment) bool {
 		a.Verdict == b.Verdict && a.Reason == b.Reason && a.Explanation == b.Explanation
 }
 
-func makeRange(segments []record.Segment, from, to int) segmentRange {
-	oldest := segments[from]
+func makeRange(segments []record.Segment) segmentRange {
+	oldest := segments[0]
 	r := segmentRange{
 		QueueManager: oldest.QueueManager, Library: oldest.Library,
-		First: oldest.Name, Last: segments[to].Name, From: from, To: to, Count: to - from + 1,
+		First: oldest.Name, Last: segments[len(segments)-1].Name, Count: len(segments),
 		Verdict: oldest.Verdict, Reason: oldest.Reason, Explanation: oldest.Explanation,
-		States: summarizeStates(segments[from : to+1]),
+		States: summarizeStates(segments),
 	}
-	for _, segment := range segments[from : to+1] {
+	for _, segment := range segments {
 		r.Bytes += segment.Bytes
 	}
 	return r

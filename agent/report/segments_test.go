@@ -26,19 +26,16 @@ func TestRangesCoverEachSegmentOnce(t *testing.T) {
 		next, rangeBytes, segmentBytes := 0, int64(0), int64(0)
 		ranges := segmentRanges(segments)
 		for i, r := range ranges {
-			if r.From != next || r.To < r.From || r.Count != r.To-r.From+1 {
-				t.Fatalf("range %d is %d to %d, count %d; it should begin at %d", i, r.From, r.To, r.Count, next)
-			}
-			for _, s := range segments[r.From : r.To+1] {
+			for _, s := range segments[next : next+r.Count] {
 				if s.Verdict != r.Verdict || s.Reason != r.Reason || s.QueueManager != r.QueueManager {
 					t.Fatalf("range %+v contains segment %+v", r, s)
 				}
 				segmentBytes += s.Bytes
 			}
-			if i > 0 && inSameRange(segments[r.From-1], segments[r.From]) {
+			if i > 0 && inSameRange(segments[next-1], segments[next]) {
 				t.Fatalf("ranges %d and %d should be merged", i-1, i)
 			}
-			rangeBytes, next = rangeBytes+r.Bytes, r.To+1
+			rangeBytes, next = rangeBytes+r.Bytes, next+r.Count
 		}
 		if next != len(segments) || rangeBytes != segmentBytes {
 			t.Fatalf("%d of %d segments and %d of %d bytes are in ranges", next, len(segments), rangeBytes, segmentBytes)

@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -17,7 +18,8 @@ import (
 
 // addSummary adds the outcome, the table of targets and the problems.
 func addSummary(d *document, rec record.Record, o overview) {
-	d.addLine(outcome(rec, o))
+	mode, result := outcome(rec, o)
+	d.addLine(styled(result.tone, mode+": "+result.text))
 	if len(o.rows) == 0 {
 		d.addParagraph(styled(toneWarning, "No targets: no policy task matched a target, so nothing was inspected or planned."))
 		return
@@ -27,45 +29,46 @@ func addSummary(d *document, rec record.Record, o overview) {
 	addProblems(d, o.problems)
 }
 
-// outcome states the result of a run in one line, such as "DRY RUN: would delete 5
-// extents, freeing 80.0 MiB. 25 targets: 1 critical, 24 ok."
-func outcome(rec record.Record, o overview) cell {
-	if b := describeChanges(rec); rec.DryRun && b.tone == toneError {
-		return b // the record contradicts itself
-	}
-	mode, changed := "APPLY", describeTotal(rec, o.total())
-	if rec.DryRun {
-		mode = "DRY RUN"
+// outcome returns the mode of a run, such as "DRY RUN", and its result in one line, such
+// as "would delete 5 extents (80.0 MiB). 25 targets: 1 critical, 24 ok."
+func outcome(rec record.Record, o overview) (mode string, result cell) {
+	mode, changed := describeChanges(rec)
+	if changed.tone == toneError {
+		return mode, changed // the record is incomplete or contradicts itself
 	}
 	if len(rec.Run.Simulated) > 0 {
 		mode += " (simulated)"
 	}
-	if o.alternatives {
-		changed = "comparison of policies"
-	}
-	if isFirstRun(rec) {
-		changed = "no changes; the first run is always a dry run"
+	worst, counts, total := o.targetsByStatus()
+	text := describeTotal(rec, o.total())
+	switch {
+	case total == 0:
+		return mode, styled(toneWarning, "no targets.")
+	case o.alternatives:
+		text = "comparison of policies"
+	case isFirstRun(rec):
+		text = "no changes; the first run is always a dry run"
 	}
 	if rec.Run.Outcome == "interrupted" {
-		changed = "INTERRUPTED; " + changed
+		text = "INTERRUPTED; " + text
 	}
-	counts, total := o.targetsByStatus()
-	if total == 0 {
-		return styled(toneWarning, mode+": no targets.")
-	}
-	var parts []string
-	worst := statusOK
-	for s, label := range slices.Backward([]string{statusOK: "ok", statusWarning: "with warnings", statusCritical: "critical", statusFailed: "failed"}) {
-		if counts[s] > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", counts[s], label))
-			worst = max(worst, status(s))
-		}
-	}
-	statuses := humanize.Count(total, "target") + ": " + strings.Join(parts, ", ")
+	statuses := humanize.Count(total, "target") + ": " + describeCounts(counts, statusOK)
 	if total == 1 {
 		statuses = o.rows[0].name + [...]string{statusOK: " is ok", statusWarning: " has warnings", statusCritical: " is CRITICAL", statusFailed: " FAILED"}[worst]
 	}
-	return styled(worst.cell().tone, fmt.Sprintf("%s: %s. %s.", mode, changed, statuses))
+	return mode, styled(worst.cell().tone, text+". "+statuses+".")
+}
+
+// describeCounts lists the numbers of targets whose status is least or worse, as in "1
+// critical, 24 ok".
+func describeCounts(counts statusCounts, least status) string {
+	var parts []string
+	for s, label := range slices.Backward([]string{statusOK: "ok", statusWarning: "with warnings", statusCritical: "critical", statusFailed: "failed"}) {
+		if counts[s] > 0 && status(s) >= least {
+			parts = append(parts, humanize.Comma(counts[s])+" "+label)
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // isFirstRun reports whether an apply changed nothing because it was the first run on each
@@ -106,6 +109,8 @@ func describeTotal(rec record.Record, c changes) string {
 	case len(parts) > 0:
 	case !rec.DryRun && slices.ContainsFunc(rec.Targets, hasCustomAction):
 		return "no action succeeded, but a failed custom action may have made changes"
+	case c.waiting > 0:
+		return humanize.Count(c.waiting, commonNoun(rec.Targets)) + " cannot be deleted yet"
 	default:
 		return nothing
 	}
@@ -141,8 +146,8 @@ func overviewTable(rec record.Record, o overview) table {
 // maxListed limits the texts per problem code, and the names per list, in a summary.
 const maxListed = 3
 
-// addProblems lists the problems. To keep the list short, only the worst warning is shown
-// with its remedy; the detailed report has all remedies.
+// addProblems lists the problems. To keep the list short, a warning has its remedy only if
+// it is the worst problem; the detailed report has all remedies.
 func addProblems(d *document, groups []problemGroup) {
 	var items [][]cell
 	for i, g := range groups {
@@ -152,7 +157,7 @@ func addProblems(d *document, groups []problemGroup) {
 		for _, o := range g.occurrences[:min(len(g.occurrences), maxListed)] {
 			item = append(item, plain(abbreviateList(o.targets)+": "+o.text))
 		}
-		item[0] = styled(title.tone, title.text+" "+item[0].text)
+		item[0] = styled(toneIf(g.status == statusOK, toneNormal, title.tone), title.text+" "+item[0].text)
 		if more := len(g.occurrences) - maxListed; more > 0 {
 			item = append(item, plain(fmt.Sprintf("and %d more", more)))
 		}
@@ -175,15 +180,11 @@ func abbreviateList(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), len(names)-maxListed)
 }
 
-// addFooter ends a summary with whether anything was changed, and when and how the
-// targets were observed.
+// addFooter adds the time of the oldest observation and, if there is only one, the policy.
 func addFooter(d *document, rec record.Record) {
-	var policies []string
+	policies := policyNames(rec.Targets)
 	observed := ""
 	for _, plan := range rec.Targets {
-		if !slices.Contains(policies, plan.Policy) {
-			policies = append(policies, plan.Policy)
-		}
 		if observed == "" || plan.Observed != "" && plan.Observed < observed {
 			observed = plan.Observed
 		}
@@ -198,6 +199,10 @@ func addFooter(d *document, rec record.Record) {
 	if len(facts) > 0 {
 		d.addParagraph(styled(toneDim, strings.Join(facts, " ")+" Add --verbose for details."))
 	}
+}
+
+func policyNames(plans []record.Target) []string {
+	return repeat.Distinct(plans, func(p record.Target) string { return p.Policy })
 }
 
 // isSegmentAction reports whether an action handles one segment, so that the table of

@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -77,10 +76,7 @@ func pointSummary(plan record.Target) table {
 		return cmp.Or(p.Point.Segment, p.Point.Position, "-")
 	}
 	for _, together := range repeat.Group(summary.RecoveryPoints(plan), location) {
-		var kinds []string
-		for _, sameKind := range repeat.Group(together, func(p summary.NamedPoint) string { return p.Name }) {
-			kinds = append(kinds, sameKind[0].Name)
-		}
+		kinds := repeat.Distinct(together, func(p summary.NamedPoint) string { return p.Name })
 		cells := []cell{plain(strings.Join(kinds, ", ")), styled(toneWarning, "unknown"), plain("")}
 		if first := together[0]; first.Point != nil {
 			cells[1], cells[2] = plain(location(first)), plain(first.Point.Source)
@@ -126,7 +122,7 @@ func memberPointSummary(plan record.Target) table {
 }
 
 // rangeSummary has one row for each range of segments with the same verdict and reason.
-// If there are too many, the ranges that are kept are moved to the end.
+// If there are too many to show, missing segments come first and kept ones last.
 func rangeSummary(plan record.Target, isDryRun bool) table {
 	t := table{header: []string{humanize.Plural(segmentNoun(plan.Platform)), "count", "size", "verdict", "reason"}, rightAligned: []int{1, 2}}
 	segments := slices.Clone(plan.Segments)
@@ -142,9 +138,8 @@ func rangeSummary(plan record.Target, isDryRun bool) table {
 	}
 	ranges := summaryRanges(plan.Platform, segments)
 	if len(ranges) > maxSummaryRows {
-		isKept := func(r segmentRange) bool { return r.Verdict == recovery.Keep.String() }
-		kept := slices.DeleteFunc(slices.Clone(ranges), func(r segmentRange) bool { return !isKept(r) })
-		ranges = append(slices.DeleteFunc(ranges, isKept), kept...)
+		rank := map[string]int{recovery.Lost.String(): -1, resultUnknown: -1, recovery.Keep.String(): 1}
+		slices.SortStableFunc(ranges, func(a, b segmentRange) int { return rank[a.Verdict] - rank[b.Verdict] })
 	}
 	for _, r := range ranges {
 		t.rows = append(t.rows, []cell{
@@ -164,7 +159,8 @@ func replaceVerdictsWithResults(segments []record.Segment, actions []record.Acti
 	}
 	outcomes := map[key]plugins.State{}
 	for _, a := range actions {
-		outcomes[key{plugins.Kind(a.Kind), a.QueueManager, path.Base(a.Object)}] = summary.Outcome(a)
+		_, name := mq.SplitPath(a.Object)
+		outcomes[key{plugins.Kind(a.Kind), a.QueueManager, name}] = summary.Outcome(a)
 	}
 	for i, s := range segments {
 		deletion := outcomes[key{plugins.KindDelete, s.QueueManager, s.Name}]
@@ -223,7 +219,9 @@ func shortReason(s record.Segment) string {
 }
 
 // isBlocked reports whether a critical finding prevents the deletion of a segment.
-func isBlocked(s record.Segment) bool { return strings.HasPrefix(s.Explanation, "deletion blocked: ") }
+func isBlocked(s record.Segment) bool {
+	return strings.HasPrefix(s.Explanation, recovery.BlockedPrefix)
+}
 
 // timestampQualifiers matches the date and time in an archive log's name (TSTAMP).
 var timestampQualifiers = regexp.MustCompile(`\.[DE]\d{5,7}\.T\d{7}\.`)

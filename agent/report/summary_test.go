@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 	"github.com/mqhk/mqhk/core/finding"
@@ -105,6 +106,27 @@ func TestApplySummary(t *testing.T) {
 	}
 	if details := render(t, rec, Options{Detail: Details}); strings.Count(details, "CPF7022") != 2 {
 		t.Errorf("want the repeated error once in the summary and once in the details:\n%s", details)
+	}
+}
+
+// The ledger's record of a killed run has no actions. That must not read as "no changes".
+func TestUnfinishedRun(t *testing.T) {
+	rec := fixture.NewRecord(record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p", Task: "extents"})
+	rec.DryRun, rec.Run.Mode, rec.Run.Outcome = false, "apply", ledger.Unfinished
+	for _, format := range []Format{Text, Markdown, HTML} {
+		text := render(t, rec, Options{Format: format})
+		if !strings.Contains(text, "may have changed systems") || !strings.Contains(text, "FAILED") || strings.Contains(text, "othing was changed") {
+			t.Errorf("%s report:\n%s", format, text)
+		}
+	}
+}
+
+// A prune deletes copies in a store, not segments on the target.
+func TestPruneReport(t *testing.T) {
+	rec := fixture.Figure1()
+	rec.DryRun, rec.Run.Mode, rec.Targets[0].Actions[0].Outcome = false, "prune", "done"
+	if got, want := summaryLines(t, rec)[0], "PRUNE: Deleted 1 of 2 archived copies from the store."; got != want {
+		t.Errorf("first line %q, want %q", got, want)
 	}
 }
 

@@ -79,6 +79,8 @@ func (a *applier) logUnsuccessful() {
 			a.Log.Warn("action", a.logAttrs(group...)...)
 		case skipped:
 			a.Log.Warn("actions skipped", a.logAttrs(group...)...)
+		case len(group) > 1 && group[0].state != plugins.Failed:
+			a.Log.Warn("actions have no confirmed outcome", a.logAttrs(group...)...)
 		case len(group) > 1:
 			a.Log.Warn("actions failed for the same reason", a.logAttrs(group...)...)
 		}

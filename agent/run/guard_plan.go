@@ -126,7 +126,7 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 		s := &rec.Segments[i]
 		kind := recovery.ParseVerdictKind(s.Verdict)
 		if kind.Deletes() || kind == recovery.Archive {
-			s.Verdict, s.Reason, s.Explanation = recovery.HoldBack.String(), string(reasons[0].Code), "deletion blocked: "+reasons[0].Text
+			s.Verdict, s.Reason, s.Explanation = recovery.HoldBack.String(), string(reasons[0].Code), recovery.BlockedPrefix+reasons[0].Text
 		}
 		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}

@@ -168,7 +168,7 @@ func decideAll(inventories []Inventory, rule RetentionRule) ([]*decider, string)
 		deciders[i] = newDecider(inv, rule)
 		deciders[i].decide()
 		if d := deciders[i]; d.blocked != nil && blockedReason == "" {
-			blockedReason = strings.TrimPrefix(d.blocked.Why, blockedPrefix)
+			blockedReason = strings.TrimPrefix(d.blocked.Why, BlockedPrefix)
 		}
 	}
 	return deciders, blockedReason

@@ -76,9 +76,6 @@ func (a *app) historyShow(ctx context.Context, id string, opts historyOptions) e
 			return cliutil.Usagef("run %s has no target %q; omit --target to see its targets", id, opts.target)
 		}
 	}
-	if record.Run.Mode != "plan" && record.Run.Mode != "apply" {
-		opts.detail = max(opts.detail, report.Details) // the summary describes only plans and applies
-	}
 	return a.WriteReport(ctx, record, report.Options{Format: format, Detail: opts.detail, Invocation: report.Invocation{Command: "history"}})
 }
 

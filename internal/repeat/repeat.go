@@ -43,6 +43,15 @@ func Group[T any, K comparable](items []T, key func(T) K) [][]T {
 	return groups
 }
 
+// Distinct returns the distinct keys of the items, in the order in which they first occur.
+func Distinct[T any, K comparable](items []T, key func(T) K) []K {
+	var keys []K
+	for _, group := range Group(items, key) {
+		keys = append(keys, key(group[0]))
+	}
+	return keys
+}
+
 // Split cuts items into ranges. An item joins the range of the previous item if continues
 // returns true.
 func Split[T any](items []T, continues func(previous, item T) bool) [][]T {

@@ -78,7 +78,7 @@ func (p *planner) objects() []plugins.Object {
 	}
 	summary.Verdict, summary.Reason = p.verdict(pruned), "mqhk runs the statements only if the task opts in (allow); --format script prints them as jobs"
 	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.Severity == finding.Critical }); i >= 0 {
-		summary.Reason = "deletion blocked: " + p.findings[i].Text
+		summary.Reason = recovery.BlockedPrefix + p.findings[i].Text
 	}
 	attrs := attributeMap(summary.Attributes)
 	attrs.add("strategy", cmp.Or(p.request.Retention.Strategy.String(), "none"))
