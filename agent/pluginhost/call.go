@@ -66,6 +66,12 @@ func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.
 	if err != nil {
 		return plugins.Plan{}, planCall.pluginError(err)
 	}
+	for _, m := range plan.Decision.Managers {
+		if len(m.Verdicts) != len(m.Inventory.Segments) {
+			return plugins.Plan{}, planCall.pluginError(fmt.Errorf("the plan for %q has %d verdicts for %d segments; each segment needs exactly one",
+				sanitize(m.Inventory.QueueManager, maxQuotedName), len(m.Verdicts), len(m.Inventory.Segments)))
+		}
+	}
 	for _, action := range plan.Actions {
 		if !slices.Contains(p.description.Actions, action.Kind) {
 			return plugins.Plan{}, planCall.pluginError(fmt.Errorf("action %q has kind %q, which the plugin does not declare",

@@ -197,6 +197,10 @@ func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 		return inventoryPlan(), nil
 	case "unlisted action": // a kind of action that Describe does not list
 		return plugins.Plan{Actions: []plugins.Action{{ID: "1", Kind: plugins.KindDelete}}}, nil
+	case "missing verdict":
+		plan := inventoryPlan()
+		plan.Decision.Managers[0].Verdicts = nil
+		return plan, nil
 	case "many previous results":
 		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(len(r.PreviousResults))}}}, nil
 	}

@@ -224,6 +224,15 @@ func TestUndeclaredActionIsRejected(t *testing.T) {
 	}
 }
 
+// The agent indexes verdicts by segment, so such a plan would make it panic.
+func TestMissingVerdictIsRejected(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "missing verdict", Settings{})
+	if _, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{}); err == nil || !strings.Contains(err.Error(), "has 0 verdicts for") {
+		t.Errorf("got %v, want an error about the number of verdicts", err)
+	}
+}
+
 func TestAbandonedQueryIsCancelled(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "cancel", Settings{MaxConcurrentQueries: 1})

@@ -3,7 +3,9 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
@@ -50,25 +52,37 @@ func addDetails(d *document, rec record.Record, options Options) {
 	}
 	for _, g := range groups {
 		for _, plan := range g.Plans {
-			addTarget(d, plan, options)
+			addTarget(d, plan, rec.DryRun, options)
 		}
 	}
 	addGrandTotals(d, rec, groups)
 	addRunInfo(d, rec.Run, options)
 }
 
-// banner states whether the run changed anything and which targets are simulated.
+// banner states whether the run changed anything, and whether its data is simulated or old.
 func banner(rec record.Record) cell {
 	mode, c := describeChanges(rec)
-	return styled(c.tone, mode+": "+c.text+simulatedNote(rec))
+	return styled(c.tone, mode+": "+c.text+sourceNotes(rec))
 }
 
-func simulatedNote(rec record.Record) string {
-	if len(rec.Run.Simulated) == 0 {
-		return ""
+// sourceNotes returns the sentences that follow a banner if the data is simulated or old.
+func sourceNotes(rec record.Record) (notes string) {
+	if len(rec.Run.Simulated) > 0 {
+		notes += " SIMULATED: " + abbreviateList(rec.Run.Simulated) + "."
 	}
-	return " SIMULATED: " + abbreviateList(rec.Run.Simulated) + "."
+	started, _ := time.Parse(time.RFC3339, rec.Run.Started) // if it is invalid, no transcript counts as old
+	if slices.ContainsFunc(rec.Targets, func(t record.Target) bool {
+		observed, err := time.Parse(time.RFC3339, t.Observed)
+		return err == nil && started.Sub(observed) > StaleAge && slices.Contains(rec.Run.Transcripts, t.Name)
+	}) {
+		notes += " OLD DATA: a transcript is more than a day old."
+	}
+	return notes
 }
+
+// StaleAge is the age above which the data behind a plan causes a warning. A queue
+// manager's log and recovery points change every day.
+const StaleAge = 24 * time.Hour
 
 // isUnfinished reports whether the run was killed or is still running. The ledger then has
 // only the names of its targets and tasks.

@@ -60,6 +60,9 @@ func indexPlans(runs []record.Record) map[planKey][]pastPlan {
 }
 
 func compareRuns(rec record.Record, targets []*htmlTarget, previous Previous) runChanges {
+	if isUnfinished(rec) {
+		return runChanges{Summary: htmlCell{Text: "No comparison: this run has no recorded result."}}
+	}
 	if previous.Err != nil {
 		return runChanges{Summary: newHTMLCell(styled(toneWarning, "No comparison: the earlier runs could not be read: "+previous.Err.Error()))}
 	}
@@ -130,7 +133,7 @@ func comparePlans(before, now pastPlan) (found []cell) {
 		return found
 	}
 	for _, p := range problemsNotIn(oldProblems, newProblems) {
-		found = append(found, styled(toneGood, "Resolved: "+p.code))
+		found = append(found, plain("No longer reported: "+p.code))
 	}
 	if before.Error != "" {
 		return found

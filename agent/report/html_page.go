@@ -93,7 +93,7 @@ func newHTMLPage(rec record.Record, options Options) (*htmlPage, []*htmlTarget) 
 		IsOperation: isOperation(rec.Run), HasAlternatives: o.alternatives, Notes: []string{recoveryKindsNote, sizesNote},
 	}
 	_, changed := describeChanges(rec)
-	p.Banner = newHTMLCell(styled(changed.tone, capitalize(changed.text)+simulatedNote(rec)))
+	p.Banner = newHTMLCell(styled(changed.tone, capitalize(changed.text)+sourceNotes(rec)))
 	targets := newHTMLTargets(rec, o, options)
 	if p.IsOperation {
 		p.Mode, p.Notes = strings.ToUpper(rec.Run.Mode), nil

@@ -130,6 +130,10 @@ func (t *htmlTarget) task(g summary.Group, withDetails bool) htmlTask {
 	observed := g.Plans[max(slices.IndexFunc(g.Plans, func(p record.Target) bool { return p.Error == "" }), 0)]
 	task.Observed, task.Tables = formatTime(observed.Observed), objectTables(observed)
 	task.addCharts(g, observed)
+	if !t.dryRun && len(observed.Segments) > 0 {
+		visible.addParagraph(styled(toneDim, "The timeline shows the plan. The result was:"))
+		visible.addTable(rangeSummary(observed, false))
+	}
 	for _, plan := range g.Plans {
 		if plan.Error != "" && t.isOnly {
 			visible.addParagraph(styled(toneError, summary.FailureLabel(plan)+": "+plan.Error))
@@ -146,7 +150,7 @@ func (t *htmlTarget) task(g summary.Group, withDetails bool) htmlTask {
 			return slices.Contains([]plugins.ChartKind{plugins.ChartTimeline, plugins.ChartSeries, plugins.ChartWindow}, plugins.ChartKind(c.Kind))
 		})
 		var d document
-		addTarget(&d, plan, t.options)
+		addTarget(&d, plan, t.dryRun, t.options)
 		details := htmlDetails{Open: t.isOnly && len(t.plans) == 1, Blocks: newHTMLBlocks(d)}
 		if g.HasAlternatives() {
 			details.Policy = g.Label(plan)

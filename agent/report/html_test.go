@@ -93,7 +93,7 @@ func TestComparePlans(t *testing.T) {
 				p.Recovery.Restart.Segment = "AMQA000057"
 				p.Totals.BytesKept += 100 << 20
 			},
-			[]string{"Status: WARNING → ok", "Resolved: chain-long", "Restart point: AMQA000053 → AMQA000057",
+			[]string{"Status: WARNING → ok", "No longer reported: chain-long", "Restart point: AMQA000053 → AMQA000057",
 				"Receivers: 2 added, 1 gone", "Log size when planned: 588.3 MiB → 688.3 MiB"},
 		},
 		"a failure resolves nothing and removes no segments": {

@@ -236,8 +236,8 @@ func (r recoverability) cell() cell {
 }
 
 // planRecoverability returns the worst outlook of all kinds of recovery: as observed
-// after an apply, or else as expected after the plan. A plan that does not manage a log
-// can state it as the verdict of an object of kind "recovery", as cfbackup does.
+// after an apply, or else as expected after the plan. Plugin cfbackup, which manages no
+// log, states it as the verdict of an object of kind "recovery".
 func planRecoverability(plan record.Target) (worst recoverability) {
 	if plan.Error != "" && plan.ReadBack == nil {
 		return recoverabilityUnknown
@@ -245,7 +245,7 @@ func planRecoverability(plan record.Target) (worst recoverability) {
 	if summary.HasNoLog(plan) {
 		verdicts := map[string]recoverability{"yes": recoverable, "no": notRecoverable}
 		for _, object := range plan.Objects {
-			if object.Kind == "recovery" {
+			if object.Kind == "recovery" && plan.Plugin == "cfbackup" {
 				worst = max(worst, cmp.Or(verdicts[object.Verdict], recoverabilityUnknown))
 			}
 		}
@@ -265,6 +265,11 @@ func planRecoverability(plan record.Target) (worst recoverability) {
 	}
 	for _, o := range outlooks(plan) {
 		worst = max(worst, cmp.Or(byReadiness[recovery.ParseReadiness(o.expected.Ready)], recoverabilityUnknown))
+	}
+	// The planned outlook assumes that a store is available. Without one, the segments stay
+	// on the system.
+	if worst == recoverableAfterRestore && plan.ReadBack == nil && lacksStore(plan) && plan.Totals.Archived == 0 {
+		return recoverable
 	}
 	return worst
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
@@ -98,7 +99,11 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 	for _, o := range outlooks(plan) {
 		// After an apply, a finding reports a violation that was observed.
 		if plan.Error == "" && plan.ReadBack == nil && o.isViolated() {
-			add(statusCritical, "guarantee-not-met", "", "%s: guaranteed %s, expected %s", o.name, o.guaranteed, o.expected.Ready)
+			result := "would fail"
+			if recovery.ParseReadiness(o.expected.Ready) == recovery.RestoreFirst {
+				result = "would need a restore from the store, which the policy does not allow"
+			}
+			add(statusCritical, "guarantee-not-met", "", "%s %s", o.name, result)
 			break // the later kinds of recovery depend on this one
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 // addSegments adds the table of the target's segments. It has one row per [segmentRange]
 // or, at level [EverySegment], one row per segment.
-func addSegments(d *document, target record.Target, options Options) {
+func addSegments(d *document, target record.Target, isDryRun bool, options Options) {
 	if len(target.Segments) == 0 {
 		return
 	}
@@ -25,6 +25,10 @@ func addSegments(d *document, target record.Target, options Options) {
 		title += " in library " + library
 	}
 	d.addHeading(2, title+", oldest first")
+	if !isDryRun {
+		target.Segments = slices.Clone(target.Segments)
+		replaceVerdictsWithResults(target.Segments, target.Actions)
+	}
 	showManager := hasSeveralQueueManagers(target)
 	qualify := func(manager, segmentLibrary, text string) string {
 		if library == "" && segmentLibrary != "" {

@@ -121,6 +121,20 @@ func TestUnfinishedRun(t *testing.T) {
 	}
 }
 
+// The warning must be in the file that is reviewed and submitted, not only in the log.
+func TestOldTranscript(t *testing.T) {
+	rec := healthyFleet(1)
+	rec.Run.Transcripts, rec.Targets[0].Observed = []string{"QM00"}, "2026-05-28T02:00:00+02:00"
+	for started, want := range map[string]bool{"2026-05-28T23:00:00Z": false, "2026-05-29T01:00:00Z": true} {
+		rec.Run.Started = started
+		for _, format := range []Format{Text, Markdown, HTML, Script} {
+			if got := strings.Contains(render(t, rec, Options{Format: format}), "OLD DATA"); got != want {
+				t.Errorf("started %s, %s: warning shown: %t, want %t", started, format, got, want)
+			}
+		}
+	}
+}
+
 // A prune deletes copies in a store, not segments on the target.
 func TestPruneReport(t *testing.T) {
 	rec := fixture.Figure1()
@@ -150,8 +164,12 @@ func TestRecoverability(t *testing.T) {
 		return target
 	}
 	structures := func(verdict string) record.Target {
-		return record.Target{NoLog: true, Objects: []record.Object{{Kind: "recovery", Verdict: verdict}}}
+		return record.Target{Plugin: "cfbackup", NoLog: true, Objects: []record.Object{{Kind: "recovery", Verdict: verdict}}}
 	}
+	thirdParty := structures("yes")
+	thirdParty.Plugin = "other"
+	noStore := withMedia("restore first")
+	addFinding(&noStore, finding.StoreNotConfigured, "no store")
 	worseAfterApply := withMedia("at once")
 	worseAfterApply.ReadBack = &record.ReadBack{Outlook: withMedia("impossible").Recovery.Outlook}
 	for name, test := range map[string]struct {
@@ -164,12 +182,14 @@ func TestRecoverability(t *testing.T) {
 		"no recovery point":       {[]record.Target{withMedia("unknown")}, "unknown"},
 		"observed after an apply": {[]record.Target{worseAfterApply}, "NO"},
 		"task failed":             {[]record.Target{{Error: "timeout"}}, "unknown"},
+		"third-party claim":       {[]record.Target{thirdParty}, "-"},
+		"nothing can be archived": {[]record.Target{noStore}, "yes"},
 		"not assessed":            {[]record.Target{{NoLog: true}}, "-"},
 		"structures unknown":      {[]record.Target{structures("not known")}, "unknown"},
 		"worst of two tasks":      {[]record.Target{structures("no"), withMedia("at once")}, "NO"},
 	} {
 		for i := range test.plans {
-			test.plans[i].Name, test.plans[i].Platform, test.plans[i].Plugin = "Q", "zos", fmt.Sprint(i)
+			test.plans[i].Name, test.plans[i].Platform = "Q", "zos"
 		}
 		o := newOverview(record.Record{Targets: test.plans})
 		if len(o.rows) != 1 || o.rows[0].recoverable.cell().text != test.want {

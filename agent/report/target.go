@@ -17,7 +17,7 @@ import (
 // addTarget adds the section for one task of one policy on one target. The parts about
 // recovery, segments and totals are omitted if the task does not manage a log, for
 // example if it only inspects queues.
-func addTarget(d *document, target record.Target, options Options) {
+func addTarget(d *document, target record.Target, isDryRun bool, options Options) {
 	d.addHeading(1, fmt.Sprintf("%s (%s): policy %s", target.Name, target.Platform, target.Policy))
 	d.addTable(table{rows: [][]cell{
 		row("task", fmt.Sprintf("%s, plugin %s", target.Task, target.Plugin)),
@@ -46,7 +46,7 @@ func addTarget(d *document, target record.Target, options Options) {
 		addRecoveryPoints(d, target)
 		addOutlook(d, target)
 		addCharts(d, target, options)
-		addSegments(d, target, options)
+		addSegments(d, target, isDryRun, options)
 		addObjects(d, target)
 		addAttributes(d, target)
 	}

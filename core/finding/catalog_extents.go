@@ -36,7 +36,7 @@ const (
 )
 
 // missingSegmentRemedy is shared by [ReceiverLost] and [ExtentMissing].
-const missingSegmentRemedy = "Keep the queue manager running until this is resolved. " +
+const missingSegmentRemedy = "If the queue manager is running, do not stop it until this is resolved. " +
 	"Restore the missing data from your own backups; stored copies from another log with the same name are unusable. " +
 	"If no copy exists, record images of all objects: once the restart point has also moved past the gap, no recovery reads it. " +
 	"Until then recovery fails."

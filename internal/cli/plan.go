@@ -115,13 +115,9 @@ func parseNeed(text string) (int64, error) {
 	return bytes, nil
 }
 
-// staleAge is the age above which the data behind a plan causes a warning. A queue
-// manager's log and recovery points change every day.
-const staleAge = 24 * time.Hour
-
 // warnIfStale logs one warning for the targets whose plans are based on old data, such as an
-// old transcript. The warning is not part of the record, because the same data must give
-// the same record at any time.
+// old transcript. A script is normally redirected to a file, so its own warning is not
+// seen at once.
 func (a *app) warnIfStale(record record.Record) {
 	var stale []string
 	var oldest time.Time
@@ -130,7 +126,7 @@ func (a *app) warnIfStale(record record.Record) {
 			continue // a simulated target has its own clock
 		}
 		observed, err := time.Parse(time.RFC3339, t.Observed)
-		if err != nil || time.Since(observed) <= staleAge || slices.Contains(stale, t.Name) {
+		if err != nil || time.Since(observed) <= report.StaleAge || slices.Contains(stale, t.Name) {
 			continue
 		}
 		if stale = append(stale, t.Name); oldest.IsZero() || observed.Before(oldest) {
@@ -139,7 +135,7 @@ func (a *app) warnIfStale(record record.Record) {
 	}
 	if len(stale) > 0 {
 		a.Log.Warn("the plan is based on old data; record a new transcript before submitting any command",
-			"target", strings.Join(stale, ","), "observed", oldest.Format(time.RFC3339), "days", int(time.Since(oldest)/staleAge))
+			"target", strings.Join(stale, ","), "observed", oldest.Format(time.RFC3339), "days", int(time.Since(oldest)/report.StaleAge))
 	}
 }
 
