@@ -125,7 +125,11 @@ func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
 		log := a.Log.With(t.logAttrs()...)
 		entry, ok := byName[t.Name()]
 		if !ok {
-			log.Log(ctx, a.unmatchedLevel(t), "task matches no target and will not run", "patterns", strings.Join(t.Policy.Tasks[0].Targets, ","))
+			level := slog.LevelDebug
+			if t.warnUnmatched {
+				level = slog.LevelWarn
+			}
+			log.Log(ctx, level, "task matches no target and will not run", "patterns", strings.Join(t.Policy.Tasks[0].Targets, ","))
 			continue
 		}
 		attrs := []any{"mode", t.modeName(), "cron", t.Schedule.Cron, "timezone", t.Schedule.Timezone}
@@ -149,16 +153,4 @@ func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
 func (t Task) logAttrs() []any {
 	task := t.Policy.Tasks[0]
 	return []any{"policy", t.Policy.Name, "target", t.targetNames(), "task", task.Name, "plugin", task.Plugin}
-}
-
-// unmatchedLevel returns the log level for a task without targets. The bundled policies
-// have tasks for every platform, so it is no mistake if a task for a whole platform has no
-// target while another task of its policy has.
-func (a *Agent) unmatchedLevel(t Task) slog.Level {
-	namesTargets := slices.ContainsFunc(t.Policy.Tasks[0].Targets, func(pattern string) bool { return !strings.HasSuffix(pattern, "/*") })
-	policyRuns := slices.ContainsFunc(a.Tasks, func(other Task) bool { return other.Policy.Name == t.Policy.Name && len(other.Targets) > 0 })
-	if policyRuns && !namesTargets {
-		return slog.LevelDebug
-	}
-	return slog.LevelWarn
 }

@@ -111,3 +111,31 @@ func cannedResults() map[string]runResult {
 		"2000-01-01T02:37": {record: newRecord(run.Partial, partial)},
 	}
 }
+
+// "ORDERS" becomes a pattern in the inherited tasks of every platform, but only one can match.
+func TestInheritedTasksOfOtherPlatformsCauseNoWarning(t *testing.T) {
+	tasks, err := Tasks(loadPolicies(t, `
+policy "good" {
+  extends = "conservative"
+  targets = ["ORDERS"]
+}
+policy "typo" {
+  extends = "conservative"
+  targets = ["ODRERS"]
+}
+`), []mq.Target{orders})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var logs logBuffer
+	synctest.Test(t, func(t *testing.T) {
+		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}}, Log: logs.logger()}
+		if err := serve(t, time.Minute, a); err != nil {
+			t.Error(err)
+		}
+	})
+	const warning = `level=WARN msg="task matches no target and will not run" policy=`
+	if text := logs.text.String(); strings.Contains(text, warning+"good") || !strings.Contains(text, warning+"typo") {
+		t.Errorf("want warnings only for policy typo:\n%s", text)
+	}
+}

@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -23,7 +24,8 @@ type Task struct {
 	Schedule policies.Schedule // the task's schedule, or else the policy's
 	Targets  []mq.Target       // matching targets; if there are none, the task never runs
 
-	parsed schedule.Schedule // the parsed cron expression and time zone of Schedule
+	parsed        schedule.Schedule // the parsed cron expression and time zone of Schedule
+	warnUnmatched bool              // see [policies.Policy.UnmatchedTasks]
 }
 
 // Tasks returns the scheduled tasks in policy order, each with its matching targets.
@@ -71,8 +73,9 @@ func newTask(policy policies.Policy, t policies.Task, targets []mq.Target) (Task
 	if err != nil { // normally caught when the configuration is loaded
 		return Task{}, false, fmt.Errorf("%s: schedule of %s: %w", config.At, schedule.Name(policy.Name, t.Name), err)
 	}
+	warn := slices.Contains(policy.UnmatchedTasks(targets), t.Name)
 	policy.Tasks = []policies.Task{t}
-	task := Task{Policy: policy, Schedule: *config, parsed: sched}
+	task := Task{Policy: policy, Schedule: *config, parsed: sched, warnUnmatched: warn}
 	for _, target := range targets {
 		if target.Matches(t.Targets) {
 			task.Targets = append(task.Targets, target)

@@ -12,6 +12,8 @@ import (
 // "C:\mq" with a message about escape sequences, and accepts "C:\temp\new" as a string
 // with a tab and a newline.
 
+const singleBackslash = "single backslash in a string"
+
 const backslashHint = `a backslash starts an escape sequence, such as \t for a tab: ` +
 	`double it ("C:\\mq\\logs") or use forward slashes ("C:/mq/logs")`
 
@@ -49,10 +51,11 @@ func checkBackslashes(s *source, tokens hclsyntax.Tokens) (diags Diagnostics, un
 			// Later tokens are unreliable, because the lexer is still inside the string.
 			diags.add(at, "backslash before the closing quote", "%s", backslashHint)
 			return diags, true
+		case !slices.ContainsFunc(escapes, func(e string) bool { return e != `\"` }): // only escaped quotes
 		case windowsPath.MatchString(text) || slices.ContainsFunc(escapes, func(e string) bool { return !validEscape.MatchString(e) }):
-			diags.add(at, "single backslash in a string", "%s", backslashHint)
+			diags.add(at, singleBackslash, "%s", backslashHint)
 		case relativePath.MatchString(text):
-			diags.warn(at, "single backslash in a string", "%s", backslashHint)
+			diags.warn(at, singleBackslash, "%s", backslashHint)
 		}
 	}
 	return diags, false
@@ -61,4 +64,11 @@ func checkBackslashes(s *source, tokens hclsyntax.Tokens) (diags Diagnostics, un
 // reportsLine reports whether diags has an error on the line where subject starts.
 func reportsLine(diags Diagnostics, subject *hcl.Range) bool {
 	return subject != nil && slices.ContainsFunc(diags, func(d Diagnostic) bool { return !d.Warning && d.Line == subject.Start.Line })
+}
+
+// hasBackslashError reports whether diags rejects a string within the lines of r.
+func hasBackslashError(diags Diagnostics, r hcl.Range) bool {
+	return slices.ContainsFunc(diags, func(d Diagnostic) bool {
+		return !d.Warning && d.Summary == singleBackslash && r.Start.Line <= d.Line && d.Line <= r.End.Line
+	})
 }

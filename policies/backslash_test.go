@@ -1,6 +1,8 @@
 package policies
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -24,6 +26,8 @@ func TestBackslashHint(t *testing.T) {
 		`"logs\new"`:                         warning,
 		`"C:\\temp\\new\\"`:                  valid,
 		`"\\\\nas\\temp"`:                    valid,
+		`"C:\\x.exe \"arg\""`:                valid,
+		`"C:\temp \"arg\""`:                  failure,
 		`"C:/temp/new"`:                      valid,
 		`"logs\\new"`:                        valid,
 		`"one line\nand \"another\" \u00e9"`: valid,
@@ -41,9 +45,34 @@ func TestBackslashHint(t *testing.T) {
 		if got != want || got != valid && (len(diags) != 1 || diags[0].Line != 2 || !strings.Contains(diags[0].Detail, "use forward slashes")) {
 			t.Errorf("%s: %s %q, want %s", literal, got, []Diagnostic(diags), want)
 		}
-		// LoadPartial relies on this to leave out a store with a wrong path.
-		if s.hasSyntaxError != (want == failure) {
-			t.Errorf("%s: hasSyntaxError is %v", literal, s.hasSyntaxError)
-		}
+	}
+}
+
+// A restore needs the other blocks of the file, but must not use a store with a wrong path.
+func TestLoadPartialDropsOnlyBlockWithBackslash(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "site.hcl")
+	text := `policy "nightly" {
+  extends     = "conservative"
+  description = "C:\temp"
+}
+store "wrong" {
+  kind = "directory"
+  path = "C:\temp"
+}
+store "vault" {
+  kind = "directory"
+  path = "vault"
+}
+queue_manager "QM1" {
+  platform = "multiplatforms"
+  connection "local" {}
+}
+`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	config := LoadPartial(Checks{}, file)
+	if len(config.Targets) != 1 || len(config.Stores) != 1 || config.Stores[0].Name != "vault" {
+		t.Errorf("got targets %v and stores %v, want QM1 and vault", config.Targets, config.Stores)
 	}
 }

@@ -52,7 +52,7 @@ func (b *block) labelPos(raw *hclsyntax.Block, i int) Position {
 // argument reads an argument of the given kind. It returns false if the argument is
 // absent or, after reporting an error, if it has another kind.
 func (b *block) argument(name string, want valueKind) (value, bool) {
-	b.declare(name)
+	b.lookupField(name)
 	attribute, ok := b.body.Attributes[name]
 	if !ok {
 		return value{}, false
@@ -143,7 +143,7 @@ func (b *block) flag(name string) bool {
 // enum reads a string that must be one of the declared values; the first is the
 // default. For any other value it reports an error and returns "".
 func (b *block) enum(name string) string {
-	choices := b.declare(name).OneOf
+	choices := b.lookupField(name).OneOf
 	v, ok := b.argument(name, stringValue)
 	switch {
 	case !b.has(name):
@@ -159,7 +159,7 @@ func (b *block) enum(name string) string {
 
 // count reads an integer within the declared bounds.
 func (b *block) count(name string) int {
-	field := b.declare(name)
+	field := b.lookupField(name)
 	low, high := field.Min, field.Max
 	v, ok := b.argument(name, numberValue)
 	if ok && (v.number < low || v.number > high) {
@@ -172,7 +172,7 @@ func (b *block) count(name string) int {
 // duration reads a duration such as "30m", within the declared bounds. A number
 // without a unit is an error. It returns the declared default if the argument is absent.
 func (b *block) duration(name string) time.Duration {
-	field := b.declare(name)
+	field := b.lookupField(name)
 	fallback, _ := field.Default.(time.Duration)
 	low, high := time.Duration(field.Min), time.Duration(field.Max)
 	if !b.has(name) {
@@ -194,7 +194,7 @@ func (b *block) duration(name string) time.Duration {
 // size reads a size such as "100MiB", within the declared bounds. A number
 // without a unit is an error. It returns 0 if the argument is absent.
 func (b *block) size(name string) int64 {
-	field := b.declare(name)
+	field := b.lookupField(name)
 	low, high := field.Min, field.Max
 	if !b.has(name) {
 		return 0

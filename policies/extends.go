@@ -66,7 +66,9 @@ func (c *Configuration) checkBase(p Policy) (diags Diagnostics) {
 // overrideTargets restricts each task to the listed targets on its own platform, and
 // drops the tasks that have none.
 func (r *reader) overrideTargets(b *block, p *Policy) {
+	first := len(r.patterns)
 	patterns := r.readPatterns(b, checkOverridePattern)
+	r.overridePatterns = append(r.overridePatterns, r.patterns[first:]...)
 	if !b.has("targets") {
 		return
 	}

@@ -9,10 +9,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// This file declares the blocks and arguments of the language. The parser takes defaults,
-// bounds and valid values from here and cannot read an undeclared name, so
-// docs/reference/configuration.md, which is generated from here, is always complete. The
-// bounds catch typos and are not a safety mechanism.
+// This file declares the blocks and arguments of the language. The parser cannot read an
+// undeclared name, so docs/reference/configuration.md, which is generated from here, is
+// always complete. The parser also takes bounds, valid values and the defaults of durations
+// from here; for other kinds, Default only documents what the parser does. The bounds catch
+// typos and are not a safety mechanism.
 
 // BlockType declares one type of block.
 type BlockType struct {
@@ -36,9 +37,9 @@ func declaredBlock(kind string) BlockType {
 	return declared
 }
 
-// declare records an argument of b as known, and returns its declaration. A missing one
-// is a bug in this package.
-func (b *block) declare(name string) schema.Field {
+// lookupField returns the declaration of an argument of b, and records the argument as
+// known. A missing declaration is a bug in this package.
+func (b *block) lookupField(name string) schema.Field {
 	field, ok := schema.Schema{Fields: declaredBlock(b.kind).Fields}.Field(name)
 	if !ok {
 		panic(fmt.Sprintf("argument %s of %s is not declared in language.go", name, b.kind))

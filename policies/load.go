@@ -40,12 +40,13 @@ type Checks struct {
 // warnings in diags. Its methods for each type of block are in read_policy.go and
 // site.go.
 type reader struct {
-	source   *source // the file being read
-	checks   Checks
-	diags    *Diagnostics
-	config   *Configuration
-	bundled  []Policy // the policies that can be extended
-	patterns []value  // all target patterns, with their positions
+	source           *source // the file being read
+	checks           Checks
+	diags            *Diagnostics
+	config           *Configuration
+	bundled          []Policy // the policies that can be extended
+	patterns         []value  // all target patterns, with their positions
+	overridePatterns []value  // those of policies with extends
 
 	// These are the targets and stores whose blocks have no errors, for LoadPartial.
 	validTargets []Target
@@ -175,7 +176,7 @@ func (r *reader) readFile(s *source) bool {
 			// diagnostics, targets and stores will start.
 			firstDiagnostic, firstTarget, firstStore := len(*r.diags), len(r.config.Targets), len(r.config.Stores)
 			blockType.read(raw)
-			if !s.hasSyntaxError && (*r.diags)[firstDiagnostic:].err() == nil {
+			if !s.hasSyntaxError && !hasBackslashError(diags, raw.Range()) && (*r.diags)[firstDiagnostic:].err() == nil {
 				r.validTargets = append(r.validTargets, r.config.Targets[firstTarget:]...)
 				r.validStores = append(r.validStores, r.config.Stores[firstStore:]...)
 			}
@@ -254,6 +255,13 @@ func (r *reader) warnUnknownTargets() {
 		}
 		if len(names) > 0 && !strings.Contains(v.text, "*") && !slices.Contains(names, v.text) {
 			r.diags.warn(v.at, "no such target", "%q; %s", v.text, suggest(v.text, names))
+		}
+	}
+	// Inherited tasks without a target cause no warning, so check wildcards here too.
+	for _, v := range r.overridePatterns {
+		matches := func(t Target) bool { return t.Matches([]string{withPlatform(v.text)}) }
+		if len(fullNames) > 0 && strings.Contains(v.text, "*") && !slices.ContainsFunc(r.config.Targets, matches) {
+			r.diags.warn(v.at, "no such target", "%q matches none of %s", v.text, strings.Join(fullNames, ", "))
 		}
 	}
 }

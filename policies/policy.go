@@ -1,8 +1,10 @@
 package policies
 
 import (
+	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -134,3 +136,20 @@ const DefaultTimeout = 2 * time.Hour
 
 // defaultCatchUpWithin is how late a missed run may still start.
 const defaultCatchUpWithin = 6 * time.Hour
+
+// UnmatchedTasks returns the names of the tasks that deserve a warning because they match
+// none of the targets. A bundled policy has a task for each platform, and few installations
+// use all platforms. The tasks of a bundled policy, or of one that extends it, are
+// therefore listed only if none of them matches.
+func (p Policy) UnmatchedTasks(targets []mq.Target) []string {
+	var names []string
+	for _, task := range p.Tasks {
+		if !slices.ContainsFunc(targets, func(t mq.Target) bool { return t.Matches(task.Targets) }) {
+			names = append(names, task.Name)
+		}
+	}
+	if (p.Bundled || p.Extends != "") && len(names) < len(p.Tasks) {
+		return nil
+	}
+	return names
+}

@@ -142,8 +142,8 @@ const maxNesting = 32
 const maxOperators = 1000
 
 // parse parses s. After a syntax error it still returns the partial tree, so that one
-// error does not hide the others. A duplicate argument is reported but does not set
-// s.hasSyntaxError, because the parser skips nothing.
+// error does not hide the others. A duplicate argument, or a mistaken backslash in a valid
+// string, is reported but does not set s.hasSyntaxError, because the parser skips nothing.
 func parse(s *source) (body *hclsyntax.Body, diags Diagnostics) {
 	defer func() {
 		// A panic in the third-party parser on untrusted input must not crash the agent.
@@ -157,16 +157,15 @@ func parse(s *source) (body *hclsyntax.Body, diags Diagnostics) {
 		return nil, diags
 	}
 	diags, unterminated := checkBackslashes(s, tokens)
-	s.hasSyntaxError = diags.err() != nil
 	if unterminated { // the parser would report every later line
+		s.hasSyntaxError = true
 		return nil, diags
 	}
 	file, problems := hclsyntax.ParseConfig(s.text, s.name, hcl.InitialPos)
 	for _, problem := range problems {
-		if problem.Summary == "Invalid escape sequence" && reportsLine(diags, problem.Subject) {
-			continue
+		if problem.Summary != "Invalid escape sequence" || !reportsLine(diags, problem.Subject) {
+			diags = append(diags, s.syntaxError(problem))
 		}
-		diags = append(diags, s.syntaxError(problem))
 		s.hasSyntaxError = s.hasSyntaxError || problem.Summary != "Attribute redefined"
 	}
 	if file == nil {

@@ -129,27 +129,3 @@ func (o Options) jobs() []job {
 	}
 	return list
 }
-
-// UnmatchedTasks returns the tasks that match no target, as "policy/task". A bundled
-// policy has a task for each platform, and few installations use all platforms. The tasks
-// of a bundled policy, or of one that extends it, are therefore listed only if none of
-// them matches.
-func (o Options) UnmatchedTasks() []string {
-	var unmatched []string
-	for _, policy := range o.Policies {
-		var tasks []string
-		for _, task := range policy.Tasks {
-			matched := false
-			for _, target := range o.Targets {
-				matched = matched || target.Matches(task.Targets)
-			}
-			if !matched {
-				tasks = append(tasks, policy.Name+"/"+task.Name)
-			}
-		}
-		if ownTasks := !policy.Bundled && policy.Extends == ""; ownTasks || len(tasks) == len(policy.Tasks) {
-			unmatched = append(unmatched, tasks...)
-		}
-	}
-	return unmatched
-}

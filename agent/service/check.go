@@ -63,6 +63,7 @@ func (r CheckReport) Failed(strict bool) bool {
 // CheckTargets implements "mqhk check". It tests whether the data, authorities and
 // directories that the configured tasks require are available. It changes nothing.
 func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (CheckReport, error) {
+	s = s.forSource(request.Source)
 	result := CheckReport{Schema: checkSchema}
 	if request.User != "" && request.Estate == "" {
 		return result, invalidErrorf("--user is for --estate: in a configuration, set the user in the connection block")

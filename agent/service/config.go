@@ -45,13 +45,17 @@ func (s *Service) checksWithScheduleWarnings() policies.Checks {
 	return checks
 }
 
+// DefaultConfigDir is the configuration directory that is looked for in the working
+// directory.
+const DefaultConfigDir = "mqhk.d"
+
 // FindConfig returns s.ConfigPath if it is set, or else the first default configuration
 // directory that exists.
 func (s *Service) FindConfig() (path string, found bool) {
 	if s.ConfigPath != "" {
 		return s.ConfigPath, true
 	}
-	candidates := []string{"mqhk.d"}
+	candidates := []string{DefaultConfigDir}
 	if home, err := os.UserConfigDir(); err == nil {
 		candidates = append(candidates, filepath.Join(home, "mqhk"))
 	}

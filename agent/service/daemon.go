@@ -20,50 +20,63 @@ func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func
 	if err != nil {
 		return err
 	}
-	defer sess.close()
-	sess.warnUnmatchedTargets()
-	tasks, err := agent.Tasks(sess.policies, sess.targets.list)
+	return sess.withAgent(ctx, selection, serve)
+}
+
+// WithSimulatedAgent is like WithAgent for a daemon that follows the clock of the estate in
+// estateDir. Every configured target must be in that estate, and the ledger must not be
+// the user's default one, because runs at simulated times would disturb real schedules.
+func (s *Service) WithSimulatedAgent(ctx context.Context, estateDir string, serve func(*agent.Agent) error) error {
+	sess, err := s.newSession(ctx, Selection{})
+	if err != nil {
+		return err
+	}
+	if err := sess.targets.requireEstate(estateDir); err != nil {
+		return err
+	}
+	if _, ok := s.simulatorStateDir(); !ok && s.StateDir == "" {
+		return invalidErrorf("simulated runs must not be recorded in your default ledger; " +
+			"name a separate state directory with --state, or use a configuration from mqhk init --simulator")
+	}
+	return sess.withAgent(ctx, Selection{}, serve)
+}
+
+func (s *session) withAgent(ctx context.Context, selection Selection, serve func(*agent.Agent) error) error {
+	defer s.close()
+	s.warnUnmatchedTargets()
+	tasks, err := agent.Tasks(s.policies, s.targets.list)
 	if err != nil {
 		return invalidError(err)
 	}
 	for _, task := range tasks {
 		for _, t := range task.Targets {
-			if task.Mode() == connect.Apply && sess.targets.isTranscript(t) {
+			if task.Mode() == connect.Apply && s.targets.isTranscript(t) {
 				return invalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed", task.Schedule.At, task.Name(), t)
 			}
 		}
 	}
-	if err := s.checkThirdPartyTasks(ctx, s.registryFor(sess.config), sess.policies); err != nil {
+	if err := s.checkThirdPartyTasks(ctx, s.registryFor(s.config), s.policies); err != nil {
 		return err
 	}
-	if err := sess.attachLedgerWritable(ctx); err != nil {
+	if err := s.attachLedgerWritable(ctx); err != nil {
 		return err
 	}
 	runScheduled := func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
-		return sess.runScheduled(ctx, selection, scheduled)
+		return s.runScheduled(ctx, selection, scheduled)
 	}
-	return classifyLedgerError(serve(&agent.Agent{Tasks: tasks, Ledger: sess.state.Ledger, Run: runScheduled, Log: s.Log, Clock: schedule.SystemClock()}))
+	return classifyLedgerError(serve(&agent.Agent{Tasks: tasks, Ledger: s.state.Ledger, Run: runScheduled, Log: s.Log, Clock: schedule.SystemClock()}))
 }
 
-// RequireEstate returns an error unless every configured target is simulated in the estate
-// in dir. The agent may follow that estate's clock only if this is so.
-func (s *Service) RequireEstate(ctx context.Context, dir string) error {
-	config, err := s.LoadConfig()
-	if err != nil {
-		return err
-	}
-	targets, err := s.resolveTargets(ctx, config, Source{}, nil)
-	if err != nil {
-		return err
-	}
+// requireEstate returns an error unless every target is simulated in the estate in dir.
+func (t targetSet) requireEstate(dir string) error {
 	estate, err := os.Stat(dir)
 	if err != nil {
 		return err
 	}
-	for _, t := range targets.list {
-		if info, err := os.Stat(targets.connections[t.Name].estateDir); err != nil || !os.SameFile(info, estate) {
+	for _, target := range t.list {
+		if info, err := os.Stat(t.connections[target.Name].estateDir); err != nil || !os.SameFile(info, estate) {
 			return invalidErrorf("%s is not simulated in %s, so the agent cannot follow that estate's clock; "+
-				"use --config to select a configuration with only the estate's targets", t.Name, dir)
+				"use --config to select a configuration with only the estate's targets", target.Name, dir)
 		}
 	}
 	return nil

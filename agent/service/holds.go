@@ -57,6 +57,7 @@ type AddedHold struct {
 // AddHold places a hold on a target's log. It works even if the configuration is
 // invalid or the target is unreachable.
 func (s *Service) AddHold(ctx context.Context, request HoldRequest) (result AddedHold, err error) {
+	s = s.forSource(request.Source)
 	target, err := s.resolveHoldTarget(ctx, request.Source, request.Target)
 	if err != nil {
 		return result, err
@@ -135,6 +136,7 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 // Holds returns the holds on the matching targets that have not been lifted,
 // including expired ones.
 func (s *Service) Holds(ctx context.Context, source Source, patterns []string) ([]Hold, error) {
+	s = s.forSource(source)
 	targets, err := s.resolveTargets(ctx, s.loadEmergencyConfig(), source, patterns)
 	if err != nil {
 		return nil, err

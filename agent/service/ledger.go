@@ -20,16 +20,31 @@ import (
 const LedgerDirName = "ledger"
 
 // SimulatorStateDirName is the name of a subdirectory that "mqhk init --simulator" creates
-// in a configuration directory. If it exists, it is the default state directory. The
-// ledger identifies targets by name alone, so each estate needs a ledger of its own. This
-// is not a setting, because holds must reach the right ledger even if the configuration
-// has syntax errors.
+// in a configuration directory. If it exists, it is the default state directory, except
+// with --transcript. The ledger identifies targets by name alone, so each estate needs a
+// ledger of its own. This is not a setting, because holds must reach the right ledger even
+// if the configuration has syntax errors.
 const SimulatorStateDirName = "simulator-state"
+
+// forSource returns the service to use for the targets of source. A transcript normally
+// comes from a real system, whose holds and notes are not in the simulator's ledger.
+func (s *Service) forSource(source Source) *Service {
+	if source.Transcript != "" {
+		return s.withoutSimulatorState()
+	}
+	return s
+}
+
+func (s *Service) withoutSimulatorState() *Service {
+	adjusted := *s
+	adjusted.ignoreSimulatorState = true
+	return &adjusted
+}
 
 // simulatorStateDir returns the configuration's own state directory, if it is in use.
 func (s *Service) simulatorStateDir() (string, bool) {
 	config, ok := s.FindConfig()
-	if !ok || s.StateDir != "" {
+	if !ok || s.StateDir != "" || s.ignoreSimulatorState {
 		return "", false
 	}
 	dir := filepath.Join(lockFileDir(config), SimulatorStateDirName)
@@ -38,8 +53,8 @@ func (s *Service) simulatorStateDir() (string, bool) {
 }
 
 // stateDir returns StateDir, the state directory of a simulator configuration, or the
-// user's state directory. It never defaults to the working directory, which may differ
-// from one command to the next.
+// user's state directory. Only the second can depend on the working directory, because
+// the configuration may be ./mqhk.d.
 func (s *Service) stateDir() (string, error) {
 	if s.StateDir != "" {
 		return s.StateDir, nil

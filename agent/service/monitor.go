@@ -51,14 +51,26 @@ type StatusLimits struct {
 
 func (l StatusLimits) isSet() bool { return l.MaxAge > 0 || l.FailOn.enabled }
 
-// violations returns one line for each violation of the limits. It checks the scheduled
+// Problem is a violation of the [StatusLimits] or an unresolved [Failure].
+type Problem struct {
+	Label string // such as "TOO OLD"
+	Text  string
+}
+
+// String formats p as one line.
+func (p Problem) String() string { return p.Label + ": " + p.Text }
+
+// MarshalText encodes p as its line.
+func (p Problem) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
+
+// violations returns a problem for each violation of the limits. It checks the scheduled
 // tasks (those with a Mode) or, if there are none, the tasks that have ever run. Having
 // no task to check is a violation too, so that a misconfigured monitor does not report
 // success forever.
-func (l StatusLimits) violations(targets []TargetStatus) []string {
-	lines := []string{}
+func (l StatusLimits) violations(targets []TargetStatus) []Problem {
+	problems := []Problem{}
 	if !l.isSet() {
-		return lines
+		return problems
 	}
 	anyScheduled, anyRan := false, false
 	for _, t := range targets {
@@ -67,21 +79,21 @@ func (l StatusLimits) violations(targets []TargetStatus) []string {
 		}
 	}
 	if !anyScheduled && !anyRan {
-		return append(lines, "NOTHING TO WATCH: no task has a schedule or has ever run")
+		return append(problems, Problem{"NOTHING TO WATCH", "no task has a schedule or has ever run"})
 	}
 	for _, t := range targets {
 		for _, task := range t.Tasks {
 			if anyScheduled && task.Mode != "" || !anyScheduled && task.Last != nil {
-				lines = append(lines, l.taskViolations(t.Name, task)...)
+				problems = append(problems, l.taskViolations(t.Name, task)...)
 			}
 		}
 	}
-	return lines
+	return problems
 }
 
-// taskViolations returns one line for each limit that a task violates on the target.
-func (l StatusLimits) taskViolations(target string, task TaskStatus) []string {
-	var lines []string
+// taskViolations returns a problem for each limit that a task violates on the target.
+func (l StatusLimits) taskViolations(target string, task TaskStatus) []Problem {
+	var problems []Problem
 	taskLabel := target + " " + task.Task
 	lastSuccess, noun := task.LastSuccess, "successful run"
 	if task.Mode == string(policies.Apply) { // a manual dry run does not show that the schedule works
@@ -90,19 +102,19 @@ func (l StatusLimits) taskViolations(target string, task TaskStatus) []string {
 	switch {
 	case l.MaxAge == 0:
 	case lastSuccess == nil:
-		lines = append(lines, fmt.Sprintf("TOO OLD: %s: no %s recorded", taskLabel, noun))
+		problems = append(problems, Problem{"TOO OLD", fmt.Sprintf("%s: no %s recorded", taskLabel, noun)})
 	case time.Duration(lastSuccess.AgeSeconds)*time.Second > l.MaxAge:
-		lines = append(lines, fmt.Sprintf("TOO OLD: %s: the last %s was %s ago (limit %s)", taskLabel, noun, lastSuccess.Age, formatDuration(l.MaxAge)))
+		problems = append(problems, Problem{"TOO OLD", fmt.Sprintf("%s: the last %s was %s ago (limit %s)", taskLabel, noun, lastSuccess.Age, formatDuration(l.MaxAge))})
 	}
 	if l.FailOn.enabled && task.Error != "" && task.Last.Mode != string(policies.Apply) { // a failed apply is reported by failedApplies instead
-		lines = append(lines, fmt.Sprintf("FAILED: %s: the last run: %s", taskLabel, task.Error))
+		problems = append(problems, Problem{"FAILED", fmt.Sprintf("%s: the last run: %s", taskLabel, task.Error)})
 	}
 	for _, f := range task.Findings {
 		if l.FailOn.Includes(f.Severity) {
-			lines = append(lines, fmt.Sprintf("FOUND: %s: %s %s in the last run", taskLabel, f.Severity, f.Code))
+			problems = append(problems, Problem{"FOUND", fmt.Sprintf("%s: %s %s in the last run", taskLabel, f.Severity, f.Code)})
 		}
 	}
-	return lines
+	return problems
 }
 
 // Failure is an operation that failed and has not succeeded since.
@@ -113,10 +125,10 @@ type Failure struct {
 	Error     string    `json:"error"`
 }
 
-// String formats f as one line.
-func (f Failure) String() string {
-	return fmt.Sprintf("FAILED: %s at %s: %s", strings.TrimSpace(f.Target+" "+f.Operation),
-		f.At.UTC().Format(time.RFC3339), strings.ReplaceAll(f.Error, "\n", "; "))
+// Problem describes f in one line.
+func (f Failure) Problem() Problem {
+	return Problem{"FAILED", fmt.Sprintf("%s at %s: %s", strings.TrimSpace(f.Target+" "+f.Operation),
+		f.At.UTC().Format(time.RFC3339), strings.ReplaceAll(f.Error, "\n", "; "))}
 }
 
 // unresolvedFailures returns the failures that have not been resolved: those of the
@@ -195,7 +207,7 @@ func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, m
 			if err != nil {
 				return nil, err
 			}
-			if reason := applyFailure(full.Targets[i]); reason != "" {
+			if reason := FailureReason(full.Targets[i]); reason != "" {
 				failures = append(failures, Failure{Target: target.Name, Operation: task + " apply", At: r.Started, Error: reason + "; see mqhk history " + r.ID})
 			}
 		}
@@ -203,8 +215,8 @@ func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, m
 	return failures, nil
 }
 
-// applyFailure describes why an apply failed, or returns "" if it did not.
-func applyFailure(t record.Target) string {
+// FailureReason describes why a task failed on a target, or returns "" if it did not.
+func FailureReason(t record.Target) string {
 	failedActions := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
 		return a.Outcome != string(plugins.Failed) && a.Outcome != string(plugins.Unknown)
 	})

@@ -42,7 +42,11 @@ func TestStatusLimitViolations(t *testing.T) {
 				t.Fatal(err)
 			}
 			limits := StatusLimits{test.maxAge, failOn}
-			if diff := cmp.Diff(test.want, limits.violations([]TargetStatus{{Name: "ORDERS", Tasks: test.tasks}})); diff != "" {
+			got := []string{}
+			for _, problem := range limits.violations([]TargetStatus{{Name: "ORDERS", Tasks: test.tasks}}) {
+				got = append(got, problem.String())
+			}
+			if diff := cmp.Diff(test.want, got); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})

@@ -71,6 +71,7 @@ type AddedNotes struct {
 // AddNote records a note. If the request has no log position, the platform's driver may
 // read the position from the target.
 func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes, error) {
+	s = s.forSource(request.Source)
 	target, err := s.resolveEntryTarget(ctx, request.Source, request.Target)
 	if err != nil {
 		return AddedNotes{}, err
@@ -173,6 +174,7 @@ func (n *noteSource) Warn(message string, args ...any) {
 
 // Notes returns the notes on the matching targets and their members.
 func (s *Service) Notes(ctx context.Context, source Source, patterns []string, includeEnded bool) ([]Note, error) {
+	s = s.forSource(source)
 	targets, err := s.resolveTargets(ctx, s.loadEmergencyConfig(), source, patterns)
 	if err != nil {
 		return nil, err

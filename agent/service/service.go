@@ -31,6 +31,8 @@ type Service struct {
 	Builtins Builtins
 	Log      *slog.Logger // must not be nil
 	Hooks    Hooks
+
+	ignoreSimulatorState bool // see forSource
 }
 
 // Hooks notify the caller of events during an operation. Any of them may be nil.

@@ -49,7 +49,7 @@ func (s *Service) newSession(ctx context.Context, selection Selection) (*session
 
 // newTargetSession resolves the selected targets and the stores, but no policies.
 func (s *Service) newTargetSession(ctx context.Context, config *policies.Configuration, selection Selection) (*session, error) {
-	sess := &session{Service: s, config: config}
+	sess := &session{Service: s.forSource(selection.Source), config: config}
 	var err error
 	if sess.targets, err = s.resolveTargets(ctx, config, selection.Source, selection.Targets); err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		return options, err
 	}
 	for _, t := range s.targets.list {
-		if !s.hasTaskFor(t) {
+		if len(s.policies) > 0 && !s.hasTaskFor(t) { // a restore or prune has no policies
 			continue
 		}
 		if s.targets.isSimulated(t) {
@@ -126,8 +126,10 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 			options.Transcripts = append(options.Transcripts, t.Name)
 		}
 	}
-	for _, task := range options.UnmatchedTasks() {
-		s.Log.Warn("task matches no target", "task", task)
+	for _, policy := range s.policies {
+		for _, task := range policy.UnmatchedTasks(s.targets.list) {
+			s.Log.Warn("task matches no target", "task", policy.Name+"/"+task)
+		}
 	}
 	return options, nil
 }

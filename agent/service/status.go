@@ -24,7 +24,7 @@ type Status struct {
 	NoLedger bool           `json:"no_ledger,omitempty"` // the directory contains no ledger
 	Targets  []TargetStatus `json:"targets"`
 	Failures []Failure      `json:"failures"` // failures that have not been resolved
-	Reasons  []string       `json:"reasons"`  // one line for each violation of the StatusLimits
+	Reasons  []Problem      `json:"reasons"`  // one line for each violation of the StatusLimits
 }
 
 // TargetStatus is the status of one target.
@@ -127,7 +127,7 @@ func (s *Service) Status(ctx context.Context, selection Selection, limits Status
 	status.Reasons = limits.violations(status.Targets)
 	if limits.isSet() {
 		for _, f := range status.Failures {
-			status.Reasons = append(status.Reasons, f.String())
+			status.Reasons = append(status.Reasons, f.Problem())
 		}
 	}
 	return status, nil

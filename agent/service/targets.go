@@ -151,7 +151,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 		// The holds and notes of a real target are in another ledger and would be ignored.
 		if t.Connection.Kind != simKind && hasSimulatorState {
 			return invalidErrorf("%s: %s is not simulated, but this configuration uses the simulator's ledger in %s; "+
-				"move the target to another configuration directory (mqhk init --config DIR)", t.At, t.Name, simulatorState)
+				"move the target to another configuration directory (mqhk init --config DIR), or name the real state directory with --state", t.At, t.Name, simulatorState)
 		}
 		conn, err := s.newConnection(t.Target, t.Connection, estates)
 		if err != nil {

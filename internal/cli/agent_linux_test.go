@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -247,6 +248,19 @@ func TestAgentAfterInit(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(home, "tmp"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+	policyFile := filepath.Join(config, "policy.hcl")
+	editPolicy := func(pattern, replacement string) {
+		policy, err := os.ReadFile(policyFile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(policyFile, regexp.MustCompile(pattern).ReplaceAll(policy, []byte(replacement)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The agent catches up only on a recent run, so move the schedule to an hour ago.
+	editPolicy(`"0 4 `, time.Now().UTC().Add(-time.Hour).Format(`"04 15 `))
+	editPolicy(`timezone = ".*"`, `timezone = "UTC"`)
 	// runAgent records that a task last ran days ago, so that the agent runs it at once,
 	// and returns the log record of that run.
 	runAgent := func(target, task string) map[string]any {
@@ -282,14 +296,7 @@ func TestAgentAfterInit(t *testing.T) {
 		t.Errorf("%d of %d receivers remain after the dry run %v", receivers(), before, record)
 	}
 
-	policyFile := filepath.Join(config, "policy.hcl")
-	policy, err := os.ReadFile(policyFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(policyFile, bytes.Replace(policy, []byte(`mode = "plan"`), []byte(`mode = "apply"`), 1), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	editPolicy(`mode = "plan"`, `mode = "apply"`)
 	// The first run on a target is always a dry run.
 	if code := execute([]string{"run", "--config", config, "--target", "PAYMENTS"}, &out, &out); code != 0 {
 		t.Fatalf("run: %d: %s", code, &out)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -374,8 +373,7 @@ func (a *app) printRestoreResults(list []restore.Result, verbose bool) error {
 func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
 	var table cliutil.Table
 	for _, group := range repeat.Split(rows, func(previous, r restoreRow) bool {
-		// A row may itself be a range of missing segments, whose name has two dots.
-		return !verbose && !strings.Contains(previous.displayName+r.displayName, "..") && repeat.Follows(r.displayName, previous.displayName) &&
+		return !verbose && repeat.Follows(r.displayName, previous.displayName) &&
 			r.Outcome == previous.Outcome && r.Store == previous.Store && repeat.Pattern(r.Evidence) == repeat.Pattern(previous.Evidence)
 	}) {
 		r := group[0]
@@ -383,7 +381,7 @@ func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
 		if len(group) > 1 {
 			text = fmt.Sprintf("%s..%s (%d segments)", group[len(group)-1].displayName, r.displayName, len(group))
 			if r.Outcome == string(plugins.Done) {
-				evidence, _, _ = strings.Cut(r.Evidence, ", SHA-256 ")
+				evidence = restore.EvidenceWithoutChecksum(r.Evidence)
 			}
 		}
 		table.Row(outcomeStatus(r.Outcome), text+colonPrefixed(evidence))

@@ -104,9 +104,10 @@ func (a *app) policyShow(names []string, printSource bool) error {
 	return a.Print(strings.Join(texts, "\n"))
 }
 
-// policySource prints the source of bundled policies. It does not read the configuration,
-// because errors in the configuration recommend this command.
+// policySource prints the source of bundled policies. It ignores errors in the
+// configuration, because their messages recommend this command.
 func (a *app) policySource(names []string) error {
+	configuration, loadErr := a.Service().LoadConfig()
 	var texts []string
 	for _, name := range names {
 		text, ok := policies.BundledSource(name)
@@ -115,6 +116,12 @@ func (a *app) policySource(names []string) error {
 				"mqhk policy list shows the file that defines %s", name)
 		}
 		texts = append(texts, text)
+		if loadErr != nil {
+			continue
+		}
+		if p, ok := configuration.Policy(name); ok && !p.Bundled {
+			a.Log.Warn("this is the bundled source, but your configuration replaces the policy", "policy", name, "at", p.At.String())
+		}
 	}
 	return a.Print(strings.Join(texts, "\n"))
 }

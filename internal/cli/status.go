@@ -109,15 +109,14 @@ func writeStatus(out *cliutil.Text, r service.Status, verbose bool) {
 		addTargetStatus(&table, target, verbose)
 	}
 	out.Table(&table)
-	var problems []string
+	var problems []service.Problem
 	for _, f := range r.Failures {
-		if !slices.Contains(r.Reasons, f.String()) {
-			problems = append(problems, f.String())
+		if !slices.Contains(r.Reasons, f.Problem()) {
+			problems = append(problems, f.Problem())
 		}
 	}
 	for _, problem := range append(problems, r.Reasons...) {
-		label, text, _ := strings.Cut(problem, ": ") // as in "TOO OLD: ..."
-		out.Statusf(cliutil.Bad(label), "%s\n", report.Printable(colonPrefixed(text)))
+		out.Statusf(cliutil.Bad(problem.Label), ": %s\n", report.Printable(problem.Text))
 	}
 }
 

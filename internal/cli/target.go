@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -87,36 +86,16 @@ func (a *app) targetRecord(ctx context.Context, opts recordOptions) error {
 
 // writeTranscript writes a transcript to a new file, or to standard output if path is
 // empty. It never overwrites an existing file.
-func (a *app) writeTranscript(transcript io.WriterTo, path string) error {
+func (a *app) writeTranscript(transcript io.WriterTo, path string) (err error) {
 	if path == "" {
-		return transcriptWriteError(transcript.WriteTo(a.Stdout))
+		_, err = transcript.WriteTo(a.Stdout)
+	} else {
+		err = cliutil.CreateFile(filepath.Clean(path), 0o600, transcript)
 	}
-	file, err := os.OpenFile(filepath.Clean(path), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the transcript: %w", err))
 	}
-	if err := writeAndClose(transcript, file); err != nil {
-		_ = os.Remove(path) // do not leave a partial transcript
-		return err
-	}
 	return nil
-}
-
-func writeAndClose(transcript io.WriterTo, file *os.File) error {
-	err := transcriptWriteError(transcript.WriteTo(file))
-	if closeErr := file.Close(); err == nil && closeErr != nil {
-		err = transcriptWriteError(0, closeErr)
-	}
-	return err
-}
-
-// transcriptWriteError takes the two results of [io.WriterTo.WriteTo] and wraps the error
-// as a command failure. It returns nil if err is nil.
-func transcriptWriteError(_ int64, err error) error {
-	if err == nil {
-		return nil
-	}
-	return cliutil.Failed(fmt.Errorf("writing the transcript: %w", err))
 }
 
 // checkOptions holds the flags of mqhk target check.

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
@@ -212,16 +213,19 @@ var (
 // else the first line.
 func classifyFailure(err error) (failureCause, string) {
 	var queryErr *mq.QueryError
-	if !errors.As(err, &queryErr) {
-		switch {
-		case errors.Is(err, fs.ErrPermission):
-			return causeDenied, err.Error()
-		case errors.Is(err, fs.ErrNotExist):
-			return causeNotFound, err.Error()
-		}
-		return causeUnknown, platform.FailureText(err)
+	var exitErr *connect.ExitError
+	var output []byte
+	switch {
+	case errors.As(err, &queryErr):
+		output = queryErr.Body
+	case errors.As(err, &exitErr):
+		output = exitErr.Output
+	case errors.Is(err, fs.ErrPermission):
+		return causeDenied, err.Error()
+	case errors.Is(err, fs.ErrNotExist):
+		return causeNotFound, err.Error()
 	}
-	for line := range strings.Lines(string(queryErr.Body)) {
+	for line := range strings.Lines(string(output)) {
 		line = strings.TrimSpace(line)
 		for _, id := range messageIDPattern.FindAllString(line, -1) {
 			if cause, ok := causeByMessageID[id]; ok {

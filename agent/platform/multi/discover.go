@@ -107,25 +107,18 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 		found.Problem = "not running on this host"
 	case statusErr != nil:
 		found.Problem = "runmqsc failed: " + mq.FirstLine([]byte(statusErr.Error()))
-		if isNotAuthorized(statusErr) {
+		if cause, _ := classifyFailure(statusErr); cause == causeDenied {
 			found.Problem += advice
 		}
 	case !isRunning:
 		found.Problem = "starting or ending"
 	case settingsErr != nil:
 		found.Problem = "cannot read qm.ini: " + mq.FirstLine([]byte(settingsErr.Error()))
-		if isNotAuthorized(settingsErr) {
+		if cause, _ := classifyFailure(settingsErr); cause == causeDenied {
 			found.Problem += advice
 		}
 	}
 	return found
-}
-
-// isNotAuthorized reports whether the operating system or MQ (AMQ8135, AMQ7077) denied
-// access.
-func isNotAuthorized(err error) bool {
-	text := err.Error()
-	return errors.Is(err, fs.ErrPermission) || strings.Contains(text, "AMQ8135") || strings.Contains(text, "AMQ7077")
 }
 
 // binDir returns the directory of an installation's commands, or "" if the path of the

@@ -84,12 +84,12 @@ func isTerminal(w io.Writer) bool {
 	return ok && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(file.Fd()))
 }
 
-// reportWidth returns the width of the terminal, up to 160 columns, or 0 (the default
-// width) if the output is not a terminal.
-func (a *App) reportWidth() int {
-	if file, ok := a.Stdout.(*os.File); ok {
-		if columns, _, err := term.GetSize(int(file.Fd())); err == nil {
-			return min(columns, 160)
+// terminalWidth returns the width of w, or 0 if it is not a terminal or reports no width,
+// like a serial console.
+func terminalWidth(w io.Writer) int {
+	if file, ok := w.(*os.File); ok {
+		if columns, _, err := term.GetSize(int(file.Fd())); err == nil && columns > 1 {
+			return columns
 		}
 	}
 	return 0
@@ -133,23 +133,28 @@ func (a *App) PrintText(value any, writeText func(*Text)) error {
 		writeText(&out)
 		return a.write(out.String())
 	case report.JSON:
-		encoder := json.NewEncoder(a.Stdout)
-		encoder.SetIndent("", "  ")
-		encoder.SetEscapeHTML(false)
-		if err := encoder.Encode(value); err != nil {
-			return Failed(fmt.Errorf("writing the result: %w", err))
-		}
-		return nil
+		return a.PrintJSON(value)
 	default:
 		return Usagef("--format %s is supported only for reports of plans and runs; use text or json", format)
 	}
+}
+
+// PrintJSON writes value to standard output as JSON.
+func (a *App) PrintJSON(value any) error {
+	encoder := json.NewEncoder(a.Stdout)
+	encoder.SetIndent("", "  ")
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(value); err != nil {
+		return Failed(fmt.Errorf("writing the result: %w", err))
+	}
+	return nil
 }
 
 // WriteReport writes the report of a plan or run to standard output. It adds the
 // properties of the terminal, the global flags and, for HTML, the earlier runs to options.
 func (a *App) WriteReport(ctx context.Context, result record.Record, options report.Options) error {
 	setGCPercent(defaultGCPercent) // undo the tuning in gc.go: the plugins have exited, so memory is no longer scarce
-	options.Colour, options.Width = UseColor(a.Stdout), a.reportWidth()
+	options.Colour, options.Width = UseColor(a.Stdout), min(terminalWidth(a.Stdout), 160)
 	if a.ConfigPath != "" {
 		options.Invocation.Global = append(options.Invocation.Global, "--config", a.ConfigPath)
 	}

@@ -1,15 +1,14 @@
 package cliutil
 
 import (
+	"cmp"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
-	"golang.org/x/term"
 
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
@@ -141,7 +140,7 @@ func (d *barDisplay) add(m *progress.Meter) {
 	if d.container == nil {
 		// The last column stays empty, because some terminals wrap a full line.
 		d.container = mpb.New(mpb.WithOutput(frameWriter{d.out}), mpb.ForceTTY(), mpb.WithAutoRefresh(),
-			mpb.WithWidth(min(terminalWidth(d.out), 100)-1), mpb.WithRefreshRate(refreshInterval))
+			mpb.WithWidth(min(cmp.Or(terminalWidth(d.out), 80), 100)-1), mpb.WithRefreshRate(refreshInterval))
 	}
 	started := time.Now()
 	// With a total of 0, mpb leaves it to update to end the bar.
@@ -186,16 +185,6 @@ type frameWriter struct{ out io.Writer }
 func (w frameWriter) Write(frame []byte) (int, error) {
 	_, _ = w.out.Write(append([]byte{'\r'}, frame...))
 	return len(frame), nil
-}
-
-// terminalWidth returns the width of w, or 80 if it reports none, like a serial console.
-func terminalWidth(w io.Writer) int {
-	if file, ok := w.(*os.File); ok {
-		if columns, _, err := term.GetSize(int(file.Fd())); err == nil && columns > 1 {
-			return columns
-		}
-	}
-	return 80
 }
 
 // formatProgress formats the amount done, the average rate and the estimated remaining

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gofrs/flock"
 
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
@@ -22,7 +23,7 @@ const (
 	receiverStoreDir = "vault"  // copies of the IBM i journal receivers
 	stateDir         = "state"
 	reportsDir       = "reports"
-	configDir        = "mqhk.d"
+	configDir        = service.DefaultConfigDir
 	// The walkthrough has separate directories for the Linux queue manager.
 	extentStoreDir = "shelf" // copies of the log extents
 	linuxConfigDir = "linux.d"

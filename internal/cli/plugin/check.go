@@ -83,6 +83,9 @@ func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions)
 	if err != nil {
 		return err
 	}
+	if format != report.Text && format != report.JSON {
+		return cliutil.Usagef("--format %s is not supported by plugin check; use text or json", format)
+	}
 	pluginUnderTest, suiteOptions := a.newProcessSubject(binary), conformance.Options{Tree: opts.tree}
 	if pluginUnderTest.source.Path != "" { // a third-party plugin must not use the name of a built-in one
 		suiteOptions.ReservedNames = a.Builtins.Names()
@@ -117,8 +120,8 @@ func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions)
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
 	result.Passed = !slices.ContainsFunc(result.Checks, func(v conformance.Verdict) bool { return v.State == conformance.Failed })
-	if format != report.Text {
-		printErr = a.PrintResult(result, nil)
+	if format == report.JSON {
+		printErr = a.PrintJSON(result)
 	}
 	if printErr != nil {
 		return printErr

@@ -81,7 +81,12 @@ func checkUnconfigured(dir string) error {
 
 // createdPaths lists the files and directories that this command created, so that they
 // can be removed if it fails.
-type createdPaths []string
+type createdPaths []createdPath
+
+type createdPath struct {
+	path   string
+	isTree bool // a directory whose whole content belongs to this command
+}
 
 // mkdirAll creates dir and any missing parents. Like the files, they are readable by all:
 // they hold no secrets, and the agent may run as another user.
@@ -98,24 +103,40 @@ func (c *createdPaths) mkdirAll(dir string) error {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
-	*c = append(*c, dir)
+	*c = append(*c, createdPath{path: dir})
+	return nil
+}
+
+// mkdirTree creates a directory that is removed together with its content. It fails if dir
+// exists.
+func (c *createdPaths) mkdirTree(dir string) error {
+	if err := c.mkdirAll(filepath.Dir(filepath.Clean(dir))); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	*c = append(*c, createdPath{path: dir, isTree: true})
 	return nil
 }
 
 // writeFile creates a file. It fails if the file exists.
 func (c *createdPaths) writeFile(path, text string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if err != nil {
+	if err := cliutil.CreateFile(path, 0o644, strings.NewReader(text)); err != nil {
 		return err
 	}
-	*c = append(*c, path)
-	_, err = f.WriteString(text)
-	return errors.Join(err, f.Sync(), f.Close())
+	*c = append(*c, createdPath{path: path})
+	return nil
 }
 
+// remove removes the paths. A parent directory remains if another process has added to it.
 func (c *createdPaths) remove() (err error) {
-	for _, path := range slices.Backward(*c) {
-		err = errors.Join(err, os.RemoveAll(path))
+	for _, created := range slices.Backward(*c) {
+		remove := os.Remove
+		if created.isTree {
+			remove = os.RemoveAll
+		}
+		err = errors.Join(err, remove(created.path))
 	}
 	return err
 }

@@ -1,6 +1,8 @@
 package setup
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
@@ -31,5 +33,26 @@ func TestLocalZone(t *testing.T) {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
+	}
+}
+
+func TestRemoveKeepsFilesOfOtherProcesses(t *testing.T) {
+	parent := filepath.Join(t.TempDir(), "new")
+	estate, config := filepath.Join(parent, "a", "estate"), filepath.Join(parent, "config")
+	var created createdPaths
+	if err := errors.Join(
+		created.mkdirTree(estate), created.mkdirAll(config), created.writeFile(filepath.Join(config, "site.hcl"), ""),
+		os.WriteFile(filepath.Join(estate, "log"), nil, 0o600), os.WriteFile(filepath.Join(parent, "other"), nil, 0o600),
+	); err != nil {
+		t.Fatal(err)
+	}
+	if err := created.mkdirTree(parent); !errors.Is(err, fs.ErrExist) {
+		t.Errorf("mkdirTree of an existing directory: %v", err)
+	}
+	if err := created.remove(); err == nil {
+		t.Error("remove did not report the remaining directory")
+	}
+	if entries, err := os.ReadDir(parent); err != nil || len(entries) != 1 || entries[0].Name() != "other" {
+		t.Errorf("%v remain (%v), want only the file other", entries, err)
 	}
 }

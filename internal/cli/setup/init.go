@@ -26,11 +26,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// The directories that the other commands use by default.
-const (
-	defaultConfigDir = "mqhk.d"
-	defaultEstateDir = "estate"
-)
+// defaultEstateDir is the estate that the sim commands use by default.
+const defaultEstateDir = "estate"
 
 const simulatorHint = "To try mqhk without IBM MQ, run: mqhk init --simulator"
 
@@ -126,7 +123,7 @@ func (a *app) checkFlags(isSet func(string) bool) error {
 	return nil
 }
 
-func (a *app) configDir() string { return cmp.Or(a.ConfigPath, defaultConfigDir) }
+func (a *app) configDir() string { return cmp.Or(a.ConfigPath, service.DefaultConfigDir) }
 
 func (a *app) run(ctx context.Context) error {
 	if err := checkUnconfigured(a.configDir()); err != nil {
@@ -149,7 +146,7 @@ func (a *app) run(ctx context.Context) error {
 		a.Log.Warn("in this directory, mqhk now uses the new configuration instead of your existing one", "existing", previous)
 	}
 	r.Next = a.nextSteps()
-	return a.PrintResult(r, r.text)
+	return a.PrintText(r, r.writeText)
 }
 
 // configureHost writes the configuration for the queue managers on this host.
@@ -182,7 +179,11 @@ func (a *app) configureHost(ctx context.Context, r *result, created *createdPath
 		r.Targets = append(r.Targets, t)
 	}
 	if !slices.ContainsFunc(r.Targets, func(t target) bool { return t.Enabled }) {
-		return fmt.Errorf("no queue manager on this host can be used now:\n%sCorrect this and run mqhk init again, or use --all to configure them anyway", formatTargets(r.Targets))
+		var problems strings.Builder
+		for _, t := range r.Targets {
+			fmt.Fprintf(&problems, "  %s\n", strings.Join(t.columns(), "  "))
+		}
+		return fmt.Errorf("no queue manager on this host can be used now:\n%sCorrect this and run mqhk init again, or use --all to configure them anyway", &problems)
 	}
 	return a.writeConfig(r, created, "host.hcl.tmpl", siteData{Targets: r.Targets, Data: a.data})
 }
@@ -193,11 +194,8 @@ func (a *app) configureSimulator(ctx context.Context, r *result, created *create
 		return cliutil.Usagef("%s already exists; remove it, or name a new directory with --estate", a.estate)
 	}
 	r.Estate, r.State = a.estate, filepath.Join(a.configDir(), service.SimulatorStateDirName)
-	if err := created.mkdirAll(a.configDir()); err != nil {
-		return err
-	}
-	for _, dir := range []string{r.State, r.Estate} {
-		if err := created.mkdirAll(dir); err != nil {
+	for _, dir := range []string{r.Estate, r.State} { // the estate first, because it may contain the configuration
+		if err := created.mkdirTree(dir); err != nil {
 			return err
 		}
 	}
@@ -229,7 +227,7 @@ func (a *app) nextSteps() []step {
 		word, _ := shell.Word(value)
 		return " " + name + " " + word
 	}
-	flags := flag("--config", a.ConfigPath, defaultConfigDir) + flag("--state", a.StateDir, "")
+	flags := flag("--config", a.ConfigPath, service.DefaultConfigDir) + flag("--state", a.StateDir, "")
 	second := step{"mqhk target check" + flags, "check that this user has the access that mqhk needs"}
 	if a.simulator {
 		second = step{"mqhk sim advance 24h" + flag("--estate", a.estate, defaultEstateDir), "simulate another day; the structure backups then become overdue"}
@@ -241,41 +239,41 @@ func (a *app) nextSteps() []step {
 	}
 }
 
-func (r result) text() string {
-	var b strings.Builder
+func (r result) writeText(out *cliutil.Text) {
 	if r.Estate != "" {
-		fmt.Fprintf(&b, "Created a simulated estate with a day of history in %s:\n", r.Estate)
+		out.Printf("Created a simulated estate with a day of history in %s:\n", r.Estate)
 	} else {
-		fmt.Fprintf(&b, "Found %s on this host:\n", humanize.Count(len(r.Targets), "queue manager"))
+		out.Printf("Found %s on this host:\n", humanize.Count(len(r.Targets), "queue manager"))
 	}
-	b.WriteString(formatTargets(r.Targets))
+	var targets, steps [][]string
+	for _, t := range r.Targets {
+		targets = append(targets, t.columns())
+	}
+	writeColumns(out, targets)
 	site, policy := r.Files[0], r.Files[1]
-	b.WriteString("\nWrote:\n" + formatColumns([][]string{
+	out.Printf("\nWrote:\n")
+	writeColumns(out, [][]string{
 		{site, "the targets"},
 		{policy, fmt.Sprintf("policy \"nightly\": a dry run at 04:00 (%s)", r.Timezone)},
-	}))
-	var steps [][]string
+	})
 	for _, s := range r.Next {
 		steps = append(steps, []string{s.Command, s.Description})
 	}
-	b.WriteString("\nNext:\n" + formatColumns(steps))
-	fmt.Fprintf(&b, "\nTo let the agent delete, set mode = \"apply\" in %s.\n", policy)
-	return b.String()
+	out.Printf("\nNext:\n")
+	writeColumns(out, steps)
+	out.Printf("\nTo let the agent delete, set mode = \"apply\" in %s.\n", policy)
 }
 
-func formatTargets(targets []target) string {
-	var rows [][]string
-	for _, t := range targets {
-		row := []string{t.Name, cmp.Or(t.Status, string(t.Platform)), t.Description()}
-		switch {
-		case !t.Enabled:
-			row[2] = "skipped: " + t.Problem
-		case t.Problem != "":
-			row[2] += "; " + t.Problem
-		}
-		rows = append(rows, row)
+// columns returns the target's name, status and description.
+func (t target) columns() []string {
+	description := t.Description()
+	switch {
+	case !t.Enabled:
+		description = "skipped: " + t.Problem
+	case t.Problem != "":
+		description += "; " + t.Problem
 	}
-	return formatColumns(rows)
+	return []string{t.Name, cmp.Or(t.Status, string(t.Platform)), description}
 }
 
 // HasValidName reports whether a configuration can contain the queue manager's name.
@@ -300,8 +298,8 @@ func (t target) Description() string {
 	return t.LogType + " log: monitored only"
 }
 
-// formatColumns returns the rows as indented lines with aligned columns.
-func formatColumns(rows [][]string) string {
+// writeColumns writes the rows as indented lines with aligned columns.
+func writeColumns(out *cliutil.Text, rows [][]string) {
 	table := cliutil.Table{Indent: "  "}
 	for _, row := range rows {
 		cells := make([]any, len(row))
@@ -310,7 +308,5 @@ func formatColumns(rows [][]string) string {
 		}
 		table.Row(cells...)
 	}
-	var out cliutil.Text
 	out.Table(&table)
-	return out.String()
 }

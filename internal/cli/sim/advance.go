@@ -24,7 +24,8 @@ func (a *app) advanceCommand() *cobra.Command {
 
 With --agent, the scheduled tasks of the configuration also run, as they would
 under "mqhk agent", and are recorded in the ledger. Every configured target must
-be in the estate.`,
+be in the estate, and --state is required unless the configuration is from
+"mqhk init --simulator". If a run fails, the exit status is 1.`,
 		Example: `  mqhk sim advance 24h
   mqhk sim advance 48h --agent
   mqhk sim advance --until 2026-03-29T06:00:00`,

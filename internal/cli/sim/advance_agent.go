@@ -1,7 +1,10 @@
 package sim
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -9,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
@@ -28,6 +32,7 @@ type taskTotals struct {
 	Mode       string   `json:"mode"`
 	Runs       int      `json:"runs"`
 	Failed     int      `json:"failed"`
+	Error      string   `json:"error,omitempty"` // of the first failed run
 	Deleted    int      `json:"deleted"`
 	BytesFreed int64    `json:"bytes_freed"`
 	Findings   []string `json:"findings"` // codes of warnings and critical findings
@@ -45,14 +50,23 @@ func (a *app) advanceWithAgent(ctx context.Context, args []string, until string)
 	if err != nil {
 		return err
 	}
-	if err := a.Service().RequireEstate(ctx, a.dir); err != nil {
-		return err
-	}
 	result, err := a.simulateAgent(ctx, start, duration)
 	if err != nil {
 		return err
 	}
-	return a.PrintText(result, result.writeText)
+	if err := a.PrintText(result, result.writeText); err != nil {
+		return err
+	}
+	var failures []error
+	for _, t := range result.Tasks {
+		if t.Failed > 0 {
+			failures = append(failures, fmt.Errorf("task %s: %d of %s failed; first error: %s", t.Task, t.Failed, humanize.Count(t.Runs, "run"), t.Error))
+		}
+	}
+	if len(failures) > 0 {
+		return cliutil.Failed(errors.Join(failures...))
+	}
+	return nil
 }
 
 func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.Duration) (agentResult, error) {
@@ -88,15 +102,20 @@ func (r *agentResult) add(task agent.Task, rec record.Record) {
 	totals.Runs++
 	totals.Deleted += summary.CompletedDeletes
 	totals.BytesFreed += summary.BytesFreed
-	if rec.Run.Outcome == operation.Failed {
-		totals.Failed++
-	}
+	failure := ""
 	for _, target := range rec.Targets {
+		if reason := service.FailureReason(target); reason != "" && failure == "" {
+			failure = target.Name + ": " + reason
+		}
 		for _, f := range target.Findings {
 			if f.Severity > finding.Info && !slices.Contains(totals.Findings, string(f.Code)) {
 				totals.Findings = append(totals.Findings, string(f.Code))
 			}
 		}
+	}
+	if failure != "" || rec.Run.Outcome == operation.Failed {
+		totals.Failed++
+		totals.Error = cmp.Or(totals.Error, failure, "see mqhk history "+rec.Run.ID)
 	}
 }
 

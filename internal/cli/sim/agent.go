@@ -9,7 +9,6 @@ import (
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
@@ -45,7 +44,7 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 	}
 	serveCtx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	err := s.App.Service().WithAgent(ctx, service.Selection{}, func(daemon *agent.Agent) error {
+	err := s.App.Service().WithSimulatedAgent(ctx, s.Estate, func(daemon *agent.Agent) error {
 		realRun := daemon.Run
 		daemon.Run = func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
 			record, err := s.runOnce(ctx, scheduled, realRun)

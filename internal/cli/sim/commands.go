@@ -321,16 +321,11 @@ func (a *app) writeCommandScripts(dir, program string, host sim.Host) error {
 // rather than overwrite a different file, which may belong to the user or to another
 // estate.
 func writeScript(path, script string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o700) //nolint:gosec // the script must be executable
+	err := cliutil.CreateFile(path, 0o700, strings.NewReader(script))
 	if errors.Is(err, fs.ErrExist) {
 		if existing, readErr := os.ReadFile(path); readErr == nil && string(existing) == script {
 			return nil
 		}
-		return err
 	}
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(script)
-	return errors.Join(err, f.Close())
+	return err
 }

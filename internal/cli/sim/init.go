@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
@@ -153,7 +154,7 @@ func (o *initOptions) configBlock(estate, zone string) string {
 func (a *app) newConfigPath(queueManager string) (string, error) {
 	dir := a.ConfigPath
 	if dir == "" {
-		dir = "mqhk.d"
+		dir = service.DefaultConfigDir
 	}
 	path := filepath.Join(dir, mqini.MangledName(queueManager)+".hcl")
 	if _, err := os.Lstat(path); err == nil {
@@ -166,12 +167,7 @@ func createConfigFile(path, block string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the connection: %w", err))
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err == nil {
-		_, err = f.WriteString(block)
-		err = errors.Join(err, f.Close())
-	}
-	if err != nil {
+	if err := cliutil.CreateFile(path, 0o600, strings.NewReader(block)); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the connection: %w", err))
 	}
 	return nil

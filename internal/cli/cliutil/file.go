@@ -1,0 +1,24 @@
+package cliutil
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+)
+
+// CreateFile writes content to a new file. If the file exists, the error wraps
+// [fs.ErrExist]. If writing fails, the partial file is removed.
+func CreateFile(path string, perm fs.FileMode, content io.WriterTo) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm)
+	if err != nil {
+		return err
+	}
+	if _, err = content.WriteTo(file); err == nil {
+		err = file.Sync()
+	}
+	if err := errors.Join(err, file.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
+}
