@@ -254,9 +254,6 @@ func planRecoverability(plan record.Target) (worst recoverability) {
 	if hasFinding(plan, finding.CircularLog) {
 		return notAssessed // a circular log has no media recovery
 	}
-	if hasFinding(plan, finding.PageSetBackupNotNoted) {
-		worst = recoverabilityUnknown // the outlook cannot include a backup that is not known
-	}
 	if plan.ReadBack != nil {
 		plan.Recovery.Outlook = plan.ReadBack.Outlook
 	}
@@ -269,7 +266,12 @@ func planRecoverability(plan record.Target) (worst recoverability) {
 	// The planned outlook assumes that a store is available. Without one, the segments stay
 	// on the system.
 	if worst == recoverableAfterRestore && plan.ReadBack == nil && lacksStore(plan) && plan.Totals.Archived == 0 {
-		return recoverable
+		worst = recoverable
+	}
+	// A critical finding usually means that data is missing or contradictory. For example,
+	// the loss of a stopped queue manager's newest extent cannot be seen.
+	if worst == recoverable && summary.CountCritical(plan) > 0 {
+		return recoverabilityUnknown
 	}
 	return worst
 }

@@ -94,7 +94,11 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 			continue
 		}
 		entry, _ := finding.Lookup(f.Code) // the codes of third-party plugins have no entry
-		add(s, string(f.Code), entry.Remedy, "%s", strings.TrimPrefix(f.Text, plan.Name+": "))
+		text := strings.TrimPrefix(f.Text, plan.Name+": ")
+		if f.Code == finding.FileSystemFilling && plan.ReadBack != nil && plan.ReadBack.BytesFreed > 0 {
+			text = "as observed before deleting, " + text
+		}
+		add(s, string(f.Code), entry.Remedy, "%s", text)
 	}
 	for _, o := range outlooks(plan) {
 		// After an apply, a finding reports a violation that was observed.

@@ -53,10 +53,10 @@ func addSegments(d *document, target record.Target, isDryRun bool, options Optio
 	d.addTable(t)
 }
 
-// formatRangeCount formats the number of segments in a range. For lost segments the
+// formatRangeCount formats the number of segments in a range. For missing segments the
 // number is a lower bound, because mqhk may not know all of them.
 func formatRangeCount(r segmentRange) string {
-	if r.Verdict == recovery.Lost.String() && r.Count > 1 {
+	if r.Count > 1 && (r.Verdict == recovery.Lost.String() || r.Verdict == recovery.Keep.String() && r.States == "absent") {
 		return "at least " + strconv.Itoa(r.Count)
 	}
 	return strconv.Itoa(r.Count)

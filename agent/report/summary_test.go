@@ -170,6 +170,8 @@ func TestRecoverability(t *testing.T) {
 	thirdParty.Plugin = "other"
 	noStore := withMedia("restore first")
 	addFinding(&noStore, finding.StoreNotConfigured, "no store")
+	stopped := withMedia("at once")
+	addFinding(&stopped, finding.NoResponse, "not running")
 	worseAfterApply := withMedia("at once")
 	worseAfterApply.ReadBack = &record.ReadBack{Outlook: withMedia("impossible").Recovery.Outlook}
 	for name, test := range map[string]struct {
@@ -184,6 +186,7 @@ func TestRecoverability(t *testing.T) {
 		"task failed":             {[]record.Target{{Error: "timeout"}}, "unknown"},
 		"third-party claim":       {[]record.Target{thirdParty}, "-"},
 		"nothing can be archived": {[]record.Target{noStore}, "yes"},
+		"critical finding":        {[]record.Target{stopped}, "unknown"},
 		"not assessed":            {[]record.Target{{NoLog: true}}, "-"},
 		"structures unknown":      {[]record.Target{structures("not known")}, "unknown"},
 		"worst of two tasks":      {[]record.Target{structures("no"), withMedia("at once")}, "NO"},
