@@ -4,11 +4,11 @@ import (
 	"testing"
 )
 
-// Shell completion offers only the values of --format that a command supports: all four
+// Shell completion offers only the values of --format that a command supports: all five
 // for commands that print a report, and otherwise only text and json.
 func TestCompleteFormats(t *testing.T) {
 	root := newTestApp().rootCommand()
-	for command, want := range map[string]int{"plan": 4, "run": 4, "history": 4, "status": 2, "history verify": 2, "hold list": 2} {
+	for command, want := range map[string]int{"plan": 5, "run": 5, "history": 5, "status": 2, "history verify": 2, "hold list": 2} {
 		cmd, problem := findCommand(root, command)
 		if problem != "" {
 			t.Fatal(command, problem)
