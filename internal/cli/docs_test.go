@@ -214,7 +214,7 @@ func checkConfigurationExample(t *testing.T, checks policies.Checks, example str
 	case len(markers) > 0:
 		return nil
 	case err == nil && len(config.Warnings) > 0:
-		return fmt.Errorf("warnings: %v", config.Warnings)
+		return fmt.Errorf("warnings: %w", config.Warnings)
 	}
 	return err
 }

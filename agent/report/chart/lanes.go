@@ -238,10 +238,10 @@ func WindowLanes(ch record.Chart) Lanes {
 func timeTicks(from, to time.Time) (ticks []Tick) {
 	const day = 24 * time.Hour
 	span := to.Sub(from)
-	step := (span/5/day + 1) * day
-	for _, minutes := range []time.Duration{1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720} {
-		if span/5 < minutes*time.Minute {
-			step = minutes * time.Minute
+	step := (span / 5).Truncate(day) + day
+	for _, minutes := range []int{1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720} {
+		if round := time.Duration(minutes) * time.Minute; span/5 < round {
+			step = round
 			break
 		}
 	}
@@ -250,7 +250,7 @@ func timeTicks(from, to time.Time) (ticks []Tick) {
 		layout = "Jan 2"
 	}
 	midnight := time.Date(from.Year(), from.Month(), from.Day(), 0, 0, 0, 0, from.Location())
-	for at := midnight.Add(from.Sub(midnight) / step * step); at.Before(to) && len(ticks) < 5; at = at.Add(step) {
+	for at := midnight.Add(from.Sub(midnight).Truncate(step)); at.Before(to) && len(ticks) < 5; at = at.Add(step) {
 		if x := PercentOf(float64(at.Unix()-from.Unix()), float64(to.Unix()-from.Unix())); x > 5 && x < 95 {
 			ticks = append(ticks, Tick{x, at.Format(layout)})
 		}
