@@ -231,7 +231,7 @@ timezone = "UTC"`)
 		runs, rows []string
 	}{
 		"lease of a dead process expires":    {time.Minute, []string{"01T01:02:01 2000-01-01T01:00 late 2m1s"}, []string{"2000-01-01T01:00 done planned"}},
-		"lease of a live process stays held": {time.Hour, nil, []string{"2000-01-01T01:00 missed overlapped: held by hand until 2000-01-01T01:59:59Z"}},
+		"lease of a live process stays held": {time.Hour, nil, []string{"2000-01-01T01:00 missed overlapped: locked by another run (hand); retry when it has finished or, if it was killed, after 2000-01-01T01:59:59Z"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runner := &fakeRunner{}

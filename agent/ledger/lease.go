@@ -22,7 +22,7 @@ type LeaseHeldError struct {
 }
 
 func (e *LeaseHeldError) Error() string {
-	return fmt.Sprintf("held by %s until %s", e.By, e.Until.Format(time.RFC3339))
+	return fmt.Sprintf("locked by another run (%s); retry when it has finished or, if it was killed, after %s", e.By, e.Until.Format(time.RFC3339))
 }
 
 // Lease is the exclusive, time-limited right to run one task on one target.

@@ -93,7 +93,7 @@ func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) recor
 			rec.Findings = append([]finding.Finding{finding.New(finding.RunStopped, "%s: %v", j.target.Name, context.Cause(ctx))}, rec.Findings...)
 		}
 	case rec.Name == "": // planning failed
-		return r.failedRecord(j, err)
+		return r.failedRecord(j, replaceCancellation(ctx, err))
 	default:
 		rec.Error, rec.Failure = err.Error(), failureKind(err)
 	}

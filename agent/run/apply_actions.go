@@ -200,7 +200,7 @@ func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
 	case plugins.KindCustom:
 		result, runErr = a.performCustom(ctx, action)
 	default:
-		result = plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("this action is not supported on %s", a.job.target.Platform)}
+		result = plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("this action is not supported on %s", a.job.target.Platform.DisplayName())}
 	}
 	result.Action = action.ID
 	a.guard.invalidate() // the target may have changed, so the guard needs a new snapshot

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -42,6 +43,19 @@ func noTargetError(targets []mq.Target) error {
 // of the configuration. Without them, one policy could delete a segment that
 // another retains.
 var ErrNoConstraints = errors.New("cannot run without the retention constraints of the configuration")
+
+// errInterrupted is the error of a task that was canceled before it had a plan. It does
+// not name the target, so that reports can group it.
+var errInterrupted = errors.New("the run was interrupted before the task started")
+
+// replaceCancellation returns errInterrupted if err was caused by the cancellation of the
+// run, and err otherwise.
+func replaceCancellation(ctx context.Context, err error) error {
+	if ctx.Err() != nil && !operation.IsLeaseLost(ctx) && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
+		return errInterrupted
+	}
+	return err
+}
 
 // ConfigError holds the errors that plugins found in task configurations.
 type ConfigError struct{ Diagnostics policies.Diagnostics }
@@ -85,16 +99,19 @@ func stopErrorf(code finding.Code, format string, args ...any) *StopError {
 
 // These are the values of record.Target.Failure, which classifies the error of a task.
 const (
-	FailedPlugin     = "plugin"
-	FailedConnection = "connection"
-	FailedLocked     = "claimed"      // the target is locked by another agent
-	FailedSavedPlan  = "plan-refused" // the saved plan is out of date
-	FailedOther      = "other"
+	FailedPlugin      = "plugin"
+	FailedConnection  = "connection"
+	FailedLocked      = "claimed"      // the target is locked by another agent
+	FailedSavedPlan   = "plan-refused" // the saved plan is out of date
+	FailedInterrupted = "interrupted"  // the run was canceled before the task started
+	FailedOther       = "other"
 )
 
 // failureKind returns the Failed constant that classifies an error.
 func failureKind(err error) string {
 	switch {
+	case errors.Is(err, errInterrupted):
+		return FailedInterrupted
 	case errors.As(err, new(*PluginError)):
 		return FailedPlugin
 	case errors.As(err, new(*operation.ConnectionError)):

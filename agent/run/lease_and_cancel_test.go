@@ -162,6 +162,21 @@ func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
 	}
 }
 
+// A task that is canceled before it has a plan gets an error that does not name the target.
+func TestTaskInterruptedBeforeStart(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	r := newRunner(fixture.options(connect.Apply, "unsaved"))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	got := r.applyJob(ctx, r.jobs()[0], &targetState{})
+	if got.Error != errInterrupted.Error() || got.Failure != FailedInterrupted {
+		t.Errorf("error %q of kind %q, want %q", got.Error, got.Failure, errInterrupted)
+	}
+	if outcome := RecordedOutcome(record.Record{}, got); outcome != Interrupted {
+		t.Errorf("outcome %s, want %s", outcome, Interrupted)
+	}
+}
+
 func TestSkippedScheduledRunCanBeRetried(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	runScheduled := func() record.Record {

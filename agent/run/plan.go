@@ -30,7 +30,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 			for _, i := range group {
 				planned, err := r.planJob(ctx, jobs[i], cache)
 				if err != nil {
-					planned.record = r.failedRecord(jobs[i], err)
+					planned.record = r.failedRecord(jobs[i], replaceCancellation(ctx, err))
 				}
 				jobs[i].reportMissingOptIn(&planned)
 				out[i] = planned.record
@@ -39,7 +39,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 	})
 	if err != nil {
 		for i, j := range jobs {
-			out[i] = r.failedRecord(j, cmp.Or(j.pluginErr, err))
+			out[i] = r.failedRecord(j, cmp.Or(j.pluginErr, replaceCancellation(ctx, err)))
 		}
 	}
 }

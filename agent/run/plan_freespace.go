@@ -52,7 +52,7 @@ func blockingReason(j job, planned *jobPlan) string {
 	case planned.blocked:
 		return planned.record.Findings[0].Text
 	case j.info().Migrates: // z/OS, where the system's storage manager archives the logs
-		return fmt.Sprintf("on %s the log alone does not show what can be deleted", j.target.Platform)
+		return fmt.Sprintf("on %s the log alone does not show what can be deleted", j.target.Platform.DisplayName())
 	}
 	return ""
 }

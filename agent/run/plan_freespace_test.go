@@ -104,7 +104,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 		}, blocked: "QM1: no response"},
 		{name: "z/OS is not supported", bytesToFree: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.target.Platform, p.snapshot.Inventories = mq.ZOS, nil
-		}, blocked: "on zos the log alone does not show"},
+		}, blocked: "on z/OS the log alone does not show"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -52,6 +52,18 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
 	}
 }
 
+// RecordedOutcome returns the outcome of t, which is one of the tasks in rec.
+func RecordedOutcome(rec record.Record, t record.Target) string {
+	outcome := taskOutcome(t, rec.DryRun)
+	switch {
+	case rec.Run.Outcome == ledger.Unfinished: // the record lists the tasks without results
+		return ledger.Unfinished
+	case t.Failure == FailedInterrupted, rec.Run.Outcome == Interrupted && outcome == Partial:
+		return Interrupted
+	}
+	return outcome
+}
+
 // taskOutcome returns the outcome of one task on one target.
 func taskOutcome(t record.Target, isDryRun bool) string {
 	if t.Error != "" {

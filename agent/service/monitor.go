@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -106,7 +107,7 @@ func (l StatusLimits) taskViolations(target string, task TaskStatus) []Problem {
 	case time.Duration(lastSuccess.AgeSeconds)*time.Second > l.MaxAge:
 		problems = append(problems, Problem{"TOO OLD", fmt.Sprintf("%s: the last %s was %s ago (limit %s)", taskLabel, noun, lastSuccess.Age, formatDuration(l.MaxAge))})
 	}
-	if l.FailOn.enabled && task.Error != "" && task.Last.Mode != string(policies.Apply) { // a failed apply is reported by failedApplies instead
+	if l.FailOn.enabled && task.Error != "" && task.Outcome != run.Interrupted && task.Last.Mode != string(policies.Apply) { // a failed apply is reported by failedApplies instead
 		problems = append(problems, Problem{"FAILED", fmt.Sprintf("%s: the last run: %s", taskLabel, task.Error)})
 	}
 	for _, f := range task.Findings {
@@ -206,6 +207,10 @@ func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, m
 			full, err := l.Run(ctx, r.ID)
 			if err != nil {
 				return nil, err
+			}
+			if full.Targets[i].Failure == run.FailedInterrupted {
+				seen[task] = false // the task did not start, so the apply before this one counts
+				continue
 			}
 			if reason := FailureReason(full.Targets[i]); reason != "" {
 				failures = append(failures, Failure{Target: target.Name, Operation: task + " apply", At: r.Started, Error: reason + "; see mqhk history " + r.ID})

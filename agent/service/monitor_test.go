@@ -33,6 +33,7 @@ func TestStatusLimitViolations(t *testing.T) {
 		"manual runs only":             {48 * time.Hour, "never", []TaskStatus{{Task: "a/t", Last: ago(0)}, {Task: "b/t"}}, []string{"TOO OLD: ORDERS a/t: no successful run recorded"}},
 		"critical finding":             {0, "critical", []TaskStatus{{Task: "a/t", Last: ago(0), Findings: findings}}, []string{"FOUND: ORDERS a/t: critical receiver-lost in the last run"}},
 		"warning and critical":         {0, "warning", []TaskStatus{{Task: "a/t", Last: ago(0), Findings: findings}}, []string{"FOUND: ORDERS a/t: critical receiver-lost in the last run", "FOUND: ORDERS a/t: warning not-saved in the last run"}},
+		"last run was interrupted":     {0, "critical", []TaskStatus{{Task: "a/t", Last: ago(0), Outcome: "interrupted", Error: "interrupted"}}, []string{}},
 		"last run failed":              {0, "critical", []TaskStatus{{Task: "a/t", Last: ago(0), Error: "the plugin died"}}, []string{"FAILED: ORDERS a/t: the last run: the plugin died"}},
 	}
 	for name, test := range tests {

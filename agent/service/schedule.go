@@ -1,6 +1,7 @@
 package service
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -41,7 +42,8 @@ type UpcomingRun struct {
 }
 
 // UpcomingRuns returns, for each task of the named policies, the next count scheduled
-// runs, starting at from.
+// runs, starting at from. If the configuration has targets, tasks that match none of
+// them are omitted, because the agent never runs them.
 func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) (UpcomingRuns, error) {
 	result := UpcomingRuns{Schema: upcomingRunsSchema, From: from, Tasks: []TaskSchedule{}}
 	config, err := s.loadConfigWith(s.checksWithScheduleWarnings())
@@ -54,6 +56,9 @@ func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) 
 	}
 	for _, policy := range selected {
 		for _, task := range policy.Tasks {
+			if len(config.Targets) > 0 && !matchesConfiguredTarget(config, task) {
+				continue
+			}
 			taskSchedule, err := newTaskSchedule(policy, task, from, count)
 			if err != nil {
 				return result, err
@@ -62,6 +67,10 @@ func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) 
 		}
 	}
 	return result, nil
+}
+
+func matchesConfiguredTarget(config *policies.Configuration, task policies.Task) bool {
+	return slices.ContainsFunc(config.Targets, func(t policies.Target) bool { return t.Connection != nil && t.Matches(task.Targets) })
 }
 
 func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time, count int) (TaskSchedule, error) {

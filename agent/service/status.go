@@ -47,7 +47,8 @@ type TaskStatus struct {
 	LastApply   *RunStatus  `json:"last_apply,omitempty"` // last successful run that was not a dry run
 	Missed      []MissedRun `json:"missed"`               // since the last scheduled run that took place
 
-	// Findings and Error are those of the last run.
+	// Outcome, Findings and Error are those of this task in the last run.
+	Outcome  string          `json:"outcome,omitempty"`
 	Findings []FindingStatus `json:"findings"`
 	Error    string          `json:"error,omitempty"`
 }
@@ -65,7 +66,7 @@ type RunStatus struct {
 	Started    time.Time `json:"started"`
 	Age        string    `json:"age"`
 	AgeSeconds int64     `json:"age_seconds"`
-	Outcome    string    `json:"outcome"`
+	Outcome    string    `json:"outcome"` // of the whole run, on all its targets
 }
 
 // MissedRun is a scheduled run that did not take place.
@@ -169,7 +170,7 @@ func (s *TargetStatus) addTasks(ctx context.Context, l *ledger.Ledger, selected 
 			if block != nil {
 				status.Mode = string(block.Mode)
 			}
-			if err := status.addFindings(ctx, l, target.Name, policy.Name, task.Name); err != nil {
+			if err := status.addLastResult(ctx, l, target.Name, policy.Name, task.Name); err != nil {
 				return err
 			}
 			if status.Missed, err = missedRuns(ctx, l, target.Name, status.Task, block); err != nil {
@@ -210,8 +211,8 @@ func newTaskStatus(runs []ledger.Summary, target, policy, task string, now time.
 	return status
 }
 
-// addFindings sets Findings and Error from the record of the last run.
-func (s *TaskStatus) addFindings(ctx context.Context, l *ledger.Ledger, target, policy, task string) error {
+// addLastResult sets Outcome, Findings and Error from the record of the last run.
+func (s *TaskStatus) addLastResult(ctx context.Context, l *ledger.Ledger, target, policy, task string) error {
 	if l == nil || s.Last == nil {
 		return nil
 	}
@@ -223,7 +224,7 @@ func (s *TaskStatus) addFindings(ctx context.Context, l *ledger.Ledger, target, 
 		if t.Name != target || t.Policy != policy || t.Task != task {
 			continue
 		}
-		s.Error = t.Error
+		s.Outcome, s.Error = run.RecordedOutcome(last, t), t.Error
 		for _, f := range t.Findings {
 			if status := (FindingStatus{f.Severity, f.Code}); !slices.Contains(s.Findings, status) {
 				s.Findings = append(s.Findings, status)

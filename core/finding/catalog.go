@@ -164,7 +164,9 @@ var generalCatalog = []Entry{
 	{RecoveryPointInvalid, Critical, "A recovery point is invalid: it has a bad date or name, is in " +
 		"the future, or is ahead of the current log position.",
 		"Check it manually. On IBM i: see AMQJRNINF and the newest AMQ7460 and AMQ7462 messages. " +
-			"On Multiplatforms: see RECLOG, MEDIALOG and CURRLOG in DISPLAY QMSTATUS ALL.", sharedPages},
+			"On Multiplatforms: see RECLOG, MEDIALOG and CURRLOG in DISPLAY QMSTATUS ALL. " +
+			"On z/OS: compare the RBA with a new CSQJU004 report. " +
+			"If the position is from an incorrect note, record a correct note and end the old one with mqhk note end ID.", sharedPages},
 	{RecoveryPointNotInChain, Critical, "A recovery point names a receiver that is not in the chain, and there is no other way to locate it.",
 		"Find the receiver and restore it before you delete anything.", ibmiRestorePages},
 	{ReceiverNotListed, Warning, "A recovery point names a receiver that is not listed on the system. mqhk " +

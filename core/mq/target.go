@@ -48,6 +48,20 @@ func (t Target) Owns(queueManager string) bool {
 	return queueManager == t.Name || t.Group && slices.Contains(t.Members, queueManager)
 }
 
+// DisplayName returns the platform's name for use in a sentence, such as "z/OS".
+func (p Platform) DisplayName() string {
+	switch p {
+	case IBMi:
+		return "IBM i"
+	case Multiplatforms:
+		return "Multiplatforms"
+	case ZOS:
+		return "z/OS"
+	default:
+		return string(p)
+	}
+}
+
 // SegmentNoun returns the platform's term for a log segment: "receiver", "extent" or "log
 // data set". For an unknown platform it returns "segment".
 func (p Platform) SegmentNoun() string {

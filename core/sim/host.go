@@ -49,7 +49,7 @@ func (e *Estate) HostOf(queueManager string) (Host, error) {
 	}
 	runner, ok := s.backend.(commandRunner)
 	if !ok {
-		return Host{}, fmt.Errorf("%w: %s runs on %s, which has no control commands", ErrUsage, queueManager, e.platformOf(s))
+		return Host{}, fmt.Errorf("%w: %s runs on %s, which has no control commands", ErrUsage, queueManager, e.platformOf(s).DisplayName())
 	}
 	return Host{e, s, runner}, nil
 }

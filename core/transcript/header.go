@@ -202,7 +202,7 @@ func parseTarget(keyword, name, platform string) (entry, error) {
 		return nil, err
 	}
 	if keyword == "QSG" && p != mq.ZOS {
-		return nil, fmt.Errorf("a queue-sharing group must be on zos, not on %s", p)
+		return nil, fmt.Errorf("a queue-sharing group must have the platform zos, not %s", p)
 	}
 	return &target{name: name, platform: p, group: keyword == "QSG"}, checkManagerName(name)
 }

@@ -111,7 +111,7 @@ func TestSyntaxErrors(t *testing.T) {
 		"queue manager declared twice":      {">>> QMGR Q ibmi\n>>> QMGR Q zos\n", 2, "Q is declared twice"},
 		"group named like a queue manager":  {">>> QMGR Q zos\n>>> QSG Q zos\n", 2, "Q is declared twice"},
 		"unknown platform":                  {">>> QMGR Q vms\n", 1, "vms"},
-		"group not on zos":                  {">>> QSG Q ibmi\n", 1, "on zos"},
+		"group not on zos":                  {">>> QSG Q ibmi\n", 1, "platform zos"},
 		"platform missing":                  {">>> QMGR Q\n", 1, "invalid QMGR directive"},
 		"clock without offset":              {">>> CLOCK 2026-05-28T02:00:00\n", 1, "is not a time"},
 		"clock without time":                {">>> CLOCK\n", 1, "invalid CLOCK directive"},

@@ -326,11 +326,12 @@ func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest
 	request.Target, request.Segments = target, segments
 	list, err := cliutil.WithProgress(a.App, func(s *service.Service) ([]restore.Result, error) { return s.Restore(ctx, request) })
 	if len(list) == 0 && err == nil {
-		text := "nothing to restore: all segments needed for recovery are on the system\n"
+		text := "nothing to restore: no segment needed for recovery is known to be missing\n"
 		if request.For == "restart" {
-			text = "nothing to restore: all segments needed for a restart are on the system\n" +
+			text = "nothing to restore: no segment needed for a restart is known to be missing\n" +
 				"A restart with a damaged object also needs those for media recovery; restore them with --for media.\n"
 		}
+		text += "If the queue manager has ended, mqhk cannot detect that the newest segments of its log are missing.\n"
 		return a.PrintResult([]restoreRow{}, func() string { return text })
 	}
 	return cmp.Or(a.printRestoreResults(list, verbose), err, restoreExitError(list))

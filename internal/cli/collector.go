@@ -77,13 +77,13 @@ output to --transcript to generate the full job.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&options.QueueManager, "queue-manager", "", "queue manager `NAME` (required, except on zos: the member that "+
+	cmd.Flags().StringVar(&options.QueueManager, "queue-manager", "", "queue manager `NAME` (required, except on z/OS: the member that "+
 		"the job connects to, default any member on its z/OS image)")
 	cmd.Flags().StringVar(&options.Library, "library", "", "queue manager `LIBRARY` (ibmi; default QM followed by the name, if the name allows it)")
-	cmd.Flags().StringVar(&options.Zone, "zone", "", "time zone of the system, as `AREA/CITY` (required on zos)")
+	cmd.Flags().StringVar(&options.Zone, "zone", "", "time zone of the system, as `AREA/CITY` (required on z/OS)")
 	cmd.Flags().StringVar(&options.Output, "output", "", "`PATH` of the transcript on the system; the file must not exist (default "+
-		"mqhk-NAME.mqt, in the user's /home directory on ibmi and in the working "+
-		"directory on multiplatforms; required on zos, as a z/OS UNIX file)")
+		"mqhk-NAME.mqt, in the user's /home directory on IBM i and in the working "+
+		"directory on Multiplatforms; required on z/OS, as a z/OS UNIX file)")
 	cmd.Flags().StringVar(&options.DataRoot, "data-root", "", "`PATH` of the directory that contains mqs.ini (multiplatforms; default /var/mqm)")
 	cmd.Flags().BoolVar(&options.MQSC, "mqsc", false, "print only the runmqsc commands (multiplatforms)")
 	groupFlagNames = registerGroupFlags(cmd, &group)

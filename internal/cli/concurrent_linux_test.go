@@ -31,7 +31,7 @@ import (
 // fixture_linux_test.go for the policies "images" and "saves".
 
 // leaseHeldPattern matches the message of an apply that could not get the lease.
-var leaseHeldPattern = regexp.MustCompile(`held by .+ until \d{4}-`)
+var leaseHeldPattern = regexp.MustCompile(`locked by another run \(.+\); retry .* after \d{4}-`)
 
 // Two "mqhk run --apply" processes start at the same time, in several rounds. They never
 // work on the target at the same time, each receiver is deleted once, and the process

@@ -170,7 +170,7 @@ func formatRestoreCounts(r *service.RestoreCounts) string {
 func formatApplyCounts(summary agent.RunSummary, totals record.Totals) string {
 	text := fmt.Sprintf("%d of %d deleted", summary.CompletedDeletes, summary.PlannedDeletes)
 	if summary.Archived > 0 || totals.Archive > 0 {
-		text += fmt.Sprintf(", %d saved", summary.Archived)
+		text += fmt.Sprintf(", %d archived", summary.Archived)
 	}
 	if summary.BytesFreed > 0 {
 		text += fmt.Sprintf(", %s freed", humanize.Bytes(summary.BytesFreed))

@@ -28,8 +28,8 @@ func (a *app) nextCommand() *cobra.Command {
 		Short: "Show the next scheduled runs of each task",
 		Long: `Show the next runs of each scheduled task, in this machine's time zone, with the
 start time after jitter. Set TZ to see them in another zone. The list takes daylight
-saving time into account, when a time of day is skipped or occurs twice. No task
-is run.`,
+saving time into account, when a time of day is skipped or occurs twice. If the
+configuration has targets, only tasks that match one are listed. No task is run.`,
 		Example: `  mqhk next
   mqhk next --policy nightly --count 7 --from 2026-03-28T00:00:00+01:00`,
 		Args: cobra.NoArgs,
@@ -73,6 +73,9 @@ func parseFrom(text string) (time.Time, error) {
 
 // writeUpcomingRuns writes one paragraph per task, with times in the local time zone.
 func writeUpcomingRuns(out *cliutil.Text, result service.UpcomingRuns) {
+	if len(result.Tasks) == 0 {
+		out.Printf("no task matches a configured target\n")
+	}
 	for i, task := range result.Tasks {
 		if i > 0 {
 			out.Printf("\n")

@@ -44,7 +44,7 @@ task has a schedule, every task that has ever run. For a schedule in mode "apply
 only a successful apply counts as a successful run. With either flag, a failed
 apply, archive verify, restore or prune is also a problem, as is a ledger that
 fails verification.`,
-		Example: `  mqhk status --max-age 26h --fail-on critical`,
+		Example: `  mqhk status --max-age 26h --fail-on warning`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.status(cmd.Context(), opts) },
 	}
@@ -139,9 +139,9 @@ func addTargetStatus(table *cliutil.Table, target service.TargetStatus, verbose 
 		table.Detailf("no task applies to this target")
 	}
 	for _, task := range target.Tasks {
-		last := cmp.Or(task.Last, &service.RunStatus{Mode: "-", Outcome: "-", Run: "-"})
+		last := cmp.Or(task.Last, &service.RunStatus{Mode: "-", Run: "-"})
 		table.Row(target.Name, task.Task, formatRunAge(task.LastSuccess), formatRunAge(task.LastApply), formatRunAge(task.Last),
-			last.Mode, outcomeStatus(last.Outcome), last.Run)
+			last.Mode, outcomeStatus(cmp.Or(task.Outcome, "-")), last.Run)
 		if findings := formatLastFindings(task); findings != "" {
 			table.Detailf("findings of the last run: %s", findings)
 		}

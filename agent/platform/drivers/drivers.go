@@ -61,7 +61,7 @@ func Dial(target mq.Target, transport connect.Transport) (connect.Dialer, error)
 	if t, ok := transport.(connect.SubmitTransport); ok && target.Platform == mq.ZOS {
 		return zos.Dial(t), nil
 	}
-	return nil, fmt.Errorf("%s: this kind of connection does not support %s", target, target.Platform)
+	return nil, fmt.Errorf("%s: this kind of connection does not support %s", target, target.Platform.DisplayName())
 }
 
 // DialHost returns the dialer over a transport that runs programs on a host. Only

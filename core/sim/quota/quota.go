@@ -110,26 +110,30 @@ func (d *Disk) Space(name string) (size, used int64, isLimited bool) {
 	return size, d.Used(), true
 }
 
-// CachedFree returns the free bytes of the file system that contains name, and
-// reports whether that file system has a limit. It is cheaper than [Disk.Space]
-// because it uses the running total, which misses changes made directly in the
-// underlying disk.
-func (d *Disk) CachedFree(name string) (free int64, isLimited bool) {
+// CachedSpace is like [Disk.Space], but cheaper, because it uses the running total. That
+// total misses changes made directly in the underlying disk.
+func (d *Disk) CachedSpace(name string) (size, used int64, isLimited bool) {
 	if !d.covers(name) {
 		if base, ok := d.base.(*Disk); ok {
-			return base.CachedFree(name)
+			return base.CachedSpace(name)
 		}
-		return 0, false
+		return 0, 0, false
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.limit == 0 {
-		return 0, false
+		return 0, 0, false
 	}
 	if !d.isUsedValid {
 		d.recount()
 	}
-	return max(0, d.limit-d.used), true
+	return d.limit, d.used, true
+}
+
+// CachedFree returns the free bytes according to [Disk.CachedSpace].
+func (d *Disk) CachedFree(name string) (free int64, isLimited bool) {
+	size, used, isLimited := d.CachedSpace(name)
+	return max(0, size-used), isLimited
 }
 
 // CheckFree returns the error, if any, that growing the named file by n bytes would

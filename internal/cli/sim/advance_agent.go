@@ -31,6 +31,7 @@ type taskTotals struct {
 	Task       string   `json:"task"`
 	Mode       string   `json:"mode"`
 	Runs       int      `json:"runs"`
+	Skipped    int      `json:"skipped"` // locked or already performed by another run; not included in Runs
 	Failed     int      `json:"failed"`
 	Error      string   `json:"error,omitempty"` // of the first failed run
 	Deleted    int      `json:"deleted"`
@@ -99,6 +100,10 @@ func (r *agentResult) add(task agent.Task, rec record.Record) {
 		r.Tasks = append(r.Tasks, taskTotals{Task: task.Name(), Mode: string(task.Schedule.Mode), Findings: []string{}})
 	}
 	totals, summary := &r.Tasks[i], agent.Summarize(rec)
+	if rec.Run.Outcome == operation.Skipped {
+		totals.Skipped++
+		return
+	}
 	totals.Runs++
 	totals.Deleted += summary.CompletedDeletes
 	totals.BytesFreed += summary.BytesFreed
@@ -129,6 +134,9 @@ func (r agentResult) writeText(out *cliutil.Text) {
 	table.Row("TASK", "MODE", "RUNS", "FAILED", "DELETED", "FREED", "FINDINGS")
 	for _, t := range r.Tasks {
 		table.Row(t.Task, t.Mode, t.Runs, t.Failed, t.Deleted, humanize.Bytes(t.BytesFreed), strings.Join(t.Findings, ", "))
+		if t.Skipped > 0 {
+			table.Detailf("%s skipped: locked or already performed by another run", humanize.Count(t.Skipped, "run"))
+		}
 	}
 	out.Table(&table)
 }

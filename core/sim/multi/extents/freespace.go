@@ -1,7 +1,9 @@
 package extents
 
 import (
+	"io/fs"
 	"slices"
+	"syscall"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/wal"
@@ -104,6 +106,18 @@ func (l *Log) availableExtents(restart wal.LSN) (extents int, limited bool) {
 		}
 	}
 	return available, limited
+}
+
+// checkSpaceFor returns an error that wraps [syscall.ENOSPC] if a new extent would not
+// fit. It is much cheaper than a failed write, which an overdue checkpoint would
+// otherwise repeat after every operation.
+func (l *Log) checkSpaceFor(name string) error {
+	if d, ok := l.disk.(freeSpacer); ok {
+		if free, limited := d.CachedFree(l.ActiveDir()); limited && free < l.settings.fileSize() {
+			return &fs.PathError{Op: "create", Path: l.path(name), Err: syscall.ENOSPC}
+		}
+	}
+	return nil
 }
 
 // unoccupied returns how many of the next n extents can be used despite foreign files.

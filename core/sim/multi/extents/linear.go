@@ -42,6 +42,9 @@ func (l *Log) prepareNextLinear() (int, error) {
 	if err != nil || reused {
 		return number, err
 	}
+	if err := l.checkSpaceFor(name); err != nil {
+		return 0, err
+	}
 	if err := l.prepare(name, mustBeEmpty); err != nil {
 		return 0, err
 	}

@@ -46,6 +46,11 @@ func TestLogFileSystemFull(t *testing.T) {
 	if !slices.Contains(logged, "AMQ6708") || slices.Contains(logged, "AMQ7469") {
 		t.Errorf("logged %v, want AMQ6708 and no AMQ7469", logged)
 	}
+	_, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(9_000)))
+	fx.wantMessageID(err, "AMQ6708")
+	if again := fx.loggedIDs(0); !slices.Equal(again, logged) {
+		t.Errorf("logged %v after a second rejected put, want no further message", again)
+	}
 	fx.must(u.Commit(fx.ctx))
 	if status := fx.manager.Status(); status.Log.SystemSize == 0 || status.Log.SystemUsed == 0 {
 		t.Errorf("log status = %+v, want the size and usage of the file system", status.Log)

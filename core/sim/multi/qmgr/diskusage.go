@@ -8,6 +8,7 @@ import (
 // holds a file. limited is false if that file system has no size limit.
 type spaceReporter interface {
 	Space(name string) (size, used int64, limited bool)
+	CachedSpace(name string) (size, used int64, limited bool)
 }
 
 // The reserve file occupies a little disk space in the data directory. When the file
@@ -46,9 +47,13 @@ const (
 // file systems. Unless always is set, it skips a file system whose usage has changed by
 // less than five percentage points since the last message.
 func (m *Manager) logDiskUsage(always bool) error {
+	disk, ok := m.disk().(spaceReporter)
+	if !ok {
+		return nil
+	}
 	var errs error
 	for _, dir := range []string{m.dataDir, m.currentConfig().logDir} {
-		size, used := m.diskUsage(dir)
+		size, used, _ := disk.CachedSpace(dir) // recounting the files on every tick would be slow
 		if size == 0 {
 			continue
 		}

@@ -235,7 +235,13 @@ func (m *Manager) logFullError(err error) error {
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		inserts := Inserts{C1: m.LogPath(), C2: m.name}
-		return errors.Join(&Error{ID: "AMQ6708", Reason: ResourceProblem, Inserts: inserts, Err: err}, m.logMessage("AMQ6708", inserts))
+		mqErr := &Error{ID: "AMQ6708", Reason: ResourceProblem, Inserts: inserts, Err: err}
+		// Log only the first rejection. Each write to a full disk recounts all its files,
+		// which is too slow to do for every put of a workload.
+		if m.swapRejectionLogged() {
+			return mqErr
+		}
+		return errors.Join(mqErr, m.logMessage("AMQ6708", inserts))
 	}
 	return errors.Join(m.noLogSpaceError(err), m.reportLogFull(nil))
 }
