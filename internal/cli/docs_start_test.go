@@ -82,12 +82,21 @@ func TestGoingLivePage(t *testing.T) {
 	t.Parallel()
 	runner, host := newSiteRunner(t, "going-live.md")
 	runner.page = crontabBlock.ReplaceAllString(runner.page, "```sh\n$1")
+	const monitor = "mqhk status --max-age 26h --fail-on warning"
 	checkOldest := func(want string) { runner.match("ls '"+host.Root+"/log/QM1/active'", "^"+want) }
 	runner.beforeCommand = map[string]func(){
 		"mqhk run --plan tonight.plan --apply": func() { checkOldest("S0000100") },
 		"mqhk policy show nightly": func() {
 			checkOldest("S0000108")
 			runner.run("mqhk run --plan tonight.plan --apply # exit 1: already")
+		},
+		monitor: func() {
+			// A warning raises the alert until a run no longer reports it.
+			runner.run(monitor + " # exit 3: active-span-long")
+			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Restart = 120 }); err != nil {
+				t.Fatal(err)
+			}
+			runner.run("mqhk run --apply")
 		},
 		"mqhk hold lift 40": func() {
 			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Media = 112 }); err != nil {
