@@ -116,6 +116,8 @@ func FailureLabel(target record.Target) string {
 		return "CONNECTION FAILED"
 	case "claimed":
 		return "SKIPPED, locked by another agent"
+	case "interrupted":
+		return "NOT STARTED"
 	case "plan-refused":
 		return "SAVED PLAN REJECTED"
 	default:
