@@ -86,7 +86,7 @@ const StaleAge = 24 * time.Hour
 
 // isUnfinished reports whether the run was killed or is still running. The ledger then has
 // only the names of its targets and tasks.
-func isUnfinished(rec record.Record) bool { return rec.Run.Outcome == "unfinished" }
+func isUnfinished(run record.Run) bool { return run.Outcome == "unfinished" }
 
 // describeChanges returns the mode of the run, and whether it changed anything. If the
 // record is marked as a dry run although an action was attempted, it says so instead of
@@ -105,7 +105,7 @@ func describeChanges(rec record.Record) (mode string, changes cell) {
 	}
 	attempted := total - states[plugins.Planned] - states[plugins.Skipped]
 	switch {
-	case isUnfinished(rec) && !rec.DryRun:
+	case isUnfinished(rec.Run) && !rec.DryRun:
 		return "UNFINISHED", styled(toneError, "this run was killed or is still running, and may have changed systems. See mqhk status.")
 	case rec.DryRun && attempted == 0:
 		return "DRY RUN", styled(toneGood, "nothing was changed on any system.")

@@ -60,7 +60,7 @@ func indexPlans(runs []record.Record) map[planKey][]pastPlan {
 }
 
 func compareRuns(rec record.Record, targets []*htmlTarget, previous Previous) runChanges {
-	if isUnfinished(rec) {
+	if isUnfinished(rec.Run) {
 		return runChanges{Summary: htmlCell{Text: "No comparison: this run has no recorded result."}}
 	}
 	if previous.Err != nil {

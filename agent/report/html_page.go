@@ -147,6 +147,9 @@ func newFleetRow(target *htmlTarget, r overviewRow) fleetRow {
 		Recoverable: sortableCell{newHTMLCell(r.recoverable.cell()), int64(r.recoverable)},
 	}
 	number := func(n int64, format func(int64) string) sortableCell {
+		if isUnfinished(target.run) {
+			return sortableCell{htmlCell: htmlCell{Text: "unknown"}}
+		}
 		return sortableCell{newHTMLCell(styled(toneIf(n == 0, toneDim, toneNormal), format(n))), n}
 	}
 	c := r.changes
@@ -182,7 +185,7 @@ func newHTMLProblem(group problemGroup, byLabel map[string]*htmlTarget) htmlProb
 
 // keyFigures returns the figures of a plan or apply.
 func keyFigures(rec record.Record, o overview, targets []*htmlTarget) []keyFigure {
-	if len(rec.Targets) == 0 || isUnfinished(rec) {
+	if len(rec.Targets) == 0 || isUnfinished(rec.Run) {
 		return nil
 	}
 	// If a target has alternative plans, a total is the range from the least to the most.

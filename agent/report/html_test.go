@@ -222,15 +222,19 @@ func TestHTMLOmitsSections(t *testing.T) {
 	checkLinks(t, page)
 }
 
-func BenchmarkHTMLOfThousandTargets(b *testing.B) {
+func BenchmarkThousandTargets(b *testing.B) {
 	rec := fixture.Fleet(1000)
-	options := Options{Format: HTML, Previous: Previous{Runs: []record.Record{withoutSegments(rec)}}}
-	var out strings.Builder
-	for b.Loop() {
-		out.Reset()
-		if err := Write(&out, rec, options); err != nil {
-			b.Fatal(err)
-		}
+	for _, format := range []Format{JSON, Text, HTML} {
+		b.Run(string(format), func(b *testing.B) {
+			options := Options{Format: format, Previous: Previous{Runs: []record.Record{withoutSegments(rec)}}}
+			var out strings.Builder
+			for b.Loop() {
+				out.Reset()
+				if err := Write(&out, rec, options); err != nil {
+					b.Fatal(err)
+				}
+			}
+			b.ReportMetric(float64(out.Len())/1e6, "MB")
+		})
 	}
-	b.ReportMetric(float64(out.Len())/1e6, "MB")
 }

@@ -35,7 +35,7 @@ func addNextCommands(d *document, rec record.Record, o overview, options Options
 	worst := o.rows[0]
 	isUnreachable := slices.ContainsFunc(worst.plans, func(p record.Target) bool { return p.Failure == "connection" })
 	switch {
-	case isUnfinished(rec):
+	case isUnfinished(rec.Run):
 		suggest("see the open actions", "status")
 	case isUnreachable && inv.Command != "history":
 		suggest("test the connection", slices.Concat([]string{"target", "check", worst.name}, inv.sourceFlags())...)

@@ -55,7 +55,7 @@ func newOverview(rec record.Record) overview {
 	o.rows, o.alternatives = groupPlans(rec)
 	for i := range o.rows {
 		r := &o.rows[i]
-		if isUnfinished(rec) {
+		if isUnfinished(rec.Run) {
 			r.problems = append(r.problems, problem{status: statusFailed, code: "unfinished", text: "the run has no recorded result"})
 		}
 		for _, plan := range r.plans {

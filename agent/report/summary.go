@@ -24,8 +24,10 @@ func addSummary(d *document, rec record.Record, o overview) {
 		d.addParagraph(styled(toneWarning, "No targets: no policy task matched a target, so nothing was inspected or planned."))
 		return
 	}
-	d.addBreak()
-	d.addTable(overviewTable(rec, o))
+	if !isUnfinished(rec.Run) { // its counts are unknown
+		d.addBreak()
+		d.addTable(overviewTable(rec, o))
+	}
 	addProblems(d, o.problems)
 }
 

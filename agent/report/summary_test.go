@@ -115,7 +115,7 @@ func TestUnfinishedRun(t *testing.T) {
 	rec.DryRun, rec.Run.Mode, rec.Run.Outcome = false, "apply", ledger.Unfinished
 	for _, format := range []Format{Text, Markdown, HTML} {
 		text := render(t, rec, Options{Format: format})
-		if !strings.Contains(text, "may have changed systems") || !strings.Contains(text, "FAILED") || strings.Contains(text, "othing was changed") {
+		if !strings.Contains(text, "may have changed systems") || !strings.Contains(text, "FAILED") || strings.Contains(text, "othing was changed") || strings.Contains(text, "DELETED") {
 			t.Errorf("%s report:\n%s", format, text)
 		}
 	}
