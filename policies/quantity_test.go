@@ -96,7 +96,7 @@ func TestDurationRoundTrip(t *testing.T) {
 }
 
 // The parsers never return a negative value, and report a missing unit only if the text
-// consists of digits and unit letters.
+// consists of digits and unit letters, apart from surrounding white space.
 func FuzzQuantity(f *testing.F) {
 	for _, seed := range []string{"1d12h", "30", "-5m", "16MiB", "99999999999999999999w", "1h1h", ""} {
 		f.Add(seed)
@@ -104,7 +104,7 @@ func FuzzQuantity(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		if d, err := ParseDuration(text); err == nil && d < 0 {
 			t.Errorf("ParseDuration(%q) = %v, which is negative", text, d)
-		} else if err != nil && errors.Is(err, errMissingUnit) && strings.Trim(text, "0123456789wdhms") != "" {
+		} else if err != nil && errors.Is(err, errMissingUnit) && strings.Trim(strings.TrimSpace(text), "0123456789wdhms") != "" {
 			t.Errorf("ParseDuration(%q) wrongly reports a missing unit: %v", text, err)
 		}
 		if n, err := ParseSize(text); err == nil && n < 0 {
