@@ -207,8 +207,8 @@ func TestPlanWithoutLog(t *testing.T) {
 // A chart without data is omitted together with its heading.
 func TestEmptyChartsOmitted(t *testing.T) {
 	r := fixture.Figure1() // an IBM i plan with a chart of six receivers
-	r.Targets[0].Charts = []record.Chart{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Nobody knows"}}
-	if text := render(t, r, Options{Detail: Details}); strings.Contains(text, "No values") || strings.Contains(text, "No rows") || strings.Contains(text, "Nobody knows") {
+	r.Targets[0].Charts = []record.Chart{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Unknown kind"}}
+	if text := render(t, r, Options{Detail: Details}); strings.Contains(text, "No values") || strings.Contains(text, "No rows") || strings.Contains(text, "Unknown kind") {
 		t.Errorf("the title of an empty chart appears in:\n%s", text)
 	}
 }
