@@ -181,8 +181,9 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 			t.Parallel()
 			ct := newCrashTest(newFixture(t, "saves", 1))
 			first, logPath := ct.startAndSuspend(trigger(ct), "--lease", "2s")
-			before := countDeletes(t, logPath)
-			// Wait until the lease of the suspended apply has expired.
+			outputBefore, err := os.ReadFile(logPath)
+			ct.must(err)
+			// Wait until the leases of the suspended apply have expired.
 			eventually(t, time.Minute, ct.describeActiveLease)
 			// startSeq is the number of the newest audit log row. The second apply counts
 			// as having acquired the lease once it has added two more rows.
@@ -202,10 +203,13 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 			if status == 0 || !strings.Contains(string(output), "the lease is lost") {
 				t.Errorf("the resumed apply exited with %d: %s", status, output)
 			}
-			if extra := countDeletes(t, logPath) - before; extra > 1 { // one deletion may have been in progress
+			if extra := countDeletes(output) - countDeletes(outputBefore); extra > 1 { // one deletion may have been in progress
 				t.Errorf("%d receivers were deleted after the lease expired: %s", extra, output)
 			}
-			if status := second.wait(); status != 0 && !strings.Contains(second.out.String(), "outcome-unknown") {
+			switch status := second.wait(); {
+			case status == 0 && countDeletes(second.out.Bytes()) == 0:
+				t.Errorf("the second apply deleted no receivers: %s", &second.out)
+			case status != 0 && !strings.Contains(second.out.String(), "outcome-unknown"):
 				t.Errorf("the second apply exited with %d: %s", status, &second.out)
 			}
 			ct.applyAndCheck()
@@ -215,13 +219,14 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 }
 
 // startAndSuspend starts an apply with extraArgs and suspends it as soon as trigger
-// reports true. It retries with a new apply until one is suspended while holding its
-// lease. An apply that is suspended while changing the target also keeps the estate
-// locked. startAndSuspend returns the process and the path of its output file.
+// reports true. The signal can arrive late, so it retries with a new apply until one is
+// suspended with the trigger still true, its lease held and deletions still to do. An
+// apply that is suspended while changing the target also keeps the estate locked.
+// startAndSuspend returns the process and the path of its output file.
 func (ct *crashTest) startAndSuspend(trigger func() bool, extraArgs ...string) (p *process, logPath string) {
 	ct.t.Helper()
 	logPath = ct.path("first.log")
-	for range 100 { // polling can miss the moment
+	for range 100 {
 		ct.runWorkload()
 		p = ct.command(ct.applyArgs(extraArgs...)...)
 		logFile, err := os.Create(logPath)
@@ -233,8 +238,10 @@ func (ct *crashTest) startAndSuspend(trigger func() bool, extraArgs ...string) (
 		for !trigger() && p.isRunning() {
 			time.Sleep(100 * time.Microsecond)
 		}
+		ct.suspend(p)
+		isMidRun := ct.hasTwoDeletesLeft(logPath) && trigger() && ct.describeActiveLease() != ""
 		ct.closeDatabase()
-		if ct.suspend(p) {
+		if isMidRun && ct.isLedgerWritable() {
 			return p, logPath
 		}
 		_ = p.Process.Signal(syscall.SIGCONT)
@@ -250,20 +257,28 @@ func (ct *crashTest) startAndSuspend(trigger func() bool, extraArgs ...string) (
 	return nil, ""
 }
 
-// suspend sends SIGSTOP to p and reports whether p still holds its lease, without having
-// the ledger locked.
-func (ct *crashTest) suspend(p *process) bool {
+// suspend sends SIGSTOP to p and waits until p has stopped or exited.
+func (ct *crashTest) suspend(p *process) {
 	ct.t.Helper()
-	if p.Process.Signal(syscall.SIGSTOP) != nil {
-		return false
-	}
+	_ = p.Process.Signal(syscall.SIGSTOP) // it may have exited already
 	eventually(ct.t, time.Minute, func() string {
 		if !p.isRunning() {
 			return ""
 		}
 		return "the process has not stopped"
 	})
-	return ct.describeActiveLease() != "" && ct.isLedgerWritable()
+}
+
+// hasTwoDeletesLeft reports whether the apply that writes logPath has at least two
+// receivers left to delete. A resumed apply may finish one deletion, so only a second shows
+// that it ignores its lease.
+func (ct *crashTest) hasTwoDeletesLeft(logPath string) bool {
+	ct.t.Helper()
+	output, err := os.ReadFile(logPath)
+	ct.must(err)
+	// The simulator removes the files of deleted receivers only after the last deletion.
+	detached := len(ct.receivers()) - 1
+	return detached-countDeletes(output) >= 2
 }
 
 // isRunning reports whether the process has neither stopped (state T in /proc) nor exited
@@ -288,13 +303,13 @@ func (ct *crashTest) isLedgerWritable() bool {
 	return err == nil
 }
 
-// describeActiveLease describes the lease that an apply currently holds, or returns "" if
-// there is none.
+// describeActiveLease describes the active lease that expires last, or returns "" if there
+// is none. An apply holds two leases, which it renews at slightly different times.
 func (ct *crashTest) describeActiveLease() string {
 	ct.t.Helper()
 	defer ct.closeDatabase()
 	var until int64
-	const query = "SELECT coalesce(max(until), 0) FROM lease WHERE task = 'apply' AND holder <> ''"
+	const query = "SELECT coalesce(max(until), 0) FROM lease WHERE holder <> ''"
 	ct.must(ct.database().QueryRowContext(ct.t.Context(), query).Scan(&until))
 	if left := time.Until(time.Unix(0, until)); left > 0 {
 		return fmt.Sprintf("the lease is held for another %s", left)
@@ -309,22 +324,11 @@ func (ct *crashTest) hasOpenDelete() bool {
 	return ct.database().QueryRowContext(ct.t.Context(), query).Scan(&n) == nil && n > 0
 }
 
-// countDeletes counts the successful deletions of receivers (command DLTJRNRCV) in a log
-// file.
-func countDeletes(t *testing.T, logPath string) int {
-	t.Helper()
-	text, err := os.ReadFile(logPath)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := 0
-	for line := range strings.Lines(string(text)) {
-		if strings.Contains(line, "action=") && strings.Contains(line, "DLTJRNRCV") && strings.Contains(line, "outcome=done") {
-			n++
-		}
-	}
-	return n
-}
+// deleteLogPattern matches the debug log line for a deleted receiver (message CPC2191).
+var deleteLogPattern = regexp.MustCompile(`DBG action .* outcome=done evidence="CPC2191: `)
+
+// countDeletes counts the receivers that an apply deleted, according to its output.
+func countDeletes(output []byte) int { return len(deleteLogPattern.FindAll(output, -1)) }
 
 // While an apply has the estate (the simulated systems) locked, "mqhk target record"
 // fails and reports the lock. It succeeds after the apply has ended.
