@@ -22,7 +22,7 @@ import (
 // systemd's default TimeoutStopSec of 90 s, after which the process is killed.
 const DefaultStopTimeout = time.Minute
 
-// Agent runs tasks on their schedules. All fields except StopTimeout are required.
+// Agent runs tasks on their schedules. StopTimeout and OnResult are optional.
 type Agent struct {
 	Tasks  []Task
 	Ledger Ledger
@@ -32,6 +32,17 @@ type Agent struct {
 	// StopTimeout is how long Serve waits for runs to end after its context is cancelled.
 	// 0 means DefaultStopTimeout.
 	StopTimeout time.Duration
+	// OnResult is called after each run, possibly concurrently. It must not block.
+	OnResult func(Result)
+}
+
+// Result is the result of a scheduled run.
+type Result struct {
+	Scheduled ScheduledRun
+	Record    record.Record // has no targets if the run failed before it claimed any
+	Err       error
+	Elapsed   time.Duration
+	Stopped   bool // the agent was stopped during the run
 }
 
 // StopTimeoutError means that runs were still in progress when the stop timeout expired.

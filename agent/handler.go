@@ -138,7 +138,11 @@ func (h *handler) runOnce(ctx context.Context, scheduled ScheduledRun) record.Re
 	if runCtx.Err() != nil && errors.Is(err, runCtx.Err()) {
 		err = fmt.Errorf("%w: %w", err, context.Cause(runCtx))
 	}
-	h.logResult(ctx, scheduled, runResult{record: rec, err: err, elapsed: elapsed, stopped: ctx.Err() != nil})
+	result := Result{Scheduled: scheduled, Record: rec, Err: err, Elapsed: elapsed, Stopped: ctx.Err() != nil}
+	h.logResult(ctx, result)
+	if h.OnResult != nil {
+		h.OnResult(result)
+	}
 	return rec
 }
 

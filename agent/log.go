@@ -15,20 +15,12 @@ import (
 	"github.com/mqhk/mqhk/internal/repeat"
 )
 
-// runResult is the result of one scheduled run, as it is logged.
-type runResult struct {
-	record  record.Record
-	err     error
-	elapsed time.Duration
-	stopped bool // the agent was stopped during the run
-}
-
 // logMessage returns the log level and message for the result.
-func (r runResult) logMessage() (slog.Level, string) {
-	switch outcome := r.record.Run.Outcome; {
-	case r.stopped && r.err != nil:
+func (r Result) logMessage() (slog.Level, string) {
+	switch outcome := r.Record.Run.Outcome; {
+	case r.Stopped && r.Err != nil:
 		return slog.LevelWarn, "run stopped"
-	case r.err != nil || outcome == run.Failed:
+	case r.Err != nil || outcome == run.Failed:
 		return slog.LevelError, "run failed"
 	case outcome == run.Skipped:
 		return slog.LevelInfo, "run skipped: locked by another agent"
@@ -41,8 +33,8 @@ func (r runResult) logMessage() (slog.Level, string) {
 
 // outcome returns the run's outcome. A run that succeeded but returned an error, for
 // example because it could not be recorded, counts as failed.
-func (r runResult) outcome() string {
-	if outcome := r.record.Run.Outcome; r.err == nil || outcome != run.Applied && outcome != run.Planned {
+func (r Result) outcome() string {
+	if outcome := r.Record.Run.Outcome; r.Err == nil || outcome != run.Applied && outcome != run.Planned {
 		return outcome
 	}
 	return run.Failed
@@ -63,15 +55,16 @@ func warningCodes(rec record.Record) string {
 }
 
 // logResult logs the result of a run, followed by the details for each target.
-func (h *handler) logResult(ctx context.Context, scheduled ScheduledRun, result runResult) {
+func (h *handler) logResult(ctx context.Context, result Result) {
+	scheduled := result.Scheduled
 	level, message := result.logMessage()
-	attrs := append(scheduled.Task.logAttrs(), "run", result.record.Run.ID, "key", scheduled.Key, "mode", scheduled.Task.modeName(),
-		"dur", result.elapsed.Round(time.Millisecond), "outcome", result.outcome())
-	if scheduled.Task.Mode() == connect.Apply && len(result.record.Targets) > 0 {
-		summary := Summarize(result.record)
+	attrs := append(scheduled.Task.logAttrs(), "run", result.Record.Run.ID, "key", scheduled.Key, "mode", scheduled.Task.modeName(),
+		"dur", result.Elapsed.Round(time.Millisecond), "outcome", result.outcome())
+	if scheduled.Task.Mode() == connect.Apply && len(result.Record.Targets) > 0 {
+		summary := Summarize(result.Record)
 		attrs = append(attrs, "deleted", summary.CompletedDeletes, "saved", summary.Archived, "freed", summary.BytesFreed)
 	}
-	if codes := warningCodes(result.record); result.record.Run.Outcome == run.Partial && codes != "" {
+	if codes := warningCodes(result.Record); result.Record.Run.Outcome == run.Partial && codes != "" {
 		attrs = append(attrs, "warnings", codes)
 	}
 	if scheduled.Late > 0 {
@@ -81,11 +74,11 @@ func (h *handler) logResult(ctx context.Context, scheduled ScheduledRun, result 
 	if scheduled.Coalesced > 0 {
 		attrs = append(attrs, "made_up", scheduled.Coalesced)
 	}
-	if result.err != nil {
-		attrs = append(attrs, "err", result.err)
+	if result.Err != nil {
+		attrs = append(attrs, "err", result.Err)
 	}
 	h.Log.Log(ctx, level, message, attrs...) //nolint:sloglint // the message is one of a few constants
-	h.logTargets(scheduled, result.record)
+	h.logTargets(scheduled, result.Record)
 }
 
 // logTargets logs skipped and failed targets and critical findings.

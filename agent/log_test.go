@@ -65,8 +65,8 @@ policy "late" {
 		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: logs.logger(), Run: func(_ context.Context, scheduled ScheduledRun) (record.Record, error) {
 			result := results[scheduled.Key]
 			time.Sleep(1500 * time.Millisecond)
-			result.record.Run.ID = "run-of-" + scheduled.Key
-			return result.record, result.err
+			result.Record.Run.ID = "run-of-" + scheduled.Key
+			return result.Record, result.Err
 		}}
 		if err := serve(t, 110*time.Minute, a); err != nil {
 			t.Error(err)
@@ -79,7 +79,7 @@ policy "late" {
 // cannedResults returns one run result of each kind. The map is indexed by the run's key,
 // which is its scheduled time. For a schedule with fixed hours, such as "37 2 * * *",
 // that is local time without an offset.
-func cannedResults() map[string]runResult {
+func cannedResults() map[string]Result {
 	newRecord := func(outcome string, targets ...record.Target) record.Record {
 		return record.Record{Run: record.Run{Outcome: outcome}, Targets: targets}
 	}
@@ -98,17 +98,17 @@ func cannedResults() map[string]runResult {
 	locked.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "held by other@host", AlreadyRun: false}}
 	alreadyRun := newRecord(run.Skipped)
 	alreadyRun.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "this firing was run already", AlreadyRun: true}}
-	return map[string]runResult{
-		"2000-01-01T00:15:00Z": {record: newRecord(run.Planned)},
-		"2000-01-01T00:30:00Z": {record: newRecord(run.Partial, withFindings)},
-		"2000-01-01T00:45:00Z": {record: newRecord(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
-		"2000-01-01T01:00:00Z": {err: errors.New("starting plugin journal: no such file")},
-		"2000-01-01T01:15:00Z": {record: locked},
-		"2000-01-01T01:30:00Z": {record: alreadyRun},
+	return map[string]Result{
+		"2000-01-01T00:15:00Z": {Record: newRecord(run.Planned)},
+		"2000-01-01T00:30:00Z": {Record: newRecord(run.Partial, withFindings)},
+		"2000-01-01T00:45:00Z": {Record: newRecord(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
+		"2000-01-01T01:00:00Z": {Err: errors.New("starting plugin journal: no such file")},
+		"2000-01-01T01:15:00Z": {Record: locked},
+		"2000-01-01T01:30:00Z": {Record: alreadyRun},
 		// The run succeeded but could not be recorded, so it counts as failed.
-		"2000-01-01T01:45:00Z": {record: newRecord(run.Applied, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
+		"2000-01-01T01:45:00Z": {Record: newRecord(run.Applied, record.Target{Name: "ORDERS"}), Err: errors.New("recording the run: the disk is full")},
 		// A partial apply logs its counts and warnings.
-		"2000-01-01T02:37": {record: newRecord(run.Partial, partial)},
+		"2000-01-01T02:37": {Record: newRecord(run.Partial, partial)},
 	}
 }
 
