@@ -8,6 +8,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -22,7 +23,7 @@ import (
 // systemd's default TimeoutStopSec of 90 s, after which the process is killed.
 const DefaultStopTimeout = time.Minute
 
-// Agent runs tasks on their schedules. StopTimeout and OnResult are optional.
+// Agent runs tasks on their schedules. StopTimeout, OnResult and Reloads are optional.
 type Agent struct {
 	Tasks  []Task
 	Ledger Ledger
@@ -34,6 +35,8 @@ type Agent struct {
 	StopTimeout time.Duration
 	// OnResult is called after each run, possibly concurrently. It must not block.
 	OnResult func(Result)
+	// Reloads delivers lists of tasks that replace Tasks.
+	Reloads <-chan []Task
 }
 
 // Result is the result of a scheduled run.
@@ -69,11 +72,13 @@ func (a *Agent) Serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.logSchedules(ctx, entries)
+	a.logSchedules(ctx, "agent started", a.Tasks)
+	updates := make(chan []schedule.Entry)
+	go h.forwardReloads(ctx, updates)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		schedule.Loop(ctx, entries, a.Clock, h)
+		schedule.Loop(ctx, entries, updates, a.Clock, h)
 		h.pendingWrites.Wait()
 	}()
 	<-ctx.Done()
@@ -106,16 +111,37 @@ func (h *handler) loadEntries(ctx context.Context) ([]schedule.Entry, error) {
 			return nil, err
 		}
 		h.unfinished[t.Name()] = history.unfinished
-		entries = append(entries, schedule.Entry{
-			Name:     t.Name(),
-			Schedule: t.parsed,
-			Jitter:   t.Schedule.Jitter,
-			Overlap:  t.overlap(),
-			CatchUp:  t.Schedule.CatchUpWithin,
-			Last:     history.handledUntil,
-		})
+		entry := t.entry()
+		entry.Last = history.handledUntil
+		entries = append(entries, entry)
 	}
 	return entries, nil
+}
+
+// forwardReloads passes each reloaded list of tasks to the handler and to the schedule
+// loop, until ctx is cancelled. A new task has no missed runs.
+func (h *handler) forwardReloads(ctx context.Context, updates chan<- []schedule.Entry) {
+	for {
+		var tasks []Task
+		select {
+		case <-ctx.Done():
+			return
+		case tasks = <-h.Reloads:
+		}
+		h.addTasks(tasks)
+		var entries []schedule.Entry
+		for _, t := range tasks {
+			if len(t.Targets) > 0 {
+				entries = append(entries, t.entry())
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case updates <- entries:
+			h.logSchedules(ctx, "configuration reloaded", tasks)
+		}
+	}
 }
 
 // ScheduledRun is a run of a task that is due.
@@ -136,6 +162,10 @@ type ScheduledRun struct {
 // When ctx is cancelled, the Runner finishes its current action, records the run and
 // returns. If the process dies, its claims expire after [LeaseTTL].
 type Runner func(ctx context.Context, scheduled ScheduledRun) (record.Record, error)
+
+// ErrUnscheduled is returned by a [Runner] if a reload has removed the run's task or
+// targets since the run became due.
+var ErrUnscheduled = errors.New("the task is no longer scheduled on this target")
 
 // LeaseTTL is how long a claim, which the ledger stores as a lease on the target, lasts
 // unless it is renewed.

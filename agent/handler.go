@@ -25,26 +25,48 @@ import (
 // other.
 type handler struct {
 	*Agent
-	tasks         map[string]Task                // by task name
-	unfinished    map[string][]string            // by task name: keys of the runs that were unfinished at startup
-	targetLocks   map[string]*semaphore.Weighted // by target name: held during a run in apply mode
-	pendingWrites sync.WaitGroup                 // goroutines that record skipped runs in the ledger
+	unfinished    map[string][]string // by task name: keys of the runs that were unfinished at startup
+	pendingWrites sync.WaitGroup      // goroutines that record skipped runs in the ledger
 
 	mu            sync.Mutex
-	active        []string                 // runs in progress, as "task key"
-	skipsRecorded map[string]chan struct{} // by task name: closed when the task's skipped runs are in the ledger
+	tasks         map[string]Task                // by task name; the latest version of each
+	targetLocks   map[string]*semaphore.Weighted // by target name: held during a run in apply mode
+	active        []string                       // runs in progress, as "task key"
+	skipsRecorded map[string]chan struct{}       // by task name: closed when the task's skipped runs are in the ledger
 }
 
 func newHandler(a *Agent) *handler {
 	h := &handler{Agent: a, tasks: make(map[string]Task), unfinished: make(map[string][]string), skipsRecorded: make(map[string]chan struct{})}
 	h.targetLocks = make(map[string]*semaphore.Weighted)
-	for _, t := range a.Tasks {
+	h.addTasks(a.Tasks)
+	return h
+}
+
+// addTasks adds tasks, replacing those with the same names. Tasks that a reload has removed
+// stay, because a run of theirs may be about to start.
+func (h *handler) addTasks(tasks []Task) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, t := range tasks {
 		h.tasks[t.Name()] = t
 		for _, target := range t.Targets {
-			h.targetLocks[target.Name] = semaphore.NewWeighted(1)
+			if h.targetLocks[target.Name] == nil {
+				h.targetLocks[target.Name] = semaphore.NewWeighted(1)
+			}
 		}
 	}
-	return h
+}
+
+func (h *handler) task(name string) Task {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.tasks[name]
+}
+
+func (h *handler) targetLock(name string) *semaphore.Weighted {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.targetLocks[name]
 }
 
 func (h *handler) activeRuns() []string {
@@ -72,7 +94,7 @@ func (h *handler) trackRun(scheduled ScheduledRun) (untrack func()) {
 // locked by a lease in the ledger that a dead process left behind; Fire then waits for
 // the lease to expire and retries once.
 func (h *handler) Fire(ctx context.Context, due schedule.Due) {
-	scheduled := h.tasks[due.Entry].newScheduledRun(due, h.Clock.Now())
+	scheduled := h.task(due.Entry).newScheduledRun(due, h.Clock.Now())
 	defer h.trackRun(scheduled)()
 	if !h.waitForSkips(ctx, due.Entry) {
 		return
@@ -111,15 +133,15 @@ func (h *handler) lockTargets(ctx context.Context, t Task) (unlock func(), err e
 	names = slices.Compact(names)
 	release := func(held []string) {
 		for _, name := range held {
-			h.targetLocks[name].Release(1)
+			h.targetLock(name).Release(1)
 		}
 	}
 	for i, name := range names {
-		if h.targetLocks[name].TryAcquire(1) {
+		if h.targetLock(name).TryAcquire(1) {
 			continue
 		}
 		h.Log.Info("waiting for another task on this target", append(t.logAttrs(), "busy_target", name)...)
-		if err := h.targetLocks[name].Acquire(ctx, 1); err != nil {
+		if err := h.targetLock(name).Acquire(ctx, 1); err != nil {
 			release(names[:i])
 			return nil, err
 		}
@@ -134,6 +156,10 @@ func (h *handler) runOnce(ctx context.Context, scheduled ScheduledRun) record.Re
 	defer cancel()
 	start := h.Clock.Now()
 	rec, err := h.Run(runCtx, scheduled)
+	if errors.Is(err, ErrUnscheduled) {
+		h.Log.Info("run cancelled by a configuration change", append(scheduled.Task.logAttrs(), "key", scheduled.Key)...)
+		return rec
+	}
 	elapsed := h.Clock.Now().Sub(start)
 	if runCtx.Err() != nil && errors.Is(err, runCtx.Err()) {
 		err = fmt.Errorf("%w: %w", err, context.Cause(runCtx))
@@ -169,7 +195,7 @@ func (h *handler) isRecorded(ctx context.Context, scheduled ScheduledRun, target
 
 // OnPanic logs a run that panicked.
 func (h *handler) OnPanic(due schedule.Due, err error) {
-	t := h.tasks[due.Entry]
+	t := h.task(due.Entry)
 	h.Log.Error("run panicked; this is a bug in mqhk", append(t.logAttrs(), "key", due.Occurrence.Key, "err", err)...)
 }
 

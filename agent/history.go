@@ -94,7 +94,7 @@ const maxRecordedSkips = 100
 // [schedule.Loop] must not be blocked. The task's next run waits for the writes (see
 // [handler.waitForSkips]), so the task's newest ledger row is always its newest run.
 func (h *handler) OnSkip(skipped schedule.Skipped) {
-	t := h.tasks[skipped.Entry]
+	t := h.task(skipped.Entry)
 	first, last := skipped.Occurrences[0], skipped.Occurrences[len(skipped.Occurrences)-1]
 	h.Log.Warn("scheduled runs skipped", append(t.logAttrs(), "why", string(skipped.Reason), "firings", len(skipped.Occurrences), "and_before", skipped.Truncated, "first", first.Key, "last", last.Key)...)
 	h.mu.Lock()

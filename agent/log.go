@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/repeat"
 )
@@ -107,17 +106,12 @@ func (h *handler) logTargets(scheduled ScheduledRun, rec record.Record) {
 }
 
 // logSchedules logs the mode and next start of each task, so that a wrong time zone or
-// mode is noticed before the first run.
-func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
-	byName := make(map[string]schedule.Entry)
-	for _, e := range entries {
-		byName[e.Name] = e
-	}
-	applying := 0
-	for _, t := range a.Tasks {
+// mode is noticed before the first run. It then logs message with the totals.
+func (a *Agent) logSchedules(ctx context.Context, message string, tasks []Task) {
+	scheduled, applying := 0, 0
+	for _, t := range tasks {
 		log := a.Log.With(t.logAttrs()...)
-		entry, ok := byName[t.Name()]
-		if !ok {
+		if len(t.Targets) == 0 {
 			level := slog.LevelDebug
 			if t.warnUnmatched {
 				level = slog.LevelWarn
@@ -127,7 +121,7 @@ func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
 		}
 		attrs := []any{"mode", t.modeName(), "cron", t.Schedule.Cron, "timezone", t.Schedule.Timezone}
 		// Log the first start after now, if there is one.
-		for _, due := range entry.Upcoming(a.Clock.Now().Add(time.Nanosecond), 1) {
+		for _, due := range t.entry().Upcoming(a.Clock.Now().Add(time.Nanosecond), 1) {
 			attrs = append(attrs, "next", due.Start.Format(time.RFC3339), "next_utc", due.Start.UTC().Format(time.RFC3339))
 		}
 		level := slog.LevelInfo
@@ -135,11 +129,12 @@ func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
 			level, attrs = slog.LevelWarn, append(attrs, "warning", warning, "at", t.Schedule.At.String())
 		}
 		log.Log(ctx, level, "task scheduled", attrs...)
+		scheduled++
 		if t.Mode() == connect.Apply {
 			applying++
 		}
 	}
-	a.Log.Info("agent started", "tasks", len(entries), "in_mode_apply", applying)
+	a.Log.Info(message, "tasks", scheduled, "in_mode_apply", applying) //nolint:sloglint // one of two constants
 }
 
 // logAttrs returns the attributes included in every log record of a task.

@@ -111,6 +111,11 @@ func (t Task) targetNames() string {
 	return strings.Join(names, ",")
 }
 
+// entry returns the task's entry for [schedule.Loop], without its last run.
+func (t Task) entry() schedule.Entry {
+	return schedule.Entry{Name: t.Name(), Schedule: t.parsed, Jitter: t.Schedule.Jitter, Overlap: t.overlap(), CatchUp: t.Schedule.CatchUpWithin}
+}
+
 // overlap returns what to do when a run is due while the task's previous run is still in
 // progress.
 func (t Task) overlap() schedule.Overlap {

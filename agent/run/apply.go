@@ -314,8 +314,11 @@ func (a *applier) mergeRound(later record.Target) {
 // checkConfig returns a *StopError if the configuration on disk differs from the one that
 // this run uses.
 func (a *applier) checkConfig() error {
-	if a.ConfigChanged != nil && a.ConfigChanged() {
-		return stopErrorf(finding.ConfigChanged, "%s: the configuration files have changed since mqhk started; all actions are blocked until it is restarted", a.job.target.Name)
+	if a.CheckConfig == nil {
+		return nil
+	}
+	if err := a.CheckConfig(); err != nil {
+		return stopErrorf(finding.ConfigChanged, "%s: %v", a.job.target.Name, err)
 	}
 	return nil
 }

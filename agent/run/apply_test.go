@@ -310,9 +310,11 @@ func TestConfigChangedDuringRun(t *testing.T) {
 	before := len(fixture.receivers())
 	opts := fixture.options(connect.Apply, "unsaved")
 	checks := 0
-	opts.ConfigChanged = func() bool {
-		checks++
-		return checks > 1 // the first check, right after planning, still passes
+	opts.CheckConfig = func() error {
+		if checks++; checks == 1 { // right after planning
+			return nil
+		}
+		return errors.New("the configuration files have changed")
 	}
 	rec, err := Run(t.Context(), opts)
 	fixture.must(err)

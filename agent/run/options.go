@@ -54,10 +54,9 @@ type Options struct {
 	// all of them permit it. It is required: without it, [Plan], [PlanToSave] and [Run]
 	// return [ErrNoConstraints].
 	Constraints func(mq.Target) []Constraint
-	// ConfigChanged reports whether the configuration files differ from those that these
-	// options were built from. An apply calls it before each action or batch of deletions
-	// and stops if they do. It is nil if there are no such files.
-	ConfigChanged func() bool
+	// CheckConfig returns an error if these options may no longer match the configuration
+	// files. All actions are then blocked. It may be nil.
+	CheckConfig func() error
 	// Key identifies a scheduled run, so that it is performed only once. It is empty for
 	// a manual run. Late is set if the run makes up for a missed scheduled run.
 	Key  string

@@ -47,6 +47,18 @@ func newEntryState(e Entry, now time.Time) *entryState {
 	return state
 }
 
+// update replaces the entry's settings. If its schedule has changed, the past occurrences
+// of the new schedule do not count as missed.
+func (state *entryState) update(e Entry, now time.Time) {
+	previous := state.next
+	state.Entry = e
+	state.findNext()
+	if previous == nil || state.next == nil || !state.next.Occurrence.At.Equal(previous.Occurrence.At) {
+		state.handled = now
+		state.findNext()
+	}
+}
+
 // rewind adjusts the state after the clock has been set back; now is the new time.
 func (state *entryState) rewind(now time.Time) {
 	if state.handled.After(now) {

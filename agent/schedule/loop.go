@@ -47,7 +47,9 @@ type Handler interface {
 // A run that is due while the entry's previous run is in progress may be queued (see
 // [Entry.Overlap]). After cancellation, a queued run is neither started nor reported; the
 // next call of Loop counts that run as missed.
-func Loop(ctx context.Context, entries []Entry, clock Clock, handler Handler) {
+//
+// Each list received from updates, which may be nil, replaces the entries.
+func Loop(ctx context.Context, entries []Entry, updates <-chan []Entry, clock Clock, handler Handler) {
 	l := &loop{clock: clock, handler: handler, finished: make(chan *entryState), lastNow: clock.Now()}
 	for _, e := range entries {
 		l.entries = append(l.entries, newEntryState(e, l.lastNow))
@@ -58,6 +60,8 @@ func Loop(ctx context.Context, entries []Entry, clock Clock, handler Handler) {
 		case <-ctx.Done():
 		case state := <-l.finished:
 			l.finishRun(ctx, state)
+		case entries := <-updates:
+			l.replaceEntries(entries)
 		case <-l.clock.After(l.untilNext()):
 		}
 	}
@@ -76,6 +80,30 @@ type loop struct {
 	finished chan *entryState // receives an entry when its run ends
 	active   int              // number of runs in progress
 	lastNow  time.Time        // the previous clock reading
+}
+
+// replaceEntries replaces the loop's entries. An entry that keeps its name keeps its run in
+// progress and its position in the schedule, so that no run is lost or repeated.
+func (l *loop) replaceEntries(entries []Entry) {
+	now := l.clock.Now()
+	removed := make(map[string]*entryState, len(l.entries))
+	for _, state := range l.entries {
+		removed[state.Name] = state
+	}
+	l.entries = nil
+	for _, e := range entries {
+		state, ok := removed[e.Name]
+		if ok {
+			state.update(e, now)
+			delete(removed, e.Name)
+		} else {
+			state = newEntryState(e, now)
+		}
+		l.entries = append(l.entries, state)
+	}
+	for _, state := range removed {
+		state.queued = nil
+	}
 }
 
 // startDue starts the run that is due for each entry, if any, and reports missed

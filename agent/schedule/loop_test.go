@@ -96,7 +96,7 @@ func runLoop(t *testing.T, calls *recorder, entries []Entry, scenario func(*adju
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})
 		go func() {
-			Loop(ctx, entries, Clock{Now: clock.now, After: time.After}, calls)
+			Loop(ctx, entries, nil, Clock{Now: clock.now, After: time.After}, calls)
 			close(ended)
 		}()
 		scenario(clock)
@@ -300,7 +300,7 @@ func TestLoopNinetyNights(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 90*24*time.Hour)
 		defer cancel()
 		clock := Clock{Now: func() time.Time { clockReads.Add(1); return time.Now() }, After: time.After}
-		Loop(ctx, []Entry{{Name: "n", Schedule: mustParse(t, "30 2 * * *", "Europe/Berlin"), Jitter: time.Hour}}, clock, calls)
+		Loop(ctx, []Entry{{Name: "n", Schedule: mustParse(t, "30 2 * * *", "Europe/Berlin"), Jitter: time.Hour}}, nil, clock, calls)
 	})
 	if len(calls.lines) != 180 {
 		t.Errorf("%d lines, want a begin and an end for each of 90 nights", len(calls.lines))
@@ -318,7 +318,7 @@ func TestLoopGoexit(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 11*time.Minute)
 		defer cancel()
 		var h goexitHandler
-		Loop(ctx, []Entry{newEntry(t, "*/5 * * * *")}, SystemClock(), &h)
+		Loop(ctx, []Entry{newEntry(t, "*/5 * * * *")}, nil, SystemClock(), &h)
 		if h.runs.Load() != 2 {
 			t.Errorf("%d runs, want 2", h.runs.Load())
 		}
@@ -344,7 +344,7 @@ func TestLoopStops(t *testing.T) {
 		e.Overlap = Queue
 		h := &cancelAwareHandler{}
 		time.AfterFunc(11*time.Minute, func() { cancel(cause) })
-		Loop(ctx, []Entry{e}, SystemClock(), h)
+		Loop(ctx, []Entry{e}, nil, SystemClock(), h)
 		if got := time.Now().UTC().Format(time.TimeOnly); got != "00:11:00" || h.runs.Load() != 1 {
 			t.Errorf("Loop returned at %s after %d runs, want 00:11:00 and 1 run", got, h.runs.Load())
 		}
@@ -375,7 +375,7 @@ func TestSimulatedClock(t *testing.T) {
 		a, b := newEntry(t, "0 2 * * *"), newEntry(t, "0 1,2 * * *")
 		b.Name = "nightly/b"
 		calls := &recorder{duration: time.Hour, now: clock.Now}
-		Loop(ctx, []Entry{a, b}, clock, calls)
+		Loop(ctx, []Entry{a, b}, nil, clock, calls)
 		checkLines(t, calls.lines,
 			"05T01:00:00 nightly/b runs 2026-01-05T01:00", "05T01:00:00 nightly/b ends, stopped: false",
 			"05T02:00:00 nightly/a runs 2026-01-05T02:00", "05T02:00:00 nightly/a ends, stopped: false",

@@ -108,17 +108,14 @@ func (s *Service) loadEmergencyConfig() *policies.Configuration {
 	return policies.LoadPartial(s.Checks(), path)
 }
 
-// watchConfig returns a function that reports whether the configuration has changed since
-// this call. It covers the configuration files and those --policy arguments in policyArgs
-// that name files. Call watchConfig before reading the files, so that a concurrent edit
-// counts as a change.
-func (s *Service) watchConfig(policyArgs []string) (changed func() bool) {
+// configFingerprint returns a hash of the configuration files and of those --policy
+// arguments in policyArgs that name files.
+func (s *Service) configFingerprint(policyArgs []string) string {
 	paths := slices.DeleteFunc(slices.Clone(policyArgs), func(arg string) bool { return !policies.IsFile(arg) })
 	if path, ok := s.FindConfig(); ok {
 		paths = append(paths, path)
 	}
-	initial := policies.Fingerprint(paths...)
-	return func() bool { return policies.Fingerprint(paths...) != initial }
+	return policies.Fingerprint(paths...)
 }
 
 // SelectPolicies returns the policies with the given names or in the given files. Without

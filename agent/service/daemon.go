@@ -4,68 +4,139 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/policies"
 )
 
-// WithAgent sets up the daemon that runs the selected policies on their schedules, and
-// passes it to serve. The ledger stays open until serve returns.
-func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func(*agent.Agent) error) error {
-	sess, err := s.newSession(ctx, selection)
-	if err != nil {
-		return err
-	}
-	return sess.withAgent(ctx, selection, serve)
+// Daemon runs the selected policies on their schedules, and reloads the configuration when
+// it changes. Its methods may be called concurrently, except where noted.
+type Daemon struct {
+	// Agent is the scheduler. A simulation replaces its clock before calling Serve.
+	Agent *agent.Agent
+
+	service   *Service
+	selection Selection
+	ledger    *ledger.Ledger
+	loaded    atomic.Pointer[loadedConfig]
+	reloader
+	onResult []func(agent.Result)
+}
+
+// loadedConfig is the last valid configuration. It is never modified, so a run in progress
+// is not affected by a reload.
+type loadedConfig struct {
+	*session
+	tasks  []agent.Task
+	status ConfigStatus
+}
+
+// WithAgent sets up the daemon for the selected policies and passes it to serve. The ledger
+// stays open until serve returns.
+func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func(*Daemon) error) error {
+	return s.withDaemon(ctx, selection, func(*session) error { return nil }, serve)
 }
 
 // WithSimulatedAgent is like WithAgent for a daemon that follows the clock of the estate in
 // estateDir. Every configured target must be in that estate, and the ledger must not be
 // the user's default one, because runs at simulated times would disturb real schedules.
-func (s *Service) WithSimulatedAgent(ctx context.Context, estateDir string, serve func(*agent.Agent) error) error {
-	sess, err := s.newSession(ctx, Selection{})
-	if err != nil {
-		return err
+func (s *Service) WithSimulatedAgent(ctx context.Context, estateDir string, serve func(*Daemon) error) error {
+	check := func(sess *session) error {
+		if err := sess.targets.requireEstate(estateDir); err != nil {
+			return err
+		}
+		if _, ok := s.simulatorStateDir(); !ok && s.StateDir == "" {
+			return invalidErrorf("simulated runs must not be recorded in your default ledger; " +
+				"name a separate state directory with --state, or use a configuration from mqhk init --simulator")
+		}
+		return nil
 	}
-	if err := sess.targets.requireEstate(estateDir); err != nil {
-		return err
-	}
-	if _, ok := s.simulatorStateDir(); !ok && s.StateDir == "" {
-		return invalidErrorf("simulated runs must not be recorded in your default ledger; " +
-			"name a separate state directory with --state, or use a configuration from mqhk init --simulator")
-	}
-	return sess.withAgent(ctx, Selection{}, serve)
+	return s.withDaemon(ctx, Selection{}, check, serve)
 }
 
-func (s *session) withAgent(ctx context.Context, selection Selection, serve func(*agent.Agent) error) error {
-	defer s.close()
-	s.warnUnmatchedTargets()
-	tasks, err := agent.Tasks(s.policies, s.targets.list)
+func (s *Service) withDaemon(ctx context.Context, selection Selection, check func(*session) error, serve func(*Daemon) error) error {
+	d := &Daemon{service: s, selection: selection, reloader: newReloader(s.configFingerprint(selection.Policies))}
+	loaded, err := d.load(ctx)
 	if err != nil {
-		return invalidError(err)
+		return err
+	}
+	if err := check(loaded.session); err != nil {
+		return err
+	}
+	if err := loaded.attachLedgerWritable(ctx); err != nil {
+		return err
+	}
+	defer loaded.close()
+	d.ledger = loaded.state.Ledger
+	d.loaded.Store(loaded)
+	d.Agent = &agent.Agent{
+		Tasks: loaded.tasks, Reloads: d.reloadedTasks, Ledger: d.ledger, Run: d.runScheduled, Log: s.Log, Clock: schedule.SystemClock(),
+		OnResult: func(result agent.Result) {
+			for _, notify := range d.onResult {
+				notify(result)
+			}
+		},
+	}
+	return classifyLedgerError(serve(d))
+}
+
+// load reads and validates the configuration. The result has no ledger yet.
+func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
+	sess, err := d.service.newSession(ctx, d.selection)
+	if err != nil {
+		return nil, err
+	}
+	sess.warnUnmatchedTargets()
+	tasks, err := agent.Tasks(sess.policies, sess.targets.list)
+	if err != nil {
+		return nil, invalidError(err)
 	}
 	for _, task := range tasks {
 		for _, t := range task.Targets {
-			if task.Mode() == connect.Apply && s.targets.isTranscript(t) {
-				return invalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed", task.Schedule.At, task.Name(), t)
+			if task.Mode() == connect.Apply && sess.targets.isTranscript(t) {
+				return nil, invalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed", task.Schedule.At, task.Name(), t)
 			}
 		}
 	}
-	if err := s.checkThirdPartyTasks(ctx, s.registryFor(s.config), s.policies); err != nil {
-		return err
+	if err := sess.checkThirdPartyTasks(ctx, sess.registryFor(sess.config), sess.policies); err != nil {
+		return nil, err
 	}
-	if err := s.attachLedgerWritable(ctx); err != nil {
-		return err
-	}
-	runScheduled := func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
-		return s.runScheduled(ctx, selection, scheduled)
-	}
-	return classifyLedgerError(serve(&agent.Agent{Tasks: tasks, Ledger: s.state.Ledger, Run: runScheduled, Log: s.Log, Clock: schedule.SystemClock()}))
+	return &loadedConfig{session: sess, tasks: tasks, status: ConfigStatus{LoadedAt: time.Now()}}, nil
 }
+
+// Serve runs the scheduler and watches the configuration files until ctx is cancelled. See
+// [agent.Agent.Serve] for its errors.
+func (d *Daemon) Serve(ctx context.Context) error {
+	var background sync.WaitGroup
+	defer background.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if !d.Agent.Clock.Simulated {
+		background.Go(func() { d.watchConfig(ctx) })
+	}
+	return d.Agent.Serve(ctx)
+}
+
+// Config returns the last valid configuration.
+func (d *Daemon) Config() *policies.Configuration { return d.loaded.Load().config }
+
+// Tasks returns the scheduled tasks of the last valid configuration.
+func (d *Daemon) Tasks() []agent.Task { return d.loaded.Load().tasks }
+
+// Ledger returns the open ledger.
+func (d *Daemon) Ledger() *ledger.Ledger { return d.ledger }
+
+// OnResult adds a function that is called after each run and must not block. Call OnResult
+// before Serve.
+func (d *Daemon) OnResult(f func(agent.Result)) { d.onResult = append(d.onResult, f) }
 
 // requireEstate returns an error unless every target is simulated in the estate in dir.
 func (t targetSet) requireEstate(dir string) error {
@@ -83,7 +154,13 @@ func (t targetSet) requireEstate(dir string) error {
 }
 
 // runScheduled performs one scheduled run. It may be called concurrently.
-func (s *session) runScheduled(ctx context.Context, selection Selection, scheduled agent.ScheduledRun) (record.Record, error) {
+func (d *Daemon) runScheduled(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
+	loaded, task, err := d.configForRun(ctx, scheduled.Task)
+	if err != nil {
+		return record.Record{}, err
+	}
+	scheduled.Task = task
+	s, selection := loaded.session, d.selection
 	// A target may be a transcript, a file of recorded queries and responses. Read such
 	// files again, because the job that collects them may have replaced them since the
 	// last run. Reuse all other connections, so that concurrent runs on simulated targets
@@ -104,6 +181,7 @@ func (s *session) runScheduled(ctx context.Context, selection Selection, schedul
 	if err != nil {
 		return record.Record{}, err
 	}
+	options.CheckConfig = func() error { return loaded.checkDeletions(task) }
 	options.Targets = scheduled.Task.Targets
 	options.Key = scheduled.Key
 	options.Late = scheduled.Late > 0

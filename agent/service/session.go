@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -20,17 +21,17 @@ import (
 // operation.
 type session struct {
 	*Service
-	config        *policies.Configuration
-	configChanged func() bool // reports whether the files have changed since they were read
-	policies      []policies.Policy
-	targets       targetSet
-	state         run.AgentState // the stores and the ledger; the ledger is nil until attachLedger is called
+	config      *policies.Configuration
+	checkConfig func() error // see [run.Options.CheckConfig]
+	policies    []policies.Policy
+	targets     targetSet
+	state       run.AgentState // the stores and the ledger; the ledger is nil until attachLedger is called
 }
 
 // newSession reads the configuration and resolves the selected policies and targets. It
 // does not open the ledger; see [session.attachLedger].
 func (s *Service) newSession(ctx context.Context, selection Selection) (*session, error) {
-	changed := s.watchConfig(selection.Policies)
+	fingerprint := s.configFingerprint(selection.Policies) // before reading, so that a concurrent edit counts as a change
 	config, err := s.LoadConfig()
 	if err != nil {
 		return nil, err
@@ -43,7 +44,13 @@ func (s *Service) newSession(ctx context.Context, selection Selection) (*session
 	if err != nil {
 		return nil, err
 	}
-	sess.policies, sess.configChanged = selected, changed
+	sess.policies = selected
+	sess.checkConfig = func() error {
+		if s.configFingerprint(selection.Policies) != fingerprint {
+			return errors.New("the configuration files have changed since this command started; all actions are blocked")
+		}
+		return nil
+	}
 	return sess, nil
 }
 
@@ -108,8 +115,8 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		Constraints: retentionConstraints(s.config),
 		By:          currentUser(),
 
-		ShowProgress:  s.Hooks.Progress,
-		ConfigChanged: s.configChanged,
+		ShowProgress: s.Hooks.Progress,
+		CheckConfig:  s.checkConfig,
 	}
 	var err error
 	if options.Stores, err = storeInfos(s.config); err != nil {

@@ -332,8 +332,8 @@ var generalCatalog = []Entry{
 			"and notes again, then run mqhk history accept --reason ... to accept the new ledger.", operatingPage},
 	{LedgerBroken, Critical, "The ledger fails verification: rows were changed or deleted, or it is an older copy. A hold may be missing, so deletion is blocked.",
 		"Follow the steps in the message; mqhk history verify repeats the check.", operatingPage},
-	{ConfigChanged, Critical, "The configuration files have changed since this process read them. It changes nothing on any target.",
-		"Run mqhk policy validate, then restart the agent or repeat the command.", goingLivePage},
+	{ConfigChanged, Critical, "The configuration files changed during a manual run, or the agent could not reload them. The task performs no actions.",
+		"Run mqhk policy validate and correct the errors. The agent then reloads the files; repeat a manual run.", goingLivePage},
 	{GuaranteeViolated, Critical, "The check after the run shows that the policy's recovery guarantee is not met.",
 		"Verify the stores (mqhk archive verify) and read the report's outlook for each " +
 			"recovery. Put the target on hold (mqhk hold) until you know the cause.", conceptsPage},

@@ -3,6 +3,10 @@ package cli
 import (
 	"context"
 	"errors"
+	"net"
+	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -25,10 +29,11 @@ Runs that were missed while no agent was running are recorded, and one late run
 replaces them (see catch_up in the schedule). Several agents on one host may
 share a state directory; each scheduled run then takes place only once.
 
-If a configuration file changes, the agent performs no actions until it is
-restarted.
+The agent reloads the configuration when its files change and on SIGHUP. Running
+tasks finish under the old one. If the new one is invalid, the old schedules
+continue, but nothing is deleted until the errors are corrected.
 
-SIGTERM, SIGINT or SIGHUP stops the agent: running tasks finish their current
+SIGTERM or SIGINT stops the agent: running tasks finish their current
 action and are recorded, and the exit status is 0. After one minute, or on a
 second signal, the agent exits immediately. See docs/going-live.md.`,
 		Example: `  mqhk agent --config /etc/mqhk --state /var/lib/mqhk --log-format json`,
@@ -42,16 +47,50 @@ second signal, the agent exits immediately. See docs/going-live.md.`,
 
 // runAgent runs the scheduler until a signal stops it.
 func (a *app) runAgent(ctx context.Context, selection service.Selection) error {
-	err := a.Service().WithAgent(ctx, selection, func(daemon *agent.Agent) error {
+	// SIGHUP interrupts every other command. Ignore cancels that registration.
+	signal.Ignore(syscall.SIGHUP)
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	err := a.Service().WithAgent(ctx, selection, func(daemon *service.Daemon) error {
+		daemon.ReloadOn(hangups)
 		// A signal is the normal way to stop the agent, so it must not cause a failure
 		// exit status, and running tasks get extra time to finish before the process
 		// ends.
 		a.SetStopsBySignal()
 		a.ExtendGrace(agent.DefaultStopTimeout)
+		notifySystemd(ctx, daemon)
 		return daemon.Serve(ctx)
 	})
 	if errors.As(err, new(*agent.StopTimeoutError)) {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
 	return err
+}
+
+// notifySystemd tells systemd that the agent has started, and later whether its
+// configuration is valid; see sd_notify(3). It does nothing outside a Type=notify service.
+// (The package go-systemd/daemon does not build for AIX.)
+func notifySystemd(ctx context.Context, daemon *service.Daemon) {
+	socket := os.Getenv("NOTIFY_SOCKET")
+	if socket == "" {
+		return
+	}
+	send := func(state string) {
+		conn, err := new(net.Dialer).DialContext(ctx, "unixgram", socket)
+		if err == nil {
+			_, err = conn.Write([]byte(state))
+			conn.Close()
+		}
+		if err != nil {
+			daemon.Agent.Log.Warn("cannot notify systemd", "err", err)
+		}
+	}
+	send("READY=1")
+	daemon.OnReload(func(status service.ConfigStatus) {
+		if status.Err != nil {
+			send("STATUS=The configuration is invalid; deletions are suspended")
+		} else {
+			send("STATUS=")
+		}
+	})
 }

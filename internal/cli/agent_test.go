@@ -35,8 +35,8 @@ policy "nightly" {
 	}
 	a := newTestApp()
 	a.ConfigPath, a.StateDir = config, state
-	err = a.Service().WithAgent(t.Context(), service.Selection{}, func(daemon *agent.Agent) error {
-		extents := daemon.Tasks[slices.IndexFunc(daemon.Tasks, func(task agent.Task) bool { return len(task.Targets) > 0 })]
+	err = a.Service().WithAgent(t.Context(), service.Selection{}, func(daemon *service.Daemon) error {
+		extents := daemon.Tasks()[slices.IndexFunc(daemon.Tasks(), func(task agent.Task) bool { return len(task.Targets) > 0 })]
 		for _, step := range []struct {
 			name                      string
 			command                   []string
@@ -48,7 +48,7 @@ policy "nightly" {
 			{"hold", []string{"hold", "QM1", "--reason", "case 4711"}, 0, 0},
 		} {
 			mqhk(t, append(step.command, "--config", config, "--state", state)...)
-			rec, err := daemon.Run(t.Context(), agent.ScheduledRun{Task: extents, Key: step.name})
+			rec, err := daemon.Agent.Run(t.Context(), agent.ScheduledRun{Task: extents, Key: step.name})
 			if err != nil {
 				return err
 			}

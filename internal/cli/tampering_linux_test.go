@@ -101,27 +101,27 @@ func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
 	f.must(os.WriteFile(file, []byte(policy), 0o600))
 	a := newTestApp()
 	a.ConfigPath, a.StateDir = f.path("mqhk.d"), f.path("state")
-	f.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(daemon *agent.Agent) error {
-		const wantBlocked, wantDeleted = true, false
-		before := len(f.receivers())
-		runTask := func(scenario string, shouldBlock bool) {
+	f.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(daemon *service.Daemon) error {
+		before, task := len(f.receivers()), daemon.Tasks()[0] // as the scheduler has it
+		runTask := func(scenario string, wantDeletes, wantSuspended bool) {
 			t.Helper()
-			record, err := daemon.Run(t.Context(), agent.ScheduledRun{Task: daemon.Tasks[0], Key: scenario})
+			record, err := daemon.Agent.Run(t.Context(), agent.ScheduledRun{Task: task, Key: scenario})
 			f.must(err)
 			findings := record.Targets[0].Findings
-			blocked := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
-			if after := len(f.receivers()); blocked != shouldBlock || (after == before) != shouldBlock {
+			suspended := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
+			if after := len(f.receivers()); suspended != wantSuspended || (after < before) != wantDeletes {
 				t.Fatalf("%s: %d of %d receivers left; findings: %v", scenario, after, before, findings)
 			}
 		}
 
-		f.must(os.WriteFile(file, []byte(strings.Replace(policy, `"apply"`, `"plan"`, 1)), 0o600))
-		runTask("mode changed", wantBlocked)
-		f.must(os.WriteFile(file, []byte(policy), 0o600))
 		f.must(os.WriteFile(added, []byte("typo {"), 0o600))
-		runTask("invalid file added", wantBlocked)
+		runTask("invalid file added", false, true)
 		f.must(os.Remove(added))
-		runTask("changes reverted", wantDeleted)
+		f.must(os.WriteFile(file, []byte(strings.Replace(policy, `"apply"`, `"plan"`, 1)), 0o600))
+		runTask("mode changed", false, false)
+		f.must(os.WriteFile(file, []byte(policy), 0o600))
+		daemon.Reload(t.Context())
+		runTask("changes reverted", true, false)
 		return nil
 	}))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
@@ -44,16 +45,16 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 	}
 	serveCtx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	err := s.App.Service().WithSimulatedAgent(ctx, s.Estate, func(daemon *agent.Agent) error {
-		realRun := daemon.Run
-		daemon.Run = func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
+	err := s.App.Service().WithSimulatedAgent(ctx, s.Estate, func(daemon *service.Daemon) error {
+		realRun := daemon.Agent.Run
+		daemon.Agent.Run = func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
 			record, err := s.runOnce(ctx, scheduled, realRun)
 			if err != nil {
 				stop(fmt.Errorf("task %s at %s: %w", scheduled.Task.Name(), scheduled.Key, err))
 			}
 			return record, err
 		}
-		daemon.Clock = schedule.Clock{
+		daemon.Agent.Clock = schedule.Clock{
 			Simulated: true,
 			Now:       func() time.Time { return s.now },
 			After: func(d time.Duration) <-chan time.Time {

@@ -1,0 +1,184 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// The daemon polls its configuration files, because change notifications are not available
+// on AIX or on network file systems.
+const (
+	// minPollInterval applies to small configurations. For large ones the interval is
+	// pollCostFactor times the duration of one check, which bounds the CPU time of an idle
+	// agent, but at most maxPollInterval.
+	minPollInterval = 3 * time.Second
+	maxPollInterval = 5 * time.Minute
+	pollCostFactor  = 4000
+
+	// A run checks the files before it starts, unless the last check is more recent than
+	// runCheckFactor times its duration. This matters when thousands of runs start together.
+	runCheckFactor = 100
+
+	// settleTime is how long changed files must stay the same before they are loaded, so
+	// that a file that is being written, or one of several being replaced, is not loaded.
+	settleTime = time.Second
+
+	// reloadRetryInterval is how often a failed reload is repeated although the files are
+	// the same. The cause may be elsewhere, such as a missing secret file.
+	reloadRetryInterval = time.Minute
+)
+
+// ConfigStatus is the state of a daemon's configuration.
+type ConfigStatus struct {
+	LoadedAt time.Time // when the configuration in use was loaded
+	Err      error     // why the last reload failed, or nil; deletions are then suspended
+}
+
+// reloader is the part of a [Daemon] that tracks its configuration files.
+type reloader struct {
+	signals       <-chan os.Signal
+	onReload      []func(ConfigStatus)
+	reloadedTasks chan []agent.Task // holds the newest tasks until the scheduler takes them
+
+	reloadMu    sync.Mutex // held during a check and a reload
+	fingerprint string     // of the files that were last read, whether or not they were valid
+	lastCheck   time.Time
+	checkCost   time.Duration // duration of the last check
+	lastAttempt time.Time     // of a reload
+}
+
+func newReloader(fingerprint string) reloader {
+	return reloader{fingerprint: fingerprint, reloadedTasks: make(chan []agent.Task, 1)}
+}
+
+// ConfigStatus returns the result of the last reload.
+func (d *Daemon) ConfigStatus() ConfigStatus { return d.loaded.Load().status }
+
+// ReloadOn makes the daemon reload its configuration on each signal. Call it before Serve.
+func (d *Daemon) ReloadOn(signals <-chan os.Signal) { d.signals = signals }
+
+// OnReload adds a function that is called after a reload and must not block. It is not
+// called when a retry fails with the same error. Call OnReload before Serve.
+func (d *Daemon) OnReload(f func(ConfigStatus)) { d.onReload = append(d.onReload, f) }
+
+// Reload reads the configuration again. If it is invalid, the daemon keeps the previous one
+// and suspends deletions; see [Daemon.ConfigStatus].
+func (d *Daemon) Reload(ctx context.Context) {
+	d.reloadMu.Lock()
+	defer d.reloadMu.Unlock()
+	d.fingerprint = d.service.configFingerprint(d.selection.Policies)
+	d.reload(ctx, true)
+}
+
+// watchConfig reloads the configuration when necessary, until ctx is cancelled.
+func (d *Daemon) watchConfig(ctx context.Context) {
+	for {
+		checkCost := d.refreshConfig(ctx)
+		select {
+		case <-ctx.Done():
+			return
+		case <-d.signals:
+			d.Reload(ctx)
+		case <-time.After(min(max(pollCostFactor*checkCost, minPollInterval), maxPollInterval)):
+		}
+	}
+}
+
+// refreshConfig reloads the configuration if its files have changed or a retry is due. It
+// returns how long it takes to check the files.
+func (d *Daemon) refreshConfig(ctx context.Context) time.Duration {
+	d.reloadMu.Lock()
+	defer d.reloadMu.Unlock()
+	if time.Since(d.lastCheck) < min(runCheckFactor*d.checkCost, minPollInterval) {
+		return d.checkCost
+	}
+	d.lastCheck = time.Now()
+	current := d.service.configFingerprint(d.selection.Policies)
+	d.checkCost = time.Since(d.lastCheck)
+	switch {
+	case current != d.fingerprint:
+		for previous := ""; current != previous; {
+			select {
+			case <-ctx.Done():
+				d.lastCheck = time.Time{} // the next run must check again
+				return d.checkCost
+			case <-time.After(settleTime):
+			}
+			previous, current = current, d.service.configFingerprint(d.selection.Policies)
+		}
+		d.fingerprint = current
+		d.reload(ctx, true)
+	case d.ConfigStatus().Err != nil && time.Since(d.lastAttempt) >= reloadRetryInterval:
+		d.reload(ctx, false)
+	}
+	return d.checkCost
+}
+
+// reload replaces the configuration, or records why it cannot. Unless reportSameError is
+// set, an error that was already reported is not reported again. d.reloadMu must be held.
+func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
+	d.lastAttempt = time.Now()
+	previous := d.loaded.Load()
+	// The caller may be a run that times out, which does not make the files invalid.
+	loaded, err := d.load(context.WithoutCancel(ctx))
+	if err != nil {
+		if !reportSameError && err.Error() == previous.status.Err.Error() {
+			return
+		}
+		loaded = &loadedConfig{previous.session, previous.tasks, ConfigStatus{previous.status.LoadedAt, err}}
+		d.loaded.Store(loaded)
+		d.service.Log.Error("configuration reload failed; the previous schedules continue with deletions suspended", "err", err)
+	} else {
+		loaded.attachLedger(d.ledger)
+		d.loaded.Store(loaded)
+		select {
+		case <-d.reloadedTasks:
+		default:
+		}
+		d.reloadedTasks <- loaded.tasks
+	}
+	for _, notify := range d.onReload {
+		notify(loaded.status)
+	}
+}
+
+// configForRun returns the configuration for a run that is about to start, and its version
+// of the task, restricted to the targets of the given one. The run may have been waiting,
+// or the files may have just changed, so these can be newer than the scheduler's.
+func (d *Daemon) configForRun(ctx context.Context, due agent.Task) (*loadedConfig, agent.Task, error) {
+	if d.refreshConfig(ctx); ctx.Err() != nil {
+		return nil, due, ctx.Err()
+	}
+	loaded := d.loaded.Load()
+	i := slices.IndexFunc(loaded.tasks, func(t agent.Task) bool { return t.Name() == due.Name() })
+	if i < 0 {
+		return nil, due, agent.ErrUnscheduled
+	}
+	task := loaded.tasks[i]
+	task.Targets = nil
+	for _, target := range due.Targets {
+		if j := slices.IndexFunc(loaded.tasks[i].Targets, func(t mq.Target) bool { return t.Name == target.Name }); j >= 0 {
+			task.Targets = append(task.Targets, loaded.tasks[i].Targets[j])
+		}
+	}
+	if len(task.Targets) == 0 {
+		return nil, due, agent.ErrUnscheduled
+	}
+	return loaded, task, nil
+}
+
+// checkDeletions returns an error if the task may delete and the last reload failed. The
+// invalid files may contain a new rule that retains what the old configuration deletes.
+func (c *loadedConfig) checkDeletions(task agent.Task) error {
+	if c.status.Err == nil || !mayDelete(task.Policy.Tasks[0]) {
+		return nil
+	}
+	return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.status.Err)
+}
