@@ -11,9 +11,10 @@ import (
 // Configuration holds the contents of a set of files plus the bundled policies. It is not
 // modified after Load.
 type Configuration struct {
-	Policies []Policy // policies from the files, sorted by name, then the bundled ones that they do not replace
-	Targets  []Target // sorted by platform and name
-	Stores   []Store  // sorted by name
+	Policies []Policy  // policies from the files, sorted by name, then the bundled ones that they do not replace
+	Targets  []Target  // sorted by platform and name
+	Stores   []Store   // sorted by name
+	Channels []Channel // the notify blocks, in file order
 	Plugins  PluginSettings
 	Warnings Diagnostics
 
@@ -146,6 +147,9 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	}
 	for _, s := range external.Stores {
 		diags.add(s.At, "a store in a policy file", "stores must be defined in the configuration directory")
+	}
+	for _, channel := range external.Channels {
+		diags.add(channel.At, "notify in a policy file", "notify blocks must be in the configuration directory")
 	}
 	// A plugins block has a line number only if the file contains one.
 	if at := external.Plugins.At; at.Line > 0 {

@@ -169,7 +169,8 @@ func (r *reader) readFile(s *source) bool {
 	readers := []struct {
 		kind string
 		read func(*hclsyntax.Block)
-	}{{"policy", r.readPolicy}, {"queue_manager", r.readManager}, {"sharing_group", r.readGroup}, {"store", r.readStore}, {"plugins", r.readPlugins}}
+	}{{"policy", r.readPolicy}, {"queue_manager", r.readManager}, {"sharing_group", r.readGroup}, {"store", r.readStore}, {"plugins", r.readPlugins},
+		{"notify", r.readChannel}}
 	for _, blockType := range readers {
 		for _, raw := range top.blocks(blockType.kind) {
 			// A block is valid if reading it adds no error. Remember where its
@@ -206,6 +207,9 @@ func (r *reader) checkDuplicates() {
 	}
 	for _, s := range r.config.Stores {
 		check("store", s.Name, s.At)
+	}
+	for _, c := range r.config.Channels {
+		check("notify", c.Name, c.At)
 	}
 }
 

@@ -38,7 +38,7 @@ func TestFilePermissions(t *testing.T) {
 func TestPragmas(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{BusyTimeout: 3 * time.Second})
 	// synchronous 2 is FULL; the application ID is "MQHK" in ASCII.
-	for pragma, want := range map[string]string{"journal_mode": "wal", "synchronous": "2", "busy_timeout": "3000", "application_id": "1297172555", "user_version": "2"} {
+	for pragma, want := range map[string]string{"journal_mode": "wal", "synchronous": "2", "busy_timeout": "3000", "application_id": "1297172555", "user_version": "3"} {
 		var got string
 		must(t, l.db.QueryRow("PRAGMA "+pragma).Scan(&got))
 		if got != want {

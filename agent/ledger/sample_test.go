@@ -125,7 +125,7 @@ func TestSampledMetrics(t *testing.T) {
 func TestReadOnlyOlderSchema(t *testing.T) {
 	dir := stateDir(t)
 	l := mustOpen(t, dir, Options{})
-	if _, err := l.db.ExecContext(t.Context(), "DROP TABLE sample; DROP TABLE sample_day; PRAGMA user_version = 1"); err != nil {
+	if _, err := l.db.ExecContext(t.Context(), "DROP TABLE sample; DROP TABLE sample_day; DROP TABLE notified; DROP TABLE notify_lock; PRAGMA user_version = 1"); err != nil {
 		t.Fatal(err)
 	}
 	old, err := OpenReadOnly(t.Context(), dir, Options{})

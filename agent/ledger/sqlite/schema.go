@@ -29,6 +29,8 @@ const applicationID = 0x4d51484b
 //   - point: past positions in the log at which a restart or a media recovery would
 //     start.
 //   - sample, sample_day: recent and daily measurements of z/OS objects, for forecasts.
+//   - notified: the unresolved problems that were sent to each notification channel.
+//   - notify_lock: which agent may currently send to a notification channel.
 var migrations = []string{`
 CREATE TABLE trail (
 	seq    INTEGER PRIMARY KEY,
@@ -138,6 +140,22 @@ CREATE TABLE sample_day (
 	at      INTEGER NOT NULL, -- time of the retained sample
 	value   INTEGER NOT NULL,
 	PRIMARY KEY (target, kind, library, segment, day)
+) STRICT, WITHOUT ROWID;
+`, `
+CREATE TABLE notified (
+	channel TEXT    NOT NULL,
+	target  TEXT    NOT NULL,
+	task    TEXT    NOT NULL,
+	code    TEXT    NOT NULL,
+	objects TEXT    NOT NULL,
+	since   INTEGER NOT NULL, -- nanoseconds since 1970
+	at      INTEGER NOT NULL, -- likewise
+	PRIMARY KEY (channel, target, task, code)
+) STRICT, WITHOUT ROWID;
+CREATE TABLE notify_lock (
+	channel TEXT    PRIMARY KEY,
+	holder  TEXT    NOT NULL,
+	until   INTEGER NOT NULL -- nanoseconds since 1970
 ) STRICT, WITHOUT ROWID;
 `}
 

@@ -39,7 +39,8 @@ type Config struct {
 	// Restore writes a segment to standard output and exits with status 0 if it is
 	// complete.
 	Restore []string
-	// Env names environment variables to pass to the commands, in addition to defaultEnv.
+	// Env names environment variables to pass to the commands, in addition to those of
+	// procgroup.Environ.
 	Env []string
 	// Timeout limits each command. Zero means [DefaultTimeout].
 	Timeout time.Duration
@@ -51,16 +52,6 @@ type Config struct {
 
 // DefaultTimeout is the default time limit for a command.
 const DefaultTimeout = time.Hour
-
-// defaultEnv returns the variables that commands always inherit: those for finding files,
-// the locale and the time zone.
-func defaultEnv() []string {
-	return []string{
-		"PATH", "HOME", "USER", "LOGNAME", "LANG", "LC_ALL", "LC_CTYPE", "LC_MESSAGES", "TZ", "TMPDIR",
-		// Windows programs need these to open sockets and files.
-		"SYSTEMROOT", "SYSTEMDRIVE", "WINDIR", "USERPROFILE", "TEMP", "TMP", "PATHEXT",
-	}
-}
 
 // New returns a command store. It validates the commands but does not run them.
 func New(config Config) (*store.Repository, error) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -82,12 +81,7 @@ func (b backend) newCommand(ctx context.Context, args []string, m store.Manifest
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, expanded[0], expanded[1:]...) //nolint:gosec // the operator's own program, without a shell
-	cmd.Env = []string{}                                          // nil would inherit everything
-	for _, name := range slices.Concat(defaultEnv(), b.config.Env) {
-		if value, ok := os.LookupEnv(name); ok {
-			cmd.Env = append(cmd.Env, name+"="+value)
-		}
-	}
+	cmd.Env = procgroup.Environ(b.config.Env)
 	cmd.WaitDelay = waitDelay
 	procgroup.KillOnCancel(cmd)
 	return cmd, nil
