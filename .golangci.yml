@@ -106,6 +106,10 @@ linters:
           deny:
             - {pkg: github.com/hashicorp/hcl, desc: only for policies and the CLI}
             - {pkg: github.com/zclconf/go-cty, desc: only for policies and the CLI}
+        web-server:
+          files: ["$all", "!${config-path}/agent/web/**"]
+          deny:
+            - {pkg: github.com/prometheus/exporter-toolkit, desc: only for agent/web}
         progress-bars:
           files: ["$all", "!${config-path}/internal/cli/**"]
           deny:

@@ -27,17 +27,25 @@ var (
 )
 
 // htmlTemplates is parsed on first use, because every plugin process loads this package.
-var htmlTemplates = sync.OnceValue(func() *template.Template {
+var htmlTemplates = sync.OnceValue(ParseTemplates)
+
+// ParseTemplates returns a new copy of the templates of the HTML report, to which the
+// dashboard adds its pages.
+func ParseTemplates() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"styleSheet":     func() template.CSS { return template.CSS(styleSheet) },
 		"script":         func() template.JS { return template.JS(pageScript) },
-		"securityPolicy": securityPolicy,
+		"securityPolicy": SecurityPolicy,
 	}).ParseFS(templateFiles, "html/*.tmpl"))
-})
+}
 
-// securityPolicy returns a Content-Security-Policy that allows only the page's own style
-// sheet and script. It also forbids style attributes, so the templates have none.
-func securityPolicy() string {
+// StyleSheet returns the CSS of the HTML report.
+func StyleSheet() string { return styleSheet }
+
+// SecurityPolicy returns the Content-Security-Policy of the HTML report, which allows only
+// the page's own style sheet and script. It also forbids style attributes, so the templates
+// have none.
+func SecurityPolicy() string {
 	hash := func(asset string) string {
 		sum := sha256.Sum256([]byte(EscapeLines(asset))) // as executeTemplate writes it
 		return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"

@@ -35,6 +35,7 @@ type htmlPage struct {
 	SizeNote        string
 	RunInfo         []htmlBlock
 	Notes           []string
+	Links           []Link
 }
 
 // keyFigure is a number at the top of the page.
@@ -89,7 +90,7 @@ func fold[T any](items []T, shown, limit int) folded[T] {
 func newHTMLPage(rec record.Record, options Options) (*htmlPage, []*htmlTarget) {
 	o := newOverview(rec)
 	p := &htmlPage{
-		Run: rec.Run, DryRun: rec.DryRun, Started: formatTime(rec.Run.Started), Zone: reportZone(rec).String(),
+		Run: rec.Run, DryRun: rec.DryRun, Started: formatTime(rec.Run.Started), Zone: reportZone(rec).String(), Links: options.Links,
 		IsOperation: isOperation(rec.Run), HasAlternatives: o.alternatives, Notes: []string{recoveryKindsNote, sizesNote},
 	}
 	_, changed := describeChanges(rec)

@@ -65,7 +65,11 @@ type Options struct {
 	Width      int    // in columns; 0 means DefaultWidth; raised to MinimumWidth if lower
 	Invocation Invocation
 	Previous   Previous // HTML only
+	Links      []Link   // HTML only: the pages that lead to the report, outermost first
 }
+
+// Link is a link to another page.
+type Link struct{ Text, URL string }
 
 func (o Options) width() int {
 	if o.Width == 0 {
