@@ -225,7 +225,7 @@ func objectTables(plan record.Target) (blocks []htmlBlock) {
 		Header: newHTMLCells(row("data set", "blocks in use", "extents", "verdict", "reason"))}
 	var oldest time.Duration
 	for _, o := range plan.Objects {
-		oldest = max(oldest, parseAge(o.Attributes["backup_age"]))
+		oldest = max(oldest, ParseAge(o.Attributes["backup_age"]))
 	}
 	for _, o := range plan.Objects {
 		value := func(name string) string { return cmp.Or(o.Attributes[name], "-") }
@@ -234,7 +234,7 @@ func objectTables(plan record.Target) (blocks []htmlBlock) {
 			cells := row(o.Name, value("backup_age"), value("backup_by"), value("log_to_read"), label(o.Verdict), o.Reason)
 			cells[4].tone = map[string]tone{"yes": toneGood, "no": toneError, "not known": toneWarning}[o.Verdict]
 			converted := newHTMLCells(cells)
-			if age := parseAge(o.Attributes["backup_age"]); age > 0 {
+			if age := ParseAge(o.Attributes["backup_age"]); age > 0 {
 				converted[1].Meter = chart.PercentOf(age.Seconds(), oldest.Seconds()).String()
 			}
 			backups.Rows = append(backups.Rows, converted)
@@ -258,9 +258,9 @@ func objectTables(plan record.Target) (blocks []htmlBlock) {
 	return blocks
 }
 
-// parseAge parses an age as plugin cfbackup writes it, such as "1.5 h". It returns 0 for
+// ParseAge parses an age as plugin cfbackup writes it, such as "1.5 h". It returns 0 for
 // any other text.
-func parseAge(text string) time.Duration {
+func ParseAge(text string) time.Duration {
 	number, unit, _ := strings.Cut(text, " ")
 	n, _ := strconv.ParseFloat(number, 64) // 0 if it is not a number
 	units := map[string]time.Duration{"s": time.Second, "min": time.Minute, "h": time.Hour, "days": 24 * time.Hour}

@@ -1,0 +1,14 @@
+package agent
+
+import "time"
+
+// Deadline returns when the first scheduled run after the given time must have finished:
+// its scheduled time plus the schedule's jitter and timeout. It returns the zero time if
+// there is no such run.
+func (t Task) Deadline(after time.Time) time.Time {
+	next, ok := t.parsed.Next(after)
+	if !ok {
+		return time.Time{}
+	}
+	return next.At.Add(t.Schedule.Jitter + t.Schedule.Timeout).UTC()
+}
