@@ -28,6 +28,7 @@ type Daemon struct {
 	ledger    *ledger.Ledger
 	loaded    atomic.Pointer[loadedConfig]
 	reloader
+	monitoring
 	onResult []func(agent.Result)
 }
 
@@ -85,6 +86,7 @@ func (s *Service) withDaemon(ctx context.Context, selection Selection, check fun
 			}
 		},
 	}
+	d.initMonitoring()
 	return classifyLedgerError(serve(d))
 }
 
@@ -121,6 +123,7 @@ func (d *Daemon) Serve(ctx context.Context) error {
 	defer cancel()
 	if !d.Agent.Clock.Simulated {
 		background.Go(func() { d.watchConfig(ctx) })
+		background.Go(func() { d.preloadFleet(ctx) })
 	}
 	return d.Agent.Serve(ctx)
 }
