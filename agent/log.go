@@ -121,7 +121,7 @@ func (a *Agent) logSchedules(ctx context.Context, message string, tasks []Task) 
 		}
 		attrs := []any{"mode", t.modeName(), "cron", t.Schedule.Cron, "timezone", t.Schedule.Timezone}
 		// Log the first start after now, if there is one.
-		for _, due := range t.entry().Upcoming(a.Clock.Now().Add(time.Nanosecond), 1) {
+		for _, due := range Upcoming(t.entry(), t.Schedule, a.Clock.Now().Add(time.Nanosecond), 1) {
 			attrs = append(attrs, "next", due.Start.Format(time.RFC3339), "next_utc", due.Start.UTC().Format(time.RFC3339))
 		}
 		level := slog.LevelInfo

@@ -35,11 +35,17 @@ func Describe(p Policy) string {
 		} else if t.Allow.Has(Capability{Kind: AllowDeleteArchiveLogs}) || t.Allow.Has(Capability{Kind: AllowMigrateArchiveLogs}) {
 			lines = append(lines, d.zosArchiveLogs())
 		}
+		if trigger := p.TriggerOf(t); trigger != nil {
+			lines = append(lines, fmt.Sprintf("It also runs on a target %s.", trigger))
+		}
 		for _, line := range lines {
 			if line != "" {
 				b.WriteString(line + "\n")
 			}
 		}
+	}
+	for _, t := range p.StoreTasks {
+		b.WriteString("\n" + t.describe())
 	}
 	return b.String()
 }
@@ -55,8 +61,12 @@ var nonLogPluginDescriptions = map[string]string{
 }
 
 // isZOSArchiveTask reports whether the task manages only z/OS archive logs.
-func (t Task) isZOSArchiveTask() bool {
-	return t.Plugin == archivePlugin && len(t.Targets) > 0 &&
+func (t Task) isZOSArchiveTask() bool { return t.Plugin == archivePlugin && t.isZOSOnly() }
+
+// isZOSOnly reports whether the task can run only on z/OS.
+func (t Task) isZOSOnly() bool {
+	_, forSharingGroups := nonLogPluginDescriptions[t.Plugin]
+	return forSharingGroups || len(t.Targets) > 0 &&
 		!slices.ContainsFunc(t.Targets, func(target string) bool { return !strings.HasPrefix(target, zosPatternPrefix) })
 }
 
@@ -281,8 +291,12 @@ func (s *Schedule) describe() string {
 	if s.Mode == Apply {
 		mode = "and APPLIES its plan unattended"
 	}
-	return fmt.Sprintf("It runs %s (%s) %s. %s %s It times out after %s.",
+	text := fmt.Sprintf("It runs %s (%s) %s. %s %s It times out after %s.",
 		describeCron(s.Cron), s.Timezone, mode, s.describeDelay(), s.describeOverlap(), formatDuration(s.Timeout))
+	for _, window := range s.Blackouts {
+		text += fmt.Sprintf(" No run starts %s.", window)
+	}
+	return text
 }
 
 // describeDelay explains the random start delay (jitter) and the handling of missed runs.

@@ -27,13 +27,35 @@ const unsetValue = "none" // it has no quotes, unlike the string "none"
 // each task that uses it, wherever it is written.
 func (p Policy) properties() []property {
 	var all []property
-	for _, t := range p.Tasks {
+	for _, t := range p.AllTasks() {
 		prefix := fmt.Sprintf("task %q ", t.Name)
-		for _, prop := range append(t.properties(), p.ScheduleOf(t).properties()...) {
+		for _, prop := range p.taskProperties(t) {
 			all = append(all, property{prefix + prop.path, prop.value})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b property) int { return strings.Compare(a.path, b.path) })
+	return all
+}
+
+// taskProperties returns the properties of a task of p and of its schedule. Blackout
+// windows and the trigger are omitted if unset, so that existing digests do not change.
+func (p Policy) taskProperties(t Task) []property {
+	s := p.ScheduleOf(t)
+	all := append(t.properties(), s.properties()...)
+	if s != nil && len(s.Blackouts) > 0 {
+		var windows []string
+		for _, window := range s.Blackouts {
+			windows = append(windows, window.String())
+		}
+		slices.Sort(windows)
+		all = append(all, property{"schedule blackout", quoteAll(windows)})
+	}
+	if trigger := p.TriggerOf(t); trigger != nil {
+		all = append(all,
+			property{"schedule trigger used_percent", strconv.Itoa(trigger.UsedPercent)},
+			property{"schedule trigger check_every", strconv.Quote(formatDuration(trigger.CheckEvery))},
+			property{"schedule trigger min_interval", strconv.Quote(formatDuration(trigger.MinInterval))})
+	}
 	return all
 }
 
@@ -187,7 +209,7 @@ func diffTask(name string, before, after map[string]string) []string {
 // propertiesByPath returns the properties of a task and its schedule.
 func propertiesByPath(p Policy, t Task) map[string]string {
 	all := map[string]string{}
-	for _, prop := range append(t.properties(), p.ScheduleOf(t).properties()...) {
+	for _, prop := range p.taskProperties(t) {
 		all[prop.path] = prop.value
 	}
 	all["allow"] = t.Allow.canonical() // include the default, which is more informative than "none"
@@ -210,7 +232,7 @@ func guarantees(t Task) map[string]string {
 
 func tasksByName(p Policy) map[string]Task {
 	tasks := make(map[string]Task, len(p.Tasks))
-	for _, t := range p.Tasks {
+	for _, t := range p.AllTasks() {
 		tasks[t.Name] = t
 	}
 	return tasks
@@ -220,6 +242,9 @@ func tasksByName(p Policy) map[string]Task {
 func describeTask(t Task, exists bool) string {
 	if !exists {
 		return unsetValue
+	}
+	if t.Plugin == "" {
+		return "store_task"
 	}
 	return "plugin " + strconv.Quote(t.Plugin)
 }

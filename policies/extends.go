@@ -23,8 +23,8 @@ func (r *reader) readExtension(b *block, p *Policy) {
 		}
 		base = r.bundled[0] // so that the other arguments are still checked
 	}
-	b.unknownHint = fmt.Sprintf("a policy with extends can set only description, mode, targets, store and "+
-		"schedule { cron, timezone, mode }; to change anything else, copy the bundled policy "+
+	b.unknownHint = fmt.Sprintf("a policy with extends can set only description, mode, targets, store, store_task and "+
+		"schedule { cron, timezone, mode, blackout, trigger }; to change anything else, copy the bundled policy "+
 		"with: mqhk policy show %s --source", base.Name)
 	if !b.has("description") {
 		p.Description = base.Description
@@ -181,5 +181,7 @@ func (r *reader) readScheduleOverride(policy, b *block, s *Schedule) {
 			r.diags.warn(b.pos("timezone"), "suspicious schedule", "%s (cron = %q is inherited; set cron in this block to change it)", warning, s.Cron)
 		}
 	}
+	r.readBlackouts(b, s)
+	s.Trigger = r.readTrigger(b)
 	b.finish()
 }

@@ -57,13 +57,13 @@ var zoneField = schema.Field{Name: "zone", Kind: schema.String, Doc: "Time zone 
 var language = []BlockType{{
 	Name: "policy", Labels: `"NAME"`,
 	Doc: "A policy contains at least one [task](#task) and an optional [schedule](#schedule), or extends a bundled policy. " +
-		"A policy with the name of a bundled one replaces it.",
+		"It may also contain [store_task](#store_task) blocks. A policy with the name of a bundled one replaces it.",
 	Fields: []schema.Field{
 		{Name: "description", Kind: schema.String, Doc: "Text shown by `mqhk policy list`."},
 		{Name: "extends", Kind: schema.String,
 			Doc: "Bundled policy whose tasks and schedules this policy inherits: `conservative`, `fast-startup` or `aggressive`. " +
-				"The policy then has no `task` blocks, and its `schedule` may set only `cron`, `timezone` and `mode`, all optional. " +
-				"`cron` does not affect inherited tasks that have their own schedule; `timezone` and `mode` do."},
+				"The policy then has no `task` blocks, and its `schedule` may set only `cron`, `timezone`, `mode`, `blackout` and `trigger`, all optional. " +
+				"`cron` and `trigger` do not affect inherited tasks that have their own schedule; the others do."},
 		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Only with `extends`: the mode of all inherited schedules."},
 		{Name: "targets", Kind: schema.Strings,
 			Doc: "Only with `extends`: restricts the inherited tasks to these target patterns. The platform may be omitted, as in `\"QM1\"` (default all)."},
@@ -71,9 +71,9 @@ var language = []BlockType{{
 			Doc: "Only with `extends`: the store for receivers and extents. It does not change `unsaved` (default inherited)."},
 	},
 }, {
-	Name: "schedule", Parent: "`policy` or `task`",
+	Name: "schedule", Parent: "`policy`, `task` or `store_task`",
 	Doc: "A schedule says when `mqhk agent` runs tasks. If neither a task nor its policy has one, the task runs only manually. " +
-		"The schedule of a task replaces that of its policy completely, including `mode`.\n\n" +
+		"The schedule of a task replaces that of its policy completely, including `mode`; only the policy's [blackout](#blackout) windows still apply.\n\n" +
 		"When daylight saving time begins or ends, a fixed time runs once: right after the skipped hour, or in the first pass of the repeated hour. " +
 		"An expression with `*` or `*/n` hours runs in both passes. `mqhk next` shows the resulting times.",
 	Fields: []schema.Field{
@@ -91,6 +91,36 @@ var language = []BlockType{{
 		{Name: "jitter", Kind: schema.Duration, Default: time.Duration(0), Max: int64(day),
 			Doc: "Maximum delay of the start, to spread the load. All agents calculate the same delay."},
 		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day), Doc: "Maximum duration of a run."},
+	},
+}, {
+	Name: "blackout", Parent: "`schedule`",
+	Doc: "A blackout window is a period in which the agent starts no run. A run that is due in it is recorded as missed; " +
+		"a run in progress finishes. Times are in the schedule's time zone. A schedule may have several windows. " +
+		"Those in the schedule of a policy apply to all of its tasks and store tasks.",
+	Fields: []schema.Field{
+		{Name: "days", Kind: schema.Strings,
+			Doc: "Days on which a recurring window begins: `mon`, `tue`, `wed`, `thu`, `fri`, `sat`, `sun`. Without `from` and `to`, the whole days (default every day)."},
+		{Name: "from", Kind: schema.String,
+			Doc: "Start: a time of day such as `22:00` for a recurring window, or `2026-12-20` or `2026-12-20 18:00` for a fixed one."},
+		{Name: "to", Kind: schema.String,
+			Doc: "End, written like `from`. A time of day before `from` is on the next day. A date without a time includes that day."},
+	},
+}, {
+	Name: "trigger", Parent: "`schedule`",
+	Doc: "A trigger also runs the task, in the schedule's mode, on a target whose log file system (Multiplatforms) or ASP (IBM i) is filling up. " +
+		"It does not apply to z/OS.",
+	Fields: []schema.Field{
+		{Name: "used_percent", Kind: schema.Int, Required: true, Min: 1, Max: 100, Doc: "Usage at or above which the task runs."},
+		{Name: "check_every", Kind: schema.Duration, Default: 5 * time.Minute, Min: int64(time.Minute), Max: int64(day), Doc: "How often the usage is read."},
+		{Name: "min_interval", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(7 * day),
+			Doc: "Minimum time since the previous scheduled or triggered run of the task on the target."},
+	},
+}, {
+	Name: "store_task", Labels: `"OPERATION"`, Parent: "`policy`",
+	Doc: "A store task runs `mqhk archive verify` (operation `verify`) or `mqhk archive prune` (operation `prune`) for each target of the policy, " +
+		"except on z/OS. It needs its own [schedule](#schedule). `prune` deletes copies only if that schedule has `mode = \"apply\"`.",
+	Fields: []schema.Field{
+		{Name: "store", Kind: schema.String, Doc: "Name of the store (default all stores)."},
 	},
 }, {
 	Name: "task", Labels: `"PLUGIN" "NAME"`, Parent: "`policy`",

@@ -16,6 +16,7 @@ func blockDiagnostics(t *testing.T, block BlockType, body string) []string {
 	t.Helper()
 	parents := map[string]string{
 		"schedule": "policy", "task": "policy", "limits": "task", "config": "task", "connection": "queue_manager", "file": "plugin",
+		"blackout": "schedule", "trigger": "schedule", "store_task": "policy",
 	}
 	text, outermost := body, ""
 	for kind := block.Name; kind != ""; kind = parents[kind] {

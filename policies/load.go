@@ -20,6 +20,8 @@ type Checks struct {
 	// Cron validates a cron expression in a time zone. It may return a warning for a
 	// valid expression.
 	Cron func(expression, timezone string) (warning string, err error)
+	// Blackouts returns an error if the blackout windows of a schedule exclude all of its runs.
+	Blackouts func(Schedule) error
 	// Plugins maps plugin names to the schemas of their config blocks. Connections and
 	// Stores do the same by kind.
 	Plugins     map[string]schema.Schema
@@ -240,6 +242,11 @@ func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 			diags.add(at, summary, "%s", suggest(t.Store, names))
 		} else {
 			diags.add(t.At, summary, "policy %q saves to store %q; define it, or add store = %q to this policy", t.inheritedFrom, t.Store, names[0])
+		}
+	}
+	for _, t := range p.StoreTasks {
+		if t.Store != "" && !slices.Contains(names, t.Store) {
+			diags.add(t.At, fmt.Sprintf("unknown store %q", t.Store), "%s", suggest(t.Store, names))
 		}
 	}
 	return diags

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -26,7 +27,7 @@ func TestLoadPolicy(t *testing.T) {
 	got.At = Position{}
 	want := Schedule{Cron: "30 1 * * 6", Timezone: "Europe/Berlin", Mode: Apply, CatchUp: Once, CatchUpWithin: 36 * time.Hour,
 		Overlap: QueueRun, Jitter: 5 * time.Minute, Timeout: 90 * time.Minute}
-	if got != want {
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("schedule %+v, want %+v", got, want)
 	}
 	task := p.Tasks[0]

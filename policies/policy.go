@@ -11,10 +11,11 @@ import (
 // Policy defines which tasks run on which targets, and when.
 type Policy struct {
 	Name        string
-	Description string    // optional
-	Schedule    *Schedule // nil for manual runs only
-	Tasks       []Task    // in file order; there is at least one
-	Bundled     bool      // built into mqhk
+	Description string      // optional
+	Schedule    *Schedule   // nil for manual runs only
+	Tasks       []Task      // in file order; there is at least one
+	StoreTasks  []StoreTask // scheduled verification and pruning of the stores
+	Bundled     bool        // built into mqhk
 	// Extends names the bundled policy from which the tasks were copied, if any. The
 	// other fields hold the effective settings.
 	Extends string
@@ -39,7 +40,7 @@ type Task struct {
 	// queue manager's error log.
 	TrustErrorLog bool
 	Limits        Limits
-	Schedule      *Schedule // if not nil, replaces the policy's schedule entirely
+	Schedule      *Schedule // if not nil, replaces the policy's schedule; it includes the policy's blackout windows
 	Config        Settings  // plugin settings; decode with DecodeConfig
 	// Allow lists the only actions that the plugin may plan. It comes from the task's
 	// allow argument or, if there is none, from the plugin's default.
@@ -127,6 +128,8 @@ type Schedule struct {
 	Overlap       Overlap
 	Jitter        time.Duration // maximum start delay
 	Timeout       time.Duration // maximum duration of one run
+	Blackouts     []Blackout    // periods in which no run starts
+	Trigger       *Trigger      // optional; see [Policy.TriggerOf]
 	// where the schedule is defined, for diagnostics
 	At Position
 }

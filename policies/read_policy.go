@@ -31,6 +31,9 @@ func (r *reader) readPolicy(raw *hclsyntax.Block) {
 	} else {
 		r.readTasks(b, &p)
 	}
+	r.checkTriggers(p)
+	r.readStoreTasks(b, &p)
+	r.shareBlackouts(&p)
 	b.finish()
 	r.config.Policies = append(r.config.Policies, p)
 }
@@ -216,6 +219,8 @@ func (r *reader) readSchedule(raw *hclsyntax.Block) *Schedule {
 		s.CatchUpWithin = 0
 	}
 	r.checkCronAndZone(b, s)
+	r.readBlackouts(b, s)
+	s.Trigger = r.readTrigger(b)
 	b.finish()
 	return s
 }

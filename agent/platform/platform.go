@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -49,6 +50,13 @@ type Tracker interface {
 	// InProgress reports whether the target is still executing a command that it
 	// accepted earlier. known is false if the driver cannot tell.
 	InProgress(ctx context.Context, querier mq.Querier, target mq.Target, c plugins.Command) (running, known bool)
+}
+
+// SpaceReader is implemented by a driver whose platform keeps the log on one file system or
+// auxiliary storage pool.
+type SpaceReader interface {
+	// LogSpace returns its size and free space. It needs fewer queries than Observe.
+	LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error)
 }
 
 // Info describes a platform.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/policies"
@@ -26,6 +27,7 @@ func (s *Service) Checks() policies.Checks {
 			_, err := schedule.Parse(expression, timezone)
 			return "", err
 		},
+		Blackouts:   agent.CheckBlackouts,
 		Plugins:     s.Builtins.Schemas(),
 		Allow:       allow,
 		Connections: connectionSchemas(),

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -24,13 +25,16 @@ type UpcomingRuns struct {
 type TaskSchedule struct {
 	Policy   string        `json:"policy"`
 	Task     string        `json:"task"`
-	Plugin   string        `json:"plugin"`
+	Plugin   string        `json:"plugin"` // empty for a store task
 	Cron     string        `json:"cron,omitempty"`
 	Timezone string        `json:"timezone,omitempty"`
 	Mode     string        `json:"mode,omitempty"`
 	Jitter   string        `json:"jitter,omitempty"` // maximum delay added to each start
 	Warning  string        `json:"warning,omitempty"`
-	Runs     []UpcomingRun `json:"runs"`
+	Runs     []UpcomingRun `json:"runs"` // omits those in a blackout window
+
+	Blackouts []string `json:"blackouts,omitempty"` // the windows that have not ended
+	Trigger   string   `json:"trigger,omitempty"`   // when the task also runs ahead of its schedule
 }
 
 // UpcomingRun is one scheduled run.
@@ -55,7 +59,7 @@ func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) 
 		return result, err
 	}
 	for _, policy := range selected {
-		for _, task := range policy.Tasks {
+		for _, task := range policy.AllTasks() {
 			if len(config.Targets) > 0 && !matchesConfiguredTarget(config, task) {
 				continue
 			}
@@ -88,8 +92,16 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 	if block.Jitter > 0 {
 		result.Jitter = formatDuration(block.Jitter)
 	}
+	for _, window := range block.Blackouts {
+		if window.Recurs() || window.End().After(from) {
+			result.Blackouts = append(result.Blackouts, window.String())
+		}
+	}
+	if trigger := policy.TriggerOf(task); trigger != nil {
+		result.Trigger = trigger.String()
+	}
 	entry := schedule.Entry{Name: schedule.Name(policy.Name, task.Name), Schedule: parsed, Jitter: block.Jitter}
-	for _, due := range entry.Upcoming(from, count) {
+	for _, due := range agent.Upcoming(entry, *block, from, count) {
 		result.Runs = append(result.Runs, UpcomingRun{Key: due.Occurrence.Key, At: due.Occurrence.At, Starts: due.Start, Local: due.Start.Local()})
 	}
 	return result, nil

@@ -28,8 +28,9 @@ func (a *app) nextCommand() *cobra.Command {
 		Short: "Show the next scheduled runs of each task",
 		Long: `Show the next runs of each scheduled task, in this machine's time zone, with the
 start time after jitter. Set TZ to see them in another zone. The list takes daylight
-saving time into account, when a time of day is skipped or occurs twice. If the
-configuration has targets, only tasks that match one are listed. No task is run.`,
+saving time into account, when a time of day is skipped or occurs twice, and omits
+runs in a blackout window. If the configuration has targets, only tasks that match one
+are listed. No task is run.`,
 		Example: `  mqhk next
   mqhk next --policy nightly --count 7 --from 2026-03-28T00:00:00+01:00`,
 		Args: cobra.NoArgs,
@@ -80,7 +81,7 @@ func writeUpcomingRuns(out *cliutil.Text, result service.UpcomingRuns) {
 		if i > 0 {
 			out.Printf("\n")
 		}
-		out.Printf("policy %s, task %s %s: ", task.Policy, task.Plugin, task.Task)
+		out.Printf("policy %s, task %s: ", task.Policy, strings.TrimSpace(task.Plugin+" "+task.Task))
 		if task.Cron == "" {
 			out.Printf("no schedule, manual runs only\n")
 			continue
@@ -93,6 +94,12 @@ func writeUpcomingRuns(out *cliutil.Text, result service.UpcomingRuns) {
 		if task.Warning != "" {
 			out.Printf("  ")
 			out.Statusf(cliutil.Warning("warning"), ": %s\n", task.Warning)
+		}
+		for _, window := range task.Blackouts {
+			out.Printf("  blackout: %s\n", window)
+		}
+		if task.Trigger != "" {
+			out.Printf("  trigger: %s\n", task.Trigger)
 		}
 		table := cliutil.Table{Indent: "  "}
 		for _, upcoming := range task.Runs {

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -33,6 +34,11 @@ func (Driver) Info() platform.Info {
 		RestartPointHint: "find the unit of work that pins the restart point (WRKMQMTRN) and end it",
 		MediaPointHint:   "record media images (RCDMQMIMG) to advance the media recovery point; this first needs free space for the journal",
 	}
+}
+
+// LogSpace implements [platform.SpaceReader].
+func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
+	return ibmi.ReadJournalSpace(ctx, querier, target)
 }
 
 // Observe reads the queue manager's journal.

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -33,6 +34,11 @@ func (Driver) Info() platform.Info {
 		MediaPointHint: "find the object that pins the media recovery point (DISPLAY QSTATUS(*) MEDIALOG) " +
 			"and record its media image (rcdmqimg); this first needs free space in the log",
 	}
+}
+
+// LogSpace implements [platform.SpaceReader].
+func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
+	return multi.ReadLogSpace(ctx, querier, target)
 }
 
 // Observe reads the queue manager's status and log directory.

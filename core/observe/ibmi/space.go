@@ -48,6 +48,21 @@ func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp in
 	return space, nil
 }
 
+// ReadJournalSpace returns the size and free space of the ASP that holds the attached
+// receiver of a queue manager's journal.
+func ReadJournalSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
+	jr := &journalReader{Observer: observe.NewObserver(ctx, querier, target)}
+	jr.Inventory = &jr.state.Inventory
+	if jr.findJournal() && jr.listReceivers() && len(jr.chain.receivers) > 0 {
+		return ReadSpace(ctx, querier, target, jr.chain.receivers[len(jr.chain.receivers)-1].ASP)
+	}
+	reason := "the journal has no receivers"
+	if findings := jr.Inventory.Findings; len(findings) > 0 {
+		reason = findings[len(findings)-1].Text
+	}
+	return observe.PoolSpace{}, fmt.Errorf("finding the ASP of the journal receivers: %s", reason)
+}
+
 // million is the number of bytes in the unit that ASP_INFO uses for capacities. IBM calls
 // it a megabyte, which could also mean 1,048,576 bytes. Assuming the smaller value means
 // that free space is never overestimated.

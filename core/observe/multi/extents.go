@@ -136,7 +136,7 @@ func (r *logReader) readLinearLog() {
 	r.facts.PastPoints = r.PastPoints
 	r.readNotes()
 	r.buildInventory()
-	r.readFileSystem()
+	_ = r.readFileSystem() // the free space is optional
 	r.reportUnchecked()
 }
 
@@ -190,12 +190,13 @@ func (r *logReader) reportUnchecked() {
 // readFileSystem reads the size and free space of the log's file system from the SPACE
 // query, or else from the status attributes LOGFSSZ (megabytes) and LOGFSUSE (percent).
 // If their value is SHARED, the log is on the queue manager's data file system, which
-// QMFSSZ and QMFSUSE describe.
-func (r *logReader) readFileSystem() {
+// QMFSSZ and QMFSUSE describe. If none is available, it returns the error of the query.
+func (r *logReader) readFileSystem() error {
 	log := &r.facts.Log
-	if space, err := ReadPathSpace(r.Context, r.Querier, r.Target, log.Directory); err == nil {
+	space, err := ReadPathSpace(r.Context, r.Querier, r.Target, log.Directory)
+	if err == nil {
 		log.Size, log.Free = space.Size, space.Free
-		return
+		return nil
 	}
 	total, _ := r.status.attribute("LOGFSSZ")
 	used, reported := r.status.attribute("LOGFSUSE")
@@ -209,9 +210,12 @@ func (r *logReader) readFileSystem() {
 	if errSize == nil && errUsed == nil && size > 0 && percent >= 0 && percent <= 100 {
 		log.Size = size << 20
 		log.Free = log.Size / 100 * (100 - percent)
-	} else if reported && (errSize != nil || errUsed != nil) {
+		return nil
+	}
+	if reported && (errSize != nil || errUsed != nil) {
 		r.notChecked("the free space in the log's file system (SPACE, LOGFSUSE or QMFSUSE)")
 	}
+	return err
 }
 
 // ReadPathSpace returns the size and free space of the file system that contains path.

@@ -185,7 +185,7 @@ func (r *logReader) checkCircular() {
 	path, _ := r.logDirectory()
 	r.facts.Log.Directory = mqini.ActiveDir(path)
 	r.checkPrimaryFiles()
-	r.readFileSystem()
+	_ = r.readFileSystem() // the free space is optional
 	if len(r.unchecked) > 0 { // otherwise reportUnchecked could report only that the observation time is unknown
 		r.reportUnchecked()
 	}
