@@ -119,6 +119,11 @@ linters:
           deny:
             - {pkg: modernc.org/sqlite, desc: only for agent/ledger}
             - {pkg: github.com/ncruces/go-sqlite3, desc: only for agent/ledger}
+        postgresql:
+          files: ["$all", "!${config-path}/agent/ledger/postgres/**", "!${config-path}/internal/testutil/pgtest/**"]
+          deny:
+            - {pkg: github.com/jackc/pgx, desc: only for agent/ledger/postgres}
+            - {pkg: github.com/pressly/goose, desc: only for agent/ledger/postgres}
         test-only:
           files: ["!$test", "!${config-path}/internal/testutil/**", "!**/fixture/**"]
           deny:

@@ -37,6 +37,7 @@ const (
 	kindConsumePlan = "take"     // a saved plan was used
 	kindAlarm       = "alarm"    // an archive command failed; cleared by a lift row
 	kindAccepted    = "accepted" // an operator accepted a head file mismatch; see Ledger.Accept
+	kindMismatch    = "mismatch" // a host's head file did not match a shared ledger; the body is text
 )
 
 // row is a row of the audit log, which is stored in the SQL table "trail".

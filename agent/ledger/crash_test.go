@@ -46,11 +46,6 @@ func TestKilledWriter(t *testing.T) {
 		_ = writer.cmd.Wait() // it was killed
 		assertAcknowledgedCommits(t, l, task, acked)
 	}
-	var integrity string
-	must(t, l.db.QueryRow("PRAGMA integrity_check").Scan(&integrity))
-	if integrity != "ok" {
-		t.Errorf("integrity_check returned %q, want \"ok\"", integrity)
-	}
 	if _, err := l.Verify(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -123,6 +118,7 @@ func TestTwoProcessesClaim(t *testing.T) {
 const (
 	childRoleEnv = "MQHK_LEDGER_CHILD"
 	childDirEnv  = "MQHK_LEDGER_DIR"
+	childURLEnv  = "MQHK_LEDGER_CHILD_URL"
 )
 
 func TestMain(m *testing.M) {
@@ -131,7 +127,7 @@ func TestMain(m *testing.M) {
 	if !ok {
 		os.Exit(m.Run())
 	}
-	l, err := Open(context.Background(), os.Getenv(childDirEnv), Options{})
+	l, err := Open(context.Background(), os.Getenv(childDirEnv), Options{URL: os.Getenv(childURLEnv)})
 	if err == nil {
 		err = runRole(l)
 	}
@@ -220,7 +216,7 @@ type child struct {
 func startChild(t *testing.T, role, dir string) *child {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), childRoleEnv+"="+role, childDirEnv+"="+dir)
+	cmd.Env = append(os.Environ(), childRoleEnv+"="+role, childDirEnv+"="+dir, childURLEnv+"="+backendOptions(t, dir, Options{}).URL)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	must(t, err)

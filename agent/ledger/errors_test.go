@@ -17,6 +17,7 @@ import (
 
 // Each database failure has its own error, which tells the user what to do.
 func TestDatabaseErrors(t *testing.T) {
+	sqliteOnly(t)
 	ctx := context.Background()
 	createLedger := func(t *testing.T) string {
 		dir := stateDir(t)

@@ -81,7 +81,8 @@ func (t chainTip) isNewLedger() bool { return t.Seq <= 1 }
 
 // initialize writes the head file of a new ledger, and does nothing for any other ledger.
 // It runs whenever a ledger is opened, because the process that created the ledger may
-// have crashed before writing the head file.
+// have crashed before writing the head file. A host that joins a shared ledger starts
+// with the current end of the audit log.
 func (h headFile) initialize(ctx context.Context, l *Ledger) error {
 	_, exists, err := h.read()
 	if exists || errors.As(err, new(*IntegrityError)) {
@@ -91,7 +92,7 @@ func (h headFile) initialize(ctx context.Context, l *Ledger) error {
 		return err
 	}
 	return l.withWriteLock(ctx, func(tip chainTip, _ querier) error {
-		if !tip.isNewLedger() {
+		if !tip.isNewLedger() && !l.shared {
 			return nil // the head file was lost, which Verify must report
 		}
 		return fsys.Replace(h.files, h.name, tip.head().encode())
@@ -111,11 +112,16 @@ func (l *Ledger) updateHead(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := checkHead(ctx, q, tip, recorded, hasHeadFile); err != nil {
+		if err := l.checkHead(ctx, q, tip, recorded, hasHeadFile); err != nil {
 			return err
 		}
 		return fsys.Replace(l.head.files, l.head.name, tip.head().encode())
 	})
+	if l.shared && errors.As(err, new(*IntegrityError)) {
+		if reportErr := l.reportMismatch(ctx, err); reportErr != nil {
+			err = fmt.Errorf("%w; %w", err, reportErr)
+		}
+	}
 	if err != nil {
 		return fmt.Errorf("updating the head file: %w", err)
 	}
@@ -123,10 +129,15 @@ func (l *Ledger) updateHead(ctx context.Context) error {
 }
 
 // checkHead checks that the head recorded in the head file is a row of the audit log,
-// whose last row is tip. Only a new ledger may lack a head file.
-func checkHead(ctx context.Context, q querier, tip chainTip, recorded Head, hasHeadFile bool) error {
+// whose last row is tip. Only a new or shared ledger may lack a head file.
+func (l *Ledger) checkHead(ctx context.Context, q querier, tip chainTip, recorded Head, hasHeadFile bool) error {
+	if l.shared {
+		if err := checkNoMismatch(ctx, q); err != nil {
+			return err
+		}
+	}
 	if !hasHeadFile {
-		if !tip.isNewLedger() {
+		if !tip.isNewLedger() && !l.shared {
 			return &IntegrityError{Row: tip.Seq, Detail: "the head file is missing; a ledger that was moved or restored must be accepted once"}
 		}
 		return nil

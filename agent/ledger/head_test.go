@@ -114,8 +114,11 @@ func TestDamagedHeadFile(t *testing.T) {
 		"wrong hash":        {func(text string) string { return text[:len(text)-3] + "ff\n" }, "does not match the head file"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "missing" {
+				sqliteOnly(t) // see TestRestoredDatabase
+			}
 			l, dir := populatedLedger(t)
-			path := filepath.Join(dir, headFileName)
+			path := filepath.Join(dir, headName())
 			text, err := os.ReadFile(path)
 			must(t, err)
 			must(t, os.Remove(path))
@@ -146,7 +149,7 @@ func TestDamagedHeadFile(t *testing.T) {
 		var sum []byte
 		// The table "trail" is the audit log. Read the hash of its row 7.
 		must(t, l.db.QueryRow("SELECT sum FROM trail WHERE seq = 7").Scan(&sum))
-		must(t, os.WriteFile(filepath.Join(dir, headFileName), fmt.Appendf(nil, "%s\n7 %x\n", headMagic, sum), 0o600))
+		must(t, os.WriteFile(filepath.Join(dir, headName()), fmt.Appendf(nil, "%s\n7 %x\n", headMagic, sum), 0o600))
 		if _, err := l.Verify(ctx); err != nil {
 			t.Error(err)
 		}

@@ -41,7 +41,7 @@ func stateDir(tb testing.TB) string {
 
 func mustOpen(tb testing.TB, dir string, options Options) *Ledger {
 	tb.Helper()
-	l, err := Open(context.Background(), dir, options)
+	l, err := Open(context.Background(), dir, backendOptions(tb, dir, options))
 	if err != nil {
 		tb.Fatal(err)
 	}

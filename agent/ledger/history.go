@@ -118,7 +118,7 @@ func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	var body []byte
 	// The record is in the run's last audit log ("trail") row: the finish row if there is
 	// one, otherwise the begin row.
-	err := l.db.QueryRowContext(ctx, "SELECT t.body FROM run r JOIN trail t ON t.seq = max(r.begun, r.ended) WHERE r.id = ?", id).Scan(&body)
+	err := l.db.QueryRowContext(ctx, "SELECT t.body FROM run r JOIN trail t ON t.seq = CASE r.ended WHEN 0 THEN r.begun ELSE r.ended END WHERE r.id = ?", id).Scan(&body)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = ErrNoRun
 	}

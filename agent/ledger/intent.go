@@ -85,10 +85,9 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action)
 		return err
 	}
 	run, firstID := lease.run, intentID(seq, 0)
-	// json_each yields each action's index as key and its ID as value. SQLite needs
-	// "WHERE true" to parse an ON CONFLICT clause after a SELECT.
+	// SQLite needs "WHERE true" to parse an ON CONFLICT clause after a SELECT.
 	added, err := w.exec(`INSERT INTO open_intent (id, target, task, epoch, action, state)
-		SELECT ? + key, ?, ?, ?, value, '' FROM json_each(?) WHERE true
+		SELECT ? + key, ?, ?, ?, value, '' FROM `+w.ledger.arrayElements()+` WHERE true
 		ON CONFLICT (target, task, epoch, action) DO NOTHING`, firstID, run.Target, run.Task, lease.epoch, string(idsJSON))
 	if err != nil || added == int64(len(actions)) {
 		return err
@@ -97,7 +96,7 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action)
 	// error message.
 	var duplicate string
 	err = w.tx.QueryRowContext(w.ctx, `SELECT action FROM open_intent
-		WHERE target = ? AND task = ? AND epoch = ? AND id < ? AND action IN (SELECT value FROM json_each(?)) ORDER BY id`,
+		WHERE target = ? AND task = ? AND epoch = ? AND id < ? AND action IN (SELECT value FROM `+w.ledger.arrayElements()+`) ORDER BY id`,
 		run.Target, run.Task, lease.epoch, firstID, string(idsJSON)).Scan(&duplicate)
 	if err != nil {
 		return err
@@ -158,10 +157,14 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 		err := rows.Scan(&open.ID, &open.Target, &open.Task, &open.Epoch, &open.State, &open.Live, &open.Action.ID)
 		return open, err
 	}
+	now, err := l.leaseTime(ctx, l.db, l.clock())
+	if err != nil {
+		return nil, err
+	}
 	list, err := queryAll(ctx, l.db, scan, `SELECT id, target, task, epoch, state,
 			EXISTS (SELECT 1 FROM lease s WHERE s.target = i.target AND s.task = i.task AND s.epoch = i.epoch AND s.holder <> '' AND s.until > ?1),
 			action
-		FROM open_intent i WHERE target = ?2 OR ?2 = '' ORDER BY id`, l.clock().UnixNano(), target)
+		FROM open_intent i WHERE target = ?2 OR ?2 = '' ORDER BY id`, now.UnixNano(), target)
 	if err != nil {
 		return nil, err
 	}

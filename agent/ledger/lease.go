@@ -18,7 +18,7 @@ var ErrLeaseLost = errors.New("the lease is lost")
 // LeaseHeldError reports that another process holds the lease.
 type LeaseHeldError struct {
 	By    string
-	Until time.Time // expiry, unless renewed
+	Until time.Time // expiry by this host's clock, unless renewed
 }
 
 func (e *LeaseHeldError) Error() string {
@@ -73,6 +73,16 @@ func (lease *Lease) Check(ctx context.Context) error {
 	return nil
 }
 
+// CheckQuickly is like Check, for a step that is repeated thousands of times. It does not
+// query an SQLite ledger: there all processes use this host's clock, so a lease cannot be
+// taken over before it has expired for its holder.
+func (lease *Lease) CheckQuickly(ctx context.Context) error {
+	if !lease.ledger.shared && lease.Remaining() > 0 {
+		return nil
+	}
+	return lease.Check(ctx)
+}
+
 // Values for the checkExpiry parameter of [Lease.checkOwnership].
 const (
 	rejectExpired = true
@@ -111,7 +121,7 @@ func (lease *Lease) Renew(ctx context.Context) error {
 			return err
 		}
 		until = w.now.Add(lease.run.TTL)
-		_, err := w.exec("UPDATE lease SET until = ? WHERE target = ? AND task = ?", toNanos(until), lease.run.Target, lease.run.Task)
+		_, err := w.exec("UPDATE lease SET until = ? WHERE target = ? AND task = ?", toNanos(w.leaseNow.Add(lease.run.TTL)), lease.run.Target, lease.run.Task)
 		return err
 	})
 	if err != nil {

@@ -193,11 +193,7 @@ func TestRecordMissed(t *testing.T) {
 // A run whose lease was abandoned can be claimed again immediately. A run whose lease was
 // released is complete and cannot be claimed again.
 func TestAbandon(t *testing.T) {
-	l, err := Open(t.Context(), t.TempDir()+"/state", Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := mustOpen(t, stateDir(t), Options{})
 	run := ScheduledRun{Target: "QM1", Task: "t", Key: "2026-06-01T02:00", Holder: "one", TTL: time.Hour}
 	for attempt := 1; attempt <= 3; attempt++ {
 		lease, err := l.Claim(t.Context(), run)

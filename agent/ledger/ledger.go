@@ -6,6 +6,9 @@
 // end is detected. Index tables are derived from the audit log, and [Ledger.Verify]
 // checks them against it.
 //
+// The database is an SQLite file or, with Options.URL, a PostgreSQL database that several
+// hosts share. The SQL in this package must run on both; shared.go has the differences.
+//
 // Before a run changes a target, it claims a [Lease] and records an intent, which lists
 // the actions that it is about to perform. After a crash, the intents without an outcome
 // show which actions the next run must check on the target.
@@ -21,6 +24,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger/postgres"
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
@@ -28,7 +32,7 @@ import (
 // FileName is the name of the database file in the state directory.
 const FileName = sqlite.FileName
 
-// Database errors that any function may wrap. See package sqlite.
+// Database errors that any function may wrap. See packages sqlite and postgres.
 var (
 	ErrNotExist  = sqlite.ErrNotExist
 	ErrBusy      = sqlite.ErrBusy
@@ -36,20 +40,27 @@ var (
 	ErrReadOnly  = sqlite.ErrReadOnly
 	ErrNotLedger = sqlite.ErrNotLedger
 	ErrCorrupt   = sqlite.ErrCorrupt
+
+	ErrUnavailable = postgres.ErrUnavailable
 )
 
 // Options configure a ledger. The zero value is suitable for production.
 type Options struct {
+	// URL selects a PostgreSQL database. The directory then holds only this host's head
+	// file. No error contains the URL.
+	URL string
 	// Clock returns the current time. Nil means time.Now. If its values have a
 	// monotonic reading, leases also expire by the monotonic clock.
 	Clock func() time.Time
 	// Head is the path of the head file. The default is ledger.head in the state
 	// directory. [Ledger.Verify] explains why another location is safer.
 	Head string
-	// BusyTimeout is how long to wait for another process's lock. Zero means 10 s.
+	// BusyTimeout is how long to wait for another process's lock. Zero means 10 s for
+	// SQLite and 30 s for PostgreSQL.
 	BusyTimeout time.Duration
 
-	pragmas []string // additional pragmas, for tests
+	pragmas       []string         // additional pragmas, for tests
+	databaseClock func() time.Time // replaces the clock of PostgreSQL, for tests
 }
 
 func (o Options) sqliteOptions() sqlite.Options {
@@ -57,26 +68,35 @@ func (o Options) sqliteOptions() sqlite.Options {
 }
 
 // Ledger is an open ledger. It is safe for concurrent use by goroutines and by
-// processes on one host. It must not be on a network file system, because SQLite's
+// processes. An SQLite ledger must not be on a network file system, because SQLite's
 // locks and shared memory do not work across hosts.
 type Ledger struct {
 	db        *sql.DB
-	dir       string
+	location  string // see Location
+	shared    bool
 	clock     func() time.Time
 	head      headFile
 	readOnly  bool
 	diskFull  bool          // OpenReadOnly found the file system full
-	version   int           // schema version; set only if readOnly
+	version   int           // schema version; valid only if readOnly
 	writeLock chan struct{} // serializes this process's writers without polling in SQLite
 
 	// indexRowCache maps the hash of an audit log row to the index rows derived from its
 	// run record. An agent verifies the ledger before every apply, and with this cache
 	// decodes each record only once.
 	indexRowCache sync.Map
+
+	databaseClock func() time.Time // see Options
 }
 
 func newLedger(db *sql.DB, dir string, options Options) *Ledger {
-	l := &Ledger{db: db, dir: dir, clock: options.Clock, head: headFile{fsys.Dir(dir), headFileName}, writeLock: make(chan struct{}, 1)}
+	l := &Ledger{
+		db: db, location: Location(dir, options.URL), shared: options.URL != "", clock: options.Clock, databaseClock: options.databaseClock,
+		head: headFile{fsys.Dir(dir), headFileName}, writeLock: make(chan struct{}, 1),
+	}
+	if l.shared {
+		l.head.name = sharedHeadFileName
+	}
 	if options.Head != "" {
 		l.head = headFile{fsys.Dir(filepath.Dir(options.Head)), filepath.Base(options.Head)}
 	}
@@ -92,19 +112,19 @@ func newLedger(db *sql.DB, dir string, options Options) *Ledger {
 func Open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 	l, err := open(ctx, dir, options)
 	if err != nil {
-		return nil, fmt.Errorf("opening the ledger in %s: %w", dir, err)
+		return nil, fmt.Errorf("opening the ledger in %s: %w", Location(dir, options.URL), err)
 	}
 	return l, nil
 }
 
 func open(ctx context.Context, dir string, options Options) (*Ledger, error) {
-	db, err := sqlite.Open(ctx, dir, options.sqliteOptions(), func(db *sql.DB) error {
-		// The random first row makes the hash chain unique to this ledger.
-		return newLedger(db, dir, options).update(ctx, "starting the audit log", func(w *writeTx) error {
-			_, err := w.appendRow(row{Kind: kindCreated, Body: []byte(rand.Text())})
-			return err
-		})
-	})
+	if options.URL != "" {
+		return openShared(ctx, dir, options, false /* readOnly */)
+	}
+	if err := checkNeverShared(dir); err != nil {
+		return nil, err
+	}
+	db, err := sqlite.Open(ctx, dir, options.sqliteOptions(), func(db *sql.DB) error { return newLedger(db, dir, options).startAuditLog(ctx) })
 	if err != nil {
 		return nil, err
 	}
@@ -115,13 +135,38 @@ func open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 	return l, nil
 }
 
+// startAuditLog writes the first row, unless another process has. It is random, which
+// makes the hash chain unique to this ledger.
+func (l *Ledger) startAuditLog(ctx context.Context) error {
+	return l.update(ctx, "starting the audit log", func(w *writeTx) (err error) {
+		if w.tip.Seq == 0 {
+			_, err = w.appendRow(row{Kind: kindCreated, Body: []byte(rand.Text())})
+		}
+		return err
+	})
+}
+
 // OpenReadOnly opens the ledger in dir for reading; other processes may write to it
 // meanwhile. It returns ErrNotExist if there is no ledger, and does not migrate an
 // older one. Methods that write return ErrReadOnly.
 func OpenReadOnly(ctx context.Context, dir string, options Options) (*Ledger, error) {
+	l, err := openReadOnly(ctx, dir, options)
+	if err != nil {
+		return nil, fmt.Errorf("opening the ledger in %s for reading: %w", Location(dir, options.URL), err)
+	}
+	return l, nil
+}
+
+func openReadOnly(ctx context.Context, dir string, options Options) (*Ledger, error) {
+	if options.URL != "" {
+		return openShared(ctx, dir, options, true /* readOnly */)
+	}
+	if err := checkNeverShared(dir); err != nil {
+		return nil, err
+	}
 	db, err := sqlite.OpenReadOnly(ctx, dir, options.sqliteOptions())
 	if err != nil {
-		return nil, fmt.Errorf("opening the ledger in %s for reading: %w", dir, err)
+		return nil, err
 	}
 	l := newLedger(db.DB, filepath.Clean(dir), options)
 	l.readOnly, l.version, l.diskFull = true, db.Version, db.DiskFull
@@ -131,10 +176,13 @@ func OpenReadOnly(ctx context.Context, dir string, options Options) (*Ledger, er
 // DiskFull reports whether [OpenReadOnly] found the file system full.
 func (l *Ledger) DiskFull() bool { return l.diskFull }
 
+// Location returns where the ledger is; see the function [Location].
+func (l *Ledger) Location() string { return l.location }
+
 // Close closes the ledger. Leases that were not released are left to expire.
 func (l *Ledger) Close() error {
 	if err := l.db.Close(); err != nil {
-		return fmt.Errorf("closing the ledger in %s: %w", l.dir, sqlite.Classify(err))
+		return fmt.Errorf("closing the ledger in %s: %w", l.location, sqlite.Classify(err))
 	}
 	return nil
 }

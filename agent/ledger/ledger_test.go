@@ -10,6 +10,7 @@ import (
 
 // Only the owner can access the ledger's directory and files.
 func TestFilePermissions(t *testing.T) {
+	sqliteOnly(t)
 	dir := stateDir(t)
 	l := mustOpen(t, dir, Options{})
 	addRun(t, l, testRecord("1", time.Now()))
@@ -36,6 +37,7 @@ func TestFilePermissions(t *testing.T) {
 
 // The database uses the SQLite settings on which durability and locking depend.
 func TestPragmas(t *testing.T) {
+	sqliteOnly(t)
 	l := mustOpen(t, stateDir(t), Options{BusyTimeout: 3 * time.Second})
 	// synchronous 2 is FULL; the application ID is "MQHK" in ASCII.
 	for pragma, want := range map[string]string{"journal_mode": "wal", "synchronous": "2", "busy_timeout": "3000", "application_id": "1297172555", "user_version": "3"} {
@@ -50,12 +52,13 @@ func TestPragmas(t *testing.T) {
 // Concurrent Opens of a new directory all get the same ledger.
 func TestConcurrentCreate(t *testing.T) {
 	dir := stateDir(t)
+	options := backendOptions(t, dir, Options{})
 	const n = 8
 	ledgers := make([]*Ledger, n)
 	var wg sync.WaitGroup
 	for i := range n {
 		wg.Go(func() {
-			l, err := Open(context.Background(), dir, Options{})
+			l, err := Open(context.Background(), dir, options)
 			if err != nil {
 				t.Error(err)
 				return
@@ -76,7 +79,7 @@ func TestConcurrentCreate(t *testing.T) {
 		}
 		must(t, l.Close())
 	}
-	reader, err := OpenReadOnly(context.Background(), dir, Options{})
+	reader, err := OpenReadOnly(context.Background(), dir, options)
 	must(t, err)
 	defer reader.Close()
 	if _, err := reader.Verify(context.Background()); err != nil {

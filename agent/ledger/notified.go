@@ -41,7 +41,7 @@ func (l *Ledger) LockChannel(ctx context.Context, channel, holder string, ttl ti
 	err = l.update(ctx, "locking notification channel "+channel, func(w *writeTx) error {
 		changed, err := w.exec(`INSERT INTO notify_lock (channel, holder, until) VALUES (?, ?, ?)
 			ON CONFLICT (channel) DO UPDATE SET holder = excluded.holder, until = excluded.until
-			WHERE notify_lock.holder = excluded.holder OR notify_lock.until <= ?`, channel, holder, toNanos(w.now.Add(ttl)), toNanos(w.now))
+			WHERE notify_lock.holder = excluded.holder OR notify_lock.until <= ?`, channel, holder, toNanos(w.leaseNow.Add(ttl)), toNanos(w.leaseNow))
 		locked = changed > 0
 		return err
 	})

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -145,25 +146,22 @@ func (w *writeTx) recordUnneeded(obs Observation) error {
 	if _, err := w.exec("DELETE FROM unneeded WHERE target = ?", obs.Target); err != nil {
 		return err
 	}
-	insert, err := w.tx.PrepareContext(w.ctx, "INSERT OR REPLACE INTO unneeded (target, library, segment, opened, at) VALUES (?, ?, ?, ?, ?)")
-	if err != nil {
-		return err
-	}
-	defer insert.Close()
-	for _, segment := range obs.Segments {
-		if segment.Needed {
+	var unneeded [][]any
+	listed := map[[2]string]bool{}
+	for _, segment := range slices.Backward(obs.Segments) { // of two segments with one name, the later counts
+		name := [2]string{segment.ID.Library, segment.ID.Name}
+		if segment.Needed || listed[name] {
 			continue
 		}
+		listed[name] = true
 		key := segmentKey{segment.ID.Library, segment.ID.Name, segment.Opened}
 		at, wasUnneeded := since[key]
 		if !wasUnneeded {
 			at = toNanos(obs.At)
 		}
-		if _, err := insert.ExecContext(w.ctx, obs.Target, key.library, key.segment, key.opened, at); err != nil {
-			return err
-		}
+		unneeded = append(unneeded, []any{obs.Target, key.library, key.segment, key.opened, at})
 	}
-	return nil
+	return w.insertAll("INSERT INTO unneeded (target, library, segment, opened, at) VALUES %s ON CONFLICT DO NOTHING", unneeded)
 }
 
 // recordPoint adds a recovery point to the point table, unless the latest row of its kind

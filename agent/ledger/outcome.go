@@ -96,7 +96,7 @@ func (w *writeTx) openIntentIDs(lease *Lease, results []plugins.Result) (map[str
 		return nil, err
 	}
 	rows, err := w.tx.QueryContext(w.ctx, `SELECT action, id FROM open_intent
-		WHERE target = ? AND task = ? AND epoch = ? AND action IN (SELECT value FROM json_each(?))`,
+		WHERE target = ? AND task = ? AND epoch = ? AND action IN (SELECT value FROM `+w.ledger.arrayElements()+`)`,
 		lease.run.Target, lease.run.Task, lease.epoch, string(actionsJSON))
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (w *writeTx) reconcilableAction(lease *Lease, id int64) (string, error) {
 	case err != nil || task == lease.run.Task && epoch == lease.epoch:
 		return action, err
 	}
-	valid, err := isLeaseValid(w.ctx, w.tx, lease.run.Target, task, epoch, lease.ledger.clock())
+	valid, err := isLeaseValid(w.ctx, w.tx, lease.run.Target, task, epoch, w.leaseNow)
 	if err == nil && valid {
 		err = fmt.Errorf("it belongs to %s, whose lease is still valid", task)
 	}
@@ -207,7 +207,7 @@ func (w *writeTx) indexOutcomes(outcomes []outcome) error {
 	if err != nil {
 		return err
 	}
-	_, err = w.exec("DELETE FROM open_intent WHERE id IN (SELECT value FROM json_each(?))", string(closedJSON))
+	_, err = w.exec("DELETE FROM open_intent WHERE id IN (SELECT CAST(value AS BIGINT) FROM "+w.ledger.arrayElements()+")", string(closedJSON))
 	return err
 }
 
@@ -223,7 +223,7 @@ func archivePrefix(store string) string { return "in store " + store + ", " }
 // ArchivedTargets returns the targets that have had a segment archived to the
 // store. A non-empty target limits the search to that target.
 func (l *Ledger) ArchivedTargets(ctx context.Context, store, target string) ([]string, error) {
-	query := "SELECT DISTINCT target FROM trail WHERE kind = '" + kindOutcome + "' AND instr(body, ?)"
+	query := "SELECT DISTINCT target FROM trail WHERE kind = '" + kindOutcome + "' AND instr(body, ?) > 0"
 	args := []any{[]byte(`"evidence":"` + archivePrefix(store))}
 	if target != "" {
 		query, args = query+" AND target = ? LIMIT 1", append(args, target)

@@ -50,8 +50,8 @@ func (l *Ledger) findPreviousRuns(ctx context.Context, rec record.Record) (ids [
 		}
 	}
 	// CROSS JOIN makes SQLite walk the index on run.begun instead of sorting.
-	rows, err := l.db.QueryContext(ctx, `SELECT r.id, t.target, t.task FROM run r CROSS JOIN run_target t ON t.run = r.id
-		WHERE r.begun < coalesce((SELECT begun FROM run WHERE id = ?), ?) AND r.ended <> 0 AND r.mode IN ('plan', 'apply')
+	rows, err := l.db.QueryContext(ctx, `SELECT r.id, t.target, t.task FROM run r CROSS JOIN run_target t
+		WHERE t.run = r.id AND r.begun < coalesce((SELECT begun FROM run WHERE id = ?), ?) AND r.ended <> 0 AND r.mode IN ('plan', 'apply')
 		ORDER BY r.begun DESC`, rec.Run.ID, int64(math.MaxInt64))
 	if err != nil {
 		return nil, nil, err

@@ -117,9 +117,9 @@ func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, e
 	return queryAll(ctx, l.db, scan, `SELECT at, kind, library, segment, position FROM (
 			SELECT at, 'unneeded' AS kind, library, segment, '' AS position, 0 AS id FROM unneeded WHERE target = ?1
 			UNION ALL
-			SELECT at, kind, library, segment, position, id FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY id DESC) AS newest FROM point WHERE target = ?1)
+			SELECT at, kind, library, segment, position, id FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY id DESC) AS newest FROM point WHERE target = ?1) AS points
 			WHERE newest <= ?2
-		) ORDER BY at, id, library, segment`, target, maxPositions)
+		) AS history ORDER BY at, id, library, segment`, target, maxPositions)
 }
 
 // formatTime formats a time for a response. The zero time is an empty cell.

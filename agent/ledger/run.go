@@ -201,7 +201,9 @@ func (w *writeTx) findRun(id string) (runRow, error) {
 
 // indexRun inserts or replaces a run and its targets in the index tables.
 func (w *writeTx) indexRun(r runRow, targets []targetRow) error {
-	_, err := w.exec(`INSERT OR REPLACE INTO run (id, begun, ended, mode, dry, started, finished, outcome, host) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+	_, err := w.exec(`INSERT INTO run (id, begun, ended, mode, dry, started, finished, outcome, host) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+		ON CONFLICT (id) DO UPDATE SET begun = excluded.begun, ended = excluded.ended, mode = excluded.mode, dry = excluded.dry,
+			started = excluded.started, finished = excluded.finished, outcome = excluded.outcome, host = excluded.host`,
 		r.id, r.beginSeq, r.finishSeq, r.mode, r.dryRun, r.started, r.finished, r.outcome, r.host)
 	if err != nil {
 		return err
@@ -209,14 +211,11 @@ func (w *writeTx) indexRun(r runRow, targets []targetRow) error {
 	if _, err := w.exec("DELETE FROM run_target WHERE run = ?", r.id); err != nil {
 		return err
 	}
+	rows := make([][]any, len(targets))
 	for i, t := range targets {
-		_, err := w.exec("INSERT INTO run_target (run, place, target, task, policy, observed, good, totals) VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-			r.id, i, t.target, t.task, t.policy, t.observed, t.succeeded, t.totals)
-		if err != nil {
-			return err
-		}
+		rows[i] = []any{r.id, i, t.target, t.task, t.policy, t.observed, t.succeeded, t.totals}
 	}
-	return nil
+	return w.insertAll("INSERT INTO run_target (run, place, target, task, policy, observed, good, totals) VALUES %s", rows)
 }
 
 const (

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform/drivers"
@@ -126,30 +128,32 @@ func (w *writeTx) recordSamples(rec record.Record) error {
 // also becomes the daily sample of its series if it is nearer to noon than the existing
 // one or, for a metric with keepMin, smaller.
 func (w *writeTx) insertSamples(target string, at int64, list []sample) error {
-	insert, err := w.tx.PrepareContext(w.ctx, "INSERT OR REPLACE INTO sample (target, kind, library, segment, at, value) VALUES (?, ?, ?, ?, ?, ?)")
-	if err != nil {
-		return err
-	}
-	defer insert.Close()
-	// ?8 is keepMin and ?9 is noon. In SQLite, "excluded" is the row being inserted.
-	upsertDaily, err := w.tx.PrepareContext(w.ctx, `INSERT INTO sample_day (target, kind, library, segment, day, at, value) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)
-		ON CONFLICT DO UPDATE SET at = excluded.at, value = excluded.value
-		WHERE CASE WHEN ?8 THEN excluded.value < value ELSE excluded.at = at OR abs(excluded.at - ?9) < abs(at - ?9) END`)
-	if err != nil {
-		return err
-	}
-	defer upsertDaily.Close()
 	const nanosPerDay = int64(24 * time.Hour)
-	noon := at/nanosPerDay*nanosPerDay + nanosPerDay/2
+	var recent, nearestNoon, smallest [][]any
 	for _, s := range list {
-		if _, err := insert.ExecContext(w.ctx, target, s.kind, s.library, s.segment, at, s.value); err != nil {
-			return err
-		}
-		if _, err := upsertDaily.ExecContext(w.ctx, target, s.kind, s.library, s.segment, at/nanosPerDay, at, s.value, s.keepMin, noon); err != nil {
-			return err
+		recent = append(recent, []any{target, s.kind, s.library, s.segment, at, s.value})
+		daily := []any{target, s.kind, s.library, s.segment, at / nanosPerDay, at, s.value}
+		if s.keepMin {
+			smallest = append(smallest, daily)
+		} else {
+			nearestNoon = append(nearestNoon, daily)
 		}
 	}
-	return nil
+	// "excluded" is the row being inserted.
+	const upsertDaily = `INSERT INTO sample_day AS d (target, kind, library, segment, day, at, value) VALUES %s
+		ON CONFLICT (target, kind, library, segment, day) DO UPDATE SET at = excluded.at, value = excluded.value WHERE `
+	fromNoon := func(table string) string {
+		return fmt.Sprintf("abs(%s.at - d.day * %d - %d)", table, nanosPerDay, nanosPerDay/2)
+	}
+	err := w.insertAll(`INSERT INTO sample (target, kind, library, segment, at, value) VALUES %s
+		ON CONFLICT (target, kind, library, segment, at) DO UPDATE SET value = excluded.value`, recent)
+	if err != nil {
+		return err
+	}
+	if err := w.insertAll(upsertDaily+"excluded.value < d.value", smallest); err != nil {
+		return err
+	}
+	return w.insertAll(upsertDaily+"excluded.at = d.at OR "+fromNoon("excluded")+" < "+fromNoon("d"), nearestNoon)
 }
 
 // expireSamples deletes samples that are past their retention at the observation time.
@@ -161,19 +165,8 @@ func (w *writeTx) expireSamples(target string, at int64) error {
 	return err
 }
 
-// These are the SQL queries for samples. Parameter ?1 is the target and ?2 is the
-// metric's kind. The selector of a HISTORY query chooses among all samples of the metric,
-// those of one series, the largest of each series, and the last of each series before a
-// time. [Ledger.selectedLines] supplies the further parameters.
-var (
-	allSamplesQuery  = listQuery("target = ?1")
-	selectionQueries = map[mq.Selector]string{
-		mq.SelectAll:     listQuery("target = ?1 AND kind = ?2"),
-		mq.SelectSeries:  listQuery("target = ?1 AND kind = ?2 AND library = ?3 AND segment = ?4"),
-		mq.SelectLargest: perSeriesQuery("at, kind, library, segment, max(value) AS value", "target = ?1 AND kind = ?2"),
-		mq.SelectBefore:  perSeriesQuery("max(at) AS at, kind, library, segment, value", "target = ?1 AND kind = ?2 AND at < ?3"),
-	}
-)
+// allSamplesQuery selects all samples of the target in parameter ?1.
+var allSamplesQuery = listQuery("target = ?1")
 
 // listQuery returns a query for the samples that match where, oldest first. It omits
 // daily samples that are also still in the sample table.
@@ -184,12 +177,20 @@ func listQuery(where string) string {
 		ORDER BY at, kind, library, segment`
 }
 
-// perSeriesQuery returns a query for one sample per series. With max(), SQLite takes the
-// other columns from the same row ("Bare columns in an aggregate query"). Each table is
-// aggregated separately in key order, so that only the results need sorting.
-func perSeriesQuery(columns, where string) string {
-	aggregate := func(from string) string { return "SELECT " + columns + " FROM " + from + " GROUP BY library, segment" }
-	return aggregate("(" + aggregate("sample WHERE "+where) + " UNION ALL " + aggregate("sample_day WHERE "+where) + ")")
+// perSeriesQuery returns a query for one sample per series: the one that matches where and
+// has the highest value in column, which is "at" or "value".
+func (l *Ledger) perSeriesQuery(column, where string) string {
+	const columns = "at, kind, library, segment, value"
+	aggregate := func(from string) string {
+		if l.shared {
+			return "(SELECT DISTINCT ON (library, segment) " + columns + " FROM " + from + " ORDER BY library, segment, " + column + " DESC, at)"
+		}
+		// With max(), SQLite takes the other columns from the same row ("Bare columns in
+		// an aggregate query").
+		return "SELECT " + strings.Replace(columns, column, "max("+column+") AS "+column, 1) + " FROM " + from + " GROUP BY library, segment"
+	}
+	// Each table is aggregated separately in key order, so that only the results need sorting.
+	return aggregate("(" + aggregate("sample WHERE "+where) + " UNION ALL " + aggregate("sample_day WHERE "+where) + ") AS samples")
 }
 
 // selectedLines returns the CSV rows for a HISTORY query that selects a subset of the
@@ -203,15 +204,20 @@ func (l *Ledger) selectedLines(ctx context.Context, target string, selections []
 			continue
 		}
 		seen[s.String()] = true
-		args := []any{target, s.Kind}
+		const metric = "target = ?1 AND kind = ?2"
+		query, args := "", []any{target, s.Kind}
 		switch s.Selector {
+		case mq.SelectAll:
+			query = listQuery(metric)
 		case mq.SelectSeries:
-			args = append(args, s.Library, s.Segment)
+			query, args = listQuery(metric+" AND library = ?3 AND segment = ?4"), append(args, s.Library, s.Segment)
+		case mq.SelectLargest:
+			query = l.perSeriesQuery("value", metric)
 		case mq.SelectBefore:
+			query = l.perSeriesQuery("at", metric+" AND at < ?3")
 			args = append(args, s.Before.Sub(time.Unix(0, 0)).Nanoseconds()) // Sub saturates instead of overflowing
-		case mq.SelectAll, mq.SelectLargest:
 		}
-		more, err := l.sampleLines(ctx, selectionQueries[s.Selector], args...)
+		more, err := l.sampleLines(ctx, query, args...)
 		if err != nil {
 			return nil, err
 		}

@@ -123,6 +123,7 @@ func TestSampledMetrics(t *testing.T) {
 
 // A version 1 ledger has no sample tables, and can be read without migration.
 func TestReadOnlyOlderSchema(t *testing.T) {
+	sqliteOnly(t)
 	dir := stateDir(t)
 	l := mustOpen(t, dir, Options{})
 	if _, err := l.db.ExecContext(t.Context(), "DROP TABLE sample; DROP TABLE sample_day; DROP TABLE notified; DROP TABLE notify_lock; PRAGMA user_version = 1"); err != nil {

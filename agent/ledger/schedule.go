@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -101,7 +102,7 @@ func (w *writeTx) startAttempt(run ScheduledRun) error {
 		return fmt.Errorf("%w: %s: %s", ErrAlreadyRun, run.Key, outcome)
 	}
 	_, err = w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, ?, ?, '')
-		ON CONFLICT DO UPDATE SET policy = excluded.policy, at = excluded.at, attempts = excluded.attempts, state = excluded.state, outcome = ''`,
+		ON CONFLICT (target, task, key) DO UPDATE SET policy = excluded.policy, at = excluded.at, attempts = excluded.attempts, state = excluded.state, outcome = ''`,
 		run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), attempts+1, StateRunning)
 	return err
 }
@@ -116,13 +117,13 @@ func (w *writeTx) acquireLease(lease *Lease) error {
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
 		return err
-	case holder != "" && until > w.now.UnixNano():
-		return &LeaseHeldError{By: holder, Until: fromNanos(until)}
+	case holder != "" && until > w.leaseNow.UnixNano():
+		return &LeaseHeldError{By: holder, Until: normalizeTime(w.now.Add(fromNanos(until).Sub(w.leaseNow)))}
 	}
 	lease.epoch, lease.until = epoch+1, w.now.Add(run.TTL)
 	_, err = w.exec(`INSERT INTO lease (target, task, epoch, holder, until) VALUES (?, ?, ?, ?, ?)
-		ON CONFLICT DO UPDATE SET epoch = excluded.epoch, holder = excluded.holder, until = excluded.until`,
-		run.Target, run.Task, lease.epoch, run.Holder, toNanos(lease.until))
+		ON CONFLICT (target, task) DO UPDATE SET epoch = excluded.epoch, holder = excluded.holder, until = excluded.until`,
+		run.Target, run.Task, lease.epoch, run.Holder, toNanos(w.leaseNow.Add(run.TTL)))
 	return err
 }
 
@@ -167,8 +168,7 @@ func (l *Ledger) RecordMissed(ctx context.Context, run ScheduledRun, reason stri
 // limit of 0 returns all. An agent compares them with its schedule at startup.
 func (l *Ledger) ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ScheduledRunStatus, error) {
 	if limit == 0 {
-		// SQLite treats a negative LIMIT as no limit.
-		limit = -1
+		limit = math.MaxInt
 	}
 	scan := func(rows *sql.Rows) (ScheduledRunStatus, error) {
 		var status ScheduledRunStatus

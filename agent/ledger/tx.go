@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
@@ -11,15 +13,19 @@ import (
 
 // writeTx is a write transaction.
 type writeTx struct {
-	ctx context.Context
-	tx  *sql.Tx
-	now time.Time // start time, read before waiting for the lock so that the wait cannot extend a lease
-	tip chainTip  // last row of the audit log, including this transaction's rows
+	ledger *Ledger
+	ctx    context.Context
+	tx     *sql.Tx
+	now    time.Time // start time, read before waiting for the lock so that the wait cannot extend a lease
+	// leaseNow is the time for the expiry of leases in the database; see Ledger.leaseTime.
+	// It is read after now, so a lease expires for its holder before it does for others.
+	leaseNow time.Time
+	tip      chainTip // last row of the audit log, including this transaction's rows
 }
 
 // update runs fn in a write transaction, during which no other goroutine or process can
 // write. op describes the operation and is the prefix of any error. After an error
-// nothing has changed, unless the system failed during the commit.
+// nothing has changed, unless the system or the connection failed during the commit.
 func (l *Ledger) update(ctx context.Context, op string, fn func(*writeTx) error) error {
 	if l.diskFull {
 		return fmt.Errorf("%s: %w", op, ErrFull)
@@ -46,7 +52,10 @@ func (l *Ledger) runTx(ctx context.Context, fn func(*writeTx) error) error {
 		return err
 	}
 	defer rollback(tx)
-	w := &writeTx{ctx: ctx, tx: tx, now: now}
+	w := &writeTx{ledger: l, ctx: ctx, tx: tx, now: now}
+	if w.leaseNow, err = l.leaseTime(ctx, tx, now); err != nil {
+		return err
+	}
 	if w.tip, err = readTip(ctx, tx); err != nil {
 		return err
 	}
@@ -67,6 +76,20 @@ func (w *writeTx) exec(query string, args ...any) (int64, error) {
 		return 0, err
 	}
 	return result.RowsAffected()
+}
+
+// insertAll runs an INSERT statement, in which %s stands for the VALUES list, for all
+// rows. It sends many rows at once, because a round trip for each would keep other hosts
+// waiting for the lock.
+func (w *writeTx) insertAll(statement string, rows [][]any) error {
+	const rowsPerStatement = 50
+	for chunk := range slices.Chunk(rows, rowsPerStatement) {
+		tuple := "(?" + strings.Repeat(", ?", len(chunk[0])-1) + ")"
+		if _, err := w.exec(fmt.Sprintf(statement, tuple+strings.Repeat(", "+tuple, len(chunk)-1)), slices.Concat(chunk...)...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // queryAll runs a query and returns the result of calling scan on each row.

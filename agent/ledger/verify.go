@@ -65,7 +65,7 @@ type verifyOptions struct{ head, indexes bool }
 // Recovery instructions for a ledger that fails verification.
 const (
 	acceptAdvice  = "check mqhk hold list and mqhk note list, add missing entries, then run mqhk history accept --reason TEXT"
-	replaceAdvice = "stop the agent and restore the directory from a backup, or move it aside to start a new ledger; " + acceptAdvice
+	replaceAdvice = "stop the agent and restore the ledger from a backup, or move it aside to start a new ledger; " + acceptAdvice
 )
 
 func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error) {
@@ -73,7 +73,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 		if errors.As(err, new(*IntegrityError)) {
 			err = fmt.Errorf("%w; to recover, %s", err, advice)
 		}
-		return Head{}, fmt.Errorf("verifying the ledger in %s: %w", l.dir, err)
+		return Head{}, fmt.Errorf("verifying the ledger in %s: %w", l.location, err)
 	}
 	// Read the head file before the database, so that it cannot name a row that was added
 	// after the snapshot.
@@ -83,7 +83,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 		return fail(sqlite.Classify(err), "")
 	}
 	defer rollback(tx)
-	if err := checkIntegrity(ctx, tx, options.indexes); err != nil {
+	if err := l.checkIntegrity(ctx, tx, options.indexes); err != nil {
 		return fail(err, replaceAdvice)
 	}
 	indexes := newIndexBuilder(&l.indexRowCache)
@@ -99,7 +99,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	case !options.head:
 		headErr = nil
 	case headErr == nil:
-		headErr = checkHead(ctx, tx, tip, recordedHead, hasHeadFile)
+		headErr = l.checkHead(ctx, tx, tip, recordedHead, hasHeadFile)
 	}
 	if options.indexes {
 		if err := indexes.compare(ctx, tx); err != nil {
@@ -117,7 +117,10 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 // checkIntegrity runs SQLite's own integrity check on the audit log table or on all
 // tables. This is needed because holds are read through an SQLite index, which the hash
 // chain does not cover.
-func checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) error {
+func (l *Ledger) checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) error {
+	if l.shared {
+		return nil // PostgreSQL has no such check without an extension
+	}
 	corruption, err := sqlite.CheckIntegrity(ctx, tx, allTables)
 	if corruption != "" {
 		return &IntegrityError{Detail: "the database file is corrupt: " + corruption}

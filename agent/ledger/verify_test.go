@@ -70,8 +70,8 @@ func TestTamperedRow(t *testing.T) {
 		"task":                       "UPDATE trail SET task = 'other' WHERE seq = 5",
 		"run":                        "UPDATE trail SET run = 'other' WHERE seq = 5",
 		"about":                      "UPDATE trail SET about = 1 WHERE seq = 5",
-		"body":                       "UPDATE trail SET body = CAST(body || x'20' AS BLOB) WHERE seq = 5",
-		"sum":                        "UPDATE trail SET sum = zeroblob(32) WHERE seq = 5",
+		"body":                       "UPDATE trail SET body = (SELECT body FROM trail WHERE seq = 1) WHERE seq = 5",
+		"sum":                        "UPDATE trail SET sum = (SELECT sum FROM trail WHERE seq = 1) WHERE seq = 5",
 		"text moved between columns": "UPDATE trail SET target = '', task = target || task WHERE seq = 5",
 		"deleted":                    "DELETE FROM trail WHERE seq = 5",
 		"swapped": `CREATE TEMP TABLE s AS SELECT * FROM trail WHERE seq IN (5, 6); DELETE FROM trail WHERE seq IN (5, 6);
@@ -117,9 +117,12 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 			_, err := l.db.Exec("DELETE FROM trail")
 			must(t, err)
 		}, "the row is missing"},
-		{"missing head", func(t *testing.T, _ *Ledger, dir string) { must(t, os.Remove(filepath.Join(dir, headFileName))) }, "head file is missing"},
+		{"missing head", func(t *testing.T, _ *Ledger, dir string) {
+			sqliteOnly(t) // see TestRestoredDatabase
+			must(t, os.Remove(filepath.Join(dir, headName())))
+		}, "head file is missing"},
 		{"invalid head", func(t *testing.T, _ *Ledger, dir string) {
-			must(t, os.WriteFile(filepath.Join(dir, headFileName), []byte(headMagic+"\n7 abc\n"), 0o600))
+			must(t, os.WriteFile(filepath.Join(dir, headName()), []byte(headMagic+"\n7 abc\n"), 0o600))
 		}, "invalid row count or hash"},
 		{"deleted run", func(t *testing.T, l *Ledger, _ string) {
 			_, err := l.db.Exec("DELETE FROM run WHERE id = 'run-1'")
@@ -159,7 +162,7 @@ func TestMismatchedHeadIsPreserved(t *testing.T) {
 	l, dir := populatedLedger(t)
 	_, err := l.db.Exec("DELETE FROM trail WHERE seq = (SELECT max(seq) FROM trail)")
 	must(t, err)
-	path := filepath.Join(dir, headFileName)
+	path := filepath.Join(dir, headName())
 	before, err := os.ReadFile(path)
 	must(t, err)
 	hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "later"})
@@ -187,7 +190,7 @@ func TestMismatchedHeadIsPreserved(t *testing.T) {
 func TestOpenWritesInitialHead(t *testing.T) {
 	dir := stateDir(t)
 	must(t, mustOpen(t, dir, Options{}).Close())
-	must(t, os.Remove(filepath.Join(dir, headFileName)))
+	must(t, os.Remove(filepath.Join(dir, headName())))
 	l := mustOpen(t, dir, Options{})
 	addRun(t, l, testRecord("1", time.Now()))
 	if _, err := l.Verify(context.Background()); err != nil {
@@ -203,7 +206,7 @@ func TestCustomHeadPath(t *testing.T) {
 	if _, err := l.Verify(context.Background()); err != nil {
 		t.Error(err)
 	}
-	if _, err := os.Stat(filepath.Join(dir, headFileName)); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(dir, headName())); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the state directory also has a head file: %v", err)
 	}
 }
@@ -252,6 +255,7 @@ func BenchmarkVerify(b *testing.B) {
 // hold is hidden although the hash chain is intact. Verify and VerifyChain must both
 // detect that.
 func TestVerifyDetectsStaleIndexPage(t *testing.T) {
+	sqliteOnly(t)
 	dir := stateDir(t)
 	path := filepath.Join(dir, FileName)
 	l := mustOpen(t, dir, Options{})

@@ -46,7 +46,7 @@ type Options struct {
 // necessary it creates dir with mode 0700 and the database with mode 0600.
 // initialize is called on a new database before other processes can see it.
 func Open(ctx context.Context, dir string, options Options, initialize func(*sql.DB) error) (*sql.DB, error) {
-	if err := prepareDir(dir); err != nil {
+	if err := PrepareDir(dir); err != nil {
 		return nil, err
 	}
 	path := filepath.Join(dir, FileName)
@@ -65,8 +65,8 @@ func Open(ctx context.Context, dir string, options Options, initialize func(*sql
 	return db, nil
 }
 
-// prepareDir creates dir durably, or checks the owner and mode of an existing one.
-func prepareDir(dir string) error {
+// PrepareDir creates dir durably, or checks the owner and mode of an existing one.
+func PrepareDir(dir string) error {
 	info, err := os.Stat(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		absolute, err := filepath.Abs(dir)

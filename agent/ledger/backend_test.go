@@ -1,0 +1,59 @@
+package ledger
+
+import (
+	"crypto/sha256"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+
+	"github.com/mqhk/mqhk/internal/testutil/pgtest"
+)
+
+// serverURLEnv is set while the tests of this package run on PostgreSQL.
+const serverURLEnv = "MQHK_LEDGER_TEST_SERVER"
+
+var serverURL = os.Getenv(serverURLEnv)
+
+// TestPostgreSQL runs all tests of this package again, with mustOpen using PostgreSQL. To
+// select tests, use -run 'TestPostgreSQL|TestHolds'.
+func TestPostgreSQL(t *testing.T) {
+	sqliteOnly(t)
+	cmd := exec.CommandContext(t.Context(), os.Args[0])
+	for _, name := range []string{"test.run", "test.short", "test.timeout"} {
+		cmd.Args = append(cmd.Args, "-"+name+"="+flag.Lookup(name).Value.String())
+	}
+	cmd.Env = append(os.Environ(), serverURLEnv+"="+pgtest.Start(t).URL)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, output)
+	}
+}
+
+// sqliteOnly skips a test in the run on PostgreSQL.
+func sqliteOnly(tb testing.TB) {
+	tb.Helper()
+	if serverURL != "" {
+		tb.Skip("not repeated on PostgreSQL")
+	}
+}
+
+// backendOptions adjusts options for the database under test. On PostgreSQL each dir has
+// its own schema, and a fake clock is also the database's.
+func backendOptions(tb testing.TB, dir string, options Options) Options {
+	tb.Helper()
+	if serverURL != "" {
+		sum := sha256.Sum256([]byte(dir))
+		options.URL = pgtest.Schema(tb, serverURL, fmt.Sprintf("s%x", sum[:8]))
+		options.databaseClock = options.Clock
+	}
+	return options
+}
+
+// headName returns the name of the head file for the database under test.
+func headName() string {
+	if serverURL != "" {
+		return sharedHeadFileName
+	}
+	return headFileName
+}

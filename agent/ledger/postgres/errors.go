@@ -1,0 +1,63 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// ErrUnavailable is wrapped by every error of the server or of the connection to it.
+var ErrUnavailable = errors.New("the ledger's database is not available")
+
+// adviceByCode maps SQLSTATE codes, or their two-character classes, to what the user
+// should do. See "PostgreSQL Error Codes" in the PostgreSQL manual.
+var adviceByCode = map[string]string{
+	"28":    `correct the user or password of "url" in the ledger block, or pg_hba.conf`,
+	"3D000": `create the database, or correct "url" in the ledger block`,
+	"3F000": `the user of "url" in the ledger block needs a schema in which it can create tables; see docs/postgresql.md`,
+	"42501": `grant the privilege to the user of "url" in the ledger block; see docs/postgresql.md`,
+	"42P07": `"url" in the ledger block must name a database or schema that only mqhk uses`,
+	"53100": "free some space on the database server",
+	"55P03": "another process holds a lock; try again",
+}
+
+// databaseError is a driver error with a one-line message.
+type databaseError struct {
+	message string
+	cause   error
+}
+
+func (e *databaseError) Error() string   { return ErrUnavailable.Error() + ": " + e.message }
+func (e *databaseError) Unwrap() []error { return []error{ErrUnavailable, e.cause} }
+
+// classify wraps a driver error with ErrUnavailable and advice. ctx is the caller's
+// context, whose cancellation is not a failure of the database.
+func classify(ctx context.Context, err error) error {
+	var serverErr *pgconn.PgError
+	var connectErr *pgconn.ConnectError
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.As(err, &serverErr):
+		message := fmt.Sprintf("%s (SQLSTATE %s)", serverErr.Message, serverErr.Code)
+		for code, advice := range adviceByCode {
+			if strings.HasPrefix(serverErr.Code, code) {
+				message += "; " + advice
+			}
+		}
+		return &databaseError{message, serverErr}
+	case errors.As(err, &connectErr):
+		// There is a line for each address and TLS mode that was tried. The cause is
+		// dropped, because it holds the password.
+		first, _, _ := strings.Cut(connectErr.Unwrap().Error(), "\n")
+		return fmt.Errorf(`%w: %s; check the server and "url" in the ledger block`, ErrUnavailable, first)
+	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%w: the server did not respond in time", ErrUnavailable)
+	}
+	return &databaseError{err.Error(), err}
+}

@@ -1,0 +1,195 @@
+// Package postgres opens and migrates the PostgreSQL database of a ledger.
+//
+// Its connections behave like those of package sqlite, so that package ledger has one
+// implementation: statements use ? placeholders, a write transaction excludes all other
+// writers, and a read-only transaction sees one snapshot.
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/pressly/goose/v3"
+	"github.com/pressly/goose/v3/lock"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+)
+
+const (
+	connectTimeout     = 10 * time.Second
+	defaultLockTimeout = 30 * time.Second
+	statementTimeout   = time.Minute
+	maxConnections     = 4 // one writer and a few readers
+	versionTable       = "mqhk_schema_version"
+)
+
+// The migrations have the same numbers, tables and columns as those of package sqlite,
+// which describes them. Never change a released migration; add a new one. Text columns
+// have the collation "C", so that they sort by bytes, as in SQLite.
+//
+//go:embed migrations/*.sql
+var migrations embed.FS
+
+// Options configure the connections to a database.
+type Options struct {
+	// URL is the connection URL. It is secret, and no error contains it.
+	URL string
+	// LockTimeout is how long to wait for another writer. Zero means 30 s. The server
+	// disconnects a writer that is idle for a third of that time.
+	LockTimeout time.Duration
+	// ReadOnly opens the database without creating or changing anything.
+	ReadOnly bool
+}
+
+// DB is an open database.
+type DB struct {
+	*sql.DB
+	Version int // schema version; 0 if the database was opened read-only and has no ledger
+}
+
+// Open connects to the database. Unless options.ReadOnly is set, it migrates the database
+// to the current schema.
+func Open(ctx context.Context, options Options) (DB, error) {
+	config, err := parseURL(options.URL)
+	if err != nil {
+		return DB{}, err
+	}
+	settings := options.sessionSettings()
+	db := sql.OpenDB(connector{newConnector(config, settings)})
+	db.SetMaxOpenConns(maxConnections)
+	db.SetMaxIdleConns(maxConnections)
+	version, err := schemaVersion(ctx, db)
+	if err == nil && version < latestVersion() && !options.ReadOnly {
+		if err = migrate(ctx, config, settings); err == nil {
+			version, err = schemaVersion(ctx, db)
+		}
+	}
+	if err != nil {
+		return DB{}, errors.Join(err, db.Close())
+	}
+	return DB{db, version}, nil
+}
+
+// Describe names the database that url refers to, without the credentials.
+func Describe(url string) string {
+	config, err := parseURL(url)
+	if err != nil {
+		return "PostgreSQL"
+	}
+	return fmt.Sprintf("PostgreSQL database %s on %s:%d", cmp.Or(config.Database, config.User), config.Host, config.Port)
+}
+
+func parseURL(url string) (*pgx.ConnConfig, error) {
+	const advice = "write postgres://USER:PASSWORD@HOST:PORT/DATABASE, with special characters percent-encoded"
+	scheme, rest, _ := strings.Cut(url, "://")
+	// With an unencoded @, / or ? in the password, a part of it would be taken for the
+	// host or the database, which appear in messages.
+	credentials := rest[:max(strings.LastIndex(rest, "@"), 0)]
+	if scheme != "postgres" && scheme != "postgresql" || strings.ContainsAny(credentials, "@/?#") {
+		return nil, errors.New(`"url" in the ledger block is not valid; ` + advice)
+	}
+	config, err := pgx.ParseConfig(url)
+	var fileErr *fs.PathError
+	switch {
+	case errors.As(err, &fileErr):
+		return nil, fmt.Errorf(`"url" in the ledger block names a file that cannot be read: %w`, fileErr)
+	case err != nil: // it quotes the URL
+		return nil, errors.New(`"url" in the ledger block has an invalid part or parameter; ` + advice)
+	}
+	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
+	config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary // a standby may lack the latest holds
+	config.RuntimeParams["client_encoding"] = "UTF8"
+	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "mqhk")
+	return config, nil
+}
+
+// sessionSettings returns the server settings of each connection. They override those of
+// the server, the role and the URL.
+func (o Options) sessionSettings() map[string]string {
+	milliseconds := func(d time.Duration) string { return strconv.FormatInt(max(d.Milliseconds(), 1), 10) }
+	lockTimeout := cmp.Or(o.LockTimeout, defaultLockTimeout)
+	return map[string]string{
+		"lock_timeout":      milliseconds(lockTimeout),
+		"statement_timeout": milliseconds(statementTimeout),
+		// These two take the write lock away from a client that is suspended or cut off,
+		// between statements or while it receives rows.
+		"idle_in_transaction_session_timeout": milliseconds(lockTimeout / 3),
+		"tcp_user_timeout":                    milliseconds(lockTimeout / 3),
+		"default_transaction_read_only":       strconv.FormatBool(o.ReadOnly),
+		"synchronous_commit":                  "on", // an intent must be durable before its action
+	}
+}
+
+func newConnector(config *pgx.ConnConfig, settings map[string]string) driver.Connector {
+	return stdlib.GetConnector(*config, stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) error {
+		ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+		defer cancel()
+		_, err := c.Exec(ctx, "SELECT set_config(key, value, false) FROM json_each_text($1)", settings)
+		if err != nil {
+			_ = c.Close(ctx) // the first error is the cause
+		}
+		return err
+	}))
+}
+
+func latestVersion() int {
+	files, _ := migrations.ReadDir("migrations") // embedded
+	return len(files)
+}
+
+// schemaVersion returns the schema version, or an error for a later version than this
+// program's. It does not use goose, which would create the version table.
+func schemaVersion(ctx context.Context, db *sql.DB) (version int, err error) {
+	var exists bool
+	if err := db.QueryRowContext(ctx, "SELECT to_regclass(?) IS NOT NULL", versionTable).Scan(&exists); err != nil || !exists {
+		return 0, err
+	}
+	if err := db.QueryRowContext(ctx, "SELECT coalesce(max(version_id), 0) FROM "+versionTable).Scan(&version); err != nil {
+		return 0, err
+	}
+	if version > latestVersion() {
+		return 0, &sqlite.VersionError{Found: version, Supported: latestVersion()}
+	}
+	return version, nil
+}
+
+// migrate upgrades the database to the current schema. If several processes try at once,
+// only one does the work.
+func migrate(ctx context.Context, config *pgx.ConnConfig, settings map[string]string) error {
+	settings = maps.Clone(settings)
+	settings["statement_timeout"] = "0" // building an index can take long
+	// goose holds its lock between transactions too.
+	settings["idle_session_timeout"] = settings["lock_timeout"]
+	db := sql.OpenDB(newConnector(config, settings))
+	defer db.Close()
+	const retrySeconds, attempts = 1, 300
+	locker, err := lock.NewPostgresSessionLocker(lock.WithLockID(lockID), lock.WithLockTimeout(retrySeconds, attempts))
+	if err != nil {
+		return err
+	}
+	files, err := fs.Sub(migrations, "migrations")
+	if err != nil {
+		return err
+	}
+	provider, err := goose.NewProvider(goose.DialectPostgres, db, files, goose.WithTableName(versionTable), goose.WithSessionLocker(locker))
+	if err != nil {
+		return err
+	}
+	if _, err := provider.Up(ctx); err != nil {
+		return fmt.Errorf("migrating the schema: %w", classify(ctx, err))
+	}
+	return nil
+}

@@ -1,0 +1,168 @@
+package ledger
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/postgres"
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+)
+
+// This file holds what is specific to a shared ledger, which is a PostgreSQL database that
+// processes on several hosts use. See docs/decisions/0017-postgresql.md.
+
+// sharedHeadFileName is the name of a host's head file for a shared ledger.
+const sharedHeadFileName = "postgresql.head"
+
+// Location returns where the ledger is, for messages: dir, or the database that url names.
+func Location(dir, url string) string {
+	if url == "" {
+		return dir
+	}
+	return postgres.Describe(url)
+}
+
+// Shared reports whether the ledger is a PostgreSQL database.
+func (l *Ledger) Shared() bool { return l.shared }
+
+func (o Options) postgresOptions(readOnly bool) postgres.Options {
+	return postgres.Options{URL: o.URL, LockTimeout: o.BusyTimeout, ReadOnly: readOnly}
+}
+
+// openShared opens a shared ledger, and creates it unless readOnly is set.
+func openShared(ctx context.Context, dir string, options Options, readOnly bool) (*Ledger, error) {
+	if !readOnly {
+		if err := sqlite.PrepareDir(dir); err != nil { // for the head file
+			return nil, err
+		}
+	}
+	if err := checkLocalLedgerUnused(ctx, dir); err != nil {
+		return nil, err
+	}
+	db, err := postgres.Open(ctx, options.postgresOptions(readOnly))
+	if err != nil {
+		return nil, err
+	}
+	l := newLedger(db.DB, dir, options)
+	l.readOnly, l.version = readOnly, db.Version
+	if err := l.initializeShared(ctx); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}
+
+func (l *Ledger) initializeShared(ctx context.Context) (err error) {
+	var tip chainTip
+	if l.version > 0 {
+		if tip, err = readTip(ctx, l.db); err != nil {
+			return err
+		}
+	}
+	switch {
+	case l.readOnly && tip.Seq == 0:
+		if _, used, _ := l.head.read(); used {
+			return &IntegrityError{Detail: `the database is empty, but this host has used a ledger in PostgreSQL; correct "url" in the ledger block, or restore the database`}
+		}
+		return ErrNotExist
+	case l.readOnly:
+		return nil
+	case tip.Seq == 0:
+		if err := l.startAuditLog(ctx); err != nil {
+			return err
+		}
+	}
+	return l.head.initialize(ctx, l)
+}
+
+// checkLocalLedgerUnused returns an error if dir has an SQLite ledger with entries that
+// protect segments or actions, because a shared ledger would ignore them.
+func checkLocalLedgerUnused(ctx context.Context, dir string) error {
+	const advice = "see \"Move from SQLite\" in docs/postgresql.md"
+	db, err := sqlite.OpenReadOnly(ctx, dir, sqlite.Options{})
+	if errors.Is(err, ErrNotExist) {
+		return nil
+	}
+	var holds, notes, intents int
+	if err == nil {
+		defer db.Close()
+		err = db.QueryRowContext(ctx, "SELECT (SELECT count(*) FROM trail WHERE "+activeHoldSQL+"), "+
+			"(SELECT count(*) FROM trail WHERE "+activeNoteSQL+"), (SELECT count(*) FROM open_intent)").Scan(&holds, &notes, &intents)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("checking the SQLite ledger in %s for holds: %w; %s", dir, sqlite.Classify(err), advice)
+	case holds+notes+intents > 0:
+		return fmt.Errorf("the SQLite ledger in %s has entries that would be ignored (holds: %d, notes: %d, unfinished actions: %d); %s",
+			dir, holds, notes, intents, advice)
+	}
+	return nil
+}
+
+// checkNeverShared returns an error if dir was used with a shared ledger. A command that
+// was started with the wrong configuration would otherwise use a ledger that no agent reads.
+func checkNeverShared(dir string) error {
+	path := filepath.Join(dir, sharedHeadFileName)
+	if _, err := os.Lstat(path); err != nil {
+		return nil //nolint:nilerr // opening the database reports an unusable directory
+	}
+	return fmt.Errorf("this state directory is used with PostgreSQL, but the configuration has no ledger block; "+
+		"check --config or, to return to SQLite without the holds and notes in PostgreSQL, delete %s", path)
+}
+
+// leaseTime returns the time by which leases expire. For a shared ledger it is the
+// database's, because the clocks of hosts differ. Otherwise it is local.
+func (l *Ledger) leaseTime(ctx context.Context, q querier, local time.Time) (time.Time, error) {
+	switch {
+	case !l.shared:
+		return local, nil
+	case l.databaseClock != nil:
+		return l.databaseClock(), nil
+	}
+	var now time.Time
+	err := q.QueryRowContext(ctx, "SELECT clock_timestamp()").Scan(&now)
+	return now, err
+}
+
+// reportMismatch records that this host's head file does not match the audit log. Other
+// hosts may have an older head that still matches, and would miss that rows were lost.
+func (l *Ledger) reportMismatch(ctx context.Context, mismatch error) error {
+	return l.update(ctx, "recording the mismatch for other hosts", func(w *writeTx) error {
+		if err := checkNoMismatch(ctx, w.tx); errors.As(err, new(*IntegrityError)) {
+			return nil // one report is enough
+		} else if err != nil {
+			return err
+		}
+		host, _ := os.Hostname() // only for display
+		_, err := w.appendRow(row{Kind: kindMismatch, Body: fmt.Appendf(nil, "host %s reported: %v", host, mismatch)})
+		return err
+	})
+}
+
+// checkNoMismatch returns an *IntegrityError if a host has reported a mismatch since the
+// audit log was last accepted.
+func checkNoMismatch(ctx context.Context, q querier) error {
+	var report []byte
+	err := q.QueryRowContext(ctx, "SELECT body FROM trail WHERE kind = '"+kindMismatch+"' AND target = '' "+
+		"AND seq > (SELECT coalesce(max(seq), 0) FROM trail WHERE kind = '"+kindAccepted+"' AND target = '')").Scan(&report)
+	switch {
+	case errors.Is(err, sql.ErrNoRows):
+		return nil
+	case err != nil:
+		return err
+	}
+	return &IntegrityError{Detail: string(report)}
+}
+
+// arrayElements returns an SQL table expression with a row for each element of the JSON
+// array in its one parameter. The columns are key, the index, and value.
+func (l *Ledger) arrayElements() string {
+	if l.shared {
+		return "(SELECT ordinality - 1 AS key, value FROM json_array_elements_text(?) WITH ORDINALITY) AS elements"
+	}
+	return "json_each(?)"
+}
