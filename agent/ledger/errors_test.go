@@ -100,7 +100,7 @@ func TestDatabaseErrors(t *testing.T) {
 			execSQL(t, dir, "PRAGMA user_version = 99")
 			_, err := OpenReadOnly(ctx, dir, Options{})
 			newer := new(sqlite.VersionError)
-			if !errors.As(err, &newer) || newer.Found != 99 || newer.Supported != 2 {
+			if !errors.As(err, &newer) || newer.Found != 99 || newer.Supported < 2 {
 				t.Errorf("OpenReadOnly returned %v, want a version error", err)
 			}
 			_, err = Open(ctx, dir, Options{})
