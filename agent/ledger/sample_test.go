@@ -126,7 +126,7 @@ func TestReadOnlyOlderSchema(t *testing.T) {
 	sqliteOnly(t)
 	dir := stateDir(t)
 	l := mustOpen(t, dir, Options{})
-	if _, err := l.db.ExecContext(t.Context(), "DROP TABLE sample; DROP TABLE sample_day; DROP TABLE notified; DROP TABLE notify_lock; PRAGMA user_version = 1"); err != nil {
+	if _, err := l.db.ExecContext(t.Context(), "DROP TABLE sample; DROP TABLE sample_day; DROP TABLE notified; DROP TABLE notify_lock; DROP TABLE agent; PRAGMA user_version = 1"); err != nil {
 		t.Fatal(err)
 	}
 	old, err := OpenReadOnly(t.Context(), dir, Options{})

@@ -124,6 +124,7 @@ func (d *Daemon) Serve(ctx context.Context) error {
 	if !d.Agent.Clock.Simulated {
 		background.Go(func() { d.watchConfig(ctx) })
 		background.Go(func() { d.preloadFleet(ctx) })
+		defer d.startHeartbeat(ctx)()
 	}
 	return d.Agent.Serve(ctx)
 }

@@ -2,14 +2,20 @@ package service
 
 import (
 	"context"
+	"crypto/rand"
+	"os"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
 )
 
 // monitoring is the part of a [Daemon] that reports its state.
 type monitoring struct {
 	fleet     *Fleet
 	fleetUsed atomic.Bool
+	reloaded  chan struct{} // requests a heartbeat at once
 }
 
 func (d *Daemon) initMonitoring() {
@@ -21,6 +27,13 @@ func (d *Daemon) initMonitoring() {
 	}
 	configure(ConfigStatus{})
 	d.OnReload(configure)
+	d.reloaded = make(chan struct{}, 1)
+	d.OnReload(func(ConfigStatus) {
+		select {
+		case d.reloaded <- struct{}{}:
+		default:
+		}
+	})
 }
 
 // Fleet returns the state of the configured targets. If it is called before Serve, Serve
@@ -38,3 +51,49 @@ func (d *Daemon) preloadFleet(ctx context.Context) {
 		d.service.Log.Warn("cannot read the state of the targets from the ledger", "err", err)
 	}
 }
+
+// stopRecordTimeout limits how long an unreachable ledger delays the agent's exit.
+const stopRecordTimeout = 5 * time.Second
+
+// startHeartbeat records in the ledger that this agent is running, until stop is called.
+// The cancellation of ctx does not end the heartbeats, because runs are then still finishing.
+func (d *Daemon) startHeartbeat(ctx context.Context) (stop func()) {
+	host, _ := os.Hostname() // only for display
+	self := ledger.Agent{ID: rand.Text(), Host: host, PID: os.Getpid(), Version: d.service.Version, State: ledger.AgentRunning}
+	failing := false
+	beat := func(ctx context.Context, timeout time.Duration) {
+		self.ConfigError = ""
+		if err := d.ConfigStatus().Err; err != nil {
+			self.ConfigError = shortLine(err.Error())
+		}
+		limited, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		err := d.ledger.Heartbeat(limited, self)
+		if err != nil && !failing && ctx.Err() == nil {
+			d.service.Log.Warn("mqhk status will report this agent as lost", "err", err)
+		}
+		failing = err != nil
+	}
+	ctx = context.WithoutCancel(ctx)
+	running, cancel := context.WithCancel(ctx)
+	var loop sync.WaitGroup
+	loop.Go(func() {
+		for running.Err() == nil {
+			beat(running, ledger.HeartbeatInterval)
+			select {
+			case <-running.Done():
+			case <-d.reloaded:
+			case <-time.After(ledger.HeartbeatInterval):
+			}
+		}
+	})
+	return func() {
+		cancel()
+		loop.Wait()
+		self.State = ledger.AgentStopped
+		beat(ctx, stopRecordTimeout)
+	}
+}
+
+// Version returns the version of mqhk.
+func (d *Daemon) Version() string { return d.service.Version }

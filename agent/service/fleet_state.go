@@ -150,7 +150,7 @@ func (r *taskResults) add(rec record.Record, t record.Target) {
 const maxFleetText = 300
 
 func shortLine(text string) string {
-	text = strings.ReplaceAll(text, "\n", "; ")
+	text = strings.ReplaceAll(strings.ToValidUTF8(text, "?"), "\n", "; ")
 	if runes := []rune(text); len(runes) > maxFleetText {
 		return string(runes[:maxFleetText]) + "..."
 	}

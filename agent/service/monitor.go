@@ -163,6 +163,25 @@ func unresolvedFailures(ctx context.Context, l *ledger.Ledger, dir string, targe
 	return failures, err
 }
 
+// agentFailures returns a failure for each running agent that could not reload its
+// configuration and, unless another agent is running, for each lost agent. Having no agent
+// is not a failure, because runs may be started by cron.
+func agentFailures(agents []ledger.Agent) []Failure {
+	var failures []Failure
+	anyRunning := slices.ContainsFunc(agents, func(a ledger.Agent) bool { return a.State == ledger.AgentRunning })
+	for _, a := range agents {
+		name := fmt.Sprintf("agent %d on %s", a.PID, a.Host)
+		switch {
+		case a.State == ledger.AgentRunning && a.ConfigError != "":
+			failures = append(failures, Failure{Operation: name, At: a.LastSeen, Error: "deletions suspended: the configuration reload failed: " + a.ConfigError})
+		case a.State == ledger.AgentLost && !anyRunning:
+			failures = append(failures, Failure{Operation: name, At: a.LastSeen,
+				Error: "no heartbeat since then; the agent was killed, hangs or cannot write to the ledger; check its log and restart it"})
+		}
+	}
+	return failures
+}
+
 // minLedgerSpace is the free space, in bytes, that the ledger may need during an apply.
 // SQLite's write-ahead log grows to about 4 MiB, and is then copied into the database.
 const minLedgerSpace = 8 << 20

@@ -14,7 +14,7 @@ import (
 // a Mode has a schedule.
 func TestStatusLimitViolations(t *testing.T) {
 	ago := func(d time.Duration) *RunStatus {
-		return &RunStatus{Run: "r", Age: formatAge(d), AgeSeconds: int64(d / time.Second)}
+		return &RunStatus{Run: "r", Age: FormatAge(d), AgeSeconds: int64(d / time.Second)}
 	}
 	findings := []FindingStatus{{finding.Critical, finding.ReceiverLost}, {finding.Warning, finding.NotSaved}}
 	tests := map[string]struct {

@@ -28,6 +28,7 @@ type Service struct {
 	// user's state directory is used; but see [SimulatorStateDirName].
 	StateDir string
 
+	Version  string // of mqhk
 	Builtins Builtins
 	Log      *slog.Logger // must not be nil
 	Hooks    Hooks

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,6 +23,7 @@ type Status struct {
 	Schema   string         `json:"schema"`
 	Ledger   string         `json:"ledger"`              // directory
 	NoLedger bool           `json:"no_ledger,omitempty"` // the directory contains no ledger
+	Agents   []ledger.Agent `json:"agents"`
 	Targets  []TargetStatus `json:"targets"`
 	Failures []Failure      `json:"failures"` // failures that have not been resolved
 	Reasons  []Problem      `json:"reasons"`  // one line for each violation of the StatusLimits
@@ -47,10 +49,11 @@ type TaskStatus struct {
 	LastApply   *RunStatus  `json:"last_apply,omitempty"` // last successful run that was not a dry run
 	Missed      []MissedRun `json:"missed"`               // since the last scheduled run that took place
 
-	// Outcome, Findings and Error are those of this task in the last run.
+	// Outcome, Findings, Error and Reason are those of this task in the last run.
 	Outcome  string          `json:"outcome,omitempty"`
 	Findings []FindingStatus `json:"findings"`
 	Error    string          `json:"error,omitempty"`
+	Reason   string          `json:"failure_reason,omitempty"` // Error, or else the first action that failed
 }
 
 // FindingStatus is a finding without its text, which is in the run's record.
@@ -92,21 +95,47 @@ type OpenAction struct {
 
 // Status reads the status of the selected policies and targets from the ledger and
 // checks it against limits. It does not query any target.
+//
+// If the configuration is invalid, the result has only the agents, which may still be
+// running with an earlier configuration, and is returned together with the error.
 func (s *Service) Status(ctx context.Context, selection Selection, limits StatusLimits) (Status, error) {
-	status := Status{Schema: statusSchema, Targets: []TargetStatus{}}
+	status := Status{Schema: statusSchema, Agents: []ledger.Agent{}, Targets: []TargetStatus{}, Failures: []Failure{}, Reasons: []Problem{}}
+	err := s.addTargetStatus(ctx, &status, selection, limits)
+	agentsErr := s.readLedger(ctx, func(l *ledger.Ledger, dir string) error {
+		if status.Ledger = dir; l == nil {
+			return nil
+		}
+		agents, err := l.Agents(ctx)
+		status.Agents = append(status.Agents, agents...)
+		return err
+	})
+	status.Failures = append(status.Failures, agentFailures(status.Agents)...)
+	if err == nil {
+		status.Reasons = limits.violations(status.Targets)
+	}
+	if limits.isSet() {
+		for _, f := range status.Failures {
+			status.Reasons = append(status.Reasons, f.Problem())
+		}
+	}
+	return status, cmp.Or(err, agentsErr)
+}
+
+// addTargetStatus adds the targets and the unresolved failures to status.
+func (s *Service) addTargetStatus(ctx context.Context, status *Status, selection Selection, limits StatusLimits) error {
 	config, err := s.LoadConfig()
 	if err != nil {
-		return status, err
+		return err
 	}
 	selected, err := SelectPolicies(config, selection.Policies)
 	if err != nil {
-		return status, err
+		return err
 	}
 	targets, err := s.resolveTargets(ctx, config, selection.Source, selection.Targets)
 	if err != nil {
-		return status, err
+		return err
 	}
-	err = s.readLedger(ctx, func(l *ledger.Ledger, dir string) (err error) {
+	return s.readLedger(ctx, func(l *ledger.Ledger, dir string) (err error) {
 		status.Ledger, status.NoLedger = dir, l == nil
 		now := time.Now().Truncate(time.Second)
 		for _, target := range targets.list {
@@ -122,16 +151,6 @@ func (s *Service) Status(ctx context.Context, selection Selection, limits Status
 		status.Failures, err = unresolvedFailures(ctx, l, dir, status.Targets, limits.MaxAge)
 		return err
 	})
-	if err != nil {
-		return status, err
-	}
-	status.Reasons = limits.violations(status.Targets)
-	if limits.isSet() {
-		for _, f := range status.Failures {
-			status.Reasons = append(status.Reasons, f.Problem())
-		}
-	}
-	return status, nil
 }
 
 // loadFromLedger sets the target's runs, open actions and holds. l may be nil.
@@ -192,7 +211,7 @@ func newTaskStatus(runs []ledger.Summary, target, policy, task string, now time.
 				continue
 			}
 			age := max(now.Sub(r.Started), 0)
-			runStatus := &RunStatus{Run: r.ID, Mode: r.Mode, Started: r.Started, Age: formatAge(age), AgeSeconds: int64(age / time.Second), Outcome: r.Outcome}
+			runStatus := &RunStatus{Run: r.ID, Mode: r.Mode, Started: r.Started, Age: FormatAge(age), AgeSeconds: int64(age / time.Second), Outcome: r.Outcome}
 			succeeded := t.Succeeded && !r.Finished.IsZero()
 			if status.Last == nil {
 				status.Last = runStatus
@@ -211,7 +230,7 @@ func newTaskStatus(runs []ledger.Summary, target, policy, task string, now time.
 	return status
 }
 
-// addLastResult sets Outcome, Findings and Error from the record of the last run.
+// addLastResult sets Outcome, Findings, Error and Reason from the record of the last run.
 func (s *TaskStatus) addLastResult(ctx context.Context, l *ledger.Ledger, target, policy, task string) error {
 	if l == nil || s.Last == nil {
 		return nil
@@ -224,7 +243,7 @@ func (s *TaskStatus) addLastResult(ctx context.Context, l *ledger.Ledger, target
 		if t.Name != target || t.Policy != policy || t.Task != task {
 			continue
 		}
-		s.Outcome, s.Error = run.RecordedOutcome(last, t), t.Error
+		s.Outcome, s.Error, s.Reason = run.RecordedOutcome(last, t), t.Error, FailureReason(t)
 		for _, f := range t.Findings {
 			if status := (FindingStatus{f.Severity, f.Code}); !slices.Contains(s.Findings, status) {
 				s.Findings = append(s.Findings, status)
@@ -261,8 +280,8 @@ func missedRuns(ctx context.Context, l *ledger.Ledger, target, task string, bloc
 	return missed, nil
 }
 
-// formatAge formats d in its two largest units, such as 2d3h.
-func formatAge(d time.Duration) string {
+// FormatAge formats d in its two largest units, such as 2d3h.
+func FormatAge(d time.Duration) string {
 	d = max(d, 0).Round(time.Second)
 	switch {
 	case d >= 24*time.Hour:

@@ -15,8 +15,8 @@ func TestFormatAge(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		-time.Second: "0s", 5 * time.Second: "5s", 125 * time.Second: "2m5s", 3*time.Hour + 59*time.Minute: "3h59m", 50 * time.Hour: "2d2h",
 	} {
-		if got := formatAge(d); got != want {
-			t.Errorf("formatAge(%s) = %s, want %s", d, got, want)
+		if got := FormatAge(d); got != want {
+			t.Errorf("FormatAge(%s) = %s, want %s", d, got, want)
 		}
 	}
 }

@@ -35,15 +35,17 @@ func (a *app) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the last successful run of each task, and unresolved problems",
 		Long: `Show, for each target and task, the last successful run and its age, missed
-scheduled runs, actions with an unknown outcome, and holds. Only the ledger is
-read; no system is queried. Times are in UTC.
+scheduled runs, why the last run failed, actions with an unknown outcome, and
+holds. Also show whether an agent is running. Only the ledger is read; no system
+is queried. Times are in UTC.
 
 For monitoring, use --max-age and --fail-on: the command then prints one line per
 problem and exits with status 3. Both flags check every scheduled task or, if no
 task has a schedule, every task that has ever run. For a schedule in mode "apply",
 only a successful apply counts as a successful run. With either flag, a failed
-apply, archive verify, restore or prune is also a problem, as is a ledger that
-fails verification.`,
+apply, archive verify, restore or prune is also a problem. So are a ledger that
+fails verification, an agent that could not reload its configuration, and an
+agent without a heartbeat for two minutes, unless another one is running.`,
 		Example: `  mqhk status --max-age 26h --fail-on warning`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.status(cmd.Context(), opts) },
@@ -68,10 +70,11 @@ func (a *app) status(ctx context.Context, opts statusOptions) error {
 		fmt.Fprintf(a.Stderr, "FAILED: %s\n", report.Printable(err.Error()))
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	}
-	if err != nil {
+	// While the configuration is invalid, it matters that an agent has suspended deletions.
+	if err != nil && !slices.ContainsFunc(status.Agents, func(a ledger.Agent) bool { return a.ConfigError != "" && a.State == ledger.AgentRunning }) {
 		return err
 	}
-	if err := a.PrintText(status, func(out *cliutil.Text) { writeStatus(out, status, opts.verbose) }); err != nil {
+	if err := cmp.Or(a.PrintText(status, func(out *cliutil.Text) { writeStatus(out, status, opts.verbose) }), err); err != nil {
 		return err
 	}
 	if len(status.Reasons) > 0 {
@@ -108,7 +111,10 @@ func writeStatus(out *cliutil.Text, r service.Status, verbose bool) {
 	for _, target := range r.Targets {
 		addTargetStatus(&table, target, verbose)
 	}
-	out.Table(&table)
+	if len(r.Targets) > 0 {
+		out.Table(&table)
+	}
+	writeAgents(out, r)
 	var problems []service.Problem
 	for _, f := range r.Failures {
 		if !slices.Contains(r.Reasons, f.Problem()) {
@@ -117,6 +123,24 @@ func writeStatus(out *cliutil.Text, r service.Status, verbose bool) {
 	}
 	for _, problem := range append(problems, r.Reasons...) {
 		out.Statusf(cliutil.Bad(problem.Label), ": %s\n", report.Printable(problem.Text))
+	}
+}
+
+// writeAgents writes a line for each agent.
+func writeAgents(out *cliutil.Text, r service.Status) {
+	if len(r.Agents) == 0 && !r.NoLedger {
+		out.Printf("no agent is running\n")
+	}
+	for _, a := range r.Agents {
+		age := service.FormatAge(time.Duration(a.AgeSeconds) * time.Second)
+		state := a.State + " " + age + " ago"
+		switch a.State {
+		case ledger.AgentRunning:
+			state = fmt.Sprintf("running since %s, last heartbeat %s ago", formatTime(a.Started, time.UTC), age)
+		case ledger.AgentLost:
+			state = "lost, last heartbeat " + age + " ago"
+		}
+		out.Printf("agent %d on %s (mqhk %s): %s\n", a.PID, report.Printable(a.Host), report.Printable(a.Version), state)
 	}
 }
 
@@ -142,6 +166,9 @@ func addTargetStatus(table *cliutil.Table, target service.TargetStatus, verbose 
 		last := cmp.Or(task.Last, &service.RunStatus{Mode: "-", Run: "-"})
 		table.Row(target.Name, task.Task, formatRunAge(task.LastSuccess), formatRunAge(task.LastApply), formatRunAge(task.Last),
 			last.Mode, outcomeStatus(cmp.Or(task.Outcome, "-")), last.Run)
+		if task.Reason != "" {
+			table.Detailf("the last run failed: %s", report.Printable(strings.ReplaceAll(task.Reason, "\n", "; ")))
+		}
 		if findings := formatLastFindings(task); findings != "" {
 			table.Detailf("findings of the last run: %s", findings)
 		}

@@ -37,12 +37,13 @@ QM1     night/extents  never         never       never     -     -        -
     missed: 30 runs, 2026-01-01T02:00:00Z..2026-01-30T02:00:00Z, missed
     unresolved: 255 delete actions, S0000000.LOG..S0000254.LOG, outcome not yet known (run r1)
     unresolved: delete-255 /log/S0000255.LOG, unknown (run r1)
+no agent is running
 `
 	var grouped, verbose cliutil.Text
 	if writeStatus(&grouped, status, false); grouped.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", &grouped, want)
 	}
-	if writeStatus(&verbose, status, true); strings.Count(verbose.String(), "\n") != 2+30+256 {
+	if writeStatus(&verbose, status, true); strings.Count(verbose.String(), "\n") != 3+30+256 {
 		t.Errorf("--verbose omits items:\n%s", &verbose)
 	}
 }

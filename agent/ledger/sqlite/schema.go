@@ -31,6 +31,7 @@ const applicationID = 0x4d51484b
 //   - sample, sample_day: recent and daily measurements of z/OS objects, for forecasts.
 //   - notified: the unresolved problems that were sent to each notification channel.
 //   - notify_lock: which agent may currently send to a notification channel.
+//   - agent: the last heartbeat of each agent process.
 var migrations = []string{`
 CREATE TABLE trail (
 	seq    INTEGER PRIMARY KEY,
@@ -156,6 +157,17 @@ CREATE TABLE notify_lock (
 	channel TEXT    PRIMARY KEY,
 	holder  TEXT    NOT NULL,
 	until   INTEGER NOT NULL -- nanoseconds since 1970
+) STRICT, WITHOUT ROWID;
+`, `
+CREATE TABLE agent (
+	id           TEXT    PRIMARY KEY,
+	host         TEXT    NOT NULL,
+	pid          INTEGER NOT NULL,
+	version      TEXT    NOT NULL,
+	state        TEXT    NOT NULL, -- running, stopped
+	started      INTEGER NOT NULL, -- nanoseconds since 1970
+	seen         INTEGER NOT NULL, -- likewise
+	config_error TEXT    NOT NULL
 ) STRICT, WITHOUT ROWID;
 `}
 

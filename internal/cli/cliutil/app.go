@@ -44,7 +44,7 @@ func NewApp(build Build, stdout, stderr io.Writer) *App {
 // Service returns the service for the current values of the global flags.
 func (a *App) Service() *service.Service {
 	return &service.Service{
-		ConfigPath: a.ConfigPath, StateDir: a.StateDir, Builtins: a.Builtins, Log: a.Log,
+		ConfigPath: a.ConfigPath, StateDir: a.StateDir, Version: Version(a.Release), Builtins: a.Builtins, Log: a.Log,
 		Hooks: service.Hooks{
 			InvalidConfig:    func(err error) { a.ReportError(err) },
 			TranscriptLoaded: tuneGCForTranscript,

@@ -1,0 +1,55 @@
+package metrics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// fileInterval is how often the metrics file is replaced.
+const fileInterval = time.Minute
+
+// StartFile writes the metrics to path now, every minute, and once more when stop is
+// called. The file is replaced atomically and has mode 0644. It omits the go_* and
+// process_* metrics, which would collide with node_exporter's own.
+//
+// Only the first write returns an error; later ones are logged.
+func StartFile(source Source, path string, log *slog.Logger) (stop func(), err error) {
+	if filepath.Ext(path) != ".prom" {
+		return nil, errors.New("node_exporter reads only files whose name ends in .prom; change the name")
+	}
+	registry := newRegistry(source)
+	if err := prometheus.WriteToTextfile(path, registry); err != nil {
+		// The outer error names a temporary file.
+		if cause := errors.Unwrap(err); cause != nil {
+			err = cause
+		}
+		return nil, fmt.Errorf("cannot write the file: %w; name a file in an existing directory that the agent's user may write to", err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var loop sync.WaitGroup
+	loop.Go(func() {
+		for failing, stopped := false, false; !stopped; {
+			select {
+			case <-ctx.Done():
+				stopped = true
+			case <-time.After(fileInterval):
+			}
+			err := prometheus.WriteToTextfile(path, registry)
+			if err != nil && !failing {
+				log.Error("cannot write the metrics file", "path", path, "err", err)
+			}
+			failing = err != nil
+		}
+	})
+	return func() {
+		cancel()
+		loop.Wait()
+	}, nil
+}
