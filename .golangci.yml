@@ -114,6 +114,10 @@ linters:
           files: ["$all", "!${config-path}/internal/cli/**"]
           deny:
             - {pkg: github.com/vbauerster/mpb, desc: report progress through internal/progress}
+        prometheus:
+          files: ["$all", "!${config-path}/agent/metrics/**"]
+          deny:
+            - {pkg: github.com/prometheus/client_golang, desc: only for agent/metrics}
         sqlite:
           files: ["$all", "!${config-path}/agent/ledger/**"]
           deny:

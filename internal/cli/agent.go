@@ -11,12 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/metrics"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 func (a *app) agentCommand() *cobra.Command {
 	var selection service.Selection
+	var metricsFile string
 	cmd := &cobra.Command{
 		Use:   "agent",
 		Short: "Run the scheduler in the foreground",
@@ -38,15 +40,16 @@ action and are recorded, and the exit status is 0. After one minute, or on a
 second signal, the agent exits immediately. See docs/going-live.md.`,
 		Example: `  mqhk agent --config /etc/mqhk --state /var/lib/mqhk --log-format json`,
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runAgent(cmd.Context(), selection) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runAgent(cmd.Context(), selection, metricsFile) },
 	}
 	a.addPolicyFlag(cmd, &selection.Policies)
 	addTargetFlag(cmd, &selection.Targets)
+	cmd.Flags().StringVar(&metricsFile, "metrics-file", "", "write Prometheus metrics every minute to `FILE`, whose name ends in .prom, for node_exporter")
 	return cmd
 }
 
 // runAgent runs the scheduler until a signal stops it.
-func (a *app) runAgent(ctx context.Context, selection service.Selection) error {
+func (a *app) runAgent(ctx context.Context, selection service.Selection, metricsFile string) error {
 	// SIGHUP interrupts every other command. Ignore cancels that registration.
 	signal.Ignore(syscall.SIGHUP)
 	hangups := make(chan os.Signal, 1)
@@ -58,6 +61,13 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection) error {
 		// ends.
 		a.SetStopsBySignal()
 		a.ExtendGrace(agent.DefaultStopTimeout)
+		if metricsFile != "" {
+			stop, err := metrics.StartFile(daemon, metricsFile, a.Log)
+			if err != nil {
+				return cliutil.Usagef("--metrics-file %s: %w", metricsFile, err)
+			}
+			defer stop()
+		}
 		notifySystemd(ctx, daemon)
 		return daemon.Serve(ctx)
 	})
