@@ -42,6 +42,7 @@ type Filter struct {
 	Target, Task string    // the run includes this target and task
 	Outcome      string    // outcome of the whole run
 	Since, Until time.Time // Since <= start time < Until
+	Before       string    // ID of a run; selects those that began earlier
 	Limit        int       // maximum number of runs; 0 means no limit
 }
 
@@ -55,8 +56,10 @@ func (f Filter) whereClause() (string, []any) {
 			conditions, args = append(conditions, condition), append(args, values...)
 		}
 	}
-	addIf(f.Target != "" || f.Task != "", `EXISTS (SELECT 1 FROM run_target t WHERE t.run = r.id
-		AND (t.target = ? OR ? = '') AND (t.task = ? OR ? = ''))`, f.Target, f.Target, f.Task, f.Task)
+	// With IN, the database starts from the index on the target instead of reading every run.
+	addIf(f.Target != "", "r.id IN (SELECT run FROM run_target WHERE target = ? AND (task = ? OR ? = ''))", f.Target, f.Task, f.Task)
+	addIf(f.Target == "" && f.Task != "", "EXISTS (SELECT 1 FROM run_target t WHERE t.run = r.id AND t.task = ?)", f.Task)
+	addIf(f.Before != "", "r.begun < (SELECT begun FROM run WHERE id = ?)", f.Before)
 	addIf(f.Outcome != "", "r.outcome = ?", f.Outcome)
 	addIf(!f.Since.IsZero(), "r.started >= ?", toNanos(f.Since))
 	addIf(!f.Until.IsZero(), "r.started < ?", toNanos(f.Until))
@@ -75,6 +78,20 @@ func (l *Ledger) Runs(ctx context.Context, filter Filter) ([]Summary, error) {
 		return nil, fmt.Errorf("reading the runs: %w", err)
 	}
 	return runs, nil
+}
+
+// TaskRunIDs returns the IDs of the latest runs of a task on a target, newest first. IDs
+// start with the time, so the query reads only the end of one index range.
+func (l *Ledger) TaskRunIDs(ctx context.Context, target, policy, task string, limit int) ([]string, error) {
+	scan := func(rows *sql.Rows) (id string, err error) {
+		err = rows.Scan(&id)
+		return id, err
+	}
+	ids, err := queryAll(ctx, l.db, scan, "SELECT run FROM run_target WHERE target = ? AND task = ? AND policy = ? ORDER BY run DESC LIMIT ?", target, task, policy, limit)
+	if err != nil {
+		return nil, fmt.Errorf("reading the runs of %s on %s: %w", task, target, err)
+	}
+	return ids, nil
 }
 
 // LastSuccessful returns the latest finished run in which a task succeeded on a target.

@@ -62,24 +62,34 @@ func (s *Service) History(ctx context.Context, filter ledger.Filter) (History, e
 		filter.Target = name
 	}
 	history := History{Schema: historySchema, Runs: []RunSummary{}}
-	err := s.readLedger(ctx, func(l *ledger.Ledger, dir string) error {
+	err := s.readLedger(ctx, func(l *ledger.Ledger, dir string) (err error) {
 		if history.Ledger, history.NoLedger = dir, l == nil; history.NoLedger {
 			return nil
 		}
-		runs, err := l.Runs(ctx, filter)
-		if err != nil {
-			return err
-		}
-		for _, r := range runs {
-			summary := newRunSummary(r)
-			if err := summary.addResults(ctx, l); err != nil {
-				return err
-			}
-			history.Runs = append(history.Runs, summary)
-		}
-		return nil
+		history.Runs, err = summarizeRuns(ctx, l, filter)
+		return err
 	})
 	return history, err
+}
+
+// Runs returns the recorded runs that match filter, newest first.
+func (d *Daemon) Runs(ctx context.Context, filter ledger.Filter) ([]RunSummary, error) {
+	return summarizeRuns(ctx, d.ledger, filter)
+}
+
+func summarizeRuns(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]RunSummary, error) {
+	runs, err := l.Runs(ctx, filter)
+	if err != nil {
+		return nil, err
+	}
+	summaries := make([]RunSummary, len(runs))
+	for i, r := range runs {
+		summaries[i] = newRunSummary(r)
+		if err := summaries[i].addResults(ctx, l); err != nil {
+			return nil, err
+		}
+	}
+	return summaries, nil
 }
 
 // RunRecord returns the full record of a run.

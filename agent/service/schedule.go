@@ -73,6 +73,22 @@ func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) 
 	return result, nil
 }
 
+// UpcomingRuns is like [Service.UpcomingRuns] for the tasks that the daemon is running.
+func (d *Daemon) UpcomingRuns(from time.Time, count int) (UpcomingRuns, error) {
+	result := UpcomingRuns{Schema: upcomingRunsSchema, From: from, Tasks: []TaskSchedule{}}
+	for _, task := range d.Tasks() {
+		if len(task.Targets) == 0 {
+			continue
+		}
+		taskSchedule, err := newTaskSchedule(task.Policy, task.Policy.Tasks[0], from, count)
+		if err != nil {
+			return result, err
+		}
+		result.Tasks = append(result.Tasks, taskSchedule)
+	}
+	return result, nil
+}
+
 func matchesConfiguredTarget(config *policies.Configuration, task policies.Task) bool {
 	return slices.ContainsFunc(config.Targets, func(t policies.Target) bool { return t.Connection != nil && t.Matches(task.Targets) })
 }

@@ -15,9 +15,6 @@ import (
 	toolkit "github.com/prometheus/exporter-toolkit/web"
 )
 
-// requestTimeout limits the ledger queries of one request.
-const requestTimeout = 30 * time.Second
-
 // Options are the command-line flags of the server.
 type Options struct {
 	Address    string // --listen: HOST:PORT

@@ -1,0 +1,184 @@
+package web
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
+)
+
+const (
+	// requestTimeout limits the ledger queries of one request.
+	requestTimeout = 30 * time.Second
+	// statusTimeout replaces it where an answer without the ledger is still useful.
+	statusTimeout = 5 * time.Second
+	// maxConcurrentPages limits the memory and the ledger connections that readers of the
+	// dashboard can take from the runs. Health checks and metrics do not count.
+	maxConcurrentPages = 4
+
+	apiPrefix = "/api/v1"
+	// The dashboard's own pages have no scripts. The report of a run has its own policy.
+	securityPolicy = "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action 'self'" + noFraming
+	noFraming      = "; frame-ancestors 'none'"
+)
+
+type handler struct {
+	daemon   *service.Daemon
+	stopping <-chan struct{}
+	pages    *semaphore.Weighted
+}
+
+// NewHandler returns the handler of all paths. ctx is the context of the daemon's scheduler.
+func NewHandler(ctx context.Context, daemon *service.Daemon, metrics http.Handler) http.Handler {
+	h := &handler{daemon: daemon, stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
+	mux := http.NewServeMux()
+	// The server runs only as long as the scheduler, so any answer shows that both are running.
+	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
+	mux.HandleFunc("/readyz", h.serveReadiness)
+	mux.Handle("/metrics", metrics)
+	mux.Handle("/style.css", asset("text/css; charset=utf-8", report.StyleSheet()+styleSheet))
+	mux.Handle("/favicon.ico", asset("image/svg+xml", icon))
+
+	mux.Handle("/{$}", endpoint(h, h.fleet, asPage[fleetData]("fleetPage")))
+	mux.Handle("/targets/{name}", endpoint(h, h.targetWithTrends, asPage[targetPage]("targetPage")))
+	mux.Handle("/runs", endpoint(h, h.runs, asPage[runsData]("runsPage")))
+	mux.Handle("/runs/{id}", endpoint(h, h.runReport, writeReport))
+	mux.Handle("/upcoming", endpoint(h, h.upcoming, asPage[upcomingData]("upcomingPage")))
+
+	mux.Handle(apiPrefix+"/fleet", endpoint(h, h.fleet, asJSON))
+	mux.Handle(apiPrefix+"/targets/{name}", endpoint(h, h.target, asJSON))
+	mux.Handle(apiPrefix+"/trends", endpoint(h, h.trends, asJSON))
+	mux.Handle(apiPrefix+"/runs", endpoint(h, h.runs, asJSON))
+	mux.Handle(apiPrefix+"/runs/{id}", endpoint(h, h.run, asJSON))
+	mux.Handle(apiPrefix+"/upcoming", endpoint(h, h.upcoming, asJSON))
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		h.writeError(w, r, errorf(http.StatusNotFound, "%s does not exist", r.URL.Path))
+	})
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Security-Policy", securityPolicy)
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		w.Header().Set("Referrer-Policy", "no-referrer")
+		w.Header().Set("Cache-Control", "no-store")
+		if r.Method != http.MethodGet && r.Method != http.MethodHead {
+			w.Header().Set("Allow", "GET, HEAD")
+			h.writeError(w, r, errorf(http.StatusMethodNotAllowed, "this server is read-only; use GET or HEAD"))
+			return
+		}
+		mux.ServeHTTP(w, r)
+	})
+}
+
+// serveReadiness answers "ok", or lists the reasons why the agent cannot do its work.
+func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
+	var problems []string
+	select {
+	case <-h.stopping:
+		problems = append(problems, "the agent is stopping")
+	default:
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+	defer cancel()
+	if _, err := h.daemon.Ledger().LastSeq(ctx); err != nil {
+		problems = append(problems, "the ledger cannot be read: "+err.Error())
+	}
+	if err := h.daemon.ConfigStatus().Err; err != nil {
+		problems = append(problems, "the configuration is invalid, so deletions are suspended: "+err.Error())
+	}
+	if len(problems) > 0 {
+		writeText(w, http.StatusServiceUnavailable, strings.Join(problems, "\n"))
+		return
+	}
+	writeText(w, http.StatusOK, "ok")
+}
+
+// endpoint returns a handler that reads data with load and sends it with write, which must
+// send nothing if it fails.
+func endpoint[T any](h *handler, load func(*http.Request) (T, error), write func(http.ResponseWriter, T) error) http.Handler {
+	serve := func(w http.ResponseWriter, r *http.Request) error {
+		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+		defer cancel()
+		if h.pages.Acquire(ctx, 1) != nil {
+			return errorf(http.StatusServiceUnavailable, "too many requests are in progress; try again later")
+		}
+		defer h.pages.Release(1)
+		data, err := load(r.WithContext(ctx))
+		if err != nil {
+			return err
+		}
+		return write(w, data)
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := serve(w, r); err != nil {
+			h.writeError(w, r, err)
+		}
+	})
+}
+
+// httpError is the body of an error response.
+type httpError struct {
+	Status  int    `json:"status"`
+	Message string `json:"error"`
+}
+
+func (e *httpError) Error() string { return e.Message }
+
+func errorf(status int, format string, args ...any) *httpError {
+	return &httpError{status, fmt.Sprintf(format, args...)}
+}
+
+func (h *handler) writeError(w http.ResponseWriter, r *http.Request, err error) {
+	response, ok := errors.AsType[*httpError](err)
+	switch {
+	case ok:
+	case errors.Is(err, ledger.ErrNoRun):
+		response = errorf(http.StatusNotFound, "%v", err)
+	default:
+		response = errorf(http.StatusInternalServerError, "%v", err)
+		if r.Context().Err() == nil {
+			h.daemon.Agent.Log.Warn("cannot answer a request", "path", r.URL.Path, "err", err)
+		}
+	}
+	// An httpError can always be rendered.
+	if strings.HasPrefix(r.URL.Path, "/api/") {
+		_ = writeJSON(w, response.Status, response)
+	} else {
+		_ = writePage(w, response.Status, "errorPage", response)
+	}
+}
+
+func asJSON[T any](w http.ResponseWriter, data T) error { return writeJSON(w, http.StatusOK, data) }
+
+func writeJSON(w http.ResponseWriter, status int, data any) error {
+	body, err := json.MarshalIndent(data, "", "  ")
+	if err == nil {
+		send(w, status, "application/json", string(body)+"\n")
+	}
+	return err
+}
+
+func writeText(w http.ResponseWriter, status int, text string) {
+	send(w, status, "text/plain; charset=utf-8", report.EscapeLines(text)+"\n")
+}
+
+func asset(contentType, body string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { send(w, http.StatusOK, contentType, body) })
+}
+
+func send(w http.ResponseWriter, status int, contentType, body string) {
+	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	w.WriteHeader(status)
+	_, _ = io.WriteString(w, body) // fails only if the client has disconnected
+}

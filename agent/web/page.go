@@ -1,0 +1,204 @@
+package web
+
+import (
+	"cmp"
+	_ "embed" // for the templates and assets
+	"html/template"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/report/chart"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+var (
+	//go:embed html/dashboard.tmpl
+	pageTemplates string
+	//go:embed html/dashboard.css
+	styleSheet string
+	//go:embed html/icon.svg
+	icon string
+)
+
+// templates are those of the HTML report together with the dashboard's. They are parsed on
+// first use, because every plugin process loads this package.
+var templates = sync.OnceValue(func() *template.Template {
+	return template.Must(report.ParseTemplates().Funcs(template.FuncMap{
+		"status":     newBadge,
+		"healths":    func() []service.Health { return service.Healths },
+		"time":       formatTime,
+		"duration":   formatDuration,
+		"bytes":      humanize.Bytes,
+		"comma":      humanize.Comma[int],
+		"count":      humanize.Count[int],
+		"add":        func(a, b int) int { return a + b },
+		"join":       func(items []string) string { return strings.Join(items, ", ") },
+		"targetURL":  targetURL,
+		"pathEscape": url.PathEscape,
+		"graphs":     trendGraphs,
+		"statusText": http.StatusText,
+	}).Parse(pageTemplates))
+})
+
+const htmlType = "text/html; charset=utf-8"
+
+func asPage[T any](name string) func(http.ResponseWriter, T) error {
+	return func(w http.ResponseWriter, data T) error { return writePage(w, http.StatusOK, name, data) }
+}
+
+// writePage renders a template. As in the HTML report, control characters are escaped in
+// the result, so that no field can be missed.
+func writePage(w http.ResponseWriter, status int, name string, data any) error {
+	var page strings.Builder
+	if err := templates().ExecuteTemplate(&page, name, data); err != nil {
+		return err
+	}
+	send(w, status, htmlType, report.EscapeLines(page.String()))
+	return nil
+}
+
+func writeReport(w http.ResponseWriter, r runReport) error {
+	var page strings.Builder
+	if err := report.Write(&page, r.record, r.options); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Security-Policy", report.SecurityPolicy()+noFraming)
+	send(w, http.StatusOK, htmlType, page.String())
+	return nil
+}
+
+// badge is the data of the report's template "badge".
+type badge struct{ Text, Class string }
+
+// newBadge accepts a [service.Health] or the outcome of a run.
+func newBadge(status any) badge {
+	text, ok := status.(string)
+	if !ok {
+		text = string(status.(service.Health))
+	}
+	b := badge{Text: strings.ReplaceAll(text, "-", " "), Class: "dim"}
+	switch status {
+	case service.HealthOK, run.Applied:
+		b.Class = "good"
+	case service.HealthOverdue, service.HealthWarning, run.Partial, run.Interrupted:
+		b.Class = "warn"
+	case service.HealthFailed, service.HealthCritical, run.Failed:
+		b.Class = "bad"
+	}
+	return b
+}
+
+func formatTime(t time.Time) string {
+	if t.IsZero() {
+		return "never"
+	}
+	return t.UTC().Format("2006-01-02 15:04")
+}
+
+// formatDuration returns the duration of a run, whose times are recorded in whole seconds.
+func formatDuration(started, finished time.Time) string {
+	switch d := finished.Sub(started).Round(time.Second); {
+	case finished.IsZero():
+		return "-"
+	case d < time.Second:
+		return "<1s"
+	default:
+		return d.String()
+	}
+}
+
+// NeedAttention returns the number of targets that have a problem.
+func (d fleetData) NeedAttention() int {
+	return d.Totals.Targets - d.Totals.Health[service.HealthOK] - d.Totals.Health[service.HealthNeverRun]
+}
+
+// WorstClass returns the CSS class of the worst target's health.
+func (d fleetData) WorstClass() string {
+	i := slices.IndexFunc(service.Healths, func(h service.Health) bool { return d.Totals.Health[h] > 0 })
+	if i < 0 {
+		return ""
+	}
+	return newBadge(service.Healths[i]).Class
+}
+
+// taskRun is a row of a target's run history.
+type taskRun struct {
+	Task string
+	service.TrendRun
+}
+
+// LatestRuns returns the latest runs of all tasks, newest first.
+func (p targetPage) LatestRuns() []taskRun {
+	const shown = 15
+	var runs []taskRun
+	for _, trend := range p.Trends {
+		for _, r := range trend.Runs {
+			runs = append(runs, taskRun{trend.Task, r})
+		}
+	}
+	slices.SortStableFunc(runs, func(a, b taskRun) int { return cmp.Compare(b.ID, a.ID) })
+	return runs[:min(len(runs), shown)]
+}
+
+// upcomingRun is a row of the page of upcoming runs.
+type upcomingRun struct {
+	service.UpcomingRun
+	Schedule *service.TaskSchedule
+}
+
+// InOrder returns the runs of all tasks, earliest first.
+func (d upcomingData) InOrder() []upcomingRun {
+	var runs []upcomingRun
+	for i, task := range d.Tasks {
+		for _, r := range task.Runs {
+			runs = append(runs, upcomingRun{r, &d.Tasks[i]})
+		}
+	}
+	slices.SortStableFunc(runs, func(a, b upcomingRun) int { return a.Starts.Compare(b.Starts) })
+	return runs
+}
+
+// trendGraphs returns the charts of a task that have at least two values.
+func trendGraphs(trend service.Trend) (graphs []chart.Graph) {
+	size, freed := record.Chart{Title: "Log size", Unit: "B"}, record.Chart{Title: "Space freed", Unit: "B"}
+	duration := record.Chart{Title: "Duration", Unit: "s"}
+	for _, r := range slices.Backward(trend.Runs) {
+		at := r.Started.Format(time.RFC3339)
+		duration.Values = append(duration.Values, record.Value{At: at, Value: r.Seconds})
+		if r.LogBytes != nil {
+			size.Values = append(size.Values, record.Value{At: at, Value: float64(*r.LogBytes)})
+		}
+		if r.LogBytes != nil || r.BytesFreed > 0 {
+			freed.Values = append(freed.Values, record.Value{At: at, Value: float64(r.BytesFreed)})
+		}
+	}
+	for _, ch := range []record.Chart{scaleBytes(size), scaleBytes(freed), duration} {
+		ch.Title += " (" + ch.Unit + ")"
+		if graph, ok := chart.SeriesGraph(ch); ok && len(ch.Values) > 1 {
+			graphs = append(graphs, graph)
+		}
+	}
+	return graphs
+}
+
+// scaleBytes converts a chart to the largest binary unit that its values reach.
+func scaleBytes(ch record.Chart) record.Chart {
+	for _, unit := range []string{"KiB", "MiB", "GiB", "TiB"} {
+		if !slices.ContainsFunc(ch.Values, func(v record.Value) bool { return v.Value >= 1024 }) {
+			break
+		}
+		ch.Unit = unit
+		for i := range ch.Values {
+			ch.Values[i].Value /= 1024
+		}
+	}
+	return ch
+}
