@@ -61,7 +61,7 @@ func (h *handler) status(ledgerErr error) agentStatus {
 
 type fleetData struct {
 	agentStatus
-	Agents []service.AgentStatus `json:"agents"`
+	Agents []ledger.Agent `json:"agents"`
 	service.FleetPage
 	Previous string             `json:"previous,omitempty"` // URLs of the adjacent pages
 	Next     string             `json:"next,omitempty"`
@@ -81,12 +81,12 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
 	defer cancel()
-	agents, agentsErr := h.daemon.Agents(ctx)
-	page, err := h.daemon.Fleet().Page(ctx, q)
+	agents, agentsErr := h.daemon.Ledger().Agents(ctx)
+	page, err := h.state.Page(ctx, q)
 	if !page.Loaded && agentsErr == nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = nil // the ledger works, but takes longer to read than one request
 	}
-	data = fleetData{agentStatus: h.status(cmp.Or(err, agentsErr)), Agents: agents, FleetPage: page, Query: q}
+	data = fleetData{agentStatus: h.status(cmp.Or(err, agentsErr)), Agents: append([]ledger.Agent{}, agents...), FleetPage: page, Query: q}
 	if page.Offset > 0 {
 		data.Previous = withParameter(r, "offset", strconv.Itoa(max(page.Offset-q.Limit, 0)))
 	}
@@ -108,7 +108,7 @@ func (h *handler) target(r *http.Request) (targetData, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
 	defer cancel()
-	target, err := h.daemon.Fleet().Target(ctx, name)
+	target, err := h.state.Target(ctx, name)
 	if target == nil {
 		return targetData{}, errorf(http.StatusNotFound, "target %q is not in this agent's configuration", name)
 	}

@@ -35,13 +35,14 @@ const (
 
 type handler struct {
 	daemon   *service.Daemon
+	state    *service.Fleet
 	stopping <-chan struct{}
 	pages    *semaphore.Weighted
 }
 
 // NewHandler returns the handler of all paths. ctx is the context of the daemon's scheduler.
 func NewHandler(ctx context.Context, daemon *service.Daemon, metrics http.Handler) http.Handler {
-	h := &handler{daemon: daemon, stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
+	h := &handler{daemon: daemon, state: daemon.Fleet(), stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
 	mux := http.NewServeMux()
 	// The server runs only as long as the scheduler, so any answer shows that both are running.
 	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })

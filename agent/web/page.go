@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/report/chart"
@@ -78,7 +79,7 @@ func writeReport(w http.ResponseWriter, r runReport) error {
 // badge is the data of the report's template "badge".
 type badge struct{ Text, Class string }
 
-// newBadge accepts a [service.Health] or the outcome of a run.
+// newBadge accepts a [service.Health], the outcome of a run, or the state of an agent.
 func newBadge(status any) badge {
 	text, ok := status.(string)
 	if !ok {
@@ -86,11 +87,11 @@ func newBadge(status any) badge {
 	}
 	b := badge{Text: strings.ReplaceAll(text, "-", " "), Class: "dim"}
 	switch status {
-	case service.HealthOK, run.Applied:
+	case service.HealthOK, run.Applied, ledger.AgentRunning:
 		b.Class = "good"
 	case service.HealthOverdue, service.HealthWarning, run.Partial, run.Interrupted:
 		b.Class = "warn"
-	case service.HealthFailed, service.HealthCritical, run.Failed:
+	case service.HealthFailed, service.HealthCritical, run.Failed, ledger.AgentLost:
 		b.Class = "bad"
 	}
 	return b
@@ -127,6 +128,16 @@ func (d fleetData) WorstClass() string {
 		return ""
 	}
 	return newBadge(service.Healths[i]).Class
+}
+
+// CountAgents returns the number of agents in a state.
+func (d fleetData) CountAgents(state string) (n int) {
+	for _, a := range d.Agents {
+		if a.State == state {
+			n++
+		}
+	}
+	return n
 }
 
 // taskRun is a row of a target's run history.

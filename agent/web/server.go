@@ -3,13 +3,13 @@
 package web
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log"
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	toolkit "github.com/prometheus/exporter-toolkit/web"
@@ -27,12 +27,21 @@ type Server struct {
 	listener net.Listener
 	security security // as configured at startup
 	log      *slog.Logger
+	http     *http.Server
+	serving  sync.WaitGroup
 }
 
 // Listen validates the options and opens the port. It refuses an address that other hosts
 // can reach, unless both TLS and authentication are configured.
 func Listen(options Options, logger *slog.Logger) (*Server, error) {
-	s := &Server{options: options, log: logger}
+	s := &Server{options: options, log: logger, http: &http.Server{
+		ReadHeaderTimeout: 10 * time.Second,
+		ReadTimeout:       30 * time.Second,
+		WriteTimeout:      2 * requestTimeout,
+		IdleTimeout:       2 * time.Minute,
+		MaxHeaderBytes:    64 << 10,
+		ErrorLog:          log.New(logWriter{logger}, "", 0),
+	}}
 	if options.ConfigFile != "" {
 		var err error
 		if s.security, err = validateConfig(options.ConfigFile); err != nil {
@@ -65,32 +74,27 @@ func (s *Server) URL() string {
 	return "http://" + s.listener.Addr().String()
 }
 
-// Close closes the port. It is needed only if Serve is not called.
-func (s *Server) Close() error { return s.listener.Close() }
-
-// Serve answers requests until ctx is canceled, and then closes the port.
-func (s *Server) Serve(ctx context.Context, handler http.Handler) error {
-	defer s.Close()
-	errorLog := logWriter{s.log}
-	server := &http.Server{
-		Handler:           s.checkAccess(handler),
-		ReadHeaderTimeout: 10 * time.Second,
-		ReadTimeout:       30 * time.Second,
-		WriteTimeout:      2 * requestTimeout,
-		IdleTimeout:       2 * time.Minute,
-		MaxHeaderBytes:    64 << 10,
-		ErrorLog:          log.New(errorLog, "", 0),
-	}
-	// All requests are reads, so there is no reason to delay the agent's exit for them.
-	defer server.Close()
-	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
+// Start answers requests in the background until Close is called. If the server fails, it
+// logs the error; scheduled runs are not affected.
+func (s *Server) Start(handler http.Handler) {
+	s.http.Handler = s.checkAccess(handler)
 	s.log.Info("serving the dashboard and metrics", "url", s.URL())
-	toolkitLog := slog.New(slog.NewTextHandler(errorLog, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	err := toolkit.Serve(s.listener, server, &toolkit.FlagConfig{WebConfigFile: &s.options.ConfigFile}, toolkitLog)
-	if ctx.Err() != nil {
-		return nil
-	}
-	return fmt.Errorf("--listen %s: the server stopped: %s", s.options.Address, sanitize(err.Error()))
+	toolkitLog := slog.New(slog.NewTextHandler(logWriter{s.log}, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	s.serving.Go(func() {
+		defer s.listener.Close()
+		err := toolkit.Serve(s.listener, s.http, &toolkit.FlagConfig{WebConfigFile: &s.options.ConfigFile}, toolkitLog)
+		if !errors.Is(err, http.ErrServerClosed) {
+			s.log.Error("the web server stopped; restart the agent", "err", sanitize(err.Error()))
+		}
+	})
+}
+
+// Close closes the port. It cancels the requests in progress: they only read, so they need
+// not delay the agent's exit.
+func (s *Server) Close() {
+	s.http.Close()
+	s.listener.Close() // in case Start was not called
+	s.serving.Wait()
 }
 
 // logWriter logs the messages of net/http and of the toolkit, which can quote the web

@@ -66,12 +66,9 @@ func writeConfig(t *testing.T, content string) (file string, cert tls.Certificat
 func startServer(t *testing.T, configFile string) (*Server, string) {
 	logFile := must(os.Create(filepath.Join(t.TempDir(), "log")))
 	s := must(Listen(Options{"127.0.0.1:0", configFile}, slog.New(slog.NewTextHandler(logFile, nil))))
-	done := make(chan error)
-	go func() { done <- s.Serve(t.Context(), http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})) }()
+	s.Start(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(func() {
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
+		s.Close()
 		logFile.Close()
 	})
 	return s, logFile.Name()
