@@ -91,6 +91,14 @@ func (b Tab) Do(steps ...chromedp.Action[chromedp.Void]) {
 	b.Check(chromedp.Do(b.Context, steps...))
 }
 
+// Follow clicks the first element that matches a CSS selector, and waits until the page
+// that it leads to has loaded.
+func (b Tab) Follow(selector string) {
+	b.t.Helper()
+	_, err := chromedp.RunResponse(b.Context, chromedp.Click(chromedp.CSS(selector)))
+	b.Check(err)
+}
+
 // Expect checks the value of a JavaScript expression. In it, all(selector) returns the
 // matching elements, and shown(selector) those that are visible.
 func (b Tab) Expect(expression, want string) {

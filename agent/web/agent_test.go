@@ -1,0 +1,168 @@
+package web_test
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+
+	"github.com/mqhk/mqhk/internal/builtin"
+	"github.com/mqhk/mqhk/internal/cli"         //nolint:depguard // the test binary acts as mqhk
+	"github.com/mqhk/mqhk/internal/cli/cliutil" //nolint:depguard // likewise
+	"github.com/mqhk/mqhk/internal/testutil/browser"
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // for its faster TMPDIR
+)
+
+// TestMain runs mqhk if the first argument is a command, including plugin-serve.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
+		os.Exit(cli.Execute(cliutil.Build{Builtins: builtin.Plugins("test")}, os.Args[1:], os.Stdout, os.Stderr))
+	}
+	os.Exit(m.Run())
+}
+
+// playground is a directory in which "mqhk init --simulator" has run.
+type playground struct {
+	t   *testing.T
+	dir string
+}
+
+func newPlayground(t *testing.T) playground {
+	p := playground{t, t.TempDir()}
+	p.run(0, "init", "--simulator")
+	return p
+}
+
+func (p playground) command(args ...string) *exec.Cmd {
+	self, err := os.Executable()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	cmd := exec.CommandContext(p.t.Context(), self, args...)
+	cmd.Dir = p.dir
+	return cmd
+}
+
+func (p playground) run(wantStatus int, args ...string) string {
+	p.t.Helper()
+	cmd := p.command(args...)
+	output, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != wantStatus {
+		p.t.Fatalf("mqhk %q: %v, want status %d:\n%s", args, err, wantStatus, output)
+	}
+	return string(output)
+}
+
+// startAgent returns the URL of an agent that runs until the end of the test.
+func (p playground) startAgent() string {
+	cmd := p.command("agent", "--listen", "127.0.0.1:0", "--log-format", "json")
+	stderr, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.t.Cleanup(func() { cmd.Wait() })
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
+		p.t.Log(lines.Text())
+		var entry struct{ URL string }
+		if json.Unmarshal(lines.Bytes(), &entry) == nil && entry.URL != "" {
+			go io.Copy(io.Discard, stderr)
+			return entry.URL
+		}
+	}
+	p.t.Fatal("the agent did not log its URL")
+	return ""
+}
+
+func TestAgentWithBrowser(t *testing.T) {
+	p := newPlayground(t)
+	// The schedule must not start a run during the test, so it is half a year away.
+	policy := fmt.Sprintf("policy \"nightly\" {\n extends = \"conservative\"\n schedule {\n cron = \"0 4 1 %d *\"\n timezone = \"UTC\"\n }\n}\n", (time.Now().Month()+5)%12+1)
+	if err := os.WriteFile(filepath.Join(p.dir, "mqhk.d", "policy.hcl"), []byte(policy), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.run(0, "run")
+	p.run(0, "run", "--apply", "--target", "ORDERS")
+	p.run(0, "sim", "fault", "PAYMENTS", "lose-extent", "LOSTEXTENT")
+	p.run(3, "run", "--target", "PAYMENTS")
+	base := p.startAgent()
+
+	t.Run("endpoints", func(t *testing.T) {
+		for path, want := range map[string]string{"/livez": "ok", "/readyz": "ok", "/metrics": "mqhk_config_last_reload_successful 1", "/api/v1/runs": `"ORDERS"`} {
+			response, err := http.Get(base + path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body, _ := io.ReadAll(response.Body)
+			response.Body.Close()
+			if response.StatusCode != http.StatusOK || !strings.Contains(string(body), want) {
+				t.Errorf("%s: want %q, got %s:\n%s", path, want, response.Status, body)
+			}
+		}
+	})
+
+	t.Run("flags", func(t *testing.T) {
+		for _, test := range []struct{ flags, want string }{
+			{"--listen " + strings.TrimPrefix(base, "http://"), "choose another address or port"},
+			{"--listen :9464", "configure TLS and authentication"},
+			{"--listen 127.0.0.1:0 --web-config missing.yml", "--web-config missing.yml: "},
+			{"--web-config web.yml", "--web-config needs --listen"},
+		} {
+			output := playground{t, p.dir}.run(cliutil.ExitUsage, strings.Fields("agent "+test.flags)...)
+			if !strings.Contains(output, test.want) || strings.Count(output, "\n") != 1 {
+				t.Errorf("%s: got %q, want one line with %q", test.flags, output, test.want)
+			}
+		}
+	})
+
+	t.Run("browser", func(t *testing.T) { navigate(browser.Start(t, base), base) })
+}
+
+func navigate(b browser.Tab, base string) {
+	const heading, names = `all("h1")[0].textContent`, `all("#targets tbody th").map((e) => e.textContent)`
+	b.Do(chromedp.Navigate(base))
+	b.Expect(names+"[0]", "PAYMENTS")
+	b.Expect(`all("#targets .badge")[0].className`, "badge bad")
+
+	b.Do(chromedp.SendKeys(chromedp.CSS("#filter"), "ord"))
+	b.Follow("form button")
+	b.Expect(names, "ORDERS")
+	b.Follow("#targets tbody a")
+	b.Expect(heading, "ORDERS")
+	b.Expect(`shown("#trends .graph figcaption").map((e) => e.textContent.replace(/ \(.*/, ""))`, "Log size,Space freed,Duration")
+	b.Expect(`all("#runs .badge").map((e) => e.textContent)`, "done,planned")
+
+	// The dry run covered three targets, but its link leads to the report on this one.
+	b.Follow("#runs tbody tr:last-child a")
+	b.Expect(`all(".target h3").map((e) => e.textContent)`, "ORDERS")
+	b.Follow(".breadcrumbs a:last-of-type")
+	b.Expect(heading, "ORDERS")
+
+	b.Follow(`.masthead a[href="/runs"]`)
+	b.Follow("#runs tbody tr:last-child th a")
+	b.Expect(`all(".target").length`, "3")
+	b.Expect(`shown("#filter").length`, "1") // the report's script has run
+	b.Follow(".breadcrumbs a")
+	b.Follow(`.masthead a[href="/upcoming"]`)
+	b.Expect(`all("#upcoming tbody tr").length > 0`, "true")
+
+	for scheme, background := range map[string]string{"light": "rgb(244, 246, 249)", "dark": "rgb(16, 21, 29)"} {
+		_, err := chromedp.Call(b.Context, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
+		})
+		b.Check(err)
+		b.Expect(`getComputedStyle(document.body).backgroundColor`, background)
+	}
+}
