@@ -95,7 +95,7 @@ func TestAgentWithBrowser(t *testing.T) {
 	}
 	p.run(0, "run")
 	p.run(0, "run", "--apply", "--target", "ORDERS")
-	p.run(0, "sim", "fault", "PAYMENTS", "lose-extent", "LOSTEXTENT")
+	p.run(0, "sim", "fault", "PAYMENTS", "lose-extent", "S0000007.LOG")
 	p.run(3, "run", "--target", "PAYMENTS")
 	base := p.startAgent()
 

@@ -17,7 +17,7 @@ func TestBrowserUntrustedText(t *testing.T) {
 	const (
 		markup  = `"'><img src=x onerror=alert(1)></title><script>alert(2)</script>`
 		hostile = markup + "\x1b[2J\u202e"
-		name    = "QM/1%2F" // IBM MQ allows these characters
+		name    = "QM%2F1" // IBM MQ allows percent signs
 	)
 	withSite(t, []string{name, "QM2"}, func(s *site) {
 		warned := result("QM2")

@@ -13,12 +13,14 @@ import (
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/metrics"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/agent/web"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 func (a *app) agentCommand() *cobra.Command {
 	var selection service.Selection
 	var metricsFile string
+	var webOptions web.Options
 	cmd := &cobra.Command{
 		Use:   "agent",
 		Short: "Run the scheduler in the foreground",
@@ -40,16 +42,23 @@ action and are recorded, and the exit status is 0. After one minute, or on a
 second signal, the agent exits immediately. See docs/going-live.md.`,
 		Example: `  mqhk agent --config /etc/mqhk --state /var/lib/mqhk --log-format json`,
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runAgent(cmd.Context(), selection, metricsFile) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if webOptions.ConfigFile != "" && webOptions.Address == "" {
+				return cliutil.Usagef("--web-config needs --listen")
+			}
+			return a.runAgent(cmd.Context(), selection, metricsFile, webOptions)
+		},
 	}
 	a.addPolicyFlag(cmd, &selection.Policies)
 	addTargetFlag(cmd, &selection.Targets)
 	cmd.Flags().StringVar(&metricsFile, "metrics-file", "", "write Prometheus metrics every minute to `FILE`, whose name ends in .prom, for node_exporter")
+	cmd.Flags().StringVar(&webOptions.Address, "listen", "", "serve the dashboard, metrics and health checks on `HOST:PORT`, such as 127.0.0.1:9464")
+	cmd.Flags().StringVar(&webOptions.ConfigFile, "web-config", "", "`FILE` with TLS and authentication for --listen; required unless the address is loopback")
 	return cmd
 }
 
 // runAgent runs the scheduler until a signal stops it.
-func (a *app) runAgent(ctx context.Context, selection service.Selection, metricsFile string) error {
+func (a *app) runAgent(ctx context.Context, selection service.Selection, metricsFile string, webOptions web.Options) error {
 	// SIGHUP interrupts every other command. Ignore cancels that registration.
 	signal.Ignore(syscall.SIGHUP)
 	hangups := make(chan os.Signal, 1)
@@ -61,6 +70,14 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 		// ends.
 		a.SetStopsBySignal()
 		a.ExtendGrace(agent.DefaultStopTimeout)
+		if webOptions.Address != "" {
+			server, err := web.Listen(webOptions, a.Log)
+			if err != nil {
+				return cliutil.Usage(err)
+			}
+			defer server.Close()
+			server.Start(web.NewHandler(ctx, daemon, metrics.Handler(daemon)))
+		}
 		if metricsFile != "" {
 			stop, err := metrics.StartFile(daemon, metricsFile, a.Log)
 			if err != nil {
