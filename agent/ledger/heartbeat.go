@@ -26,7 +26,8 @@ const (
 	AgentLost    = "lost"    // it was killed, hangs or cannot write to the ledger
 )
 
-// Agent is an agent process that uses the ledger. Times are by the ledger's clock.
+// Agent is an agent process that uses the ledger. Times are by the clock that also
+// expires leases, so the clocks of the hosts need not agree.
 type Agent struct {
 	ID          string    `json:"-"` // unique to the process
 	Host        string    `json:"host"`
@@ -43,7 +44,7 @@ type Agent struct {
 // stopped. The ledger sets the times. Heartbeats are not part of the audit log.
 func (l *Ledger) Heartbeat(ctx context.Context, a Agent) error {
 	return l.update(ctx, "recording the agent's heartbeat", func(w *writeTx) error {
-		now := toNanos(w.now)
+		now := toNanos(w.leaseNow)
 		_, err := w.exec(`INSERT INTO agent (id, host, pid, version, state, started, seen, config_error) VALUES (?, ?, ?, ?, ?, ?, ?, ?)
 			ON CONFLICT (id) DO UPDATE SET state = excluded.state, seen = excluded.seen, config_error = excluded.config_error`,
 			a.ID, a.Host, a.PID, a.Version, a.State, now, now, a.ConfigError)
@@ -64,7 +65,10 @@ func (l *Ledger) Agents(ctx context.Context) ([]Agent, error) {
 	if l.readOnly && l.version < agentsSchemaVersion {
 		return nil, nil
 	}
-	now := l.clock()
+	now, err := l.leaseTime(ctx, l.db, l.clock())
+	if err != nil {
+		return nil, fmt.Errorf("reading the agents: %w", err)
+	}
 	scan := func(rows *sql.Rows) (Agent, error) {
 		var a Agent
 		var started, seen int64
