@@ -1,9 +1,10 @@
 // Package agent is the daemon that runs the tasks of policies on their schedules.
 //
-// A scheduled run executes one task on all targets it matches, and is identified by a key
-// derived from its scheduled time. The work itself is done by a [Runner], which first
-// claims that key in the ledger, so that the run happens once even if there are several
-// agents. Missed runs are also recorded in the ledger, which the agent reads at startup.
+// A scheduled run executes one task on one target, independently of the task's other
+// targets, and is identified by a key derived from its scheduled time. The work itself is
+// done by a [Runner], which first claims that key in the ledger, so that the run happens once
+// even if there are several agents. Missed runs are also recorded in the ledger, which the
+// agent reads at startup.
 package agent
 
 import (
@@ -16,6 +17,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
@@ -33,7 +35,8 @@ type Agent struct {
 	// StopTimeout is how long Serve waits for runs to end after its context is cancelled.
 	// 0 means DefaultStopTimeout.
 	StopTimeout time.Duration
-	// OnResult is called after each run, possibly concurrently. It must not block.
+	// OnResult is called after each run, possibly concurrently, but not for an attempt that
+	// is retried. It must not block.
 	OnResult func(Result)
 	// Reloads delivers lists of tasks that replace Tasks.
 	Reloads <-chan []Task
@@ -50,7 +53,7 @@ type Result struct {
 
 // StopTimeoutError means that runs were still in progress when the stop timeout expired.
 type StopTimeoutError struct {
-	Runs    []string // one entry for each run: the task name and the run's key
+	Runs    []string // each entry has a task name, a key and the targets
 	Timeout time.Duration
 }
 
@@ -97,8 +100,7 @@ func (a *Agent) Serve(ctx context.Context) error {
 }
 
 // loadEntries returns a schedule entry for each task that has targets, with its last run
-// from the ledger. It also stores the keys of unfinished runs in h.unfinished. (A handler
-// carries out the runs that [schedule.Loop] finds due.)
+// from the ledger.
 func (h *handler) loadEntries(ctx context.Context) ([]schedule.Entry, error) {
 	var entries []schedule.Entry
 	now := h.Clock.Now()
@@ -106,13 +108,12 @@ func (h *handler) loadEntries(ctx context.Context) ([]schedule.Entry, error) {
 		if len(t.Targets) == 0 {
 			continue
 		}
-		history, err := t.loadHistory(ctx, h.Ledger, now)
+		last, err := t.loadHistory(ctx, h.Ledger, now)
 		if err != nil {
 			return nil, err
 		}
-		h.unfinished[t.Name()] = history.unfinished
 		entry := t.entry()
-		entry.Last = history.handledUntil
+		entry.Last = last
 		entries = append(entries, entry)
 	}
 	return entries, nil
@@ -146,16 +147,20 @@ func (h *handler) forwardReloads(ctx context.Context, updates chan<- []schedule.
 
 // ScheduledRun is a run of a task that is due.
 type ScheduledRun struct {
-	Task Task
+	Task Task      // a [Runner] gets it with exactly one target
 	Key  string    // identifies the run in the ledger; see [schedule.Occurrence]
 	At   time.Time // scheduled time in the schedule's zone, without jitter
 	// Late is the delay after At plus jitter, or 0 if the run is on time.
 	Late time.Duration
 	// Coalesced is the number of earlier missed runs that this run replaces.
 	Coalesced int
+	// Batch is shared by the task's runs at this time, on all its targets.
+	Batch *run.Batch
+	// WillRetry is set if the run is repeated after a failure; see [run.Options].
+	WillRetry bool
 }
 
-// Runner executes a scheduled run in its task's mode. For each target it claims the run
+// Runner executes a scheduled run in its task's mode. It claims the run on its target
 // in the ledger under [Task.Name] and the run's Key. A target claimed by another agent is
 // not an error; it is listed in the record's Run.Skipped.
 //
@@ -176,6 +181,8 @@ type Ledger interface {
 	// ScheduledRuns returns the latest scheduled runs of a task on a target, newest
 	// first.
 	ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ledger.ScheduledRunStatus, error)
+	// ScheduledRunState returns the state of a scheduled run, or "" if it has none.
+	ScheduledRunState(ctx context.Context, scheduled ledger.ScheduledRun) (string, error)
 	// RecordMissed records a scheduled run as missed, unless it is already recorded.
 	RecordMissed(ctx context.Context, scheduled ledger.ScheduledRun, reason string) error
 }

@@ -215,14 +215,13 @@ timezone = "UTC"`)
 		if err := serve(t, time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: restarted.run}); err != nil {
 			t.Error(err)
 		}
-		checkLines(t, restarted.runs, "01T01:03:11 2000-01-01T01:00 late 3m11s")
+		checkLines(t, restarted.runs, "01T01:02:25 2000-01-01T01:00")
 		checkLines(t, ledgerRows(t, db, "ORDERS"), "2000-01-01T01:00 done planned")
 	})
 }
 
 // A manual run (the holder "hand") takes the target's lease one second before the
-// scheduled run. If the lease expires soon, as that of a dead process does, the scheduled
-// run is only delayed. If the lease stays held, the agent records the run as missed.
+// scheduled run. The scheduled run is delayed until the lease ends.
 func TestTargetLocked(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`)
@@ -230,8 +229,8 @@ timezone = "UTC"`)
 		leaseTTL   time.Duration
 		runs, rows []string
 	}{
-		"lease of a dead process expires":    {time.Minute, []string{"01T01:02:01 2000-01-01T01:00 late 2m1s"}, []string{"2000-01-01T01:00 done planned"}},
-		"lease of a live process stays held": {time.Hour, nil, []string{"2000-01-01T01:00 missed overlapped: locked by another run (hand); retry when it has finished or, if it was killed, after 2000-01-01T01:59:59Z"}},
+		"lease of a dead process expires":    {time.Minute, []string{"01T01:01:15 2000-01-01T01:00"}, []string{"2000-01-01T01:00 done planned"}},
+		"lease of a live process stays held": {30 * time.Minute, []string{"01T01:30:15 2000-01-01T01:00"}, []string{"2000-01-01T01:00 done planned"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runner := &fakeRunner{}
@@ -267,7 +266,7 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 		if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 			t.Error(err)
 		}
-		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00", "01T01:02:02 2000-01-01T01:00 late 2m2s")
+		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00", "01T01:02:15 2000-01-01T01:00")
 		for _, target := range []string{"ORDERS", "STOCK"} {
 			checkLines(t, ledgerRows(t, db, target), "2000-01-01T01:00 done planned")
 		}
@@ -292,7 +291,7 @@ timezone = "UTC"`)
 		"action never ends": {
 			duration: 2 * time.Hour, ignoresCancel: true, endTime: "01:11:00",
 			wantErr: "runs still in progress 1m0s after the stop request: nightly/receivers " +
-				"2000-01-01T01:00; the next run reconciles their unfinished actions from the ledger",
+				"2000-01-01T01:00 on ORDERS; the next run reconciles their unfinished actions from the ledger",
 		},
 		"action ends just before the stop timeout": {duration: 10*time.Minute + 59*time.Second, ignoresCancel: true, endTime: "01:10:59", wantErr: "<nil>"},
 	} {
@@ -307,7 +306,7 @@ timezone = "UTC"`)
 				if got := time.Now().UTC().Format(time.TimeOnly); got != test.endTime || fmt.Sprint(err) != test.wantErr {
 					t.Errorf("Serve returned at %s with error %v, want %s and %s", got, err, test.endTime, test.wantErr)
 				}
-				if len(logs.lines("agent stopping", "why=terminated", `runs="nightly/receivers 2000-01-01T01:00"`)) != 1 {
+				if len(logs.lines("agent stopping", "why=terminated", `runs="nightly/receivers 2000-01-01T01:00 on ORDERS"`)) != 1 {
 					t.Errorf("want one \"agent stopping\" line that names the run, got log %q", logs.lines())
 				}
 				if !test.ignoresCancel && len(logs.lines("level=WARN", "run stopped", "context canceled: terminated")) != 1 {

@@ -2,8 +2,8 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -12,32 +12,81 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// At most maxParallelRuns runs execute at a time, which bounds the agent's memory. A run
+// that takes longer than slowRun no longer counts, so that targets that hang cannot block
+// the others.
+const (
+	maxParallelRuns = 8
+	slowRun         = 30 * time.Second
 )
 
 // handler implements [schedule.Handler]: it executes the runs that [schedule.Loop]
 // starts, and records the runs that the loop skips (see history.go).
 //
-// A run is identified by its key, which is derived from its scheduled time. Two kinds of
-// lock keep runs on one target apart: a lease in the ledger excludes other processes and
-// expires after [LeaseTTL], and targetLocks makes the tasks of this agent wait for each
-// other.
+// Two kinds of lock keep runs on one target apart: a lease in the ledger excludes other
+// processes and expires after [LeaseTTL], and targetLocks makes the tasks of this agent
+// wait for each other.
 type handler struct {
 	*Agent
-	unfinished    map[string][]string // by task name: keys of the runs that were unfinished at startup
+	slots         *semaphore.Weighted // see maxParallelRuns
 	pendingWrites sync.WaitGroup      // goroutines that record skipped runs in the ledger
 
 	mu            sync.Mutex
 	tasks         map[string]Task                // by task name; the latest version of each
 	targetLocks   map[string]*semaphore.Weighted // by target name: held during a run in apply mode
-	active        []string                       // runs in progress, as "task key"
+	active        map[taskOnTarget]*job          // the jobs that are executing or waiting to
 	skipsRecorded map[string]chan struct{}       // by task name: closed when the task's skipped runs are in the ledger
 }
 
+type taskOnTarget struct{ task, target string }
+
+// batch is one task at one scheduled time, on all its targets.
+type batch struct {
+	ScheduledRun
+	jobs     sync.WaitGroup
+	outcomes map[string]int // number of results by outcome; guarded by handler.mu
+}
+
+// job is the run of a batch on one target.
+type job struct {
+	batch       *batch
+	index       int    // of the target in batch.Task.Targets
+	releaseSlot func() // set if dispatch has acquired the slot for the first attempt
+
+	// These fields are guarded by handler.mu.
+	blocked bool // it has had to wait for another process or for the ledger
+	queued  *job // a later run of the task on the target, which starts when this one ends
+}
+
+func (j *job) id() taskOnTarget {
+	return taskOnTarget{j.batch.Task.Name(), j.batch.Task.Targets[j.index].Name}
+}
+
+// scheduled returns the batch's run, restricted to the job's target.
+func (j *job) scheduled() ScheduledRun {
+	scheduled := j.batch.ScheduledRun
+	scheduled.Task.Targets = slices.Clone(scheduled.Task.Targets[j.index : j.index+1])
+	return scheduled
+}
+
+func (j *job) ledgerRun() ledger.ScheduledRun {
+	id := j.id()
+	return ledger.ScheduledRun{Target: id.target, Task: id.task, Policy: j.batch.Task.Policy.Name, Key: j.batch.Key}
+}
+
 func newHandler(a *Agent) *handler {
-	h := &handler{Agent: a, tasks: make(map[string]Task), unfinished: make(map[string][]string), skipsRecorded: make(map[string]chan struct{})}
-	h.targetLocks = make(map[string]*semaphore.Weighted)
+	h := &handler{
+		Agent: a, slots: semaphore.NewWeighted(maxParallelRuns),
+		tasks:         make(map[string]Task),
+		targetLocks:   make(map[string]*semaphore.Weighted),
+		active:        make(map[taskOnTarget]*job),
+		skipsRecorded: make(map[string]chan struct{}),
+	}
 	h.addTasks(a.Tasks)
 	return h
 }
@@ -69,139 +118,163 @@ func (h *handler) targetLock(name string) *semaphore.Weighted {
 	return h.targetLocks[name]
 }
 
+// activeRuns describes the batches in progress, as "TASK KEY on TARGETS".
 func (h *handler) activeRuns() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Clone(h.active)
+	targets := make(map[*batch][]string)
+	for id, j := range h.active {
+		targets[j.batch] = append(targets[j.batch], id.target)
+	}
+	var runs []string
+	for b, names := range targets {
+		slices.Sort(names)
+		runs = append(runs, b.Task.Name()+" "+b.Key+" on "+abbreviate(names))
+	}
+	slices.Sort(runs)
+	return runs
 }
 
-// trackRun marks a run as in progress until untrack is called.
-func (h *handler) trackRun(scheduled ScheduledRun) (untrack func()) {
-	name := scheduled.Task.Name() + " " + scheduled.Key
+// Fire executes the task due.Entry on its targets.
+func (h *handler) Fire(ctx context.Context, due schedule.Due) {
+	h.dispatch(ctx, h.task(due.Entry).newScheduledRun(due, h.Clock.Now()))
+}
+
+// dispatch executes a run on each target of scheduled.Task, and returns when all have
+// ended. With a simulated clock they are sequential.
+func (h *handler) dispatch(ctx context.Context, scheduled ScheduledRun) {
+	scheduled.Batch = new(run.Batch)
+	b, start := &batch{ScheduledRun: scheduled, outcomes: make(map[string]int)}, h.Clock.Now()
+	ready, overlapped := h.admit(b)
+	if len(overlapped) > 0 {
+		h.logOverlapped(overlapped)
+		h.pendingWrites.Go(func() { h.recordOverlapped(ctx, overlapped, string(schedule.Overlapped)) })
+	}
+	h.waitForSkips(ctx, scheduled.Task.Name())
+	for _, j := range ready {
+		// Waiting here keeps a large fleet from having a goroutine for each target. After
+		// cancellation there is no slot, and the job ends without an attempt.
+		j.releaseSlot, _ = h.acquireSlot(ctx)
+		if h.Clock.Simulated || j.releaseSlot == nil {
+			h.execute(ctx, j)
+		} else {
+			go h.execute(ctx, j)
+		}
+	}
+	b.jobs.Wait()
+	if err := scheduled.Batch.Close(); err != nil {
+		h.Log.Warn("plugin did not stop cleanly", "plugin", scheduled.Task.Policy.Tasks[0].Plugin, "err", err)
+	}
+	h.logBatch(b, h.Clock.Now().Sub(start))
+}
+
+// admit creates the jobs of a batch and returns those that can start. If the task's previous
+// job on a target has not ended, the new job is queued or overlapped. The queue holds one
+// job, so that a slow target does not build up a backlog; a job that is replaced there is
+// overlapped too.
+func (h *handler) admit(b *batch) (ready, overlapped []*job) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.active = append(h.active, name)
-	return func() {
+	for i := range b.Task.Targets {
+		j := &job{batch: b, index: i}
+		switch previous := h.active[j.id()]; {
+		case previous == nil:
+			h.active[j.id()], ready = j, append(ready, j)
+		case b.Task.Schedule.Overlap != policies.QueueRun && !previous.blocked:
+			overlapped = append(overlapped, j)
+			continue
+		default:
+			if replaced := previous.queued; replaced != nil {
+				overlapped = append(overlapped, replaced)
+				replaced.batch.jobs.Done()
+			}
+			previous.queued = j
+		}
+		b.jobs.Add(1)
+	}
+	return ready, overlapped
+}
+
+// markBlocked makes the task's next run on the target queue behind j, whatever the overlap
+// setting: the run that j waits for may have ended by then.
+func (h *handler) markBlocked(j *job) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	j.blocked = true
+}
+
+// execute completes a job and then starts the job that is queued behind it, if any.
+func (h *handler) execute(ctx context.Context, j *job) {
+	defer func() {
+		if value := recover(); value != nil {
+			h.Log.Error(panicMessage, append(j.logAttrs(), "err", fmt.Errorf("%v\n%s", value, debug.Stack()))...)
+		}
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if i := slices.Index(h.active, name); i >= 0 {
-			h.active = slices.Delete(h.active, i, i+1)
+		delete(h.active, j.id())
+		if next := j.queued; next != nil {
+			h.active[j.id()] = next
+			go h.execute(ctx, next)
 		}
-	}
-}
-
-// Fire executes a scheduled run; due.Entry is the name of its task. A target may be
-// locked by a lease in the ledger that a dead process left behind; Fire then waits for
-// the lease to expire and retries once.
-func (h *handler) Fire(ctx context.Context, due schedule.Due) {
-	scheduled := h.task(due.Entry).newScheduledRun(due, h.Clock.Now())
-	defer h.trackRun(scheduled)()
-	if !h.waitForSkips(ctx, due.Entry) {
-		return
-	}
-	unlock, err := h.lockTargets(ctx, scheduled.Task)
-	if err != nil {
-		return
-	}
-	defer unlock()
-	rec := h.runOnce(ctx, scheduled)
-	if h.shouldRetry(ctx, scheduled, rec) {
-		h.Log.Info("target is locked, possibly by a dead process; retrying when the lease expires", append(scheduled.Task.logAttrs(), "key", scheduled.Key, "dur", LeaseTTL)...)
-		select {
-		case <-ctx.Done():
+		j.batch.jobs.Done()
+	}()
+	// A queued job has no slot. The agent that executed the previous run may have skipped it.
+	if j.releaseSlot == nil && ctx.Err() == nil {
+		if state, _ := h.Ledger.ScheduledRunState(ctx, j.ledgerRun()); state == ledger.StateMissed {
 			return
-		case <-h.Clock.After(LeaseTTL + time.Second):
 		}
-		scheduled = scheduled.Task.newScheduledRun(due, h.Clock.Now())
-		rec = h.runOnce(ctx, scheduled)
 	}
-	h.recordMissedOnLockedTargets(ctx, scheduled, rec)
+	h.complete(ctx, j)
 }
 
-// lockTargets waits until no other task of this agent is running in apply mode on the
-// targets of t. A dry run does not wait. Without these locks, all but one of the tasks
-// that are due at the same time would find the target's lease in the ledger taken and
-// could miss their run.
-func (h *handler) lockTargets(ctx context.Context, t Task) (unlock func(), err error) {
-	var names []string
-	if t.Mode() == connect.Apply {
-		for _, target := range t.Targets {
-			names = append(names, target.Name)
-		}
+// acquireSlot waits until fewer than maxParallelRuns runs count as executing.
+func (h *handler) acquireSlot(ctx context.Context) (release func(), err error) {
+	if err := h.slots.Acquire(ctx, 1); err != nil {
+		return nil, err
 	}
-	slices.Sort(names) // a fixed order prevents deadlock
-	names = slices.Compact(names)
-	release := func(held []string) {
-		for _, name := range held {
-			h.targetLock(name).Release(1)
+	releaseOnce := sync.OnceFunc(func() { h.slots.Release(1) })
+	timer := time.AfterFunc(slowRun, releaseOnce)
+	return func() {
+		timer.Stop()
+		releaseOnce()
+	}, nil
+}
+
+// acquire waits for a slot and, in apply mode, until no other task of this agent is applied
+// to the job's target. Without that lock, tasks that are due at the same time would poll the
+// target's lease in the ledger.
+func (h *handler) acquire(ctx context.Context, j *job) (release func(), err error) {
+	releaseSlot, unlock := j.releaseSlot, func() {}
+	j.releaseSlot = nil
+	if j.batch.Task.Mode() == connect.Apply {
+		lock := h.targetLock(j.id().target)
+		if !lock.TryAcquire(1) {
+			if releaseSlot != nil {
+				releaseSlot()
+				releaseSlot = nil
+			}
+			h.Log.Log(ctx, j.batch.routineLevel(), "waiting for another task on this target", j.logAttrs()...)
+			if err := lock.Acquire(ctx, 1); err != nil {
+				return nil, err
+			}
 		}
+		unlock = func() { lock.Release(1) }
 	}
-	for i, name := range names {
-		if h.targetLock(name).TryAcquire(1) {
-			continue
-		}
-		h.Log.Info("waiting for another task on this target", append(t.logAttrs(), "busy_target", name)...)
-		if err := h.targetLock(name).Acquire(ctx, 1); err != nil {
-			release(names[:i])
+	if releaseSlot == nil {
+		if releaseSlot, err = h.acquireSlot(ctx); err != nil {
+			unlock()
 			return nil, err
 		}
 	}
-	return func() { release(names) }, nil
+	return func() {
+		releaseSlot()
+		unlock()
+	}, nil
 }
 
-// runOnce executes a run under the schedule's timeout and logs the result.
-func (h *handler) runOnce(ctx context.Context, scheduled ScheduledRun) record.Record {
-	limit := scheduled.Task.Schedule.Timeout
-	runCtx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the run exceeded the schedule's timeout of %s", limit))
-	defer cancel()
-	start := h.Clock.Now()
-	rec, err := h.Run(runCtx, scheduled)
-	if errors.Is(err, ErrUnscheduled) {
-		h.Log.Info("run cancelled by a configuration change", append(scheduled.Task.logAttrs(), "key", scheduled.Key)...)
-		return rec
-	}
-	elapsed := h.Clock.Now().Sub(start)
-	if runCtx.Err() != nil && errors.Is(err, runCtx.Err()) {
-		err = fmt.Errorf("%w: %w", err, context.Cause(runCtx))
-	}
-	result := Result{Scheduled: scheduled, Record: rec, Err: err, Elapsed: elapsed, Stopped: ctx.Err() != nil}
-	h.logResult(ctx, result)
-	if h.OnResult != nil {
-		h.OnResult(result)
-	}
-	return rec
-}
+const panicMessage = "run panicked; this is a bug in mqhk"
 
-// shouldRetry reports whether to repeat a run that skipped locked targets, once their
-// leases have had time to expire. Without the retry, a lease left by a dead process would
-// make the task miss this run entirely.
-//
-// A run that started late, or that was unfinished when this agent started, is always
-// retried. Any other run is retried only if the ledger has no row for it on a locked
-// target. Such a row means that another agent is executing the run or has recorded it as
-// missed.
-func (h *handler) shouldRetry(ctx context.Context, scheduled ScheduledRun, rec record.Record) bool {
-	lateOrResumed := scheduled.Late > 0 || slices.Contains(h.unfinished[scheduled.Task.Name()], scheduled.Key)
-	return ctx.Err() == nil && slices.ContainsFunc(lockedTargets(rec), func(s record.Skipped) bool {
-		return lateOrResumed || !h.isRecorded(ctx, scheduled, s.Target)
-	})
-}
-
-// isRecorded reports whether the ledger has a row for the scheduled run on a target.
-func (h *handler) isRecorded(ctx context.Context, scheduled ScheduledRun, target string) bool {
-	rows, err := h.Ledger.ScheduledRuns(ctx, target, scheduled.Task.Name(), keySearchLimit)
-	return err == nil && slices.ContainsFunc(rows, func(row ledger.ScheduledRunStatus) bool { return row.Key == scheduled.Key })
-}
-
-// OnPanic logs a run that panicked.
+// OnPanic logs a panic in Fire.
 func (h *handler) OnPanic(due schedule.Due, err error) {
-	t := h.task(due.Entry)
-	h.Log.Error("run panicked; this is a bug in mqhk", append(t.logAttrs(), "key", due.Occurrence.Key, "err", err)...)
-}
-
-// lockedTargets returns the targets that a run skipped because another process held their
-// lease. It omits the targets that were skipped because the same scheduled run had
-// already completed on them.
-func lockedTargets(rec record.Record) []record.Skipped {
-	return slices.DeleteFunc(slices.Clone(rec.Run.Skipped), func(s record.Skipped) bool { return s.AlreadyRun })
+	h.Log.Error(panicMessage, append(h.task(due.Entry).logAttrs(), "key", due.Occurrence.Key, "err", err)...)
 }

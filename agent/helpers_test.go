@@ -244,6 +244,9 @@ func (l fakeLedger) ScheduledRuns(_ context.Context, target, _ string, _ int) ([
 	}
 	return rows, nil
 }
+func (fakeLedger) ScheduledRunState(context.Context, ledger.ScheduledRun) (string, error) {
+	return "", nil
+}
 func (fakeLedger) RecordMissed(context.Context, ledger.ScheduledRun, string) error {
 	return errors.New("the disk is gone")
 }

@@ -3,10 +3,10 @@ package agent
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
@@ -21,47 +21,34 @@ const (
 	// run on a target. One is not enough, because rows dated in the future, written while
 	// the clock was wrong, are passed over.
 	historyRows = 100
-	// keySearchLimit is the number of recent scheduled times or ledger rows that are
+	// keySearchLimit is the number of recent scheduled times that are
 	// searched for a run's key. A few are enough, because a run is normally claimed
 	// before the next run is due.
 	keySearchLimit = 64
 )
 
-// taskHistory is the state of a task in the ledger at startup.
-type taskHistory struct {
-	// handledUntil is the time up to which every scheduled run was executed or recorded as
-	// missed. For example, if the latest run was at 02:00 on one target and at 03:00 on
-	// another, it is 02:00. Targets without ledger rows are ignored. If no target has a
-	// row, it is zero and no run counts as missed.
-	handledUntil time.Time
-	// unfinished holds the keys of runs that were started but did not end. Another agent
-	// is executing them, or their process died.
-	unfinished []string
-}
-
-// loadHistory reads the task's latest run on each of its targets. It ignores rows dated
-// after now.
-func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHistory, error) {
-	var history taskHistory
+// loadHistory returns the time up to which every scheduled run of the task was executed or
+// recorded as missed. For example, if the latest run was at 02:00 on one target and at 03:00
+// on another, it is 02:00. Targets without ledger rows and rows dated after now are ignored.
+// If no target has a row, the time is zero and no run counts as missed.
+func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (time.Time, error) {
+	var oldest time.Time
+	seen := make(map[[2]string]bool) // by key and state; most targets have the same latest run
 	for _, target := range t.Targets {
 		rows, err := db.ScheduledRuns(ctx, target.Name, t.Name(), historyRows)
 		if err != nil {
-			return history, fmt.Errorf("reading the run history of %s on %s: %w", t.Name(), target, err)
+			return oldest, fmt.Errorf("reading the run history of %s on %s: %w", t.Name(), target, err)
 		}
-		for _, row := range rows {
-			if row.At.After(now.Add(lateTolerance)) {
-				continue
-			}
-			if handled := handledUntil(t.parsed, row); history.handledUntil.IsZero() || handled.Before(history.handledUntil) {
-				history.handledUntil = handled
-			}
-			if row.State == ledger.StateRunning {
-				history.unfinished = append(history.unfinished, row.Key)
-			}
-			break // the rows are newest first, and only the latest run matters
+		i := slices.IndexFunc(rows, func(row ledger.ScheduledRunStatus) bool { return !row.At.After(now.Add(lateTolerance)) })
+		if i < 0 || seen[[2]string{rows[i].Key, rows[i].State}] {
+			continue
+		}
+		seen[[2]string{rows[i].Key, rows[i].State}] = true
+		if handled := handledUntil(t.parsed, rows[i]); oldest.IsZero() || handled.Before(oldest) {
+			oldest = handled
 		}
 	}
-	return history, nil
+	return oldest, nil
 }
 
 // handledUntil returns the time up to which the schedule needs no more runs, given the
@@ -140,32 +127,31 @@ func (h *handler) recordMissed(ctx context.Context, t Task, target, key, reason 
 	}
 }
 
-// waitForSkips waits until the skipped runs of a task, given by the name of its
-// [schedule.Entry], are recorded. It returns false if ctx is cancelled first.
-func (h *handler) waitForSkips(ctx context.Context, entryName string) bool {
+// waitForSkips waits until the skipped runs of a task are recorded or ctx is cancelled.
+func (h *handler) waitForSkips(ctx context.Context, taskName string) {
 	h.mu.Lock()
-	done := h.skipsRecorded[entryName]
+	done := h.skipsRecorded[taskName]
 	h.mu.Unlock()
-	if done == nil {
-		return true
-	}
-	select {
-	case <-done:
-		return true
-	case <-ctx.Done():
-		return false
+	if done != nil {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
 	}
 }
 
-// recordMissedOnLockedTargets records the run as missed on the targets that it skipped
-// because another process had locked them. If that process executed the same scheduled
-// run, the ledger already has a row for the run and is not changed.
-//
-// A run that failed before claiming any target is not recorded as missed. An agent that
-// starts soon enough (see the schedule setting catch_up_within) therefore retries that
-// run.
-func (h *handler) recordMissedOnLockedTargets(ctx context.Context, scheduled ScheduledRun, rec record.Record) {
-	for _, s := range lockedTargets(rec) {
-		h.recordMissed(ctx, scheduled.Task, s.Target, scheduled.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Reason))
+// recordOverlapped records jobs as missed. That does not change the row of a run that another
+// agent has claimed. If the ledger is unavailable, it keeps trying until ctx is cancelled or
+// for ledgerOutageLimit.
+func (h *handler) recordOverlapped(ctx context.Context, jobs []*job, reason string) {
+	polls, start := newBackOff(firstPollDelay, maxPollDelay), h.Clock.Now()
+	for len(jobs) > 0 {
+		switch err := h.Ledger.RecordMissed(context.WithoutCancel(ctx), jobs[0].ledgerRun(), reason); {
+		case err == nil:
+			jobs = jobs[1:]
+		case h.Clock.Simulated || h.Clock.Now().Sub(start) >= ledgerOutageLimit || !h.sleep(ctx, polls.NextBackOff()):
+			h.Log.Error("cannot record missed run", append(jobs[0].logAttrs(), "count", len(jobs), "err", err)...)
+			return
+		}
 	}
 }

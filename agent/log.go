@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/repeat"
 )
@@ -21,6 +23,8 @@ func (r Result) logMessage() (slog.Level, string) {
 		return slog.LevelWarn, "run stopped"
 	case r.Err != nil || outcome == run.Failed:
 		return slog.LevelError, "run failed"
+	case outcome == run.Skipped && slices.ContainsFunc(r.Record.Run.Skipped, func(s record.Skipped) bool { return s.AlreadyRun }):
+		return slog.LevelInfo, "run skipped: already performed"
 	case outcome == run.Skipped:
 		return slog.LevelInfo, "run skipped: locked by another agent"
 	case outcome == run.Partial:
@@ -33,11 +37,55 @@ func (r Result) logMessage() (slog.Level, string) {
 // outcome returns the run's outcome. A run that succeeded but returned an error, for
 // example because it could not be recorded, counts as failed.
 func (r Result) outcome() string {
-	if outcome := r.Record.Run.Outcome; r.Err == nil || outcome != run.Applied && outcome != run.Planned {
+	if outcome := r.Record.Run.Outcome; r.Err == nil || outcome == run.Interrupted || outcome == run.Partial {
 		return outcome
 	}
 	return run.Failed
 }
+
+// failure returns the error of the run or of its target, or "".
+func (r Result) failure() string {
+	switch {
+	case r.Err != nil:
+		return r.Err.Error()
+	case len(r.Record.Targets) > 0:
+		return r.Record.Targets[0].Error
+	}
+	return ""
+}
+
+// routineLevel returns the level for messages that need no attention. For a task with many
+// targets, logBatch summarizes them.
+func (b *batch) routineLevel() slog.Level {
+	if len(b.Task.Targets) > maxListedTargets {
+		return slog.LevelDebug
+	}
+	return slog.LevelInfo
+}
+
+// logBatch logs the number of runs by outcome, if the task has several targets.
+func (h *handler) logBatch(b *batch, elapsed time.Duration) {
+	if len(b.Task.Targets) < 2 {
+		return
+	}
+	attrs := append(b.Task.logAttrs(), "key", b.Key, "mode", b.Task.modeName(), "dur", elapsed.Round(time.Millisecond))
+	for _, outcome := range slices.Sorted(maps.Keys(b.outcomes)) {
+		attrs = append(attrs, outcome, b.outcomes[outcome])
+	}
+	h.Log.Info("task finished", attrs...)
+}
+
+// logOverlapped logs the jobs of one task that are skipped because an earlier one is active.
+func (h *handler) logOverlapped(jobs []*job) {
+	task := jobs[0].batch.Task
+	task.Targets = nil
+	for _, j := range jobs {
+		task.Targets = append(task.Targets, j.batch.Task.Targets[j.index])
+	}
+	h.Log.Warn("scheduled runs skipped", append(task.logAttrs(), "why", string(schedule.Overlapped), "key", jobs[0].batch.Key)...)
+}
+
+func (j *job) logAttrs() []any { return append(j.scheduled().Task.logAttrs(), "key", j.batch.Key) }
 
 // warningCodes returns the distinct codes of a record's warnings, which explain a partial
 // run.
@@ -53,10 +101,14 @@ func warningCodes(rec record.Record) string {
 	return strings.Join(codes, ",")
 }
 
-// logResult logs the result of a run, followed by the details for each target.
-func (h *handler) logResult(ctx context.Context, result Result) {
+// logResult logs the result of a run, followed by its critical findings. A run that succeeded
+// without changing anything is logged at the level routine.
+func (h *handler) logResult(ctx context.Context, routine slog.Level, result Result) {
 	scheduled := result.Scheduled
 	level, message := result.logMessage()
+	if level == slog.LevelInfo && !run.Attempted(result.Record) {
+		level = routine
+	}
 	attrs := append(scheduled.Task.logAttrs(), "run", result.Record.Run.ID, "key", scheduled.Key, "mode", scheduled.Task.modeName(),
 		"dur", result.Elapsed.Round(time.Millisecond), "outcome", result.outcome())
 	if scheduled.Task.Mode() == connect.Apply && len(result.Record.Targets) > 0 {
@@ -73,34 +125,22 @@ func (h *handler) logResult(ctx context.Context, result Result) {
 	if scheduled.Coalesced > 0 {
 		attrs = append(attrs, "made_up", scheduled.Coalesced)
 	}
-	if result.Err != nil {
-		attrs = append(attrs, "err", result.Err)
+	if failure := result.failure(); failure != "" {
+		attrs = append(attrs, "err", failure)
 	}
 	h.Log.Log(ctx, level, message, attrs...) //nolint:sloglint // the message is one of a few constants
-	h.logTargets(scheduled, result.Record)
+	h.logCriticalFindings(scheduled, result.Record)
 }
 
-// logTargets logs skipped and failed targets and critical findings.
-func (h *handler) logTargets(scheduled ScheduledRun, rec record.Record) {
-	task := scheduled.Task.Policy.Tasks[0]
-	loggerFor := func(target string) *slog.Logger {
-		return h.Log.With("policy", scheduled.Task.Policy.Name, "target", target, "task", task.Name, "plugin", task.Plugin, "run", rec.Run.ID)
-	}
-	for _, s := range rec.Run.Skipped {
-		loggerFor(s.Target).Info("target skipped: locked by another agent", "why", s.Reason)
-	}
+func (h *handler) logCriticalFindings(scheduled ScheduledRun, rec record.Record) {
 	for _, t := range rec.Targets {
-		log := loggerFor(t.Name)
-		if t.Error != "" {
-			log.Error("target failed", "err", t.Error)
-		}
 		critical := slices.DeleteFunc(slices.Clone(t.Findings), func(f finding.Finding) bool { return f.Severity != finding.Critical })
 		for _, group := range repeat.Group(critical, func(f finding.Finding) string { return string(f.Code) + " " + repeat.Pattern(f.Text) }) {
-			attrs := []any{"code", string(group[0].Code), "text", group[0].Text}
+			attrs := append(scheduled.Task.logAttrs(), "run", rec.Run.ID, "code", string(group[0].Code), "text", group[0].Text)
 			if len(group) > 1 {
 				attrs = append(attrs, "count", len(group), "last", group[len(group)-1].Text)
 			}
-			log.Error("critical finding", attrs...)
+			h.Log.Error("critical finding", attrs...)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -64,7 +65,15 @@ policy "late" {
 		results := cannedResults()
 		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: logs.logger(), Run: func(_ context.Context, scheduled ScheduledRun) (record.Record, error) {
 			result := results[scheduled.Key]
+			if scheduled.Task.Targets[0].Name == "STOCK" { // ends after ORDERS, so that the log has a fixed order
+				result = Result{Record: record.Record{Run: record.Run{Outcome: run.Planned}}}
+				time.Sleep(time.Millisecond)
+			}
 			time.Sleep(1500 * time.Millisecond)
+			if len(result.Record.Run.Skipped) > 0 { // the other agent then completes the run
+				result.Record.Run.Skipped = slices.Clone(result.Record.Run.Skipped)
+				results[scheduled.Key].Record.Run.Skipped[0].AlreadyRun = true
+			}
 			result.Record.Run.ID = "run-of-" + scheduled.Key
 			return result.Record, result.Err
 		}}

@@ -108,19 +108,21 @@ func (t Task) targetNames() string {
 	for i, target := range t.Targets {
 		names[i] = target.Name
 	}
+	return abbreviate(names)
+}
+
+// maxListedTargets is the number of targets that the log shows individually.
+const maxListedTargets = 20
+
+// abbreviate joins target names with commas, and counts those after maxListedTargets.
+func abbreviate(names []string) string {
+	if more := len(names) - maxListedTargets; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListedTargets], ","), more)
+	}
 	return strings.Join(names, ",")
 }
 
 // entry returns the task's entry for [schedule.Loop], without its last run.
 func (t Task) entry() schedule.Entry {
-	return schedule.Entry{Name: t.Name(), Schedule: t.parsed, Jitter: t.Schedule.Jitter, Overlap: t.overlap(), CatchUp: t.Schedule.CatchUpWithin}
-}
-
-// overlap returns what to do when a run is due while the task's previous run is still in
-// progress.
-func (t Task) overlap() schedule.Overlap {
-	if t.Schedule.Overlap == policies.QueueRun {
-		return schedule.Queue
-	}
-	return schedule.Skip
+	return schedule.Entry{Name: t.Name(), Schedule: t.parsed, Jitter: t.Schedule.Jitter, CatchUp: t.Schedule.CatchUpWithin}
 }

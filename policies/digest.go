@@ -94,7 +94,7 @@ func (s *Schedule) properties() []property {
 	if s.CatchUp == Once {
 		within = strconv.Quote(formatDuration(s.CatchUpWithin))
 	}
-	return []property{
+	all := []property{
 		{"schedule", strconv.Quote(strings.Join(strings.Fields(s.Cron), " "))},
 		{"schedule timezone", strconv.Quote(s.Timezone)},
 		{"schedule mode", strconv.Quote(string(s.Mode))},
@@ -104,6 +104,10 @@ func (s *Schedule) properties() []property {
 		{"schedule jitter", strconv.Quote(formatDuration(s.Jitter))},
 		{"schedule timeout", strconv.Quote(formatDuration(s.Timeout))},
 	}
+	if s.Retries != defaultRetries { // omitted by default, so that existing digests do not change
+		all = append(all, property{"schedule retries", strconv.Itoa(s.Retries)})
+	}
+	return all
 }
 
 // canonical returns v in policy syntax. A secret is shown as its env or file call,

@@ -87,10 +87,13 @@ var language = []BlockType{{
 		{Name: "catch_up_within", Kind: schema.Duration, Default: defaultCatchUpWithin, Min: int64(time.Minute), Max: int64(7 * day),
 			Doc: "How late a missed run may still start. Not allowed with `catch_up = \"skip\"`."},
 		{Name: "overlap", Kind: schema.String, OneOf: []string{string(SkipRun), string(QueueRun)}, Default: string(SkipRun),
-			Doc: "Whether a run that is due during the previous run is skipped or waits."},
+			Doc: "Whether a run that is due during the previous run on the same target is skipped or waits."},
 		{Name: "jitter", Kind: schema.Duration, Default: time.Duration(0), Max: int64(day),
 			Doc: "Maximum delay of the start, to spread the load. All agents calculate the same delay."},
-		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day), Doc: "Maximum duration of a run."},
+		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day), Doc: "Maximum duration of a run on one target, including its retries."},
+		{Name: "retries", Kind: schema.Int, Default: int64(defaultRetries), Max: 20,
+			Doc: "How often a run is retried if its target cannot be reached or its plugin does not start. " +
+				"The first retry is after 30 seconds, and the delay doubles up to 15 minutes. No retry starts after the next scheduled time. 0 disables retries."},
 	},
 }, {
 	Name: "blackout", Parent: "`schedule`",

@@ -26,7 +26,7 @@ func TestLoadPolicy(t *testing.T) {
 	got := *p.Schedule
 	got.At = Position{}
 	want := Schedule{Cron: "30 1 * * 6", Timezone: "Europe/Berlin", Mode: Apply, CatchUp: Once, CatchUpWithin: 36 * time.Hour,
-		Overlap: QueueRun, Jitter: 5 * time.Minute, Timeout: 90 * time.Minute}
+		Overlap: QueueRun, Jitter: 5 * time.Minute, Timeout: 90 * time.Minute, Retries: defaultRetries}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("schedule %+v, want %+v", got, want)
 	}

@@ -128,11 +128,14 @@ type Schedule struct {
 	Overlap       Overlap
 	Jitter        time.Duration // maximum start delay
 	Timeout       time.Duration // maximum duration of one run
+	Retries       int           // repetitions of a run that could not reach its target or start its plugin
 	Blackouts     []Blackout    // periods in which no run starts
 	Trigger       *Trigger      // optional; see [Policy.TriggerOf]
 	// where the schedule is defined, for diagnostics
 	At Position
 }
+
+const defaultRetries = 3
 
 // DefaultTimeout limits scheduled and manual runs if the policy sets no timeout.
 const DefaultTimeout = 2 * time.Hour

@@ -211,6 +211,9 @@ func (r *reader) readSchedule(raw *hclsyntax.Block) *Schedule {
 		Timeout:  b.duration("timeout"),
 		At:       b.at,
 	}
+	if s.Retries = defaultRetries; b.has("retries") {
+		s.Retries = b.count("retries")
+	}
 	s.CatchUpWithin = b.duration("catch_up_within")
 	if s.CatchUp == Skip {
 		if b.has("catch_up_within") {

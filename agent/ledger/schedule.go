@@ -164,6 +164,22 @@ func (l *Ledger) RecordMissed(ctx context.Context, run ScheduledRun, reason stri
 	})
 }
 
+// ScheduledRunState returns the state of a scheduled run, or "" if it has none yet.
+func (l *Ledger) ScheduledRunState(ctx context.Context, run ScheduledRun) (string, error) {
+	scan := func(rows *sql.Rows) (state string, err error) {
+		err = rows.Scan(&state)
+		return state, err
+	}
+	states, err := queryAll(ctx, l.db, scan, "SELECT state FROM firing WHERE target = ? AND task = ? AND key = ?", run.Target, run.Task, run.Key)
+	if err != nil {
+		return "", fmt.Errorf("reading the state of %s: %w", run, err)
+	}
+	if len(states) == 0 {
+		return "", nil
+	}
+	return states[0], nil
+}
+
 // ScheduledRuns returns up to limit scheduled runs of a task on a target, newest first. A
 // limit of 0 returns all. An agent compares them with its schedule at startup.
 func (l *Ledger) ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ScheduledRunStatus, error) {

@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -43,6 +46,34 @@ func noTargetError(targets []mq.Target) error {
 // of the configuration. Without them, one policy could delete a segment that
 // another retains.
 var ErrNoConstraints = errors.New("cannot run without the retention constraints of the configuration")
+
+// ErrNotRecorded is wrapped by the errors of claiming, beginning and finishing a run in the
+// ledger.
+var ErrNotRecorded = errors.New("recording the run")
+
+// Retryable reports whether a run with this result failed only because its plugin could not
+// be started or its targets could not be reached, before any action was attempted.
+func Retryable(rec record.Record, err error) bool {
+	if err != nil {
+		return errors.As(err, new(*PluginError))
+	}
+	return len(rec.Targets) > 0 && !Attempted(rec) &&
+		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure != FailedConnection })
+}
+
+// LedgerFailed reports whether a run with this result failed because of the ledger.
+func LedgerFailed(rec record.Record, err error) bool {
+	return errors.Is(err, ErrNotRecorded) || slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure == FailedLedger })
+}
+
+// Attempted reports whether a run attempted any action.
+func Attempted(rec record.Record) bool {
+	return slices.ContainsFunc(rec.Targets, func(t record.Target) bool {
+		return slices.ContainsFunc(t.Actions, func(a record.Action) bool {
+			return a.Outcome != string(plugins.Planned) && a.Outcome != string(plugins.Skipped)
+		})
+	})
+}
 
 // errInterrupted is the error of a task that was canceled before it had a plan. It does
 // not name the target, so that reports can group it.
@@ -104,14 +135,22 @@ const (
 	FailedLocked      = "claimed"      // the target is locked by another agent
 	FailedSavedPlan   = "plan-refused" // the saved plan is out of date
 	FailedInterrupted = "interrupted"  // the run was canceled before the task started
+	FailedLedger      = "ledger"       // the ledger was unavailable
 	FailedOther       = "other"
 )
+
+// isLedgerUnavailable reports whether err is a ledger error that is likely to be temporary.
+func isLedgerUnavailable(err error) bool {
+	return errors.Is(err, ledger.ErrUnavailable) || errors.Is(err, ledger.ErrBusy)
+}
 
 // failureKind returns the Failed constant that classifies an error.
 func failureKind(err error) string {
 	switch {
 	case errors.Is(err, errInterrupted):
 		return FailedInterrupted
+	case isLedgerUnavailable(err):
+		return FailedLedger
 	case errors.As(err, new(*PluginError)):
 		return FailedPlugin
 	case errors.As(err, new(*operation.ConnectionError)):

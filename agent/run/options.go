@@ -61,6 +61,11 @@ type Options struct {
 	// a manual run. Late is set if the run makes up for a missed scheduled run.
 	Key  string
 	Late bool
+	// Batch, if set, is shared with the other runs that are due at the same time.
+	Batch *Batch
+	// WillRetry is set if the caller repeats the scheduled run after a failure for which
+	// [Retryable] is true. The ledger then does not record the run as completed.
+	WillRetry bool
 	// By describes the host and process that perform the run, for display.
 	By string
 	// Lease is how long the run's lease on a target lasts without renewal. A lease is a

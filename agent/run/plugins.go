@@ -40,6 +40,16 @@ type Plugin interface {
 type runningPlugin struct {
 	Plugin
 	wasRestarted bool
+	retire       func() // makes later runs of the batch start a new process
+}
+
+// startPlugin starts a plugin, or returns the batch's process.
+func (r *runner) startPlugin(ctx context.Context, name string) (*runningPlugin, error) {
+	if r.Batch != nil {
+		return r.Batch.plugin(ctx, r.Plugins, name)
+	}
+	p, err := r.Plugins.Start(ctx, name)
+	return &runningPlugin{Plugin: p, retire: func() {}}, err
 }
 
 // startPlugins starts each plugin that the jobs use, once. A job is one task on one
@@ -55,7 +65,7 @@ func (r *runner) startPlugins(ctx context.Context, jobs []job) {
 	var wg sync.WaitGroup
 	for _, name := range names {
 		wg.Go(func() {
-			p, err := r.Plugins.Start(ctx, name)
+			p, err := r.startPlugin(ctx, name)
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if err != nil {
@@ -63,7 +73,7 @@ func (r *runner) startPlugins(ctx context.Context, jobs []job) {
 				r.Log.Warn("cannot start plugin", "plugin", name, "err", err)
 				return
 			}
-			r.runningPlugins[name] = &runningPlugin{Plugin: p}
+			r.runningPlugins[name] = p
 		})
 	}
 	wg.Wait()
@@ -103,18 +113,22 @@ func (r *runner) restartPlugin(ctx context.Context, failed *runningPlugin, name 
 		return nil, false
 	}
 	_ = failed.Stop() // the process is dead, and the caller already has the error
-	p, err := r.Plugins.Start(ctx, name)
+	p, err := r.startPlugin(ctx, name)
 	if err != nil {
 		r.Log.Warn("cannot restart plugin", "plugin", name, "err", err)
 		failed.wasRestarted = true
 		return nil, false
 	}
-	r.runningPlugins[name] = &runningPlugin{Plugin: p, wasRestarted: true}
-	return r.runningPlugins[name], true
+	p.wasRestarted = true
+	r.runningPlugins[name] = p
+	return p, true
 }
 
 // stopPlugins stops all plugins in parallel, because each may be slow to exit.
 func (r *runner) stopPlugins() {
+	if r.Batch != nil {
+		return // other runs use the processes; see Batch.Close
+	}
 	var wg sync.WaitGroup
 	for name, p := range r.runningPlugins {
 		wg.Go(func() {
@@ -157,6 +171,7 @@ func (r *runner) callPlugin(ctx context.Context, j job, do func(*runningPlugin) 
 	}
 	err = do(plugin)
 	if ctx.Err() == nil && pluginDied(err) {
+		plugin.retire()
 		r.Log.Warn("plugin died", "plugin", name, "target", j.target.String(), "policy", j.policy.Name, "err", err)
 		if restarted, ok := r.restartPlugin(ctx, plugin, name); ok {
 			plugin, err = restarted, do(restarted)
@@ -166,6 +181,7 @@ func (r *runner) callPlugin(ctx context.Context, j job, do func(*runningPlugin) 
 		return plugin, nil
 	}
 	if ctx.Err() == nil && errors.As(err, new(*pluginhost.DeadlineError)) {
+		plugin.retire() // the process may be stuck
 		r.mu.Lock()
 		r.timeouts[name]++
 		r.mu.Unlock()

@@ -48,12 +48,13 @@ type runner struct {
 	consumeOnce sync.Once       // see consumeSavedPlan
 	consumeErr  error
 
-	ledgerCheck operation.LedgerCheck
+	ledgerCheck *operation.LedgerCheck
 }
 
 func newRunner(opts Options) *runner {
 	return &runner{
 		Options:        opts,
+		ledgerCheck:    cmp.Or(opts.Batch, new(Batch)).ledgerCheck(opts.Gate.Mode()),
 		runningPlugins: make(map[string]*runningPlugin),
 		startErrors:    make(map[string]*PluginError),
 		timeouts:       make(map[string]int),
@@ -87,7 +88,8 @@ func (r *runner) plan(ctx context.Context) (record.Record, error) {
 }
 
 // Run performs a dry run or an apply, depending on the gate's mode, and records it in the
-// ledger. Tasks that another agent has locked are recorded as skipped.
+// ledger. Tasks that another agent has locked are recorded as skipped. A scheduled run that
+// could claim no task is not recorded.
 //
 // The error is [ErrNoConstraints], [ErrNoTarget], [operation.ErrNoLedger], a
 // [*ConfigError], a [*planfile.RejectedError] or a ledger error, such as
@@ -107,6 +109,11 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		return rec, err
 	}
 	jobs, leases, err := r.leaseJobs(ctx, jobs, &rec)
+	if err == nil && len(jobs) == 0 && r.Key != "" {
+		// Several agents try each scheduled run, some repeatedly. Only one records it.
+		r.finishRunRecord(ctx, &rec)
+		return rec, nil
+	}
 	if err == nil && r.Gate.Mode() == connect.Apply {
 		err = r.registerSavedPlan(ctx, &rec)
 	}
@@ -116,7 +123,8 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		}
 		err = opts.Ledger.BeginRun(ctx, rec)
 	}
-	if err == nil {
+	began := err == nil
+	if began {
 		rec.Targets = r.forEachTarget(ctx, jobs, r.runTarget)
 		jobs, leases = r.skipLockedTargets(ctx, jobs, leases, &rec)
 		r.finishRunRecord(ctx, &rec)
@@ -131,16 +139,18 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		if err == nil {
 			outcome = taskOutcome(rec.Targets[i], rec.DryRun)
 		}
-		if ctx.Err() != nil && outcome != Applied && outcome != Planned {
+		// The outcome Interrupted lets the scheduled run be claimed again.
+		lostLedger := r.Key != "" && (!began || isLedgerUnavailable(err) || rec.Targets[i].Failure == FailedLedger || lease.Remaining() <= 0)
+		if (ctx.Err() != nil || lostLedger) && outcome != Applied && outcome != Planned {
 			outcome = Interrupted
 		}
-		if jobs[i].pluginErr != nil { // nothing was attempted, so the scheduled run can be retried
+		if jobs[i].pluginErr != nil || r.WillRetry && Retryable(rec, nil) { // nothing was attempted
 			outcome = Interrupted
 		}
 		r.Env().ReleaseLease(ctx, lease, outcome)
 	}
 	if err != nil {
-		return rec, fmt.Errorf("recording the run: %w", err)
+		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
 	return rec, cmp.Or(ctx.Err(), errIfNoUsablePlugin(jobs))
 }

@@ -6,17 +6,6 @@ import (
 	"time"
 )
 
-// Overlap determines what happens when a run is due while the entry's previous run is
-// still in progress.
-type Overlap int
-
-// Skip drops the new run. Queue starts the new run when the previous run ends; only the
-// newest waiting run is kept, so that a slow task does not build up a backlog.
-const (
-	Skip Overlap = iota
-	Queue
-)
-
 // Entry is a named schedule for [Loop]. Each scheduled time of an entry is an
 // [Occurrence], which is either run or skipped.
 type Entry struct {
@@ -25,8 +14,7 @@ type Entry struct {
 	// Jitter is the maximum pseudo-random delay of a run, which spreads the load of tasks
 	// with the same schedule. The delay always ends before the next occurrence, so runs
 	// stay in order.
-	Jitter  time.Duration
-	Overlap Overlap
+	Jitter time.Duration
 	// CatchUp is how late a missed run may still start. 0 disables catching up.
 	CatchUp time.Duration
 	// Last is the time of the last occurrence that is known to have been run or skipped.
@@ -84,7 +72,7 @@ type SkipReason string
 const (
 	// Missed means that the agent was not running or the clock jumped past the time.
 	Missed SkipReason = "missed"
-	// Overlapped means that the entry's previous run was still in progress.
+	// Overlapped means that the previous run was still in progress. The [Handler] detects it.
 	Overlapped SkipReason = "overlapped"
 )
 

@@ -23,8 +23,6 @@ type entryState struct {
 	handled time.Time // occurrences up to this time have been handled
 	next    *Due      // the next run, or nil if there is none
 	history runHistory
-	running bool
-	queued  *Due // starts when the current run ends
 }
 
 // newEntryState returns the initial state of an entry. Occurrences after e.Last count as

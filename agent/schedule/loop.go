@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
+	"sync"
 	"time"
 )
 
@@ -30,8 +31,9 @@ func SystemClock() Clock {
 // Handler performs the runs that a loop starts.
 type Handler interface {
 	// Fire performs a run and returns when it has ended. Each call is made in its own
-	// goroutine, and runs of one entry never overlap. When ctx is cancelled the run
-	// should stop after its current action; the loop waits for it.
+	// goroutine, even if the entry's previous call has not returned.
+	// When ctx is cancelled the run should stop after its current action; the loop waits
+	// for it.
 	Fire(ctx context.Context, due Due)
 	// OnSkip is called for occurrences that are not run. It is called in the loop's
 	// goroutine and must not block.
@@ -44,13 +46,9 @@ type Handler interface {
 // ctx is cancelled, it waits for the runs in progress and returns. It first handles the
 // occurrences (scheduled times) that were missed since each entry's [Entry.Last].
 //
-// A run that is due while the entry's previous run is in progress may be queued (see
-// [Entry.Overlap]). After cancellation, a queued run is neither started nor reported; the
-// next call of Loop counts that run as missed.
-//
 // Each list received from updates, which may be nil, replaces the entries.
 func Loop(ctx context.Context, entries []Entry, updates <-chan []Entry, clock Clock, handler Handler) {
-	l := &loop{clock: clock, handler: handler, finished: make(chan *entryState), lastNow: clock.Now()}
+	l := &loop{clock: clock, handler: handler, lastNow: clock.Now()}
 	for _, e := range entries {
 		l.entries = append(l.entries, newEntryState(e, l.lastNow))
 	}
@@ -58,51 +56,41 @@ func Loop(ctx context.Context, entries []Entry, updates <-chan []Entry, clock Cl
 		l.startDue(ctx)
 		select {
 		case <-ctx.Done():
-		case state := <-l.finished:
-			l.finishRun(ctx, state)
 		case entries := <-updates:
 			l.replaceEntries(entries)
 		case <-l.clock.After(l.untilNext()):
 		}
 	}
-	for l.active > 0 {
-		<-l.finished
-		l.active--
-	}
+	l.active.Wait()
 }
 
 // loop is the state of a Loop call. Only its own goroutine accesses it, so it needs no
 // lock.
 type loop struct {
-	clock    Clock
-	handler  Handler
-	entries  []*entryState
-	finished chan *entryState // receives an entry when its run ends
-	active   int              // number of runs in progress
-	lastNow  time.Time        // the previous clock reading
+	clock   Clock
+	handler Handler
+	entries []*entryState
+	active  sync.WaitGroup // runs in progress
+	lastNow time.Time      // the previous clock reading
 }
 
-// replaceEntries replaces the loop's entries. An entry that keeps its name keeps its run in
-// progress and its position in the schedule, so that no run is lost or repeated.
+// replaceEntries replaces the loop's entries. An entry that keeps its name keeps its
+// position in the schedule, so that no run is lost or repeated.
 func (l *loop) replaceEntries(entries []Entry) {
 	now := l.clock.Now()
-	removed := make(map[string]*entryState, len(l.entries))
+	previous := make(map[string]*entryState, len(l.entries))
 	for _, state := range l.entries {
-		removed[state.Name] = state
+		previous[state.Name] = state
 	}
 	l.entries = nil
 	for _, e := range entries {
-		state, ok := removed[e.Name]
+		state, ok := previous[e.Name]
 		if ok {
 			state.update(e, now)
-			delete(removed, e.Name)
 		} else {
 			state = newEntryState(e, now)
 		}
 		l.entries = append(l.entries, state)
-	}
-	for _, state := range removed {
-		state.queued = nil
 	}
 }
 
@@ -128,52 +116,19 @@ func (l *loop) startDue(ctx context.Context) {
 	}
 }
 
-// start starts a run unless the entry's previous run is still in progress.
+// start starts a run. With a simulated clock, it waits for the run to end.
 func (l *loop) start(ctx context.Context, state *entryState, due Due) {
-	if state.running {
-		l.handleOverlap(state, due)
-		return
-	}
-	state.running = true
 	state.history.add(due.Occurrence.At)
-	l.active++
-	go func() {
-		defer func() { l.finished <- state }()
+	l.active.Go(func() {
 		defer func() {
 			if value := recover(); value != nil {
 				l.handler.OnPanic(due, fmt.Errorf("run %s of %s panicked: %v\n%s", due.Occurrence.Key, due.Entry, value, debug.Stack()))
 			}
 		}()
 		l.handler.Fire(ctx, due)
-	}()
+	})
 	if l.clock.Simulated {
-		l.finishRun(ctx, <-l.finished)
-	}
-}
-
-// handleOverlap queues or skips a run that is due while the entry's previous run is in
-// progress. The queue holds one run: a newer run replaces the queued one, which is then
-// reported as skipped.
-func (l *loop) handleOverlap(state *entryState, due Due) {
-	skipped := due
-	if state.Overlap == Queue {
-		previous := state.queued
-		state.queued = &due
-		if previous == nil {
-			return
-		}
-		skipped = *previous
-	}
-	l.handler.OnSkip(Skipped{Entry: state.Name, Occurrences: []Occurrence{skipped.Occurrence}, Reason: Overlapped})
-}
-
-// finishRun marks an entry as idle and starts its queued run, if any.
-func (l *loop) finishRun(ctx context.Context, state *entryState) {
-	l.active--
-	state.running = false
-	if next := state.queued; next != nil && ctx.Err() == nil {
-		state.queued = nil
-		l.start(ctx, state, *next)
+		l.active.Wait()
 	}
 }
 

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 //     runs.
 //   - "ends, stopped: BOOL": a run ends; true means that the loop was cancelled
 //     meanwhile.
-//   - "missed KEY..." or "overlapped KEY...": runs are skipped for that [SkipReason]. A
+//   - "missed KEY...": runs are skipped. A
 //     final "more" means that the list is truncated.
 //
 // The recorder's runs ignore cancellation, like a real run in the middle of an action.
@@ -183,29 +183,13 @@ func TestLoopFirstStart(t *testing.T) {
 	}
 }
 
-// Runs are due every 5 minutes but take 17. By default, the runs that are due meanwhile
-// are skipped. With Queue, the newest of them starts when the previous run ends.
+// A run starts on time although the previous one has not ended.
 func TestLoopOverlap(t *testing.T) {
-	e := newEntry(t, "*/5 * * * *")
-	halfHour := func(*adjustableClock) { advance(31 * time.Minute) }
-	checkLines(t, runLoop(t, &recorder{duration: 17 * time.Minute}, []Entry{e}, halfHour),
+	checkLines(t, runLoop(t, &recorder{duration: 7 * time.Minute}, []Entry{newEntry(t, "*/5 * * * *")}, func(*adjustableClock) { advance(13 * time.Minute) }),
 		"01T00:05:00 nightly/a runs 2000-01-01T00:05:00Z",
-		"01T00:10:00 nightly/a overlapped 2000-01-01T00:10:00Z",
-		"01T00:15:00 nightly/a overlapped 2000-01-01T00:15:00Z",
-		"01T00:20:00 nightly/a overlapped 2000-01-01T00:20:00Z",
-		"01T00:22:00 nightly/a ends, stopped: false",
-		"01T00:25:00 nightly/a runs 2000-01-01T00:25:00Z",
-		"01T00:30:00 nightly/a overlapped 2000-01-01T00:30:00Z",
-		"01T00:42:00 nightly/a ends, stopped: true")
-	e.Overlap = Queue
-	checkLines(t, runLoop(t, &recorder{duration: 17 * time.Minute}, []Entry{e}, halfHour),
-		"01T00:05:00 nightly/a runs 2000-01-01T00:05:00Z",
-		"01T00:15:00 nightly/a overlapped 2000-01-01T00:10:00Z",
-		"01T00:20:00 nightly/a overlapped 2000-01-01T00:15:00Z",
-		"01T00:22:00 nightly/a ends, stopped: false",
-		"01T00:22:00 nightly/a runs 2000-01-01T00:20:00Z",
-		"01T00:30:00 nightly/a overlapped 2000-01-01T00:25:00Z",
-		"01T00:39:00 nightly/a ends, stopped: true")
+		"01T00:10:00 nightly/a runs 2000-01-01T00:10:00Z",
+		"01T00:12:00 nightly/a ends, stopped: false",
+		"01T00:17:00 nightly/a ends, stopped: true")
 }
 
 // A panic ends one run. It neither blocks the entry, as it can in robfig/cron, nor ends
@@ -335,18 +319,17 @@ func (h *goexitHandler) Fire(context.Context, Due) {
 func (h *goexitHandler) OnSkip(Skipped)     {}
 func (h *goexitHandler) OnPanic(Due, error) {}
 
-// Cancellation reaches the current run, and the queued run is not started.
+// Cancellation reaches the runs in progress.
 func TestLoopStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cause := errors.New("signal")
 		ctx, cancel := context.WithCancelCause(t.Context())
 		e := newEntry(t, "*/5 * * * *")
-		e.Overlap = Queue
 		h := &cancelAwareHandler{}
 		time.AfterFunc(11*time.Minute, func() { cancel(cause) })
 		Loop(ctx, []Entry{e}, nil, SystemClock(), h)
-		if got := time.Now().UTC().Format(time.TimeOnly); got != "00:11:00" || h.runs.Load() != 1 {
-			t.Errorf("Loop returned at %s after %d runs, want 00:11:00 and 1 run", got, h.runs.Load())
+		if got := time.Now().UTC().Format(time.TimeOnly); got != "00:11:00" || h.runs.Load() != 2 {
+			t.Errorf("Loop returned at %s after %d runs, want 00:11:00 and 2 runs", got, h.runs.Load())
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -50,6 +51,23 @@ type connection struct {
 	estateDir     string // empty unless the target is simulated
 	isTranscript  bool
 	hasAgentState bool // the transcript answers queries about stores and history itself
+
+	reopen func() (connection, error) // set if the transcript is not kept in memory
+}
+
+// reopeningDialer reads a transcript again for each reader.
+type reopeningDialer func() (connection, error)
+
+func (open reopeningDialer) Reader(ctx context.Context) (connect.Reader, error) {
+	conn, err := open()
+	if err != nil {
+		return nil, err
+	}
+	return conn.dialer.Reader(ctx)
+}
+
+func (reopeningDialer) Writer(context.Context) (connect.Writer, error) {
+	return nil, connect.ErrReadOnly
 }
 
 // newConnection sets up the connection that a configuration block describes.

@@ -92,7 +92,9 @@ func (s *Service) withDaemon(ctx context.Context, selection Selection, check fun
 
 // load reads and validates the configuration. The result has no ledger yet.
 func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
-	sess, err := d.service.newSession(ctx, d.selection)
+	selection := d.selection
+	selection.reopenTranscripts = true
+	sess, err := d.service.newSession(ctx, selection)
 	if err != nil {
 		return nil, err
 	}
@@ -163,30 +165,14 @@ func (d *Daemon) runScheduled(ctx context.Context, scheduled agent.ScheduledRun)
 	if err != nil {
 		return record.Record{}, err
 	}
-	scheduled.Task = task
-	s, selection := loaded.session, d.selection
-	// A target may be a transcript, a file of recorded queries and responses. Read such
-	// files again, because the job that collects them may have replaced them since the
-	// last run. Reuse all other connections, so that concurrent runs on simulated targets
-	// share one open estate.
-	targets, err := s.resolveTargets(ctx, s.config, selection.Source, selection.Targets)
-	if err != nil {
-		return record.Record{}, err
-	}
-	targets = targets.withAgentState(s.state)
-	for name, conn := range s.targets.connections {
-		if !conn.isTranscript {
-			targets.connections[name] = conn
-		}
-	}
-	sess := *s // a copy, because other runs use s concurrently
-	sess.policies, sess.targets = []policies.Policy{scheduled.Task.Policy}, targets
-	options, err := sess.runOptions(scheduled.Task.Mode())
+	sess := *loaded.session // a copy, because other runs use it concurrently
+	sess.policies, sess.targets = []policies.Policy{task.Policy}, sess.targets.only(task.Targets[0], sess.state)
+	options, err := sess.runOptions(task.Mode())
 	if err != nil {
 		return record.Record{}, err
 	}
 	options.CheckConfig = func() error { return loaded.checkDeletions(task) }
-	options.Targets = scheduled.Task.Targets
+	options.Batch, options.WillRetry = scheduled.Batch, scheduled.WillRetry
 	options.Key = scheduled.Key
 	options.Late = scheduled.Late > 0
 	options.Lease = agent.LeaseTTL

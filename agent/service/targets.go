@@ -19,6 +19,10 @@ import (
 type Source struct {
 	Transcript string // path of a transcript, a file of recorded queries and responses
 	Estate     string // directory of a simulated estate
+
+	// reopenTranscripts makes the connections read configured transcripts when they are used,
+	// instead of keeping them in memory. The job that collects them may also replace them.
+	reopenTranscripts bool
 }
 
 // Selection selects policies and targets.
@@ -56,20 +60,22 @@ func (s *Service) resolveTargets(ctx context.Context, config *policies.Configura
 	case source.Estate != "":
 		err = addEstateTargets(ctx, &targets, source.Estate)
 	default:
-		err = s.addConfiguredTargets(&targets, config, patterns)
+		err = s.addConfiguredTargets(&targets, config, patterns, source.reopenTranscripts)
 	}
 	if err != nil || len(patterns) == 0 {
 		return targets, err
 	}
 	all := targets.list
 	targets.list = nil
+	seen := make(map[string]bool)
 	for _, pattern := range patterns {
 		matched := matchTargets(all, pattern)
 		if len(matched) == 0 {
 			return targets, invalidErrorf("--target %q matches none of %s", pattern, mq.JoinTargets(all))
 		}
 		for _, t := range matched {
-			if !slices.ContainsFunc(targets.list, func(other mq.Target) bool { return other.String() == t.String() }) {
+			if !seen[t.String()] {
+				seen[t.String()] = true
 				targets.list = append(targets.list, t)
 			}
 		}
@@ -136,7 +142,7 @@ func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err 
 // addConfiguredTargets adds all configured targets. It sets up connections only for the
 // targets that the patterns select, so that a broken connection of another target has no
 // effect.
-func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string) error {
+func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string, reopenTranscripts bool) error {
 	estates := sim.NewEstates()
 	simulatorState, hasSimulatorState := s.simulatorStateDir()
 	for _, t := range config.Targets {
@@ -153,9 +159,13 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 			return invalidErrorf("%s: %s is not simulated, but this configuration uses the simulator's ledger in %s; "+
 				"move the target to another configuration directory (mqhk init --config DIR), or name the real state directory with --state", t.At, t.Name, simulatorState)
 		}
-		conn, err := s.newConnection(t.Target, t.Connection, estates)
+		open := func() (connection, error) { return s.newConnection(t.Target, t.Connection, estates) }
+		conn, err := open()
 		if err != nil {
 			return invalidError(err)
+		}
+		if conn.isTranscript && reopenTranscripts {
+			conn.dialer, conn.reopen = reopeningDialer(open), open
 		}
 		targets.connections[t.Name] = conn
 	}
@@ -163,6 +173,21 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 		return invalidErrorf("there are no targets: run mqhk init (or mqhk init --simulator), or name a transcript with --transcript or a simulated estate with --estate")
 	}
 	return nil
+}
+
+// only returns the set of one target of t, whose connections use state.
+func (t targetSet) only(target mq.Target, state mq.Querier) targetSet {
+	conn := t.connections[target.Name]
+	set := targetSet{[]mq.Target{target}, map[string]connection{target.Name: conn}}
+	if conn.reopen != nil {
+		// The new transcript may differ in hasAgentState. If it is unreadable, conn reports
+		// that as a failure to connect.
+		if reopened, err := conn.reopen(); err == nil {
+			set.connections[target.Name] = reopened
+			return set.withAgentState(state)
+		}
+	}
+	return set
 }
 
 // single returns the only target in the set, or an error if there is not exactly one.

@@ -184,8 +184,10 @@ func TestAgentCatchesUpAndStops(t *testing.T) {
 	if record["late"] == nil || record["made_up"] != 2.0 {
 		t.Errorf("the run is not logged as late and as replacing two missed runs: %v", record)
 	}
-	if children := childPIDs(t, daemon.Process.Pid); children != "" {
-		t.Errorf("child processes still running after the run: %s", children)
+	for deadline := time.Now().Add(time.Minute); childPIDs(t, daemon.Process.Pid) != ""; time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("child processes are still running after the run")
+		}
 	}
 	var out bytes.Buffer
 	if code := execute([]string{"sim", "advance", "1m", "--estate", filepath.Join(home, "estate")}, &out, &out); code != 0 || strings.Contains(out.String(), "waiting") {

@@ -62,7 +62,8 @@ func (c *LedgerCheck) verify(ctx context.Context, e Env) error {
 			verify = e.Ledger.Verify
 		}
 		_, c.err = verify(ctx)
-		c.done = ctx.Err() == nil // do not cache a timeout: another task may still have time to verify
+		// Do not cache a timeout or an unreachable database: another task may succeed.
+		c.done = c.err == nil || errors.As(c.err, new(*ledger.IntegrityError))
 	}
 	return c.err
 }
