@@ -110,6 +110,10 @@ linters:
           files: ["$all", "!${config-path}/agent/web/**"]
           deny:
             - {pkg: github.com/prometheus/exporter-toolkit, desc: only for agent/web}
+        mail:
+          files: ["$all", "!${config-path}/agent/notify/**"]
+          deny:
+            - {pkg: github.com/wneessen/go-mail, desc: only for agent/notify}
         progress-bars:
           files: ["$all", "!${config-path}/internal/cli/**"]
           deny:
@@ -136,6 +140,7 @@ linters:
             - {pkg: github.com/rogpeppe/go-internal, desc: only for tests}
             - {pkg: github.com/google/go-cmp, desc: only for tests}
             - {pkg: github.com/chromedp, desc: only for tests}
+            - {pkg: github.com/emersion, desc: only for tests}
             - {pkg: go.uber.org/goleak, desc: only for tests}
     errcheck:
       exclude-functions:

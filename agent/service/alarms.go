@@ -41,3 +41,8 @@ func (s *Service) recordCommandResult(ctx context.Context, command, target strin
 		return old.Target == target && strings.HasPrefix(old.Command+" ", command+" ")
 	}, raised)
 }
+
+// ClearAlarm clears the alarms of a command that are not limited to one target.
+func (s *Service) ClearAlarm(ctx context.Context, command string) {
+	s.recordCommandResult(ctx, command, "", nil)
+}

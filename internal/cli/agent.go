@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/metrics"
+	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/agent/web"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
@@ -69,7 +70,7 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 		// exit status, and running tasks get extra time to finish before the process
 		// ends.
 		a.SetStopsBySignal()
-		a.ExtendGrace(agent.DefaultStopTimeout)
+		a.ExtendGrace(agent.DefaultStopTimeout + notify.StopTimeout)
 		if webOptions.Address != "" {
 			server, err := web.Listen(webOptions, a.Log)
 			if err != nil {
@@ -85,6 +86,8 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 			}
 			defer stop()
 		}
+		stopNotifications := notify.Start(ctx, daemon, daemon.Agent.Log)
+		defer stopNotifications()
 		notifySystemd(ctx, daemon)
 		return daemon.Serve(ctx)
 	})

@@ -1,0 +1,262 @@
+package notify
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/textproto"
+	"net/url"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+	"github.com/wneessen/go-mail"
+
+	"github.com/mqhk/mqhk/internal/procgroup"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// sender makes one attempt to deliver a message. An error that a retry cannot correct is
+// wrapped by [backoff.Permanent].
+type sender func(context.Context, policies.Channel, Message) error
+
+// send is the sender for all kinds of channel.
+func send(ctx context.Context, config policies.Channel, m Message) error {
+	switch config.Kind {
+	case policies.Webhook:
+		return sendWebhook(ctx, config, m)
+	case policies.Email:
+		return sendEmail(ctx, config, m)
+	}
+	return sendCommand(ctx, config, m)
+}
+
+// deliver calls send with the channel's timeout. Its error is one line without secrets.
+func deliver(ctx context.Context, config policies.Channel, send sender, m Message) error {
+	sendCtx, cancel := context.WithTimeout(ctx, config.Timeout)
+	defer cancel()
+	err := send(sendCtx, config, m)
+	if err == nil {
+		return nil
+	}
+	text := err.Error()
+	switch {
+	case ctx.Err() != nil:
+		text = "stopped before the message was delivered"
+	case sendCtx.Err() != nil:
+		setting := map[string]string{policies.Webhook: "url", policies.Email: "server", policies.Command: "command"}[config.Kind]
+		text = fmt.Sprintf(`timed out after %s; check %q or raise "timeout"`, config.Timeout, setting)
+	}
+	secrets := []string{config.URL.Reveal(), config.Token.Reveal(), config.Password.Reveal()}
+	if u, err := url.Parse(config.URL.Reveal()); err == nil && config.URL.From() != "" {
+		secrets = append(secrets, u.Hostname()) // network errors name the host
+	}
+	for _, secret := range secrets {
+		if secret != "" {
+			text = strings.ReplaceAll(text, secret, policies.Secret{}.String())
+		}
+	}
+	redacted := fmt.Errorf("notify %q (%s): %s", config.Name, config.At, excerpt(text))
+	if errors.As(err, new(*backoff.PermanentError)) {
+		return backoff.Permanent(redacted)
+	}
+	return redacted
+}
+
+func permanentf(format string, args ...any) error {
+	return backoff.Permanent(fmt.Errorf(format, args...))
+}
+
+// tlsConfig reads the CA file for each message, so that a replaced file needs no reload.
+func tlsConfig(config policies.Channel) (*tls.Config, error) {
+	settings := &tls.Config{MinVersion: tls.VersionTLS12}
+	if config.CAFile == "" {
+		return settings, nil
+	}
+	pem, err := os.ReadFile(config.CAFile)
+	if err != nil {
+		return nil, permanentf(`%w; correct "ca_file"`, err)
+	}
+	settings.RootCAs = x509.NewCertPool()
+	if !settings.RootCAs.AppendCertsFromPEM(pem) {
+		return nil, permanentf(`%s contains no PEM certificate; correct "ca_file"`, config.CAFile)
+	}
+	return settings, nil
+}
+
+// connectionError adds the setting to check to an error from connecting.
+func connectionError(err error, setting string) error {
+	if errors.As(err, new(*tls.CertificateVerificationError)) {
+		return permanentf(`%w; check %s, or set "ca_file" to the server's CA`, err, setting)
+	}
+	return fmt.Errorf("%w; check %s", err, setting)
+}
+
+func sendWebhook(ctx context.Context, config policies.Channel, m Message) error {
+	body, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, config.URL.Reveal(), bytes.NewReader(body))
+	if err != nil {
+		return permanentf(`"url" is not valid`)
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("User-Agent", "mqhk")
+	if token := config.Token.Reveal(); token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	if transport.TLSClientConfig, err = tlsConfig(config); err != nil {
+		return err
+	}
+	// Unlike http.Client, a transport does not follow redirects, and does not put the URL
+	// in its errors. It does not send the credentials in a URL either.
+	if user := request.URL.User; user != nil && config.Token.Reveal() == "" {
+		password, _ := user.Password()
+		request.SetBasicAuth(user.Username(), password)
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return connectionError(err, `"url"`)
+	}
+	// The body is not shown, because error pages often repeat the path of the URL.
+	response.Body.Close()
+	code := response.StatusCode
+	status := fmt.Sprintf("the server responded %d %s", code, http.StatusText(code))
+	switch {
+	case code/100 == 2:
+		return nil
+	case code/100 == 3:
+		return permanentf(`%s; redirects are not followed, so set "url" to the final address`, status)
+	case code == http.StatusUnauthorized || code == http.StatusForbidden:
+		return permanentf(`%s; check "token" and "url"`, status)
+	case code/100 == 4 && code != http.StatusRequestTimeout && code != http.StatusTooManyRequests:
+		return permanentf(`%s; check "url"`, status)
+	}
+	return fmt.Errorf(`%s; check the service at "url"`, status)
+}
+
+func newEmail(config policies.Channel, m Message) (*mail.Msg, error) {
+	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
+	errs := []error{msg.From(config.From), msg.To(config.To...)}
+	msg.Subject(m.Title)
+	msg.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: no automatic replies
+	msg.SetBodyString(mail.TypeTextPlain, m.Text)
+	for _, r := range m.reports {
+		errs = append(errs, msg.AttachReader(r.name, bytes.NewReader(r.html), mail.WithFileContentType(mail.TypeTextHTML)))
+	}
+	return msg, errors.Join(errs...)
+}
+
+func sendEmail(ctx context.Context, config policies.Channel, m Message) error {
+	msg, err := newEmail(config, m)
+	if err != nil {
+		return permanentf(`%w; check "from" and "to"`, err)
+	}
+	settings, err := tlsConfig(config)
+	if err != nil {
+		return err
+	}
+	settings.ServerName, _, _ = net.SplitHostPort(config.Server) // validated when it was loaded
+	// go-mail ignores ctx once it has connected, and leaves the connection open after some
+	// errors.
+	ctx, closeConnection := context.WithCancel(ctx)
+	defer closeConnection()
+	dial := func(dialCtx context.Context, _, _ string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(dialCtx, "tcp", config.Server)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { conn.Close() })
+		if config.TLS == policies.ImplicitTLS {
+			return tls.Client(conn, settings), nil
+		}
+		return conn, nil
+	}
+	// The longer timeout lets that of ctx expire first.
+	options := []mail.Option{mail.WithDialContextFunc(dial), mail.WithTLSConfig(settings), mail.WithTimeout(2 * config.Timeout), mail.WithoutRset()}
+	if config.TLS != policies.StartTLS {
+		options = append(options, mail.WithTLSPolicy(mail.NoTLS))
+	}
+	if config.Username != "" {
+		options = append(options, mail.WithUsername(config.Username), mail.WithPassword(config.Password.Reveal()),
+			mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin))
+	}
+	client, err := mail.NewClient(settings.ServerName, options...)
+	if err != nil {
+		return permanentf(`%w; check "server"`, err)
+	}
+	conn, err := client.DialToSMTPClientWithContext(ctx)
+	if err == nil {
+		err = client.SendWithSMTPClient(conn, msg)
+		_ = client.CloseWithSMTPClient(conn) // a failed QUIT must not repeat the message
+	}
+	return emailError(err)
+}
+
+// emailError names the setting that an error of go-mail is about. A reply of 5xx is
+// permanent (RFC 5321, section 4.2.1).
+func emailError(err error) error {
+	var reply *textproto.Error
+	var sendErr *mail.SendError
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &sendErr):
+		settings := map[mail.SendErrReason]string{mail.ErrSMTPMailFrom: `"from" and "username"`, mail.ErrSMTPRcptTo: `"to"`}
+		err = fmt.Errorf("%w; check %s", err, cmp.Or(settings[sendErr.Reason], `"server"`))
+		if sendErr.ErrorCode()/100 == 5 {
+			return backoff.Permanent(err)
+		}
+		return err
+	case strings.Contains(err.Error(), "does not support STARTTLS"):
+		return permanentf(`the server does not offer STARTTLS; check "server" and "tls"`)
+	case strings.Contains(err.Error(), "SMTP AUTH"):
+		err = fmt.Errorf(`%w; check "username" and "password"`, err)
+	default:
+		err = connectionError(err, `"server" and "tls"`)
+	}
+	if errors.As(err, &reply) && reply.Code/100 == 5 {
+		return backoff.Permanent(err)
+	}
+	return err
+}
+
+func sendCommand(ctx context.Context, config policies.Channel, m Message) error {
+	body, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	var stderr prefixBuffer
+	cmd := exec.CommandContext(ctx, config.Command[0], config.Command[1:]...)
+	cmd.Stdin, cmd.Stderr, cmd.Env = bytes.NewReader(append(body, '\n')), &stderr, procgroup.Environ(config.Env)
+	cmd.WaitDelay = time.Second // for a child process that keeps a pipe open
+	procgroup.KillOnCancel(cmd)
+	err = cmd.Run()
+	switch {
+	case err == nil || errors.Is(err, exec.ErrWaitDelay):
+		return nil
+	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission):
+		return permanentf(`%w; correct "command"`, err)
+	}
+	return fmt.Errorf(`%s: %w: %s; check "command"`, config.Command[0], err, cmp.Or(strings.TrimSpace(string(stderr)), "no error output"))
+}
+
+// prefixBuffer keeps the first bytes that are written to it.
+type prefixBuffer []byte
+
+func (p *prefixBuffer) Write(b []byte) (int, error) {
+	*p = append(*p, b[:min(len(b), maxExcerpt/2-len(*p))]...)
+	return len(b), nil
+}

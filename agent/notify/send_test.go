@@ -1,0 +1,229 @@
+package notify
+
+import (
+	"crypto/tls"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"log/slog"
+	"mime"
+	"mime/multipart"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/mail"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+	"github.com/emersion/go-sasl"
+	"github.com/emersion/go-smtp"
+
+	"github.com/mqhk/mqhk/policies"
+)
+
+// secret is the value of every token and password, and part of the secret URLs.
+const secret = "s3cr3t"
+
+func loadChannel(t *testing.T, arguments ...string) policies.Channel {
+	t.Helper()
+	return loadConfig(t, "notify \"ops\" {\n"+strings.Join(arguments, "\n")+"\n}\n").Channels[0]
+}
+
+func wantError(t *testing.T, err error, permanent bool, parts ...string) {
+	t.Helper()
+	if err == nil {
+		t.Fatal("got no error")
+	}
+	t.Log(err)
+	wantText(t, err.Error(), append(parts, `notify "ops"`)...)
+	if strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), "\n") {
+		t.Errorf("the error has a secret or a line break: %q", err)
+	}
+	if got := errors.As(err, new(*backoff.PermanentError)); got != permanent {
+		t.Errorf("got permanent = %v for %v", got, err)
+	}
+}
+
+// startTLSServer returns a server, and the ca_file argument for its certificate.
+func startTLSServer(t *testing.T, handler http.HandlerFunc) (*httptest.Server, string) {
+	server := httptest.NewUnstartedServer(handler)
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	return server, fmt.Sprintf("ca_file = %q", writeFile(t, filepath.Join(t.TempDir(), "ca.pem"), string(certificate)))
+}
+
+func TestWebhook(t *testing.T) {
+	var status atomic.Int64
+	requests := make(chan map[string]any, 100)
+	server, caFile := startTLSServer(t, func(w http.ResponseWriter, r *http.Request) {
+		body := map[string]any{"request": r.Method + " " + r.URL.Path + " " + r.Header.Get("Content-Type") + " " + r.Header.Get("Authorization")}
+		json.NewDecoder(r.Body).Decode(&body)
+		requests <- body
+		w.Header().Set("Location", "/other")
+		http.Error(w, r.URL.Path, int(status.Load()))
+	})
+	t.Setenv("HOOK", server.URL+"/"+secret)
+	t.Setenv("TOKEN", secret)
+	arguments := []string{`kind = "webhook"`, `url = env("HOOK")`, `token = env("TOKEN")`}
+	channel := loadChannel(t, append(arguments, caFile)...)
+
+	status.Store(http.StatusOK)
+	if err := Test(t.Context(), channel); err != nil {
+		t.Fatal(err)
+	}
+	wantText(t, fmt.Sprint(<-requests), "POST /s3cr3t application/json Bearer s3cr3t", "schema:mqhk.notification/v1", "type:test", "text:mqhk: test of channel ops", "events:[]")
+
+	for _, c := range []struct {
+		status    int64
+		permanent bool
+		want      string
+	}{{307, true, "redirects"}, {401, true, `"token"`}, {404, true, `"url"`}, {429, false, "429"}, {503, false, "503"}} {
+		status.Store(c.status)
+		wantError(t, Test(t.Context(), channel), c.permanent, c.want)
+		if <-requests; len(requests) > 0 {
+			t.Errorf("status %d caused a second request", c.status)
+		}
+	}
+	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), true, `"ca_file"`)
+	wantError(t, Test(t.Context(), loadChannel(t, append(arguments, `ca_file = "site.hcl"`)...)), true, "no PEM certificate")
+	t.Setenv("HOOK", "http://127.0.0.1:1/"+secret)
+	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), false, "dial tcp (secret):1", `"url"`)
+}
+
+// mailSession is a session of an SMTP server that requires a password if TLS is in use.
+type mailSession struct {
+	authorized bool
+	received   chan string
+}
+
+func (*mailSession) Reset()                   {}
+func (*mailSession) Logout() error            { return nil }
+func (*mailSession) AuthMechanisms() []string { return []string{sasl.Plain} }
+
+func (s *mailSession) Auth(string) (sasl.Server, error) {
+	return sasl.NewPlainServer(func(_, user, password string) error {
+		if s.authorized = user == "mqhk" && password == secret; !s.authorized {
+			return &smtp.SMTPError{Code: 535, Message: "wrong password " + password}
+		}
+		return nil
+	}), nil
+}
+
+func (s *mailSession) Mail(string, *smtp.MailOptions) error {
+	if !s.authorized {
+		return &smtp.SMTPError{Code: 530, Message: "authentication required"}
+	}
+	return nil
+}
+
+func (*mailSession) Rcpt(to string, _ *smtp.RcptOptions) error {
+	if code, ok := map[string]int{"unknown@example.com": 550, "busy@example.com": 451}[to]; ok {
+		return &smtp.SMTPError{Code: code, Message: "rejected"}
+	}
+	return nil
+}
+
+func (s *mailSession) Data(r io.Reader) error {
+	data, err := io.ReadAll(r)
+	s.received <- string(data)
+	return err
+}
+
+// startMailServer starts a server for a value of the tls argument, and returns a channel
+// that works with it.
+func startMailServer(t *testing.T, mode string) (policies.Channel, chan string) {
+	certificates, caFile := startTLSServer(t, nil)
+	settings := &tls.Config{Certificates: certificates.TLS.Certificates}
+	received := make(chan string, 10)
+	server := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) {
+		return &mailSession{authorized: mode == policies.NoTLS, received: received}, nil
+	}))
+	server.ErrorLog = log.New(io.Discard, "", 0)
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	t.Setenv("PASSWORD", secret)
+	login := "username = \"mqhk\"\npassword = env(\"PASSWORD\")"
+	switch mode {
+	case policies.StartTLS:
+		server.TLSConfig = settings
+	case policies.ImplicitTLS:
+		listener = tls.NewListener(listener, settings)
+	default:
+		login = ""
+	}
+	go server.Serve(listener)
+	t.Cleanup(func() { server.Close(); listener.Close() })
+	return loadChannel(t, `kind = "email"`, fmt.Sprintf("server = %q\ntls = %q", listener.Addr(), mode), caFile, login,
+		`from = "mqhk@example.com"`, `to = ["ops@example.com", "Ann <ann@example.com>"]`), received
+}
+
+func TestEmail(t *testing.T) {
+	l, run := openLedger(t), newResult("QM1", "connection refused")
+	recordRun(t, l, run.Record)
+	for _, mode := range []string{policies.StartTLS, policies.ImplicitTLS, policies.NoTLS} {
+		t.Run(mode, func(t *testing.T) {
+			config, received := startMailServer(t, mode)
+			d := &fakeDaemon{config: &policies.Configuration{Channels: []policies.Channel{config}}, ledger: l}
+			c := newChannel(&notifier{daemon: d, log: slog.New(slog.DiscardHandler), sender: send}, mode)
+			c.configure(config)
+			c.enqueue(resultsOf(run, time.Now())[0])
+			if err := c.flush(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			msg := must(mail.ReadMessage(strings.NewReader(<-received)))
+			wantText(t, fmt.Sprint(msg.Header), "Subject:[mqhk: "+failed+"]", "ops@example.com", "ann@example.com", "Message-Id:", "Date:")
+			_, params, _ := mime.ParseMediaType(msg.Header.Get("Content-Type"))
+			parts := multipart.NewReader(msg.Body, params["boundary"])
+			wantText(t, string(must(io.ReadAll(must(parts.NextPart())))), "connection refused")
+			report := must(parts.NextPart())
+			wantText(t, fmt.Sprint(report.Header), "text/html", "mqhk-QM1-"+run.Record.Run.ID+".html")
+			wantText(t, string(must(io.ReadAll(base64.NewDecoder(base64.StdEncoding, report)))), "<html", "connection refused")
+		})
+	}
+}
+
+func TestEmailErrors(t *testing.T) {
+	plain, _ := startMailServer(t, policies.NoTLS)
+	valid, _ := startMailServer(t, policies.StartTLS)
+	t.Setenv("WRONG", secret+"x")
+	wrong := loadChannel(t, `kind = "webhook"`, `url = "https://example.com/"`, `token = env("WRONG")`).Token
+	for _, c := range []struct {
+		change    func(*policies.Channel)
+		permanent bool
+		want      string
+	}{
+		{func(c *policies.Channel) { c.Password = wrong }, true, `check "username" and "password"`},
+		{func(c *policies.Channel) { c.Username = "" }, true, `check "from" and "username"`},
+		{func(c *policies.Channel) { c.CAFile = "" }, true, `"ca_file"`},
+		{func(c *policies.Channel) { c.Server = plain.Server }, true, "does not offer STARTTLS"},
+		{func(c *policies.Channel) { c.Server = "127.0.0.1:1" }, false, `check "server"`},
+		{func(c *policies.Channel) { c.TLS = policies.ImplicitTLS }, false, `"tls"`},
+		{func(c *policies.Channel) { c.To = []string{"unknown@example.com"} }, true, `check "to"`},
+		{func(c *policies.Channel) { c.To = []string{"busy@example.com"} }, false, "451"},
+	} {
+		config := valid
+		c.change(&config)
+		wantError(t, Test(t.Context(), config), c.permanent, c.want)
+	}
+}
+
+func TestSilentServerTimesOut(t *testing.T) {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	for _, config := range []policies.Channel{
+		loadChannel(t, `kind = "webhook"`, fmt.Sprintf(`url = "http://%s/"`, listener.Addr())),
+		loadChannel(t, `kind = "email"`, fmt.Sprintf("server = %q", listener.Addr()), `from = "a@example.com"`, `to = ["b@example.com"]`),
+	} {
+		config.Timeout = 50 * time.Millisecond
+		wantError(t, Test(t.Context(), config), false, "timed out after 50ms")
+	}
+}
