@@ -130,11 +130,14 @@ func problemsOf(run string, t record.Target, runErr error) []problem {
 	return problems
 }
 
+// unobservedCodes are the findings of a run that could not check for other problems.
+var unobservedCodes = []finding.Code{finding.NoResponse, finding.ResponseInvalid, finding.QueueManagerNotRunning, finding.NotRunningOnThisHost}
+
 // isComplete reports whether a task that did not fail could observe its target and
 // performed all its actions.
 func isComplete(t record.Target, dryRun bool) bool {
 	unobserved := func(f finding.Finding) bool {
-		return f.Code == finding.NoResponse || f.Code == finding.QueueManagerNotRunning
+		return f.Severity == finding.Critical && slices.Contains(unobservedCodes, f.Code)
 	}
 	notDone := func(a record.Action) bool { return !dryRun && a.Outcome != string(plugins.Done) && !t.Withheld(a) }
 	return !slices.ContainsFunc(t.Findings, unobserved) && !slices.ContainsFunc(t.Actions, notDone)

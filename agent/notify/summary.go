@@ -12,7 +12,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/policies"
 )
 
 const (
@@ -148,14 +147,11 @@ func (s *summarizer) task(subj subject) *taskRuns {
 
 // addRun adds a run. It reads the full record only for a problem or for deletions.
 func (s *summarizer) addRun(ctx context.Context, summary ledger.Summary) (err error) {
-	if summary.Mode != string(policies.Plan) && summary.Mode != string(policies.Apply) {
-		return nil // a command such as restore
-	}
 	var rec record.Record
 	for i, target := range summary.Targets {
 		subj := subject{target.Target, schedule.Name(target.Policy, target.Task)}
 		t := s.task(subj)
-		if t == nil {
+		if t == nil || target.Policy == "" { // a command such as restore has no policy
 			continue
 		}
 		s.Runs, t.runs, t.unfinished = s.Runs+1, t.runs+1, nil

@@ -52,8 +52,14 @@ func TestAgentNotifies(t *testing.T) {
 	channel := fmt.Sprintf("notify \"chat\" {\nkind = \"webhook\"\nurl = %q\ngroup_wait = \"0s\"\ngroup_interval = \"1s\"\n}\n", server.URL)
 	path := filepath.Join(home, "mqhk.d", "notify.hcl")
 	writeFile(t, path, channel)
-	writeFile(t, filepath.Join(home, "empty.mqt"), "")
-	_ = os.Remove
+	// The task fails, because this host has no such queue manager.
+	sitePath := filepath.Join(home, "mqhk.d", "site.hcl")
+	site, err := os.ReadFile(sitePath)
+	if err != nil {
+		t.Fatal(err)
+	}
+	toLocal := strings.NewReplacer("ibmi", "multiplatforms", `"sim"`, `"local"`, `estate = "../estate"`, "", `"journal"`, `"archive"`)
+	writeFile(t, sitePath, toLocal.Replace(string(site)))
 
 	agent := startAgents(t, home, 1)[0]
 	agent.waitForLog(t, "notification not delivered")
