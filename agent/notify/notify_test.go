@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/policies"
@@ -290,6 +291,9 @@ func TestSummary(t *testing.T) {
 		in.expect(t, 2*time.Hour)
 		recordRun(t, l, newResult("QM1", "disk error").Record)
 		recordRun(t, l, newResult("QM2", "connection refused").Record)
+		restore := newResult("QM4", "no such copy").Record
+		restore.Targets[0].Policy = operation.ManualPolicy
+		recordRun(t, l, restore)
 		for _, target := range []string{"QM1", "QM5"} {
 			rec := newResult(target, "").Record
 			rec.Targets[0].Totals = record.Totals{Delete: 5, BytesFreed: 5 << 30}

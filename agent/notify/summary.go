@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
@@ -151,7 +152,7 @@ func (s *summarizer) addRun(ctx context.Context, summary ledger.Summary) (err er
 	for i, target := range summary.Targets {
 		subj := subject{target.Target, schedule.Name(target.Policy, target.Task)}
 		t := s.task(subj)
-		if t == nil || target.Policy == "" { // a command such as restore has no policy
+		if t == nil || target.Policy == operation.ManualPolicy {
 			continue
 		}
 		s.Runs, t.runs, t.unfinished = s.Runs+1, t.runs+1, nil

@@ -84,6 +84,9 @@ func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.
 	return nil
 }
 
+// ManualPolicy is the policy name in the record of a command such as restore.
+const ManualPolicy = "by hand"
+
 // NewRecord returns the initial record of a restore or prune that an operator started on
 // one target. The argument task, such as "prune", is used as both the task name and the
 // mode. The record has no observation time, so the operation does not satisfy the rule
@@ -91,7 +94,7 @@ func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.
 func (e Env) NewRecord(target mq.Target, task string) record.Record {
 	unknown := record.Readiness{Ready: recovery.ReadinessUnknown.String()}
 	t := record.Target{
-		Name: target.Name, Platform: string(target.Platform), Policy: "by hand", Task: task,
+		Name: target.Name, Platform: string(target.Platform), Policy: ManualPolicy, Task: task,
 		Recovery: record.Recovery{Needs: []record.Point{}, Outlook: record.Outlook{Restart: unknown, MediaRecovery: unknown, StartUpDamage: unknown}},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{}, Charts: []record.Chart{},
