@@ -16,6 +16,7 @@ type Configuration struct {
 	Stores   []Store   // sorted by name
 	Channels []Channel // the notify blocks, in file order
 	Plugins  PluginSettings
+	Ledger   Ledger
 	Warnings Diagnostics
 
 	checks Checks
@@ -150,6 +151,9 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	}
 	for _, channel := range external.Channels {
 		diags.add(channel.At, "notify in a policy file", "notify blocks must be in the configuration directory")
+	}
+	if at := external.Ledger.At; at.Line > 0 {
+		diags.add(at, "ledger in a policy file", "the ledger block must be in the configuration directory")
 	}
 	// A plugins block has a line number only if the file contains one.
 	if at := external.Plugins.At; at.Line > 0 {

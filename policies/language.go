@@ -226,6 +226,14 @@ var language = []BlockType{{
 		{Name: "env", Kind: schema.Strings, Doc: "For `command`: names of environment variables to pass, in addition to `PATH`, `HOME`, the locale and the like."},
 	},
 }, {
+	Name: "ledger",
+	Doc: "The block puts the ledger in a PostgreSQL database, which agents on several hosts can share. " +
+		"Without it, the ledger is an SQLite file in the state directory. See [Run several agents](../postgresql.md).",
+	Fields: []schema.Field{
+		{Name: "url", Kind: schema.String, Required: true, Secret: true,
+			Doc: "`postgres://USER:PASSWORD@HOST:PORT/DATABASE`, from `env()` or `file()`. After a change, restart the agent."},
+	},
+}, {
 	// The defaults are those of pluginhost.Settings; the parser returns 0 for them.
 	Name: "plugins",
 	Doc: "A configuration has at most one such block. The limits also apply to the built-in plugins. " +

@@ -118,6 +118,7 @@ func readAll(checks Checks, paths []string) *reader {
 		allFilesRead = r.readFile(s) && allFilesRead
 	}
 	r.checkDuplicates()
+	r.checkHosts()
 	r.config.sort()
 	for _, p := range r.config.Policies {
 		diags = append(diags, r.config.checkBase(p)...)
@@ -172,7 +173,7 @@ func (r *reader) readFile(s *source) bool {
 		kind string
 		read func(*hclsyntax.Block)
 	}{{"policy", r.readPolicy}, {"queue_manager", r.readManager}, {"sharing_group", r.readGroup}, {"store", r.readStore}, {"plugins", r.readPlugins},
-		{"notify", r.readChannel}}
+		{"notify", r.readChannel}, {"ledger", r.readLedger}}
 	for _, blockType := range readers {
 		for _, raw := range top.blocks(blockType.kind) {
 			// A block is valid if reading it adds no error. Remember where its

@@ -109,6 +109,10 @@ func (p Position) String() string {
 // first group is `db_password = `.
 var secretLike = regexp.MustCompile(`(?i)^(\s*[\w-]*(?:pass|pwd|secret|token|credential|key)[\w-]*\s*=\s*)\S.*$`)
 
+// urlWithUser matches a line with a URL that may contain a password. The first group is the
+// text before the URL.
+var urlWithUser = regexp.MustCompile(`^(.*?)"?\w+://.*@.*$`)
+
 // line returns the source line at p, the text of that line before p, and the text that p
 // covers on that line. The value of an argument that looks like a secret is hidden.
 func (p Position) line() (line, before, marked string) {
@@ -123,7 +127,11 @@ func (p Position) line() (line, before, marked string) {
 	}
 	line = string(text[start:end])
 	before, marked = string(text[start:p.from]), string(text[p.from:min(p.to, end)])
-	if match := secretLike.FindStringSubmatch(line); match != nil {
+	match := secretLike.FindStringSubmatch(line)
+	if match == nil {
+		match = urlWithUser.FindStringSubmatch(line)
+	}
+	if match != nil {
 		line = match[1] + "(hidden)"
 		if len(before) >= len(match[1]) {
 			before, marked = match[1], "(hidden)"

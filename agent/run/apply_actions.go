@@ -234,6 +234,16 @@ func (a *applier) recordIntent(ctx context.Context, actions []plugins.Action) er
 	return err
 }
 
+// checkLease returns an error unless the ledger confirms that this run still holds the
+// lease on the target. It is the last check before each destructive step.
+func (a *applier) checkLease(ctx context.Context) error {
+	err := a.lease.CheckQuickly(ctx)
+	if errors.Is(err, ledger.ErrLeaseLost) {
+		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
+	}
+	return err
+}
+
 // setResult records and logs an action's result.
 func (a *applier) setResult(action plugins.Action, state plugins.State, evidence string) {
 	a.results[action.ID] = plugins.Result{Action: action.ID, State: state, Evidence: evidence}

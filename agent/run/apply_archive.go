@@ -174,12 +174,11 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 			return skippedResult(err)
 		}
 	}
-	// The command must end before this run's lease (its lock on the target) expires.
-	remaining := a.lease.Remaining()
-	if remaining <= 0 {
-		return skippedResult(stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
+	if err := a.checkLease(ctx); err != nil {
+		return skippedResult(err)
 	}
-	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Timeout, deleteTimeout)))
+	// The command must end before this run's lease (its lock on the target) expires.
+	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Remaining(), cmp.Or(action.Timeout, deleteTimeout)))
 	defer cancel()
 	response, state, err := a.writer.MarkArchived(actionCtx, action.Segment)
 	if state != plugins.Done && a.refreshAndCheckMarked(ctx, action.Segment) {

@@ -191,6 +191,9 @@ func (a *applier) commandSender(action plugins.Action, view *querycache.View) fu
 			view.RecordRefusal(refused)
 			return mq.Response{}, refused
 		}
+		if err := a.checkLease(ctx); err != nil {
+			return mq.Response{}, err
+		}
 		response, _, err := a.writer.Do(ctx, c)
 		return response, err
 	}

@@ -232,8 +232,8 @@ func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action,
 	if err := a.guard.checkAction(action); err != nil {
 		return "", stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err)
 	}
-	if a.lease.Remaining() <= 0 {
-		return "", stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost)
+	if err := a.checkLease(ctx); err != nil {
+		return "", err
 	}
 	// z/OS can keep two copies of each log (dual logging). A run removes data sets of
 	// only one of these log copies: the one from which it removed first.

@@ -2,8 +2,6 @@ package service
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -16,10 +14,7 @@ import (
 // errors instead of returning them.
 func (s *Service) updateAlarms(ctx context.Context, wasRechecked func(ledger.Alarm) bool, raised []ledger.Alarm) {
 	ctx = context.WithoutCancel(ctx)
-	dir, err := s.ledgerDir()
-	if err == nil {
-		_, err = os.Stat(filepath.Join(dir, ledger.FileName))
-	}
+	err := s.requireLedger(ctx)
 	if err == nil {
 		err = s.updateLedger(ctx, func(l *ledger.Ledger, _ string) error { return l.ReplaceAlarms(ctx, wasRechecked, raised) })
 	}

@@ -76,6 +76,9 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 	if err != nil {
 		return result, err
 	}
+	if targets, err = targets.onThisHost(request.Targets); err != nil {
+		return result, err
+	}
 	infos, err := storeInfos(config)
 	if err != nil {
 		return result, err
@@ -182,8 +185,12 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 	// checked holds the pairs of store and log directory that have been checked. A key
 	// with an empty logDir stands for the check of the store's own directory.
 	checked := map[storeUse]bool{}
-	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
-	defer s.closeLedger(state.Ledger)
+	l, err := s.openLedgerReadOnly(ctx)
+	if err != nil {
+		checks = append(checks, platform.CheckResult{Description: "ledger", Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForImages}, Verdict: platform.No, Detail: err.Error()})
+	}
+	defer s.closeLedger(l)
+	state := run.AgentState{Ledger: l, Stores: stores}
 	// First report each store that the ledger lists as holding archived segments but
 	// whose directory is gone, even if no task uses that store any more.
 	for _, block := range config.Stores {

@@ -37,6 +37,7 @@ func connectionSchemas() map[string]schema.Schema {
 			{Name: "user", Kind: schema.String, Doc: "IBM i: user profile for queries and commands (default QMQM, which has all authorities)."},
 		}},
 		localKind: {Doc: "A queue manager on this machine (Multiplatforms), accessed as the user who runs mqhk.", Fields: []schema.Field{
+			{Name: "host", Kind: schema.String, Doc: "Name of the queue manager's machine, as `hostname` or `hostname -s` prints it. mqhk on other machines skips the target. Required with a [ledger](#ledger) block."},
 			{Name: "prefix", Kind: schema.Strings, Doc: "Prefix of every command, for a container: `[\"docker\", \"exec\", \"-i\", \"NAME\"]`. Files are read and changed through it too."},
 			{Name: "bin", Kind: schema.String, Doc: "Directory of runmqsc and the other commands; with a prefix, in the container (default from PATH, else /opt/mqm/bin; on AIX /usr/mqm/bin)."},
 			{Name: "data", Kind: schema.String, Doc: "Directory of mqs.ini (default /var/mqm)."},
@@ -50,7 +51,8 @@ type connection struct {
 	dialer        connect.Dialer
 	estateDir     string // empty unless the target is simulated
 	isTranscript  bool
-	hasAgentState bool // the transcript answers queries about stores and history itself
+	otherHost     error // not nil if the target is local to another host
+	hasAgentState bool  // the transcript answers queries about stores and history itself
 
 	reopen func() (connection, error) // set if the transcript is not kept in memory
 }
@@ -81,6 +83,9 @@ func (s *Service) newConnection(target mq.Target, block *policies.Connection, es
 	case simKind:
 		return estateConnection(estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
 	case localKind:
+		if err := checkTargetHost(target, settings.String("host")); err != nil {
+			return connection{dialer: otherHostDialer{err}, otherHost: err}, nil
+		}
 		return connection{dialer: drivers.DialHost(local.New(local.Settings{
 			Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),
 			DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),

@@ -54,6 +54,9 @@ func (s *Service) WithSimulatedAgent(ctx context.Context, estateDir string, serv
 		if err := sess.targets.requireEstate(estateDir); err != nil {
 			return err
 		}
+		if at := sess.config.Ledger.At; at.Line > 0 {
+			return invalidErrorf("%s: simulated runs must not be recorded in a shared ledger; use a configuration without a ledger block", at)
+		}
 		if _, ok := s.simulatorStateDir(); !ok && s.StateDir == "" {
 			return invalidErrorf("simulated runs must not be recorded in your default ledger; " +
 				"name a separate state directory with --state, or use a configuration from mqhk init --simulator")
@@ -97,6 +100,9 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 	sess, err := d.service.newSession(ctx, selection)
 	if err != nil {
 		return nil, err
+	}
+	if current := d.loaded.Load(); current != nil && current.config.Ledger.URL.Reveal() != sess.config.Ledger.URL.Reveal() {
+		return nil, invalidErrorf("the ledger block has changed; restart the agent")
 	}
 	sess.warnUnmatchedTargets()
 	tasks, err := agent.Tasks(sess.policies, sess.targets.list)

@@ -86,7 +86,7 @@ func classifyLedgerError(err error) error {
 // kind is Invalid, which blames the operator's input, unless the ledger itself is at
 // fault or the operation was canceled.
 func classifyEntryError(err error) error {
-	for _, cause := range []error{ledger.ErrBusy, ledger.ErrFull, ledger.ErrReadOnly, ledger.ErrNotLedger, ledger.ErrCorrupt, context.Canceled, context.DeadlineExceeded} {
+	for _, cause := range []error{ledger.ErrBusy, ledger.ErrFull, ledger.ErrReadOnly, ledger.ErrNotLedger, ledger.ErrCorrupt, ledger.ErrUnavailable, context.Canceled, context.DeadlineExceeded} {
 		if errors.Is(err, cause) {
 			return classifyLedgerError(err)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -12,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // LedgerDirName is the name of the ledger's subdirectory in the state directory. The
@@ -76,40 +76,82 @@ func (s *Service) stateDir() (string, error) {
 	return filepath.Join(home, ".local", "state", "mqhk"), nil
 }
 
-// ledgerDir returns the ledger's directory. Results include it, so that an operator
-// notices an entry made in the wrong state directory.
+// ledgerDir returns the directory of the SQLite ledger, or of this host's head file for a
+// PostgreSQL ledger.
 func (s *Service) ledgerDir() (string, error) {
 	dir, err := s.stateDir()
 	return filepath.Join(dir, LedgerDirName), err
 }
 
+// ledgerAddress says where the ledger is.
+type ledgerAddress struct {
+	dir string
+	url policies.Secret // empty for SQLite
+}
+
+// findLedger reads the configuration's ledger block. It fails instead of selecting SQLite
+// if that block cannot be read, because no agent would see a hold in the wrong ledger.
+func (s *Service) findLedger() (ledgerAddress, error) {
+	dir, err := s.ledgerDir()
+	path, found := s.FindConfig()
+	if err != nil || !found {
+		return ledgerAddress{dir: dir}, err
+	}
+	block, err := policies.LoadLedger(path)
+	if err != nil {
+		return ledgerAddress{}, invalidErrorf("cannot tell which ledger to use: %w", err)
+	}
+	return ledgerAddress{dir, block.URL}, nil
+}
+
+// String returns the directory or the database. Results include it, so that an operator
+// notices an entry made in the wrong ledger.
+func (a ledgerAddress) String() string { return ledger.Location(a.dir, a.url.Reveal()) }
+
+func (a ledgerAddress) open(ctx context.Context) (*ledger.Ledger, error) {
+	l, err := ledger.Open(ctx, a.dir, ledger.Options{URL: a.url.Reveal()})
+	return l, classifyLedgerError(err)
+}
+
+func (a ledgerAddress) openReadOnly(ctx context.Context) (*ledger.Ledger, error) {
+	l, err := ledger.OpenReadOnly(ctx, a.dir, ledger.Options{URL: a.url.Reveal()})
+	if errors.Is(err, ledger.ErrNotExist) {
+		return nil, nil
+	}
+	return l, classifyLedgerError(err)
+}
+
 // openLedger opens the ledger for writing and creates it if necessary.
 func (s *Service) openLedger(ctx context.Context) (*ledger.Ledger, error) {
-	dir, err := s.ledgerDir()
+	address, err := s.findLedger()
 	if err != nil {
 		return nil, err
 	}
-	l, err := ledger.Open(ctx, dir, ledger.Options{})
-	if err != nil {
-		return nil, classifyLedgerError(err)
-	}
-	return l, nil
+	return address.open(ctx)
 }
 
 // openLedgerReadOnly opens the ledger for reading. It returns nil if there is none.
 func (s *Service) openLedgerReadOnly(ctx context.Context) (*ledger.Ledger, error) {
-	dir, err := s.ledgerDir()
+	address, err := s.findLedger()
 	if err != nil {
 		return nil, err
 	}
-	l, err := ledger.OpenReadOnly(ctx, dir, ledger.Options{})
-	switch {
-	case errors.Is(err, ledger.ErrNotExist):
-		return nil, nil
-	case err != nil:
-		return nil, classifyLedgerError(err)
+	return address.openReadOnly(ctx)
+}
+
+// requireLedger returns an error if there is no ledger, for an operation that must not
+// create one. The ledger may still be unusable.
+func (s *Service) requireLedger(ctx context.Context) error {
+	address, err := s.findLedger()
+	if err != nil {
+		return err
 	}
-	return l, nil
+	l, err := address.openReadOnly(ctx)
+	if l == nil && err == nil {
+		return noLedgerError(address.String())
+	}
+	s.closeLedger(l)
+	return nil
 }
 
 // openOptionalLedger opens the ledger read-only for an operation that can work
@@ -134,28 +176,28 @@ func (s *Service) closeLedger(l *ledger.Ledger) {
 }
 
 // updateLedger opens the ledger for writing, calls update with the ledger and its
-// directory, and closes it.
+// location, and closes it.
 func (s *Service) updateLedger(ctx context.Context, update func(l *ledger.Ledger, dir string) error) error {
-	return s.useLedger(ctx, s.openLedger, update)
+	return s.useLedger(ctx, ledgerAddress.open, update)
 }
 
-// readLedger opens the ledger for reading, calls read with the ledger and its directory,
+// readLedger opens the ledger for reading, calls read with the ledger and its location,
 // and closes it. If there is no ledger, read is called with nil.
 func (s *Service) readLedger(ctx context.Context, read func(l *ledger.Ledger, dir string) error) error {
-	return s.useLedger(ctx, s.openLedgerReadOnly, read)
+	return s.useLedger(ctx, ledgerAddress.openReadOnly, read)
 }
 
-func (s *Service) useLedger(ctx context.Context, open func(context.Context) (*ledger.Ledger, error), use func(*ledger.Ledger, string) error) error {
-	dir, err := s.ledgerDir()
+func (s *Service) useLedger(ctx context.Context, open func(ledgerAddress, context.Context) (*ledger.Ledger, error), use func(*ledger.Ledger, string) error) error {
+	address, err := s.findLedger()
 	if err != nil {
 		return err
 	}
-	l, err := open(ctx)
+	l, err := open(address, ctx)
 	if err != nil {
 		return err
 	}
 	defer s.closeLedger(l)
-	return classifyLedgerError(use(l, dir))
+	return classifyLedgerError(use(l, address.String()))
 }
 
 // LedgerHead identifies the content of a ledger by the length and the last hash of its
@@ -181,18 +223,15 @@ func (s *Service) VerifyLedger(ctx context.Context) (result LedgerHead, err erro
 // Acceptance is the result of [Service.AcceptLedger].
 type Acceptance struct {
 	Accepted bool   `json:"accepted"` // false if there was nothing to accept
-	Ledger   string `json:"ledger"`   // the ledger's directory
+	Ledger   string `json:"ledger"`   // the ledger's directory or database
 }
 
 // AcceptLedger records that the operator accepts the ledger in its current state,
 // after it was lost, moved or restored from a copy. It writes nothing if the ledger
 // is consistent, and it never creates one.
 func (s *Service) AcceptLedger(ctx context.Context, reason string) (result Acceptance, err error) {
-	if result.Ledger, err = s.ledgerDir(); err != nil {
+	if err := s.requireLedger(ctx); err != nil {
 		return result, err
-	}
-	if _, err := os.Stat(filepath.Join(result.Ledger, ledger.FileName)); errors.Is(err, fs.ErrNotExist) {
-		return result, noLedgerError(result.Ledger)
 	}
 	config, err := s.LoadConfig()
 	if err != nil {
@@ -202,7 +241,8 @@ func (s *Service) AcceptLedger(ctx context.Context, reason string) (result Accep
 	if err != nil {
 		return result, err
 	}
-	err = s.updateLedger(ctx, func(l *ledger.Ledger, _ string) (err error) {
+	err = s.updateLedger(ctx, func(l *ledger.Ledger, location string) (err error) {
+		result.Ledger = location
 		if result.Accepted, err = needsAcceptance(ctx, l, stores); err != nil || !result.Accepted {
 			return err
 		}

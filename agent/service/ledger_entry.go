@@ -88,7 +88,7 @@ func (t entryTarget) readInventory(ctx context.Context, l *ledger.Ledger) (recov
 // Receipt tells the operator in which ledger a hold or note was recorded, and warns if
 // the entry may not have the intended effect.
 type Receipt struct {
-	Ledger   string   `json:"ledger"` // directory
+	Ledger   string   `json:"ledger"` // directory or database
 	Warnings []string `json:"warnings"`
 }
 

@@ -115,9 +115,8 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 		retainsLog := request.Kind == ledger.DataBackup || request.Kind == ledger.Replayed
 		check = entryCheck{segment: resolved.Notes[0].Segment, adviceIfMissing: "is the name right?", retainsLog: retainsLog}
 	}
-	dir, err := s.ledgerDir()
-	result.Receipt = target.checkEntry(ctx, l, dir, check)
-	return result, err
+	result.Receipt = target.checkEntry(ctx, l, l.Location(), check)
+	return result, nil
 }
 
 // noteSource implements [platform.NoteSource], which gives a platform's driver the data

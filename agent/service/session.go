@@ -61,6 +61,13 @@ func (s *Service) newTargetSession(ctx context.Context, config *policies.Configu
 	if sess.targets, err = s.resolveTargets(ctx, config, selection.Source, selection.Targets); err != nil {
 		return nil, err
 	}
+	selected := len(sess.targets.list)
+	if sess.targets, err = sess.targets.onThisHost(selection.Targets); err != nil {
+		return nil, err
+	}
+	if skipped := selected - len(sess.targets.list); skipped > 0 {
+		s.Log.Info("targets skipped: they are on other hosts", "count", skipped)
+	}
 	if sess.state.Stores, err = newStores(config, selection.NoRateLimit); err != nil {
 		return nil, err
 	}
