@@ -20,6 +20,7 @@ var serverURL = os.Getenv(serverURLEnv)
 // select tests, use -run 'TestPostgreSQL|TestHolds'.
 func TestPostgreSQL(t *testing.T) {
 	sqliteOnly(t)
+	t.Parallel()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	for _, name := range []string{"test.run", "test.short", "test.timeout"} {
 		cmd.Args = append(cmd.Args, "-"+name+"="+flag.Lookup(name).Value.String())

@@ -115,7 +115,7 @@ func TestDamagedHeadFile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "missing" {
-				sqliteOnly(t) // see TestRestoredDatabase
+				sqliteOnly(t) // a host may join a shared ledger without a head file
 			}
 			l, dir := populatedLedger(t)
 			path := filepath.Join(dir, headName())

@@ -76,7 +76,14 @@ func (l *Ledger) initializeShared(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return l.head.initialize(ctx, l)
+	if err := l.head.initialize(ctx, l); err != nil {
+		return err
+	}
+	// Tell the other hosts of a mismatch at once. Verify reports it on this host.
+	if err := l.updateHead(ctx); !errors.As(err, new(*IntegrityError)) {
+		return err
+	}
+	return nil
 }
 
 // checkLocalLedgerUnused returns an error if dir has an SQLite ledger with entries that

@@ -118,7 +118,7 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 			must(t, err)
 		}, "the row is missing"},
 		{"missing head", func(t *testing.T, _ *Ledger, dir string) {
-			sqliteOnly(t) // see TestRestoredDatabase
+			sqliteOnly(t) // a host may join a shared ledger without a head file
 			must(t, os.Remove(filepath.Join(dir, headName())))
 		}, "head file is missing"},
 		{"invalid head", func(t *testing.T, _ *Ledger, dir string) {

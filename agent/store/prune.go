@@ -97,10 +97,11 @@ func describeRange(r recovery.RequiredRange) string {
 // Prune removes the copies that [PlanPrune] selects, oldest first. It stops at the first
 // failure, so the remaining copies have no gap. The required ranges must be up to date,
 // because an operator may have registered an older backup, which needs more of the log.
+// check is called before each removal, and its error ends the prune.
 //
 // Each copy is described by a manifest file. If any manifest is unreadable, Prune removes
 // nothing, because that manifest could describe any segment.
-func (r *Repository) Prune(ctx context.Context, queueManager string, end EndFunc, required ...recovery.RequiredRange) ([]PruneDecision, error) {
+func (r *Repository) Prune(ctx context.Context, queueManager string, end EndFunc, check func(context.Context) error, required ...recovery.RequiredRange) ([]PruneDecision, error) {
 	if queueManager == "" {
 		return nil, fmt.Errorf("store %s: pruning: no queue manager specified", r.name)
 	}
@@ -120,6 +121,9 @@ func (r *Repository) Prune(ctx context.Context, queueManager string, end EndFunc
 	for i := range decisions {
 		if !decisions[i].Eligible {
 			continue
+		}
+		if err := check(ctx); err != nil {
+			return decisions, err
 		}
 		if err := r.Remove(ctx, decisions[i].Entry.Copy); err != nil {
 			return decisions, err

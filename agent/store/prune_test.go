@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -187,7 +188,7 @@ func newStoreWithExtents(t *testing.T, numbers ...int) *Repository {
 func TestPrune(t *testing.T) {
 	repo := newStoreWithExtents(t, 9999997, 9999998, 9999999, 0, 1)
 	media := recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(3, 9999999)}
-	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(3, "1"), media)
+	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(3, "1"), context.Context.Err, media)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +201,7 @@ func TestPrune(t *testing.T) {
 	if len(copies) != 3 || len(errs) != 0 || len(globStore(t, repo, "*999999[78]*")) != 0 {
 		t.Errorf("List returned %+v, errors %v", copies, errs)
 	}
-	if _, err := repo.Prune(t.Context(), "", extentEnds(3, "1"), media); err == nil {
+	if _, err := repo.Prune(t.Context(), "", extentEnds(3, "1"), context.Context.Err, media); err == nil {
 		t.Error("an empty queue manager name was accepted")
 	}
 }
@@ -209,7 +210,7 @@ func TestPrune(t *testing.T) {
 func TestPruneBlockedByDamagedManifest(t *testing.T) {
 	repo := newStoreWithExtents(t, 1, 2, 3)
 	editFile(t, globStore(t, repo, "*S0000003*.json")[0], flipBit)
-	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 3)})
+	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), context.Context.Err, recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 3)})
 	if assertErrorIs(t, err, ErrBadManifest); len(eligibleNumbers(decisions)) != 2 {
 		t.Errorf("got decisions %+v, want two eligible copies", decisions)
 	}
@@ -233,7 +234,7 @@ func TestPruneStopsAtFirstFailure(t *testing.T) {
 		}
 		return nil
 	})
-	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 4)})
+	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), context.Context.Err, recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 4)})
 	if assertErrorIs(t, err, errInjected); !slices.Equal(eligibleNumbers(decisions), []int{1, 2, 3}) || !decisions[0].Removed || decisions[1].Removed || decisions[2].Removed {
 		t.Errorf("got decisions %+v, want extents 1 to 3 eligible and only extent 1 removed", decisions)
 	}

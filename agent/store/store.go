@@ -39,8 +39,9 @@ type Pruner interface {
 	// Entries is the same method as [Catalog.Entries].
 	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
 	// Prune removes the copies that [PlanPrune] selects and returns its decision on every
-	// copy. See PlanPrune for the arguments end and required.
-	Prune(ctx context.Context, queueManager string, end EndFunc, required ...recovery.RequiredRange) ([]PruneDecision, error)
+	// copy. See PlanPrune for the arguments end and required. check is called before each
+	// removal, and its error ends the prune.
+	Prune(ctx context.Context, queueManager string, end EndFunc, check func(context.Context) error, required ...recovery.RequiredRange) ([]PruneDecision, error)
 }
 
 // Local is a store whose content is on a file system of this machine.

@@ -17,7 +17,6 @@ var ErrUnavailable = errors.New("the ledger's database is not available")
 var adviceByCode = map[string]string{
 	"28":    `correct the user or password of "url" in the ledger block, or pg_hba.conf`,
 	"3D000": `create the database, or correct "url" in the ledger block`,
-	"3F000": `the user of "url" in the ledger block needs a schema in which it can create tables; see docs/postgresql.md`,
 	"42501": `grant the privilege to the user of "url" in the ledger block; see docs/postgresql.md`,
 	"42P07": `"url" in the ledger block must name a database or schema that only mqhk uses`,
 	"53100": "free some space on the database server",

@@ -153,8 +153,12 @@ func latestVersion() int {
 // schemaVersion returns the schema version, or an error for a later version than this
 // program's. It does not use goose, which would create the version table.
 func schemaVersion(ctx context.Context, db *sql.DB) (version int, err error) {
-	var exists bool
-	if err := db.QueryRowContext(ctx, "SELECT to_regclass(?) IS NOT NULL", versionTable).Scan(&exists); err != nil || !exists {
+	var hasSchema, hasTable bool
+	err = db.QueryRowContext(ctx, "SELECT current_schema() IS NOT NULL, to_regclass(?) IS NOT NULL", versionTable).Scan(&hasSchema, &hasTable)
+	switch {
+	case err == nil && !hasSchema:
+		return 0, errors.New(`the user of "url" in the ledger block needs a schema, but can use none in its search_path; see docs/postgresql.md`)
+	case err != nil || !hasTable:
 		return 0, err
 	}
 	if err := db.QueryRowContext(ctx, "SELECT coalesce(max(version_id), 0) FROM "+versionTable).Scan(&version); err != nil {

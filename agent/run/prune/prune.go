@@ -73,7 +73,7 @@ func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
 	}
 	leaseCtx, stop := lease.Context(ctx)
 	defer stop()
-	decisions, err := p.prune(leaseCtx)
+	decisions, err := p.prune(leaseCtx, lease)
 	outcome := operation.Applied
 	if err != nil {
 		outcome = operation.Failed
@@ -164,7 +164,7 @@ func (p *pruner) prunableStores() []store.Pruner {
 
 // prune deletes the copies that are not required. It records the planned deletions in the
 // ledger first, and their results afterwards.
-func (p *pruner) prune(ctx context.Context) ([]store.PruneDecision, error) {
+func (p *pruner) prune(ctx context.Context, lease *operation.Lease) ([]store.PruneDecision, error) {
 	ranges, locate, err := p.requiredRanges(ctx)
 	if err != nil {
 		return nil, err
@@ -182,7 +182,7 @@ func (p *pruner) prune(ctx context.Context) ([]store.PruneDecision, error) {
 	}
 	var all []store.PruneDecision
 	for _, backend := range p.prunableStores() {
-		decisions, pruneErr := backend.Prune(ctx, p.Target.Name, locate, ranges...)
+		decisions, pruneErr := backend.Prune(ctx, p.Target.Name, locate, lease.CheckQuickly, ranges...)
 		all = append(all, decisions...)
 		if pruneErr != nil {
 			err = errors.Join(err, pruneErr)
