@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -162,6 +163,9 @@ func (d *Daemon) configForRun(ctx context.Context, due agent.Task) (*loadedConfi
 		return nil, due, agent.ErrUnscheduled
 	}
 	task := loaded.tasks[i]
+	if due.Mode() != connect.Apply {
+		task.Schedule.Mode = due.Schedule.Mode // a run that was due as a dry run stays one
+	}
 	task.Targets = nil
 	for _, target := range due.Targets {
 		if j := slices.IndexFunc(loaded.tasks[i].Targets, func(t mq.Target) bool { return t.Name == target.Name }); j >= 0 {

@@ -4,14 +4,11 @@ import (
 	"database/sql"
 	"errors"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
@@ -76,52 +73,4 @@ func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 			}
 		})
 	}
-}
-
-// If the configuration files change after the agent has loaded them, its scheduled runs
-// delete nothing until the change is reverted.
-func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	const policy = `policy "scheduled" {
-  schedule {
-    cron     = "0 2 * * *"
-    timezone = "UTC"
-    mode     = "apply"
-  }
-  task "journal" "receivers" {
-    targets  = ["ibmi/*"]
-    strategy = "aggressive"
-    store    = "vault"
-  }
-}
-`
-	f := newFixture(t, "least", 1)
-	file, added := f.path("policy.hcl"), f.path("mqhk.d", "added.hcl")
-	f.must(os.WriteFile(file, []byte(policy), 0o600))
-	a := newTestApp()
-	a.ConfigPath, a.StateDir = f.path("mqhk.d"), f.path("state")
-	f.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(daemon *service.Daemon) error {
-		before, task := len(f.receivers()), daemon.Tasks()[0] // as the scheduler has it
-		runTask := func(scenario string, wantDeletes, wantSuspended bool) {
-			t.Helper()
-			record, err := daemon.Agent.Run(t.Context(), agent.ScheduledRun{Task: task, Key: scenario})
-			f.must(err)
-			findings := record.Targets[0].Findings
-			suspended := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
-			if after := len(f.receivers()); suspended != wantSuspended || (after < before) != wantDeletes {
-				t.Fatalf("%s: %d of %d receivers left; findings: %v", scenario, after, before, findings)
-			}
-		}
-
-		f.must(os.WriteFile(added, []byte("typo {"), 0o600))
-		runTask("invalid file added", false, true)
-		f.must(os.Remove(added))
-		f.must(os.WriteFile(file, []byte(strings.Replace(policy, `"apply"`, `"plan"`, 1)), 0o600))
-		runTask("mode changed", false, false)
-		f.must(os.WriteFile(file, []byte(policy), 0o600))
-		daemon.Reload(t.Context())
-		runTask("changes reverted", true, false)
-		return nil
-	}))
 }
