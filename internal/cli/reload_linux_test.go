@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -90,7 +91,7 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 // The agent process reloads on SIGHUP and when a file changes, and tells systemd.
 func TestAgentReloads(t *testing.T) {
 	skipIfShort(t)
-	socket := "@mqhk-test-" + t.TempDir() // abstract, as systemd's may be
+	socket := fmt.Sprintf("@mqhk-test-%d", os.Getpid()) // abstract, as systemd's may be
 	systemd, err := net.ListenPacket("unixgram", socket)
 	if err != nil {
 		t.Fatal(err)
