@@ -31,7 +31,7 @@ func TestCommand(t *testing.T) {
 	got := string(must(os.ReadFile(file)))
 	wantText(t, got, `{"schema":"mqhk.notification/v1","type":"test"`, "PAGER_ID=4711")
 	if strings.Contains(got, secret) {
-		t.Errorf("the command inherited a secret:\n%s", got)
+		t.Error("the command inherited MQHK_LEDGER_URL")
 	}
 	wantError(t, Test(t.Context(), shellChannel(t, `echo no >&2; echo pager >&2; exit 3`, "")), false, "exit status 3: no; pager")
 	wantError(t, Test(t.Context(), loadChannel(t, `kind = "command"`, fmt.Sprintf("command = [%q]", file+"-missing"))), true, `correct "command"`)
