@@ -78,7 +78,7 @@ func measureGroup(b *testing.B, binary string, g zos.Group, stateDir string) {
 		return elapsed, command.ProcessState.SysUsage().(*syscall.Rusage)
 	}
 	var peak memoryUsage
-	plan(func(pid int) func() { return watchMemory(pid, &peak) }) // measure memory in a separate run, because sampling takes time
+	plan(func(pid int) func() { return watchMemory(pid, 10*time.Millisecond, &peak) }) // measure memory in a separate run, because sampling takes time
 	noWatch := func(int) func() { return func() {} }
 	var wall, cpu float64
 	for b.Loop() {
@@ -109,11 +109,11 @@ func largestGroup(archives int) zos.Group {
 
 // watchMemory samples the memory of a process and its descendants until stop is called,
 // and stores the maximum in peak.
-func watchMemory(pid int, peak *memoryUsage) (stop func()) {
+func watchMemory(pid int, interval time.Duration, peak *memoryUsage) (stop func()) {
 	ended := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for tick := time.NewTicker(10 * time.Millisecond); ; {
+		for tick := time.NewTicker(interval); ; {
 			select {
 			case <-ended:
 				tick.Stop()
