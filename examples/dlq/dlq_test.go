@@ -15,7 +15,7 @@ import (
 
 // envNoSkip names an environment variable that CI sets. It makes a missing Python library
 // fail the tests instead of skipping them.
-const envNoSkip = "MQHK_EXAMPLES_NO_SKIP"
+const envNoSkip = "MQHK_NO_SKIP"
 
 // python is the interpreter named in the plugin's #! line.
 const python = "/usr/bin/python3"

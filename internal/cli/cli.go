@@ -45,6 +45,11 @@ func Execute(build cliutil.Build, args []string, stdout, stderr io.Writer) int {
 	return a.finish(err)
 }
 
+// Commands returns the command tree, for generating man pages and completions.
+func Commands() *cobra.Command {
+	return newApp(cliutil.Build{}, io.Discard, io.Discard).rootCommand()
+}
+
 // app is the state of one command line.
 type app struct {
 	*cliutil.App

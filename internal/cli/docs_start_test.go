@@ -57,7 +57,7 @@ func newSiteRunner(t *testing.T, page string) (runner *pageRunner, host *fakemq.
 	}
 	runner.run("mkdir -p -m 700 etc/mqhk var/lib/mqhk backup")
 	const alias = "mqhk --config etc/mqhk --state var/lib/mqhk "
-	paths := strings.NewReplacer("/usr/local/bin/", "", " /etc/", " etc/", " /var/", " var/", " /backup/", " backup/",
+	paths := strings.NewReplacer("/usr/bin/", "", " /etc/", " etc/", " /var/", " var/", " /backup/", " backup/",
 		"hold lift 40", "hold lift "+firstID(alias+"hold list"))
 	forHost := runner.rewrite
 	runner.rewrite = func(text string) string {
@@ -111,7 +111,11 @@ func TestGoingLivePage(t *testing.T) {
 	checkOldest("S0000112")
 
 	// The unit's command starts an agent in mode apply, without warnings. SIGTERM stops it.
-	agent := unitCommand.FindStringSubmatch(runner.page)[1]
+	unit, err := os.ReadFile("../../deploy/systemd/mqhk.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	agent := unitCommand.FindStringSubmatch(string(unit))[1]
 	runner.run(agent + " 2> agent.log & until grep -qs 'agent started' agent.log || ! kill -0 $!; do sleep 0.1; done; " +
 		"kill $! && wait $! && grep 'task=extents.*mode=apply' agent.log")
 	runner.run("! grep WRN agent.log")
