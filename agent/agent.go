@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // DefaultStopTimeout is how long a stopping agent waits for runs to end. It is below
@@ -38,6 +39,9 @@ type Agent struct {
 	// OnResult is called after each run, possibly concurrently, but not for an attempt that
 	// is retried. It must not block.
 	OnResult func(Result)
+	// UsedPercent returns the usage of the file system or ASP that holds a target's log. It
+	// is called, possibly concurrently, only for tasks with a trigger.
+	UsedPercent func(context.Context, mq.Target) (int, error)
 	// Reloads delivers lists of tasks that replace Tasks.
 	Reloads <-chan []Task
 }
@@ -114,7 +118,7 @@ func (h *handler) loadEntries(ctx context.Context) ([]schedule.Entry, error) {
 		}
 		entry := t.entry()
 		entry.Last = last
-		entries = append(entries, entry)
+		entries = append(append(entries, entry), t.triggerEntries()...)
 	}
 	return entries, nil
 }
@@ -133,7 +137,7 @@ func (h *handler) forwardReloads(ctx context.Context, updates chan<- []schedule.
 		var entries []schedule.Entry
 		for _, t := range tasks {
 			if len(t.Targets) > 0 {
-				entries = append(entries, t.entry())
+				entries = append(append(entries, t.entry()), t.triggerEntries()...)
 			}
 		}
 		select {
@@ -154,6 +158,9 @@ type ScheduledRun struct {
 	Late time.Duration
 	// Coalesced is the number of earlier missed runs that this run replaces.
 	Coalesced int
+	// Trigger says why the run starts ahead of its schedule, if it does. Key and At are then
+	// those of the check.
+	Trigger string
 	// Batch is shared by the task's runs at this time, on all its targets.
 	Batch *run.Batch
 	// WillRetry is set if the run is repeated after a failure; see [run.Options].

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,4 +75,21 @@ func CheckBlackouts(s policies.Schedule) error {
 		return nil
 	}
 	return fmt.Errorf("every run of cron = %q is in a blackout window, such as %s; change cron or the window", s.Cron, window)
+}
+
+// skipInBlackout reports whether a blackout window prevents a job from starting now, and if so
+// records it as missed. A triggered run is simply dropped.
+func (h *handler) skipInBlackout(ctx context.Context, j *job) bool {
+	window, inBlackout := blackoutOf(h.task(j.id().task).Schedule, j.batch.At, h.Clock.Now())
+	if !inBlackout {
+		return false
+	}
+	h.Log.Log(ctx, j.batch.routineLevel(), "run skipped: blackout window", append(j.logAttrs(), "window", window.String())...)
+	h.mu.Lock()
+	j.batch.outcomes["blackout"]++
+	h.mu.Unlock()
+	if j.batch.Trigger == "" {
+		h.recordJobsMissed(ctx, []*job{j}, "blackout "+window.String())
+	}
+	return true
 }

@@ -34,13 +34,15 @@ const (
 type handler struct {
 	*Agent
 	slots         *semaphore.Weighted // see maxParallelRuns
+	checkSlots    *semaphore.Weighted // the same for the checks of triggers, which must not delay runs
 	pendingWrites sync.WaitGroup      // goroutines that record skipped runs in the ledger
 
 	mu            sync.Mutex
-	tasks         map[string]Task                // by task name; the latest version of each
+	tasks         map[string]Task                // by name of the schedule entry; the latest version of each
 	targetLocks   map[string]*semaphore.Weighted // by target name: held during a run in apply mode
 	active        map[taskOnTarget]*job          // the jobs that are executing or waiting to
-	skipsRecorded map[string]chan struct{}       // by task name: closed when the task's skipped runs are in the ledger
+	triggers      map[taskOnTarget]*triggerState
+	skipsRecorded map[string]chan struct{} // by task name: closed when the task's skipped runs are in the ledger
 }
 
 type taskOnTarget struct{ task, target string }
@@ -76,15 +78,19 @@ func (j *job) scheduled() ScheduledRun {
 
 func (j *job) ledgerRun() ledger.ScheduledRun {
 	id := j.id()
+	if j.batch.Trigger != "" {
+		id.task = run.TriggeredName(id.task)
+	}
 	return ledger.ScheduledRun{Target: id.target, Task: id.task, Policy: j.batch.Task.Policy.Name, Key: j.batch.Key}
 }
 
 func newHandler(a *Agent) *handler {
 	h := &handler{
-		Agent: a, slots: semaphore.NewWeighted(maxParallelRuns),
+		Agent: a, slots: semaphore.NewWeighted(maxParallelRuns), checkSlots: semaphore.NewWeighted(maxParallelRuns),
 		tasks:         make(map[string]Task),
 		targetLocks:   make(map[string]*semaphore.Weighted),
 		active:        make(map[taskOnTarget]*job),
+		triggers:      make(map[taskOnTarget]*triggerState),
 		skipsRecorded: make(map[string]chan struct{}),
 	}
 	h.addTasks(a.Tasks)
@@ -97,7 +103,7 @@ func (h *handler) addTasks(tasks []Task) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, t := range tasks {
-		h.tasks[t.Name()] = t
+		h.tasks[t.Name()], h.tasks[run.TriggeredName(t.Name())] = t, t
 		for _, target := range t.Targets {
 			if h.targetLocks[target.Name] == nil {
 				h.targetLocks[target.Name] = semaphore.NewWeighted(1)
@@ -135,9 +141,13 @@ func (h *handler) activeRuns() []string {
 	return runs
 }
 
-// Fire executes the task due.Entry on its targets.
+// Fire executes the task due.Entry on its targets, or checks its trigger.
 func (h *handler) Fire(ctx context.Context, due schedule.Due) {
-	h.dispatch(ctx, h.task(due.Entry).newScheduledRun(due, h.Clock.Now()))
+	if t := h.task(due.Entry); due.Entry == t.Name() {
+		h.dispatch(ctx, t.newScheduledRun(due, h.Clock.Now()))
+	} else {
+		h.checkTrigger(ctx, t, due.Occurrence)
+	}
 }
 
 // dispatch executes a run on each target of scheduled.Task, and returns when all have
@@ -148,13 +158,13 @@ func (h *handler) dispatch(ctx context.Context, scheduled ScheduledRun) {
 	ready, overlapped := h.admit(b)
 	if len(overlapped) > 0 {
 		h.logOverlapped(overlapped)
-		h.pendingWrites.Go(func() { h.recordOverlapped(ctx, overlapped, string(schedule.Overlapped)) })
+		h.pendingWrites.Go(func() { h.recordJobsMissed(ctx, overlapped, string(schedule.Overlapped)) })
 	}
 	h.waitForSkips(ctx, scheduled.Task.Name())
 	for _, j := range ready {
 		// Waiting here keeps a large fleet from having a goroutine for each target. After
 		// cancellation there is no slot, and the job ends without an attempt.
-		j.releaseSlot, _ = h.acquireSlot(ctx)
+		j.releaseSlot, _ = acquireSlot(ctx, h.slots)
 		if h.Clock.Simulated || j.releaseSlot == nil {
 			h.execute(ctx, j)
 		} else {
@@ -171,7 +181,7 @@ func (h *handler) dispatch(ctx context.Context, scheduled ScheduledRun) {
 // admit creates the jobs of a batch and returns those that can start. If the task's previous
 // job on a target has not ended, the new job is queued or overlapped. The queue holds one
 // job, so that a slow target does not build up a backlog; a job that is replaced there is
-// overlapped too.
+// overlapped too. A triggered job is dropped instead, and a scheduled one queues behind it.
 func (h *handler) admit(b *batch) (ready, overlapped []*job) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -180,7 +190,9 @@ func (h *handler) admit(b *batch) (ready, overlapped []*job) {
 		switch previous := h.active[j.id()]; {
 		case previous == nil:
 			h.active[j.id()], ready = j, append(ready, j)
-		case b.Task.Schedule.Overlap != policies.QueueRun && !previous.blocked:
+		case b.Trigger != "":
+			continue
+		case b.Task.Schedule.Overlap != policies.QueueRun && !previous.blocked && previous.batch.Trigger == "":
 			overlapped = append(overlapped, j)
 			continue
 		default:
@@ -228,11 +240,11 @@ func (h *handler) execute(ctx context.Context, j *job) {
 }
 
 // acquireSlot waits until fewer than maxParallelRuns runs count as executing.
-func (h *handler) acquireSlot(ctx context.Context) (release func(), err error) {
-	if err := h.slots.Acquire(ctx, 1); err != nil {
+func acquireSlot(ctx context.Context, slots *semaphore.Weighted) (release func(), err error) {
+	if err := slots.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	releaseOnce := sync.OnceFunc(func() { h.slots.Release(1) })
+	releaseOnce := sync.OnceFunc(func() { slots.Release(1) })
 	timer := time.AfterFunc(slowRun, releaseOnce)
 	return func() {
 		timer.Stop()
@@ -261,7 +273,7 @@ func (h *handler) acquire(ctx context.Context, j *job) (release func(), err erro
 		unlock = func() { lock.Release(1) }
 	}
 	if releaseSlot == nil {
-		if releaseSlot, err = h.acquireSlot(ctx); err != nil {
+		if releaseSlot, err = acquireSlot(ctx, h.slots); err != nil {
 			unlock()
 			return nil, err
 		}

@@ -93,8 +93,12 @@ func (r *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Re
 	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = r.name+scheduled.Key, scheduled.Key, run.Skipped
 	var leases []*ledger.Lease
 	for _, target := range scheduled.Task.Targets {
+		name := scheduled.Task.Name()
+		if scheduled.Trigger != "" {
+			name = run.TriggeredName(name)
+		}
 		lease, err := r.db.Claim(context.WithoutCancel(ctx), ledger.ScheduledRun{
-			Target: target.Name, Task: scheduled.Task.Name(), Policy: scheduled.Task.Policy.Name, Key: scheduled.Key, Holder: cmp.Or(r.name, "test"), TTL: max(LeaseTTL, 2*r.duration),
+			Target: target.Name, Task: name, Policy: scheduled.Task.Policy.Name, Key: scheduled.Key, Holder: cmp.Or(r.name, "test"), TTL: max(LeaseTTL, 2*r.duration),
 		})
 		var held *ledger.LeaseHeldError
 		switch {

@@ -82,6 +82,9 @@ const maxRecordedSkips = 100
 // [handler.waitForSkips]), so the task's newest ledger row is always its newest run.
 func (h *handler) OnSkip(skipped schedule.Skipped) {
 	t := h.task(skipped.Entry)
+	if skipped.Entry != t.Name() {
+		return // checks of a trigger
+	}
 	first, last := skipped.Occurrences[0], skipped.Occurrences[len(skipped.Occurrences)-1]
 	h.Log.Warn("scheduled runs skipped", append(t.logAttrs(), "why", string(skipped.Reason), "firings", len(skipped.Occurrences), "and_before", skipped.Truncated, "first", first.Key, "last", last.Key)...)
 	h.mu.Lock()
@@ -140,10 +143,10 @@ func (h *handler) waitForSkips(ctx context.Context, taskName string) {
 	}
 }
 
-// recordOverlapped records jobs as missed. That does not change the row of a run that another
+// recordJobsMissed records jobs as missed. That does not change the row of a run that another
 // agent has claimed. If the ledger is unavailable, it keeps trying until ctx is cancelled or
 // for ledgerOutageLimit.
-func (h *handler) recordOverlapped(ctx context.Context, jobs []*job, reason string) {
+func (h *handler) recordJobsMissed(ctx context.Context, jobs []*job, reason string) {
 	polls, start := newBackOff(firstPollDelay, maxPollDelay), h.Clock.Now()
 	for len(jobs) > 0 {
 		switch err := h.Ledger.RecordMissed(context.WithoutCancel(ctx), jobs[0].ledgerRun(), reason); {

@@ -106,7 +106,7 @@ func warningCodes(rec record.Record) string {
 func (h *handler) logResult(ctx context.Context, routine slog.Level, result Result) {
 	scheduled := result.Scheduled
 	level, message := result.logMessage()
-	if level == slog.LevelInfo && !run.Attempted(result.Record) {
+	if level == slog.LevelInfo && !run.Attempted(result.Record) && scheduled.Trigger == "" {
 		level = routine
 	}
 	attrs := append(scheduled.Task.logAttrs(), "run", result.Record.Run.ID, "key", scheduled.Key, "mode", scheduled.Task.modeName(),
@@ -117,6 +117,9 @@ func (h *handler) logResult(ctx context.Context, routine slog.Level, result Resu
 	}
 	if codes := warningCodes(result.Record); result.Record.Run.Outcome == run.Partial && codes != "" {
 		attrs = append(attrs, "warnings", codes)
+	}
+	if scheduled.Trigger != "" {
+		attrs = append(attrs, "trigger", scheduled.Trigger)
 	}
 	if scheduled.Late > 0 {
 		attrs = append(attrs, "late", scheduled.Late)
@@ -167,6 +170,11 @@ func (a *Agent) logSchedules(ctx context.Context, message string, tasks []Task) 
 		level := slog.LevelInfo
 		if warning := t.parsed.Warnings(a.Clock.Now()); warning != "" {
 			level, attrs = slog.LevelWarn, append(attrs, "warning", warning, "at", t.Schedule.At.String())
+		}
+		if len(t.triggerEntries()) > 0 {
+			attrs = append(attrs, "trigger", t.trigger().String())
+		} else if t.trigger() != nil {
+			log.Warn("trigger has no effect: the task matches only z/OS targets, which have no log file system or ASP", "at", t.trigger().At.String())
 		}
 		log.Log(ctx, level, "task scheduled", attrs...)
 		scheduled++

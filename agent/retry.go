@@ -59,7 +59,7 @@ func (h *handler) complete(ctx context.Context, j *job) {
 		case h.Clock.Simulated: // leases expire in real time, so waiting would not help
 			h.report(ctx, j, result)
 			if locked >= 0 {
-				h.recordOverlapped(ctx, []*job{j}, fmt.Sprintf("%s: %.200s", schedule.Overlapped, result.Record.Run.Skipped[locked].Reason))
+				h.recordJobsMissed(ctx, []*job{j}, fmt.Sprintf("%s: %.200s", schedule.Overlapped, result.Record.Run.Skipped[locked].Reason))
 			}
 			return
 		case locked >= 0:
@@ -109,6 +109,10 @@ func (h *handler) isUnfinished(ctx context.Context, j *job, result Result) bool 
 func (h *handler) attemptWithRetries(ctx context.Context, j *job) (Result, bool) {
 	unlock, err := h.acquire(ctx, j)
 	if err != nil {
+		return Result{}, false
+	}
+	if h.skipInBlackout(ctx, j) {
+		unlock()
 		return Result{}, false
 	}
 	scheduled := j.scheduled()

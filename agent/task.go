@@ -23,6 +23,8 @@ type Task struct {
 	Policy   policies.Policy   // contains only this task
 	Schedule policies.Schedule // the task's schedule, or else the policy's
 	Targets  []mq.Target       // matching targets; if there are none, the task never runs
+	// StoreTask is set if the task verifies or prunes stores. The task in Policy then has no plugin.
+	StoreTask *policies.StoreTask
 
 	parsed        schedule.Schedule // the parsed cron expression and time zone of Schedule
 	warnUnmatched bool              // see [policies.Policy.UnmatchedTasks]
@@ -38,13 +40,16 @@ func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 	definedAt := make(map[string]policies.Position)
 	matched := false
 	for _, p := range policyList {
-		for _, t := range p.Tasks {
+		for i, t := range p.AllTasks() {
 			task, ok, err := newTask(p, t, targets)
 			switch {
 			case err != nil:
 				return nil, err
 			case !ok:
 				continue
+			}
+			if i >= len(p.Tasks) {
+				task.StoreTask = &p.StoreTasks[i-len(p.Tasks)]
 			}
 			if first, isDuplicate := definedAt[task.Name()]; isDuplicate {
 				return nil, fmt.Errorf("%s: duplicate task %s, also defined at %s: scheduled tasks need unique names", t.At, task.Name(), first)

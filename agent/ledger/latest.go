@@ -26,7 +26,7 @@ func (l *Ledger) LastSeq(ctx context.Context) (int64, error) {
 // observe the target.
 func (l *Ledger) LatestRuns(ctx context.Context, upTo int64) ([]int64, error) {
 	return l.querySeqs(ctx, `SELECT DISTINCT max(r.ended) FROM run r JOIN run_target t ON t.run = r.id
-		WHERE r.ended <> 0 AND r.ended <= ? AND r.mode IN ('plan', 'apply')
+		WHERE r.ended <> 0 AND r.ended <= ? AND r.mode IN ('plan', 'apply', 'verify', 'prune')
 		GROUP BY t.target, t.policy, t.task, r.mode, r.dry, t.good, t.observed <> 0 ORDER BY 1`, upTo)
 }
 

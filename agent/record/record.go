@@ -49,6 +49,8 @@ type Run struct {
 	// Key identifies the scheduled run by its due time, and is empty for a manual run.
 	Key  string `json:"key,omitempty"`
 	Late bool   `json:"late,omitempty"` // the run catches up on a missed scheduled run
+	// Trigger says why the run started ahead of its schedule, if it did. Key is then the time of the check.
+	Trigger string `json:"trigger,omitempty"`
 	// Skipped lists the tasks that another agent had locked or already run.
 	Skipped []Skipped `json:"skipped,omitempty"`
 	// Plan identifies the saved plan that was applied, if any.

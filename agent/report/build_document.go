@@ -19,6 +19,16 @@ func buildDocument(rec record.Record, options Options) document {
 	if isOperation(rec.Run) {
 		text, _ := operationSummary(rec)
 		d.addParagraph(plain(strings.ToUpper(rec.Run.Mode) + ": " + text))
+		if rec.Run.Key != "" { // a store task, which has no segments or recovery points
+			for _, plan := range rec.Targets {
+				d.addTable(operationTable(plan))
+				if plan.Error != "" {
+					d.addParagraph(plain("Failed: " + plan.Error))
+				}
+			}
+			addRunInfo(&d, rec.Run, options)
+			return d
+		}
 		addDetails(&d, rec, options)
 		return d
 	}
@@ -168,6 +178,9 @@ func addRunInfo(d *document, run record.Run, options Options) {
 			due += ", late: catching up on a missed run"
 		}
 		triggerRows = append(triggerRows, row("due", due))
+	}
+	if run.Trigger != "" {
+		triggerRows = append(triggerRows, row("triggered", run.Trigger))
 	}
 	if run.Plan != "" {
 		triggerRows = append(triggerRows, row("saved plan", run.Plan))

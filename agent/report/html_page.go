@@ -126,7 +126,9 @@ func newHTMLPage(rec record.Record, options Options) (*htmlPage, []*htmlTarget) 
 	return p, targets
 }
 
-func isOperation(run record.Run) bool { return run.Mode == "restore" || run.Mode == "prune" }
+func isOperation(run record.Run) bool {
+	return run.Mode == "restore" || run.Mode == "prune" || run.Mode == "verify"
+}
 
 func capitalize(text string) string {
 	_, size := utf8.DecodeRuneInString(text)
@@ -262,8 +264,11 @@ func recoveryFigure(targets []*htmlTarget) keyFigure {
 	}
 }
 
-// operationSummary returns the outcome and figures of a restore or prune.
+// operationSummary returns the outcome and figures of a restore, prune or verification.
 func operationSummary(rec record.Record) (string, []keyFigure) {
+	if rec.Run.Mode == "verify" {
+		return verificationSummary(rec), nil
+	}
 	var done, skipped, failed int
 	for _, target := range rec.Targets {
 		for _, action := range target.Actions {
@@ -284,10 +289,27 @@ func operationSummary(rec record.Record) (string, []keyFigure) {
 	text := fmt.Sprintf("Restored %d of %s.", done, humanize.Count(done+skipped+failed, noun))
 	if rec.Run.Mode == "prune" {
 		text = fmt.Sprintf("Deleted %d of %s from the store.", done, humanize.Count(done+skipped+failed, "archived copy"))
+		if rec.DryRun {
+			text = fmt.Sprintf("Dry run: %s eligible for deletion from the store.", humanize.Count(skipped, "archived copy"))
+		}
 	}
 	return text, []keyFigure{
 		{Label: "Done", Value: strconv.Itoa(done)},
 		{Label: "Skipped or not started", Value: strconv.Itoa(skipped)},
 		{Label: "Failed or unknown", Value: strconv.Itoa(failed)},
 	}
+}
+
+// verificationSummary returns the result of verifying the copies in the stores.
+func verificationSummary(rec record.Record) string {
+	var parts []string
+	for _, target := range rec.Targets {
+		for _, store := range target.Objects {
+			parts = append(parts, fmt.Sprintf("Store %s has %s of %s.", store.Name, store.Reason, target.Name))
+		}
+		if target.Error != "" {
+			parts = append(parts, "Verification failed.")
+		}
+	}
+	return cmp.Or(strings.Join(parts, " "), "The stores have no copies of this target.")
 }

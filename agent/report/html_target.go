@@ -205,15 +205,20 @@ func alternativeLogs(g summary.Group, spec record.Chart) (logs []chart.Log) {
 
 // operationTask lists the actions of a restore or prune.
 func operationTask(plan record.Target) htmlTask {
+	var d document
+	d.addTable(operationTable(plan))
+	addFindings(&d, plan, Options{})
+	return htmlTask{Title: "Actions", Blocks: newHTMLBlocks(d)}
+}
+
+// operationTable lists the actions of a restore or prune.
+func operationTable(plan record.Target) table {
 	t := table{header: []string{"object", "outcome", "reason", "evidence"}}
 	for _, a := range plan.Actions {
 		state := summary.Outcome(a)
 		t.rows = append(t.rows, []cell{plain(a.Object), styled(outcomeTone(state), string(state)), plain(a.Reason), plain(a.Evidence)})
 	}
-	var d document
-	d.addTable(t)
-	addFindings(&d, plan, Options{})
-	return htmlTask{Title: "Actions", Blocks: newHTMLBlocks(d)}
+	return t
 }
 
 // objectTables returns the tables of coupling facility backups and of shared message data

@@ -66,6 +66,8 @@ type Options struct {
 	// WillRetry is set if the caller repeats the scheduled run after a failure for which
 	// [Retryable] is true. The ledger then does not record the run as completed.
 	WillRetry bool
+	// Trigger says why a run with a Key starts ahead of its schedule; see [TriggeredName].
+	Trigger string
 	// By describes the host and process that perform the run, for display.
 	By string
 	// Lease is how long the run's lease on a target lasts without renewal. A lease is a

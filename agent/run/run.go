@@ -178,6 +178,10 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	return jobs, nil
 }
 
+// TriggeredName returns the name under which the triggered runs of a task are claimed. They
+// are kept apart from its scheduled runs, from which an agent learns what it has missed.
+func TriggeredName(task string) string { return task + " (triggered)" }
+
 // leaseJobs acquires a lease for each job, and returns the leased jobs and their leases.
 // A job is recorded as skipped if another agent holds its lease or its scheduled run has
 // already taken place.
@@ -185,7 +189,11 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job, rec *record.Record) 
 	var leased []job
 	var leases []*operation.Lease
 	for _, j := range jobs {
-		lease, err := r.Env().AcquireLease(ctx, ledger.ScheduledRun{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key})
+		claim := ledger.ScheduledRun{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key}
+		if r.Trigger != "" {
+			claim.Task = TriggeredName(claim.Task)
+		}
+		lease, err := r.Env().AcquireLease(ctx, claim)
 		var held *ledger.LeaseHeldError
 		switch {
 		case errors.As(err, &held):

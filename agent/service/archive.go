@@ -74,6 +74,15 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList
 	if err != nil {
 		return CopyList{}, err
 	}
+	list, err := s.verifyContents(ctx, &contents)
+	if err == nil {
+		s.updateAlarms(ctx, contents.verificationAlarms(filter.Store))
+	}
+	return list, err
+}
+
+// verifyContents verifies each copy, and adds the failures to the problems of contents.
+func (s *Service) verifyContents(ctx context.Context, contents *storeContents) (CopyList, error) {
 	list := contents.newCopyList()
 	list.Damaged = len(list.Problems) > 0
 	var total int64
@@ -97,7 +106,6 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList
 		list.Copies = append(list.Copies, e.toCopy(err))
 		contents.addProblem(e.catalog.Name(), e.Manifest.QueueManager, err)
 	}
-	s.recordVerification(ctx, filter.Store, contents)
 	return list, nil
 }
 
@@ -105,22 +113,21 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList
 // in the ledger.
 const verifyCommand = "archive verify"
 
-// recordVerification updates the alarms, which are the failures that the ledger keeps for
-// [Service.Status]. It clears earlier verification alarms for the stores and targets just
+// verificationAlarms clears earlier verification alarms for the stores and targets just
 // verified, and raises one for the first problem of each target and store.
-func (s *Service) recordVerification(ctx context.Context, storeFilter string, contents storeContents) {
+func (c *storeContents) verificationAlarms(storeFilter string) alarmUpdate {
 	var raised []ledger.Alarm
-	for _, p := range contents.problems {
+	for _, p := range c.problems {
 		if !slices.ContainsFunc(raised, func(r ledger.Alarm) bool { return r.Target == p.Target && r.Store == p.Store }) {
 			raised = append(raised, p)
 		}
 	}
-	allTargets := contents.targets[0] == anyTarget
+	allTargets := c.targets[0] == anyTarget
 	wasVerified := func(old ledger.Alarm) bool {
 		return old.Command == verifyCommand && (storeFilter == "" || old.Store == storeFilter) &&
-			(allTargets || slices.Contains(contents.targets, old.Target))
+			(allTargets || slices.Contains(c.targets, old.Target))
 	}
-	s.updateAlarms(ctx, wasVerified, raised)
+	return alarmUpdate{wasVerified, raised}
 }
 
 // storeEntry is a copy and the store that holds it.
@@ -210,21 +217,36 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 	}
 	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
 	defer s.closeLedger(state.Ledger)
+	checkExists := func(catalog store.Catalog) error {
+		if !mustExist {
+			return nil
+		}
+		absentErr := catalog.CheckExists("")
+		if absentErr == nil || state.Ledger == nil || filter.Store != "" {
+			return absentErr
+		}
+		if state.CheckStore(ctx, catalog.Name(), anyTarget) == nil {
+			s.Log.Warn("store not verified: the ledger records no copy in it", "store", catalog.Name(), "err", absentErr)
+		}
+		return nil
+	}
+	err = s.listCopies(ctx, &contents, state, storeNames, checkExists)
+	return contents, err
+}
+
+// listCopies adds to contents the copies of its targets in the named stores. A missing
+// store is a problem if the ledger shows that it has been used, or if the optional
+// checkExists returns an error.
+func (s *Service) listCopies(ctx context.Context, contents *storeContents, state run.AgentState, storeNames []string, checkExists func(store.Catalog) error) error {
 	for _, name := range storeNames {
-		catalog, ok := stores[name].(store.Catalog)
+		catalog, ok := state.Stores[name].(store.Catalog)
 		if !ok {
 			s.Log.Info("cannot list an external store: the site manages its copies", "store", name)
 			continue
 		}
 		var absentErr error
-		if mustExist {
-			absentErr = catalog.CheckExists("")
-		}
-		if absentErr != nil && state.Ledger != nil && filter.Store == "" {
-			if state.CheckStore(ctx, name, anyTarget) == nil {
-				s.Log.Warn("store not verified: the ledger records no copy in it", "store", name, "err", absentErr)
-			}
-			absentErr = nil
+		if checkExists != nil {
+			absentErr = checkExists(catalog)
 		}
 		for _, target := range contents.targets {
 			contents.addProblem(name, target, cmp.Or(state.CheckStore(ctx, name, target), absentErr))
@@ -237,7 +259,7 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 		}
 	}
 	sortOldestFirst(contents.entries)
-	return contents, ctx.Err()
+	return ctx.Err()
 }
 
 // sortOldestFirst sorts copies in the order in which their segments were written.

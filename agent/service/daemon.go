@@ -83,6 +83,7 @@ func (s *Service) withDaemon(ctx context.Context, selection Selection, check fun
 	d.loaded.Store(loaded)
 	d.Agent = &agent.Agent{
 		Tasks: loaded.tasks, Reloads: d.reloadedTasks, Ledger: d.ledger, Run: d.runScheduled, Log: s.Log, Clock: schedule.SystemClock(),
+		UsedPercent: d.usedPercent,
 		OnResult: func(result agent.Result) {
 			for _, notify := range d.onResult {
 				notify(result)
@@ -171,6 +172,9 @@ func (d *Daemon) runScheduled(ctx context.Context, scheduled agent.ScheduledRun)
 	if err != nil {
 		return record.Record{}, err
 	}
+	if _, inBlackout := task.Schedule.BlackoutAt(scheduled.At); inBlackout { // the window has just been added
+		return record.Record{}, agent.ErrUnscheduled
+	}
 	sess := *loaded.session // a copy, because other runs use it concurrently
 	sess.policies, sess.targets = []policies.Policy{task.Policy}, sess.targets.only(task.Targets[0], sess.state)
 	options, err := sess.runOptions(task.Mode())
@@ -179,9 +183,12 @@ func (d *Daemon) runScheduled(ctx context.Context, scheduled agent.ScheduledRun)
 	}
 	options.CheckConfig = func() error { return loaded.checkDeletions(task) }
 	options.Batch, options.WillRetry = scheduled.Batch, scheduled.WillRetry
-	options.Key = scheduled.Key
+	options.Key, options.Trigger = scheduled.Key, scheduled.Trigger
 	options.Late = scheduled.Late > 0
 	options.Lease = agent.LeaseTTL
 	options.By = fmt.Sprintf("%s, agent %d", currentUser(), os.Getpid())
+	if task.StoreTask != nil {
+		return sess.runStoreTask(ctx, task, options)
+	}
 	return run.Run(ctx, options)
 }

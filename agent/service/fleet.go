@@ -200,7 +200,8 @@ func (f *Fleet) readPending(ctx context.Context) error {
 		case errors.Is(err, ledger.ErrNoRun): // one damaged record must not hide all later runs
 		case err != nil:
 			return err
-		case rec.Run.Mode == string(policies.Plan) || rec.Run.Mode == string(policies.Apply):
+		case rec.Run.Mode == string(policies.Plan) || rec.Run.Mode == string(policies.Apply) ||
+			rec.Run.Key != "": // a scheduled store task
 			f.add(rec)
 		}
 	}

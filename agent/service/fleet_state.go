@@ -123,7 +123,7 @@ type taskResults struct {
 func (r *taskResults) add(rec record.Record, t record.Target) {
 	last := newFleetRun(rec, t)
 	r.last = last
-	isApply := last.Mode == string(policies.Apply)
+	isApply := last.Mode == string(policies.Apply) || last.Mode == string(policies.PruneStore) && !rec.DryRun
 	if isApply && t.Failure != run.FailedInterrupted {
 		r.applyError = last.Error
 	}

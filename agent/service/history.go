@@ -40,7 +40,8 @@ type RunSummary struct {
 	Host     string        `json:"host"`
 	Policies []string      `json:"policies"`
 	Targets  []string      `json:"targets"`
-	Totals   record.Totals `json:"totals"` // what was planned
+	Totals   record.Totals `json:"totals"`            // what was planned
+	Trigger  string        `json:"trigger,omitempty"` // why a finished run started ahead of its schedule
 
 	Done     *agent.RunSummary `json:"done,omitempty"`     // what was performed; set for a finished apply
 	Restored *RestoreCounts    `json:"restored,omitempty"` // set for a finished restore
@@ -136,18 +137,19 @@ func newRunSummary(r ledger.Summary) RunSummary {
 	return summary
 }
 
-// addResults sets Done or Restored from the run's full record.
+// addResults sets Trigger and Done or Restored from the run's full record.
 func (r *RunSummary) addResults(ctx context.Context, l *ledger.Ledger) error {
-	if r.Finished.IsZero() || r.DryRun && r.Mode != RestoreMode {
+	if r.Finished.IsZero() {
 		return nil
 	}
 	full, err := l.Run(ctx, r.ID)
+	r.Trigger = full.Run.Trigger
 	switch {
 	case err != nil:
 		return err
 	case r.Mode == RestoreMode:
 		r.Restored = CountRestored(full.Targets...)
-	default:
+	case !r.DryRun:
 		done := agent.Summarize(full)
 		r.Done = &done
 	}

@@ -17,6 +17,9 @@ type PruneRequest struct {
 	Apply  bool   // without it, nothing is removed
 }
 
+// pruneCommand is the command name under which failures are recorded in the ledger.
+const pruneCommand = "archive prune"
+
 // The values of PruneDecision.Outcome. They are part of the published JSON format.
 const (
 	PruneKept     = "stays"
@@ -67,7 +70,7 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 	results, err := prune.Run(ctx, prune.Options{Env: options.Env(), Target: target, Store: request.Store})
 	// Record the result for mqhk status, unless another agent had locked the target.
 	if request.Apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
-		s.recordCommandResult(ctx, "archive prune", target.Name, err)
+		s.updateAlarms(ctx, commandAlarms(pruneCommand, target.Name, err))
 	}
 	if errors.Is(err, prune.ErrRangesUnknown) { // it is not known which segments a recovery requires
 		return nil, &Error{Critical, err}

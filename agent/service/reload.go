@@ -181,7 +181,7 @@ func (d *Daemon) configForRun(ctx context.Context, due agent.Task) (*loadedConfi
 // checkDeletions returns an error if the task may delete and the last reload failed. The
 // invalid files may contain a new rule that retains what the old configuration deletes.
 func (c *loadedConfig) checkDeletions(task agent.Task) error {
-	if c.status.Err == nil || !mayDelete(task.Policy.Tasks[0]) {
+	if c.status.Err == nil || task.StoreTask == nil && !mayDelete(task.Policy.Tasks[0]) {
 		return nil
 	}
 	return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.status.Err)

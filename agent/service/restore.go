@@ -71,7 +71,7 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 		if request.For != "" {
 			command += " --for " + request.For
 		}
-		s.recordCommandResult(ctx, command, options.Target.Name, cmp.Or(err, firstRestoreFailure(results)))
+		s.updateAlarms(ctx, commandAlarms(command, options.Target.Name, cmp.Or(err, firstRestoreFailure(results))))
 	}
 	return results, classifyLedgerError(err)
 }

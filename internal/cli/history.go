@@ -135,24 +135,27 @@ func writeHistory(out *cliutil.Text, runs []service.RunSummary) {
 			targets = append(targets[:shown:shown], fmt.Sprintf("+%d", len(targets)-shown))
 		}
 		table.Row(r.ID, r.Mode, outcomeStatus(r.Outcome), duration, cmp.Or(strings.Join(targets, ","), "-"), formatRunResult(r))
+		if r.Trigger != "" {
+			table.Detailf("triggered: %s", report.Printable(r.Trigger))
+		}
 	}
 	out.Table(&table)
 }
 
 // formatRunResult formats the last column of the history table.
 func formatRunResult(r service.RunSummary) string {
-	policies := report.Printable(cmp.Or(strings.Join(r.Policies, ","), "-"))
+	names := report.Printable(cmp.Or(strings.Join(r.Policies, ","), "-"))
 	switch {
 	case r.Restored != nil:
 		return "restore: " + formatRestoreCounts(r.Restored)
 	case r.Mode == service.RestoreMode:
 		return "restore: -"
-	case r.Finished.IsZero():
-		return policies + ": -"
+	case r.Finished.IsZero(), r.Mode == string(policies.VerifyStore), r.Mode == string(policies.PruneStore) && r.DryRun:
+		return names + ": -"
 	case r.Done != nil:
-		return policies + ": " + formatApplyCounts(*r.Done, r.Totals)
+		return names + ": " + formatApplyCounts(*r.Done, r.Totals)
 	}
-	return policies + ": " + formatPlanCounts(r.Totals)
+	return names + ": " + formatPlanCounts(r.Totals)
 }
 
 func formatRestoreCounts(r *service.RestoreCounts) string {

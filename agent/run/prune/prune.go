@@ -35,6 +35,12 @@ type Options struct {
 	Target mq.Target
 	// Store limits the prune to one store. If it is empty, all stores are pruned.
 	Store string
+	// Record, if set, is the initial record of a scheduled prune. Run adds an action for
+	// each eligible copy. It finishes the record and stores it in the ledger only if it
+	// starts to delete.
+	Record *record.Record
+	// CheckConfig, if set, is called before the first deletion. An error prevents all.
+	CheckConfig func() error
 }
 
 // ErrRangesUnknown means that no copy can be pruned, because it is unknown which ranges
@@ -56,6 +62,9 @@ func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	p := &pruner{opts}
+	if p.Record == nil {
+		p.Record = new(p.NewRecord(p.Target, Task))
+	}
 	if opts.Gate.Mode() != connect.Apply {
 		ranges, locate, err := p.requiredRanges(ctx)
 		if err != nil {
@@ -135,7 +144,7 @@ func unreliablePointsReason(inv recovery.Inventory) string {
 	return ""
 }
 
-// decide returns the decision for each copy without deleting any.
+// decide returns the decision for each copy, and adds the planned deletions to p.Record.
 func (p *pruner) decide(ctx context.Context, locate store.EndFunc, ranges []recovery.RequiredRange) ([]store.PruneDecision, error) {
 	var all []store.PruneDecision
 	for _, backend := range p.prunableStores() {
@@ -148,6 +157,7 @@ func (p *pruner) decide(ctx context.Context, locate store.EndFunc, ranges []reco
 		}
 		all = append(all, store.PlanPrune(entries, locate, ranges...)...)
 	}
+	p.addActions(all)
 	return all, nil
 }
 
@@ -176,8 +186,12 @@ func (p *pruner) prune(ctx context.Context, lease *operation.Lease) ([]store.Pru
 	if !slices.ContainsFunc(planned, func(decision store.PruneDecision) bool { return decision.Eligible }) {
 		return planned, nil
 	}
-	rec := p.newRecord(planned)
-	if err := p.Ledger.BeginRun(ctx, rec); err != nil {
+	if p.CheckConfig != nil {
+		if err := p.CheckConfig(); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.Ledger.BeginRun(ctx, *p.Record); err != nil {
 		return nil, err
 	}
 	var all []store.PruneDecision
@@ -188,14 +202,12 @@ func (p *pruner) prune(ctx context.Context, lease *operation.Lease) ([]store.Pru
 			err = errors.Join(err, pruneErr)
 		}
 	}
-	p.finishRecord(&rec, all, err)
-	return all, errors.Join(err, p.Ledger.FinishRun(context.WithoutCancel(ctx), rec))
+	p.finishRecord(p.Record, all, err)
+	return all, errors.Join(err, p.Ledger.FinishRun(context.WithoutCancel(ctx), *p.Record))
 }
 
-// newRecord returns the record of the planned deletions.
-func (p *pruner) newRecord(decisions []store.PruneDecision) record.Record {
-	rec := p.NewRecord(p.Target, Task)
-	t := &rec.Targets[0]
+func (p *pruner) addActions(decisions []store.PruneDecision) {
+	t := &p.Record.Targets[0]
 	for _, decision := range decisions {
 		if decision.Eligible {
 			t.Actions = append(t.Actions, record.Action{
@@ -204,7 +216,6 @@ func (p *pruner) newRecord(decisions []store.PruneDecision) record.Record {
 			})
 		}
 	}
-	return rec
 }
 
 // copyName describes a copy by its segment, store and checksum.

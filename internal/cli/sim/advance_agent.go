@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
@@ -94,10 +95,14 @@ func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.
 }
 
 func (r *agentResult) add(task agent.Task, rec record.Record) {
-	i := slices.IndexFunc(r.Tasks, func(t taskTotals) bool { return t.Task == task.Name() })
+	name := task.Name()
+	if rec.Run.Trigger != "" {
+		name = run.TriggeredName(name)
+	}
+	i := slices.IndexFunc(r.Tasks, func(t taskTotals) bool { return t.Task == name })
 	if i < 0 {
 		i = len(r.Tasks)
-		r.Tasks = append(r.Tasks, taskTotals{Task: task.Name(), Mode: string(task.Schedule.Mode), Findings: []string{}})
+		r.Tasks = append(r.Tasks, taskTotals{Task: name, Mode: string(task.Schedule.Mode), Findings: []string{}})
 	}
 	totals, summary := &r.Tasks[i], agent.Summarize(rec)
 	if rec.Run.Outcome == operation.Skipped {

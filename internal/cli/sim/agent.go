@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
@@ -53,6 +54,14 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 				stop(fmt.Errorf("task %s at %s: %w", scheduled.Task.Name(), scheduled.Key, err))
 			}
 			return record, err
+		}
+		realUsedPercent := daemon.Agent.UsedPercent
+		daemon.Agent.UsedPercent = func(ctx context.Context, target mq.Target) (int, error) {
+			if err := s.syncClocks(ctx); err != nil {
+				stop(err)
+				return 0, err
+			}
+			return realUsedPercent(ctx, target)
 		}
 		daemon.Agent.Clock = schedule.Clock{
 			Simulated: true,

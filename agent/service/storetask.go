@@ -1,0 +1,160 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// storeRun is a scheduled run of a store task on one target.
+type storeRun struct {
+	*session
+	env    operation.Env
+	task   agent.Task
+	target mq.Target
+	rec    record.Record
+}
+
+// runStoreTask verifies or prunes the copies of the task's only target. Like [run.Run], it
+// claims the run, records it, and reports a failure on the target in the record.
+func (s *session) runStoreTask(ctx context.Context, task agent.Task, options run.Options) (record.Record, error) {
+	r := storeRun{session: s, env: options.Env(), task: task, target: task.Targets[0]}
+	r.rec = r.env.NewRecord(r.target, string(task.StoreTask.Operation))
+	r.rec.DryRun, r.rec.Run.Key, r.rec.Run.Late = task.Mode() != connect.Apply, options.Key, options.Late
+	r.rec.Targets[0].Policy, r.rec.Targets[0].Task = task.Policy.Name, task.StoreTask.Name()
+
+	lease, err := r.env.AcquireLease(ctx, ledger.ScheduledRun{Target: r.target.Name, Task: task.Name(), Policy: task.Policy.Name, Key: options.Key})
+	if err != nil {
+		return r.notClaimed(err)
+	}
+	outcome := run.Interrupted // allows the run to be claimed again
+	defer func() { r.env.ReleaseLease(ctx, lease, outcome) }()
+	leaseCtx, stop := lease.Context(ctx)
+	defer stop()
+	var failure error
+	if task.StoreTask.Operation == policies.VerifyStore {
+		failure = r.verify(leaseCtx)
+	} else if failure = r.prune(leaseCtx, options.CheckConfig); errors.As(failure, new(*ledger.LeaseHeldError)) {
+		return r.notClaimed(failure)
+	}
+	if r.rec.Run.Finished == "" { // a prune that deleted copies has recorded itself
+		if err := r.record(ctx, failure); err != nil {
+			return r.rec, fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
+		}
+	}
+	if r.rec.Targets[0].Error != "" {
+		failure = nil // it is in the record
+	}
+	if ctx.Err() == nil && (!options.WillRetry || !run.Retryable(r.rec, nil)) {
+		outcome = r.rec.Run.Outcome
+	}
+	return r.rec, cmp.Or(ctx.Err(), failure)
+}
+
+// notClaimed returns the result of a run that could not get a lease.
+func (r *storeRun) notClaimed(err error) (record.Record, error) {
+	r.rec.Targets = nil
+	skipped := record.Skipped{Target: r.target.Name, Task: r.task.Name(), Reason: err.Error(), AlreadyRun: errors.Is(err, ledger.ErrAlreadyRun)}
+	if held, ok := errors.AsType[*ledger.LeaseHeldError](err); ok {
+		skipped.Until = held.Until.UTC().Format(time.RFC3339)
+	} else if !skipped.AlreadyRun {
+		return r.rec, fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
+	}
+	r.rec.Run.Outcome, r.rec.Run.Skipped = run.Skipped, []record.Skipped{skipped}
+	return r.rec, nil
+}
+
+// record completes the record of a run that deleted nothing, and stores it in the ledger.
+func (r *storeRun) record(ctx context.Context, failure error) error {
+	result := &r.rec.Targets[0]
+	outcome := run.Applied
+	switch {
+	case failure == nil && r.rec.DryRun && r.task.StoreTask.Operation == policies.PruneStore:
+		outcome = run.Planned
+	case failure == nil:
+	case ctx.Err() != nil:
+		outcome, result.Error, result.Failure = run.Interrupted, context.Cause(ctx).Error(), run.FailedInterrupted
+	case errors.As(failure, new(*operation.ConnectionError)):
+		outcome, result.Error, result.Failure = run.Failed, failure.Error(), run.FailedConnection
+	default:
+		outcome, result.Error, result.Failure = run.Failed, failure.Error(), run.FailedOther
+	}
+	ctx = context.WithoutCancel(ctx)
+	err := r.env.Ledger.BeginRun(ctx, r.rec)
+	r.rec.Run.Outcome, r.rec.Run.Finished = outcome, r.env.Now().Format(time.RFC3339)
+	if err != nil {
+		return err
+	}
+	return r.env.Ledger.FinishRun(ctx, r.rec)
+}
+
+// verify verifies the copies like [Service.VerifyCopies], and returns the first problem.
+func (r *storeRun) verify(ctx context.Context) error {
+	only := r.task.StoreTask.Store
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r.state.Stores)), func(name string) bool { return only != "" && name != only })
+	contents := storeContents{targets: []string{r.target.Name}}
+	if err := r.listCopies(ctx, &contents, r.state, names, nil); err != nil {
+		return err
+	}
+	list, err := r.verifyContents(ctx, &contents)
+	if err != nil {
+		return err
+	}
+	intact := make(map[string]int) // by store; a line for each copy would inflate the ledger
+	for _, c := range list.Copies {
+		if c.Verified {
+			intact[c.Store]++
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(intact)) {
+		r.rec.Targets[0].Objects = append(r.rec.Targets[0].Objects, record.Object{
+			Kind: "store", Name: name, Owner: r.target.Name, Verdict: "verified", Reason: humanize.Count(intact[name], "intact copy"),
+			Attributes: map[string]string{"intact_copies": strconv.Itoa(intact[name])},
+		})
+	}
+	r.replaceAlarms(ctx, contents.verificationAlarms(only))
+	if len(contents.problems) > 0 {
+		return fmt.Errorf("%s; mqhk archive verify lists all problems (%d)", contents.problems[0].Error, len(contents.problems))
+	}
+	return nil
+}
+
+// prune prunes the copies like [Service.Prune].
+func (r *storeRun) prune(ctx context.Context, checkConfig func() error) error {
+	only := r.task.StoreTask.Store
+	_, err := prune.Run(ctx, prune.Options{Env: r.env, Target: r.target, Store: only, Record: &r.rec, CheckConfig: checkConfig})
+	// A success clears only the alarms whose commands begin with this one.
+	command := pruneCommand
+	if only != "" {
+		command += " --store " + only
+	}
+	if r.rec.DryRun {
+		command += " (dry run)"
+	}
+	if !errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(*ledger.LeaseHeldError)) {
+		r.replaceAlarms(ctx, commandAlarms(command, r.target.Name, err))
+	}
+	return err
+}
+
+func (r *storeRun) replaceAlarms(ctx context.Context, update alarmUpdate) {
+	if err := r.env.Ledger.ReplaceAlarms(context.WithoutCancel(ctx), update.wasRechecked, update.raised); err != nil {
+		r.Log.Warn("cannot record this result; mqhk status will not show it", "task", r.task.Name(), "target", r.target.Name, "err", err)
+	}
+}
