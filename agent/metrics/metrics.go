@@ -73,6 +73,7 @@ var (
 	freedBytes   = describeTask("mqhk_freed_bytes_total", "Size of the log segments deleted since the agent started.")
 	findings     = describeTask("mqhk_findings", "Findings of the last run.", "severity")
 	logBytes     = describeTask("mqhk_log_size_bytes", "Size of the log segments on the system after the last run.")
+	logSpaceUsed = describeTask("mqhk_log_filesystem_used_ratio", "Used part of the log's file system or ASP after the last run.")
 	backupTime   = describeTask("mqhk_cf_backup_timestamp_seconds", "When the coupling facility structure was last backed up, as of the last run.", "structure")
 	backupAge    = describeTask("mqhk_cf_backup_age_seconds", "Time since mqhk_cf_backup_timestamp_seconds.", "structure")
 	extentsLeft  = describeTask("mqhk_smds_extents_left", "Fewest extents that a shared message data set of the structure can still add.", "structure")
@@ -152,6 +153,9 @@ func (s samples) task(target string, t service.FleetTask, now time.Time) {
 	s.gauge(findings, float64(t.Last.Findings.Info), target, t.Task, "info")
 	if t.LogSegments > 0 {
 		s.gauge(logBytes, float64(t.LogBytes), target, t.Task)
+	}
+	if space := t.LogSpace; space != nil && space.Bytes > 0 {
+		s.gauge(logSpaceUsed, 1-float64(space.FreeBytes)/float64(space.Bytes), target, t.Task)
 	}
 	for structure, at := range t.CFBackups {
 		s.gauge(backupTime, unixSeconds(at), target, t.Task, structure)

@@ -99,6 +99,7 @@ type Target struct {
 	Unanswered   []string          `json:"unanswered"`          // queries that got no response
 	Charts       []Chart           `json:"pictures"`            // data for the diagrams in a report
 	ReadBack     *ReadBack         `json:"read_back,omitempty"` // state of the target after an apply
+	LogSpace     *LogSpace         `json:"log_space,omitempty"` // the file system or ASP of the log at the end of a recorded run
 	Reclaim      *Reclaim          `json:"need,omitempty"`      // ways to free space; set by plan --need
 	Totals       Totals            `json:"totals"`
 }
@@ -111,6 +112,12 @@ type ReadBack struct {
 	Deleted    int     `json:"deleted"`     // segments whose deletion by this run was confirmed
 	BytesFreed int64   `json:"bytes_freed"` // their total size
 	Outlook    Outlook `json:"outlook"`     // based on the remaining segments
+}
+
+// LogSpace is the capacity of the file system or auxiliary storage pool (ASP) that holds a log.
+type LogSpace struct {
+	Bytes     int64 `json:"bytes"`      // total size
+	FreeBytes int64 `json:"free_bytes"` // available to the queue manager
 }
 
 // Recovery describes the recovery points, what the policy guarantees about recovery, and

@@ -98,8 +98,9 @@ func (c *FindingCounts) add(other FindingCounts, sign int) {
 
 // Measurements are the values from the last run that observed the target.
 type Measurements struct {
-	LogBytes    int64 `json:"log_bytes"`    // size of the log segments on the system
-	LogSegments int   `json:"log_segments"` // 0 if the task does not manage the log
+	LogBytes    int64            `json:"log_bytes"`    // size of the log segments on the system
+	LogSegments int              `json:"log_segments"` // 0 if the task does not manage the log
+	LogSpace    *record.LogSpace `json:"log_space,omitempty"`
 	// CFBackups is the time of the last backup of each coupling facility structure.
 	CFBackups map[string]time.Time `json:"cf_backups,omitempty"`
 	// SMDSExtentsLeft is, by structure, the fewest extents that one of its shared message
@@ -186,7 +187,7 @@ func newFleetRun(rec record.Record, t record.Target) *FleetRun {
 }
 
 func newMeasurements(t record.Target, observed time.Time) Measurements {
-	m := Measurements{LogBytes: t.Totals.BytesKept + t.Totals.BytesFreed, LogSegments: t.Totals.Segments}
+	m := Measurements{LogBytes: t.Totals.BytesKept + t.Totals.BytesFreed, LogSegments: t.Totals.Segments, LogSpace: t.LogSpace}
 	if t.ReadBack != nil && t.ReadBack.Segments > 0 {
 		m.LogBytes, m.LogSegments = t.ReadBack.Bytes, t.ReadBack.Segments
 	}

@@ -1,0 +1,97 @@
+# Alert rules for mqhk; see docs/monitoring.md. They work for /metrics and for
+# --metrics-file, and do not depend on a job name.
+#
+# The rules keep the instance label, because queue managers on different hosts may have
+# the same name. Agents that share a ledger each raise the alerts for its targets: group
+# them by alertname, target and task in Alertmanager.
+groups:
+  - name: mqhk-agent
+    rules:
+      # A stopped agent exports nothing over HTTP, and leaves an old metrics file behind.
+      - alert: MqhkAgentDown
+        expr: time() - max_over_time(mqhk_last_collection_timestamp_seconds[7d]) > 300
+        labels: {severity: critical}
+        annotations:
+          summary: The mqhk agent on {{ $labels.instance }} has produced no metrics for 5 minutes.
+          description: Run "mqhk status" on that host, and read the agent's log.
+
+      - alert: MqhkMetricsAbsent
+        expr: absent(mqhk_build_info)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus receives no metrics from any mqhk agent.
+          description: Check the scrape configuration, and the agent's --listen or --metrics-file.
+
+      - alert: MqhkConfigReloadFailed
+        expr: mqhk_config_last_reload_successful == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The mqhk agent on {{ $labels.instance }} has suspended deletions because its configuration is invalid.
+          description: Run "mqhk status" on that host to see the errors, and correct them.
+
+      - alert: MqhkLedgerDown
+        expr: mqhk_ledger_up == 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The mqhk agent on {{ $labels.instance }} cannot read its ledger.
+          description: Nothing is deleted until it can. Check the database or the state directory.
+
+      - alert: MqhkArchiveFailed
+        expr: mqhk_archive_failures > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Verifying, pruning or restoring archived copies failed on {{ $labels.instance }}.
+          description: Run "mqhk status" on that host. A copy that a recovery needs may be damaged.
+
+  - name: mqhk-targets
+    rules:
+      # The deadline follows the task's schedule, and also exists if it has never succeeded.
+      - alert: MqhkTaskOverdue
+        expr: time() > mqhk_success_deadline_timestamp_seconds
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: Task {{ $labels.task }} on {{ $labels.target }} did not succeed when it was scheduled.
+          description: Run "mqhk status --target {{ $labels.target }}". The log may be growing.
+
+      - alert: MqhkRunFailed
+        expr: mqhk_last_run_failed == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The last run of {{ $labels.task }} on {{ $labels.target }} failed.
+          description: Run "mqhk status --target {{ $labels.target }}" to see why.
+
+      - alert: MqhkCriticalFinding
+        expr: mqhk_findings{severity="critical"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: The last run of {{ $labels.task }} on {{ $labels.target }} has a critical finding.
+          description: A recovery may be at risk, or deletion blocked. Read the run's report with "mqhk history".
+
+      - alert: MqhkLogFilesystemFilling
+        expr: mqhk_log_filesystem_used_ratio > 0.85
+        labels: {severity: warning}
+        annotations:
+          summary: The log file system or ASP of {{ $labels.target }} is {{ $value | humanizePercentage }} full.
+          description: Run "mqhk plan --target {{ $labels.target }} --need SIZE" to see how to free space.
+
+      # The age is known only as of the last run, so this limit suits a daily task. Lower it
+      # if the task runs more often.
+      - alert: MqhkCFBackupOld
+        expr: mqhk_cf_backup_age_seconds > 26 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The last backup of structure {{ $labels.structure }} in {{ $labels.target }} is {{ $value | humanizeDuration }} old.
+          description: RECOVER CFSTRUCT must read all log written since then. Check task {{ $labels.task }}.
+
+      - alert: MqhkSMDSExtentsLow
+        expr: mqhk_smds_extents_left < 10
+        labels: {severity: warning}
+        annotations:
+          summary: A shared message data set of {{ $labels.structure }} in {{ $labels.target }} can add only {{ $value }} more extents.
+          description: Run "mqhk plan --target {{ $labels.target }}" to see the data set and its forecast.

@@ -1,0 +1,102 @@
+# Run with: promtool test rules alerts_test.yml
+#
+# Time starts at 0. Each rule has a series that fires and one that does not.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: agent down
+    interval: 1m
+    input_series:
+      - {series: 'mqhk_last_collection_timestamp_seconds{instance="healthy"}', values: 0+60x60}
+      - {series: 'mqhk_last_collection_timestamp_seconds{instance="http"}', values: 0+60x10 stale}
+      - {series: 'mqhk_last_collection_timestamp_seconds{instance="file"}', values: 0+60x10 600x49}
+      - {series: 'mqhk_build_info{instance="http"}', values: 1x10 stale}
+    promql_expr_test:
+      - {eval_time: 14m, expr: 'ALERTS{alertstate="firing"}', exp_samples: []}
+      - eval_time: 1h
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="MqhkAgentDown", instance="http"}', value: 1}
+          - {labels: '{alertname="MqhkAgentDown", instance="file"}', value: 1}
+          - {labels: '{alertname="MqhkMetricsAbsent"}', value: 1}
+
+  - name: agent problems
+    interval: 1m
+    input_series:
+      - {series: mqhk_build_info, values: 1x30}
+      - {series: 'mqhk_config_last_reload_successful{instance="broken"}', values: 1 0x29}
+      - {series: 'mqhk_config_last_reload_successful{instance="brief"}', values: 1x27 0 0 0}
+      - {series: 'mqhk_ledger_up{instance="broken"}', values: 1 0x29}
+      - {series: 'mqhk_ledger_up{instance="brief"}', values: 1x27 0 0 0}
+      - {series: 'mqhk_archive_failures{instance="broken"}', values: 0 1x29}
+      - {series: 'mqhk_archive_failures{instance="brief"}', values: 1 0x29}
+    promql_expr_test:
+      - eval_time: 30m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="MqhkConfigReloadFailed", instance="broken"}', value: 1}
+          - {labels: '{alertname="MqhkLedgerDown", instance="broken"}', value: 1}
+          - {labels: '{alertname="MqhkArchiveFailed", instance="broken"}', value: 1}
+
+  - name: a queue manager of the same name on another host does not hide an overdue task
+    interval: 1m
+    input_series:
+      - {series: 'mqhk_success_deadline_timestamp_seconds{instance="a", target="QM1", task="night/logs"}', values: 600x60}
+      - {series: 'mqhk_success_deadline_timestamp_seconds{instance="b", target="QM1", task="night/logs"}', values: 600x19 87000x40}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: MqhkTaskOverdue, exp_alerts: []}
+      - eval_time: 1h
+        alertname: MqhkTaskOverdue
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, target: QM1, task: night/logs}
+            exp_annotations:
+              summary: Task night/logs on QM1 did not succeed when it was scheduled.
+              description: Run "mqhk status --target QM1". The log may be growing.
+
+  - name: failures and findings
+    interval: 1m
+    input_series:
+      - {series: mqhk_build_info, values: 1x30}
+      - {series: 'mqhk_last_run_failed{target="BAD"}', values: 1x30}
+      - {series: 'mqhk_last_run_failed{target="RETRIED"}', values: 1x4 0x25}
+      - {series: 'mqhk_findings{target="BAD", severity="critical"}', values: 1x30}
+      - {series: 'mqhk_findings{target="GOOD", severity="critical"}', values: 0x30}
+      - {series: 'mqhk_findings{target="GOOD", severity="warning"}', values: 3x30}
+    promql_expr_test:
+      - eval_time: 30m
+        expr: count by (alertname, target) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="MqhkRunFailed", target="BAD"}', value: 1}
+          - {labels: '{alertname="MqhkCriticalFinding", target="BAD"}', value: 1}
+
+  - name: measurements
+    interval: 1m
+    input_series:
+      - {series: 'mqhk_log_filesystem_used_ratio{target="QM1"}', values: 0.9x30}
+      - {series: 'mqhk_log_filesystem_used_ratio{target="QM2"}', values: 0.8x30}
+      - {series: 'mqhk_cf_backup_age_seconds{target="QSG1", task="night/cf", structure="APP1"}', values: 97200+60x30}
+      - {series: 'mqhk_cf_backup_age_seconds{target="QSG1", task="night/cf", structure="APP2"}', values: 86400+60x30}
+      - {series: 'mqhk_smds_extents_left{target="QSG1", structure="APP1"}', values: 9x30}
+      - {series: 'mqhk_smds_extents_left{target="QSG1", structure="APP2"}', values: 10x30}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: MqhkLogFilesystemFilling
+        exp_alerts:
+          - exp_labels: {severity: warning, target: QM1}
+            exp_annotations:
+              summary: The log file system or ASP of QM1 is 90% full.
+              description: Run "mqhk plan --target QM1 --need SIZE" to see how to free space.
+      - eval_time: 30m
+        alertname: MqhkCFBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning, target: QSG1, task: night/cf, structure: APP1}
+            exp_annotations:
+              summary: The last backup of structure APP1 in QSG1 is 1d 3h 30m 0s old.
+              description: RECOVER CFSTRUCT must read all log written since then. Check task night/cf.
+      - eval_time: 30m
+        alertname: MqhkSMDSExtentsLow
+        exp_alerts:
+          - exp_labels: {severity: warning, target: QSG1, structure: APP1}
+            exp_annotations:
+              summary: A shared message data set of APP1 in QSG1 can add only 9 more extents.
+              description: Run "mqhk plan --target QSG1" to see the data set and its forecast.
