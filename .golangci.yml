@@ -132,6 +132,11 @@ linters:
           deny:
             - {pkg: github.com/jackc/pgx, desc: only for agent/ledger/postgres}
             - {pkg: github.com/pressly/goose, desc: only for agent/ledger/postgres}
+        stores:
+          files: ["$all", "!$test", "!${config-path}/agent/store/**", "!${config-path}/internal/testutil/**"]
+          deny:
+            - {pkg: github.com/minio/minio-go, desc: only for agent/store/s3store}
+            - {pkg: filippo.io/age, desc: only for agent/store}
         test-only:
           files: ["!$test", "!${config-path}/internal/testutil/**", "!**/fixture/**"]
           deny:

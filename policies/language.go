@@ -187,12 +187,12 @@ var language = []BlockType{{
 	Doc: "A connection says how mqhk reaches a target. Its arguments depend on the kind.",
 }, {
 	Name: "store", Labels: `"NAME"`,
-	Doc: "A store holds copies of segments. The copies contain message data, and mqhk does not encrypt them. " +
+	Doc: "A store holds copies of segments. The copies contain message data, and are encrypted only if the store sets `identity`. " +
 		"Each kind has further arguments.",
 	Fields: []schema.Field{
-		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{"directory", "savf", "external", "command"}, Doc: "Kind of store."},
+		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{"directory", "savf", "s3", "external", "command"}, Doc: "Kind of store."},
 		{Name: "path", Kind: schema.String,
-			Doc: "Directory of the copies; for kind `command`, of their manifests. Required, except for kind `external`. " +
+			Doc: "Directory of the copies; for kind `command`, of their manifests. Required, except for kinds `s3` and `external`. " +
 				"It is created with mode 0700; an existing directory must not be accessible to other users."},
 		{Name: "same_filesystem", Kind: schema.Bool,
 			Doc: "Allow the store to be on the file system of the log, where one failure destroys both. Use it only for tests."},

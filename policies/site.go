@@ -154,8 +154,8 @@ func (r *reader) checkMembers() {
 // Store defines where segments are saved before they are deleted.
 type Store struct {
 	Name           string
-	Kind           string // directory, savf (IBM i save files), external or command
-	Path           string // directory of files or manifests, absolute or relative to the working directory; empty for external
+	Kind           string // directory, savf (IBM i save files), s3, external or command
+	Path           string // directory of files or manifests, absolute or relative to the working directory; empty for s3 and external
 	SameFilesystem bool   // the store may share the log's file system
 	Settings       Settings
 	At             Position
@@ -172,7 +172,7 @@ func (r *reader) readStore(raw *hclsyntax.Block) {
 	if problem := checkName(s.Name); problem != "" {
 		r.diags.add(s.At, "invalid name", "%s", problem)
 	}
-	b.require("kind", `write kind = "directory", "savf", "external" or "command"`)
+	b.require("kind", `write kind = "directory", "savf", "s3", "external" or "command"`)
 	s.Kind = b.enum("kind")
 	s.Path = r.readStorePath(b, s.Kind)
 	s.SameFilesystem = b.flag("same_filesystem")
@@ -182,7 +182,7 @@ func (r *reader) readStore(raw *hclsyntax.Block) {
 	s.Settings = b.remainingSettings("store")
 	b.finish()
 	valid := r.checkSettings(s.Settings, s.Kind, b.pos("kind"), "store", r.checks.Stores)
-	if valid && s.Path != "" && r.checks.Store != nil { // checks that a schema cannot express
+	if valid && (s.Path != "" || s.Kind == "s3") && r.checks.Store != nil { // checks that a schema cannot express
 		if err := r.checks.Store(s); err != nil {
 			// Joined errors are separated by newlines, which a diagnostic cannot show.
 			for problem := range strings.SplitSeq(strings.TrimPrefix(err.Error(), "store "+s.Name+": "), "\n") {
@@ -217,6 +217,8 @@ func (r *reader) readStorePath(b *block, kind string) string {
 		r.diags.add(b.pos("path"), "invalid path", "a path must not be empty")
 	case kind == "external":
 		r.diags.add(b.pos("path"), "unexpected argument", "an external store has no path: the site's own backups hold the copies")
+	case kind == "s3":
+		r.diags.add(b.pos("path"), "unexpected argument", "an s3 store has no path; use bucket and prefix")
 	case !filepath.IsAbs(path):
 		return filepath.Join(r.source.dir(), path)
 	}

@@ -221,7 +221,7 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 		if !mustExist {
 			return nil
 		}
-		absentErr := catalog.CheckExists("")
+		absentErr := catalog.CheckExists(ctx, "")
 		if absentErr == nil || state.Ledger == nil || filter.Store != "" {
 			return absentErr
 		}

@@ -191,18 +191,13 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 	}
 	defer s.closeLedger(l)
 	state := run.AgentState{Ledger: l, Stores: stores}
-	// First report each store that the ledger lists as holding archived segments but
-	// whose directory is gone, even if no task uses that store any more.
+	// Every run lists all stores, so check them even if no task uses them any more.
 	for _, block := range config.Stores {
-		for _, t := range targets {
-			if err := state.CheckStore(ctx, block.Name, t.Name); err != nil {
-				checks = append(checks, platform.CheckResult{
-					Description: "store " + block.Name + " " + block.Path, Uses: saveAndRestore,
-					Verdict: platform.No, Detail: err.Error(), Queries: []string{"stat " + block.Path},
-				})
-				checked[storeUse{store: block.Name}] = true
-				break
-			}
+		check, ok := checkStoreContents(ctx, state, block, targets)
+		if ok {
+			check.Uses = saveAndRestore
+			checks = append(checks, check)
+			checked[storeUse{store: block.Name}] = true
 		}
 	}
 	for _, use := range storeUses {
@@ -219,6 +214,38 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 		}
 	}
 	return checks, nil
+}
+
+// checkStoreContents checks that a store can be reached, that it has the copies that the
+// ledger records, and that their keys are configured. ok is false if the store is local
+// and there is no problem.
+func checkStoreContents(ctx context.Context, state run.AgentState, block policies.Store, targets []mq.Target) (check platform.CheckResult, ok bool) {
+	backend := state.Stores[block.Name]
+	check = platform.CheckResult{Description: "store " + block.Name + " " + block.Path, Queries: []string{"stat " + block.Path}}
+	var err error
+	remote, isRemote := backend.(store.Remote)
+	if isRemote {
+		check = platform.CheckResult{
+			Description: "store " + block.Name + " " + remote.Location(), Queries: []string{"list " + remote.Location()},
+			Verdict: platform.Yes, Detail: "can be listed; writing is not tested",
+		}
+		err = remote.Ping(ctx)
+	}
+	for _, t := range targets {
+		if err != nil {
+			break
+		}
+		err = state.CheckStore(ctx, block.Name, t.Name)
+		for _, listErr := range backend.List(ctx, t.Name) {
+			if errors.Is(listErr, store.ErrNoKey) {
+				err = listErr
+			}
+		}
+	}
+	if err != nil {
+		check.Verdict, check.Detail = platform.No, err.Error()
+	}
+	return check, isRemote || err != nil
 }
 
 // checkDirectory checks that a directory is private and writable, or can be created.

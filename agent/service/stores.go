@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/cmdstore"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
+	"github.com/mqhk/mqhk/agent/store/s3store"
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -15,8 +16,9 @@ import (
 // The kinds of store.
 const (
 	directoryKind = "directory"
-	saveFileKind  = "savf"     // IBM i save files, downloaded to a directory
-	commandKind   = "command"  // the user's own commands archive and restore segments
+	saveFileKind  = "savf"    // IBM i save files, downloaded to a directory
+	commandKind   = "command" // the user's own commands archive and restore segments
+	s3Kind        = "s3"
 	externalKind  = "external" // segments are saved outside mqhk
 )
 
@@ -39,9 +41,26 @@ func storeSchemas() map[string]schema.Schema {
 	library := schema.Field{Name: "library", Kind: schema.String, Doc: "IBM i: library that holds a save file while it is downloaded. Required to archive receivers."}
 	requiredLibrary := library
 	requiredLibrary.Required, requiredLibrary.Doc = true, "Library of the save files; queue managers may share it."
+	identity := schema.Field{Name: "identity", Kind: schema.String, Secret: true,
+		Doc: "Encrypt copies with age: secret keys from `age-keygen`, one per line. New copies are encrypted to the first; the others decrypt older copies."}
+	recipients := schema.Field{Name: "recipients", Kind: schema.Strings,
+		Doc: "Further age public keys that can decrypt new copies, such as an offline recovery key. Requires `identity`."}
 	return map[string]schema.Schema{
-		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compressByDefault, localRate, library}},
-		saveFileKind:  {Doc: "IBM i: a save file for each receiver, downloaded to a directory.", Fields: []schema.Field{requiredLibrary, compress, localRate}},
+		s3Kind: {Doc: "Copies in a bucket of Amazon S3 or a compatible server; see docs/stores.md.", Fields: []schema.Field{
+			{Name: "endpoint", Kind: schema.String, Required: true, Doc: "URL of the server, such as `https://s3.eu-west-1.amazonaws.com`."},
+			{Name: "bucket", Kind: schema.String, Required: true, Doc: "Name of the bucket, which must exist."},
+			{Name: "prefix", Kind: schema.String, Doc: "Directory of the store in the bucket (default the whole bucket)."},
+			{Name: "region", Kind: schema.String, Doc: "Region of the bucket (default as the server reports)."},
+			{Name: "access_key", Kind: schema.String, Secret: true, Doc: "Access key ID (default from the AWS environment variables, credentials file or instance role)."},
+			{Name: "secret_key", Kind: schema.String, Secret: true, Doc: "Secret access key. Required with `access_key`."},
+			{Name: "ca_file", Kind: schema.String, Doc: "PEM file with the certificates to trust, relative to the configuration file (default those of the system)."},
+			{Name: "allow_http", Kind: schema.Bool, Doc: "Allow an `http://` endpoint, whose traffic others can read and modify."},
+			{Name: "timeout", Kind: schema.Duration, Default: s3store.DefaultTimeout, Min: int64(time.Second), Max: int64(time.Hour),
+				Doc: "Time without progress after which a request fails. A request is tried up to three times."},
+			compressByDefault, localRate, library, identity, recipients,
+		}},
+		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compressByDefault, localRate, library, identity, recipients}},
+		saveFileKind:  {Doc: "IBM i: a save file for each receiver, downloaded to a directory.", Fields: []schema.Field{requiredLibrary, compress, localRate, identity, recipients}},
 		externalKind: {Doc: "Your own backups save the segments. A receiver is kept until the system shows that it was saved " +
 			"after it was detached, an extent until `mqhk note saved` names it."},
 		commandKind: {Doc: commandStoreDoc, Fields: []schema.Field{
@@ -100,18 +119,50 @@ func newStore(block policies.Store, noRateLimit bool) (store.Store, error) {
 			Name: block.Name, Path: block.Path, Rate: rate, Env: settings.Strings("env"), Timeout: settings.Duration("timeout"),
 			Archive: settings.Strings("archive"), Verify: settings.Strings("verify"), Restore: settings.Strings("restore"),
 		})
+	case s3Kind:
+		keys, err := storeKeys(block, settings)
+		if err != nil {
+			return nil, err
+		}
+		return s3store.New(s3Config(block, settings), store.Config{
+			Name: block.Name, Compress: settings.Bool("compress"), Keys: keys, Rate: rate, FullSpeed: noRateLimit,
+		})
 	case directoryKind, saveFileKind:
+		keys, err := storeKeys(block, settings)
+		if err != nil {
+			return nil, err
+		}
 		form := store.Plain
 		if block.Kind == saveFileKind {
 			form = store.SaveFile
 		}
 		return dirstore.New(dirstore.Config{
 			Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Form: form,
-			Compress: settings.Bool("compress"), Rate: rate, FullSpeed: noRateLimit,
+			Compress: settings.Bool("compress"), Keys: keys, Rate: rate, FullSpeed: noRateLimit,
 		})
 	default:
 		return nil, fmt.Errorf("store %s: unknown kind %q", block.Name, block.Kind)
 	}
+}
+
+func storeKeys(block policies.Store, settings schema.Value) (*store.Keys, error) {
+	keys, err := store.ParseKeys(settings.String("identity"), settings.Strings("recipients"))
+	if err != nil {
+		return nil, fmt.Errorf("store %s: %w", block.Name, err)
+	}
+	return keys, nil
+}
+
+func s3Config(block policies.Store, settings schema.Value) s3store.Config {
+	config := s3store.Config{
+		Endpoint: settings.String("endpoint"), AllowHTTP: settings.Bool("allow_http"), Timeout: settings.Duration("timeout"),
+		Bucket: settings.String("bucket"), Prefix: settings.String("prefix"), Region: settings.String("region"),
+		AccessKey: settings.String("access_key"), SecretKey: settings.String("secret_key"),
+	}
+	if file := settings.String("ca_file"); file != "" {
+		config.CAFile = resolvePath(block.Settings.Dir(), file)
+	}
+	return config
 }
 
 func storeSettings(block policies.Store) (schema.Value, error) {

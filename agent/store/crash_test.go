@@ -97,7 +97,7 @@ func TestPowerLostAtEveryOperation(t *testing.T) {
 // and content) for each of the given number of copies, and no temporary file.
 func assertNoLeftovers(t *testing.T, files fsys.FS, copies int) {
 	t.Helper()
-	names, err := files.List("ORDERS.qm")
+	names, err := copyFiles(files)
 	if err != nil || len(names) != 2*copies || strings.Contains(strings.Join(names, " "), tempSuffix) {
 		t.Fatalf("got files %v, error %v; want only one manifest and one content file per copy", names, err)
 	}

@@ -30,7 +30,7 @@ func TestVerifyDetectsFlippedBit(t *testing.T) {
 			repo := newStore(t, configure)
 			content := randomBytes(3, 1<<20)
 			c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
-			file := globStore(t, repo, "*."+name)[0]
+			file := globStore(t, repo, "*."+name+"*")[0]
 			editFile(t, file, flipBit)
 			assertErrorIs(t, repo.Verify(t.Context(), c), ErrDamaged)
 			_, err := readCopy(repo, c)
@@ -107,7 +107,7 @@ func TestLostContentIsNotVerified(t *testing.T) {
 	} {
 		repo := newStore(t)
 		put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
-		damage(globStore(t, repo, "*.segment")[0])
+		damage(globStore(t, repo, "*.segment*")[0])
 		if onlyCopy(t, repo).Verified {
 			t.Errorf("a copy without %s is listed as verified", name)
 		}
@@ -164,7 +164,7 @@ func replaceOnce(from, to string) func([]byte) []byte {
 func TestNewerManifestIsNotOverwritten(t *testing.T) {
 	repo := newStore(t)
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
-	editFile(t, globStore(t, repo, "*.json")[0], replaceOnce("manifest/v1", "manifest/v2"))
+	editFile(t, globStore(t, repo, "*.json")[0], replaceOnce("manifest/v", "manifest/v9"))
 	_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("content"))
 	assertErrorIs(t, err, ErrBadManifest)
 	if _, errs := listAll(repo, "ORDERS"); len(errs) != 1 {

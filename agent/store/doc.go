@@ -8,14 +8,16 @@
 // It then writes the manifest the same way. A power failure at any point leaves either a
 // complete, listed copy or none, so the segment can be deleted once Put returns.
 //
-// Package dirstore keeps segments, or IBM i save files, in a directory. Package cmdstore
-// passes them to the user's own archive product. Both are built on [Repository]. An
-// [External] store holds nothing, because the user saves the segments without mqhk.
+// Package dirstore keeps segments, or IBM i save files, in a directory, and package
+// s3store keeps them in a [Bucket]; both can encrypt the content with [Keys]. Package
+// cmdstore passes them to the user's own archive product. All three are built on
+// [Repository]. An [External] store holds nothing, because the user saves the segments
+// without mqhk.
 //
-// A compressed copy is a sequence of zstd frames followed by a seek table, which lists
-// their sizes. One worker pool compresses and verifies for all stores in the process, in
-// parallel and in bounded memory. A log on the same machine as mqhk is read at low CPU
-// and I/O priority.
+// A compressed copy in a directory is a sequence of zstd frames followed by a seek table,
+// which lists their sizes. One worker pool compresses and verifies for all such stores in
+// the process, in parallel and in bounded memory. A log on the same machine as mqhk is
+// read at low CPU and I/O priority.
 //
 // Only [Repository.Remove] removes a copy, and [PlanPrune] selects the copies that are
 // older than every log range that a recovery needs. The only other files ever removed are

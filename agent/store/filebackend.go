@@ -9,44 +9,42 @@ import (
 	"hash"
 	"io"
 	"io/fs"
-	"slices"
-	"strings"
 
 	"github.com/klauspost/compress/zstd"
-
-	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // fileBackend is the default [Backend]. It stores the content of a copy in a file next to
-// the copy's [Manifest]. The file is either uncompressed or a sequence of independently
-// compressed zstd frames (see frames.go).
+// the copy's [Manifest], optionally compressed with zstd and then encrypted with age.
 type fileBackend struct {
-	files     fsys.FS
-	frameSize int64 // uncompressed bytes per frame; 0 disables compression
+	storage  storage
+	compress bool
+	// frameSize is the number of uncompressed bytes per frame (see frames.go). If it is 0,
+	// compressed content is one zstd stream.
+	frameSize int64
+	keys      *Keys // nil disables encryption
 }
 
-func (fileBackend) CanRemove() bool { return true }
-
-// Write implements [Backend]. It writes a temporary file, syncs it, reads it back,
-// renames it and syncs the directory. It sets the encoding, sizes and digest in m.
+// Write implements [Backend]. It sets the encoding, recipients, sizes and digest in m.
 func (b fileBackend) Write(ctx context.Context, m *Manifest, opts WriteOptions, src io.Reader) error {
-	if b.frameSize > 0 {
+	if b.compress {
 		m.Encoding, m.FrameBytes = Zstd, b.frameSize
 	}
-	tmp := queueManagerDir(m.QueueManager) + "/" + m.identity().stem() + ".content" + tempSuffix
-	err := writeContentFile(ctx, b.files, tmp, m, opts.LowPriority, src)
-	if err == nil {
-		err = m.CheckSize(opts.Size)
-	}
-	if err == nil {
-		if err = b.verifyFile(ctx, *m, tmp, opts.LowPriority); err != nil {
-			err = fmt.Errorf("verifying the written data: %w", err)
+	m.Recipients = b.keys.recipientNames()
+	write := func(file io.Writer) error {
+		stored := &countingWriter{dst: file}
+		err := b.keys.encrypt(stored, func(dst io.Writer) error { return encode(ctx, dst, m, opts.LowPriority, src) })
+		if err != nil {
+			return err
 		}
+		m.StoredBytes = stored.bytes
+		return m.CheckSize(opts.Size)
 	}
-	if err != nil {
-		return errors.Join(err, removeIfExists(b.files, tmp))
-	}
-	return commitTemp(b.files, tmp, m.contentPath())
+	return b.storage.writeContent(ctx, m, opts.Size, write, func(name string) error {
+		if err := b.verifyFile(ctx, *m, name, opts.LowPriority); err != nil {
+			return fmt.Errorf("verifying the written data: %w", err)
+		}
+		return nil
+	})
 }
 
 func (b fileBackend) Verify(ctx context.Context, m Manifest, lowPriority bool) error {
@@ -55,32 +53,20 @@ func (b fileBackend) Verify(ctx context.Context, m Manifest, lowPriority bool) e
 
 // verifyFile reads the named file and compares it with m.
 func (b fileBackend) verifyFile(ctx context.Context, m Manifest, name string, lowPriority bool) error {
-	if m.FrameBytes > 0 {
-		return b.verifyFramedFile(ctx, m, name, lowPriority)
-	}
-	content, err := openContent(b.files, name, m)
+	content, frames, err := b.openFile(ctx, m, name)
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyBuffer(onlyWriter{io.Discard}, &throttledReader{ctx: ctx, src: content}, make([]byte, min(blockSize, m.Bytes)))
+	if frames != nil {
+		err = verifyFrames(ctx, frames, lowPriority)
+	} else {
+		_, err = io.CopyBuffer(onlyWriter{io.Discard}, &throttledReader{ctx: ctx, src: content}, make([]byte, min(blockSize, m.Bytes)))
+	}
 	return errors.Join(err, content.Close())
 }
 
-// verifyFramedFile is verifyFile for a file that consists of zstd frames.
-func (b fileBackend) verifyFramedFile(ctx context.Context, m Manifest, name string, lowPriority bool) error {
-	f, err := openAndCheckSize(b.files, name, m)
-	if err != nil {
-		return err
-	}
-	frames, err := openFrames(f, m)
-	if err == nil {
-		err = verifyFrames(ctx, frames, lowPriority)
-	}
-	return errors.Join(err, f.Close())
-}
-
 func (b fileBackend) Open(ctx context.Context, m Manifest) (io.ReadCloser, error) {
-	content, err := openContent(b.files, m.contentPath(), m)
+	content, _, err := b.openFile(ctx, m, m.contentPath())
 	if err != nil {
 		return nil, err
 	}
@@ -92,44 +78,25 @@ type readCloser struct {
 	io.Closer
 }
 
-func (b fileBackend) Stat(m Manifest) error {
-	f, err := openAndCheckSize(b.files, m.contentPath(), m)
-	if err != nil {
+// stat returns an error if the key of the content is not configured, or if the content is
+// missing or has the wrong size. It does not read the content.
+func (b fileBackend) stat(ctx context.Context, files index, m Manifest) error {
+	if err := b.keys.check(m); err != nil {
 		return err
 	}
-	return f.Close()
+	size, err := files.size(ctx, m.contentPath())
+	return checkStoredSize(m, size, err)
 }
 
-// RemoveStale removes all content files of m's segment except the one that m describes.
-// Such files are a damaged copy that was replaced, or content that a crash left without a
-// manifest.
-func (b fileBackend) RemoveStale(m Manifest) error {
-	id := m.identity()
-	return removeSegmentFiles(b.files, queueManagerDir(m.QueueManager), id.stem(), m.contentPath(), id.manifestPath())
-}
-
-// removeSegmentFiles durably removes the files of one segment from dir, other than the
-// paths in except. stem is the common prefix of their names; see [identity.stem].
-func removeSegmentFiles(files fsys.FS, dir, stem string, except ...string) error {
-	names, err := files.List(dir)
-	if err != nil {
-		return err
+// checkStoredSize interprets the result of opening the content file of m.
+func checkStoredSize(m Manifest, size int64, err error) error {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%w: its content is missing: %w", ErrDamaged, err)
+	case err == nil && size != m.StoredBytes:
+		return fmt.Errorf("%w: its content has %d bytes instead of %d", ErrDamaged, size, m.StoredBytes)
 	}
-	removed := false
-	for _, name := range names {
-		path := dir + "/" + name
-		if !strings.HasPrefix(name, stem+".") || slices.Contains(except, path) {
-			continue
-		}
-		if err := removeIfExists(files, path); err != nil {
-			return err
-		}
-		removed = true
-	}
-	if removed {
-		return files.SyncDir(dir)
-	}
-	return nil
+	return err
 }
 
 // blockSize is the size of each read and write.
@@ -139,29 +106,28 @@ const blockSize = 256 << 10
 // decoder's memory, whatever a file contains.
 const maxWindow = 8 << 20
 
-// writeContentFile copies src to the temporary file tmp, syncs it, and sets the size and
-// digest fields of m.
-func writeContentFile(ctx context.Context, files fsys.FS, tmp string, m *Manifest, lowPriority bool, src io.Reader) error {
-	f, err := createTemp(files, tmp)
+// encode copies src to dst in the encoding of m, and sets the size and digest in m.
+func encode(ctx context.Context, dst io.Writer, m *Manifest, lowPriority bool, src io.Reader) error {
+	switch {
+	case m.Encoding == Uncompressed:
+		return copyAndHash(dst, m, src)
+	case m.FrameBytes > 0:
+		return writeFrames(ctx, dst, m, lowPriority, src)
+	}
+	z, err := zstd.NewWriter(dst, zstd.WithWindowSize(frameBytes), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
 	if err != nil {
 		return err
 	}
-	dst := &fileWriter{file: f}
-	if m.Encoding == Zstd {
-		err = writeFrames(ctx, dst, m, lowPriority, src)
-	} else {
-		err = writeUncompressed(dst, m, src)
+	if err := copyAndHash(z, m, src); err != nil {
+		return err
 	}
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
+	return z.Close()
 }
 
-func writeUncompressed(dst *fileWriter, m *Manifest, src io.Reader) error {
+func copyAndHash(dst io.Writer, m *Manifest, src io.Reader) error {
 	sum := &countingHash{hash: sha256.New()}
-	_, err := io.CopyBuffer(dst, onlyReader{io.TeeReader(src, sum)}, make([]byte, blockSize))
-	m.Bytes, m.SHA256, m.StoredBytes = sum.bytes, sum.digest(), dst.off
+	_, err := io.CopyBuffer(onlyWriter{dst}, onlyReader{io.TeeReader(src, sum)}, make([]byte, blockSize))
+	m.Bytes, m.SHA256 = sum.bytes, sum.digest()
 	return err
 }
 
@@ -171,54 +137,48 @@ type (
 	onlyWriter struct{ io.Writer }
 )
 
-// openContent opens a content file for reading. It returns ErrDamaged if the file is
-// missing or has the wrong size. The reader returns ErrDamaged instead of io.EOF if the
-// content does not match m.
-func openContent(files fsys.FS, name string, m Manifest) (io.ReadCloser, error) {
-	f, err := openAndCheckSize(files, name, m)
-	if err != nil {
-		return nil, err
+// openFile opens a content file. It returns ErrDamaged if the file is missing or has the
+// wrong size. The reader returns ErrDamaged instead of io.EOF if the content does not
+// match m. If frames is not nil, the caller may decode it in parallel instead of reading.
+func (b fileBackend) openFile(ctx context.Context, m Manifest, name string) (_ io.ReadCloser, frames *frameFile, err error) {
+	if err := b.keys.check(m); err != nil {
+		return nil, nil, err
 	}
-	if m.FrameBytes > 0 {
-		frames, err := openFrames(f, m)
+	f, err := b.storage.open(ctx, name)
+	if err != nil {
+		return nil, nil, checkStoredSize(m, 0, err)
+	}
+	defer func() {
 		if err != nil {
-			return nil, errors.Join(err, f.Close())
+			err = errors.Join(err, f.Close())
 		}
-		return &verifyingReader{src: &frameReader{frameFile: frames}, want: m, sum: countingHash{hash: sha256.New()}, close: f.Close}, nil
+	}()
+	if err := checkStoredSize(m, f.size, nil); err != nil {
+		return nil, nil, err
 	}
-	raw := &fileReader{file: f}
-	decoded, closeDecoder, err := m.Encoding.newDecoder(raw)
+	if m.FrameBytes > 0 && f.at != nil && !m.encrypted() {
+		if frames, err = openFrames(f.at, m); err != nil {
+			return nil, nil, err
+		}
+		return NewVerifyingReader(readCloser{&frameReader{frameFile: frames}, f}, m), frames, nil
+	}
+	raw := &rawReader{src: f}
+	decrypted, err := b.keys.decrypt(m, raw)
 	if err != nil {
-		return nil, errors.Join(err, f.Close())
+		return nil, nil, raw.decodingError(err)
+	}
+	decoded, closeDecoder, err := m.Encoding.newDecoder(decrypted)
+	if err != nil {
+		return nil, nil, err
 	}
 	return &verifyingReader{src: decoded, raw: raw, want: m, sum: countingHash{hash: sha256.New()}, close: func() error {
 		closeDecoder()
 		return f.Close()
-	}}, nil
+	}}, nil, nil
 }
 
-// openAndCheckSize opens a content file and checks its size against m.
-func openAndCheckSize(files fsys.FS, name string, m Manifest) (fsys.File, error) {
-	f, err := files.Open(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: its content is missing: %w", ErrDamaged, err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	size, err := f.Size()
-	if err == nil && size != m.StoredBytes {
-		err = fmt.Errorf("%w: its content has %d bytes instead of %d", ErrDamaged, size, m.StoredBytes)
-	}
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
-}
-
-// newDecoder returns a reader that decodes raw, and a function that releases the reader.
-// It handles content without frames: either uncompressed, or a single zstd stream as
-// written by earlier versions of mqhk.
+// newDecoder returns a reader that decodes raw sequentially, and a function that releases
+// the reader.
 func (e Encoding) newDecoder(raw io.Reader) (io.Reader, func(), error) {
 	if e == Uncompressed {
 		return raw, func() {}, nil
@@ -239,7 +199,7 @@ func NewVerifyingReader(src io.ReadCloser, m Manifest) io.ReadCloser {
 // verifyingReader compares content with its manifest as it is read.
 type verifyingReader struct {
 	src   io.Reader
-	raw   *fileReader // the file behind src, used to tell I/O errors from corrupt data; may be nil
+	raw   *rawReader // the file behind src, used to tell I/O errors from corrupt data; may be nil
 	want  Manifest
 	sum   countingHash
 	close func() error
@@ -251,10 +211,11 @@ func (r *verifyingReader) Read(b []byte) (int, error) {
 	switch {
 	case r.sum.bytes > r.want.Bytes:
 		return 0, fmt.Errorf("%w: it has more than %d bytes", ErrDamaged, r.want.Bytes)
+	// A decoder may report a failed read as the end of the data.
+	case err != nil && r.raw != nil && (r.raw.err != nil || err != io.EOF): //nolint:errorlint // a wrapped io.EOF is not the end of the data
+		return n, r.raw.decodingError(err)
 	case errors.Is(err, io.EOF):
 		return r.checkAtEOF(n)
-	case err != nil && r.raw != nil && r.raw.err == nil:
-		return n, fmt.Errorf("%w: decoding failed: %w", ErrDamaged, err) // no I/O error occurred, so the data is corrupt
 	}
 	return n, err
 }
@@ -286,31 +247,38 @@ func (c *countingHash) Write(b []byte) (int, error) {
 
 func (c *countingHash) digest() string { return hex.EncodeToString(c.hash.Sum(nil)) }
 
-// fileWriter appends to a file.
-type fileWriter struct {
-	file fsys.File
-	off  int64
+// countingWriter counts the bytes written to dst.
+type countingWriter struct {
+	dst   io.Writer
+	bytes int64
 }
 
-func (w *fileWriter) Write(b []byte) (int, error) {
-	n, err := w.file.WriteAt(b, w.off)
-	w.off += int64(n)
+func (w *countingWriter) Write(b []byte) (int, error) {
+	n, err := w.dst.Write(b)
+	w.bytes += int64(n)
 	return n, err
 }
 
-// fileReader reads a file sequentially and records I/O errors, which must not be mistaken
-// for damage to the copy.
-type fileReader struct {
-	file fsys.File
-	off  int64
-	err  error
+// rawReader reads a content file and records I/O errors, which must not be mistaken for
+// damage to the copy.
+type rawReader struct {
+	src io.Reader
+	err error
 }
 
-func (r *fileReader) Read(b []byte) (int, error) {
-	n, err := r.file.ReadAt(b, r.off)
-	r.off += int64(n)
+func (r *rawReader) Read(b []byte) (int, error) {
+	n, err := r.src.Read(b)
 	if err != nil && !errors.Is(err, io.EOF) {
 		r.err = err
 	}
 	return n, err
+}
+
+// decodingError returns the cause of a decoder's error: the I/O error if there was one,
+// and otherwise damage. The decoder's error is not wrapped, because it may wrap io.EOF.
+func (r *rawReader) decodingError(err error) error {
+	if r.err != nil {
+		return r.err
+	}
+	return fmt.Errorf("%w: decoding failed: %s", ErrDamaged, err.Error())
 }

@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-
-	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // This file writes and reads compressed content files. The content is split into frames
@@ -34,18 +32,18 @@ func (c checksum) String() string { return fmt.Sprintf("%08x", uint32(c)) }
 
 // frameWriter writes content as zstd frames followed by a seek table.
 type frameWriter struct {
-	dst   *fileWriter
+	dst   io.Writer
 	sum   countingHash // hash of the uncompressed content
 	crc   checksum     // checksum of the bytes written to dst
 	table seekTable
 }
 
 // writeFrames compresses src into frames of m.FrameBytes, each with its own checksum, and
-// sets the size and digest fields of m.
-func writeFrames(ctx context.Context, dst *fileWriter, m *Manifest, lowPriority bool, src io.Reader) error {
+// sets the uncompressed size and the checksums in m.
+func writeFrames(ctx context.Context, dst io.Writer, m *Manifest, lowPriority bool, src io.Reader) error {
 	w := &frameWriter{dst: dst, sum: countingHash{hash: sha256.New()}}
 	err := w.writeAll(ctx, m.FrameBytes, lowPriority, src)
-	m.Bytes, m.SHA256, m.StoredBytes, m.StoredCRC32C = w.sum.bytes, w.sum.digest(), dst.off, w.crc.String()
+	m.Bytes, m.SHA256, m.StoredCRC32C = w.sum.bytes, w.sum.digest(), w.crc.String()
 	return err
 }
 
@@ -100,7 +98,7 @@ func (w *frameWriter) write(b []byte) error {
 
 // frameFile is an open compressed file and its seek table.
 type frameFile struct {
-	fsys.File
+	io.ReaderAt
 	want  Manifest // the sizes and checksums that the file must have
 	table seekTable
 	next  int      // index of the next frame
@@ -110,7 +108,7 @@ type frameFile struct {
 
 // openFrames reads the seek table of f. It returns ErrDamaged if the table does not match
 // m.
-func openFrames(f fsys.File, m Manifest) (*frameFile, error) {
+func openFrames(f io.ReaderAt, m Manifest) (*frameFile, error) {
 	// Divide and round up.
 	frames := (m.Bytes-1)/m.FrameBytes + 1
 	// A frame takes at least one byte. Limiting the count to the file size keeps a wrong
@@ -133,7 +131,7 @@ func openFrames(f fsys.File, m Manifest) (*frameFile, error) {
 	if err != nil {
 		return nil, damageError(err)
 	}
-	return &frameFile{File: f, want: m, table: table}, nil
+	return &frameFile{ReaderAt: f, want: m, table: table}, nil
 }
 
 // check verifies that the frames add up to the content size in m and end at tableOffset.

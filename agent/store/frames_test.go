@@ -53,7 +53,7 @@ func TestFramesRoundTrip(t *testing.T) {
 // independently.
 func assertSeekTable(t *testing.T, repo *Repository, c recovery.Copy, frames int) {
 	t.Helper()
-	m, err := repo.find(identityOf(c))
+	m, err := repo.find(t.Context(), identityOf(c))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func assertSeekTable(t *testing.T, repo *Repository, c recovery.Copy, frames int
 
 func readContentFile(tb testing.TB, repo *Repository, m Manifest) []byte {
 	tb.Helper()
-	f, err := repo.files.Open(m.contentPath())
+	f, err := filesOf(repo).Open(m.contentPath())
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -142,7 +142,7 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 	files := crashtest.New()
 	repo := newStoreOn(files, withCompression)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, content)
-	m, err := repo.find(identityOf(c))
+	m, err := repo.find(t.Context(), identityOf(c))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,7 +175,7 @@ func TestDamageErrorLocatesFrame(t *testing.T) {
 	files := crashtest.New()
 	repo := newStoreOn(files, withCompression)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, randomBytes(5, 4<<10))
-	m, err := repo.find(identityOf(c))
+	m, err := repo.find(t.Context(), identityOf(c))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +242,7 @@ func FuzzFrames(f *testing.F) {
 	files := crashtest.New()
 	repo := newStoreOn(files, withCompression)
 	c := putCurrentFormat(f, repo, extent("S0000007.LOG"), Metadata{}, content)
-	m, err := repo.find(identityOf(c))
+	m, err := repo.find(f.Context(), identityOf(c))
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -255,7 +255,8 @@ func FuzzFrames(f *testing.F) {
 		files.Put("file", file)
 		m := m
 		m.StoredBytes = int64(len(file)) // pass the size check
-		opened, err := openContent(files, "file", m)
+		backend := fileBackend{storage: &directory{files: files}}
+		opened, _, err := backend.openFile(t.Context(), m, "file")
 		if err == nil {
 			var got []byte
 			got, err = io.ReadAll(opened)
@@ -264,7 +265,7 @@ func FuzzFrames(f *testing.F) {
 			}
 			err = errors.Join(err, opened.Close())
 		}
-		verifyErr := fileBackend{files: files}.verifyFramedFile(t.Context(), m, "file", false /* lowPriority */)
+		verifyErr := backend.verifyFile(t.Context(), m, "file", false /* lowPriority */)
 		if (err == nil) != (verifyErr == nil) || err != nil && !errors.Is(err, ErrDamaged) {
 			t.Errorf("reading returned %v and verifying returned %v; want both to succeed or both to report damage", err, verifyErr)
 		}

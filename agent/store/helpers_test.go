@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -75,6 +76,9 @@ func newStore(t *testing.T, options ...func(*Config)) *Repository {
 	config := Config{Name: "vault", Path: filepath.Join(t.TempDir(), "vault"), Now: fixedClock}
 	for _, option := range options {
 		option(&config)
+	}
+	if suiteOption != nil {
+		suiteOption(t, &config)
 	}
 	repo, err := NewRepository(config)
 	if err != nil {
@@ -179,11 +183,19 @@ func newStoreOn(files fsys.FS, options ...func(*Config)) *Repository {
 	for _, option := range options {
 		option(&config)
 	}
-	repo := newRepository(config, files, lock)
+	repo := newRepository(config, &directory{files: files, locks: newLockManager(lock)})
 	if config.Compress {
 		setFrameSize(repo, 1<<10)
 	}
 	return repo
+}
+
+func filesOf(repo *Repository) fsys.FS { return repo.storage.(*directory).files }
+
+// copyFiles returns the files in the directory of ORDERS.
+func copyFiles(files fsys.FS) ([]string, error) {
+	names, err := files.List("ORDERS.qm")
+	return slices.DeleteFunc(names, func(name string) bool { return name == pendingDir }), err
 }
 
 var _ fsys.FS = (*crashtest.Disk)(nil)
@@ -207,7 +219,9 @@ func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, 
 		tb.Fatal(err)
 	}
 	m.Encoding, m.Bytes, m.SHA256, m.StoredBytes = Zstd, int64(len(content)), digestOf(content), int64(compressed.Len())
-	if err := errors.Join(repo.files.MkdirAll(queueManagerDir(m.QueueManager)), writeAtomic(repo.files, m.contentPath(), compressed.Bytes()), repo.writeManifest(m)); err != nil {
+	text, err := m.encode()
+	files := filesOf(repo)
+	if err := errors.Join(err, files.MkdirAll(queueManagerDir(m.QueueManager)), writeAtomic(files, m.contentPath(), compressed.Bytes()), writeAtomic(files, m.identity().manifestPath(), text)); err != nil {
 		tb.Fatal(err)
 	}
 	return m.toCopy(repo.name, true)

@@ -21,7 +21,23 @@ const (
 	manifestSuffix = ".json"
 	tempSuffix     = ".part" // suffix of a file that is still being written
 	lockFileName   = "lock"
+	// pendingDir is the subdirectory for markers, which name the segments whose files are
+	// being changed.
+	pendingDir = "pending"
+	// removedSuffix is the suffix that earlier versions gave to the manifest of a copy
+	// that was being removed.
+	removedSuffix = ".removed"
 )
+
+func isQueueManagerDir(name string) bool { return strings.HasSuffix(name, dirSuffix) }
+
+func markerPath(dir, stem string) string { return dir + "/" + pendingDir + "/" + stem }
+
+// stemOf returns the stem of a file name, which is its first four fields.
+func stemOf(name string) string {
+	fields := strings.Split(name, ".")
+	return strings.Join(fields[:min(4, len(fields))], ".")
+}
 
 // identity identifies a segment uniquely. The segment's name is not enough, because the
 // names of journal receivers (IBM i) and log extents (Multiplatforms) are reused.
@@ -85,12 +101,24 @@ func (i identity) manifestPath() string {
 	return queueManagerDir(i.segment.QueueManager) + "/" + i.stem() + manifestSuffix
 }
 
-// contentPath returns the path of the content file. The name includes the digest, so that
-// a crash can never pair a manifest with different content.
+// filePrefix returns the common prefix of the paths of a segment's files.
+func (i identity) filePrefix() string {
+	return queueManagerDir(i.segment.QueueManager) + "/" + i.stem() + "."
+}
+
+// contentPath returns the path of the content file. The name includes the digest or a
+// random ID, so that a crash can never pair a manifest with different content.
 func (m Manifest) contentPath() string {
-	path := queueManagerDir(m.QueueManager) + "/" + m.identity().stem() + "." + strings.ToUpper(m.SHA256[:16]) + "." + string(m.Form)
+	id := m.ContentID
+	if id == "" {
+		id = strings.ToUpper(m.SHA256[:16])
+	}
+	path := m.identity().filePrefix() + id + "." + string(m.Form)
 	if m.Encoding == Zstd {
 		path += ".zst"
+	}
+	if m.encrypted() {
+		path += ".age"
 	}
 	return path
 }

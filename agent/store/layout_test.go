@@ -105,6 +105,9 @@ func TestHostileNames(t *testing.T) {
 	if copies, errs := listAll(repo, ""); len(copies) != len(names) || len(errs) != 0 {
 		t.Errorf("List returned %d copies, want %d; errors %v", len(copies), len(names), errs)
 	}
+	if suiteOption != nil {
+		return // the stores may share a parent directory
+	}
 	if outside, err := filepath.Glob(filepath.Join(filepath.Dir(repo.path), "*")); err != nil || len(outside) != 1 {
 		t.Errorf("files outside the store: %v, %v", outside, err)
 	}

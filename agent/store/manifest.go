@@ -8,19 +8,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Schema is the manifest format version. Fields may be added to v1, but not renamed or
 // removed.
 const Schema = "mqhk.manifest/v1"
+
+// schemaV2 is the version of a manifest that has a ContentID or Recipients. A version of
+// mqhk that ignored these fields would take the copy for damaged and replace it.
+const schemaV2 = "mqhk.manifest/v2"
 
 // errSchema reports a manifest written by another version of mqhk. Such a manifest is
 // never overwritten.
@@ -56,11 +58,13 @@ type Manifest struct {
 	Group          string          `json:"group,omitempty"`
 	Form           Form            `json:"form"`
 	Encoding       Encoding        `json:"encoding,omitempty"`
-	Bytes          int64           `json:"bytes"`                   // size of the uncompressed content
-	SHA256         string          `json:"sha256"`                  // digest of the uncompressed content
-	StoredBytes    int64           `json:"stored_bytes"`            // size of the content file; 0 if the store is not a directory
-	FrameBytes     int64           `json:"frame_bytes,omitempty"`   // uncompressed size of each zstd frame; 0 if there are no frames
-	StoredCRC32C   string          `json:"stored_crc32c,omitempty"` // checksum of a content file that consists of frames
+	Bytes          int64           `json:"bytes"`                    // size of the uncompressed content
+	SHA256         string          `json:"sha256"`                   // digest of the uncompressed content
+	StoredBytes    int64           `json:"stored_bytes"`             // size of the content file; 0 if another product holds the content
+	FrameBytes     int64           `json:"frame_bytes,omitempty"`    // uncompressed size of each zstd frame; 0 if there are no frames
+	StoredCRC32C   string          `json:"stored_crc32c,omitempty"`  // checksum of the frames and the seek table, before any encryption
+	ContentID      string          `json:"content_id,omitempty"`     // replaces the digest in the name of the content file
+	Recipients     []string        `json:"age_recipients,omitempty"` // public keys to which the content is encrypted; empty if it is not
 	Origin         string          `json:"origin,omitempty"`
 	RecoveryPoints []RecoveryPoint `json:"marks,omitempty"`
 	Run            string          `json:"run,omitempty"`
@@ -87,6 +91,8 @@ type envelope struct {
 func (m Manifest) ID() recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: m.QueueManager, Library: m.Library, Name: m.Segment}
 }
+
+func (m Manifest) encrypted() bool { return len(m.Recipients) > 0 }
 
 // toCopy converts m to the [recovery.Copy] of the named store. A copy with recorded
 // damage never counts as verified.
@@ -150,6 +156,8 @@ func (m Manifest) validateMetadata() error {
 
 var crc32cPattern = regexp.MustCompile(`^[0-9a-f]{8}$`)
 
+var contentIDPattern = regexp.MustCompile(`^[0-9A-Z]{0,32}$`)
+
 // validate checks that m describes a complete copy.
 func (m Manifest) validate() error {
 	digest, err := hex.DecodeString(m.SHA256)
@@ -164,6 +172,8 @@ func (m Manifest) validate() error {
 		return fmt.Errorf("unsupported frame size %d for encoding %q", m.FrameBytes, m.Encoding)
 	case m.FrameBytes > 0 && !crc32cPattern.MatchString(m.StoredCRC32C):
 		return fmt.Errorf("invalid CRC-32C %q: want lower-case hex digits", m.StoredCRC32C)
+	case !contentIDPattern.MatchString(m.ContentID):
+		return fmt.Errorf("invalid content ID %q", m.ContentID)
 	}
 	return m.validateMetadata()
 }
@@ -174,7 +184,11 @@ func (m Manifest) encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("writing the manifest of %s: %w", m.ID(), err)
 	}
-	text, err := json.MarshalIndent(envelope{Schema: Schema, Manifest: raw, SHA256: digestOf(raw)}, "", "  ")
+	schema := Schema
+	if m.ContentID != "" || m.encrypted() {
+		schema = schemaV2
+	}
+	text, err := json.MarshalIndent(envelope{Schema: schema, Manifest: raw, SHA256: digestOf(raw)}, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("writing the manifest of %s: %w", m.ID(), err)
 	}
@@ -187,8 +201,8 @@ func parseManifest(text []byte) (Manifest, error) {
 	if err := json.Unmarshal(text, &file); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
-	if file.Schema != Schema {
-		return Manifest{}, fmt.Errorf("%w: %w: schema %q is not %s", ErrBadManifest, errSchema, file.Schema, Schema)
+	if file.Schema != Schema && file.Schema != schemaV2 {
+		return Manifest{}, fmt.Errorf("%w: %w: schema %q is not %s or %s", ErrBadManifest, errSchema, file.Schema, Schema, schemaV2)
 	}
 	var raw bytes.Buffer
 	if err := json.Compact(&raw, file.Manifest); err != nil {
@@ -210,27 +224,6 @@ func parseManifest(text []byte) (Manifest, error) {
 func digestOf(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])
-}
-
-// readManifestFile reads a file of at most maxManifestBytes.
-func readManifestFile(files fsys.FS, name string) ([]byte, error) {
-	f, err := files.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	size, err := f.Size()
-	if err == nil && size > maxManifestBytes {
-		err = fmt.Errorf("%w: it has %d bytes, more than %d", ErrBadManifest, size, maxManifestBytes)
-	}
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	content := make([]byte, size)
-	n, err := f.ReadAt(content, 0)
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return content[:n], errors.Join(err, f.Close())
 }
 
 // CheckSize returns ErrInvalidSegment if the content is empty, or if want is positive and

@@ -65,7 +65,7 @@ func (m *model) damage(t *rapid.T) {
 	if stored.damaged {
 		t.Skip("a second flip would undo the damage")
 	}
-	manifest, err := m.store.find(identityOf(stored.copy))
+	manifest, err := m.store.find(t.Context(), identityOf(stored.copy))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func (m *model) check(t *rapid.T) {
 			t.Fatalf("read %d bytes, error %v; want the original content", len(got), err)
 		}
 	}
-	if names, err := m.files.List("ORDERS.qm"); err != nil || len(names) != 2*len(m.copies) || strings.Contains(fmt.Sprint(names), tempSuffix) {
+	if names, err := copyFiles(m.files); err != nil || len(names) != 2*len(m.copies) || strings.Contains(fmt.Sprint(names), tempSuffix) {
 		t.Fatalf("got files %v, error %v; want only one manifest and one content file per copy", names, err)
 	}
 }

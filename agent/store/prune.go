@@ -132,3 +132,35 @@ func (r *Repository) Prune(ctx context.Context, queueManager string, end EndFunc
 	}
 	return decisions, nil
 }
+
+// Remove durably removes a copy. The caller must ensure that no recovery needs it; see
+// [PlanPrune].
+//
+// The manifest is removed first. If the removal is then interrupted, the copy is no longer
+// listed, and the next process that writes to the directory completes the removal. Remove
+// returns ErrNotFound if the copy is gone or has different content. If the manifest is
+// unreadable, nothing is removed.
+func (r *Repository) Remove(ctx context.Context, cp recovery.Copy) error {
+	if err := r.remove(ctx, cp); err != nil {
+		return fmt.Errorf("store %s: removing %s: %w", r.name, cp.Segment, err)
+	}
+	return nil
+}
+
+func (r *Repository) remove(ctx context.Context, cp recovery.Copy) error {
+	if _, ok := r.Pruner(); !ok {
+		return ErrRemoveUnsupported
+	}
+	if _, err := r.manifestOf(ctx, cp); err != nil { // check first, because locking creates the directory
+		return err
+	}
+	segment, err := r.storage.lock(ctx, identityOf(cp))
+	if err != nil {
+		return err
+	}
+	m, err := r.manifestOf(ctx, cp) // the copy may have been replaced meanwhile
+	if err == nil {
+		err = segment.remove(ctx, m)
+	}
+	return segment.unlock(err)
+}

@@ -229,7 +229,7 @@ func TestPruneStopsAtFirstFailure(t *testing.T) {
 	}
 	errInjected := errors.New("broken")
 	files.Fault(func(op crashtest.Op) error {
-		if op.Kind == crashtest.Rename && strings.Contains(op.Name, "S0000002") {
+		if op.Kind == crashtest.Remove && strings.Contains(op.Name, "S0000002") {
 			return errInjected
 		}
 		return nil

@@ -234,7 +234,7 @@ func TestSaveFileIsNotCompared(t *testing.T) {
 			t.Errorf("got manifest %+v, want the form and origin of the save file", e.Manifest)
 		}
 	}
-	if len(globStore(t, repo, "*.savf")) != 1 {
+	if len(globStore(t, repo, "*.savf*")) != 1 {
 		t.Error("the save file is missing")
 	}
 }
@@ -280,8 +280,8 @@ func TestConcurrentPutProcesses(t *testing.T) {
 	if err := repo.Verify(t.Context(), c); err != nil || !c.Verified {
 		t.Errorf("copy %+v does not verify: %v", c, err)
 	}
-	if got := globStore(t, repo, "*"); len(got) != 3 { // manifest, content, lock
-		t.Errorf("got files %v in the store, want 3", got)
+	if got := globStore(t, repo, "*"); len(got) != 4 { // manifest, content, lock, pendingDir
+		t.Errorf("got files %v in the store, want 4", got)
 	}
 }
 

@@ -22,7 +22,7 @@ func TestManifestsCSV(t *testing.T) {
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 	missingContent := receiver("AMQA000008")
 	put(t, repo, missingContent, testMetadata(), []byte("content"))
-	removeFile(t, globStore(t, repo, "*AMQA000008*.segment")[0])
+	removeFile(t, globStore(t, repo, "*AMQA000008*.segment*")[0])
 	other := receiver("AMQA000009")
 	other.ID.QueueManager = "PAYROLL"
 	put(t, repo, other, testMetadata(), []byte("content"))

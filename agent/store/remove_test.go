@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
@@ -44,7 +45,7 @@ func TestRemoveDamagedCopy(t *testing.T) {
 	repo := newStore(t)
 	missingContent := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
 	badManifest := put(t, repo, extent("S0000008.LOG"), Metadata{}, []byte("content"))
-	removeFile(t, globStore(t, repo, "*S0000007*.segment")[0])
+	removeFile(t, globStore(t, repo, "*S0000007*.segment*")[0])
 	editFile(t, globStore(t, repo, "*S0000008*.json")[0], flipBit)
 	if err := repo.Remove(t.Context(), missingContent); err != nil {
 		t.Error(err)
@@ -114,8 +115,13 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 			repo := newStoreOn(files)
 			c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 			errInjected := errors.New("broken")
-			injectFault(files, crashtest.Remove, errInjected)
-			assertErrorIs(t, repo.Remove(t.Context(), c), errInjected) // fails after renaming the manifest
+			files.Fault(func(op crashtest.Op) error {
+				if op.Kind == crashtest.Remove && !strings.HasSuffix(op.Name, manifestSuffix) {
+					return errInjected
+				}
+				return nil
+			})
+			assertErrorIs(t, repo.Remove(t.Context(), c), errInjected) // fails after removing the manifest
 			if n := assertCopiesIntact(t, repo, contents); n != 0 {
 				t.Fatalf("got %d copies after the failed Remove, want 0", n)
 			}
@@ -133,32 +139,25 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 			if finished && copies != 2 {
 				t.Fatalf("after %d operations: cleanup removed the new copy", opsBeforeFailure)
 			}
-			assertCleanedUp(t, files, copies)
+			assertNoLeftovers(t, files, copies)
 		}
 	}
 }
 
-// assertCleanedUp checks the number of manifests, and that no temporary files or
-// tombstones (manifests that Remove has renamed) remain.
-func assertCleanedUp(t *testing.T, files *crashtest.Disk, copies int) {
-	t.Helper()
-	names, err := files.List("ORDERS.qm")
-	manifests := 0
-	for _, name := range names {
-		if strings.HasSuffix(name, manifestSuffix) {
-			manifests++
-		}
-		if strings.HasSuffix(name, tempSuffix) || strings.HasSuffix(name, removedSuffix) {
-			t.Fatalf("got files %v, want no temporary file or tombstone", names)
-		}
+// A full disk is a reason to prune, so Remove needs no free space.
+func TestRemoveOnFullDisk(t *testing.T) {
+	files := crashtest.New()
+	repo := newStoreOn(files)
+	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
+	injectFault(files, crashtest.Create, syscall.ENOSPC)
+	if err := repo.Remove(t.Context(), c); err != nil {
+		t.Fatal(err)
 	}
-	if err != nil || manifests != copies {
-		t.Fatalf("want %d manifests, got files %v, error %v", copies, names, err)
-	}
+	assertNoLeftovers(t, files, 0)
 }
 
-// The test renames a manifest to a tombstone, as if Remove had been interrupted after its
-// first step. The copy is no longer listed, and the next Put removes its files.
+// Earlier versions had no pendingDir, and began a removal by renaming the manifest. If
+// one was interrupted, the copy is no longer listed, and the next Put removes its files.
 func TestNextWriterCompletesRemoval(t *testing.T) {
 	repo := newStore(t)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
@@ -166,6 +165,7 @@ func TestNextWriterCompletesRemoval(t *testing.T) {
 	if err := os.Rename(manifest, strings.TrimSuffix(manifest, manifestSuffix)+removedSuffix); err != nil {
 		t.Fatal(err)
 	}
+	removeFile(t, globStore(t, repo, pendingDir)[0])
 	if copies, errs := listAll(repo, "ORDERS"); len(copies)+len(errs) != 0 {
 		t.Errorf("a partly removed copy is listed: %+v, %v", copies, errs)
 	}

@@ -9,15 +9,14 @@ import (
 	"io"
 	"io/fs"
 	"iter"
-	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/time/rate"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Config configures a [Repository].
@@ -27,11 +26,15 @@ type Config struct {
 	// Path is the directory of the manifests. The first Put creates it with mode
 	// 0700. An existing directory must not be accessible to other users.
 	Path string
+	// Bucket, if not nil, is used instead of Path.
+	Bucket Bucket
 	// Backend holds the content. If nil, content is stored in files next to the
 	// manifests.
 	Backend Backend
 	// Compress enables zstd compression if Backend is nil.
 	Compress bool
+	// Keys enables encryption if Backend is nil.
+	Keys *Keys
 	// Sequential allows only one Backend.Write at a time.
 	Sequential bool
 	// Form is the kind of content that Put assumes if its Metadata names none: the
@@ -51,15 +54,14 @@ type Config struct {
 	Now func() time.Time
 }
 
-// Repository is a store that keeps a [Manifest] for each copy in a local directory. The
-// manifest identifies the segment and records its size and digest. The content of the
-// copies is held by a [Backend].
+// Repository is a store that keeps a [Manifest] for each copy in a local directory or
+// a [Bucket]. The manifest identifies the segment and records its size and digest. The
+// content of the copies is held by a [Backend].
 type Repository struct {
 	name          string
-	path          string  // absolute
-	files         fsys.FS // rooted at path
+	path          string // Config.Path
+	storage       storage
 	backend       Backend
-	locks         *lockManager
 	writeSlots    chan struct{} // semaphore for Backend.Write
 	defaultForm   Form
 	remoteLimiter *rate.Limiter // for remote logs; nil means no limit
@@ -73,20 +75,23 @@ var _ Catalog = (*Repository)(nil)
 
 // NewRepository returns a repository. It does not access the file system.
 func NewRepository(config Config) (*Repository, error) {
-	if config.Name == "" || config.Path == "" {
+	if config.Name == "" || config.Path == "" && config.Bucket == nil {
 		return nil, errors.New("a store requires a name and a path")
+	}
+	if config.Bucket != nil {
+		return newRepository(config, newBucketStorage(config.Bucket)), nil
 	}
 	path, err := filepath.Abs(config.Path)
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", config.Name, err)
 	}
 	config.Path = path
-	return newRepository(config, newSafeFS(path), fileLock(path)), nil
+	return newRepository(config, &directory{path, newSafeFS(path), newLockManager(fileLock(path))}), nil
 }
 
-func newRepository(config Config, files fsys.FS, lock lockFunc) *Repository {
+func newRepository(config Config, storage storage) *Repository {
 	r := &Repository{
-		name: config.Name, path: config.Path, files: files, backend: config.Backend, locks: newLockManager(lock),
+		name: config.Name, path: config.Path, storage: storage, backend: config.Backend,
 		writeSlots: sharedPool.puts, defaultForm: cmp.Or(config.Form, Plain), remoteLimiter: newLimiter(config.Rate),
 		fullSpeed: config.FullSpeed, checkLog: config.CheckLog, now: config.Now,
 	}
@@ -94,12 +99,13 @@ func newRepository(config Config, files fsys.FS, lock lockFunc) *Repository {
 	if r.remoteLimiter == nil && !config.FullSpeed {
 		r.localLimiter = newLimiter(defaultLogRate)
 	}
+	frameSize := int64(frameBytes)
+	if config.Bucket != nil {
+		// A slow upload must not hold the buffers and slots that directory stores share.
+		frameSize, r.writeSlots = 0, uploadSlots
+	}
 	if r.backend == nil {
-		backend := fileBackend{files: files}
-		if config.Compress {
-			backend.frameSize = frameBytes
-		}
-		r.backend = backend
+		r.backend = fileBackend{storage: storage, compress: config.Compress, frameSize: frameSize, keys: config.Keys}
 	}
 	if config.Sequential {
 		r.writeSlots = make(chan struct{}, 1)
@@ -115,7 +121,7 @@ func (r *Repository) Path() string { return r.path }
 
 // Pruner implements [Store].
 func (r *Repository) Pruner() (Pruner, bool) {
-	if !r.backend.CanRemove() {
+	if _, ownsContent := r.backend.(fileBackend); !ownsContent {
 		return nil, false
 	}
 	return r, true
@@ -133,18 +139,13 @@ type Entry struct {
 func (r *Repository) Name() string { return r.name }
 
 // CheckExists implements [Catalog].
-func (r *Repository) CheckExists(queueManager string) error {
-	dirs := []string{r.path}
-	if queueManager != "" { // Check the subdirectory too, because the root may be an empty mount point.
-		dirs = append(dirs, filepath.Join(r.path, queueManagerDir(queueManager)))
+func (r *Repository) CheckExists(ctx context.Context, queueManager string) error {
+	dir := ""
+	if queueManager != "" {
+		dir = queueManagerDir(queueManager)
 	}
-	for _, dir := range dirs {
-		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf(`store %q %w: directory %s does not exist; mount it or correct "path" in the store block`, r.name, ErrMissing, dir)
-		}
-	}
-	if qmDirs, err := r.queueManagerDirs(queueManager); err == nil && len(qmDirs) == 0 {
-		return fmt.Errorf("store %q %w or unused: directory %s has no copies; check that it is mounted", r.name, ErrMissing, r.path)
+	if err := r.storage.checkExists(ctx, dir); err != nil {
+		return fmt.Errorf("store %q %w", r.name, err)
 	}
 	return nil
 }
@@ -152,10 +153,17 @@ func (r *Repository) CheckExists(queueManager string) error {
 // List implements [Store].
 func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {
 	return func(yield func(recovery.Copy, error) bool) {
+		var keyErr error
 		for entry, err := range r.Entries(ctx, queueManager) {
+			if keyErr == nil && errors.Is(entry.Problem, ErrNoKey) {
+				keyErr = fmt.Errorf("store %s: %s: %w", r.name, entry.Copy.Segment, entry.Problem)
+			}
 			if !yield(entry.Copy, err) {
 				return
 			}
+		}
+		if keyErr != nil {
+			yield(recovery.Copy{}, keyErr)
 		}
 	}
 }
@@ -164,7 +172,7 @@ func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[re
 // the manifest is damaged. Iteration continues after such an error.
 func (r *Repository) Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		dirs, err := r.queueManagerDirs(queueManager)
+		dirs, err := r.queueManagerDirs(ctx, queueManager)
 		if err != nil {
 			yield(Entry{}, fmt.Errorf("store %s: listing: %w", r.name, err))
 			return
@@ -179,30 +187,18 @@ func (r *Repository) Entries(ctx context.Context, queueManager string) iter.Seq2
 
 // queueManagerDirs returns the directory of queueManager or, if that name is empty, the
 // directories of all queue managers.
-func (r *Repository) queueManagerDirs(queueManager string) ([]string, error) {
+func (r *Repository) queueManagerDirs(ctx context.Context, queueManager string) ([]string, error) {
 	if queueManager != "" {
 		return []string{queueManagerDir(queueManager)}, nil
 	}
-	names, err := r.files.List(".")
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	var dirs []string
-	for _, name := range names {
-		if strings.HasSuffix(name, dirSuffix) {
-			dirs = append(dirs, name)
-		}
-	}
-	return dirs, nil
+	names, _, err := r.storage.list(ctx, ".")
+	return slices.DeleteFunc(names, func(name string) bool { return !isQueueManagerDir(name) }), err
 }
 
 // yieldEntries yields the entries in one directory. It returns false if iteration must
 // stop.
 func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(Entry, error) bool) bool {
-	names, err := r.files.List(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return true
-	}
+	names, files, err := r.storage.list(ctx, dir)
 	if err != nil {
 		return yield(Entry{}, fmt.Errorf("store %s: listing %s: %w", r.name, dir, err))
 	}
@@ -214,50 +210,33 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 			yield(Entry{}, fmt.Errorf("store %s: listing %s: %w", r.name, dir, err))
 			return false
 		}
-		m, err := r.readManifest(dir + "/" + name)
-		if err != nil {
-			err = fmt.Errorf("store %s: %w", r.name, err)
-		}
-		if !yield(r.newEntry(m, err)) {
+		entry, err := r.readEntry(ctx, files, dir+"/"+name)
+		if !yield(entry, err) {
 			return false
 		}
 	}
 	return true
 }
 
-// newEntry returns the entry for a manifest, or err if reading the manifest failed.
-func (r *Repository) newEntry(m Manifest, err error) (Entry, error) {
+// readEntry returns the entry for the named manifest.
+func (r *Repository) readEntry(ctx context.Context, files index, name string) (Entry, error) {
+	m, err := loadManifest(ctx, files, name)
 	if err != nil {
-		return Entry{}, err
+		return Entry{}, fmt.Errorf("store %s: %w", r.name, err)
 	}
-	problem := r.backend.Stat(m)
+	var problem error
+	if backend, ok := r.backend.(fileBackend); ok {
+		problem = backend.stat(ctx, files, m)
+	}
 	if problem == nil && m.Damage != nil {
 		problem = fmt.Errorf("%w: detected %s: %s", ErrDamaged, m.Damage.Detected.Format(time.RFC3339), m.Damage.Reason)
 	}
 	return Entry{m, m.toCopy(r.name, problem == nil), problem}, nil
 }
 
-// readManifest reads a manifest file and checks that the file name matches the segment
-// that the manifest describes. Otherwise a manifest that was copied to another name would
-// make a different segment appear to be archived.
-func (r *Repository) readManifest(name string) (Manifest, error) {
-	text, err := readManifestFile(r.files, name)
-	if err != nil {
-		return Manifest{}, fmt.Errorf("reading %s: %w", name, err)
-	}
-	m, err := parseManifest(text)
-	if err != nil {
-		return Manifest{}, fmt.Errorf("%s: %w", name, err)
-	}
-	if wantName := m.identity().manifestPath(); wantName != name {
-		return Manifest{}, fmt.Errorf("%s: %w: its file name should be %s", name, ErrBadManifest, wantName)
-	}
-	return m, nil
-}
-
 // find returns the manifest of a segment, or ErrNotFound.
-func (r *Repository) find(id identity) (Manifest, error) {
-	m, err := r.readManifest(id.manifestPath())
+func (r *Repository) find(ctx context.Context, id identity) (Manifest, error) {
+	m, err := loadManifest(ctx, r.storage, id.manifestPath())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return Manifest{}, ErrNotFound
@@ -269,34 +248,12 @@ func (r *Repository) find(id identity) (Manifest, error) {
 
 // manifestOf returns the manifest of cp. It returns ErrNotFound if the stored copy has a
 // different digest.
-func (r *Repository) manifestOf(cp recovery.Copy) (Manifest, error) {
-	m, err := r.find(identityOf(cp))
+func (r *Repository) manifestOf(ctx context.Context, cp recovery.Copy) (Manifest, error) {
+	m, err := r.find(ctx, identityOf(cp))
 	if err == nil && m.SHA256 != cp.SHA256 {
 		err = fmt.Errorf("want SHA-256 %s, found %s: %w", cp.SHA256, m.SHA256, ErrNotFound)
 	}
 	return m, err
-}
-
-// writeManifest writes m durably. The caller must hold the segment lock.
-func (r *Repository) writeManifest(m Manifest) error {
-	text, err := m.encode()
-	if err != nil {
-		return err
-	}
-	if err := writeAtomic(r.files, m.identity().manifestPath(), text); err != nil {
-		return fmt.Errorf("writing the manifest: %w", err)
-	}
-	return nil
-}
-
-// lockSegment creates the queue manager's directory and locks the segment for writing.
-// The goroutine that acquires the directory lock first cleans up after any crash.
-func (r *Repository) lockSegment(ctx context.Context, id identity) (release func() error, err error) {
-	dir := queueManagerDir(id.segment.QueueManager)
-	if err := r.files.MkdirAll(dir); err != nil {
-		return nil, err
-	}
-	return r.locks.acquire(ctx, dir, id.stem(), func() error { return cleanUpAfterCrash(r.files, dir) })
 }
 
 // recordVerification sets or clears m.Damage in the manifest file according to result,
@@ -310,19 +267,19 @@ func (r *Repository) recordVerification(ctx context.Context, m Manifest, result 
 	if !damaged && result != nil || damaged == (m.Damage != nil) {
 		return result
 	}
-	release, err := r.lockSegment(ctx, m.identity())
+	segment, err := r.storage.lock(ctx, m.identity())
 	if err != nil {
 		return errors.Join(result, fmt.Errorf("recording the verification result: %w", err))
 	}
-	current, err := r.find(m.identity())
+	current, err := r.find(ctx, m.identity())
 	if err == nil && current.SHA256 == m.SHA256 && current.Created.Equal(m.Created) { // otherwise the copy was replaced meanwhile
 		current.Damage = nil
 		if damaged {
 			current.Damage = &Damage{Detected: r.now().UTC().Round(0), Reason: result.Error()}
 		}
-		err = r.writeManifest(current)
+		err = segment.writeManifest(ctx, current)
 	}
-	return errors.Join(result, err, release())
+	return errors.Join(result, segment.unlock(err))
 }
 
 // Put archives a segment. Once it returns nil, the copy survives a power failure.
@@ -366,25 +323,25 @@ func (r *Repository) limiterFor(meta Metadata) *rate.Limiter {
 // put stores src as the content of the copy that m describes, unless an intact copy
 // exists. It returns the manifest of the new or existing copy.
 func (r *Repository) put(ctx context.Context, m Manifest, opts WriteOptions, src io.Reader) (_ Manifest, err error) {
-	release, err := r.lockSegment(ctx, m.identity())
+	segment, err := r.storage.lock(ctx, m.identity())
 	if err != nil {
 		return m, err
 	}
-	defer func() { err = errors.Join(err, release()) }()
-	existing, err := r.findIntact(ctx, m.identity(), opts.LowPriority)
+	defer func() { err = segment.unlock(err) }()
+	existing, err := r.findIntact(ctx, segment, m.identity(), opts.LowPriority)
 	switch {
 	case err != nil:
 		return m, err
 	case existing != nil:
-		return *existing, errors.Join(compareContent(*existing, src), r.backend.RemoveStale(*existing))
+		return *existing, compareContent(*existing, src)
 	}
 	if err := r.writeContent(ctx, &m, opts, src); err != nil {
 		return m, err
 	}
-	if err := r.writeManifest(m); err != nil {
+	if err := segment.writeManifest(ctx, m); err != nil {
 		return m, err
 	}
-	return m, r.backend.RemoveStale(m)
+	return m, segment.removeStale(ctx, m)
 }
 
 // writeContent waits until the concurrency limit allows another write, and then passes
@@ -400,9 +357,9 @@ func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOp
 
 // findIntact returns the manifest of an existing, intact copy. It returns nil if the copy
 // or its manifest is missing or damaged and may be replaced. A manifest in an unsupported
-// format version is an error, because it must not be overwritten.
-func (r *Repository) findIntact(ctx context.Context, id identity, lowPriority bool) (*Manifest, error) {
-	m, err := r.find(id)
+// format version and a missing key are errors, because the copy must not be overwritten.
+func (r *Repository) findIntact(ctx context.Context, segment lockedSegment, id identity, lowPriority bool) (*Manifest, error) {
+	m, err := r.find(ctx, id)
 	if err == nil {
 		err = r.backend.Verify(ctx, m, lowPriority)
 	}
@@ -416,7 +373,7 @@ func (r *Repository) findIntact(ctx context.Context, id identity, lowPriority bo
 	}
 	if m.Damage != nil { // The copy was marked as damaged, but has just passed verification.
 		m.Damage = nil
-		err = r.writeManifest(m)
+		err = segment.writeManifest(ctx, m)
 	}
 	return &m, err
 }
@@ -440,7 +397,7 @@ func compareContent(m Manifest, src io.Reader) error {
 // Verify implements [Store]. It records damage in the manifest, and clears the record if
 // the copy verifies again.
 func (r *Repository) Verify(ctx context.Context, cp recovery.Copy) error {
-	m, err := r.manifestOf(cp)
+	m, err := r.manifestOf(ctx, cp)
 	if err == nil {
 		result := runWithPriority(!r.fullSpeed, func() error { return r.backend.Verify(ctx, m, !r.fullSpeed) })
 		err = r.recordVerification(ctx, m, result)
@@ -453,7 +410,7 @@ func (r *Repository) Verify(ctx context.Context, cp recovery.Copy) error {
 
 // Open implements [Store].
 func (r *Repository) Open(ctx context.Context, cp recovery.Copy) (io.ReadCloser, error) {
-	m, err := r.manifestOf(cp)
+	m, err := r.manifestOf(ctx, cp)
 	var content io.ReadCloser
 	if err == nil {
 		content, err = r.backend.Open(ctx, m)

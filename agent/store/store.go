@@ -26,7 +26,8 @@ type Store interface {
 	Open(ctx context.Context, c recovery.Copy) (io.ReadCloser, error)
 	// List yields the copies of queueManager, or all copies if it is empty. It yields an
 	// error for each unreadable manifest and continues. A copy whose content is missing
-	// or known to be damaged is listed as unverified.
+	// or known to be damaged is listed as unverified. So is a copy whose key is missing,
+	// and List then ends with an error wrapping ErrNoKey, which blocks deletion.
 	List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error]
 	// Pruner returns the interface for pruning the store, or false if another
 	// product manages the retention of its copies. It is a method rather than a type
@@ -65,7 +66,16 @@ type Catalog interface {
 	// queueManager. If queueManager is empty, the directory of any queue manager is
 	// enough. The first Put creates such a directory and mqhk never removes it, so its
 	// absence suggests that the store is not mounted.
-	CheckExists(queueManager string) error
+	CheckExists(ctx context.Context, queueManager string) error
+}
+
+// Remote is a store that is reached over the network.
+type Remote interface {
+	Store
+	// Location returns the address of the store, without any credentials.
+	Location() string
+	// Ping checks that the store can be listed. It writes nothing.
+	Ping(ctx context.Context) error
 }
 
 // Form is the kind of content in a copy.
@@ -132,7 +142,8 @@ func RecoveryPoints(required []recovery.RequiredRange) []RecoveryPoint {
 }
 
 // Backend holds the content of copies on behalf of a [Repository], which holds
-// their manifests.
+// their manifests. It stands for another product, which also manages the retention of the
+// copies.
 type Backend interface {
 	// Write reads src to EOF, stores the data durably, verifies it, and sets the
 	// size and digest fields of m.
@@ -142,15 +153,6 @@ type Backend interface {
 	Verify(ctx context.Context, m Manifest, lowPriority bool) error
 	// Open returns the original content, verified as by [NewVerifyingReader].
 	Open(ctx context.Context, m Manifest) (io.ReadCloser, error)
-	// Stat returns an error if the content is known to be missing or to have the
-	// wrong size. It does not read the content.
-	Stat(m Manifest) error
-	// RemoveStale removes content left over from earlier copies of the segment. It
-	// is called once m is durable.
-	RemoveStale(m Manifest) error
-	// CanRemove reports whether mqhk may remove copies. It is false if another
-	// product manages their retention.
-	CanRemove() bool
 }
 
 // WriteOptions are the options of [Backend.Write].
@@ -173,6 +175,9 @@ var (
 	// ErrBadManifest reports that a manifest is invalid or has the wrong file name, so
 	// the segment it describes is unknown.
 	ErrBadManifest = errors.New("the manifest is damaged")
+	// ErrNoKey reports that a copy is encrypted to keys that are not configured. The copy
+	// is not damaged, so it is neither replaced nor pruned.
+	ErrNoKey = errors.New("the copy cannot be decrypted")
 	// ErrConflict reports that the store has an intact copy of the same segment with
 	// different content.
 	ErrConflict = errors.New("the store has a copy of the same segment with different content")
@@ -196,6 +201,7 @@ var (
 	// ErrRemoveUnsupported reports that the user's archive product, not mqhk, decides
 	// when copies are removed.
 	ErrRemoveUnsupported = errors.New("copies in this store are removed by the site's archive product, not by mqhk")
-	// ErrBusy reports a timeout waiting for the lock on a queue manager's directory.
+	// ErrBusy reports a timeout waiting for the lock on a queue manager's directory, or
+	// that another process changed a manifest in a [Bucket] first.
 	ErrBusy = errors.New("another process is archiving segments of this queue manager")
 )

@@ -141,12 +141,12 @@ func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store
 	catalog, ok := backends[name].(store.Catalog)
 	// There is nothing to check if the store cannot be inspected, there is no ledger, or
 	// the queue manager's directory exists.
-	if !ok || l == nil || queueManager != "" && catalog.CheckExists(queueManager) == nil {
+	if !ok || l == nil || queueManager != "" && catalog.CheckExists(ctx, queueManager) == nil {
 		return nil
 	}
 	targets, err := l.ArchivedTargets(ctx, name, queueManager)
 	for _, target := range targets {
-		err = cmp.Or(err, catalog.CheckExists(target))
+		err = cmp.Or(err, catalog.CheckExists(ctx, target))
 	}
 	return err
 }

@@ -104,7 +104,7 @@ func (r *restorer) checkStoresExist(ctx context.Context) error {
 		}
 		err := operation.CheckStore(ctx, r.Ledger, r.Backends, name, r.Target.Name)
 		if r.Ledger == nil {
-			err = catalog.CheckExists("") // for any queue manager
+			err = catalog.CheckExists(ctx, "") // for any queue manager
 		}
 		if errors.Is(err, store.ErrMissing) {
 			return err

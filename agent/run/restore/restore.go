@@ -156,15 +156,16 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	}
 	// A store may also hold segments of other logs with the same names, for example from
 	// before the queue manager was re-created.
-	storedOfAllLogs := sortStored(listStored(ctx, r.Backends, r.Store, r.Target.Name, &r.warnings), snap)
+	stored, listErr := listStored(ctx, r.Backends, r.Store, r.Target.Name, &r.warnings)
+	storedOfAllLogs := sortStored(stored, snap)
 	restorable, err := restorableExtents(storedOfAllLogs, snap, r.Segments)
 	if err != nil {
 		return snap, nil, nil, err
 	}
 	wanted, err := selectByName(restorable, r.Segments)
-	storeErr := r.checkStoresExist(ctx)
+	storeErr := cmp.Or(r.checkStoresExist(ctx), listErr)
 	if errors.Is(err, ErrNoCopy) {
-		// A missing store explains a missing copy, so report that instead.
+		// A missing or unreadable store explains a missing copy, so report that instead.
 		err = cmp.Or(storeErr, err)
 	}
 	if err != nil {
@@ -399,7 +400,7 @@ func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c rec
 			r.warnings.Add("the copy is damaged", verifyErr, "store", c.Store, "segment", c.Segment.String())
 		}
 	}
-	return damaged, err
+	return damaged || reader.err != nil, err
 }
 
 // errorRecordingReader remembers the error of a failed read, so that the error is known

@@ -47,8 +47,9 @@ func (seg storedSegment) key() observe.CopyKey { return observe.KeyOf(seg.copies
 
 // listStored returns a queue manager's segments that have a verified copy in the stores,
 // or only in the store named onlyStore if that is not empty. Names are reused, so several
-// segments may have the same name. Unreadable manifests are skipped.
-func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, queueManager string, warnings *repeat.Warnings) []storedSegment {
+// segments may have the same name. Unreadable manifests are skipped. storeErr is the first
+// error that may hide intact copies, such as an unreachable store or a missing key.
+func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, queueManager string, warnings *repeat.Warnings) (all []storedSegment, storeErr error) {
 	found := make(map[observe.CopyKey][]recovery.Copy)
 	for name, s := range stores {
 		if onlyStore != "" && onlyStore != name {
@@ -58,12 +59,14 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 			switch {
 			case err != nil:
 				warnings.Add("cannot read a stored copy", err, "store", name)
+				if storeErr == nil && !errors.Is(err, store.ErrBadManifest) {
+					storeErr = err
+				}
 			case c.Verified && c.Segment.QueueManager == queueManager:
 				found[observe.KeyOf(c)] = append(found[observe.KeyOf(c)], c)
 			}
 		}
 	}
-	all := make([]storedSegment, 0, len(found))
 	for _, copies := range found {
 		slices.SortFunc(copies, func(a, b recovery.Copy) int { return strings.Compare(a.Store, b.Store) })
 		opened, errOpened := mq.ParseTimestamp(copies[0].Opened)
@@ -72,7 +75,7 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 			all = append(all, storedSegment{opened: opened, closed: closed, copies: copies})
 		}
 	}
-	return all
+	return all, storeErr
 }
 
 // sortStored sets the position of each segment and sorts the segments, oldest first.

@@ -78,15 +78,6 @@ func (c Config) validate() error {
 // backend implements [store.Backend] by running the configured commands.
 type backend struct{ config Config }
 
-// CanRemove returns false because the archive product applies its own retention.
-func (b backend) CanRemove() bool { return false }
-
-// Stat always succeeds, because only the verify command can check a copy.
-func (b backend) Stat(store.Manifest) error { return nil }
-
-// RemoveStale does nothing, because the archive product manages the content.
-func (b backend) RemoveStale(store.Manifest) error { return nil }
-
 // Write runs the archive command and then the verify command.
 func (b backend) Write(ctx context.Context, m *store.Manifest, opts store.WriteOptions, src io.Reader) error {
 	input := &hashingReader{src: src, hash: sha256.New()}

@@ -26,6 +26,8 @@ type Config struct {
 	Form store.Form
 	// Compress enables zstd compression.
 	Compress bool
+	// Keys enables encryption.
+	Keys *store.Keys
 	// Rate and FullSpeed control throttling; see [store.Config].
 	Rate      int64
 	FullSpeed bool
@@ -46,7 +48,7 @@ func New(config Config) (*Store, error) {
 	s := &Store{allowSameFilesystem: config.SameFilesystem}
 	var err error
 	s.Repository, err = store.NewRepository(store.Config{
-		Name: config.Name, Path: config.Path, Form: config.Form, Compress: config.Compress,
+		Name: config.Name, Path: config.Path, Form: config.Form, Compress: config.Compress, Keys: config.Keys,
 		Rate: config.Rate, FullSpeed: config.FullSpeed, Now: config.Now, CheckLog: s.CheckLog,
 	})
 	if err != nil {

@@ -1,0 +1,304 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// Bucket is an object store, such as S3. Keys are relative to the root of the store. A
+// write is atomic, and it is durable and visible to all readers once it has succeeded.
+type Bucket interface {
+	// Location returns the address of the store's root, for messages.
+	Location() string
+	// Get opens an object and returns its size. If the object does not exist, the error
+	// wraps fs.ErrNotExist.
+	Get(ctx context.Context, key string) (io.ReadCloser, int64, error)
+	// List yields the objects whose keys begin with prefix. Keys with a further slash are
+	// yielded once, up to and including that slash. List ends after an error.
+	List(ctx context.Context, prefix string) iter.Seq2[Object, error]
+	// Upload stores the data that write produces, in bounded memory. size is an estimate,
+	// or 0. Upload may discard unfinished uploads whose keys begin with stalePrefix.
+	Upload(ctx context.Context, key, stalePrefix string, size int64, write func(io.Writer) error) error
+	// PutIf stores a small object if its current version is the given one or, if version
+	// is empty, if it does not exist. Otherwise the error wraps ErrBusy.
+	PutIf(ctx context.Context, key, version string, data []byte) error
+	// Delete deletes an object if it exists.
+	Delete(ctx context.Context, key string) error
+}
+
+// Object describes an object in a [Bucket].
+type Object struct {
+	Key     string
+	Size    int64
+	Version string // changes when the content changes
+}
+
+// uploadSlots is the semaphore for the segments being written to all buckets.
+var uploadSlots = make(chan struct{}, maxConcurrentPuts)
+
+const (
+	maxConcurrentGets  = 16     // manifests that one listing fetches at a time
+	maxCachedManifests = 20_000 // about 1 kB each
+)
+
+// bucketStorage is the [storage] in a [Bucket].
+//
+// A bucket has no lock. The target's lease in the ledger keeps archive, prune and restore
+// apart. Writers without a common lease, such as "archive verify", are still safe: each
+// upload has a key of its own, and a manifest is written only if it has not changed since
+// the writer began. See docs/decisions/0010-stores.md.
+type bucketStorage struct {
+	bucket Bucket
+	locks  *lockManager // excludes only the goroutines of this process
+
+	mu        sync.Mutex
+	manifests map[Object][]byte // a cache, because a run lists the store several times
+}
+
+func newBucketStorage(bucket Bucket) *bucketStorage {
+	noLock := func(context.Context, string) (func() error, error) { return func() error { return nil }, nil }
+	return &bucketStorage{bucket: bucket, locks: newLockManager(noLock), manifests: map[Object][]byte{}}
+}
+
+func (b *bucketStorage) open(ctx context.Context, name string) (storedFile, error) {
+	body, size, err := b.bucket.Get(ctx, name)
+	return storedFile{ReadCloser: body, size: size}, err
+}
+
+func (b *bucketStorage) readManifest(ctx context.Context, name string) ([]byte, error) {
+	return readManifestFile(ctx, b, name)
+}
+
+func (b *bucketStorage) size(ctx context.Context, name string) (int64, error) {
+	objects, err := b.objects(ctx, name)
+	if _, found := objects[name]; err == nil && !found {
+		err = fmt.Errorf("%s: %w", name, fs.ErrNotExist)
+	}
+	return objects[name].Size, err
+}
+
+// objects returns the objects with the given prefix, by key.
+func (b *bucketStorage) objects(ctx context.Context, prefix string) (map[string]Object, error) {
+	objects := make(map[string]Object)
+	for object, err := range b.bucket.List(ctx, prefix) {
+		if err != nil {
+			return nil, err
+		}
+		objects[object.Key] = object
+	}
+	return objects, nil
+}
+
+// list also fetches the manifests in dir that are not cached.
+func (b *bucketStorage) list(ctx context.Context, dir string) ([]string, index, error) {
+	objects, err := b.objects(ctx, strings.TrimPrefix(dir+"/", "./"))
+	if err != nil {
+		return nil, nil, err
+	}
+	listing := &bucketListing{storage: b, objects: objects, manifests: map[string][]byte{}}
+	var names []string
+	var mu sync.Mutex
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(maxConcurrentGets)
+	for key, object := range objects {
+		names = append(names, path.Base(key))
+		if dir == "." || !strings.HasSuffix(key, manifestSuffix) || object.Size > maxManifestBytes {
+			continue
+		}
+		group.Go(func() error {
+			text, err := b.cachedManifest(ctx, object)
+			mu.Lock()
+			defer mu.Unlock()
+			listing.manifests[key] = text
+			return err
+		})
+	}
+	slices.Sort(names)
+	return names, listing, group.Wait()
+}
+
+func (b *bucketStorage) cachedManifest(ctx context.Context, object Object) ([]byte, error) {
+	b.mu.Lock()
+	text, ok := b.manifests[object]
+	b.mu.Unlock()
+	if ok {
+		return text, nil
+	}
+	text, err := b.readManifest(ctx, object.Key)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil // reported when the listing is read
+	}
+	if err != nil || object.Version == "" {
+		return text, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.manifests) >= maxCachedManifests {
+		for other := range b.manifests { // evict a random entry
+			delete(b.manifests, other)
+			break
+		}
+	}
+	b.manifests[object] = text
+	return text, nil
+}
+
+// bucketListing is the [index] of one directory of a bucket. A listing is not atomic, so
+// it asks the bucket about anything that it lacks.
+type bucketListing struct {
+	storage   *bucketStorage
+	objects   map[string]Object
+	manifests map[string][]byte
+}
+
+func (l *bucketListing) readManifest(ctx context.Context, name string) ([]byte, error) {
+	if text := l.manifests[name]; text != nil {
+		return text, nil
+	}
+	return l.storage.readManifest(ctx, name)
+}
+
+func (l *bucketListing) size(ctx context.Context, name string) (int64, error) {
+	if object, ok := l.objects[name]; ok {
+		return object.Size, nil
+	}
+	return l.storage.size(ctx, name)
+}
+
+func (b *bucketStorage) checkExists(ctx context.Context, dir string) error {
+	prefix := strings.TrimPrefix(dir+"/", "/")
+	for object, err := range b.bucket.List(ctx, prefix) {
+		if err != nil || dir != "" || isQueueManagerDir(path.Base(object.Key)) {
+			return nil //nolint:nilerr // see storage.checkExists
+		}
+	}
+	return fmt.Errorf(`%w or unused: %s%s has no objects of mqhk; check "bucket" and "prefix" in the store block`, ErrMissing, b.bucket.Location(), prefix)
+}
+
+// writeContent uploads to a new key, because the digest is not known in advance and an
+// object cannot be renamed. Content that fails verification has no manifest, so it is not
+// listed even if it cannot be deleted.
+func (b *bucketStorage) writeContent(ctx context.Context, m *Manifest, size int64, write func(io.Writer) error, verify func(name string) error) error {
+	m.ContentID = rand.Text()[:16]
+	key := m.contentPath()
+	if err := b.bucket.Upload(ctx, key, m.identity().filePrefix(), size, write); err != nil {
+		return err
+	}
+	err := verify(key)
+	if errors.Is(err, ErrDamaged) {
+		_ = b.bucket.Delete(ctx, key) // otherwise the next Put of the segment deletes it
+	}
+	return err
+}
+
+func (b *bucketStorage) lock(ctx context.Context, id identity) (lockedSegment, error) {
+	dir := queueManagerDir(id.segment.QueueManager)
+	release, err := b.locks.acquire(ctx, dir, id.stem(), func() error { return b.resumeRemovals(ctx, dir) })
+	if err != nil {
+		return nil, err
+	}
+	objects, err := b.objects(ctx, id.filePrefix())
+	if err != nil {
+		return nil, errors.Join(err, release())
+	}
+	return &bucketSegment{bucketStorage: b, id: id, before: objects, release: release}, nil
+}
+
+// resumeRemovals completes the removals that were interrupted after deleting a manifest.
+func (b *bucketStorage) resumeRemovals(ctx context.Context, dir string) error {
+	markers, err := b.objects(ctx, markerPath(dir, ""))
+	if err != nil {
+		return err
+	}
+	for marker := range markers {
+		stem := dir + "/" + path.Base(marker)
+		objects, err := b.objects(ctx, stem+".")
+		if _, hasManifest := objects[stem+manifestSuffix]; err == nil && !hasManifest {
+			err = b.deleteExcept(ctx, objects)
+		}
+		if err == nil {
+			err = b.bucket.Delete(ctx, marker)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *bucketStorage) deleteExcept(ctx context.Context, objects map[string]Object, keep ...string) error {
+	for key := range objects {
+		if slices.Contains(keep, key) {
+			continue
+		}
+		if err := b.bucket.Delete(ctx, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bucketSegment is the [lockedSegment] of a bucket.
+type bucketSegment struct {
+	*bucketStorage
+	id      identity
+	before  map[string]Object // the objects of the segment when it was locked
+	release func() error
+}
+
+func (s *bucketSegment) writeManifest(ctx context.Context, m Manifest) error {
+	text, err := m.encode()
+	if err != nil {
+		return err
+	}
+	key := s.id.manifestPath()
+	err = s.bucket.PutIf(ctx, key, s.before[key].Version, text)
+	// A retry after a lost response conflicts with its own first attempt, so read the
+	// manifest back after a conflict too.
+	if err == nil || errors.Is(err, ErrBusy) {
+		switch got, readErr := s.readManifest(ctx, key); {
+		case readErr == nil && bytes.Equal(got, text):
+			return nil
+		case err != nil:
+		case readErr != nil:
+			err = readErr
+		default:
+			err = fmt.Errorf("reading %s back: %w", key, ErrDamaged)
+		}
+	}
+	return fmt.Errorf("writing the manifest: %w", err)
+}
+
+// removeStale deletes only content that existed before m was written. Another writer of
+// such content began before that too, so it can no longer write its manifest.
+func (s *bucketSegment) removeStale(ctx context.Context, m Manifest) error {
+	return s.deleteExcept(ctx, s.before, s.id.manifestPath(), m.contentPath())
+}
+
+func (s *bucketSegment) remove(ctx context.Context, _ Manifest) error {
+	marker := markerPath(queueManagerDir(s.id.segment.QueueManager), s.id.stem())
+	if err := s.bucket.PutIf(ctx, marker, "", nil); err != nil && !errors.Is(err, ErrBusy) {
+		return err
+	}
+	if err := s.bucket.Delete(ctx, s.id.manifestPath()); err != nil {
+		return err
+	}
+	if err := s.deleteExcept(ctx, s.before, s.id.manifestPath()); err != nil {
+		return err
+	}
+	return s.bucket.Delete(ctx, marker)
+}
+
+func (s *bucketSegment) unlock(err error) error { return errors.Join(err, s.release()) }

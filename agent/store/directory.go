@@ -1,0 +1,307 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// directory is the [storage] in a local directory.
+//
+// While a segment is locked, an empty marker file with its stem exists in pendingDir. The
+// next writer therefore finds what a crash left behind without listing all copies, and
+// the cost of a write does not grow with the store.
+type directory struct {
+	path  string  // absolute
+	files fsys.FS // rooted at path
+	locks *lockManager
+}
+
+func (d *directory) open(_ context.Context, name string) (storedFile, error) {
+	f, err := d.files.Open(name)
+	if err != nil {
+		return storedFile{}, err
+	}
+	size, err := f.Size()
+	if err != nil {
+		return storedFile{}, errors.Join(err, f.Close())
+	}
+	return storedFile{readCloser{io.NewSectionReader(f, 0, math.MaxInt64), f}, size, f}, nil
+}
+
+func (d *directory) readManifest(ctx context.Context, name string) ([]byte, error) {
+	return readManifestFile(ctx, d, name)
+}
+
+func (d *directory) size(ctx context.Context, name string) (int64, error) {
+	f, err := d.open(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	return f.size, f.Close()
+}
+
+func (d *directory) list(_ context.Context, dir string) ([]string, index, error) {
+	names, err := d.files.List(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return names, d, err
+}
+
+func (d *directory) checkExists(_ context.Context, dir string) error {
+	// Check the subdirectory too, because the root may be an empty mount point.
+	for _, name := range []string{d.path, filepath.Join(d.path, dir)} {
+		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf(`%w: directory %s does not exist; mount it or correct "path" in the store block`, ErrMissing, name)
+		}
+	}
+	if dir != "" {
+		return nil
+	}
+	if names, err := d.files.List("."); err == nil && !slices.ContainsFunc(names, isQueueManagerDir) {
+		return fmt.Errorf("%w or unused: directory %s has no copies; check that it is mounted", ErrMissing, d.path)
+	}
+	return nil
+}
+
+// writeContent writes a temporary file, syncs it, verifies it, renames it and syncs the
+// directory.
+func (d *directory) writeContent(_ context.Context, m *Manifest, _ int64, write func(io.Writer) error, verify func(name string) error) error {
+	tmp := m.identity().filePrefix() + "content" + tempSuffix
+	f, err := createTemp(d.files, tmp)
+	if err != nil {
+		return err
+	}
+	if err = write(&fileWriter{file: f}); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = verify(tmp)
+	}
+	if err != nil {
+		return errors.Join(err, removeIfExists(d.files, tmp))
+	}
+	return commitTemp(d.files, tmp, m.contentPath())
+}
+
+// lock creates the queue manager's directory and locks the segment. The goroutine that
+// acquires the directory lock first cleans up after any crash.
+func (d *directory) lock(ctx context.Context, id identity) (lockedSegment, error) {
+	dir := queueManagerDir(id.segment.QueueManager)
+	if err := d.files.MkdirAll(dir); err != nil {
+		return nil, err
+	}
+	release, err := d.locks.acquire(ctx, dir, id.stem(), func() error { return d.cleanUpAfterCrash(ctx, dir) })
+	if err != nil {
+		return nil, err
+	}
+	s := &directorySegment{directory: d, dir: dir, id: id, release: release}
+	// A marker is needed only for cleaning up, and pruning must work on a full disk.
+	if err := s.createMarker(ctx); err != nil && !errors.Is(err, syscall.ENOSPC) {
+		return nil, errors.Join(err, release())
+	}
+	return s, nil
+}
+
+// cleanUpAfterCrash removes the leftovers of the segments that have a marker. The caller
+// must have exclusive access to dir.
+func (d *directory) cleanUpAfterCrash(ctx context.Context, dir string) error {
+	stems, err := d.files.List(dir + "/" + pendingDir)
+	if errors.Is(err, fs.ErrNotExist) {
+		// Earlier versions wrote no markers, so look for their leftovers.
+		var names []string
+		names, err = d.files.List(dir)
+		for _, name := range names {
+			if strings.HasSuffix(name, tempSuffix) || strings.HasSuffix(name, removedSuffix) {
+				stems = append(stems, stemOf(name))
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	for _, stem := range stems {
+		if err := d.removeLeftovers(ctx, dir, stem); err != nil {
+			return err
+		}
+		if err := removeIfExists(d.files, markerPath(dir, stem)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeLeftovers durably removes the files of one segment other than its manifest and
+// the content that the manifest describes. If the manifest is unreadable, it removes only
+// temporary files. It lists dir, so it must not be part of an ordinary write.
+func (d *directory) removeLeftovers(ctx context.Context, dir, stem string) error {
+	// An interrupted writer may have changed the manifest without making that durable.
+	if err := d.files.SyncDir(dir); err != nil {
+		return err
+	}
+	names, err := d.files.List(dir)
+	if err != nil {
+		return err
+	}
+	manifestPath := dir + "/" + stem + manifestSuffix
+	m, err := loadManifest(ctx, d, manifestPath)
+	intact, absent := err == nil, errors.Is(err, fs.ErrNotExist)
+	for _, name := range names {
+		if name = dir + "/" + name; !strings.HasPrefix(name, dir+"/"+stem+".") {
+			continue
+		}
+		if absent || strings.HasSuffix(name, tempSuffix) || intact && name != manifestPath && name != m.contentPath() {
+			if err := removeIfExists(d.files, name); err != nil {
+				return err
+			}
+		}
+	}
+	return d.files.SyncDir(dir)
+}
+
+// directorySegment is the [lockedSegment] of a directory.
+type directorySegment struct {
+	*directory
+	dir      string
+	id       identity
+	release  func() error
+	replaced bool // writeManifest replaced an earlier manifest
+}
+
+func (s *directorySegment) createMarker(ctx context.Context) error {
+	marker := markerPath(s.dir, s.id.stem())
+	if err := s.files.MkdirAll(path.Dir(marker)); err != nil {
+		return err
+	}
+	f, err := s.files.Create(marker)
+	switch {
+	case errors.Is(err, fs.ErrExist): // a write has failed since the directory was locked
+		err = s.removeLeftovers(ctx, s.dir, s.id.stem())
+	case err == nil:
+		err = f.Close()
+	}
+	if err != nil {
+		return err
+	}
+	return s.files.SyncDir(path.Dir(marker))
+}
+
+func (s *directorySegment) writeManifest(ctx context.Context, m Manifest) error {
+	text, err := m.encode()
+	if err != nil {
+		return err
+	}
+	_, err = s.size(ctx, s.id.manifestPath())
+	s.replaced = !errors.Is(err, fs.ErrNotExist)
+	if err := writeAtomic(s.files, s.id.manifestPath(), text); err != nil {
+		return fmt.Errorf("writing the manifest: %w", err)
+	}
+	return nil
+}
+
+func (s *directorySegment) removeStale(ctx context.Context, _ Manifest) error {
+	if !s.replaced {
+		return nil
+	}
+	return s.removeLeftovers(ctx, s.dir, s.id.stem())
+}
+
+func (s *directorySegment) remove(_ context.Context, m Manifest) error {
+	for _, name := range []string{s.id.manifestPath(), m.contentPath()} {
+		if err := removeIfExists(s.files, name); err != nil {
+			return err
+		}
+		if err := s.files.SyncDir(s.dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// unlock keeps the marker after a failure, so that the next writer cleans up.
+func (s *directorySegment) unlock(err error) error {
+	if err == nil {
+		err = removeIfExists(s.files, markerPath(s.dir, s.id.stem()))
+	}
+	return errors.Join(err, s.release())
+}
+
+// writeAtomic replaces a small file, such as a manifest: it writes a temporary file,
+// syncs it, reads it back, renames it and syncs the directory. Unlike fsys.Replace it
+// verifies the written data, because mqhk deletes a log segment once the manifest of its
+// copy exists.
+func writeAtomic(files fsys.FS, name string, content []byte) error {
+	tmp := name + tempSuffix
+	f, err := createTemp(files, tmp)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(content, 0)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = verifyWritten(files, tmp, content)
+	}
+	if err != nil {
+		return errors.Join(err, removeIfExists(files, tmp))
+	}
+	return commitTemp(files, tmp, name)
+}
+
+// verifyWritten reads the named file and returns ErrDamaged if its content is not want.
+func verifyWritten(files fsys.FS, name string, want []byte) error {
+	got, err := fsys.ReadAll(files, name)
+	if err == nil && !bytes.Equal(got, want) {
+		err = fmt.Errorf("reading %s back: %w", name, ErrDamaged)
+	}
+	return err
+}
+
+// commitTemp durably renames tmp to name.
+func commitTemp(files fsys.FS, tmp, name string) error {
+	if err := files.Rename(tmp, name); err != nil {
+		return errors.Join(err, removeIfExists(files, tmp))
+	}
+	return files.SyncDir(path.Dir(name))
+}
+
+// createTemp creates tmp, replacing any leftover file.
+func createTemp(files fsys.FS, tmp string) (fsys.File, error) {
+	if err := removeIfExists(files, tmp); err != nil {
+		return nil, err
+	}
+	return files.Create(tmp)
+}
+
+func removeIfExists(files fsys.FS, name string) error {
+	if err := files.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// fileWriter appends to a file.
+type fileWriter struct {
+	file fsys.File
+	off  int64
+}
+
+func (w *fileWriter) Write(b []byte) (int, error) {
+	n, err := w.file.WriteAt(b, w.off)
+	w.off += int64(n)
+	return n, err
+}

@@ -1,0 +1,103 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"filippo.io/age"
+)
+
+// Keys are the age keys of a store. A nil *Keys encrypts nothing and decrypts nothing.
+type Keys struct {
+	identities   []age.Identity
+	identityKeys []string // the public key of each identity
+	recipients   []age.Recipient
+	names        []string // the public key of each recipient
+}
+
+// ParseKeys parses the settings "identity", which holds one or more secret keys as written
+// by age-keygen, and "recipients", which are public keys. It returns nil if both are
+// empty. Errors never contain a key.
+//
+// Copies are encrypted to the recipients and to the first identity, so that they can
+// always be read back. Further identities only decrypt older copies.
+func ParseKeys(identity string, recipients []string) (*Keys, error) {
+	if identity == "" {
+		if len(recipients) > 0 {
+			return nil, errors.New(`"recipients" requires "identity", because each copy is decrypted and verified; create a key with age-keygen`)
+		}
+		return nil, nil //nolint:nilnil // no keys are configured
+	}
+	identities, err := age.ParseIdentities(strings.NewReader(identity))
+	if err != nil { // err may quote a part of the key
+		return nil, errors.New(`"identity" is not an age secret key; use the output of age-keygen, with one AGE-SECRET-KEY-... per line`)
+	}
+	k := &Keys{identities: identities}
+	for _, identity := range identities {
+		switch identity := identity.(type) {
+		case *age.X25519Identity:
+			k.identityKeys = append(k.identityKeys, identity.Recipient().String())
+		case *age.HybridIdentity:
+			k.identityKeys = append(k.identityKeys, identity.Recipient().String())
+		default:
+			return nil, fmt.Errorf(`"identity" has a key of the unsupported type %T; create a key with age-keygen`, identity)
+		}
+	}
+	for i, name := range append([]string{k.identityKeys[0]}, recipients...) {
+		parsed, err := age.ParseRecipients(strings.NewReader(name))
+		if err != nil || len(parsed) != 1 || strings.ContainsAny(name, "\r\n") {
+			return nil, fmt.Errorf(`element %d of "recipients" is not an age public key (age1...); print one with age-keygen -y`, i)
+		}
+		if !slices.Contains(k.names, name) {
+			k.recipients, k.names = append(k.recipients, parsed[0]), append(k.names, name)
+		}
+	}
+	if _, err := age.Encrypt(io.Discard, k.recipients...); err != nil {
+		return nil, fmt.Errorf(`"recipients" cannot be used with "identity": %w`, err)
+	}
+	return k, nil
+}
+
+// recipientNames returns the public keys to which new copies are encrypted.
+func (k *Keys) recipientNames() []string {
+	if k == nil {
+		return nil
+	}
+	return k.names
+}
+
+// check returns ErrNoKey if no identity can decrypt the copy. It uses the recipients in
+// the manifest, because age cannot distinguish a wrong key from a damaged header.
+func (k *Keys) check(m Manifest) error {
+	if !m.encrypted() || k != nil && slices.ContainsFunc(k.identityKeys, func(key string) bool { return slices.Contains(m.Recipients, key) }) {
+		return nil
+	}
+	// The precision shortens post-quantum keys, which have about 2,000 characters.
+	return fmt.Errorf(`%w: add the secret key of %.62s to "identity" in the store block`, ErrNoKey, m.Recipients[0])
+}
+
+// encrypt encrypts the data that write produces to dst.
+func (k *Keys) encrypt(dst io.Writer, write func(io.Writer) error) error {
+	if k == nil {
+		return write(dst)
+	}
+	w, err := age.Encrypt(dst, k.recipients...)
+	if err != nil {
+		return err
+	}
+	if err := write(w); err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// decrypt returns a reader that decrypts the content of m, which must have passed check.
+func (k *Keys) decrypt(m Manifest, src io.Reader) (io.Reader, error) {
+	if !m.encrypted() {
+		return src, nil
+	}
+	return age.Decrypt(src, k.identities...)
+}

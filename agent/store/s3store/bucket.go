@@ -1,0 +1,241 @@
+package s3store
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5" //nolint:gosec // S3 requires Content-MD5 for buckets with Object Lock
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/mqhk/mqhk/agent/store"
+)
+
+// bucket implements [store.Bucket].
+type bucket struct {
+	client *minio.Core
+	config Config // Prefix is empty or ends with a slash
+}
+
+func (b *bucket) Location() string {
+	return b.config.Endpoint + "/" + b.config.Bucket + "/" + b.config.Prefix
+}
+
+func (b *bucket) Get(ctx context.Context, key string) (io.ReadCloser, int64, error) {
+	body, info, _, err := b.client.GetObject(ctx, b.config.Bucket, b.config.Prefix+key, minio.GetObjectOptions{})
+	if err != nil {
+		return nil, 0, b.explain(ctx, err)
+	}
+	return download{body, func(err error) error { return b.explain(ctx, err) }}, info.Size, nil
+}
+
+// download is the body of a response.
+type download struct {
+	io.ReadCloser
+	explain func(error) error
+}
+
+func (d download) Read(p []byte) (int, error) {
+	n, err := d.ReadCloser.Read(p)
+	if err != io.EOF { //nolint:errorlint // a wrapped io.EOF is a broken connection
+		err = d.explain(err)
+	}
+	return n, err
+}
+
+func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[store.Object, error] {
+	return func(yield func(store.Object, error) bool) {
+		for info := range b.client.ListObjectsIter(ctx, b.config.Bucket, minio.ListObjectsOptions{Prefix: b.config.Prefix + prefix}) {
+			if info.Err != nil {
+				yield(store.Object{}, b.explain(ctx, info.Err))
+				return
+			}
+			if !yield(store.Object{Key: strings.TrimPrefix(info.Key, b.config.Prefix), Size: info.Size, Version: info.ETag}, nil) {
+				return
+			}
+		}
+		if err := ctx.Err(); err != nil { // ListObjectsIter may then end early without an error
+			yield(store.Object{}, err)
+		}
+	}
+}
+
+func (b *bucket) PutIf(ctx context.Context, key, version string, data []byte) error {
+	var opts minio.PutObjectOptions
+	if version == "" {
+		opts.SetMatchETagExcept("*")
+	} else {
+		opts.SetMatchETag(version)
+	}
+	err := b.put(ctx, b.config.Prefix+key, data, opts)
+	switch response := minio.ToErrorResponse(err); {
+	case response.StatusCode == http.StatusNotImplemented: // only the ledger's lease excludes other writers
+		err = b.put(ctx, b.config.Prefix+key, data, minio.PutObjectOptions{})
+	case response.StatusCode == http.StatusPreconditionFailed, response.Code == "ConditionalRequestConflict", response.Code == minio.NoSuchKey:
+		return fmt.Errorf("%s has changed: %w", key, store.ErrBusy)
+	}
+	return b.explain(ctx, err)
+}
+
+func (b *bucket) put(ctx context.Context, fullKey string, data []byte, opts minio.PutObjectOptions) error {
+	opts.DisableContentSha256 = true // disables the aws-chunked encoding, which some servers mishandle
+	md5Sum, sha256Sum := checksums(data)
+	_, err := b.client.PutObject(ctx, b.config.Bucket, fullKey, bytes.NewReader(data), int64(len(data)), md5Sum, sha256Sum, opts)
+	return err
+}
+
+// checksums returns the checksums with which the server validates a request body.
+func checksums(data []byte) (md5Base64, sha256Hex string) {
+	md5Sum, sha256Sum := md5.Sum(data), sha256.Sum256(data) //nolint:gosec // see the import
+	return base64.StdEncoding.EncodeToString(md5Sum[:]), hex.EncodeToString(sha256Sum[:])
+}
+
+func (b *bucket) Delete(ctx context.Context, key string) error {
+	return b.explain(ctx, b.client.RemoveObject(ctx, b.config.Bucket, b.config.Prefix+key, minio.RemoveObjectOptions{}))
+}
+
+// An upload holds one part in memory. S3 allows 10,000 parts, so a segment of more than 70
+// GiB needs larger ones.
+const (
+	minPartSize = 8 << 20
+	maxParts    = 9000 // leaves room for data that compression enlarges
+)
+
+func (b *bucket) Upload(ctx context.Context, key, stalePrefix string, size int64, write func(io.Writer) error) error {
+	u := &upload{
+		bucket: b, ctx: ctx, key: b.config.Prefix + key, stalePrefix: b.config.Prefix + stalePrefix,
+		part: make([]byte, 0, max(minPartSize, size/maxParts)),
+	}
+	err := write(u)
+	if err == nil {
+		err = b.explain(ctx, u.finish())
+	}
+	if err != nil && u.id != "" {
+		// If this fails too, the next upload of the segment calls abortStale.
+		_ = b.client.AbortMultipartUpload(context.WithoutCancel(ctx), b.config.Bucket, u.key, u.id)
+	}
+	return err
+}
+
+// upload writes one object, with a multipart upload if it is larger than one part.
+type upload struct {
+	*bucket
+	ctx              context.Context
+	key, stalePrefix string
+	id               string // of the multipart upload, once it has begun
+	part             []byte // data that has not been sent
+	sent             []minio.CompletePart
+}
+
+func (u *upload) Write(p []byte) (int, error) {
+	for rest := p; len(rest) > 0; {
+		if len(u.part) == cap(u.part) {
+			if err := u.sendPart(); err != nil {
+				return len(p) - len(rest), u.explain(u.ctx, err)
+			}
+		}
+		n := min(len(rest), cap(u.part)-len(u.part))
+		u.part, rest = append(u.part, rest[:n]...), rest[n:]
+	}
+	return len(p), nil
+}
+
+func (u *upload) sendPart() (err error) {
+	if u.id == "" {
+		u.abortStale()
+		if u.id, err = u.client.NewMultipartUpload(u.ctx, u.config.Bucket, u.key, minio.PutObjectOptions{}); err != nil {
+			return err
+		}
+	}
+	opts := minio.PutObjectPartOptions{DisableContentSha256: true} // as in put
+	opts.Md5Base64, opts.Sha256Hex = checksums(u.part)
+	number := len(u.sent) + 1
+	part, err := u.client.PutObjectPart(u.ctx, u.config.Bucket, u.key, u.id, number, bytes.NewReader(u.part), int64(len(u.part)), opts)
+	if err != nil {
+		return err
+	}
+	u.sent, u.part = append(u.sent, minio.CompletePart{PartNumber: number, ETag: part.ETag}), u.part[:0]
+	return nil
+}
+
+// abortStale aborts the uploads that earlier attempts left unfinished. They only take up
+// space, so an error must not prevent archiving.
+func (u *upload) abortStale() {
+	stale, _ := u.client.ListMultipartUploads(u.ctx, u.config.Bucket, u.stalePrefix, "", "", "", 0)
+	for _, other := range stale.Uploads {
+		if strings.HasPrefix(other.Key, u.stalePrefix) {
+			_ = u.client.AbortMultipartUpload(u.ctx, u.config.Bucket, other.Key, other.UploadID)
+		}
+	}
+}
+
+func (u *upload) finish() error {
+	if u.id == "" {
+		return u.put(u.ctx, u.key, u.part, minio.PutObjectOptions{})
+	}
+	if err := u.sendPart(); err != nil {
+		return err
+	}
+	_, err := u.client.CompleteMultipartUpload(u.ctx, u.config.Bucket, u.key, u.id, u.sent, minio.PutObjectOptions{})
+	return err
+}
+
+// explain turns an error of the client into one line that names the setting to check. It
+// does not wrap err, in which an io.EOF could be taken for the end of an object.
+func (b *bucket) explain(ctx context.Context, err error) error {
+	if err == nil || errors.Is(err, errNoCredentials) {
+		return err
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if response := minio.ToErrorResponse(err); response.Code != "" {
+		return b.explainResponse(response)
+	}
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
+		err = urlErr.Err
+	}
+	// The client repeats the URL in its error for a closed connection.
+	cause, _, _ := strings.Cut(strings.Join(strings.Fields(err.Error()), " "), " by foreign host")
+	advice := `check "endpoint"`
+	if errors.As(err, new(*tls.CertificateVerificationError)) {
+		advice = `check "endpoint" and "ca_file"`
+	} else if netErr, ok := errors.AsType[net.Error](err); ok && netErr.Timeout() {
+		cause, advice = fmt.Sprintf("no progress for %s", b.config.Timeout), `check "endpoint" and "timeout"`
+	}
+	return fmt.Errorf("request to %s failed: %.200s; %s in the store block", b.config.Endpoint, cause, advice)
+}
+
+// explainResponse omits the server's message, which may quote the access key.
+func (b *bucket) explainResponse(response minio.ErrorResponse) error {
+	advice := `check the server and "endpoint"`
+	switch response.Code {
+	case minio.NoSuchKey:
+		return fs.ErrNotExist
+	case minio.NoSuchBucket:
+		advice = `create the bucket, or correct "bucket" or "endpoint"`
+	case "InvalidAccessKeyId", "XAdminUserNotFound": // the second is from versitygw
+		advice = `check "access_key"`
+	case "SignatureDoesNotMatch":
+		advice = `check "secret_key"`
+	case minio.AccessDenied, "ExpiredToken", "InvalidToken":
+		advice = `check the permissions of "access_key" or the AWS role for "bucket" and "prefix"`
+	case minio.AuthorizationHeaderMalformed, minio.InvalidRegion, "PermanentRedirect":
+		advice = `check "region" and "endpoint"`
+	case "RequestTimeTooSkewed":
+		return fmt.Errorf("%s responded %s; correct the clock of this machine", b.Location(), response.Code)
+	}
+	return fmt.Errorf("%s responded %.60s; %s in the store block", b.Location(), response.Code, advice)
+}

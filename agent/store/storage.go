@@ -1,0 +1,92 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// storage holds the files of a [Repository]: a [directory] or a [bucketStorage]. File
+// names are slash-separated and relative to the root of the store; see layout.go. An error
+// for a missing file wraps fs.ErrNotExist.
+//
+// Readers need no lock, because files are created and replaced atomically.
+type storage interface {
+	index
+	// open opens a file for reading.
+	open(ctx context.Context, name string) (storedFile, error)
+	// list returns the sorted base names of the entries of dir, which is "." for the root,
+	// and an index for reading many of them.
+	list(ctx context.Context, dir string) ([]string, index, error)
+	// checkExists returns an error that describes the absence of a queue manager's
+	// directory or, if dir is empty, of all such directories. The error wraps ErrMissing.
+	// checkExists returns nil if it cannot tell, because list then fails too.
+	checkExists(ctx context.Context, dir string) error
+	// writeContent durably stores the data that write produces, and calls verify with the
+	// name of the file. write completes m; size is the expected size, or 0. If writeContent
+	// succeeds, the file is at m.contentPath(). The caller must have locked the segment.
+	writeContent(ctx context.Context, m *Manifest, size int64, write func(io.Writer) error, verify func(name string) error) error
+	// lock locks a segment for writing.
+	lock(ctx context.Context, id identity) (lockedSegment, error)
+}
+
+// index provides what is needed to list copies.
+type index interface {
+	// readManifest returns the text of a manifest.
+	readManifest(ctx context.Context, name string) ([]byte, error)
+	// size returns the size of a file.
+	size(ctx context.Context, name string) (int64, error)
+}
+
+// lockedSegment changes the files of one segment.
+type lockedSegment interface {
+	// writeManifest writes m durably and reads it back.
+	writeManifest(ctx context.Context, m Manifest) error
+	// removeStale removes content that m, which has just been written, does not describe.
+	removeStale(ctx context.Context, m Manifest) error
+	// remove removes m and then its content. If it is interrupted, the next writer
+	// completes the removal.
+	remove(ctx context.Context, m Manifest) error
+	// unlock releases the lock and returns err, the result of the changes, joined with its
+	// own error.
+	unlock(err error) error
+}
+
+// storedFile is a file that is open for reading.
+type storedFile struct {
+	io.ReadCloser
+	size int64
+	at   io.ReaderAt // nil if the file can be read only sequentially
+}
+
+// readManifestFile reads a file of at most maxManifestBytes.
+func readManifestFile(ctx context.Context, s storage, name string) ([]byte, error) {
+	f, err := s.open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if f.size > maxManifestBytes {
+		return nil, errors.Join(fmt.Errorf("%w: it has %d bytes, more than %d", ErrBadManifest, f.size, maxManifestBytes), f.Close())
+	}
+	text, err := io.ReadAll(io.LimitReader(f, maxManifestBytes))
+	return text, errors.Join(err, f.Close())
+}
+
+// loadManifest reads a manifest and checks that the file name matches the segment that
+// the manifest describes. Otherwise a manifest that was copied to another name would make
+// a different segment appear to be archived.
+func loadManifest(ctx context.Context, files index, name string) (Manifest, error) {
+	text, err := files.readManifest(ctx, name)
+	if err != nil {
+		return Manifest{}, fmt.Errorf("reading %s: %w", name, err)
+	}
+	m, err := parseManifest(text)
+	if err != nil {
+		return Manifest{}, fmt.Errorf("%s: %w", name, err)
+	}
+	if wantName := m.identity().manifestPath(); wantName != name {
+		return Manifest{}, fmt.Errorf("%s: %w: its file name should be %s", name, ErrBadManifest, wantName)
+	}
+	return m, nil
+}
