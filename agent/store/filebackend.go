@@ -212,7 +212,7 @@ func (r *verifyingReader) Read(b []byte) (int, error) {
 	case r.sum.bytes > r.want.Bytes:
 		return 0, fmt.Errorf("%w: it has more than %d bytes", ErrDamaged, r.want.Bytes)
 	// A decoder may report a failed read as the end of the data.
-	case err != nil && r.raw != nil && (r.raw.err != nil || err != io.EOF): //nolint:errorlint // a wrapped io.EOF is not the end of the data
+	case err != nil && r.raw != nil && (r.raw.err != nil || err != io.EOF): // a wrapped io.EOF is not the end of the data
 		return n, r.raw.decodingError(err)
 	case errors.Is(err, io.EOF):
 		return r.checkAtEOF(n)

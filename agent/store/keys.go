@@ -29,7 +29,7 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 		if len(recipients) > 0 {
 			return nil, errors.New(`"recipients" requires "identity", because each copy is decrypted and verified; create a key with age-keygen`)
 		}
-		return nil, nil //nolint:nilnil // no keys are configured
+		return nil, nil
 	}
 	identities, err := age.ParseIdentities(strings.NewReader(identity))
 	if err != nil { // err may quote a part of the key

@@ -37,7 +37,8 @@ func withKeys(t *testing.T, identity string, recipients ...string) func(*Config)
 
 func TestEncryptedConformance(t *testing.T) {
 	secret, _ := newKey(t)
-	RunConformance(t, func(t *testing.T, config *Config) { withKeys(t, secret)(config) })
+	encrypt := withKeys(t, secret)
+	RunConformance(t, func(_ *testing.T, config *Config) { encrypt(config) })
 }
 
 func TestParseKeysErrors(t *testing.T) {

@@ -16,6 +16,7 @@ func TestS3Conformance(t *testing.T) {
 	server := s3test.Start(t)
 	stores := 0
 	inBucket := func(t *testing.T, config *store.Config) {
+		t.Helper()
 		if filepath.Dir(config.Path) != server.Dir { // otherwise the test reopens a store
 			stores++
 			config.Path = filepath.Join(server.Dir, strconv.Itoa(stores))

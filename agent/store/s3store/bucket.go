@@ -3,7 +3,7 @@ package s3store
 import (
 	"bytes"
 	"context"
-	"crypto/md5" //nolint:gosec // S3 requires Content-MD5 for buckets with Object Lock
+	"crypto/md5" // S3 requires Content-MD5 for buckets with Object Lock
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/base64"
@@ -49,7 +49,7 @@ type download struct {
 
 func (d download) Read(p []byte) (int, error) {
 	n, err := d.ReadCloser.Read(p)
-	if err != io.EOF { //nolint:errorlint // a wrapped io.EOF is a broken connection
+	if err != io.EOF { // a wrapped io.EOF is a broken connection
 		err = d.explain(err)
 	}
 	return n, err
@@ -98,7 +98,7 @@ func (b *bucket) put(ctx context.Context, fullKey string, data []byte, opts mini
 
 // checksums returns the checksums with which the server validates a request body.
 func checksums(data []byte) (md5Base64, sha256Hex string) {
-	md5Sum, sha256Sum := md5.Sum(data), sha256.Sum256(data) //nolint:gosec // see the import
+	md5Sum, sha256Sum := md5.Sum(data), sha256.Sum256(data)
 	return base64.StdEncoding.EncodeToString(md5Sum[:]), hex.EncodeToString(sha256Sum[:])
 }
 
