@@ -90,7 +90,7 @@ func TestParallelRunsAreBounded(t *testing.T) {
 		want = append(want, fmt.Sprintf("01:00:%d start", 30+i/maxParallelRuns))
 	}
 	checkLines(t, starts.lines, want...)
-	if len(logs.lines("run completed")) > 0 || len(logs.lines("run failed")) != maxParallelRuns || len(logs.lines("task finished", "and 68 more", "failed=8 planned=80")) != 1 {
+	if len(logs.lines("run completed")) > 0 || len(logs.lines("run failed")) != maxParallelRuns || len(logs.lines("task finished", "and 85 more", "failed=8 planned=80")) != 1 {
 		t.Errorf("want the failures and a summary, got log %q", logs.lines())
 	}
 }

@@ -37,6 +37,9 @@ func (r Result) logMessage() (slog.Level, string) {
 // outcome returns the run's outcome. A run that succeeded but returned an error, for
 // example because it could not be recorded, counts as failed.
 func (r Result) outcome() string {
+	if r.Stopped && r.Err != nil {
+		return run.Interrupted
+	}
 	if outcome := r.Record.Run.Outcome; r.Err == nil || outcome == run.Interrupted || outcome == run.Partial {
 		return outcome
 	}

@@ -66,7 +66,7 @@ func (h *handler) complete(ctx context.Context, j *job) {
 			if !waited {
 				h.Log.Log(ctx, j.batch.routineLevel(), "target is locked; waiting", append(j.logAttrs(), "why", result.Record.Run.Skipped[locked].Reason)...)
 			}
-		case run.LedgerFailed(result.Record, result.Err) && !run.Attempted(result.Record):
+		case !result.Stopped && run.LedgerFailed(result.Record, result.Err) && !run.Attempted(result.Record):
 			if !waited {
 				h.Log.Warn("ledger is unavailable; waiting", append(j.logAttrs(), "err", result.failure())...)
 			}

@@ -119,10 +119,11 @@ func (t Task) targetNames() string {
 // maxListedTargets is the number of targets that the log shows individually.
 const maxListedTargets = 20
 
-// abbreviate joins target names with commas, and counts those after maxListedTargets.
+// abbreviate joins target names with commas. It shortens a list of more than maxListedTargets.
 func abbreviate(names []string) string {
-	if more := len(names) - maxListedTargets; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListedTargets], ","), more)
+	const shown = 3
+	if len(names) > maxListedTargets {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ","), len(names)-shown)
 	}
 	return strings.Join(names, ",")
 }

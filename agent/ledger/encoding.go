@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
@@ -32,14 +33,19 @@ type storedAction struct {
 	Reason       string             `json:"reason,omitempty"`
 }
 
+// gzipWriters holds unused writers. Allocating one costs more than compressing a small record.
+var gzipWriters sync.Pool
+
 // compress compresses the body of an audit log row with gzip. A run record that lists
 // 10,000 journal receivers shrinks from 4 MB to about a tenth of that.
 func compress(body []byte) ([]byte, error) {
 	var compressed bytes.Buffer
-	w, err := gzip.NewWriterLevel(&compressed, gzip.BestSpeed)
-	if err != nil {
-		return nil, err
+	w, ok := gzipWriters.Get().(*gzip.Writer)
+	if !ok {
+		w, _ = gzip.NewWriterLevel(nil, gzip.BestSpeed) // fails only for an invalid level
 	}
+	defer gzipWriters.Put(w)
+	w.Reset(&compressed)
 	if _, err := w.Write(body); err != nil {
 		return nil, err
 	}

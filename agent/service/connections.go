@@ -91,9 +91,12 @@ func (s *Service) newConnection(target mq.Target, block *policies.Connection, es
 			DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
 		}))}, nil
 	default: // transcriptKind
-		recorded, err := s.openTranscript(resolvePath(block.Settings.Dir(), settings.String("path")))
+		recorded, err := transcript.Open(resolvePath(block.Settings.Dir(), settings.String("path")))
 		if err != nil {
 			return connection{}, err
+		}
+		if target.Group { // other transcripts are small, and a fleet may have thousands
+			callHook(s.Hooks.TranscriptLoaded)
 		}
 		conn := replayConnection(target, recorded)
 		if maxAge := settings.Duration("max_age"); maxAge > 0 {
@@ -102,14 +105,6 @@ func (s *Service) newConnection(target mq.Target, block *policies.Connection, es
 		}
 		return conn, nil
 	}
-}
-
-func (s *Service) openTranscript(path string) (*transcript.Transcript, error) {
-	recorded, err := transcript.Open(path)
-	if err == nil {
-		callHook(s.Hooks.TranscriptLoaded)
-	}
-	return recorded, err
 }
 
 // replayConnection returns a connection that replays a transcript, which is a file of

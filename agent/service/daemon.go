@@ -36,8 +36,9 @@ type Daemon struct {
 // is not affected by a reload.
 type loadedConfig struct {
 	*session
-	tasks  []agent.Task
-	status ConfigStatus
+	tasks       []agent.Task
+	targetIndex map[string]int // positions in targets.list, by target name
+	status      ConfigStatus
 }
 
 // WithAgent sets up the daemon for the selected policies and passes it to serve. The ledger
@@ -120,7 +121,11 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 	if err := sess.checkThirdPartyTasks(ctx, sess.registryFor(sess.config), sess.policies); err != nil {
 		return nil, err
 	}
-	return &loadedConfig{session: sess, tasks: tasks, status: ConfigStatus{LoadedAt: time.Now()}}, nil
+	index := make(map[string]int, len(sess.targets.list))
+	for i, t := range sess.targets.list {
+		index[t.Name] = i
+	}
+	return &loadedConfig{session: sess, tasks: tasks, targetIndex: index, status: ConfigStatus{LoadedAt: time.Now()}}, nil
 }
 
 // Serve runs the scheduler and watches the configuration files until ctx is cancelled. See

@@ -10,7 +10,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/mq"
 )
 
 // The daemon polls its configuration files, because change notifications are not available
@@ -133,7 +132,7 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 		if !reportSameError && err.Error() == previous.status.Err.Error() {
 			return
 		}
-		loaded = &loadedConfig{previous.session, previous.tasks, ConfigStatus{previous.status.LoadedAt, err}}
+		loaded = &loadedConfig{previous.session, previous.tasks, previous.targetIndex, ConfigStatus{previous.status.LoadedAt, err}}
 		d.loaded.Store(loaded)
 		d.service.Log.Error("configuration reload failed; the previous schedules continue with deletions suspended", "err", err)
 	} else {
@@ -168,8 +167,8 @@ func (d *Daemon) configForRun(ctx context.Context, due agent.Task) (*loadedConfi
 	}
 	task.Targets = nil
 	for _, target := range due.Targets {
-		if j := slices.IndexFunc(loaded.tasks[i].Targets, func(t mq.Target) bool { return t.Name == target.Name }); j >= 0 {
-			task.Targets = append(task.Targets, loaded.tasks[i].Targets[j])
+		if j, ok := loaded.targetIndex[target.Name]; ok && loaded.targets.list[j].Matches(task.Policy.Tasks[0].Targets) {
+			task.Targets = append(task.Targets, loaded.targets.list[j])
 		}
 	}
 	if len(task.Targets) == 0 {

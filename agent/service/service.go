@@ -42,7 +42,7 @@ type Hooks struct {
 	// operation continues in spite of them.
 	InvalidConfig func(error)
 
-	// TranscriptLoaded is called after a transcript has been read into memory.
+	// TranscriptLoaded is called after a transcript that may be large has been read into memory.
 	TranscriptLoaded func()
 
 	// BeforeApply is called before a run or restore that may change a target. If

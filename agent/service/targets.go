@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -100,10 +101,11 @@ func matchTargets(targets []mq.Target, pattern string) []mq.Target {
 // addTranscriptTargets adds the targets of a transcript. Properties that the
 // transcript omits are taken from the configured target of the same name.
 func (s *Service) addTranscriptTargets(targets *targetSet, config *policies.Configuration, file string) error {
-	recorded, err := s.openTranscript(file)
+	recorded, err := transcript.Open(file)
 	if err != nil {
 		return invalidError(err)
 	}
+	callHook(s.Hooks.TranscriptLoaded)
 	for _, warning := range recorded.Warnings() {
 		s.Log.Warn("transcript", "warning", warning)
 	}

@@ -50,8 +50,8 @@ func BenchmarkAgentFleet(b *testing.B) {
 // measureAgent runs the agent on a new fleet and returns its CPU time until all runs have ended.
 func measureAgent(b *testing.B, binary string, targets int, peak *memoryUsage) time.Duration {
 	b.Helper()
-	dir := writeFleet(b, targets)
-	command := exec.Command(binary, "agent", "--config", filepath.Join(dir, "site.hcl"), "--state", dir)
+	config, state := writeFleet(b, targets)
+	command := exec.Command(binary, "agent", "--config", config, "--state", state)
 	stderr, err := command.StderrPipe()
 	if err != nil {
 		b.Fatal(err)
@@ -83,9 +83,9 @@ func measureAgent(b *testing.B, binary string, targets int, peak *memoryUsage) t
 
 // writeFleet writes a configuration with a transcript for each target, and a ledger in which
 // the daily run of a minute ago is missing, so that an agent catches up at once.
-func writeFleet(b *testing.B, targets int) (dir string) {
+func writeFleet(b *testing.B, targets int) (dir, state string) {
 	b.Helper()
-	dir = b.TempDir()
+	dir, state = b.TempDir(), b.TempDir()
 	transcript, err := os.ReadFile("../../examples/qm1.mqt")
 	if err != nil {
 		b.Fatal(err)
@@ -106,11 +106,15 @@ func writeFleet(b *testing.B, targets int) (dir string) {
 		name := fmt.Sprint("QM", i)
 		config = fmt.Appendf(config, "queue_manager %q {\n  platform = \"multiplatforms\"\n  connection \"transcript\" {\n    path = \"%s.mqt\"\n  }\n}\n", name, name)
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name+".mqt"), bytes.ReplaceAll(transcript, []byte("QM1"), []byte(name)), 0o600))
+		if i%1000 == 999 || i == targets-1 { // a file may have at most 1 MiB
+			err = errors.Join(err, os.WriteFile(filepath.Join(dir, name+".hcl"), config, 0o600))
+			config = nil
+		}
 	}
-	if err := errors.Join(err, os.WriteFile(filepath.Join(dir, "site.hcl"), config, 0o600)); err != nil {
+	if err != nil {
 		b.Fatal(err)
 	}
-	l, err := ledger.Open(b.Context(), filepath.Join(dir, service.LedgerDirName), ledger.Options{Clock: func() time.Time { return due.Add(-time.Hour) }})
+	l, err := ledger.Open(b.Context(), filepath.Join(state, service.LedgerDirName), ledger.Options{Clock: func() time.Time { return due.Add(-time.Hour) }})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -118,7 +122,7 @@ func writeFleet(b *testing.B, targets int) (dir string) {
 	if err := errors.Join(l.RecordMissed(b.Context(), earlier, "missed"), l.Close()); err != nil {
 		b.Fatal(err)
 	}
-	return dir
+	return dir, state
 }
 
 // cpuTime returns the CPU time of a process and of its children that have ended. See
