@@ -22,6 +22,8 @@ import (
 type Daemon struct {
 	// Agent is the scheduler. A simulation replaces its clock before calling Serve.
 	Agent *agent.Agent
+	// LeaseTTL is the duration of the leases of runs. A test shortens it before calling Serve.
+	LeaseTTL time.Duration
 
 	service   *Service
 	selection Selection
@@ -68,7 +70,7 @@ func (s *Service) WithSimulatedAgent(ctx context.Context, estateDir string, serv
 }
 
 func (s *Service) withDaemon(ctx context.Context, selection Selection, check func(*session) error, serve func(*Daemon) error) error {
-	d := &Daemon{service: s, selection: selection, reloader: newReloader(s.configFingerprint(selection.Policies))}
+	d := &Daemon{LeaseTTL: agent.LeaseTTL, service: s, selection: selection, reloader: newReloader(s.configFingerprint(selection.Policies))}
 	loaded, err := d.load(ctx)
 	if err != nil {
 		return err
@@ -190,7 +192,7 @@ func (d *Daemon) runScheduled(ctx context.Context, scheduled agent.ScheduledRun)
 	options.Batch, options.WillRetry = scheduled.Batch, scheduled.WillRetry
 	options.Key, options.Trigger = scheduled.Key, scheduled.Trigger
 	options.Late = scheduled.Late > 0
-	options.Lease = agent.LeaseTTL
+	options.Lease = d.LeaseTTL
 	options.By = fmt.Sprintf("%s, agent %d", currentUser(), os.Getpid())
 	if task.StoreTask != nil {
 		return sess.runStoreTask(ctx, task, options)

@@ -42,6 +42,7 @@ type Manager struct {
 	First, Current, Restart, Media int
 	Reuse                          []int // extents kept for reuse (Rnnnnnnn.LOG)
 	Reported                       []int // extents marked as archived by SET LOG ARCHIVED
+	SetLogs                        []int // the extent of each SET LOG ARCHIVED, including repeated and refused ones
 
 	// Objects overrides the lines that DISPLAY CONN, QSTATUS or QLOCAL prints below its
 	// header. By default each prints one object.

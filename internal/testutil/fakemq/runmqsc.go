@@ -164,6 +164,7 @@ func (m *Manager) setLogArchived(command mqsc.Command, out io.Writer) bool {
 	values, _ := command.Get("ARCHIVED")
 	name := strings.Join(values, ",")
 	kind, number, err := mq.ParseExtent(name)
+	m.SetLogs = append(m.SetLogs, number)
 	names, listErr := m.Extents()
 	switch {
 	case m.Management != "Archive" || listErr != nil:
