@@ -86,6 +86,7 @@ type Ledger struct {
 	// decodes each record only once.
 	indexRowCache sync.Map
 
+	outages       func() int64     // set if shared
 	databaseClock func() time.Time // see Options
 }
 

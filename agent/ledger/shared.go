@@ -27,8 +27,14 @@ func Location(dir, url string) string {
 	return postgres.Describe(url)
 }
 
-// Shared reports whether the ledger is a PostgreSQL database.
-func (l *Ledger) Shared() bool { return l.shared }
+// Outages returns how many operations have failed because the database was unreachable. A
+// run compares two values, because some of its ledger errors become findings or results.
+func (l *Ledger) Outages() int64 {
+	if !l.shared {
+		return 0
+	}
+	return l.outages()
+}
 
 func (o Options) postgresOptions(readOnly bool) postgres.Options {
 	return postgres.Options{URL: o.URL, LockTimeout: o.BusyTimeout, ReadOnly: readOnly}
@@ -49,7 +55,7 @@ func openShared(ctx context.Context, dir string, options Options, readOnly bool)
 		return nil, err
 	}
 	l := newLedger(db.DB, dir, options)
-	l.readOnly, l.version = readOnly, db.Version
+	l.readOnly, l.version, l.outages = readOnly, db.Version, db.Outages
 	if err := l.initializeShared(ctx); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}

@@ -117,7 +117,12 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if err != nil {
 		return record.Target{}, err
 	}
-	defer a.Env().ReleaseLease(ctx, a.lease, Applied)
+	defer func() {
+		if a.lease.Remaining() <= 0 {
+			a.leaseExpired.Store(true)
+		}
+		a.Env().ReleaseLease(ctx, a.lease, Applied)
+	}()
 	ctx, stop := a.lease.Context(ctx)
 	defer stop()
 	if a.pluginInfo, err = a.runner.plugin(a.job.task.Plugin); err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -43,10 +44,11 @@ type runner struct {
 	timeouts    map[string]int
 	toSave      []planfile.Task
 	// lockedUntil holds, by target, when another agent's lease expires.
-	lockedUntil map[string]string
-	reverted    map[string]bool // targets whose log this run found reverted to an older state
-	consumeOnce sync.Once       // see consumeSavedPlan
-	consumeErr  error
+	lockedUntil  map[string]string
+	reverted     map[string]bool // targets whose log this run found reverted to an older state
+	consumeOnce  sync.Once       // see consumeSavedPlan
+	consumeErr   error
+	leaseExpired atomic.Bool // the lease on a target expired during an apply
 
 	ledgerCheck *operation.LedgerCheck
 }
@@ -108,6 +110,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	if err != nil {
 		return rec, err
 	}
+	outages := r.Ledger.Outages()
 	jobs, leases, err := r.leaseJobs(ctx, jobs, &rec)
 	if err == nil && len(jobs) == 0 && r.Key != "" {
 		// Several agents try each scheduled run, some repeatedly. Only one records it.
@@ -140,7 +143,8 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 			outcome = taskOutcome(rec.Targets[i], rec.DryRun)
 		}
 		// The outcome Interrupted lets the scheduled run be claimed again.
-		lostLedger := r.Key != "" && (!began || isLedgerUnavailable(err) || rec.Targets[i].Failure == FailedLedger || lease.Remaining() <= 0)
+		lostLedger := r.Key != "" && (!began || isLedgerUnavailable(err) || rec.Targets[i].Failure == FailedLedger ||
+			r.Ledger.Outages() != outages || lease.Remaining() <= 0 || r.leaseExpired.Load())
 		if (ctx.Err() != nil || lostLedger) && outcome != Applied && outcome != Planned {
 			outcome = Interrupted
 		}

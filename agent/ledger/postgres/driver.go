@@ -33,21 +33,27 @@ var beginWrite = fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SELECT pg_ad
 const beginRead = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL statement_timeout = 0; " +
 	"SET LOCAL idle_in_transaction_session_timeout = '10min'; SET LOCAL tcp_user_timeout = '10min'"
 
-type connector struct{ driver.Connector }
+type connector struct {
+	driver.Connector
+	outages *outageCounter
+}
 
 func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	inner, err := c.Connector.Connect(ctx)
 	if err != nil {
-		return nil, classify(ctx, err)
+		return nil, c.outages.classify(ctx, err)
 	}
 	pgxConn, ok := inner.(*stdlib.Conn)
 	if !ok {
 		return nil, fmt.Errorf("unexpected connection type %T", inner)
 	}
-	return conn{pgxConn}, nil
+	return conn{pgxConn, c.outages}, nil
 }
 
-type conn struct{ *stdlib.Conn }
+type conn struct {
+	*stdlib.Conn
+	outages *outageCounter
+}
 
 func (c conn) ResetSession(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout) // it may ping the server
@@ -67,24 +73,24 @@ func (conn) CheckNamedValue(v *driver.NamedValue) (err error) {
 
 func (c conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
 	statement, err := c.Conn.PrepareContext(ctx, rebind(query))
-	return statement, classify(ctx, err)
+	return statement, c.outages.classify(ctx, err)
 }
 
 func (c conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	limited, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	result, err := c.Conn.ExecContext(limited, rebind(query), args)
-	return result, classify(ctx, err)
+	return result, c.outages.classify(ctx, err)
 }
 
 func (c conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	limited, cancel := context.WithCancel(ctx)
-	r := &rows{ctx: ctx, cancel: cancel, timer: time.AfterFunc(responseTimeout, cancel)}
+	r := &rows{outages: c.outages, ctx: ctx, cancel: cancel, timer: time.AfterFunc(responseTimeout, cancel)}
 	var err error
 	if r.Rows, err = c.Conn.QueryContext(limited, rebind(query), args); err != nil {
 		r.timer.Stop()
 		cancel()
-		return nil, classify(ctx, err)
+		return nil, c.outages.classify(ctx, err)
 	}
 	return r, nil
 }
@@ -92,9 +98,10 @@ func (c conn) QueryContext(ctx context.Context, query string, args []driver.Name
 // rows applies responseTimeout to each row.
 type rows struct {
 	driver.Rows
-	ctx    context.Context
-	cancel context.CancelFunc
-	timer  *time.Timer
+	outages *outageCounter
+	ctx     context.Context
+	cancel  context.CancelFunc
+	timer   *time.Timer
 }
 
 func (r *rows) Next(values []driver.Value) error {
@@ -103,13 +110,13 @@ func (r *rows) Next(values []driver.Value) error {
 	if err == io.EOF { //nolint:errorlint // a wrapped EOF is a lost connection, not the end of the rows
 		return err
 	}
-	return classify(r.ctx, err)
+	return r.outages.classify(r.ctx, err)
 }
 
 func (r *rows) Close() error {
 	defer r.cancel()
 	defer r.timer.Stop()
-	return classify(r.ctx, r.Rows.Close())
+	return r.outages.classify(r.ctx, r.Rows.Close())
 }
 
 func (c conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -31,6 +32,19 @@ type databaseError struct {
 
 func (e *databaseError) Error() string   { return ErrUnavailable.Error() + ": " + e.message }
 func (e *databaseError) Unwrap() []error { return []error{ErrUnavailable, e.cause} }
+
+// outageCounter counts the operations that failed for lack of a connection.
+type outageCounter struct{ atomic.Int64 }
+
+// classify calls the function classify, and counts an outage.
+func (c *outageCounter) classify(ctx context.Context, err error) error {
+	var serverErr *pgconn.PgError
+	rejected := errors.As(err, &serverErr) && serverErr.SeverityUnlocalized == "ERROR" // FATAL ends the connection
+	if err != nil && ctx.Err() == nil && !rejected {
+		c.Add(1)
+	}
+	return classify(ctx, err)
+}
 
 // classify wraps a driver error with ErrUnavailable and advice. ctx is the caller's
 // context, whose cancellation is not a failure of the database.

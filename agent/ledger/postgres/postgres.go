@@ -58,6 +58,8 @@ type Options struct {
 type DB struct {
 	*sql.DB
 	Version int // schema version; 0 if the database was opened read-only and has no ledger
+	// Outages returns how many operations have failed for lack of a connection.
+	Outages func() int64
 }
 
 // Open connects to the database. Unless options.ReadOnly is set, it migrates the database
@@ -68,7 +70,8 @@ func Open(ctx context.Context, options Options) (DB, error) {
 		return DB{}, err
 	}
 	settings := options.sessionSettings()
-	db := sql.OpenDB(connector{newConnector(config, settings)})
+	outages := new(outageCounter)
+	db := sql.OpenDB(connector{newConnector(config, settings), outages})
 	db.SetMaxOpenConns(maxConnections)
 	db.SetMaxIdleConns(maxConnections)
 	version, err := schemaVersion(ctx, db)
@@ -80,7 +83,7 @@ func Open(ctx context.Context, options Options) (DB, error) {
 	if err != nil {
 		return DB{}, errors.Join(err, db.Close())
 	}
-	return DB{db, version}, nil
+	return DB{db, version, outages.Load}, nil
 }
 
 // Describe names the database that url refers to, without the credentials.

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	hangTimeout     = 1 * time.Minute
+	hangTimeout     = 3 * time.Minute
 	extentsPerRound = 3
 	task            = "minutely/extents"
 )
@@ -126,7 +126,7 @@ func (s *site) pending(target string) int {
 // waitForRuns waits until a round is done on at least count targets.
 func (s *site) waitForRuns(round, count int) {
 	s.t.Helper()
-	run := ledger.ScheduledRun{Task: task, Key: roundTime(round).Format("2006-01-02T15:04")}
+	run := ledger.ScheduledRun{Task: task, Key: roundTime(round).Format(time.RFC3339)}
 	for deadline := time.Now().Add(hangTimeout); ; time.Sleep(100 * time.Millisecond) {
 		var open []string
 		for run.Target = range s.hosts {
