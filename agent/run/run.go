@@ -262,6 +262,7 @@ func (r *runner) runTarget(ctx context.Context, jobs []job, out []record.Target)
 		out[i] = r.applyJob(leaseCtx, j, shared)
 		stop()
 	}
+	r.recordLogSpace(ctx, jobs[0].target, nil, out)
 }
 
 // Concurrency limits of a run.

@@ -175,6 +175,15 @@ func (t targetSet) requireEstate(dir string) error {
 
 // runScheduled performs one scheduled run. It may be called concurrently.
 func (d *Daemon) runScheduled(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
+	started := time.Now()
+	rec, err := d.runTask(ctx, scheduled)
+	if err != nil && rec.Run.Finished == "" {
+		d.recordEarlyFailure(ctx, scheduled, started, err)
+	}
+	return rec, err
+}
+
+func (d *Daemon) runTask(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
 	loaded, task, err := d.configForRun(ctx, scheduled.Task)
 	if err != nil {
 		return record.Record{}, err

@@ -3,12 +3,19 @@ package service
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // monitoring is the part of a [Daemon] that reports its state.
@@ -52,8 +59,8 @@ func (d *Daemon) preloadFleet(ctx context.Context) {
 	}
 }
 
-// stopRecordTimeout limits how long an unreachable ledger delays the agent's exit.
-const stopRecordTimeout = 5 * time.Second
+// recordTimeout limits how long an unreachable ledger delays the end of a run or the agent's exit.
+const recordTimeout = 5 * time.Second
 
 // startHeartbeat records in the ledger that this agent is running, until stop is called.
 // The cancellation of ctx does not end the heartbeats, because runs are then still finishing.
@@ -91,9 +98,40 @@ func (d *Daemon) startHeartbeat(ctx context.Context) (stop func()) {
 		cancel()
 		loop.Wait()
 		self.State = ledger.AgentStopped
-		beat(ctx, stopRecordTimeout)
+		beat(ctx, recordTimeout)
 	}
 }
 
 // Version returns the version of mqhk.
 func (d *Daemon) Version() string { return d.service.Version }
+
+// recordEarlyFailure records a run that failed before it began in the ledger, for example
+// because a plugin rejected its settings. Status, history and metrics then show the cause.
+func (d *Daemon) recordEarlyFailure(ctx context.Context, scheduled agent.ScheduledRun, started time.Time, cause error) {
+	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, agent.ErrUnscheduled) || errors.Is(cause, run.ErrNotRecorded) {
+		return
+	}
+	if errors.Is(cause, context.DeadlineExceeded) && ctx.Err() != nil {
+		cause = context.Cause(ctx)
+	}
+	task := scheduled.Task
+	host, _ := os.Hostname() // optional in reports
+	rec := operation.Env{ID: newRunID(started), Host: host, Now: func() time.Time { return started }}.NewRecord(task.Targets[0], string(policies.Plan))
+	if rec.DryRun = task.Mode() != connect.Apply; !rec.DryRun {
+		rec.Run.Mode = string(policies.Apply)
+	}
+	rec.Run.Key, rec.Run.Outcome, rec.Run.Finished = scheduled.Key, run.Failed, time.Now().Format(time.RFC3339)
+	result := &rec.Targets[0]
+	result.Policy, result.Task = task.Policy.Name, strings.TrimPrefix(task.Name(), task.Policy.Name+"/")
+	result.Error, result.Failure = cause.Error(), run.FailedOther
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
+	err := d.ledger.BeginRun(ctx, rec)
+	if err == nil {
+		err = d.ledger.FinishRun(ctx, rec)
+	}
+	if err != nil {
+		d.service.Log.Warn("cannot record this failure; mqhk status will not show it", "task", task.Name(), "target", result.Name, "err", err)
+	}
+}

@@ -115,7 +115,7 @@ type taskResults struct {
 	success      time.Time // end of the last successful run
 	applySuccess time.Time // likewise, without dry runs
 	successStart time.Time // start of the run that ended at success
-	applyStart   time.Time // start of the last successful run in mode apply
+	applyStart   time.Time // start of the run that ended at applySuccess
 	measurements Measurements
 	bytesFreed   int64 // since the agent started
 }
@@ -124,17 +124,13 @@ type taskResults struct {
 func (r *taskResults) add(rec record.Record, t record.Target) {
 	last := newFleetRun(rec, t)
 	r.last = last
-	isApply := last.Mode == string(policies.Apply) || last.Mode == string(policies.PruneStore) && !rec.DryRun
-	if isApply && t.Failure != run.FailedInterrupted {
+	if !rec.DryRun && t.Failure != run.FailedInterrupted {
 		r.applyError = last.Error
 	}
 	if (last.Outcome == run.Planned || last.Outcome == run.Applied) && last.Findings.Critical == 0 {
 		r.success, r.successStart = last.Finished, last.Started
-		if isApply {
-			r.applyStart = last.Started
-		}
 		if !rec.DryRun {
-			r.applySuccess = last.Finished
+			r.applySuccess, r.applyStart = last.Finished, last.Started
 		}
 	}
 	if observed, err := time.Parse(time.RFC3339, t.Observed); err == nil && t.Error == "" {

@@ -122,8 +122,9 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		Constraints: retentionConstraints(s.config),
 		By:          currentUser(),
 
-		ShowProgress: s.Hooks.Progress,
-		CheckConfig:  s.checkConfig,
+		RecordLogSpace: true,
+		ShowProgress:   s.Hooks.Progress,
+		CheckConfig:    s.checkConfig,
 	}
 	var err error
 	if options.Stores, err = storeInfos(s.config); err != nil {
