@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -187,12 +188,15 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 	if t.ReadBack != nil && t.ReadBack.Segments > 0 {
 		m.LogBytes, m.LogSegments = t.ReadBack.Bytes, t.ReadBack.Segments
 	}
+	setBackup := func(structure string, at time.Time) {
+		if m.CFBackups == nil {
+			m.CFBackups = map[string]time.Time{}
+		}
+		m.CFBackups[structure] = at.UTC()
+	}
 	for _, o := range t.Objects {
 		if age, ok := o.Attributes["backup_age"]; ok && o.Kind == "structure" {
-			if m.CFBackups == nil {
-				m.CFBackups = map[string]time.Time{}
-			}
-			m.CFBackups[o.Name] = observed.Add(-report.ParseAge(age)).UTC()
+			setBackup(o.Name, observed.Add(-report.ParseAge(age)))
 		}
 		if left, err := strconv.ParseInt(o.Attributes["extents_left"], 10, 64); err == nil && o.Kind == "data-set" {
 			if m.SMDSExtentsLeft == nil {
@@ -201,6 +205,11 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 			if fewest, ok := m.SMDSExtentsLeft[o.Name]; !ok || left < fewest {
 				m.SMDSExtentsLeft[o.Name] = left
 			}
+		}
+	}
+	for _, a := range t.Actions { // the objects were observed before the actions
+		if a.Outcome == string(plugins.Done) && strings.HasPrefix(a.Command, "BACKUP CFSTRUCT(") {
+			setBackup(a.Object, observed)
 		}
 	}
 	return m
