@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -39,6 +40,7 @@ type RunSummary struct {
 	Outcome  string        `json:"outcome"`
 	Host     string        `json:"host"`
 	Policies []string      `json:"policies"`
+	Tasks    []string      `json:"tasks"` // as policy/task
 	Targets  []string      `json:"targets"`
 	Totals   record.Totals `json:"totals"`            // what was planned
 	Trigger  string        `json:"trigger,omitempty"` // why a finished run started ahead of its schedule
@@ -123,13 +125,18 @@ func (s *Service) PreviousRuns(ctx context.Context, rec record.Record) (runs []r
 func newRunSummary(r ledger.Summary) RunSummary {
 	summary := RunSummary{
 		ID: r.ID, Mode: r.Mode, DryRun: r.DryRun, Started: r.Started, Finished: r.Finished, Outcome: r.Outcome, Host: r.Host,
-		Policies: []string{}, Targets: []string{},
+		Policies: []string{}, Tasks: []string{}, Targets: []string{},
 	}
+	seenTargets := map[string]bool{}
 	for _, t := range r.Targets {
 		if !slices.Contains(summary.Policies, t.Policy) {
 			summary.Policies = append(summary.Policies, t.Policy)
 		}
-		if !slices.Contains(summary.Targets, t.Target) {
+		if task := schedule.Name(t.Policy, t.Task); t.Task != "" && !slices.Contains(summary.Tasks, task) {
+			summary.Tasks = append(summary.Tasks, task)
+		}
+		if !seenTargets[t.Target] {
+			seenTargets[t.Target] = true
 			summary.Targets = append(summary.Targets, t.Target)
 		}
 		summary.Totals.Add(t.Totals)

@@ -10,7 +10,7 @@ import (
 // Trend is the recent history of a scheduled task on one target.
 type Trend struct {
 	Task string     `json:"task"` // policy/task
-	Runs []TrendRun `json:"runs"` // finished plans and applies, newest first
+	Runs []TrendRun `json:"runs"` // finished plans, applies and scheduled store tasks, newest first
 }
 
 // TrendRun is one run in a [Trend].
@@ -38,7 +38,7 @@ func (d *Daemon) Trends(ctx context.Context, target *FleetTarget, limit int) ([]
 				return nil, err
 			}
 			i := slices.IndexFunc(rec.Targets, func(t record.Target) bool { return t.Name == target.Name && t.Policy == policy && t.Task == name })
-			if i >= 0 && rec.Run.Finished != "" && (rec.Run.Mode == "plan" || rec.Run.Mode == "apply") {
+			if i >= 0 && rec.Run.Finished != "" && (rec.Run.Mode == "plan" || rec.Run.Mode == "apply" || rec.Run.Key != "") {
 				trend.Runs = append(trend.Runs, newTrendRun(rec, rec.Targets[i]))
 			}
 		}

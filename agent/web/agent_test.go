@@ -86,10 +86,30 @@ func (p playground) startAgent() string {
 	return ""
 }
 
+// yearlyPolicy takes a month. The test picks one half a year away, so that no run starts.
+const yearlyPolicy = `
+policy "yearly" {
+  schedule {
+    cron     = "0 4 1 %d *"
+    timezone = "UTC"
+  }
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "conservative"
+  }
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "conservative"
+  }
+  task "cfbackup" "structures" {
+    targets = ["zos/*"]
+  }
+}
+`
+
 func TestAgentWithBrowser(t *testing.T) {
 	p := newPlayground(t)
-	// The schedule must not start a run during the test, so it is half a year away.
-	policy := fmt.Sprintf("policy \"nightly\" {\n extends = \"conservative\"\n schedule {\n cron = \"0 4 1 %d *\"\n timezone = \"UTC\"\n }\n}\n", (time.Now().Month()+5)%12+1)
+	policy := fmt.Sprintf(yearlyPolicy, (time.Now().Month()+5)%12+1)
 	if err := os.WriteFile(filepath.Join(p.dir, "mqhk.d", "policy.hcl"), []byte(policy), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +161,7 @@ func navigate(b browser.Tab, base string) {
 	b.Expect(names, "ORDERS")
 	b.Follow("#targets tbody a")
 	b.Expect(heading, "ORDERS")
-	b.Expect(`shown("#trends .graph figcaption").map((e) => e.textContent.replace(/ \(.*/, ""))`, "Log size,Space freed,Duration")
+	b.Expect(`shown("#trends .graph figcaption").map((e) => e.textContent.replace(/ \(.*/, ""))`, "Log size,Duration") // one apply is too few for "Space freed"
 	b.Expect(`all("#runs .badge").map((e) => e.textContent)`, "done,planned")
 
 	// The dry run covered three targets, but its link leads to the report on this one.

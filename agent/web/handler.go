@@ -22,7 +22,7 @@ const (
 	// requestTimeout limits the ledger queries of one request.
 	requestTimeout = 30 * time.Second
 	// statusTimeout replaces it where an answer without the ledger is still useful.
-	statusTimeout = 5 * time.Second
+	statusTimeout = 10 * time.Second
 	// maxConcurrentPages limits the memory and the ledger connections that readers of the
 	// dashboard can take from the runs. Health checks and metrics do not count.
 	maxConcurrentPages = 4

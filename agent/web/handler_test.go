@@ -289,14 +289,18 @@ func BenchmarkFleetPage(b *testing.B) {
 			for _, test := range []struct{ name, path string }{{"first", "/"}, {"search", "/?q=qm000"}, {"after-run", "/"}} {
 				b.Run(fmt.Sprintf("%s/targets=%d", test.name, targets), func(b *testing.B) {
 					s.expect(test.path, 200, "1 to 50 of")
+					fastest := time.Hour // unlike the mean, it is not affected by other load
 					for b.Loop() {
 						if test.name == "after-run" {
 							b.StopTimer()
 							s.addRun(result(targetName(1)))
 							b.StartTimer()
 						}
+						start := time.Now()
 						s.request(http.MethodGet, test.path)
+						fastest = min(fastest, time.Since(start))
 					}
+					b.ReportMetric(float64(fastest), "min-ns/op")
 				})
 			}
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
@@ -42,6 +43,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"count":      humanize.Count[int],
 		"add":        func(a, b int) int { return a + b },
 		"join":       func(items []string) string { return strings.Join(items, ", ") },
+		"platform":   func(name string) string { return mq.Platform(name).DisplayName() },
 		"targetURL":  targetURL,
 		"pathEscape": url.PathEscape,
 		"graphs":     trendGraphs,
@@ -187,7 +189,7 @@ func trendGraphs(trend service.Trend) (graphs []chart.Graph) {
 		if r.LogBytes != nil {
 			size.Values = append(size.Values, record.Value{At: at, Value: float64(*r.LogBytes)})
 		}
-		if r.LogBytes != nil || r.BytesFreed > 0 {
+		if r.LogBytes != nil && r.Mode == "apply" || r.BytesFreed > 0 {
 			freed.Values = append(freed.Values, record.Value{At: at, Value: float64(r.BytesFreed)})
 		}
 	}
