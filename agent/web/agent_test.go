@@ -102,7 +102,8 @@ policy "yearly" {
     strategy = "conservative"
   }
   task "cfbackup" "structures" {
-    targets = ["zos/*"]
+    targets  = ["zos/*"]
+    strategy = "conservative"
   }
 }
 `
