@@ -83,7 +83,7 @@ var (
 var outcomes = []string{run.Planned, run.Applied, run.Partial, run.Failed, run.Interrupted}
 
 // ledgerTimeout is well below the default scrape timeout of 10 s.
-const ledgerTimeout = 3 * time.Second
+var ledgerTimeout = 3 * time.Second
 
 type collector struct {
 	source Source

@@ -1,18 +1,23 @@
 package metrics
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,6 +28,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -33,6 +39,11 @@ const (
 	dashboardFile = "../../deploy/grafana/dashboard.json"
 	manualPage    = "../../docs/monitoring.md"
 )
+
+func TestMain(m *testing.M) {
+	ledgerTimeout = time.Minute // a busy machine is not an unreachable ledger
+	os.Exit(m.Run())
+}
 
 // started is when the agent and all its runs start: 02:00, or 1779933600 in Unix time.
 var started = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
@@ -58,7 +69,12 @@ func must(tb testing.TB, err error) {
 
 func newSource(tb testing.TB, names ...string) *testSource {
 	tb.Helper()
-	l, err := ledger.Open(tb.Context(), filepath.Join(tb.TempDir(), "ledger"), ledger.Options{})
+	return newSourceWith(tb, ledger.Options{}, names...)
+}
+
+func newSourceWith(tb testing.TB, options ledger.Options, names ...string) *testSource {
+	tb.Helper()
+	l, err := ledger.Open(tb.Context(), filepath.Join(tb.TempDir(), "ledger"), options)
 	must(tb, err)
 	tb.Cleanup(func() { l.Close() })
 	var targets []mq.Target
@@ -161,6 +177,56 @@ func TestUnreadableLedger(t *testing.T) {
 	if text := scrape(t, neverRead); strings.Contains(text, "mqhk_last_success") {
 		t.Errorf("a task whose runs are unknown is exported:\n%s", text)
 	}
+}
+
+// frozenWriter discards its input once frozen is set.
+type frozenWriter struct {
+	io.Writer
+	frozen *atomic.Bool
+}
+
+func (w frozenWriter) Write(p []byte) (int, error) {
+	if w.frozen.Load() {
+		return len(p), nil
+	}
+	return w.Writer.Write(p)
+}
+
+// A scrape ends although the database no longer answers and its connections stay open.
+func TestSilentDatabase(t *testing.T) {
+	database, err := url.Parse(pgtest.Start(t).NewSchema(t))
+	must(t, err)
+	proxy, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	must(t, err)
+	defer proxy.Close()
+	var frozen atomic.Bool
+	query := database.Query()
+	socket := filepath.Join(query.Get("host"), ".s.PGSQL."+query.Get("port"))
+	go func() {
+		for {
+			client, err := proxy.Accept()
+			if err != nil {
+				return
+			}
+			context.AfterFunc(t.Context(), func() { client.Close() })
+			if server, err := new(net.Dialer).DialContext(t.Context(), "unix", socket); err == nil {
+				context.AfterFunc(t.Context(), func() { server.Close() })
+				go func() { _, _ = io.Copy(server, client) }()
+				go func() { _, _ = io.Copy(frozenWriter{client, &frozen}, server) }()
+			}
+		}
+	}()
+	query.Del("host")
+	query.Del("port")
+	query.Set("sslmode", "disable")
+	database.Host, database.RawQuery = proxy.Addr().String(), query.Encode()
+	s := newSourceWith(t, ledger.Options{URL: database.String()}, "QM1")
+	s.apply(t, "1", "QM1")
+	must(t, s.fleet.Refresh(t.Context()))
+	frozen.Store(true)
+	defer func(normal time.Duration) { ledgerTimeout = normal }(ledgerTimeout)
+	ledgerTimeout = 100 * time.Millisecond
+	expectLines(t, scrape(t, s), "mqhk_ledger_up 0", `mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`)
 }
 
 func TestFile(t *testing.T) {
