@@ -171,6 +171,7 @@ var (
 //	# ...          the example is a fragment, and only its syntax is checked
 //	# ERROR: text  loading must fail with an error that contains text
 func TestDocumentedConfigurationsAreValid(t *testing.T) {
+	t.Setenv("MQHK_LEDGER_URL", "postgres://db.example.com/mqhk")
 	checks := newTestApp().Service().Checks()
 	complete := 0
 	for page, text := range readDocs(t) {
