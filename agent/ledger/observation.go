@@ -125,6 +125,11 @@ func (l *Ledger) withObservationTx(ctx context.Context, obs Observation, fn func
 // segments that no recovery requires. It preserves the time at which each segment was
 // first listed.
 func (w *writeTx) recordUnneeded(obs Observation) error {
+	const deleteAll = "DELETE FROM unneeded WHERE target = ?"
+	if !slices.ContainsFunc(obs.Segments, func(s ObservedSegment) bool { return !s.Needed }) {
+		_, err := w.exec(deleteAll, obs.Target) // there is no time to preserve
+		return err
+	}
 	type segmentKey struct{ library, segment, opened string }
 	since := map[segmentKey]int64{}
 	rows, err := w.tx.QueryContext(w.ctx, "SELECT library, segment, opened, at FROM unneeded WHERE target = ?", obs.Target)
@@ -143,11 +148,8 @@ func (w *writeTx) recordUnneeded(obs Observation) error {
 	if err := rows.Err(); err != nil {
 		return err
 	}
-	if _, err := w.exec("DELETE FROM unneeded WHERE target = ?", obs.Target); err != nil {
-		return err
-	}
-	var unneeded [][]any
-	listed := map[[2]string]bool{}
+	var kept, added [][]any
+	listed := make(map[[2]string]bool, len(obs.Segments))
 	for _, segment := range slices.Backward(obs.Segments) { // of two segments with one name, the later counts
 		name := [2]string{segment.ID.Library, segment.ID.Name}
 		if segment.Needed || listed[name] {
@@ -155,13 +157,19 @@ func (w *writeTx) recordUnneeded(obs Observation) error {
 		}
 		listed[name] = true
 		key := segmentKey{segment.ID.Library, segment.ID.Name, segment.Opened}
-		at, wasUnneeded := since[key]
-		if !wasUnneeded {
-			at = toNanos(obs.At)
+		if at, wasUnneeded := since[key]; wasUnneeded {
+			kept = append(kept, []any{obs.Target, key.library, key.segment, key.opened, at})
+		} else {
+			added = append(added, []any{obs.Target, key.library, key.segment, key.opened, toNanos(obs.At)})
 		}
-		unneeded = append(unneeded, []any{obs.Target, key.library, key.segment, key.opened, at})
 	}
-	return w.insertAll("INSERT INTO unneeded (target, library, segment, opened, at) VALUES %s ON CONFLICT DO NOTHING", unneeded)
+	if len(kept) < len(since) { // otherwise the existing rows are still correct
+		if _, err := w.exec(deleteAll, obs.Target); err != nil {
+			return err
+		}
+		added = append(added, kept...)
+	}
+	return w.insertAll("INSERT INTO unneeded (target, library, segment, opened, at) VALUES %s ON CONFLICT DO NOTHING", added)
 }
 
 // recordPoint adds a recovery point to the point table, unless the latest row of its kind

@@ -157,7 +157,7 @@ func replaceVerdictsWithResults(segments []record.Segment, actions []record.Acti
 		kind             plugins.Kind
 		manager, segment string
 	}
-	outcomes := map[key]plugins.State{}
+	outcomes := make(map[key]plugins.State, len(actions))
 	for _, a := range actions {
 		_, name := mq.SplitPath(a.Object)
 		outcomes[key{plugins.Kind(a.Kind), a.QueueManager, name}] = summary.Outcome(a)

@@ -95,6 +95,7 @@ func (a *applier) performReadyExcept(ctx context.Context, pending []plugins.Acti
 	// The actions in remaining[waitingFrom:] were set aside since the last batch ran, so
 	// they may be waiting for the current batch.
 	waitingFrom := 0
+	remaining = make([]plugins.Action, 0, len(pending))
 	for i, action := range pending {
 		ready, skipReason := a.isReady(action)
 		if skipReason != "" {

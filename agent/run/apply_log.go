@@ -1,6 +1,8 @@
 package run
 
 import (
+	"context"
+	"log/slog"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -59,14 +61,16 @@ func ObjectName(action plugins.Action) string {
 // logResult logs the first failure of each kind as a warning at once, because the plan may
 // run for hours. It leaves repeated failures and skipped actions to logUnsuccessful.
 func (a *applier) logResult(result actionResult) {
-	log := a.Log.Debug
+	level := slog.LevelDebug
 	if result.state != plugins.Done && result.state != plugins.Planned {
 		a.unsuccessful = append(a.unsuccessful, result)
 		if result.state != plugins.Skipped && !a.loggedFailures[result.key()] {
-			a.loggedFailures[result.key()], log = true, a.Log.Warn
+			a.loggedFailures[result.key()], level = true, slog.LevelWarn
 		}
 	}
-	log("action", a.logAttrs(result)...)
+	if ctx := context.Background(); a.Log.Enabled(ctx, level) { // the attributes are costly in a large plan
+		a.Log.Log(ctx, level, "action", a.logAttrs(result)...)
+	}
 }
 
 // logUnsuccessful logs one warning for each group of similar results since its last call.

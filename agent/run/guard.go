@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
@@ -69,7 +70,7 @@ const maxSnapshotAge = time.Minute
 // deletionGuard decides, independently of the plugin, whether a segment may be deleted.
 // It takes its own snapshots and checks every retention constraint on the target.
 //
-// Each of its [recovery.Guard] fields holds the verdicts of all constraints on the latest
+// Each of its [lazyGuard] fields holds the verdicts of all constraints on the latest
 // snapshot, for one kind of check. Their Allow methods return nil if an action is
 // permitted, and otherwise a *recovery.Refusal. The delete limits are the policy settings
 // max_deletes and max_percent, which cap how many segments one run may delete.
@@ -82,16 +83,20 @@ type deletionGuard struct {
 	snapshot       snapshot.Snapshot // the latest snapshot
 	takenAt        time.Time         // zero until the first refresh
 	isStale        bool              // the snapshot is the one from planning, or invalidate was called since it was taken
-	planGuard      recovery.Guard    // checks a whole plan, including the delete limits
-	segmentGuard   recovery.Guard    // checks single segments; ignores the limits, which limitReached applies
-	noCopiesGuard  recovery.Guard    // like segmentGuard, but as if the stores were empty; see dependsOnCopy
-	migrationGuard recovery.Guard    // checks migrations; set only on z/OS
+	planGuard      lazyGuard         // checks a whole plan, including the delete limits
+	segmentGuard   lazyGuard         // checks single segments; ignores the limits, which limitReached applies
+	noCopiesGuard  lazyGuard         // like segmentGuard, but as if the stores were empty; see dependsOnCopy
+	migrationGuard lazyGuard         // checks migrations; set only on z/OS
 
 	// present and deleted count segments by queue manager, because the delete limits
 	// apply to each member of a queue-sharing group separately.
 	present map[string]int // segments on the system when the plan was made
 	deleted map[string]int // segments that this task deleted or migrated
 }
+
+// lazyGuard returns a guard that is built on first use. Building one evaluates every
+// segment, and most snapshots are used for only one kind of check.
+type lazyGuard func() recovery.Guard
 
 // newDeletionGuard returns a guard that starts from the snapshot taken at planning. That
 // snapshot is marked as stale, because the target may have changed since. The first
@@ -106,8 +111,7 @@ func newDeletionGuard(target mq.Target, constraints []Constraint, planned snapsh
 	return g
 }
 
-// setSnapshot replaces the guard's snapshot and rebuilds the recovery.Guard fields from
-// it.
+// setSnapshot replaces the guard's snapshot and the lazyGuard fields.
 //
 // segmentGuard ignores the delete limits because a later snapshot can show more eligible
 // segments than were planned, and those must not count against the limits. Only this
@@ -116,17 +120,19 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	// newGuard builds a recovery.Guard from all constraints. It applies their delete
 	// limits only if applyLimits is set, and decides on migration instead of deletion if
 	// migrate is set.
-	newGuard := func(observed platform.Snapshot, applyLimits, migrate bool) recovery.Guard {
-		decisions := make([]recovery.Decision, len(g.constraints))
-		for i, c := range g.constraints {
-			retention := c.retention()
-			retention.Migrate = migrate
-			if !applyLimits {
-				retention.Rule.MaxDeletes, retention.Rule.MaxPercent = 0, 0
+	newGuard := func(observed platform.Snapshot, applyLimits, migrate bool) lazyGuard {
+		return sync.OnceValue(func() recovery.Guard {
+			decisions := make([]recovery.Decision, len(g.constraints))
+			for i, c := range g.constraints {
+				retention := c.retention()
+				retention.Migrate = migrate
+				if !applyLimits {
+					retention.Rule.MaxDeletes, retention.Rule.MaxPercent = 0, 0
+				}
+				decisions[i] = observed.Decide(retention)
 			}
-			decisions[i] = observed.Decide(retention)
-		}
-		return recovery.GuardFor(decisions...)
+			return recovery.GuardFor(decisions...)
+		})
 	}
 	g.snapshot = snap
 	g.planGuard = newGuard(snap.Snapshot, true /* applyLimits */, false /* migrate */)
@@ -135,6 +141,10 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 		// z/OS has no stores, so the snapshot has no copies to leave out, and segmentGuard
 		// already gives the verdicts for empty stores.
 		g.noCopiesGuard, g.migrationGuard = g.segmentGuard, newGuard(snap.Snapshot, true /* applyLimits */, true /* migrate */)
+		return
+	}
+	if !slices.ContainsFunc(snap.Inventories, func(inv recovery.Inventory) bool { return len(inv.Copies) > 0 }) {
+		g.noCopiesGuard = g.segmentGuard
 		return
 	}
 	withoutCopies := snap.Snapshot
@@ -153,7 +163,7 @@ func (g *deletionGuard) migrates() bool { return drivers.For(g.target).Info().Mi
 // store had a copy of it. The caller then verifies the copy before it deletes the
 // segment.
 func (g *deletionGuard) dependsOnCopy(a plugins.Action) bool {
-	return g.noCopiesGuard.Allow(a.Segment, a.Fingerprint) != nil
+	return g.noCopiesGuard().Allow(a.Segment, a.Fingerprint) != nil
 }
 
 // refresh takes a new snapshot if the current one is marked as stale or is older than
@@ -194,9 +204,9 @@ func (g *deletionGuard) refreshIfOld(ctx context.Context) error {
 // must be a delete or, on z/OS, an archive action (a migration).
 func (g *deletionGuard) checkAction(a plugins.Action) error {
 	if a.Kind == plugins.KindArchive {
-		return g.withPolicyName(a, g.migrationGuard.Allow(a.Segment, a.Fingerprint))
+		return g.withPolicyName(a, g.migrationGuard().Allow(a.Segment, a.Fingerprint))
 	}
-	return g.withPolicyName(a, g.segmentGuard.Allow(a.Segment, a.Fingerprint))
+	return g.withPolicyName(a, g.segmentGuard().Allow(a.Segment, a.Fingerprint))
 }
 
 // withPolicyName prefixes a refusal with the name of the policy that retains the segment.
@@ -256,7 +266,7 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 		var err error
 		switch {
 		case a.Kind == plugins.KindArchive && g.migrates():
-			err = g.migrationGuard.Allow(a.Segment, a.Fingerprint)
+			err = g.migrationGuard().Allow(a.Segment, a.Fingerprint)
 		case a.Kind == plugins.KindArchive:
 			archivedByPlan[a.Segment] = true
 			continue
@@ -265,9 +275,9 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 		case a.Kind != plugins.KindDelete:
 			continue
 		case archivedByPlan[a.Segment]:
-			err = g.planGuard.AllowOnceArchived(a.Segment, a.Fingerprint) // like Allow, but assumes that the copy exists
+			err = g.planGuard().AllowOnceArchived(a.Segment, a.Fingerprint) // like Allow, but assumes that the copy exists
 		default:
-			err = g.planGuard.Allow(a.Segment, a.Fingerprint)
+			err = g.planGuard().Allow(a.Segment, a.Fingerprint)
 		}
 		removalCount++
 		if err == nil {
@@ -289,7 +299,7 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 func (g *deletionGuard) checkMarkArchived(a plugins.Action, archivedByPlan bool) error {
 	// AllowNotify checks that the queue manager is waiting for the segment to be archived
 	// and that every constraint permits marking it. It does not check for a copy.
-	if err := g.planGuard.AllowNotify(a.Segment, a.Fingerprint); err != nil {
+	if err := g.planGuard().AllowNotify(a.Segment, a.Fingerprint); err != nil {
 		return err
 	}
 	if !archivedByPlan && !g.snapshot.HasCopy(a.Segment) {

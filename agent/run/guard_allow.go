@@ -110,6 +110,7 @@ func (j job) capabilityToRun(c policies.Capability) policies.Capability {
 // splitByOptIn separates the actions that may run from those whose opt-in capability is
 // missing from the task's allow list. It also returns the missing capabilities.
 func (j job) splitByOptIn(actions []plugins.Action) (toRun, withheld []plugins.Action, missing policies.Capabilities) {
+	toRun = make([]plugins.Action, 0, len(actions))
 	for _, action := range actions {
 		if c := (policies.Capability{Kind: j.info().OptIn[action.Kind]}); c.Kind == "" || j.task.Allow.Has(c) {
 			toRun = append(toRun, action)

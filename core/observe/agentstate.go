@@ -185,7 +185,9 @@ func (o *Observer) AddHolds() {
 // readHistory fills o.History, and derives o.lastRevert and o.PastPoints from it.
 func (o *Observer) readHistory() {
 	t := o.AgentTable(mq.History, SegmentsQuery, "AT", "KIND", "SEGMENT")
-	for _, row := range t.Rows() {
+	rows := t.Rows()
+	o.History = slices.Grow(o.History, len(rows))
+	for _, row := range rows {
 		at, err := ParseTime(row.Text("AT"))
 		if err != nil {
 			o.AddFinding(finding.ResponseInvalid, "history in line %d: %v", row.Line, err)

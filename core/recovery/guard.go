@@ -37,7 +37,13 @@ func NewGuard(inventories []Inventory, rules []RetentionRule) Guard {
 // GuardFor returns a guard that allows only what all the decisions allow. The decisions
 // must be based on the same observation.
 func GuardFor(decisions ...Decision) Guard {
-	g := Guard{ruleCount: len(decisions), segments: make(map[SegmentID]*combinedVerdict)}
+	count := 0
+	if len(decisions) > 0 {
+		for _, manager := range decisions[0].Managers {
+			count += len(manager.Verdicts)
+		}
+	}
+	g := Guard{ruleCount: len(decisions), segments: make(map[SegmentID]*combinedVerdict, count)}
 	for _, decision := range decisions {
 		for _, manager := range decision.Managers {
 			for i, verdict := range manager.Verdicts {

@@ -200,7 +200,7 @@ func (r *logReader) reportGaps() {
 // saw that no recovery needed the extent. It ignores that time if the extent's file was
 // modified later, because then the name was reused or the extent was needed again.
 func (r *logReader) setUnneededSince() {
-	firstUnneeded := make(map[string]time.Time)
+	firstUnneeded := make(map[string]time.Time, len(r.History))
 	for _, event := range r.History {
 		if earliest, ok := firstUnneeded[event.Name]; event.Kind == "unneeded" && !r.predatesLog(event.At) && (!ok || event.At.Before(earliest)) {
 			firstUnneeded[event.Name] = event.At

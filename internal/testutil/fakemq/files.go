@@ -133,6 +133,9 @@ func (m Manager) awaitsArchive(name string) bool {
 // oldestAwaitingArchive returns the oldest extent that is not yet marked as archived, or
 // "". DISPLAY QMSTATUS reports it as ARCHLOG.
 func (m Manager) oldestAwaitingArchive() (string, error) {
+	if m.Management != "Archive" {
+		return "", nil // without listing the directory, which can be large in a benchmark
+	}
 	names, err := m.Extents()
 	names = slices.DeleteFunc(names, func(name string) bool { return !m.awaitsArchive(name) })
 	if err != nil || len(names) == 0 {
