@@ -39,6 +39,7 @@ func (s *session) runStoreTask(ctx context.Context, task agent.Task, options run
 	r.rec.DryRun, r.rec.Run.Key, r.rec.Run.Late = task.Mode() != connect.Apply, options.Key, options.Late
 	r.rec.Targets[0].Policy, r.rec.Targets[0].Task = task.Policy.Name, task.StoreTask.Name()
 
+	outages := r.env.Ledger.Outages()
 	lease, err := r.env.AcquireLease(ctx, ledger.ScheduledRun{Target: r.target.Name, Task: task.Name(), Policy: task.Policy.Name, Key: options.Key})
 	if err != nil {
 		return r.notClaimed(err)
@@ -61,7 +62,8 @@ func (s *session) runStoreTask(ctx context.Context, task agent.Task, options run
 	if r.rec.Targets[0].Error != "" {
 		failure = nil // it is in the record
 	}
-	if ctx.Err() == nil && (!options.WillRetry || !run.Retryable(r.rec, nil)) {
+	lostLedger := r.rec.Run.Outcome == run.Failed && r.env.Ledger.Outages() != outages
+	if ctx.Err() == nil && !lostLedger && (!options.WillRetry || !run.Retryable(r.rec, nil)) {
 		outcome = r.rec.Run.Outcome
 	}
 	return r.rec, cmp.Or(ctx.Err(), failure)
