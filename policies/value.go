@@ -161,7 +161,7 @@ func (e evaluator) readSecretCall(at Position, expr *hclsyntax.FunctionCallExpr)
 			"%s", suggest(expr.Name, secretFunctions))
 	case !e.allowSecrets:
 		return e.reportInvalid(at, "secret not allowed here",
-			"%s supplies a secret, which is allowed only in the settings of a connection, store or plugin", expr.Name)
+			"%s supplies a secret, which is allowed only in the settings of a connection, store, plugin, ledger or notification", expr.Name)
 	case len(expr.Args) != 1 || expr.ExpandFinal:
 		return e.reportInvalid(at, expr.Name+" takes one string", "write %s(%q)", expr.Name, "NAME")
 	}

@@ -29,7 +29,7 @@ Values are literals. There are no variables, operators or templates.
 | size | An integer with a unit: 'B', 'KiB MiB GiB TiB' (powers of 1024) or 'KB MB GB TB' (powers of 1000). | '"16MiB"' |
 | name of a policy, task or store | Up to 64 letters, digits, '.', '-' and '_', beginning with a letter or digit. | '"nightly"' |
 | target pattern | 'platform/name', where '*' matches any characters. | '"ibmi/*"', '"*/QM1"' |
-| secret | 'env("NAME")' or 'file("path")', as the whole value. Only for a setting that a plugin declares as secret. | 'env("TOKEN")' |
+| secret | 'env("NAME")' or 'file("path")', as the whole value. Only for passwords, keys, tokens and URLs that are marked as secret. | 'env("TOKEN")' |
 
 A relative path is resolved against the directory of the file that contains it. Files are UTF-8 and at most 1 MiB.
 `
