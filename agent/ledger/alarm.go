@@ -8,7 +8,8 @@ import (
 )
 
 // Alarm records that an "mqhk archive" command failed, for example because it found a
-// damaged copy. The alarm stays active until the command succeeds.
+// damaged copy, or that a notification was not delivered. The alarm stays active until the
+// command or a delivery succeeds.
 type Alarm struct {
 	ID      int64     `json:"-"`
 	At      time.Time `json:"-"`               // set by the ledger

@@ -68,21 +68,3 @@ func (l *Ledger) UnlockChannel(ctx context.Context, channel, holder string, chan
 		return err
 	})
 }
-
-// MissedRuns returns the scheduled runs of all tasks that were recorded as missed in the
-// period since <= time < until and have not been run since, oldest first.
-func (l *Ledger) MissedRuns(ctx context.Context, since, until time.Time) ([]ScheduledRunStatus, error) {
-	scan := func(rows *sql.Rows) (ScheduledRunStatus, error) {
-		status := ScheduledRunStatus{State: StateMissed}
-		var at int64
-		err := rows.Scan(&status.Target, &status.Task, &status.Policy, &status.Key, &at, &status.Outcome)
-		status.At = fromNanos(at)
-		return status, err
-	}
-	list, err := queryAll(ctx, l.db, scan, `SELECT target, task, policy, key, at, outcome FROM firing
-		WHERE state = ? AND at >= ? AND at < ? ORDER BY at, key`, StateMissed, toNanos(since), toNanos(until))
-	if err != nil {
-		return nil, fmt.Errorf("reading the missed runs: %w", err)
-	}
-	return list, nil
-}

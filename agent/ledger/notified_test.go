@@ -35,17 +35,3 @@ func TestChannelLockAndNotified(t *testing.T) {
 		t.Fatalf("got %v, %v; want no entries", got, err)
 	}
 }
-
-func TestMissedRuns(t *testing.T) {
-	ctx, clock := t.Context(), newClock()
-	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
-	must(t, l.RecordMissed(ctx, scheduledRun("early"), "missed"))
-	clock.Advance(time.Hour)
-	must(t, l.RecordMissed(ctx, scheduledRun("missed"), "overlapped"))
-	must(t, l.RecordMissed(ctx, scheduledRun("caught-up"), "missed"))
-	mustClaim(t, l, scheduledRun("caught-up"))
-	got, err := l.MissedRuns(ctx, clock.Now(), clock.Now().Add(time.Hour))
-	if err != nil || len(got) != 1 || got[0].Key != "missed" || got[0].Outcome != "overlapped" {
-		t.Fatalf("got %v, %v; want only the run that overlapped", got, err)
-	}
-}

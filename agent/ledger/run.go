@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/plugins"
 )
 
 // Errors for run records.
@@ -49,7 +47,7 @@ func (r runRow) unfinished(beginSeq int64) runRow {
 type targetRow struct {
 	target, task, policy string
 	observed             int64 // Unix nanoseconds; 0 if nothing was observed
-	// succeeded is stored in the column "good"; see succeededOn.
+	// succeeded is stored in the column "good"; see record.Target.Succeeded.
 	succeeded bool
 	totals    string // JSON
 }
@@ -159,7 +157,7 @@ func indexRowsOf(rec record.Record) (runRow, []targetRow, error) {
 		}
 		targets[i] = targetRow{
 			target: t.Name, task: t.Task, policy: t.Policy,
-			observed: observedNanos(t), succeeded: succeededOn(t, rec.DryRun), totals: string(totals),
+			observed: observedNanos(t), succeeded: t.Succeeded(rec.DryRun), totals: string(totals),
 		}
 	}
 	return run, targets, nil
@@ -173,21 +171,6 @@ func observedNanos(t record.Target) int64 {
 		return 0
 	}
 	return toNanos(at)
-}
-
-// succeededOn reports whether a run succeeded on the target t. That is the case if t has
-// no error or critical finding, and every action was done, was deliberately not performed
-// (see record.Target.Withheld) or, in a dry run, was planned.
-func succeededOn(t record.Target, dryRun bool) bool {
-	if worst, ok := finding.MaxSeverity(t.Findings); t.Error != "" || ok && worst == finding.Critical {
-		return false
-	}
-	for _, a := range t.Actions {
-		if a.Outcome != string(plugins.Done) && !t.Withheld(a) && (!dryRun || a.Outcome != string(plugins.Planned)) {
-			return false
-		}
-	}
-	return true
 }
 
 // findRun returns the row of a run, or the zero value if there is none.

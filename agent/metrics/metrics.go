@@ -2,13 +2,14 @@
 // the textfile collector of node_exporter. The metrics are listed in docs/monitoring.md.
 //
 // The values for targets come from the ledger, so they survive a restart, and agents that
-// share a ledger and a configuration export the same ones.
+// share a ledger export the same ones for the targets that they have in common.
 package metrics
 
 import (
 	"context"
 	"net/http"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 )
@@ -64,6 +66,7 @@ var (
 	reloadOK     = describe("mqhk_config_last_reload_successful", "Whether the last configuration reload succeeded. If not, deletions are suspended.")
 	reloadTime   = describe("mqhk_config_last_reload_success_timestamp_seconds", "When the configuration in use was loaded.")
 	storeAlarms  = describe("mqhk_archive_failures", "Failures of archive verify, prune or restore that are not yet resolved.")
+	notifyAlarms = describe("mqhk_notification_failures", "Notification channels whose last message could not be delivered.")
 	targetCount  = describe("mqhk_targets", "Configured targets by the health of their worst task.", "health")
 	runCount     = describe("mqhk_runs_total", "Runs of the task on one target since the agent started.", "task", "outcome")
 	lastSuccess  = describeTask("mqhk_last_success_timestamp_seconds", "When the task last succeeded, or 0 if never. In mode apply, dry runs do not count.")
@@ -109,7 +112,10 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	defer cancel()
 	alarms, alarmsErr := c.source.Ledger().Alarms(ctx)
 	if alarmsErr == nil {
-		out.gauge(storeAlarms, float64(len(alarms)))
+		total := len(alarms)
+		archive := len(slices.DeleteFunc(alarms, notify.IsAlarm))
+		out.gauge(storeAlarms, float64(archive))
+		out.gauge(notifyAlarms, float64(total-archive))
 	}
 	page, err := c.fleet.Page(ctx, service.FleetQuery{})
 	out.gauge(ledgerUp, oneIf(err == nil && alarmsErr == nil))

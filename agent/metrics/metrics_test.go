@@ -24,6 +24,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
@@ -144,10 +145,11 @@ func TestValues(t *testing.T) {
 	s.apply(t, "second", "QM1")
 	s.apply(t, "third", "QM1")
 	s.config.Err = errors.New("syntax error")
-	must(t, s.ledger.ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}}))
+	must(t, s.ledger.ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}, {Command: notify.AlarmName("chat")}, {Command: notify.AlarmName("mail")}}))
 	expectLines(t, scrape(t, s),
 		`mqhk_ledger_up 1`,
 		`mqhk_archive_failures 1`,
+		`mqhk_notification_failures 2`,
 		`mqhk_config_last_reload_successful 0`,
 		`mqhk_config_last_reload_success_timestamp_seconds 1.7799336e+09`,
 		`mqhk_targets{health="warning"} 1`,
@@ -162,6 +164,23 @@ func TestValues(t *testing.T) {
 		`mqhk_log_size_bytes{target="QM1",task="night/logs"} 200`,
 		`mqhk_log_filesystem_used_ratio{target="QM1",task="night/logs"} 0.75`,
 		`mqhk_cf_backup_timestamp_seconds{structure="APP1",target="QM1",task="night/logs"} 1.779933e+09`,
+		`mqhk_smds_extents_left{structure="APP1",target="QM1",task="night/logs"} 7`)
+}
+
+// A run on a target that does not respond has no error, and its outcome is not "failed".
+func TestUnreachableTarget(t *testing.T) {
+	s := newSource(t, "QM1")
+	s.apply(t, "1", "QM1")
+	later := started.Add(time.Hour).Format(time.RFC3339)
+	rec := record.Record{Schema: record.Schema, Run: record.Run{ID: "2", Mode: "apply", Started: later, Finished: later}, Targets: []record.Target{
+		{Name: "QM1", Policy: "night", Task: "logs", Observed: later, Findings: []finding.Finding{finding.New(finding.NoResponse, "no response")}},
+	}}
+	must(t, s.ledger.BeginRun(t.Context(), rec))
+	must(t, s.ledger.FinishRun(t.Context(), rec))
+	expectLines(t, scrape(t, s),
+		`mqhk_findings{severity="critical",target="QM1",task="night/logs"} 1`,
+		`mqhk_targets{health="critical"} 1`,
+		`mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`,
 		`mqhk_smds_extents_left{structure="APP1",target="QM1",task="night/logs"} 7`)
 }
 

@@ -51,8 +51,9 @@ type channel struct {
 	queueMu sync.Mutex
 	queue   map[subject]result
 
-	// Only the channel's goroutine uses these fields. sent is a copy of the ledger's
-	// state, for when the ledger is down. It includes the unsaved changes.
+	// Only the channel's goroutine uses the remaining fields. sent lists the problems that
+	// were sent. It is kept in memory too, so that they are not repeated while the ledger
+	// is down. unsaved holds the changes to sent that the ledger does not have yet.
 	sent     map[ledger.NotifiedKey]ledger.Notified
 	unsaved  changes
 	failures int       // consecutive failed attempts
@@ -66,6 +67,7 @@ func newChannel(n *notifier, name string) *channel {
 	}
 }
 
+// signal wakes the receiver of c, which has a buffer of one, without blocking.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -82,7 +84,7 @@ func (c *channel) configure(config policies.Channel) {
 func (c *channel) enqueue(r result) {
 	c.queueMu.Lock()
 	defer c.queueMu.Unlock()
-	c.queue[r.subject()] = r.after(c.queue[r.subject()])
+	c.queue[r.subject()] = r.merge(c.queue[r.subject()])
 	signal(c.queued)
 }
 
@@ -99,7 +101,7 @@ func (c *channel) dequeue() (results map[subject]result, requeue func()) {
 		c.queueMu.Lock()
 		defer c.queueMu.Unlock()
 		for s, newer := range c.queue {
-			results[s] = newer.after(results[s])
+			results[s] = newer.merge(results[s])
 		}
 		c.queue = results
 	}
@@ -120,7 +122,7 @@ func (c *channel) run(ctx context.Context) {
 		}
 		var timer <-chan time.Time
 		if !next.IsZero() {
-			timer = time.After(min(time.Until(next), time.Minute)) // the wall clock may be changed
+			timer = time.After(min(time.Until(next), time.Minute)) // wake each minute, in case the system time is changed
 		}
 		select {
 		case <-ctx.Done():
@@ -205,11 +207,13 @@ func (c *channel) isOwnAlarm(a ledger.Alarm) bool { return a.Command == AlarmNam
 // ledger is down, it sends them without the lock.
 func (c *channel) flush(ctx context.Context) error {
 	config := c.config.Load()
-	var locked bool
-	if c.useLedger(ctx, func(ctx context.Context, l *ledger.Ledger) (err error) {
-		locked, err = l.LockChannel(ctx, c.name, c.holder, 2*config.Timeout+2*summaryTimeout)
+	var acquired bool
+	ledgerUp := c.useLedger(ctx, func(ctx context.Context, l *ledger.Ledger) (err error) {
+		// The lock must last for two deliveries, reading the summary, and the ledger calls.
+		acquired, err = l.LockChannel(ctx, c.name, c.holder, 2*config.Timeout+2*summaryTimeout)
 		return err
-	}) && !locked {
+	})
+	if ledgerUp && !acquired {
 		return errLocked
 	}
 	c.useLedger(ctx, c.loadSent)
@@ -253,7 +257,7 @@ func (c *channel) saveAndUnlock(ctx context.Context) {
 	clear(c.unsaved)
 }
 
-// apply changes the state in memory.
+// apply updates c.sent, and remembers the changes for saveAndUnlock.
 func (c *channel) apply(changed changes) {
 	for key, n := range changed {
 		c.unsaved[key] = n

@@ -156,13 +156,7 @@ func (d *fakeDaemon) Config() *policies.Configuration {
 	return d.config
 }
 
-func (d *fakeDaemon) Tasks() []agent.Task {
-	var targets []mq.Target
-	for _, target := range d.Config().Targets {
-		targets = append(targets, target.Target)
-	}
-	return must(agent.Tasks(d.Config().Policies[:1], targets))
-}
+func (d *fakeDaemon) Policies() []policies.Policy { return service.SitePolicies(d.Config()) }
 
 func (d *fakeDaemon) Ledger() *ledger.Ledger {
 	d.mu.Lock()

@@ -28,14 +28,18 @@ const (
 	typeTest    = "test"
 )
 
-// eventMissed is a run that did not take place or did not finish. Only summaries have it.
-const eventMissed policies.Event = "missed"
+// Types of event that only a summary has.
+const (
+	eventMissed  policies.Event = "missed" // a run did not take place or did not finish
+	eventWarning policies.Event = "warning"
+)
 
 // eventTypes lists the types of event in the order in which a message shows them.
-var eventTypes = []struct {
-	name  policies.Event
-	label string
-}{{policies.OnFailure, "FAILED"}, {policies.OnCritical, "CRITICAL"}, {eventMissed, "NOT RUN"}, {policies.OnRecovery, "RESOLVED"}}
+var eventTypes = []policies.Event{policies.OnFailure, policies.OnCritical, eventMissed, eventWarning, policies.OnRecovery}
+
+var eventLabels = map[policies.Event]string{
+	policies.OnFailure: "FAILED", policies.OnCritical: "CRITICAL", eventMissed: "NOT RUN", eventWarning: "WARNING", policies.OnRecovery: "RESOLVED",
+}
 
 // Limits on the size of a message. They keep Text below Mattermost's 16,383 characters.
 const (
@@ -64,7 +68,7 @@ type Message struct {
 
 // Event is a problem of one task on one target, or its end.
 type Event struct {
-	Type   policies.Event `json:"type"`             // failure, critical, missed or recovery
+	Type   policies.Event `json:"type"`             // one of eventTypes
 	Target string         `json:"target,omitempty"` // empty for the configuration
 	Task   string         `json:"task"`
 	Code   string         `json:"code,omitempty"` // of a finding
@@ -81,7 +85,7 @@ type attachment struct {
 }
 
 func newAlert(config policies.Channel, events []Event) Message {
-	sortEvents(events)
+	sortEvents(events) // for the title
 	title := countEvents(events)
 	if len(events) == 1 {
 		title = heading(events)
@@ -103,9 +107,10 @@ func newMessage(messageType string, config policies.Channel, title string, event
 	}
 	sortEvents(events)
 	for _, eventType := range eventTypes {
-		ofType := slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Type != eventType.name })
-		m.Counts[eventType.name] = len(ofType)
+		ofType := slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Type != eventType })
+		m.Counts[eventType] = len(ofType)
 		m.Events = append(m.Events, ofType[:min(len(ofType), maxEvents)]...)
+		// The same finding or error on many targets is one paragraph.
 		groups := repeat.Group(ofType, func(e Event) [2]string {
 			return [2]string{e.Task, cmp.Or(e.Code, repeat.Pattern(strings.ReplaceAll(e.Text, e.Target, "")))}
 		})
@@ -113,8 +118,7 @@ func newMessage(messageType string, config policies.Channel, title string, event
 			paragraphs = append(paragraphs, paragraph(group, config))
 		}
 		if len(groups) > maxParagraphs {
-			rest := slices.Concat(groups[maxParagraphs:]...)
-			paragraphs = append(paragraphs, fmt.Sprintf("%s: %s more on %s\n  Details: mqhk status", eventType.label, humanize.Comma(len(rest)), listTargets(rest, maxTargets)))
+			paragraphs = append(paragraphs, remainder(slices.Concat(groups[maxParagraphs:]...)))
 		}
 	}
 	if messageType == typeAlert && len(events) == 1 {
@@ -139,8 +143,11 @@ func countEvents(events []Event) string {
 	}
 	var parts []string
 	for _, t := range eventTypes {
-		if counts[t.name] > 0 {
-			parts = append(parts, humanize.Comma(counts[t.name])+" "+strings.ToLower(t.label))
+		switch n := counts[t]; {
+		case n > 0 && t == eventWarning:
+			parts = append(parts, humanize.Count(n, "warning"))
+		case n > 0:
+			parts = append(parts, humanize.Comma(n)+" "+strings.ToLower(eventLabels[t]))
 		}
 	}
 	return cmp.Or(strings.Join(parts, ", "), "no problems")
@@ -158,12 +165,7 @@ func listTargets(events []Event, limit int) string {
 // heading returns the first line for events that differ only in their target.
 func heading(group []Event) string {
 	e := group[0]
-	var label string
-	for _, t := range eventTypes {
-		if t.name == e.Type {
-			label = t.label
-		}
-	}
+	label := eventLabels[e.Type]
 	switch {
 	case e.Target == "":
 		return label + ": " + e.Task
@@ -181,7 +183,7 @@ func paragraph(group []Event, config policies.Channel) string {
 	if slices.ContainsFunc(group, func(other Event) bool { return other.Text != e.Text }) {
 		lines[1] = "On " + e.Target + ": " + strings.TrimPrefix(e.Text, e.Target+": ")
 	}
-	if entry, ok := finding.Lookup(finding.Code(e.Code)); ok && e.Type == policies.OnCritical {
+	if entry, ok := finding.Lookup(finding.Code(e.Code)); ok && e.Type != policies.OnRecovery {
 		lines = append(lines, "What to do: "+entry.Remedy)
 	}
 	if !e.Time.IsZero() {
@@ -198,6 +200,16 @@ func paragraph(group []Event, config policies.Channel) string {
 		lines = append(lines, "Details: mqhk policy validate")
 	}
 	return strings.Join(lines, "\n  ")
+}
+
+// remainder describes the events of one type that have no paragraph. It names their codes,
+// so that many harmless warnings cannot hide a file system that is filling.
+func remainder(events []Event) string {
+	text := fmt.Sprintf("%s: %s more on %s", eventLabels[events[0].Type], humanize.Comma(len(events)), listTargets(events, maxTargets))
+	if events[0].Code != "" {
+		text += "\n  Findings: " + excerpt(strings.Join(repeat.Distinct(events, func(e Event) string { return e.Code }), ", "))
+	}
+	return text + "\n  Details: mqhk status"
 }
 
 func formatTime(t time.Time, config policies.Channel) string {

@@ -28,7 +28,7 @@ const StopTimeout = 10 * time.Second
 // Daemon is the part of [service.Daemon] that this package uses.
 type Daemon interface {
 	Config() *policies.Configuration
-	Tasks() []agent.Task
+	Policies() []policies.Policy
 	Ledger() *ledger.Ledger
 	OnResult(func(agent.Result))
 	OnReload(func(service.ConfigStatus))
@@ -71,14 +71,15 @@ func start(ctx context.Context, daemon Daemon, log *slog.Logger, sender sender) 
 
 // enqueue adds the result of a run to the queues.
 func (n *notifier) enqueue(r agent.Result) {
-	results := resultsOf(r, time.Now())
+	res, ok := runResult(r, time.Now())
+	if !ok {
+		return
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, c := range n.channels {
-		for _, result := range results {
-			if result.target.Matches(c.config.Load().Targets) {
-				c.enqueue(result)
-			}
+		if res.target.Matches(c.config.Load().Targets) {
+			c.enqueue(res)
 		}
 	}
 }
@@ -119,12 +120,14 @@ func (n *notifier) reload(ctx context.Context, loadErr error) {
 // recorded.
 func AlarmName(channel string) string { return "notify " + channel }
 
-// clearRemovedAlarms clears the alarms of channels that are no longer configured, because
-// no delivery ever will.
+// IsAlarm reports whether an alarm is the delivery failure of a channel.
+func IsAlarm(a ledger.Alarm) bool { return strings.HasPrefix(a.Command, AlarmName("")) }
+
+// clearRemovedAlarms clears the alarms of channels that are no longer configured.
+// Otherwise only a successful delivery clears an alarm.
 func (n *notifier) clearRemovedAlarms(ctx context.Context, current map[string]*channel) {
 	isRemoved := func(a ledger.Alarm) bool {
-		name, ok := strings.CutPrefix(a.Command, AlarmName(""))
-		return ok && current[name] == nil
+		return IsAlarm(a) && current[strings.TrimPrefix(a.Command, AlarmName(""))] == nil
 	}
 	n.useLedger(ctx, func(ctx context.Context, l *ledger.Ledger) error {
 		alarms, err := l.Alarms(ctx)

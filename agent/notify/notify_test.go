@@ -12,7 +12,6 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
@@ -283,6 +282,15 @@ func TestManyFailuresAreGrouped(t *testing.T) {
 	})
 }
 
+func TestManyWarningsHideNone(t *testing.T) {
+	var events []Event
+	for _, code := range []string{"a", "b", "c", "d", "e", string(finding.FileSystemFilling)} {
+		events = append(events, Event{Type: eventWarning, Target: "QM1", Code: code})
+	}
+	events[len(events)-1].Target = "QM2" // sorts last
+	wantText(t, newMessage(typeSummary, policies.Channel{}, "", events, "").Text, "WARNING: 2 more on QM1, QM2\n  Findings: e, file-system-filling")
+}
+
 func TestSummary(t *testing.T) {
 	channel := hook("ops", `on = ["summary"]`, `summary_at = "07:30"`, `timezone = "Europe/Berlin"`, `targets = ["*/QM1", "*/QM2", "*/QM3", "*/QM4"]`)
 	withDaemon(t, channel, func(t *testing.T, d *fakeDaemon, in *inbox) {
@@ -290,35 +298,33 @@ func TestSummary(t *testing.T) {
 		second := startDaemon(t, l, in, channel)
 		in.expect(t, 2*time.Hour)
 		recordRun(t, l, newResult("QM1", "disk error").Record)
+		recordRun(t, l, newResult("QM3", "", finding.New(finding.NoResponse, "no response")).Record)
 		recordRun(t, l, newResult("QM2", "connection refused").Record)
 		restore := newResult("QM4", "no such copy").Record
 		restore.Targets[0].Policy = operation.ManualPolicy
 		recordRun(t, l, restore)
 		for _, target := range []string{"QM1", "QM5"} {
-			rec := newResult(target, "").Record
+			rec := newResult(target, "", finding.New(finding.FirstRun, "first run"), finding.New(finding.FileSystemFilling, "91%% used")).Record
 			rec.Targets[0].Totals = record.Totals{Delete: 5, BytesFreed: 5 << 30}
 			rec.Targets[0].ReadBack = &record.ReadBack{Deleted: 3, BytesFreed: 3 << 30}
 			recordRun(t, l, rec)
 		}
-		if err := l.RecordMissed(t.Context(), ledger.ScheduledRun{Target: "QM3", Task: "nightly/logs", Key: "k"}, "overlapped"); err != nil {
-			t.Fatal(err)
-		}
 		in.expect(t, 4*time.Hour+29*time.Minute)
-		m := in.expect(t, time.Hour, "summary: 2 failed, 2 not run")
-		wantText(t, m.Text, "to 2000-01-01 07:30 CET: 3 runs, 3 segments deleted, 3.0 GiB freed",
-			"on QM1\n  1 of 2 runs failed, but not the last: disk error", "on QM2\n  connection refused",
-			"on QM3\n  1 scheduled run did not take place. Last reason: overlapped", "on QM4\n  A run was due")
+		m := in.expect(t, time.Hour, "summary: 1 failed, 1 critical, 1 not run, 2 warnings")
+		wantText(t, m.Text, "to 2000-01-01 07:30 CET: 4 runs (3 unsuccessful), 3 segments deleted, 3.0 GiB freed",
+			"on QM2\n  connection refused", "CRITICAL: no-response on QM3", "on QM4\n  No run in mode plan has succeeded",
+			"WARNING: file-system-filling on QM1 (task nightly/logs)\n  91% used\n  What to do: ")
 
-		// A restart repeats no summary, and the one after an outage covers all of it.
+		// A restart repeats no summary, and only the latest is sent after an outage.
 		d.stop()
 		second.stop()
 		d = startDaemon(t, l, in, channel)
 		in.expect(t, time.Hour)
 		d.stop()
-		recordRun(t, l, newResult("QM1", "", structureFailed("APP1 failed")).Record)
 		time.Sleep(48 * time.Hour)
 		d = startDaemon(t, l, in, channel)
-		wantText(t, in.expect(t, time.Hour, "summary: 1 critical, 3 not run").Text, "From 2000-01-01 07:30 CET to 2000-01-03 07:30 CET")
+		wantText(t, in.expect(t, time.Hour, "summary: 1 failed, 1 critical, 2 not run, 2 warnings").Text,
+			"From 2000-01-02 07:30 CET to 2000-01-03 07:30 CET: 0 runs", "on QM1\n  The last scheduled run was missed")
 
 		l.Close()
 		in.expect(t, 24*time.Hour, "summary: the ledger cannot be read")

@@ -15,11 +15,11 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
 
-// subject is a task on a target. For the configuration, target is empty.
+// subject is what a notification is about: a task on a target or, with an empty target,
+// the configuration.
 type subject struct{ target, task string }
 
 func (s subject) key(code string) ledger.NotifiedKey {
@@ -43,8 +43,8 @@ func (r result) has(code string) bool {
 	return slices.ContainsFunc(r.problems, func(p problem) bool { return p.code == code })
 }
 
-// after returns r with the problems of an older result that r has not resolved.
-func (r result) after(older result) result {
+// merge returns r with the problems of an older result that r has not resolved.
+func (r result) merge(older result) result {
 	for _, p := range older.problems {
 		if !r.complete && !r.has(p.code) {
 			r.problems = append(slices.Clip(r.problems), p) // other channels share the slice
@@ -53,8 +53,9 @@ func (r result) after(older result) result {
 	return r
 }
 
-// problem is a failure, or all critical findings with one code.
+// problem is a failure, or all findings with one code and severity.
 type problem struct {
+	kind    policies.Event
 	code    string // empty for a failure
 	text    string
 	run     string   // ID of the run, if it was recorded
@@ -62,36 +63,37 @@ type problem struct {
 }
 
 func (p problem) event(s subject, at time.Time) Event {
-	e := Event{Type: policies.OnCritical, Target: s.target, Task: s.task, Code: p.code, Text: p.text, Run: p.run, Time: at}
-	if p.code == "" {
-		e.Type = policies.OnFailure
-	}
-	return e
+	return Event{Type: p.kind, Target: s.target, Task: s.task, Code: p.code, Text: p.text, Run: p.run, Time: at}
 }
 
-// resultsOf returns a result for each target of a run, except those that another agent
-// ran. It returns none for a run that was stopped.
-func resultsOf(r agent.Result, now time.Time) []result {
-	if r.Stopped {
-		return nil
+// runResult returns the result of a scheduled run, which has one target. It returns false
+// if the run was stopped, or if another agent performed it.
+func runResult(r agent.Result, now time.Time) (result, bool) {
+	if r.Stopped || len(r.Record.Run.Skipped) > 0 {
+		return result{}, false
 	}
-	var results []result
-	for _, target := range r.Scheduled.Task.Targets {
-		res := result{target: target, task: r.Scheduled.Task.Name(), at: now}
-		i := slices.IndexFunc(r.Record.Targets, func(t record.Target) bool { return t.Name == target.Name })
-		skipped := slices.ContainsFunc(r.Record.Run.Skipped, func(s record.Skipped) bool { return s.Target == target.Name })
-		switch {
-		case i >= 0:
-			res.problems = problemsOf(r.Record.Run.ID, r.Record.Targets[i], r.Err)
-			res.complete = !res.has("") && isComplete(r.Record.Targets[i], r.Record.DryRun)
-		case r.Err != nil && !skipped:
-			res.problems = []problem{{text: excerpt(r.Err.Error())}}
-		default:
-			continue
-		}
-		results = append(results, res)
+	var t record.Target
+	var runID string
+	if len(r.Record.Targets) > 0 { // a run that fails early has no record
+		t, runID = r.Record.Targets[0], r.Record.Run.ID
 	}
-	return results
+	reason := service.FailureReason(t)
+	switch {
+	case r.Err == nil:
+	case strings.Contains(r.Err.Error(), reason): // also if reason is empty
+		reason = r.Err.Error()
+	default:
+		reason = r.Err.Error() + "; " + reason
+	}
+	res := result{
+		target: r.Scheduled.Task.Targets[0], task: r.Scheduled.Task.Name(), at: now,
+		problems: findingProblems(runID, t, finding.Critical),
+		complete: runID != "" && reason == "" && !service.Unreachable(t) && t.ActionsComplete(r.Record.DryRun),
+	}
+	if reason != "" {
+		res.problems = append(res.problems, problem{kind: policies.OnFailure, text: excerpt(reason), run: runID})
+	}
+	return res, true
 }
 
 // configResult returns the result of loading the configuration. Its task names the host,
@@ -99,48 +101,29 @@ func resultsOf(r agent.Result, now time.Time) []result {
 func configResult(err error, now time.Time) result {
 	res := result{task: "configuration reload on " + hostname(), at: now, complete: err == nil}
 	if err != nil {
-		res.problems = []problem{{text: excerpt(err.Error()) + ". The previous schedules continue, but nothing is deleted until this is corrected."}}
+		res.problems = []problem{{kind: policies.OnFailure, text: excerpt(err.Error()) + ". The previous schedules continue, but nothing is deleted until this is corrected."}}
 	}
 	return res
 }
 
-// problemsOf returns the problems of a task. runErr is the error of the whole run, or nil.
-func problemsOf(run string, t record.Target, runErr error) []problem {
+// findingProblems returns a problem for each code among the findings of one severity,
+// which is critical or warning.
+func findingProblems(runID string, t record.Target, severity finding.Severity) []problem {
+	kind := policies.OnCritical
+	if severity == finding.Warning {
+		kind = eventWarning
+	}
 	var problems []problem
-	reason := service.FailureReason(t)
-	switch {
-	case runErr == nil || reason != "" && strings.Contains(reason, runErr.Error()):
-	case reason == "" || strings.Contains(runErr.Error(), reason):
-		reason = runErr.Error()
-	default:
-		reason = runErr.Error() + "; " + reason
-	}
-	if reason != "" {
-		problems = append(problems, problem{text: excerpt(reason), run: run})
-	}
-	critical := slices.DeleteFunc(slices.Clone(t.Findings), func(f finding.Finding) bool { return f.Severity != finding.Critical })
-	for _, group := range repeat.Group(critical, func(f finding.Finding) finding.Code { return f.Code }) {
+	findings := slices.DeleteFunc(slices.Clone(t.Findings), func(f finding.Finding) bool { return f.Severity != severity })
+	for _, group := range repeat.Group(findings, func(f finding.Finding) finding.Code { return f.Code }) {
 		var texts []string
 		for _, f := range group {
 			texts = append(texts, strings.TrimPrefix(f.Text, t.Name+": "))
 		}
 		text := strings.Join(texts, "; ")
-		problems = append(problems, problem{code: report.Printable(string(group[0].Code)), text: excerpt(text), run: run, objects: objectNames(text)})
+		problems = append(problems, problem{kind: kind, code: report.Printable(string(group[0].Code)), text: excerpt(text), run: runID, objects: objectNames(text)})
 	}
 	return problems
-}
-
-// unobservedCodes are the findings of a run that could not check for other problems.
-var unobservedCodes = []finding.Code{finding.NoResponse, finding.ResponseInvalid, finding.QueueManagerNotRunning, finding.NotRunningOnThisHost}
-
-// isComplete reports whether a task that did not fail could observe its target and
-// performed all its actions.
-func isComplete(t record.Target, dryRun bool) bool {
-	unobserved := func(f finding.Finding) bool {
-		return f.Severity == finding.Critical && slices.Contains(unobservedCodes, f.Code)
-	}
-	notDone := func(a record.Action) bool { return !dryRun && a.Outcome != string(plugins.Done) && !t.Withheld(a) }
-	return !slices.ContainsFunc(t.Findings, unobserved) && !slices.ContainsFunc(t.Actions, notDone)
 }
 
 var (
@@ -179,9 +162,11 @@ func compare(config policies.Channel, results map[subject]result, sent map[ledge
 					objects = append(objects, name)
 				}
 			}
-			// The tolerance lets "24h" apply to a nightly run that ends earlier than the last.
+			// Subtract 5%, or remind = "24h" would skip a night whenever the run ends a little
+			// earlier than the night before.
 			remind := config.Remind > 0 && r.at.Sub(old.At) >= config.Remind-config.Remind/20
-			if !slices.Contains(config.On, e.Type) || known && len(objects) == count && !remind {
+			isNew := !known || len(objects) > count
+			if !slices.Contains(config.On, e.Type) || !isNew && !remind {
 				continue
 			}
 			e.Since = old.Since

@@ -175,7 +175,8 @@ func TestEmail(t *testing.T) {
 			d := &fakeDaemon{config: &policies.Configuration{Channels: []policies.Channel{config}}, ledger: l}
 			c := newChannel(&notifier{daemon: d, log: slog.New(slog.DiscardHandler), sender: send}, mode)
 			c.configure(config)
-			c.enqueue(resultsOf(run, time.Now())[0])
+			res, _ := runResult(run, time.Now())
+			c.enqueue(res)
 			if err := c.flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -260,6 +260,24 @@ func (t *Totals) Add(other Totals) {
 	t.BytesWaiting += other.BytesWaiting
 }
 
+// Succeeded reports whether the task has no error or critical finding, and completed its
+// actions.
+func (t Target) Succeeded(dryRun bool) bool {
+	isCritical := func(f finding.Finding) bool { return f.Severity == finding.Critical }
+	return t.Error == "" && !slices.ContainsFunc(t.Findings, isCritical) && t.ActionsComplete(dryRun)
+}
+
+// ActionsComplete reports whether every action was done, was withheld or, in a dry run, was
+// planned.
+func (t Target) ActionsComplete(dryRun bool) bool {
+	for _, a := range t.Actions {
+		if a.Outcome != string(plugins.Done) && !t.Withheld(a) && (!dryRun || a.Outcome != string(plugins.Planned)) {
+			return false
+		}
+	}
+	return true
+}
+
 // Withheld reports whether the action was not performed because the task's allow list
 // does not include it. A withheld action does not fail the run.
 func (t Target) Withheld(a Action) bool {

@@ -20,24 +20,23 @@ import (
 
 // monitoring is the part of a [Daemon] that reports its state.
 type monitoring struct {
-	fleet     *Fleet
-	fleetUsed atomic.Bool
-	reloaded  chan struct{} // requests a heartbeat at once
+	fleet        *Fleet
+	fleetUsed    atomic.Bool
+	heartbeatNow chan struct{} // signalled by a reload, so that mqhk status shows its result at once
 }
 
 func (d *Daemon) initMonitoring() {
 	d.fleet = NewFleet(d.ledger, time.Now)
-	configure := func(status ConfigStatus) {
-		if loaded := d.loaded.Load(); status.Err == nil {
-			d.fleet.Configure(loaded.targets.list, loaded.tasks)
-		}
+	d.heartbeatNow = make(chan struct{}, 1)
+	configureFleet := func() {
+		loaded := d.loaded.Load()
+		d.fleet.Configure(loaded.targets.list, loaded.tasks)
 	}
-	configure(ConfigStatus{})
-	d.OnReload(configure)
-	d.reloaded = make(chan struct{}, 1)
+	configureFleet()
 	d.OnReload(func(ConfigStatus) {
+		configureFleet()
 		select {
-		case d.reloaded <- struct{}{}:
+		case d.heartbeatNow <- struct{}{}:
 		default:
 		}
 	})
@@ -89,7 +88,7 @@ func (d *Daemon) startHeartbeat(ctx context.Context) (stop func()) {
 			beat(running, ledger.HeartbeatInterval)
 			select {
 			case <-running.Done():
-			case <-d.reloaded:
+			case <-d.heartbeatNow:
 			case <-time.After(ledger.HeartbeatInterval):
 			}
 		}
@@ -101,6 +100,9 @@ func (d *Daemon) startHeartbeat(ctx context.Context) (stop func()) {
 		beat(ctx, recordTimeout)
 	}
 }
+
+// Policies returns the selected policies of the last valid configuration.
+func (d *Daemon) Policies() []policies.Policy { return d.loaded.Load().policies }
 
 // Version returns the version of mqhk.
 func (d *Daemon) Version() string { return d.service.Version }

@@ -18,7 +18,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/policies"
 )
 
 // Fleet is the latest state of each scheduled task on each configured target. It caches
@@ -29,9 +28,11 @@ type Fleet struct {
 	ledger *ledger.Ledger
 	now    func() time.Time
 
-	reading *semaphore.Weighted // held while the ledger is read; guards seq and pending
-	seq     int64               // the last audit log row whose run is in results or pending
-	pending []int64             // runs that remain to be read
+	// reading guards seq and pending. Unlike a mutex, it lets a query stop waiting when its
+	// context ends.
+	reading *semaphore.Weighted
+	seq     int64   // the last audit log row whose run is in results or pending
+	pending []int64 // runs that remain to be read
 
 	mu        sync.Mutex
 	loaded    bool // the runs from before the agent started have been read
@@ -45,7 +46,7 @@ type Fleet struct {
 
 type targetTask struct{ target, task string }
 
-// RunKind is the key by which runs are counted.
+// RunKind is the key of [Fleet.RunCounts].
 type RunKind struct{ Task, Outcome string }
 
 // fleetEntry is a configured target.
@@ -79,7 +80,7 @@ func (f *Fleet) Configure(targets []mq.Target, tasks []agent.Task) {
 	}
 	for _, task := range tasks {
 		for _, t := range task.Targets {
-			since := now
+			since := now // but a reload must not postpone the deadline of a task that never succeeded
 			for _, old := range cmp.Or(previous[t.Name], &fleetEntry{}).tasks {
 				if old.task.Name() == task.Name() && old.task.Mode() == task.Mode() {
 					since = old.since
@@ -163,6 +164,7 @@ func (f *Fleet) Refresh(ctx context.Context) error {
 	return err
 }
 
+// readRuns adds the runs that the ledger has recorded after row f.seq.
 func (f *Fleet) readRuns(ctx context.Context) error {
 	if err := f.reading.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("waiting for the ledger to be read: %w", err)
@@ -193,6 +195,7 @@ func (f *Fleet) readRuns(ctx context.Context) error {
 	return f.readPending(ctx)
 }
 
+// readPending adds the runs in f.pending. After an error, the unread ones remain there.
 func (f *Fleet) readPending(ctx context.Context) error {
 	for ; len(f.pending) > 0; f.pending = f.pending[1:] {
 		rec, err := f.ledger.RunAt(ctx, f.pending[0])
@@ -200,8 +203,7 @@ func (f *Fleet) readPending(ctx context.Context) error {
 		case errors.Is(err, ledger.ErrNoRun): // one damaged record must not hide all later runs
 		case err != nil:
 			return err
-		case rec.Run.Mode == string(policies.Plan) || rec.Run.Mode == string(policies.Apply) ||
-			rec.Run.Key != "": // a scheduled store task
+		case isTaskRun(rec):
 			f.add(rec)
 		}
 	}
@@ -228,6 +230,8 @@ func (f *Fleet) add(rec record.Record) {
 		if entry == nil {
 			continue
 		}
+		// Move only this target, so that a query during the nightly runs does not have to
+		// sort the whole fleet.
 		i, _ := slices.BinarySearchFunc(f.sorted, entry.state, compareTargets)
 		f.sorted = slices.Delete(f.sorted, i, i+1)
 		f.totals.add(entry.state, -1)

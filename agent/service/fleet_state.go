@@ -61,7 +61,9 @@ type FleetTask struct {
 	Error string `json:"error,omitempty"`
 	// LastSuccess is the end of the last successful run. In mode apply, dry runs do not count.
 	LastSuccess time.Time `json:"last_success,omitzero"`
-	// Deadline is when the first scheduled run after LastSuccess reaches its timeout.
+	// Due is the latest start of the first scheduled run after LastSuccess, and Deadline is
+	// when that run reaches its timeout.
+	Due      time.Time `json:"-"`
 	Deadline time.Time `json:"deadline,omitzero"`
 	Measurements
 
@@ -90,7 +92,7 @@ type FindingCounts struct {
 	Info     int `json:"info"`
 }
 
-// add adds other, multiplied by sign.
+// add adds other if sign is 1, and subtracts it if sign is -1.
 func (c *FindingCounts) add(other FindingCounts, sign int) {
 	c.Critical += sign * other.Critical
 	c.Warning += sign * other.Warning
@@ -112,41 +114,51 @@ type Measurements struct {
 // taskResults is the part of a task's runs on one target that a [Fleet] retains.
 type taskResults struct {
 	last         *FleetRun
+	success      *FleetRun // the last successful run
+	applySuccess *FleetRun // likewise, without dry runs
 	applyError   string    // of the last apply
-	success      time.Time // end of the last successful run
-	applySuccess time.Time // likewise, without dry runs
-	successStart time.Time // start of the run that ended at success
-	applyStart   time.Time // start of the run that ended at applySuccess
 	measurements Measurements
 	bytesFreed   int64 // since the agent started
 }
 
+// isTaskRun reports whether rec is a run of a policy's tasks, and not of a command such as
+// "archive restore". Of the runs in other modes, only scheduled store tasks have a key.
+func isTaskRun(rec record.Record) bool {
+	return rec.Run.Mode == string(policies.Plan) || rec.Run.Mode == string(policies.Apply) || rec.Run.Key != ""
+}
+
 // add updates r with t, which is one of the tasks in rec.
 func (r *taskResults) add(rec record.Record, t record.Target) {
-	last := newFleetRun(rec, t)
-	r.last = last
+	r.last = newFleetRun(rec, t)
 	if !rec.DryRun && t.Failure != run.FailedInterrupted {
-		r.applyError = last.Error
+		r.applyError = r.last.Error
 	}
-	if (last.Outcome == run.Planned || last.Outcome == run.Applied) && last.Findings.Critical == 0 {
-		r.success, r.successStart = last.Finished, last.Started
+	if t.Succeeded(rec.DryRun) {
+		r.success = r.last
 		if !rec.DryRun {
-			r.applySuccess, r.applyStart = last.Finished, last.Started
+			r.applySuccess = r.last
 		}
 	}
-	if observed, err := time.Parse(time.RFC3339, t.Observed); err == nil && t.Error == "" {
-		// A target's clock may differ from the agent's. Only a transcript was really
-		// observed before the run.
-		if !slices.Contains(rec.Run.Transcripts, t.Name) {
-			observed = last.Finished
-		}
-		r.measurements = newMeasurements(t, observed)
+	observed, err := time.Parse(time.RFC3339, t.Observed)
+	if err != nil || t.Error != "" {
+		return
+	}
+	// A target's clock may differ from the agent's, so its time is used only for a
+	// transcript, which may be much older than the run.
+	if !slices.Contains(rec.Run.Transcripts, t.Name) {
+		observed = r.last.Finished
+	}
+	// If an outage removed the values, the alerts on them would be resolved.
+	m := newMeasurements(t, observed)
+	if measured := m.LogSegments+len(m.CFBackups)+len(m.SMDSExtentsLeft) > 0; measured || !Unreachable(t) {
+		r.measurements = m
 	}
 }
 
 // maxFleetText limits the characters that a [Fleet] retains of an error or a finding.
 const maxFleetText = 300
 
+// shortLine returns text as one line of at most maxFleetText characters.
 func shortLine(text string) string {
 	text = strings.ReplaceAll(strings.ToValidUTF8(text, "?"), "\n", "; ")
 	if runes := []rune(text); len(runes) > maxFleetText {
@@ -218,17 +230,21 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 // newFleetTask returns the state of a task at the time now. since is when this agent first
 // scheduled the task on the target in its current mode.
 func newFleetTask(task *agent.Task, r taskResults, since, now time.Time) FleetTask {
+	last := cmp.Or(r.last, &FleetRun{})
 	t := FleetTask{
-		Task: task.Name(), Mode: string(policies.Plan), Last: r.last, LastSuccess: r.success,
+		Task: task.Name(), Mode: string(policies.Plan), Last: r.last, Error: last.Error,
 		Measurements: r.measurements, TotalBytesFreed: r.bytesFreed,
 	}
-	last := cmp.Or(r.last, &FleetRun{})
-	t.Error = last.Error
-	started := r.successStart
+	success := r.success
 	if task.Mode() == connect.Apply {
-		t.Mode, t.LastSuccess, t.Error, started = string(policies.Apply), r.applySuccess, cmp.Or(last.Error, r.applyError), r.applyStart
+		t.Mode, t.Error, success = string(policies.Apply), cmp.Or(last.Error, r.applyError), r.applySuccess
 	}
-	t.Deadline = task.Deadline(cmp.Or(started, since))
+	if success != nil {
+		t.LastSuccess, since = success.Finished, success.Started
+	}
+	if t.Deadline = task.Deadline(since); !t.Deadline.IsZero() {
+		t.Due = t.Deadline.Add(-task.Schedule.Timeout)
+	}
 	switch {
 	case t.Error != "":
 		t.Health, t.Problem = HealthFailed, t.Error

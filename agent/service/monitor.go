@@ -239,6 +239,17 @@ func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, m
 	return failures, nil
 }
 
+// unreachableCodes are the findings of a task that could not read its target.
+var unreachableCodes = []finding.Code{finding.NoResponse, finding.ResponseInvalid, finding.QueueManagerNotRunning, finding.NotRunningOnThisHost}
+
+// Unreachable reports whether a task found its target stopped or got no usable response.
+// Such a task has not failed, but its record may lack other findings and measurements.
+func Unreachable(t record.Target) bool {
+	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
+		return f.Severity == finding.Critical && slices.Contains(unreachableCodes, f.Code)
+	})
+}
+
 // FailureReason describes why a task failed on a target, or returns "" if it did not.
 func FailureReason(t record.Target) string {
 	failedActions := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {

@@ -38,7 +38,7 @@ func (d *Daemon) Trends(ctx context.Context, target *FleetTarget, limit int) ([]
 				return nil, err
 			}
 			i := slices.IndexFunc(rec.Targets, func(t record.Target) bool { return t.Name == target.Name && t.Policy == policy && t.Task == name })
-			if i >= 0 && rec.Run.Finished != "" && (rec.Run.Mode == "plan" || rec.Run.Mode == "apply" || rec.Run.Key != "") {
+			if i >= 0 && rec.Run.Finished != "" && isTaskRun(rec) {
 				trend.Runs = append(trend.Runs, newTrendRun(rec, rec.Targets[i]))
 			}
 		}

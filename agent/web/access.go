@@ -26,7 +26,7 @@ type security struct {
 
 func (s security) authenticates() bool { return s.clientCertificates || len(s.users) > 0 }
 
-// missing names what a non-loopback address needs and s does not have.
+// missing returns the settings that s lacks for a non-loopback address, or "".
 func (s security) missing() string {
 	var missing []string
 	if !s.tls {
@@ -82,7 +82,8 @@ func sanitize(message string) string {
 	return strings.Join(strings.Fields(quotedValue.ReplaceAllString(message, "(value hidden)")), " ")
 }
 
-// checkAccess rejects the requests that the toolkit has let through but must not be answered.
+// checkAccess adds two checks to those of exporter-toolkit: that authentication cannot be
+// turned off while the agent runs and, without authentication, that the Host header is local.
 func (s *Server) checkAccess(next http.Handler) http.Handler {
 	var verified sync.Map
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -25,10 +25,10 @@ const (
 )
 
 // intParameter returns a query parameter, or fallback if it is absent.
-func intParameter(r *http.Request, name string, fallback, least, most int) (int, error) {
+func intParameter(r *http.Request, name string, fallback, minimum, maximum int) (int, error) {
 	n, err := strconv.Atoi(cmp.Or(r.FormValue(name), strconv.Itoa(fallback)))
-	if err != nil || n < least || n > most {
-		return 0, errorf(http.StatusBadRequest, "the parameter %q must be a number from %d to %d", name, least, most)
+	if err != nil || n < minimum || n > maximum {
+		return 0, errorf(http.StatusBadRequest, "the parameter %q must be a number from %d to %d", name, minimum, maximum)
 	}
 	return n, nil
 }
@@ -82,7 +82,7 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
 	defer cancel()
 	agents, agentsErr := h.daemon.Ledger().Agents(ctx)
-	page, err := h.state.Page(ctx, q)
+	page, err := h.fleetState.Page(ctx, q)
 	if !page.Loaded && agentsErr == nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = nil // the ledger works, but takes longer to read than one request
 	}
@@ -101,6 +101,7 @@ type targetData struct {
 	*service.FleetTarget
 }
 
+// target returns the target that the path or the parameter "target" names.
 func (h *handler) target(r *http.Request) (targetData, error) {
 	name := cmp.Or(r.PathValue("name"), r.FormValue("target"))
 	if name == "" {
@@ -108,9 +109,9 @@ func (h *handler) target(r *http.Request) (targetData, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
 	defer cancel()
-	target, err := h.state.Target(ctx, name)
+	target, err := h.fleetState.Target(ctx, name)
 	if target == nil {
-		return targetData{}, errorf(http.StatusNotFound, "target %q is not in this agent's configuration", name)
+		return targetData{}, errorf(http.StatusNotFound, "target %q is not in this agent's configuration, or is on another host", name)
 	}
 	return targetData{h.status(err), target}, nil
 }

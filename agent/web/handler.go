@@ -21,28 +21,28 @@ import (
 const (
 	// requestTimeout limits the ledger queries of one request.
 	requestTimeout = 30 * time.Second
-	// statusTimeout replaces it where an answer without the ledger is still useful.
+	// statusTimeout is shorter, for the responses that are useful without the ledger.
 	statusTimeout = 10 * time.Second
 	// maxConcurrentPages limits the memory and the ledger connections that readers of the
 	// dashboard can take from the runs. Health checks and metrics do not count.
 	maxConcurrentPages = 4
 
 	apiPrefix = "/api/v1"
-	// The dashboard's own pages have no scripts. The report of a run has its own policy.
+	// securityPolicy allows no scripts. writeReport replaces it for the report of a run.
 	securityPolicy = "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action 'self'" + noFraming
 	noFraming      = "; frame-ancestors 'none'"
 )
 
 type handler struct {
-	daemon   *service.Daemon
-	state    *service.Fleet
-	stopping <-chan struct{}
-	pages    *semaphore.Weighted
+	daemon     *service.Daemon
+	fleetState *service.Fleet
+	stopping   <-chan struct{}
+	pages      *semaphore.Weighted
 }
 
 // NewHandler returns the handler of all paths. ctx is the context of the daemon's scheduler.
 func NewHandler(ctx context.Context, daemon *service.Daemon, metrics http.Handler) http.Handler {
-	h := &handler{daemon: daemon, state: daemon.Fleet(), stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
+	h := &handler{daemon: daemon, fleetState: daemon.Fleet(), stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
 	mux := http.NewServeMux()
 	// The server runs only as long as the scheduler, so any answer shows that both are running.
 	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
@@ -104,8 +104,8 @@ func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 	writeText(w, http.StatusOK, "ok")
 }
 
-// endpoint returns a handler that reads data with load and sends it with write, which must
-// send nothing if it fails.
+// endpoint returns a handler that reads data with load and sends it with write. If write
+// fails, it must not have sent anything, so that an error response can follow.
 func endpoint[T any](h *handler, load func(*http.Request) (T, error), write func(http.ResponseWriter, T) error) http.Handler {
 	serve := func(w http.ResponseWriter, r *http.Request) error {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)

@@ -46,6 +46,14 @@ groups:
           summary: Verifying, pruning or restoring archived copies failed on {{ $labels.instance }}.
           description: Run "mqhk status" on that host. A copy that a recovery needs may be damaged.
 
+      - alert: MqhkNotificationFailed
+        expr: mqhk_notification_failures > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The mqhk agent on {{ $labels.instance }} cannot deliver notifications.
+          description: Run "mqhk status" on that host to see the error, and then "mqhk notify test".
+
   - name: mqhk-targets
     rules:
       # The deadline follows the task's schedule, and also exists if it has never succeeded.
@@ -65,12 +73,13 @@ groups:
           summary: The last run of {{ $labels.task }} on {{ $labels.target }} failed.
           description: Run "mqhk status --target {{ $labels.target }}" to see why.
 
+      # This also reports a queue manager that is stopped or does not respond.
       - alert: MqhkCriticalFinding
         expr: mqhk_findings{severity="critical"} > 0
         labels: {severity: critical}
         annotations:
           summary: The last run of {{ $labels.task }} on {{ $labels.target }} has a critical finding.
-          description: A recovery may be at risk, or deletion blocked. Read the run's report with "mqhk history".
+          description: The target may be down, a recovery at risk, or deletion blocked. Read the run's report with "mqhk history".
 
       - alert: MqhkLogFilesystemFilling
         expr: mqhk_log_filesystem_used_ratio > 0.85

@@ -30,6 +30,8 @@ tests:
       - {series: 'mqhk_ledger_up{instance="brief"}', values: 1x27 0 0 0}
       - {series: 'mqhk_archive_failures{instance="broken"}', values: 0 1x29}
       - {series: 'mqhk_archive_failures{instance="brief"}', values: 1 0x29}
+      - {series: 'mqhk_notification_failures{instance="broken"}', values: 0 1x29}
+      - {series: 'mqhk_notification_failures{instance="brief"}', values: 0x27 1 1 1}
     promql_expr_test:
       - eval_time: 30m
         expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
@@ -37,6 +39,7 @@ tests:
           - {labels: '{alertname="MqhkConfigReloadFailed", instance="broken"}', value: 1}
           - {labels: '{alertname="MqhkLedgerDown", instance="broken"}', value: 1}
           - {labels: '{alertname="MqhkArchiveFailed", instance="broken"}', value: 1}
+          - {labels: '{alertname="MqhkNotificationFailed", instance="broken"}', value: 1}
 
   - name: a queue manager of the same name on another host does not hide an overdue task
     interval: 1m
