@@ -223,6 +223,9 @@ func (b *bucketStorage) resumeRemovals(ctx context.Context, dir string) error {
 		return err
 	}
 	for marker := range markers {
+		if !isStem(path.Base(marker)) {
+			continue
+		}
 		stem := dir + "/" + path.Base(marker)
 		objects, err := b.objects(ctx, stem+".")
 		if _, hasManifest := objects[stem+manifestSuffix]; err == nil && !hasManifest {
@@ -265,20 +268,24 @@ func (s *bucketSegment) writeManifest(ctx context.Context, m Manifest) error {
 	}
 	key := s.id.manifestPath()
 	err = s.bucket.PutIf(ctx, key, s.before[key].Version, text)
-	// A retry after a lost response conflicts with its own first attempt, so read the
-	// manifest back after a conflict too.
-	if err == nil || errors.Is(err, ErrBusy) {
-		switch got, readErr := s.readManifest(ctx, key); {
-		case readErr == nil && bytes.Equal(got, text):
-			return nil
-		case err != nil:
-		case readErr != nil:
-			err = readErr
-		default:
-			err = fmt.Errorf("reading %s back: %w", key, ErrDamaged)
-		}
+	if err == nil {
+		err = s.readBack(ctx, key, text)
+	} else if errors.Is(err, ErrBusy) && s.readBack(ctx, key, text) == nil {
+		err = nil // a retry after a lost response has conflicted with its own first attempt
 	}
-	return fmt.Errorf("writing the manifest: %w", err)
+	if err != nil {
+		return fmt.Errorf("writing the manifest: %w", err)
+	}
+	return nil
+}
+
+// readBack returns ErrDamaged if the text of a manifest is not want.
+func (b *bucketStorage) readBack(ctx context.Context, key string, want []byte) error {
+	got, err := b.readManifest(ctx, key)
+	if err == nil && !bytes.Equal(got, want) {
+		err = fmt.Errorf("reading %s back: %w", key, ErrDamaged)
+	}
+	return err
 }
 
 // removeStale deletes only content that existed before m was written. Another writer of

@@ -109,8 +109,9 @@ func (d *directory) lock(ctx context.Context, id identity) (lockedSegment, error
 		return nil, err
 	}
 	s := &directorySegment{directory: d, dir: dir, id: id, release: release}
-	// A marker is needed only for cleaning up, and pruning must work on a full disk.
-	if err := s.createMarker(ctx); err != nil && !errors.Is(err, syscall.ENOSPC) {
+	// A marker is needed only for cleaning up, and pruning must work if the disk or
+	// the quota is full.
+	if err := s.createMarker(ctx); err != nil && !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 		return nil, errors.Join(err, release())
 	}
 	return s, nil
@@ -120,20 +121,13 @@ func (d *directory) lock(ctx context.Context, id identity) (lockedSegment, error
 // must have exclusive access to dir.
 func (d *directory) cleanUpAfterCrash(ctx context.Context, dir string) error {
 	stems, err := d.files.List(dir + "/" + pendingDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		// Earlier versions wrote no markers, so look for their leftovers.
-		var names []string
-		names, err = d.files.List(dir)
-		for _, name := range names {
-			if strings.HasSuffix(name, tempSuffix) || strings.HasSuffix(name, removedSuffix) {
-				stems = append(stems, stemOf(name))
-			}
-		}
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, stem := range stems {
+		if !isStem(stem) {
+			continue
+		}
 		if err := d.removeLeftovers(ctx, dir, stem); err != nil {
 			return err
 		}

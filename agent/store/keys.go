@@ -72,7 +72,11 @@ func (k *Keys) recipientNames() []string {
 // check returns ErrNoKey if no identity can decrypt the copy. It uses the recipients in
 // the manifest, because age cannot distinguish a wrong key from a damaged header.
 func (k *Keys) check(m Manifest) error {
-	if !m.encrypted() || k != nil && slices.ContainsFunc(k.identityKeys, func(key string) bool { return slices.Contains(m.Recipients, key) }) {
+	if !m.encrypted() {
+		return nil
+	}
+	isRecipient := func(key string) bool { return slices.Contains(m.Recipients, key) }
+	if k != nil && slices.ContainsFunc(k.identityKeys, isRecipient) {
 		return nil
 	}
 	// The precision shortens post-quantum keys, which have about 2,000 characters.

@@ -24,20 +24,15 @@ const (
 	// pendingDir is the subdirectory for markers, which name the segments whose files are
 	// being changed.
 	pendingDir = "pending"
-	// removedSuffix is the suffix that earlier versions gave to the manifest of a copy
-	// that was being removed.
-	removedSuffix = ".removed"
 )
 
 func isQueueManagerDir(name string) bool { return strings.HasSuffix(name, dirSuffix) }
 
 func markerPath(dir, stem string) string { return dir + "/" + pendingDir + "/" + stem }
 
-// stemOf returns the stem of a file name, which is its first four fields.
-func stemOf(name string) string {
-	fields := strings.Split(name, ".")
-	return strings.Join(fields[:min(4, len(fields))], ".")
-}
+// isStem reports whether name has the four fields of a stem. A shorter name must not be
+// taken for a marker, because it is a prefix of the files of many copies.
+func isStem(name string) bool { return strings.Count(name, ".") == 3 }
 
 // identity identifies a segment uniquely. The segment's name is not enough, because the
 // names of journal receivers (IBM i) and log extents (Multiplatforms) are reused.

@@ -146,32 +146,29 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 
 // A full disk is a reason to prune, so Remove needs no free space.
 func TestRemoveOnFullDisk(t *testing.T) {
-	files := crashtest.New()
-	repo := newStoreOn(files)
-	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
-	injectFault(files, crashtest.Create, syscall.ENOSPC)
-	if err := repo.Remove(t.Context(), c); err != nil {
-		t.Fatal(err)
+	for _, full := range []error{syscall.ENOSPC, syscall.EDQUOT} {
+		files := crashtest.New()
+		repo := newStoreOn(files)
+		c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
+		injectFault(files, crashtest.Create, full)
+		if err := repo.Remove(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+		assertNoLeftovers(t, files, 0)
 	}
-	assertNoLeftovers(t, files, 0)
 }
 
-// Earlier versions had no pendingDir, and began a removal by renaming the manifest. If
-// one was interrupted, the copy is no longer listed, and the next Put removes its files.
-func TestNextWriterCompletesRemoval(t *testing.T) {
+// A file in pendingDir that is not a marker causes no removal, even if the names of copies
+// begin with its name.
+func TestStrayFileInPendingDirectory(t *testing.T) {
 	repo := newStore(t)
-	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
-	manifest := globStore(t, repo, "*.json")[0]
-	if err := os.Rename(manifest, strings.TrimSuffix(manifest, manifestSuffix)+removedSuffix); err != nil {
+	c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
+	library, _, _ := strings.Cut(identityOf(c).stem(), ".")
+	if err := os.WriteFile(filepath.Join(globStore(t, repo, pendingDir)[0], library), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	removeFile(t, globStore(t, repo, pendingDir)[0])
-	if copies, errs := listAll(repo, "ORDERS"); len(copies)+len(errs) != 0 {
-		t.Errorf("a partly removed copy is listed: %+v, %v", copies, errs)
-	}
-	assertErrorIs(t, repo.Verify(t.Context(), c), ErrNotFound)
-	put(t, newStoreAt(t, repo.path), extent("S0000008.LOG"), Metadata{}, []byte("content"))
-	if leftovers, err := filepath.Glob(filepath.Join(repo.path, "*.qm", "*S0000007*")); err != nil || len(leftovers) != 0 {
-		t.Errorf("got files %v of the removed copy, error %v; want none", leftovers, err)
+	put(t, repo, receiver("AMQA000008"), testMetadata(), []byte("content"))
+	if err := repo.Verify(t.Context(), c); err != nil {
+		t.Error(err)
 	}
 }

@@ -71,7 +71,7 @@ type Catalog interface {
 
 // Remote is a store that is reached over the network.
 type Remote interface {
-	Store
+	Catalog
 	// Location returns the address of the store, without any credentials.
 	Location() string
 	// Ping checks that the store can be listed. It writes nothing.
