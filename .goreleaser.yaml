@@ -53,7 +53,7 @@ nfpms:
     file_name_template: "{{ .ConventionalFileName }}"
     description: Housekeeping for IBM MQ that never deletes a log needed for recovery
     homepage: https://github.com/mqhk/mqhk
-    maintainer: The mqhk authors <mqhk@users.noreply.github.com>
+    maintainer: The mqhk authors <maintainers@example.com> # a placeholder; set it before a release
     license: Apache-2.0
     section: admin
     mtime: "{{ .CommitDate }}"
