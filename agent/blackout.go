@@ -15,15 +15,6 @@ import (
 // number of minutes in a week, after which recurring windows repeat.
 const maxExcludedRuns = 20_000
 
-// blackoutOf returns the window that prevents a run, if any: one that contains its
-// scheduled time or the time at which it would start.
-func blackoutOf(s policies.Schedule, scheduled, start time.Time) (policies.Blackout, bool) {
-	if window, ok := s.BlackoutAt(scheduled); ok {
-		return window, true
-	}
-	return s.BlackoutAt(start)
-}
-
 // Upcoming is like [schedule.Entry.Upcoming], but omits the runs that the blackout windows
 // of s prevent.
 func Upcoming(entry schedule.Entry, s policies.Schedule, from time.Time, count int) []schedule.Due {
@@ -34,7 +25,7 @@ func Upcoming(entry schedule.Entry, s policies.Schedule, from time.Time, count i
 			break
 		}
 		from = next[0].Start.Add(time.Nanosecond)
-		window, prevented := blackoutOf(s, next[0].Occurrence.At, next[0].Start)
+		window, prevented := s.BlackoutAt(next[0].Occurrence.At, next[0].Start)
 		if !prevented {
 			list, excluded = append(list, next[0]), 0
 			continue
@@ -77,10 +68,10 @@ func CheckBlackouts(s policies.Schedule) error {
 	return fmt.Errorf("every run of cron = %q is in a blackout window, such as %s; change cron or the window", s.Cron, window)
 }
 
-// skipInBlackout reports whether a blackout window prevents a job from starting now, and if so
-// records it as missed. A triggered run is simply dropped.
+// skipInBlackout reports whether a job's scheduled time or the present time is in a blackout
+// window, and if so records the job as missed. A triggered run is simply dropped.
 func (h *handler) skipInBlackout(ctx context.Context, j *job) bool {
-	window, inBlackout := blackoutOf(h.task(j.id().task).Schedule, j.batch.At, h.Clock.Now())
+	window, inBlackout := h.task(j.id().task).Schedule.BlackoutAt(j.batch.At, h.Clock.Now())
 	if !inBlackout {
 		return false
 	}

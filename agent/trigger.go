@@ -49,7 +49,7 @@ func (t Task) triggerEntries() []schedule.Entry {
 
 // checkTrigger checks each target of a task, and runs the task on those that are too full.
 func (h *handler) checkTrigger(ctx context.Context, t Task, check schedule.Occurrence) {
-	if _, inBlackout := blackoutOf(t.Schedule, check.At, h.Clock.Now()); inBlackout || t.trigger() == nil {
+	if _, inBlackout := t.Schedule.BlackoutAt(check.At, h.Clock.Now()); inBlackout || t.trigger() == nil {
 		return
 	}
 	var checks sync.WaitGroup

@@ -70,9 +70,9 @@ func (b Blackout) describeTimes() string {
 	return text
 }
 
-// BlackoutAt returns a blackout window that contains t, if there is one.
-func (s Schedule) BlackoutAt(t time.Time) (Blackout, bool) {
-	return findFirst(s.Blackouts, func(b Blackout) bool { return b.Contains(t) })
+// BlackoutAt returns a blackout window that contains any of the times, if there is one.
+func (s Schedule) BlackoutAt(times ...time.Time) (Blackout, bool) {
+	return findFirst(s.Blackouts, func(b Blackout) bool { return slices.ContainsFunc(times, b.Contains) })
 }
 
 const (

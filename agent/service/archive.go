@@ -98,6 +98,8 @@ func (s *Service) verifyContents(ctx context.Context, contents *storeContents) (
 		switch {
 		case ctx.Err() != nil:
 			return CopyList{}, ctx.Err()
+		case errors.Is(err, store.ErrNotFound) && e.catalog.CheckExists(ctx, e.Manifest.QueueManager) == nil:
+			continue // pruned or replaced since it was listed
 		case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrBadManifest):
 			list.Damaged = true
 		case err != nil:

@@ -1,10 +1,13 @@
 package service
 
 import (
+	"log/slog"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/core/mq"
@@ -88,5 +91,38 @@ func TestStoreEntryToCopy(t *testing.T) {
 	}
 	if got := entry.toCopy(nil); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// A copy that is pruned during a verification is not a problem, but a store that is
+// unmounted is.
+func TestCopyDisappearsDuringVerification(t *testing.T) {
+	vault, err := dirstore.New(dirstore.Config{Name: "vault", Path: t.TempDir() + "/vault"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	segment := recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: "S0000100.LOG"}, State: recovery.Online}
+	stored, err := vault.Put(t.Context(), segment, store.Metadata{}, strings.NewReader("log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, contents := &Service{Log: slog.New(slog.DiscardHandler)}, storeContents{targets: []string{"QM1"}}
+	state := run.AgentState{Stores: map[string]store.Store{"vault": vault}}
+	if err := s.listCopies(t.Context(), &contents, state, []string{"vault"}, nil); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := vault.Remove(t.Context(), stored); err != nil {
+		t.Fatal(err)
+	}
+	if list, err := s.verifyContents(t.Context(), &contents); err != nil || len(list.Copies)+len(contents.problems) != 0 {
+		t.Errorf("after pruning: got %+v, problems %v, error %v; want none", list, contents.problems, err)
+	}
+
+	if err := os.RemoveAll(vault.Path()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.verifyContents(t.Context(), &contents); err != nil || len(contents.problems) != 1 {
+		t.Errorf("without the store: got problems %v, error %v; want one problem", contents.problems, err)
 	}
 }

@@ -191,7 +191,7 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 	}
 	defer s.closeLedger(l)
 	state := run.AgentState{Ledger: l, Stores: stores}
-	// Every run lists all stores, so check them even if no task uses them any more.
+	// A store may have copies even if no task uses it any more, so check all of them.
 	for _, block := range config.Stores {
 		check, ok := checkStoreContents(ctx, state, block, targets)
 		if ok {

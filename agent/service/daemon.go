@@ -188,11 +188,15 @@ func (d *Daemon) runTask(ctx context.Context, scheduled agent.ScheduledRun) (rec
 	if err != nil {
 		return record.Record{}, err
 	}
-	if _, inBlackout := task.Schedule.BlackoutAt(scheduled.At); inBlackout { // the window has just been added
+	// A reload may have added a window while the run was waiting to start or to be retried.
+	if _, inBlackout := task.Schedule.BlackoutAt(scheduled.At, d.Agent.Clock.Now()); inBlackout {
 		return record.Record{}, agent.ErrUnscheduled
 	}
 	sess := *loaded.session // a copy, because other runs use it concurrently
 	sess.policies, sess.targets = []policies.Policy{task.Policy}, sess.targets.only(task.Targets[0], sess.state)
+	if task.StoreTask != nil {
+		sess.policies = nil // as for the manual commands, which see all stores
+	}
 	options, err := sess.runOptions(task.Mode())
 	if err != nil {
 		return record.Record{}, err

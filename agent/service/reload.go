@@ -132,14 +132,15 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 		if !reportSameError && err.Error() == previous.status.Err.Error() {
 			return
 		}
-		loaded = &loadedConfig{previous.session, previous.tasks, previous.targetIndex, ConfigStatus{previous.status.LoadedAt, err}}
+		loaded = new(*previous)
+		loaded.status.Err = err
 		d.loaded.Store(loaded)
 		d.service.Log.Error("configuration reload failed; the previous schedules continue with deletions suspended", "err", err)
 	} else {
 		loaded.attachLedger(d.ledger)
 		d.loaded.Store(loaded)
 		select {
-		case <-d.reloadedTasks:
+		case <-d.reloadedTasks: // replace tasks that the scheduler has not taken yet
 		default:
 		}
 		d.reloadedTasks <- loaded.tasks
@@ -153,7 +154,8 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 // of the task, restricted to the targets of the given one. The run may have been waiting,
 // or the files may have just changed, so these can be newer than the scheduler's.
 func (d *Daemon) configForRun(ctx context.Context, due agent.Task) (*loadedConfig, agent.Task, error) {
-	if d.refreshConfig(ctx); ctx.Err() != nil {
+	d.refreshConfig(ctx)
+	if ctx.Err() != nil {
 		return nil, due, ctx.Err()
 	}
 	loaded := d.loaded.Load()

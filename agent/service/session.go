@@ -107,18 +107,19 @@ func (s *session) close() { s.closeLedger(s.state.Ledger) }
 // them, so that every operation is subject to [retentionConstraints].
 func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 	host, _ := os.Hostname() // optional in reports
+	targets, stores := s.limitRemoteStores()
 	options := run.Options{
 		ID:          newRunID(time.Now()),
 		Host:        host,
 		Policies:    s.policies,
 		Targets:     s.targets.list,
-		Gate:        connect.NewGate(mode, s.targets.dialers()),
+		Gate:        connect.NewGate(mode, targets.dialers()),
 		Plugins:     pluginStarter{s.registryFor(s.config), s.Log.Handler()},
 		Log:         s.Log,
 		Progress:    func(target, step string) { s.Log.Debug("planning", "target", target, "doing", step) },
 		Now:         time.Now,
 		Ledger:      s.state.Ledger,
-		Backends:    s.state.Stores,
+		Backends:    stores,
 		Constraints: retentionConstraints(s.config),
 		By:          currentUser(),
 

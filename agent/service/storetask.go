@@ -51,11 +51,14 @@ func (s *session) runStoreTask(ctx context.Context, task agent.Task, options run
 	var failure error
 	if task.StoreTask.Operation == policies.VerifyStore {
 		failure = r.verify(leaseCtx)
-	} else if failure = r.prune(leaseCtx, options.CheckConfig); errors.As(failure, new(*ledger.LeaseHeldError)) {
+	} else {
+		failure = r.prune(leaseCtx, options.CheckConfig)
+	}
+	if errors.As(failure, new(*ledger.LeaseHeldError)) { // a prune also needs the lease of an apply
 		return r.notClaimed(failure)
 	}
 	if r.rec.Run.Finished == "" { // a prune that deleted copies has recorded itself
-		if err := r.record(ctx, failure); err != nil {
+		if err := r.record(leaseCtx, failure); err != nil {
 			return r.rec, fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
 		}
 	}

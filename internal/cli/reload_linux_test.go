@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -76,6 +77,15 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 		runTask("due before the mode changed to apply", false, false)
 
 		task.Schedule.Mode = policies.Apply
+		writeFile(t, file, strings.Replace(scheduledPolicy, `"apply"`, "\"apply\"\nblackout {\nfrom = \"1990-01-01\"\nto = \"2999-01-01\"\n}", 1))
+		daemon.Reload(t.Context())
+		dueBeforeWindow := agent.ScheduledRun{Task: task, Key: "retry", At: time.Date(1988, time.February, 29, 2, 0, 0, 0, time.UTC)}
+		if _, err := daemon.Agent.Run(t.Context(), dueBeforeWindow); !errors.Is(err, agent.ErrUnscheduled) {
+			t.Fatalf("a retry in a new blackout window returned %v, want %v", err, agent.ErrUnscheduled)
+		}
+
+		writeFile(t, file, scheduledPolicy)
+		daemon.Reload(t.Context())
 		whilePlanning = func() {
 			writeFile(t, added, "typo {")
 			daemon.Reload(t.Context())

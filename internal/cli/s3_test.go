@@ -16,11 +16,11 @@ func TestS3Store(t *testing.T) {
 	skipIfShort(t)
 	server := s3test.Start(t)
 	faults := map[string]s3test.Fault{"cut-uploads": {AfterSent: 4 << 10}, "repair": {}}
-	// "s3 no-writes" checks the requests since the previous s3 command. Any other
-	// argument names a fault.
+	// "s3 no-writes" and "s3 no-requests" check the requests since the previous s3
+	// command. Any other argument names a fault.
 	cmdS3 := func(ts *testscript.TestScript, _ bool, args []string) {
 		for _, request := range server.TakeRequests() {
-			if args[0] == "no-writes" && !strings.HasPrefix(request, "GET ") {
+			if args[0] == "no-requests" || args[0] == "no-writes" && !strings.HasPrefix(request, "GET ") {
 				ts.Fatalf("unexpected request %s", request)
 			}
 		}
