@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -223,8 +224,10 @@ func (f *Fleet) add(rec record.Record) {
 		results.add(rec, t)
 		entry := f.targets[t.Name]
 		if f.loaded && entry != nil {
-			results.bytesFreed += results.last.BytesFreed
-			f.runs[RunKind{key.task, results.last.Outcome}]++
+			f.runs[RunKind{key.task, run.RecordedOutcome(rec, t)}]++
+			if t.ReadBack != nil {
+				results.bytesFreed += t.ReadBack.BytesFreed
+			}
 		}
 		f.results[key] = results // also if it is not configured, because a reload may add it
 		if entry == nil {

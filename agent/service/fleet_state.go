@@ -129,8 +129,11 @@ func isTaskRun(rec record.Record) bool {
 
 // add updates r with t, which is one of the tasks in rec.
 func (r *taskResults) add(rec record.Record, t record.Target) {
+	if t.Failure == run.FailedInterrupted {
+		return // the task did not start, so the problems of the previous run remain
+	}
 	r.last = newFleetRun(rec, t)
-	if !rec.DryRun && t.Failure != run.FailedInterrupted {
+	if !rec.DryRun {
 		r.applyError = r.last.Error
 	}
 	if t.Succeeded(rec.DryRun) {

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -140,6 +141,20 @@ func TestFleetDryRunIsNoSuccessInApplyMode(t *testing.T) {
 	x.expect(f, FleetQuery{}, "B:failed A:overdue")
 	x.run("apply", record.Target{Name: "A"}, record.Target{Name: "B"})
 	x.expect(f, FleetQuery{}, "A:ok B:ok")
+}
+
+func TestFleetInterruptedRunHidesNoProblem(t *testing.T) {
+	x := newFleetFixture(t)
+	f := x.start(policies.Plan, "A", "B")
+	x.run("plan", withFinding("A", finding.Critical), record.Target{Name: "B", Error: "no connection"})
+	x.expect(f, FleetQuery{}, "B:failed A:critical")
+	for _, name := range []string{"A", "B"} {
+		x.run("plan", record.Target{Name: name, Error: "interrupted", Failure: run.FailedInterrupted})
+	}
+	x.expect(f, FleetQuery{}, "B:failed A:critical")
+	if n := f.RunCounts()[RunKind{"night/logs", run.Interrupted}]; n != 2 {
+		t.Errorf("counted %d interrupted runs, want 2", n)
+	}
 }
 
 func TestFleetNeverRunBecomesOverdueDespiteReloads(t *testing.T) {
