@@ -159,8 +159,32 @@ func TestRunsSurviveLedgerOutage(t *testing.T) {
 		}); err != nil {
 			t.Error(err)
 		}
-		checkLines(t, results.lines, "01:10:15 2000-01-01T01:00 failed", "01:20:16 2000-01-01T01:00 planned", "01:20:17 2000-01-01T01:05 planned")
+		checkLines(t, results.lines, "01:02:15 2000-01-01T01:00 failed", "01:20:16 2000-01-01T01:00 planned", "01:20:17 2000-01-01T01:05 planned")
 	})
+}
+
+// A short ledger outage is not a failure, however long the run has waited for a lock before.
+func TestShortOutageAfterLock(t *testing.T) {
+	tasks := nightlyTasks(t, "cron = \"0 1 * * *\"\ntimezone = \"UTC\"")
+	var results timeline
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		if err := serve(t, 2*time.Hour, &Agent{
+			Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}}, OnResult: func(r Result) { results.add(r.outcome()) },
+			Run: func(context.Context, ScheduledRun) (record.Record, error) {
+				switch elapsed := time.Since(start); {
+				case elapsed < 90*time.Minute:
+					return record.Record{Run: record.Run{Outcome: run.Skipped, Skipped: []record.Skipped{{Reason: "locked"}}}}, nil
+				case elapsed < 91*time.Minute:
+					return record.Record{}, run.ErrNotRecorded
+				}
+				return withOutcome(run.Planned), nil
+			},
+		}); err != nil {
+			t.Error(err)
+		}
+	})
+	checkLines(t, results.lines, "01:31:15 planned")
 }
 
 // Another agent claims the run and dies, or this agent cannot release its own lease. Either

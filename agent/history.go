@@ -143,16 +143,19 @@ func (h *handler) waitForSkips(ctx context.Context, taskName string) {
 	}
 }
 
+// recordMissedTimeout bounds the memory that missed jobs take during a long ledger outage.
+const recordMissedTimeout = 10 * time.Minute
+
 // recordJobsMissed records jobs as missed. That does not change the row of a run that another
 // agent has claimed. If the ledger is unavailable, it keeps trying until ctx is cancelled or
-// for ledgerOutageLimit.
+// for recordMissedTimeout.
 func (h *handler) recordJobsMissed(ctx context.Context, jobs []*job, reason string) {
 	polls, start := newBackOff(firstPollDelay, maxPollDelay), h.Clock.Now()
 	for len(jobs) > 0 {
 		switch err := h.Ledger.RecordMissed(context.WithoutCancel(ctx), jobs[0].ledgerRun(), reason); {
 		case err == nil:
 			jobs = jobs[1:]
-		case h.Clock.Simulated || h.Clock.Now().Sub(start) >= ledgerOutageLimit || !h.sleep(ctx, polls.NextBackOff()):
+		case h.Clock.Simulated || h.Clock.Now().Sub(start) >= recordMissedTimeout || !h.sleep(ctx, polls.NextBackOff()):
 			h.Log.Error("cannot record missed run", append(jobs[0].logAttrs(), "count", len(jobs), "err", err)...)
 			return
 		}

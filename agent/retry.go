@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 )
@@ -28,7 +26,7 @@ const (
 
 	// ledgerOutageLimit is how long a job waits for the ledger before it reports a failure. It
 	// goes on waiting afterwards.
-	ledgerOutageLimit = 10 * time.Minute
+	ledgerOutageLimit = 2 * time.Minute
 )
 
 func newBackOff(first, limit time.Duration) backoff.BackOff {
@@ -48,29 +46,32 @@ func (h *handler) sleep(ctx context.Context, d time.Duration) bool {
 // complete attempts a job until it is done or the agent stops, and reports the result.
 func (h *handler) complete(ctx context.Context, j *job) {
 	polls := newBackOff(firstPollDelay, maxPollDelay)
-	start, reported := h.Clock.Now(), false
+	var outageStart time.Time // zero unless the previous attempt failed because of the ledger
+	reported := false
 	for waited := false; ; waited = true {
 		result, ok := h.attemptWithRetries(ctx, j)
 		if !ok {
 			return
 		}
-		locked := slices.IndexFunc(result.Record.Run.Skipped, func(s record.Skipped) bool { return !s.AlreadyRun })
+		lockReason, locked := result.lockReason()
 		switch {
 		case h.Clock.Simulated: // leases expire in real time, so waiting would not help
 			h.report(ctx, j, result)
-			if locked >= 0 {
-				h.recordJobsMissed(ctx, []*job{j}, fmt.Sprintf("%s: %.200s", schedule.Overlapped, result.Record.Run.Skipped[locked].Reason))
+			if locked {
+				h.recordJobsMissed(ctx, []*job{j}, fmt.Sprintf("%s: %.200s", schedule.Overlapped, lockReason))
 			}
 			return
-		case locked >= 0:
+		case locked:
+			outageStart = time.Time{}
 			if !waited {
-				h.Log.Log(ctx, j.batch.routineLevel(), "target is locked; waiting", append(j.logAttrs(), "why", result.Record.Run.Skipped[locked].Reason)...)
+				h.Log.Log(ctx, j.batch.routineLevel(), "target is locked; waiting", append(j.logAttrs(), "why", lockReason)...)
 			}
 		case !result.Stopped && run.LedgerFailed(result.Record, result.Err) && !run.Attempted(result.Record):
-			if !waited {
+			if outageStart.IsZero() {
+				outageStart = h.Clock.Now()
 				h.Log.Warn("ledger is unavailable; waiting", append(j.logAttrs(), "err", result.failure())...)
 			}
-			if !reported && h.Clock.Now().Sub(start) >= ledgerOutageLimit {
+			if !reported && h.Clock.Now().Sub(outageStart) >= ledgerOutageLimit {
 				h.report(ctx, j, result)
 				reported = true
 			}
@@ -84,12 +85,32 @@ func (h *handler) complete(ctx context.Context, j *job) {
 			}
 		}
 		h.markBlocked(j)
-		for inBlackout := true; inBlackout; _, inBlackout = h.task(j.id().task).Schedule.BlackoutAt(h.Clock.Now()) {
-			if !h.sleep(ctx, polls.NextBackOff()) {
-				return
-			}
+		if !h.sleepBeforePoll(ctx, j, polls) {
+			return
 		}
 	}
+}
+
+// lockReason reports whether the run was skipped because another process holds a lease, and
+// describes that lease.
+func (r Result) lockReason() (reason string, locked bool) {
+	for _, skipped := range r.Record.Run.Skipped {
+		if !skipped.AlreadyRun {
+			return skipped.Reason, true
+		}
+	}
+	return "", false
+}
+
+// sleepBeforePoll waits for the next delay and for the end of any blackout window. It returns
+// false if ctx is cancelled first.
+func (h *handler) sleepBeforePoll(ctx context.Context, j *job, delays backoff.BackOff) bool {
+	for h.sleep(ctx, delays.NextBackOff()) {
+		if _, inBlackout := h.task(j.id().task).Schedule.BlackoutAt(h.Clock.Now()); !inBlackout {
+			return true
+		}
+	}
+	return false
 }
 
 // isUnfinished reports whether a job that was executed may not be done according to the
@@ -97,7 +118,8 @@ func (h *handler) complete(ctx context.Context, j *job) {
 // attempt reconciles the open intents and plans again. A job that used up its timeout or its
 // retries is not repeated.
 func (h *handler) isUnfinished(ctx context.Context, j *job, result Result) bool {
-	if result.Record.Run.Outcome == run.Skipped || result.Err != nil && !errors.Is(result.Err, run.ErrNotRecorded) || run.Retryable(result.Record, result.Err) {
+	failedOtherwise := result.Err != nil && !errors.Is(result.Err, run.ErrNotRecorded)
+	if failedOtherwise || result.Record.Run.Outcome == run.Skipped || run.Retryable(result.Record, result.Err) {
 		return false
 	}
 	state, err := h.Ledger.ScheduledRunState(ctx, j.ledgerRun())

@@ -207,7 +207,7 @@ func (l *Ledger) Accept(ctx context.Context, acceptedBy, reason string) error {
 
 // LastAccepted returns the time of the last [Ledger.Accept], or the zero time.
 func (l *Ledger) LastAccepted(ctx context.Context) (time.Time, error) {
-	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE kind = '"+kindAccepted+"' ORDER BY seq DESC LIMIT 1")
+	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE kind = '"+kindAccepted+"' AND target = '' ORDER BY seq DESC LIMIT 1")
 	if err != nil || len(found) == 0 {
 		return time.Time{}, err
 	}

@@ -21,7 +21,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/postgres"
@@ -81,10 +80,8 @@ type Ledger struct {
 	version   int           // schema version; valid only if readOnly
 	writeLock chan struct{} // serializes this process's writers without polling in SQLite
 
-	// indexRowCache maps the hash of an audit log row to the index rows derived from its
-	// run record. An agent verifies the ledger before every apply, and with this cache
-	// decodes each record only once.
-	indexRowCache sync.Map
+	checkpoint     checkpoint    // see VerifyIncrementally
+	checkpointLock chan struct{} // guards checkpoint
 
 	outages       func() int64     // set if shared
 	databaseClock func() time.Time // see Options
@@ -93,7 +90,7 @@ type Ledger struct {
 func newLedger(db *sql.DB, dir string, options Options) *Ledger {
 	l := &Ledger{
 		db: db, location: Location(dir, options.URL), shared: options.URL != "", clock: options.Clock, databaseClock: options.databaseClock,
-		head: headFile{fsys.Dir(dir), headFileName}, writeLock: make(chan struct{}, 1),
+		head: headFile{fsys.Dir(dir), headFileName}, writeLock: make(chan struct{}, 1), checkpointLock: make(chan struct{}, 1),
 	}
 	if l.shared {
 		l.head.name = sharedHeadFileName

@@ -92,22 +92,33 @@ func (w *writeTx) insertAll(statement string, rows [][]any) error {
 	return nil
 }
 
-// queryAll runs a query and returns the result of calling scan on each row.
-func queryAll[T any](ctx context.Context, q querier, scan func(*sql.Rows) (T, error), query string, args ...any) ([]T, error) {
+// forEachRow runs a query and calls visit for each row, until it returns an error.
+func forEachRow(ctx context.Context, q querier, visit func(*sql.Rows) error, query string, args ...any) error {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err != nil {
-		return nil, sqlite.Classify(err)
+		return sqlite.Classify(err)
 	}
 	defer rows.Close()
-	var all []T
 	for rows.Next() {
-		item, err := scan(rows)
-		if err != nil {
-			return nil, sqlite.Classify(err)
+		if err := visit(rows); err != nil {
+			return sqlite.Classify(err)
 		}
-		all = append(all, item)
 	}
-	return all, sqlite.Classify(rows.Err())
+	return sqlite.Classify(rows.Err())
+}
+
+// queryAll runs a query and returns the result of calling scan on each row.
+func queryAll[T any](ctx context.Context, q querier, scan func(*sql.Rows) (T, error), query string, args ...any) ([]T, error) {
+	var all []T
+	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
+		item, err := scan(rows)
+		all = append(all, item)
+		return err
+	}, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	return all, nil
 }
 
 // toNanos and fromNanos convert times to and from column values. The zero time is 0.

@@ -8,9 +8,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"maps"
-	"slices"
-	"sync"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 	"github.com/mqhk/mqhk/plugins"
@@ -49,14 +48,16 @@ func (e *IntegrityError) Error() string {
 // covered. Each claim of a scheduled run, each missed run and each run record is also in
 // the audit log.
 func (l *Ledger) Verify(ctx context.Context) (Head, error) {
-	return l.verify(ctx, verifyOptions{head: true, indexes: true})
+	verified, err := l.verify(ctx, verifyOptions{head: true, indexes: true})
+	return verified.tip.head(), err
 }
 
 // VerifyChain is [Ledger.Verify] without the check of the run and intent
 // indexes, which has to decode every run record. It detects any change to holds
 // and notes.
 func (l *Ledger) VerifyChain(ctx context.Context) (Head, error) {
-	return l.verify(ctx, verifyOptions{head: true})
+	verified, err := l.verify(ctx, verifyOptions{head: true})
+	return verified.tip.head(), err
 }
 
 // verifyOptions selects what is verified in addition to the hash chain.
@@ -68,13 +69,21 @@ const (
 	replaceAdvice = "stop the agent and restore the ledger from a backup, or move it aside to start a new ledger; " + acceptAdvice
 )
 
-func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error) {
-	fail := func(err error, advice string) (Head, error) {
-		if errors.As(err, new(*IntegrityError)) {
-			err = fmt.Errorf("%w; to recover, %s", err, advice)
-		}
-		return Head{}, fmt.Errorf("verifying the ledger in %s: %w", l.location, err)
+// verifyError adds the ledger's location to err, which may be nil, and advice if it is an
+// *IntegrityError.
+func (l *Ledger) verifyError(err error, advice string) error {
+	if err == nil {
+		return nil
 	}
+	if errors.As(err, new(*IntegrityError)) {
+		err = fmt.Errorf("%w; to recover, %s", err, advice)
+	}
+	return fmt.Errorf("verifying the ledger in %s: %w", l.location, err)
+}
+
+// verify reads the whole audit log.
+func (l *Ledger) verify(ctx context.Context, options verifyOptions) (checkpoint, error) {
+	fail := func(err error, advice string) (checkpoint, error) { return checkpoint{}, l.verifyError(err, advice) }
 	// Read the head file before the database, so that it cannot name a row that was added
 	// after the snapshot.
 	recordedHead, hasHeadFile, headErr := l.head.read()
@@ -86,12 +95,11 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	if err := l.checkIntegrity(ctx, tx, options.indexes); err != nil {
 		return fail(err, replaceAdvice)
 	}
-	indexes := newIndexBuilder(&l.indexRowCache)
-	visit := func(row) error { return nil }
+	var indexes *indexBuilder
 	if options.indexes {
-		visit = indexes.add
+		indexes = newIndexBuilder()
 	}
-	tip, err := walkChain(ctx, tx, visit)
+	verified, err := walkChain(ctx, tx, checkpoint{}, indexes)
 	if err != nil {
 		return fail(err, replaceAdvice)
 	}
@@ -99,7 +107,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	case !options.head:
 		headErr = nil
 	case headErr == nil:
-		headErr = l.checkHead(ctx, tx, tip, recordedHead, hasHeadFile)
+		headErr = l.checkHead(ctx, tx, verified.tip, recordedHead, hasHeadFile)
 	}
 	if options.indexes {
 		if err := indexes.compare(ctx, tx); err != nil {
@@ -109,9 +117,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	if headErr != nil {
 		return fail(headErr, acceptAdvice)
 	}
-	// tip is the last row of the audit log. Return it instead of recordedHead, which may
-	// name an earlier row because the head file is not rewritten for every row.
-	return tip.head(), nil
+	return verified, nil
 }
 
 // checkIntegrity runs SQLite's own integrity check on the audit log table or on all
@@ -128,75 +134,68 @@ func (l *Ledger) checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool)
 	return err
 }
 
-// walkChain verifies the hash chain, calls visit for each row and returns the last row.
-func walkChain(ctx context.Context, q querier, visit func(row) error) (chainTip, error) {
-	rows, err := q.QueryContext(ctx, "SELECT "+rowColumns+" FROM trail ORDER BY seq")
-	if err != nil {
-		return chainTip{}, sqlite.Classify(err)
+// walkChain verifies the hash chain after a checkpoint, and returns the checkpoint at its end.
+// It adds each row to indexes, unless that is nil.
+func walkChain(ctx context.Context, q querier, verified checkpoint, indexes *indexBuilder) (checkpoint, error) {
+	query, args := "SELECT "+rowColumns+" FROM trail", []any{}
+	if verified.tip.Seq > 0 { // otherwise also read rows with an invalid number below 1
+		query, args = query+" WHERE seq > ?", append(args, verified.tip.Seq)
 	}
-	defer rows.Close()
-	var tip chainTip
-	for rows.Next() {
+	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
 		r, err := scanRow(rows)
-		if err != nil {
-			return chainTip{}, sqlite.Classify(err)
-		}
 		switch {
-		case r.Seq != tip.Seq+1:
-			return chainTip{}, &IntegrityError{Row: tip.Seq + 1, Detail: "the row is missing"}
-		case !bytes.Equal(r.Sum, r.digest(tip.Sum)):
-			return chainTip{}, &IntegrityError{Row: r.Seq, Detail: fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
+		case err != nil:
+			return err
+		case r.Seq != verified.tip.Seq+1:
+			return &IntegrityError{Row: verified.tip.Seq + 1, Detail: "the row is missing"}
+		case !bytes.Equal(r.Sum, r.digest(verified.tip.Sum)):
+			return &IntegrityError{Row: r.Seq, Detail: fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
 		}
-		if err := visit(r); err != nil {
-			return chainTip{}, &IntegrityError{Row: r.Seq, Detail: err.Error()}
+		if indexes != nil {
+			if err := indexes.add(r); err != nil {
+				return &IntegrityError{Row: r.Seq, Detail: err.Error()}
+			}
 		}
-		tip = chainTip{r.Seq, r.Sum}
+		if affectsHolds(r) {
+			verified.holdsSum = r.digest(verified.holdsSum)
+		}
+		verified.tip = chainTip{r.Seq, r.Sum}
+		return nil
+	}, query+" ORDER BY seq", args...)
+	if err == nil && verified.tip.Seq == 0 { // a valid audit log is never empty
+		err = &IntegrityError{Row: 1, Detail: "the row is missing"}
 	}
-	if tip.Seq == 0 && rows.Err() == nil { // a valid audit log is never empty
-		return chainTip{}, &IntegrityError{Row: 1, Detail: "the row is missing"}
-	}
-	return tip, sqlite.Classify(rows.Err())
+	return verified, err
 }
 
-// indexBuilder rebuilds the index tables in memory from the audit log, for verification.
+// indexBuilder derives the content of the index tables from the audit log, for verification.
 type indexBuilder struct {
-	runs    map[string]runRow
-	targets map[string][]targetRow // by run ID, in record order
-	intents map[int64]intentRow    // open intents by ID
-	cache   *sync.Map              // index rows by the hash of their audit log row; see cachedIndexRows
+	// runs holds, by run ID, the sum of the hashes of the run's rows in the tables run and
+	// run_target. The rows themselves would take ten times the memory.
+	runs    map[string]uint64
+	seed    maphash.Seed
+	intents map[int64]intentRow // open intents by ID
 }
 
-func newIndexBuilder(cache *sync.Map) *indexBuilder {
-	return &indexBuilder{map[string]runRow{}, map[string][]targetRow{}, map[int64]intentRow{}, cache}
+// placedTarget is a row of run_target with its column "place".
+type placedTarget struct {
+	targetRow
+	place int
 }
 
-// cachedIndexRows returns the index rows (see indexRowsOf) for the run record in r. It
-// caches the result by r's hash, so that hash must have been verified.
-func (b *indexBuilder) cachedIndexRows(r row) (runRow, []targetRow, error) {
-	type entry struct {
-		run     runRow
-		targets []targetRow
-	}
-	cached, _ := b.cache.Load(string(r.Sum))
-	if e, ok := cached.(entry); ok {
-		return e.run, e.targets, nil
-	}
-	rec, err := decodeRecord(r.Body)
-	if err != nil {
-		return runRow{}, nil, err
-	}
-	run, targets, err := indexRowsOf(rec)
-	if err == nil {
-		b.cache.Store(string(r.Sum), entry{run, targets})
-	}
-	return run, targets, err
+func newIndexBuilder() *indexBuilder {
+	return &indexBuilder{map[string]uint64{}, maphash.MakeSeed(), map[int64]intentRow{}}
 }
 
-// add updates the rebuilt index tables for one audit log row.
+// add applies one audit log row.
 func (b *indexBuilder) add(r row) error {
 	switch r.Kind {
 	case kindBegin, kindFinish:
-		run, targets, err := b.cachedIndexRows(r)
+		rec, err := decodeRecord(r.Body)
+		if err != nil {
+			return err
+		}
+		run, targets, err := indexRowsOf(rec)
 		if err != nil {
 			return err
 		}
@@ -205,7 +204,11 @@ func (b *indexBuilder) add(r row) error {
 		} else {
 			run.beginSeq, run.finishSeq = r.RefSeq, r.Seq // a finish row refers to its begin row
 		}
-		b.runs[run.id], b.targets[run.id] = run, targets
+		sum := maphash.Comparable(b.seed, run)
+		for place, target := range targets {
+			sum += maphash.Comparable(b.seed, placedTarget{target, place})
+		}
+		b.runs[run.id] = sum
 	case kindIntent:
 		var body intentBody
 		if err := json.Unmarshal(r.Body, &body); err != nil {
@@ -237,14 +240,13 @@ func (b *indexBuilder) applyOutcome(id int64, state plugins.State) {
 	}
 }
 
-// compare checks the index tables in the database against the rebuilt ones.
+// compare checks the index tables in the database. Call it once, after the last row.
 func (b *indexBuilder) compare(ctx context.Context, q querier) error {
-	runs, targets, err := readRunIndex(ctx, q)
-	if err != nil {
+	if err := b.subtractStoredRuns(ctx, q); err != nil {
 		return err
 	}
-	for id := range union(b.runs, runs) {
-		if b.runs[id] != runs[id] || !slices.Equal(b.targets[id], targets[id]) {
+	for id, difference := range b.runs {
+		if difference != 0 {
 			return &IntegrityError{Detail: fmt.Sprintf("the index entry of run %s does not match its record", id)}
 		}
 	}
@@ -266,33 +268,24 @@ func union[K comparable, V any](a, b map[K]V) map[K]V {
 	return all
 }
 
-func readRunIndex(ctx context.Context, q querier) (map[string]runRow, map[string][]targetRow, error) {
-	runs := map[string]runRow{}
-	targets := map[string][]targetRow{}
-	all, err := queryAll(ctx, q, scanRun, "SELECT "+runColumns+" FROM run r")
+// subtractStoredRuns subtracts the hashes of the rows in the database from b.runs, which
+// leaves 0 for each run whose rows are as expected.
+func (b *indexBuilder) subtractStoredRuns(ctx context.Context, q querier) error {
+	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
+		run, err := scanRun(rows)
+		b.runs[run.id] -= maphash.Comparable(b.seed, run)
+		return err
+	}, "SELECT "+runColumns+" FROM run r")
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	for _, r := range all {
-		runs[r.id] = r
-	}
-	type keyedRow struct {
-		run string
-		row targetRow
-	}
-	scan := func(rows *sql.Rows) (keyedRow, error) {
-		var keyed keyedRow
-		err := keyed.row.scan(rows, &keyed.run)
-		return keyed, err
-	}
-	targetRows, err := queryAll(ctx, q, scan, "SELECT "+targetColumns+", t.run FROM run_target t ORDER BY t.run, t.place")
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, keyed := range targetRows {
-		targets[keyed.run] = append(targets[keyed.run], keyed.row)
-	}
-	return runs, targets, nil
+	return forEachRow(ctx, q, func(rows *sql.Rows) error {
+		var id string
+		var target placedTarget
+		err := target.scan(rows, &id, &target.place)
+		b.runs[id] -= maphash.Comparable(b.seed, target)
+		return err
+	}, "SELECT "+targetColumns+", t.run, t.place FROM run_target t")
 }
 
 func readIntentIndex(ctx context.Context, q querier) (map[int64]intentRow, error) {

@@ -155,6 +155,52 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 	}
 }
 
+// An incremental verification detects at once every change that could hide a hold. It
+// detects other changes to old rows within a day.
+func TestVerifyIncrementally(t *testing.T) {
+	for _, test := range []struct {
+		name, statement string
+		atOnce          bool
+	}{
+		{"deleted hold", "DELETE FROM trail WHERE kind = 'hold'", true},
+		{"changed hold", "UPDATE trail SET target = 'PAYROLL' WHERE kind = 'hold'", true},
+		{"forged lift", "UPDATE trail SET kind = 'lift', about = (SELECT seq FROM trail WHERE kind = 'hold') WHERE seq = 2", true},
+		{"changed new row", "UPDATE trail SET task = 'other' WHERE run = 'new'", true},
+		{"deleted new rows", "DELETE FROM trail WHERE run = 'new'", true},
+		{"changed old row", "UPDATE trail SET task = 'other' WHERE seq = 2", false},
+		{"changed index", "UPDATE run SET outcome = 'failed'", false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			l, _ := populatedLedger(t)
+			clock := newClock()
+			l.clock = clock.Now
+			for _, id := range []string{"old", "new"} {
+				must(t, l.VerifyIncrementally(t.Context(), true))
+				addRun(t, l, testRecord(id, clock.Now()))
+			}
+			_, err := l.db.Exec(test.statement)
+			must(t, err)
+			for _, want := range []bool{test.atOnce, true} {
+				if err := l.VerifyIncrementally(t.Context(), true); errors.As(err, new(*IntegrityError)) != want {
+					t.Errorf("got error %v; want an integrity error: %t", err, want)
+				}
+				clock.Advance(fullVerifyInterval)
+			}
+		})
+	}
+}
+
+// The verification for a dry run does not replace that for an apply.
+func TestVerifyIncrementallyAddsIndexes(t *testing.T) {
+	l, _ := populatedLedger(t)
+	_, err := l.db.Exec("DELETE FROM open_intent")
+	must(t, err)
+	must(t, l.VerifyIncrementally(t.Context(), false))
+	if err := l.VerifyIncrementally(t.Context(), true); !errors.As(err, new(*IntegrityError)) {
+		t.Errorf("got error %v, want an integrity error", err)
+	}
+}
+
 // The head file records the end of the audit log. If it does not match the log, later
 // writes leave it unchanged, as evidence, until an operator calls Accept.
 func TestMismatchedHeadIsPreserved(t *testing.T) {
@@ -224,8 +270,7 @@ func FuzzParseHead(f *testing.F) {
 }
 
 // BenchmarkVerify verifies a year of nightly runs with 1,000 segments each. The modes
-// are: only the hash chain, everything with an empty cache of decoded records, and
-// everything with that cache filled.
+// are: only the hash chain, everything, and only what is new.
 func BenchmarkVerify(b *testing.B) {
 	l := mustOpen(b, stateDir(b), Options{})
 	for night := range 365 {
@@ -238,13 +283,15 @@ func BenchmarkVerify(b *testing.B) {
 		}
 		must(b, l.FinishRun(b.Context(), r))
 	}
-	for _, mode := range []string{"chain", "full", "cached"} {
+	must(b, l.VerifyIncrementally(b.Context(), true))
+	for _, mode := range []string{"chain", "full", "incremental"} {
 		b.Run(mode, func(b *testing.B) {
 			for b.Loop() {
-				if mode == "full" {
-					l.indexRowCache.Clear()
+				if mode == "incremental" {
+					must(b, l.VerifyIncrementally(b.Context(), true))
+					continue
 				}
-				_, err := l.verify(b.Context(), verifyOptions{head: true, indexes: mode != "chain"})
+				_, err := l.verify(b.Context(), verifyOptions{head: true, indexes: mode == "full"})
 				must(b, err)
 			}
 		})

@@ -3,6 +3,8 @@ package run
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 
@@ -91,5 +93,18 @@ func TestLedgerFailureLeavesRunUnfinished(t *testing.T) {
 	state, err := fixture.ledger.ScheduledRunState(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: opts.jobs()[0].name(), Key: opts.Key})
 	if err != nil || state != ledger.StateRunning || !LedgerFailed(rec, nil) {
 		t.Errorf("state %s, error %v, failure %q", state, err, rec.Targets[0].Failure)
+	}
+}
+
+// A permanent error at the end of a run is not an outage. The agent would wait, find the run
+// done, and never report the error.
+func TestUnusableHeadFileFailsRun(t *testing.T) {
+	fixture := newJournalFixture(t, 1)
+	head := filepath.Join(fixture.ledger.Location(), "ledger.head")
+	fixture.must(errors.Join(os.Remove(head), os.Mkdir(head, 0o700)))
+	opts := fixture.options(connect.Plan, "unsaved")
+	opts.Key = "2026-06-02T02:00"
+	if rec, err := Run(t.Context(), opts); err == nil || LedgerFailed(rec, err) {
+		t.Errorf("got error %v, want one that is not an outage", err)
 	}
 }

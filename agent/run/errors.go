@@ -47,8 +47,8 @@ func noTargetError(targets []mq.Target) error {
 // another retains.
 var ErrNoConstraints = errors.New("cannot run without the retention constraints of the configuration")
 
-// ErrNotRecorded is wrapped by the errors of claiming, beginning and finishing a run in the
-// ledger.
+// ErrNotRecorded means that a run could not be claimed or begun in the ledger, or that the
+// ledger was unavailable at its end. A scheduled run can then be claimed again.
 var ErrNotRecorded = errors.New("recording the run")
 
 // Retryable reports whether a run with this result failed only because its plugin could not

@@ -126,37 +126,48 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		}
 		err = opts.Ledger.BeginRun(ctx, rec)
 	}
-	began := err == nil
-	if began {
-		rec.Targets = r.forEachTarget(ctx, jobs, r.runTarget)
-		jobs, leases = r.skipLockedTargets(ctx, jobs, leases, &rec)
-		r.finishRunRecord(ctx, &rec)
-		err = opts.Ledger.FinishRun(context.WithoutCancel(ctx), rec)
-		if errors.As(err, new(*ledger.IntegrityError)) { // the run was recorded, and its findings report the problem
-			r.Log.Error("the ledger failed verification; run mqhk history verify for details", "err", err)
-			err = nil
+	if err != nil {
+		for _, lease := range leases {
+			r.Env().ReleaseLease(ctx, lease, Interrupted)
 		}
+		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
+	rec.Targets = r.forEachTarget(ctx, jobs, r.runTarget)
+	jobs, leases = r.skipLockedTargets(ctx, jobs, leases, &rec)
+	r.finishRunRecord(ctx, &rec)
+	err = FinishRun(ctx, r.Env(), rec)
 	for i, lease := range leases {
 		outcome := Failed
 		if err == nil {
 			outcome = taskOutcome(rec.Targets[i], rec.DryRun)
 		}
-		// The outcome Interrupted lets the scheduled run be claimed again.
-		lostLedger := r.Key != "" && (!began || isLedgerUnavailable(err) || rec.Targets[i].Failure == FailedLedger ||
-			r.Ledger.Outages() != outages || lease.Remaining() <= 0 || r.leaseExpired.Load())
-		if (ctx.Err() != nil || lostLedger) && outcome != Applied && outcome != Planned {
-			outcome = Interrupted
-		}
-		if jobs[i].pluginErr != nil || r.WillRetry && Retryable(rec, nil) { // nothing was attempted
-			outcome = Interrupted
+		succeeded := outcome == Applied || outcome == Planned
+		lostLedger := isLedgerUnavailable(err) || rec.Targets[i].Failure == FailedLedger || r.Ledger.Outages() != outages
+		lostLease := lease.Remaining() <= 0 || r.leaseExpired.Load()
+		cutShort := ctx.Err() != nil || r.Key != "" && (lostLedger || lostLease)
+		notStarted := jobs[i].pluginErr != nil || r.WillRetry && Retryable(rec, nil)
+		if cutShort && !succeeded || notStarted {
+			outcome = Interrupted // lets the scheduled run be claimed again
 		}
 		r.Env().ReleaseLease(ctx, lease, outcome)
 	}
-	if err != nil {
-		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
+	return rec, cmp.Or(err, ctx.Err(), errIfNoUsablePlugin(jobs))
+}
+
+// FinishRun stores the final record of a run, even if ctx is canceled. Its error wraps
+// [ErrNotRecorded] only if it is temporary, because the agent then repeats the run.
+func FinishRun(ctx context.Context, env operation.Env, rec record.Record) error {
+	switch err := env.Ledger.FinishRun(context.WithoutCancel(ctx), rec); {
+	case err == nil:
+		return nil
+	case errors.As(err, new(*ledger.IntegrityError)): // the run was recorded
+		env.Log.Error("the ledger failed verification; run mqhk history verify for details", "err", err)
+		return nil
+	case isLedgerUnavailable(err):
+		return fmt.Errorf("%w: %w", ErrNotRecorded, err)
+	default:
+		return fmt.Errorf("recording the run: %w", err)
 	}
-	return rec, cmp.Or(ctx.Err(), errIfNoUsablePlugin(jobs))
 }
 
 // prepareJobs returns the run's jobs with their plugins started and their configuration

@@ -59,7 +59,7 @@ func (s *session) runStoreTask(ctx context.Context, task agent.Task, options run
 	}
 	if r.rec.Run.Finished == "" { // a prune that deleted copies has recorded itself
 		if err := r.record(leaseCtx, failure); err != nil {
-			return r.rec, fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
+			return r.rec, err
 		}
 	}
 	if r.rec.Targets[0].Error != "" {
@@ -100,13 +100,12 @@ func (r *storeRun) record(ctx context.Context, failure error) error {
 	default:
 		outcome, result.Error, result.Failure = run.Failed, failure.Error(), run.FailedOther
 	}
-	ctx = context.WithoutCancel(ctx)
-	err := r.env.Ledger.BeginRun(ctx, r.rec)
+	err := r.env.Ledger.BeginRun(context.WithoutCancel(ctx), r.rec)
 	r.rec.Run.Outcome, r.rec.Run.Finished = outcome, r.env.Now().Format(time.RFC3339)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
 	}
-	return r.env.Ledger.FinishRun(ctx, r.rec)
+	return run.FinishRun(ctx, r.env, r.rec)
 }
 
 // verify verifies the copies like [Service.VerifyCopies], and returns the first problem.

@@ -162,6 +162,10 @@ func TestStoreTasks(t *testing.T) {
 		s.daemon = daemon
 		s.testVerify()
 		s.testPrune()
+		// The agent would repeat a run that returns an error of the ledger.
+		writeFile(t, filepath.Join(daemon.Ledger().Location(), "ledger.head"), "damaged")
+		s.run("store-verify", "5", run.Applied)
+		s.run("store-prune-vault", "3", run.Failed)
 		return nil
 	}); err != nil {
 		t.Fatal(err)

@@ -17,13 +17,17 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// LedgerCheck checks whether the ledger can be trusted. It caches the result of verifying
-// the ledger, so use a new LedgerCheck for each operation. The zero value is ready to
-// use.
+// verifiedFor is how long a [LedgerCheck] relies on a successful verification. It is short,
+// because a run may wait for hours while the database is restored from a backup.
+const verifiedFor = 5 * time.Second
+
+// LedgerCheck checks whether the ledger can be trusted. Once it has found the ledger
+// damaged, it does not verify it again, so use a new LedgerCheck for each operation. The
+// zero value is ready to use.
 type LedgerCheck struct {
-	mu   sync.Mutex
-	done bool // the ledger was verified, and err is the result
-	err  error
+	mu         sync.Mutex
+	damage     error     // wraps a *ledger.IntegrityError
+	verifiedAt time.Time // end of the last successful verification
 }
 
 // Findings returns the reasons why the ledger may lack holds, operator notes or history
@@ -51,21 +55,21 @@ func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]
 		"%s: a store has %ss of this target that were archived by %s", target.Name, target.Platform.SegmentNoun(), describeUnknownRuns(unknown))}, nil
 }
 
-// verify verifies the ledger once. A dry run verifies only the hash chain, which covers
-// the holds and notes that its report depends on.
+// verify verifies the ledger. A dry run verifies only the hash chain, which covers the
+// holds and notes that its report depends on.
 func (c *LedgerCheck) verify(ctx context.Context, e Env) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.done {
-		verify := e.Ledger.VerifyChain
-		if e.Gate.Mode() == connect.Apply {
-			verify = e.Ledger.Verify
-		}
-		_, c.err = verify(ctx)
-		// Do not cache a timeout or an unreachable database: another task may succeed.
-		c.done = c.err == nil || errors.As(c.err, new(*ledger.IntegrityError))
+	if c.damage != nil || time.Since(c.verifiedAt) < verifiedFor {
+		return c.damage
 	}
-	return c.err
+	err := e.Ledger.VerifyIncrementally(ctx, e.Gate.Mode() == connect.Apply)
+	if err == nil {
+		c.verifiedAt = time.Now()
+	} else if errors.As(err, new(*ledger.IntegrityError)) {
+		c.damage = err
+	}
+	return err
 }
 
 func describeUnknownRuns(runs []string) string {
