@@ -4,8 +4,8 @@
 //
 // Values are literals: strings, integers, booleans and lists. There are no variables or
 // operators, so a policy can be understood without evaluating it. The functions env and
-// file supply secrets, and are allowed only in the settings of a connection, store or
-// plugin.
+// file supply secrets, and are allowed only in the settings of a connection, store,
+// plugin, ledger or notification.
 //
 // The caller passes validators and schemas for cron expressions, plugin settings and the
 // like in [Checks]; their errors are reported as diagnostics too.

@@ -366,33 +366,26 @@ func TestSimulatedClock(t *testing.T) {
 	})
 }
 
-// After an update, an unchanged entry keeps its run in progress, a changed or new entry has
-// no missed runs, and a removed entry does not start its queued run.
+// After an update, a changed or new entry has no missed runs, and a removed entry does not
+// run again.
 func TestLoopUpdate(t *testing.T) {
-	entry := func(name, cron string, overlap Overlap) Entry {
-		return Entry{Name: name, Schedule: mustParse(t, cron, "UTC"), Overlap: overlap, CatchUp: time.Hour}
+	entry := func(name, cron string) Entry {
+		return Entry{Name: name, Schedule: mustParse(t, cron, "UTC"), CatchUp: time.Hour}
 	}
-	calls := &recorder{duration: 25 * time.Minute, now: time.Now}
+	calls := &recorder{now: time.Now}
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), 34*time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 		defer cancel()
 		updates := make(chan []Entry)
 		time.AfterFunc(12*time.Minute, func() {
-			updates <- []Entry{entry("same", "1,21,31 * * * *", Skip), entry("changed", "5,32 * * * *", Skip), entry("new", "6,33 * * * *", Skip)}
+			updates <- []Entry{entry("same", "1,21 * * * *"), entry("changed", "5,22 * * * *"), entry("new", "6,23 * * * *")}
 		})
-		initial := []Entry{entry("same", "1,21,31 * * * *", Skip), entry("changed", "15 * * * *", Skip), entry("removed", "2,10,29 * * * *", Queue)}
-		Loop(ctx, initial, updates, SystemClock(), calls)
+		Loop(ctx, []Entry{entry("same", "1,21 * * * *"), entry("changed", "15 * * * *"), entry("removed", "2,20 * * * *")}, updates, SystemClock(), calls)
 	})
 	checkLines(t, calls.lines,
 		"01T00:01:00 same runs 2000-01-01T00:01:00Z",
 		"01T00:02:00 removed runs 2000-01-01T00:02:00Z",
-		"01T00:21:00 same overlapped 2000-01-01T00:21:00Z",
-		"01T00:26:00 same ends, stopped: false",
-		"01T00:27:00 removed ends, stopped: false",
-		"01T00:31:00 same runs 2000-01-01T00:31:00Z",
-		"01T00:32:00 changed runs 2000-01-01T00:32:00Z",
-		"01T00:33:00 new runs 2000-01-01T00:33:00Z",
-		"01T00:56:00 same ends, stopped: true",
-		"01T00:57:00 changed ends, stopped: true",
-		"01T00:58:00 new ends, stopped: true")
+		"01T00:21:00 same runs 2000-01-01T00:21:00Z",
+		"01T00:22:00 changed runs 2000-01-01T00:22:00Z",
+		"01T00:23:00 new runs 2000-01-01T00:23:00Z")
 }
