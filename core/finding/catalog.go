@@ -234,7 +234,7 @@ var generalCatalog = []Entry{
 			"OBJTYPE(*JRNRCV)), and exclude the attached receiver from the " +
 			"save job.", ibmiPage},
 	{QueueManagerNotRunning, Critical, "The queue manager is not running normally: it is starting, ending or recovering.",
-		"Plan again when it is running.", ibmiPage},
+		"Plan again when it is running.", conceptsPage},
 	{ReceiverLost, Critical, "A receiver that a recovery needs is neither on the system nor in a store.",
 		missingSegmentRemedy + " On IBM i, it fails with AMQ7432.", ibmiRestorePages},
 	{ReceiverArchived, Info, "Receivers that media recovery or restart needs are only in a store, as the strategy allows.",

@@ -186,6 +186,7 @@ func (r *logReader) checkCircular() {
 	r.facts.Log.Directory = mqini.ActiveDir(path)
 	r.checkPrimaryFiles()
 	_ = r.readFileSystem() // the free space is optional
+
 	if len(r.unchecked) > 0 { // otherwise reportUnchecked could report only that the observation time is unknown
 		r.reportUnchecked()
 	}
