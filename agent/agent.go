@@ -53,6 +53,8 @@ type Result struct {
 	Err       error
 	Elapsed   time.Duration
 	Stopped   bool // the agent was stopped during the run
+
+	noRetry string // why a failure that allows retries is not retried
 }
 
 // StopTimeoutError means that runs were still in progress when the stop timeout expired.

@@ -102,6 +102,9 @@ func TestRetries(t *testing.T) {
 	unreachable := Result{Record: withOutcome(run.Failed, record.Target{Error: "no route", Failure: run.FailedConnection})}
 	afterAction := Result{Record: withOutcome(run.Failed, record.Target{Error: "no route", Failure: run.FailedConnection, Actions: []record.Action{{Outcome: "unknown"}}})}
 	noPlugin := Result{Err: &run.PluginError{Plugin: "journal", Err: errors.New("no such file")}}
+	noRetryReasons := map[string]string{
+		"plugin never starts": "retries (3)", "disabled": "retries (0)", "timeout": "after the timeout", "blackout": "blackout window", "next run": "next scheduled run",
+	}
 	twoAttempts := []string{"01:00:00 attempt", "01:00:30 last", "01:00:30 failed"}
 	for name, test := range map[string]struct {
 		schedule string
@@ -122,7 +125,8 @@ func TestRetries(t *testing.T) {
 			tasks := nightlyTasks(t, test.schedule+"\ntimezone = \"UTC\"")
 			var events timeline
 			var attempts atomic.Int64
-			a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}}, OnResult: func(r Result) { events.add(r.outcome()) }}
+			var logs logBuffer
+			a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}}, Log: logs.logger(), OnResult: func(r Result) { events.add(r.outcome()) }}
 			a.Run = func(_ context.Context, s ScheduledRun) (record.Record, error) {
 				events.add(map[bool]string{true: "attempt", false: "last"}[s.WillRetry])
 				if attempts.Add(1) <= int64(test.failures) {
@@ -136,6 +140,10 @@ func TestRetries(t *testing.T) {
 				}
 			})
 			checkLines(t, events.lines, test.want...)
+			reason, want := noRetryReasons[name]
+			if got := len(logs.lines("run failed", "no_retry=", reason)) == 1; got != want {
+				t.Errorf("want the reason %q in the log:\n%s", reason, logs.lines())
+			}
 		})
 	}
 }

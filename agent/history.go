@@ -86,7 +86,7 @@ func (h *handler) OnSkip(skipped schedule.Skipped) {
 		return // checks of a trigger
 	}
 	first, last := skipped.Occurrences[0], skipped.Occurrences[len(skipped.Occurrences)-1]
-	h.Log.Warn("scheduled runs skipped", append(t.logAttrs(), "why", string(skipped.Reason), "firings", len(skipped.Occurrences), "and_before", skipped.Truncated, "first", first.Key, "last", last.Key)...)
+	h.Log.Warn("scheduled runs skipped", append(t.logAttrs(), "why", string(skipped.Reason), "runs", len(skipped.Occurrences), "truncated", skipped.Truncated, "first", first.Key, "last", last.Key)...)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	// skipsRecorded holds, for each task, a channel that is closed when its latest write

@@ -116,7 +116,10 @@ func (h *handler) logResult(ctx context.Context, routine slog.Level, result Resu
 		"dur", result.Elapsed.Round(time.Millisecond), "outcome", result.outcome())
 	if scheduled.Task.Mode() == connect.Apply && len(result.Record.Targets) > 0 {
 		summary := Summarize(result.Record)
-		attrs = append(attrs, "deleted", summary.CompletedDeletes, "saved", summary.Archived, "freed", summary.BytesFreed)
+		attrs = append(attrs, "deleted", summary.CompletedDeletes)
+		if scheduled.Task.StoreTask == nil { // a store task neither archives nor frees log space
+			attrs = append(attrs, "saved", summary.Archived, "freed", summary.BytesFreed)
+		}
 	}
 	if codes := warningCodes(result.Record); result.Record.Run.Outcome == run.Partial && codes != "" {
 		attrs = append(attrs, "warnings", codes)
@@ -127,9 +130,11 @@ func (h *handler) logResult(ctx context.Context, routine slog.Level, result Resu
 	if scheduled.Late > 0 {
 		attrs = append(attrs, "late", scheduled.Late)
 	}
-	// made_up is the number of missed runs that this run replaces.
 	if scheduled.Coalesced > 0 {
-		attrs = append(attrs, "made_up", scheduled.Coalesced)
+		attrs = append(attrs, "replaces_missed", scheduled.Coalesced)
+	}
+	if result.noRetry != "" {
+		attrs = append(attrs, "no_retry", result.noRetry)
 	}
 	if failure := result.failure(); failure != "" {
 		attrs = append(attrs, "err", failure)
@@ -191,5 +196,9 @@ func (a *Agent) logSchedules(ctx context.Context, message string, tasks []Task) 
 // logAttrs returns the attributes included in every log record of a task.
 func (t Task) logAttrs() []any {
 	task := t.Policy.Tasks[0]
-	return []any{"policy", t.Policy.Name, "target", t.targetNames(), "task", task.Name, "plugin", task.Plugin}
+	attrs := []any{"policy", t.Policy.Name, "target", t.targetNames(), "task", task.Name}
+	if t.StoreTask == nil {
+		attrs = append(attrs, "plugin", task.Plugin)
+	}
+	return attrs
 }

@@ -148,3 +148,30 @@ policy "typo" {
 		t.Errorf("want warnings only for policy typo:\n%s", text)
 	}
 }
+
+func TestStoreTaskLog(t *testing.T) {
+	tasks, err := Tasks(loadPolicies(t, `
+policy "nightly" {
+  extends = "conservative"
+  store_task "prune" {
+    schedule {
+      cron     = "@daily"
+      timezone = "UTC"
+      mode     = "apply"
+    }
+  }
+}`), []mq.Target{orders})
+	if err != nil {
+		t.Fatal(err)
+	}
+	prune := tasks[slices.IndexFunc(tasks, func(task Task) bool { return task.StoreTask != nil })]
+	var logs logBuffer
+	h := &handler{Agent: &Agent{Log: logs.logger()}}
+	h.logResult(t.Context(), 0, Result{
+		Scheduled: ScheduledRun{Task: prune},
+		Record:    withOutcome(run.Applied, record.Target{Actions: []record.Action{{Kind: "delete", Outcome: "done"}}}),
+	})
+	if len(logs.lines("deleted=1")) != 1 || len(logs.lines("freed=")) > 0 || len(logs.lines("plugin=")) > 0 {
+		t.Errorf("want deleted=1 without freed and plugin: %s", logs.lines())
+	}
+}

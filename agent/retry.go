@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,22 +141,39 @@ func (h *handler) attemptWithRetries(ctx context.Context, j *job) (Result, bool)
 	scheduled := j.scheduled()
 	settings, start := scheduled.Task.Schedule, h.Clock.Now()
 	deadline := start.Add(settings.Timeout)
-	mayStart := func(delay time.Duration) bool {
+	// whyNoRetry returns why the given retry cannot start after delay, or "".
+	whyNoRetry := func(retry int, delay time.Duration) string {
 		at := h.Clock.Now().Add(delay)
 		next, hasNext := scheduled.Task.parsed.Next(start)
 		_, inBlackout := settings.BlackoutAt(at)
-		return !inBlackout && at.Before(deadline) && (!hasNext || at.Before(next.At))
+		switch {
+		case h.Clock.Simulated:
+			return "the clock is simulated"
+		case retry > settings.Retries:
+			return fmt.Sprintf("the limit of retries (%d) is reached", settings.Retries)
+		case inBlackout:
+			return "it would start in a blackout window"
+		case !at.Before(deadline):
+			return "it would start after the timeout"
+		case hasNext && !at.Before(next.At):
+			return "the next scheduled run is due first"
+		}
+		return ""
 	}
 	delays := newBackOff(firstRetryDelay, maxRetryDelay)
 	for retry := 1; ; retry++ {
 		delay := delays.NextBackOff()
-		scheduled.WillRetry = retry <= settings.Retries && !h.Clock.Simulated && mayStart(delay)
+		noRetry := whyNoRetry(retry, delay)
+		scheduled.WillRetry = noRetry == ""
 		result := h.attempt(ctx, scheduled, deadline, unlock)
 		if errors.Is(result.Err, ErrUnscheduled) {
 			h.Log.Info("run cancelled by a configuration change", j.logAttrs()...)
 			return result, false
 		}
-		if !scheduled.WillRetry || !run.Retryable(result.Record, result.Err) || !mayStart(delay) {
+		if !run.Retryable(result.Record, result.Err) {
+			return result, true
+		}
+		if result.noRetry = cmp.Or(noRetry, whyNoRetry(retry, delay)); result.noRetry != "" {
 			return result, true
 		}
 		h.Log.Log(ctx, j.batch.routineLevel(), "run will be retried",
@@ -166,7 +184,7 @@ func (h *handler) attemptWithRetries(ctx context.Context, j *job) (Result, bool)
 		if unlock, err = h.acquire(ctx, j); err != nil {
 			return result, true
 		}
-		if !mayStart(0) {
+		if result.noRetry = whyNoRetry(retry, 0); result.noRetry != "" {
 			unlock()
 			return result, true
 		}

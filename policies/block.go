@@ -23,6 +23,7 @@ type block struct {
 	knownBlocks []string // block types requested so far
 	// unknownHint, if set, is shown for an unknown name in place of the list of known ones.
 	unknownHint string
+	skipSecrets bool // see evaluator
 }
 
 // openBlock starts reading b, which must have one label for each of labelNames. Otherwise

@@ -24,7 +24,7 @@ func (r *reader) readExtension(b *block, p *Policy) {
 		base = r.bundled[0] // so that the other arguments are still checked
 	}
 	b.unknownHint = fmt.Sprintf("a policy with extends can set only description, mode, targets, store, store_task and "+
-		"schedule { cron, timezone, mode, blackout, trigger }; to change anything else, copy the bundled policy "+
+		"schedule { cron, timezone, mode, timeout, retries, blackout, trigger }; to change anything else, copy the bundled policy "+
 		"with: mqhk policy show %s --source", base.Name)
 	if !b.has("description") {
 		p.Description = base.Description
@@ -135,8 +135,8 @@ func (r *reader) overrideStore(b *block, p *Policy) {
 
 // overrideSchedules applies the mode argument and the schedule block. The cron expression
 // replaces only the policy's default schedule: a task with its own, such as the hourly
-// backup of CF structures, would not meet its purpose at another frequency. Time zone and
-// mode apply to every task.
+// backup of CF structures, would not meet its purpose at another frequency. Time zone,
+// mode, timeout and retries apply to every task.
 func (r *reader) overrideSchedules(b *block, p *Policy, s Schedule) {
 	s.At = p.extendsAt
 	if mode := b.enum("mode"); b.has("mode") {
@@ -151,7 +151,7 @@ func (r *reader) overrideSchedules(b *block, p *Policy, s Schedule) {
 	for i, t := range p.Tasks {
 		if t.Schedule != nil {
 			own := *t.Schedule // the original is shared with the bundled policy
-			own.Timezone, own.Mode, own.At = s.Timezone, s.Mode, s.At
+			own.Timezone, own.Mode, own.Timeout, own.Retries, own.At = s.Timezone, s.Mode, s.Timeout, s.Retries, s.At
 			p.Tasks[i].Schedule = &own
 		}
 	}
@@ -171,6 +171,12 @@ func (r *reader) readScheduleOverride(policy, b *block, s *Schedule) {
 		if policy.has("mode") {
 			r.diags.add(b.pos("mode"), "mode set twice", "it is also set at %s; remove one of them", policy.pos("mode"))
 		}
+	}
+	if timeout := b.duration("timeout"); b.has("timeout") {
+		s.Timeout = timeout
+	}
+	if retries := b.count("retries"); b.has("retries") {
+		s.Retries = retries
 	}
 	if b.has("cron") || b.has("timezone") {
 		r.checkCronAndZone(b, s)

@@ -45,8 +45,9 @@ func TestExtendsWithoutOverrides(t *testing.T) {
 					t.Errorf("%s/%s: pattern %q is not platform/*", base.Name, task.Name, pattern)
 				}
 			}
-			if s := base.ScheduleOf(task); s.Mode != base.Schedule.Mode || s.Timezone != base.Schedule.Timezone {
-				t.Errorf("%s/%s: mode or time zone differs from the policy's", base.Name, task.Name)
+			if s := base.ScheduleOf(task); s.Mode != base.Schedule.Mode || s.Timezone != base.Schedule.Timezone ||
+				s.Timeout != base.Schedule.Timeout || s.Retries != base.Schedule.Retries {
+				t.Errorf("%s/%s: mode, time zone, timeout or retries differs from the policy's", base.Name, task.Name)
 			}
 		}
 	}
@@ -67,6 +68,8 @@ func TestExtendsOverrides(t *testing.T) {
 		setting    func(Policy, Task) string
 		want       map[string]string // by task name
 	}{
+		{"retries and timeout", "schedule {\nretries = 5\ntimeout = \"30m\"\n}",
+			func(p Policy, t Task) string { return fmt.Sprint(p.ScheduleOf(t).Retries, p.ScheduleOf(t).Timeout) }, schedules("5 30m0s", "5 30m0s")},
 		{"mode", `mode = "apply"`, schedule, schedules("0 2 * * * UTC apply", "0 * * * * UTC apply")},
 		{"mode in schedule", `schedule { mode = "apply" }`, schedule, schedules("0 2 * * * UTC apply", "0 * * * * UTC apply")},
 		{"cron", `schedule { cron = "30 4 * * 6" }`, schedule, schedules("30 4 * * 6 UTC plan", "0 * * * * UTC plan")},

@@ -62,7 +62,7 @@ var language = []BlockType{{
 		{Name: "description", Kind: schema.String, Doc: "Text shown by `mqhk policy list`."},
 		{Name: "extends", Kind: schema.String,
 			Doc: "Bundled policy whose tasks and schedules this policy inherits: `conservative`, `fast-startup` or `aggressive`. " +
-				"The policy then has no `task` blocks, and its `schedule` may set only `cron`, `timezone`, `mode`, `blackout` and `trigger`, all optional. " +
+				"The policy then has no `task` blocks, and its `schedule` may set only `cron`, `timezone`, `mode`, `timeout`, `retries`, `blackout` and `trigger`, all optional. " +
 				"`cron` and `trigger` do not affect inherited tasks that have their own schedule; the others do."},
 		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Only with `extends`: the mode of all inherited schedules."},
 		{Name: "targets", Kind: schema.Strings,
@@ -203,7 +203,7 @@ var language = []BlockType{{
 	Fields: []schema.Field{
 		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{Webhook, Email, Command}, Doc: "Kind of channel."},
 		{Name: "on", Kind: schema.Strings, Doc: "Events to send: `failure`, `critical`, `recovery` and `summary` (default all but `summary`)."},
-		{Name: "targets", Kind: schema.Strings, Doc: "Target patterns (default all). An invalid configuration is reported regardless of them."},
+		{Name: "targets", Kind: schema.Strings, Doc: "Target patterns, in which the platform may be omitted (default all). An invalid configuration is reported regardless of them."},
 		{Name: "remind", Kind: schema.Duration, Min: int64(time.Minute), Max: int64(365 * day),
 			Doc: "A problem is sent again if a run still has it after this time (default never)."},
 		{Name: "group_wait", Kind: schema.Duration, Default: 30 * time.Second, Max: int64(time.Hour), Doc: "How long to wait for more results before sending a message."},

@@ -36,6 +36,9 @@ type Checks struct {
 	// Store runs the checks that a schema cannot express, such as whether a command is
 	// executable.
 	Store func(Store) error
+	// ChannelSecrets enables reading the env and file secrets of notify blocks. Otherwise
+	// they are left empty, so that commands that send nothing work without them.
+	ChannelSecrets bool
 }
 
 // reader reads the files of one configuration into config, and collects their errors and

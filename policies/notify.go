@@ -74,6 +74,7 @@ func (r *reader) readChannel(raw *hclsyntax.Block) {
 	if b == nil {
 		return
 	}
+	b.skipSecrets = !r.checks.ChannelSecrets
 	b.require("kind", `write kind = "webhook", "email" or "command"`)
 	c := Channel{
 		Name: b.labels[0], At: b.labelPos(raw, 0), Kind: b.enum("kind"), On: r.readEvents(b), Targets: []string{"*/*"},
@@ -82,7 +83,10 @@ func (r *reader) readChannel(raw *hclsyntax.Block) {
 	if problem := checkName(c.Name); problem != "" {
 		r.diags.add(c.At, "invalid name", "%s", problem)
 	}
-	if patterns := r.readPatterns(b, checkPattern); len(patterns) > 0 {
+	if patterns := r.readPatterns(b, checkOverridePattern); len(patterns) > 0 {
+		for i := range patterns {
+			patterns[i] = withPlatform(patterns[i])
+		}
 		c.Targets = patterns
 	}
 	r.readSummaryTime(b, &c)
@@ -212,7 +216,7 @@ func (b *block) secret(name string, allowLiteral bool) Secret {
 	if !b.has(name) {
 		return Secret{}
 	}
-	v := evaluator{source: b.source, allowSecrets: true, diags: b.diags}.readValue(b.body.Attributes[name].Expr)
+	v := evaluator{source: b.source, allowSecrets: true, skipSecrets: b.skipSecrets, diags: b.diags}.readValue(b.body.Attributes[name].Expr)
 	switch {
 	case v.kind == stringValue && allowLiteral:
 		return Secret{reveal: func() string { return v.text }}

@@ -107,3 +107,26 @@ func TestReadSecretFileErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestChannelWithoutSecrets(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "notify.hcl")
+	text := `notify "chat" {
+  kind    = "webhook"
+  url     = env("MQHK_TEST_UNSET")
+  token   = file("missing")
+  targets = ["QM1", "zos/*"]
+}`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Load(Checks{ChannelSecrets: true}, file); err == nil {
+		t.Error("missing secrets were accepted")
+	}
+	c, err := Load(Checks{}, file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(c.Channels[0].Targets, " "); got != "*/QM1 zos/*" {
+		t.Errorf("targets are %q", got)
+	}
+}

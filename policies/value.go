@@ -40,6 +40,7 @@ type value struct {
 type evaluator struct {
 	source       *source
 	allowSecrets bool   // env and file are allowed
+	skipSecrets  bool   // env and file are not called, and give the zero Secret
 	hint         string // expected syntax, shown for an unquoted word
 	diags        *Diagnostics
 }
@@ -173,6 +174,8 @@ func (e evaluator) readSecretCall(at Position, expr *hclsyntax.FunctionCallExpr)
 		return argument
 	case argument.kind != stringValue || argument.text == "":
 		return e.reportInvalid(argument.at, expr.Name+" takes one string", "not a %s", argument.kind)
+	case e.skipSecrets:
+		return value{at: at, kind: secretValue}
 	}
 	return e.readSecret(at, expr.Name, argument)
 }

@@ -70,7 +70,7 @@ func (lease *Lease) Check(ctx context.Context) error {
 	if err := lease.checkOwnership(ctx, lease.ledger.db, rejectExpired); err != nil {
 		return fmt.Errorf("checking the lease of %s: %w", lease.run, err)
 	}
-	return nil
+	return lease.ledger.CheckFile()
 }
 
 // CheckQuickly is like Check, for a step that is repeated thousands of times. It does not
@@ -78,7 +78,7 @@ func (lease *Lease) Check(ctx context.Context) error {
 // taken over before it has expired for its holder.
 func (lease *Lease) CheckQuickly(ctx context.Context) error {
 	if !lease.ledger.shared && lease.Remaining() > 0 {
-		return nil
+		return lease.ledger.CheckFile()
 	}
 	return lease.Check(ctx)
 }

@@ -3,6 +3,8 @@ package ledger
 import (
 	"context"
 	"errors"
+	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -218,4 +220,33 @@ func TestAbandon(t *testing.T) {
 	if _, err := l.Verify(t.Context()); err != nil {
 		t.Error(err)
 	}
+}
+
+// After a restore without stopping the agent, new holds are in a file that it has not opened.
+func TestReplacedFileBlocksActions(t *testing.T) {
+	sqliteOnly(t)
+	if runtime.GOOS == "windows" {
+		t.Skip("an open file cannot be moved")
+	}
+	ctx, dir := t.Context(), stateDir(t)
+	l := mustOpen(t, dir, Options{})
+	lease := mustClaim(t, l, scheduledRun("1"))
+	expectBlocked := func(when string) {
+		for name, err := range map[string]error{
+			"Check": lease.Check(ctx), "CheckQuickly": lease.CheckQuickly(ctx),
+			"RecordIntent": l.RecordIntent(ctx, lease, []plugins.Action{deleteAction("a")}),
+		} {
+			if err == nil || !strings.Contains(err.Error(), "moved or replaced") {
+				t.Errorf("%s: %s returned %v", when, name, err)
+			}
+		}
+	}
+	must(t, os.Rename(dir, dir+".old"))
+	expectBlocked("moved")
+	must(t, os.CopyFS(dir, os.DirFS(dir+".old")))
+	expectBlocked("replaced")
+
+	must(t, os.RemoveAll(dir))
+	must(t, os.Rename(dir+".old", dir))
+	must(t, lease.Check(ctx))
 }

@@ -20,6 +20,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -80,6 +81,9 @@ type Ledger struct {
 	version   int           // schema version; valid only if readOnly
 	writeLock chan struct{} // serializes this process's writers without polling in SQLite
 
+	path string      // of a writable SQLite database; see CheckFile
+	file os.FileInfo // of path, when it was opened
+
 	checkpoint     checkpoint    // see VerifyIncrementally
 	checkpointLock chan struct{} // guards checkpoint
 
@@ -127,6 +131,10 @@ func open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 		return nil, err
 	}
 	l := newLedger(db, filepath.Clean(dir), options)
+	l.path = filepath.Join(dir, FileName)
+	if l.file, err = os.Stat(l.path); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
 	if err := l.head.initialize(ctx, l); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -169,6 +177,20 @@ func openReadOnly(ctx context.Context, dir string, options Options) (*Ledger, er
 	l := newLedger(db.DB, filepath.Clean(dir), options)
 	l.readOnly, l.version, l.diskFull = true, db.Version, db.DiskFull
 	return l, nil
+}
+
+// CheckFile returns an error if the SQLite file was moved, deleted or replaced after [Open].
+// This process would not see the holds that others add to a new file, so every write and
+// every check of a lease calls CheckFile.
+func (l *Ledger) CheckFile() error {
+	if l.file == nil {
+		return nil
+	}
+	current, err := os.Stat(l.path)
+	if errors.Is(err, os.ErrNotExist) || err == nil && !os.SameFile(l.file, current) {
+		return fmt.Errorf("the ledger %s was moved or replaced while it was open, so deletion is blocked; restart mqhk", l.path)
+	}
+	return err
 }
 
 // DiskFull reports whether [OpenReadOnly] found the file system full.

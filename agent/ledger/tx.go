@@ -47,6 +47,9 @@ func (l *Ledger) runTx(ctx context.Context, fn func(*writeTx) error) error {
 		return ctx.Err()
 	}
 	defer func() { <-l.writeLock }()
+	if err := l.CheckFile(); err != nil {
+		return err
+	}
 	tx, err := l.db.BeginTx(ctx, nil)
 	if err != nil {
 		return err

@@ -39,7 +39,7 @@ func writeFile(t *testing.T, path, text string) string {
 
 func loadConfig(t *testing.T, text string) *policies.Configuration {
 	t.Helper()
-	config, err := policies.Load(policies.Checks{}, writeFile(t, filepath.Join(t.TempDir(), "site.hcl"), text))
+	config, err := policies.Load(policies.Checks{ChannelSecrets: true}, writeFile(t, filepath.Join(t.TempDir(), "site.hcl"), text))
 	if err != nil {
 		t.Fatal(err)
 	}

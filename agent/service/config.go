@@ -36,10 +36,11 @@ func (s *Service) Checks() policies.Checks {
 	}
 }
 
-// checksWithScheduleWarnings is like Checks, but also warns of schedules that are
-// probably mistaken, such as a time that daylight saving time skips.
-func (s *Service) checksWithScheduleWarnings() policies.Checks {
+// validationChecks is like Checks, but also reads the secrets of notify blocks, and warns
+// of schedules that are probably mistaken, such as a time that daylight saving time skips.
+func (s *Service) validationChecks() policies.Checks {
 	checks := s.Checks()
+	checks.ChannelSecrets = true
 	checks.Cron = func(expression, timezone string) (string, error) {
 		parsed, err := schedule.Parse(expression, timezone)
 		return parsed.Warnings(time.Now()), err
@@ -72,8 +73,15 @@ func (s *Service) FindConfig() (path string, found bool) {
 }
 
 // LoadConfig reads the configuration. The default directory may be missing, but
-// one named in ConfigPath must exist.
+// one named in ConfigPath must exist. It does not read the secrets of notify blocks.
 func (s *Service) LoadConfig() (*policies.Configuration, error) { return s.loadConfigWith(s.Checks()) }
+
+// LoadConfigWithChannelSecrets is like LoadConfig, for a caller that sends notifications.
+func (s *Service) LoadConfigWithChannelSecrets() (*policies.Configuration, error) {
+	checks := s.Checks()
+	checks.ChannelSecrets = true
+	return s.loadConfigWith(checks)
+}
 
 func (s *Service) loadConfigWith(checks policies.Checks) (*policies.Configuration, error) {
 	var paths []string
@@ -143,7 +151,7 @@ func SitePolicies(config *policies.Configuration) []policies.Policy {
 
 // ValidateConfig reads the configuration and has the plugins check their tasks.
 func (s *Service) ValidateConfig(ctx context.Context) (*policies.Configuration, error) {
-	config, err := s.loadConfigWith(s.checksWithScheduleWarnings())
+	config, err := s.loadConfigWith(s.validationChecks())
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +164,7 @@ func (s *Service) ValidateConfig(ctx context.Context) (*policies.Configuration, 
 // configuration even together with an error, so that the caller can show its warnings.
 func (s *Service) ValidateFiles(ctx context.Context, paths []string) (*policies.Configuration, error) {
 	dir := s.configDirAmong(paths)
-	checks, err := withLockedPlugins(s.checksWithScheduleWarnings(), dir)
+	checks, err := withLockedPlugins(s.validationChecks(), dir)
 	if err != nil {
 		return nil, err
 	}

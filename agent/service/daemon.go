@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,6 +47,7 @@ type loadedConfig struct {
 // WithAgent sets up the daemon for the selected policies and passes it to serve. The ledger
 // stays open until serve returns.
 func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func(*Daemon) error) error {
+	selection.channelSecrets = true
 	return s.withDaemon(ctx, selection, func(*session) error { return nil }, serve)
 }
 
@@ -105,8 +107,10 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	if current := d.loaded.Load(); current != nil && current.config.Ledger.URL.Reveal() != sess.config.Ledger.URL.Reveal() {
-		return nil, invalidErrorf("the ledger block has changed; restart the agent")
+	if current := d.loaded.Load(); current != nil {
+		if err := current.checkReplacement(sess); err != nil {
+			return nil, err
+		}
 	}
 	sess.warnUnmatchedTargets()
 	tasks, err := agent.Tasks(sess.policies, sess.targets.list)
@@ -128,6 +132,21 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 		index[t.Name] = i
 	}
 	return &loadedConfig{session: sess, tasks: tasks, targetIndex: index, status: ConfigStatus{LoadedAt: time.Now()}}, nil
+}
+
+// checkReplacement returns an error if changing from c to next requires a restart.
+func (c *loadedConfig) checkReplacement(next *session) error {
+	if c.config.Ledger.URL.Reveal() != next.config.Ledger.URL.Reveal() {
+		return invalidErrorf("the ledger block has changed; restart the agent")
+	}
+	// A bundled policy is selected in place of a missing one, which would hide a lost file.
+	for _, p := range next.policies {
+		if p.Bundled && !slices.ContainsFunc(c.policies, func(old policies.Policy) bool { return old.Bundled && old.Name == p.Name }) {
+			return invalidErrorf("the bundled policy %q would replace a policy of your own that is no longer defined; "+
+				"restore the policy file, or restart the agent to use the bundled policy", p.Name)
+		}
+	}
+	return nil
 }
 
 // Serve runs the scheduler and watches the configuration files until ctx is cancelled. See

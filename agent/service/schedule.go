@@ -50,7 +50,7 @@ type UpcomingRun struct {
 // them are omitted, because the agent never runs them.
 func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) (UpcomingRuns, error) {
 	result := UpcomingRuns{Schema: upcomingRunsSchema, From: from, Tasks: []TaskSchedule{}}
-	config, err := s.loadConfigWith(s.checksWithScheduleWarnings())
+	config, err := s.loadConfigWith(s.validationChecks())
 	if err != nil {
 		return result, err
 	}

@@ -32,7 +32,11 @@ type session struct {
 // does not open the ledger; see [session.attachLedger].
 func (s *Service) newSession(ctx context.Context, selection Selection) (*session, error) {
 	fingerprint := s.configFingerprint(selection.Policies) // before reading, so that a concurrent edit counts as a change
-	config, err := s.LoadConfig()
+	load := s.LoadConfig
+	if selection.channelSecrets {
+		load = s.LoadConfigWithChannelSecrets
+	}
+	config, err := load()
 	if err != nil {
 		return nil, err
 	}

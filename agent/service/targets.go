@@ -32,6 +32,8 @@ type Selection struct {
 	Policies    []string // names or files; see SelectPolicies for the default
 	Targets     []string // patterns, as platform/name or name; default all
 	NoRateLimit bool     // ignore the stores' rate limits and priority
+
+	channelSecrets bool // see policies.Checks.ChannelSecrets
 }
 
 // targetSet is a list of targets with their connections.

@@ -45,6 +45,9 @@ func readSecurity(file string) (security, error) {
 	}
 	var config toolkit.Config
 	if err := yaml.UnmarshalStrict(content, &config); err != nil {
+		if strings.Contains(err.Error(), fmt.Sprintf("into %T", config.Users)) {
+			err = errors.New(`basic_auth_users: write each user as "NAME: HASH" on an indented line, with a space after the colon`)
+		}
 		return security{}, err
 	}
 	c := config.TLSConfig

@@ -160,6 +160,10 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 	// One more run shows whether there is another page.
 	data.Filter = ledger.Filter{Target: r.FormValue("target"), Before: r.FormValue("before"), Limit: limit + 1}
 	data.Runs, err = h.daemon.Runs(r.Context(), data.Filter)
+	// A target that was removed from the configuration still has its runs.
+	if err == nil && len(data.Runs) == 0 && data.Filter.Target != "" && data.Filter.Before == "" {
+		_, err = h.target(r)
+	}
 	if len(data.Runs) > limit {
 		data.Runs = data.Runs[:limit]
 		data.Next = withParameter(r, "before", data.Runs[limit-1].ID)

@@ -91,7 +91,9 @@ func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
 	defer cancel()
-	if _, err := h.daemon.Ledger().LastSeq(ctx); err != nil {
+	if err := h.daemon.Ledger().CheckFile(); err != nil {
+		problems = append(problems, err.Error())
+	} else if _, err := h.daemon.Ledger().LastSeq(ctx); err != nil {
 		problems = append(problems, "the ledger cannot be read: "+err.Error())
 	}
 	if err := h.daemon.ConfigStatus().Err; err != nil {

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -162,7 +163,7 @@ func TestRunPages(t *testing.T) {
 		for i := range 5 {
 			s.addRun(result(targetName(i % 2)))
 		}
-		for query, want := range map[string]string{"limit=2": "54|32|1|", "limit=5": "54321|", "limit=2&target=QM00000": "53|1|", "target=other": "|"} {
+		for query, want := range map[string]string{"limit=2": "54|32|1|", "limit=5": "54321|", "limit=2&target=QM00000": "53|1|"} {
 			got := ""
 			for path := "/api/v1/runs?" + query; path != ""; got += "|" {
 				data := getJSON[runsData](s, path)
@@ -258,6 +259,42 @@ func TestFailedReload(t *testing.T) {
 		s.expect("/readyz", 200, "ok")
 		s.stop()
 		s.expect("/readyz", 503, "stopping")
+	})
+}
+
+func TestRunsOfUnknownTarget(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		s.addRun(result("REMOVED"))
+		s.expect("/api/v1/runs?target=REMOVED", 200, "run-000001")
+		s.expect("/api/v1/runs?target=QM00000", 200, `"runs": []`)
+		s.expect("/api/v1/runs?target=NO", 404, "not in this agent's configuration")
+	})
+}
+
+func TestReloadWithoutOwnPolicies(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		file := filepath.Join(s.configDir, "site.hcl")
+		config, err := os.ReadFile(file)
+		s.check(err)
+		writeFile(t, file, strings.TrimSuffix(string(config), sitePolicy))
+		s.daemon.Reload(t.Context())
+		s.expect("/readyz", 503, "restore the policy file")
+		s.expect("/api/v1/upcoming", 200, "nightly")
+
+		writeFile(t, file, strings.Replace(string(config), "nightly", "renamed", 1))
+		s.daemon.Reload(t.Context())
+		s.expect("/readyz", 200, "ok")
+	})
+}
+
+func TestLedgerMoved(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("an open file cannot be moved")
+	}
+	withSite(t, targetNames(1), func(s *site) {
+		dir := s.daemon.Ledger().Location()
+		s.check(os.Rename(dir, dir+".old"))
+		s.expect("/readyz", 503, "was moved or replaced", "restart")
 	})
 }
 

@@ -180,8 +180,7 @@ func TestAgentCatchesUpAndStops(t *testing.T) {
 			t.Errorf("%s=%v, want %s", key, record[key], want)
 		}
 	}
-	// The log key "made_up" counts the earlier missed runs that this run replaces.
-	if record["late"] == nil || record["made_up"] != 2.0 {
+	if record["late"] == nil || record["replaces_missed"] != 2.0 {
 		t.Errorf("the run is not logged as late and as replacing two missed runs: %v", record)
 	}
 	for deadline := time.Now().Add(time.Minute); childPIDs(t, daemon.Process.Pid) != ""; time.Sleep(10 * time.Millisecond) {

@@ -241,7 +241,12 @@ replay notes of a decommissioned backup queue manager. Ended notes stay in the
 ledger; "mqhk note list --all" shows them.`,
 		Example: `  mqhk note end QM1 17 'tape overwritten'
   mqhk note end QM1 17 --older`,
-		Args: cobra.RangeArgs(2, 3),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) < 2 || len(args) > 3 {
+				return cliutil.Usagef("usage: %s; mqhk note list shows the target and ID of each note", cmd.UseLine())
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if request.ID, err = strconv.ParseInt(args[1], 10, 64); err != nil {
 				return cliutil.Usagef("invalid note ID %q; see mqhk note list", args[1])

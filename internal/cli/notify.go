@@ -35,7 +35,7 @@ longer shows the channel's earlier failure. See docs/notifications.md.`,
 }
 
 func (a *app) testChannels(ctx context.Context, names []string) error {
-	config, err := a.Service().LoadConfig()
+	config, err := a.Service().LoadConfigWithChannelSecrets()
 	if err != nil {
 		return err
 	}
