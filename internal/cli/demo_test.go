@@ -49,6 +49,9 @@ func readDemoReports(t *testing.T, dir string) map[string]any {
 			t.Fatal(err)
 		}
 		delete(record, "run")
+		for _, target := range record["targets"].([]any) {
+			delete(target.(map[string]any), "log_space") // the free space of the real disk
+		}
 		all[name] = record
 	}
 	return all
