@@ -117,8 +117,9 @@ func (l *Ledger) updateHead(ctx context.Context) error {
 		}
 		return fsys.Replace(l.head.files, l.head.name, tip.head().encode())
 	})
-	if l.shared && errors.As(err, new(*IntegrityError)) {
-		if reportErr := l.reportMismatch(ctx, err); reportErr != nil {
+	var mismatch *IntegrityError
+	if l.shared && errors.As(err, &mismatch) {
+		if reportErr := l.reportMismatch(ctx, mismatch); reportErr != nil {
 			err = fmt.Errorf("%w; %w", err, reportErr)
 		}
 	}
@@ -143,14 +144,15 @@ func (l *Ledger) checkHead(ctx context.Context, q querier, tip chainTip, recorde
 		return nil
 	}
 	if recorded.Rows > tip.Seq {
-		return &IntegrityError{Row: tip.Seq + 1, Detail: fmt.Sprintf("the rows from here to %d are missing", recorded.Rows)}
+		return &IntegrityError{Row: tip.Seq + 1, replaced: true,
+			Detail: fmt.Sprintf("the latest rows are missing: the audit log had %d rows and now has %d", recorded.Rows, tip.Seq)}
 	}
 	var sum []byte
 	if err := q.QueryRowContext(ctx, "SELECT sum FROM trail WHERE seq = ?", recorded.Rows).Scan(&sum); err != nil {
 		return fmt.Errorf("reading row %d of the audit log: %w", recorded.Rows, sqlite.Classify(err))
 	}
 	if hex.EncodeToString(sum) != recorded.Sum {
-		return &IntegrityError{Row: recorded.Rows, Detail: "its hash does not match the head file"}
+		return &IntegrityError{Row: recorded.Rows, replaced: true, Detail: fmt.Sprintf("audit log row %d does not match the head file", recorded.Rows)}
 	}
 	return nil
 }

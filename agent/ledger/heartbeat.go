@@ -42,8 +42,11 @@ type Agent struct {
 
 // Heartbeat records that an agent is running or, if its State is AgentStopped, that it has
 // stopped. The ledger sets the times. Heartbeats are not part of the audit log.
+//
+// For a shared ledger it also updates the head file, so that this host notices if a restore
+// of the database loses rows that other hosts wrote.
 func (l *Ledger) Heartbeat(ctx context.Context, a Agent) error {
-	return l.update(ctx, "recording the agent's heartbeat", func(w *writeTx) error {
+	err := l.update(ctx, "recording the agent's heartbeat", func(w *writeTx) error {
 		now := toNanos(w.leaseNow)
 		_, err := w.exec(`INSERT INTO agent (id, host, pid, version, state, started, seen, config_error) VALUES (?, ?, ?, ?, ?, ?, ?, ?)
 			ON CONFLICT (id) DO UPDATE SET state = excluded.state, seen = excluded.seen, config_error = excluded.config_error`,
@@ -57,6 +60,10 @@ func (l *Ledger) Heartbeat(ctx context.Context, a Agent) error {
 			now-int64(agentRetention), a.Host, a.ID, AgentStopped, now-int64(heartbeatTimeout), a.ID)
 		return err
 	})
+	if err != nil || !l.shared {
+		return err
+	}
+	return l.shareHead(ctx)
 }
 
 // Agents returns the agents that have run in the last seven days and were not replaced by

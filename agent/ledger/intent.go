@@ -182,7 +182,7 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 		}
 		index := int(open.ID % MaxBatch)
 		if index >= len(intent.Actions) || intent.Actions[index].ID != open.Action.ID {
-			return nil, &IntegrityError{loadedSeq, "it does not contain action " + open.Action.ID + ", which is indexed as open"}
+			return nil, &IntegrityError{Row: loadedSeq, Detail: "it does not contain action " + open.Action.ID + ", which is indexed as open"}
 		}
 		open.Run, open.At, open.Action = logRow.Run, logRow.timestamp(), plugins.Action(intent.Actions[index])
 	}
@@ -197,7 +197,7 @@ func (l *Ledger) readIntent(ctx context.Context, seq int64) (row, intentBody, er
 	case err != nil:
 		return row{}, intent, err
 	case len(found) == 0:
-		return row{}, intent, &IntegrityError{seq, "it is indexed as an open intent, but is not an intent"}
+		return row{}, intent, &IntegrityError{Row: seq, Detail: "it is indexed as an open intent, but is not an intent"}
 	}
 	if err := json.Unmarshal(found[0].Body, &intent); err != nil {
 		return row{}, intent, fmt.Errorf("reading the intent in audit log row %d: %w", seq, err)

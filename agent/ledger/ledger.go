@@ -42,6 +42,7 @@ var (
 	ErrCorrupt   = sqlite.ErrCorrupt
 
 	ErrUnavailable = postgres.ErrUnavailable
+	ErrUnreachable = postgres.ErrUnreachable
 )
 
 // Options configure a ledger. The zero value is suitable for production.

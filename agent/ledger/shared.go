@@ -42,13 +42,24 @@ func (o Options) postgresOptions(readOnly bool) postgres.Options {
 
 // openShared opens a shared ledger, and creates it unless readOnly is set.
 func openShared(ctx context.Context, dir string, options Options, readOnly bool) (*Ledger, error) {
+	l, err := connectShared(ctx, dir, options, readOnly)
+	if err != nil {
+		return nil, err
+	}
+	if err = l.checkImported(ctx, dir); err == nil {
+		err = l.initializeShared(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}
+
+func connectShared(ctx context.Context, dir string, options Options, readOnly bool) (*Ledger, error) {
 	if !readOnly {
 		if err := sqlite.PrepareDir(dir); err != nil { // for the head file
 			return nil, err
 		}
-	}
-	if err := checkLocalLedgerUnused(ctx, dir); err != nil {
-		return nil, err
 	}
 	db, err := postgres.Open(ctx, options.postgresOptions(readOnly))
 	if err != nil {
@@ -56,9 +67,6 @@ func openShared(ctx context.Context, dir string, options Options, readOnly bool)
 	}
 	l := newLedger(db.DB, dir, options)
 	l.readOnly, l.version, l.outages = readOnly, db.Version, db.Outages
-	if err := l.initializeShared(ctx); err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
 	return l, nil
 }
 
@@ -72,7 +80,7 @@ func (l *Ledger) initializeShared(ctx context.Context) (err error) {
 	switch {
 	case l.readOnly && tip.Seq == 0:
 		if _, used, _ := l.head.read(); used {
-			return &IntegrityError{Detail: `the database is empty, but this host has used a ledger in PostgreSQL; correct "url" in the ledger block, or restore the database`}
+			return &IntegrityError{replaced: true, Detail: `the database is empty, but this host has used a ledger in PostgreSQL; correct "url" in the ledger block, or restore the database`}
 		}
 		return ErrNotExist
 	case l.readOnly:
@@ -85,33 +93,14 @@ func (l *Ledger) initializeShared(ctx context.Context) (err error) {
 	if err := l.head.initialize(ctx, l); err != nil {
 		return err
 	}
-	// Tell the other hosts of a mismatch at once. Verify reports it on this host.
-	if err := l.updateHead(ctx); !errors.As(err, new(*IntegrityError)) {
-		return err
-	}
-	return nil
+	return l.shareHead(ctx)
 }
 
-// checkLocalLedgerUnused returns an error if dir has an SQLite ledger with entries that
-// protect segments or actions, because a shared ledger would ignore them.
-func checkLocalLedgerUnused(ctx context.Context, dir string) error {
-	const advice = "see \"Move from SQLite\" in docs/postgresql.md"
-	db, err := sqlite.OpenReadOnly(ctx, dir, sqlite.Options{})
-	if errors.Is(err, ErrNotExist) {
-		return nil
-	}
-	var holds, notes, intents int
-	if err == nil {
-		defer db.Close()
-		err = db.QueryRowContext(ctx, "SELECT (SELECT count(*) FROM trail WHERE "+activeHoldSQL+"), "+
-			"(SELECT count(*) FROM trail WHERE "+activeNoteSQL+"), (SELECT count(*) FROM open_intent)").Scan(&holds, &notes, &intents)
-	}
-	switch {
-	case err != nil:
-		return fmt.Errorf("checking the SQLite ledger in %s for holds: %w; %s", dir, sqlite.Classify(err), advice)
-	case holds+notes+intents > 0:
-		return fmt.Errorf("the SQLite ledger in %s has entries that would be ignored (holds: %d, notes: %d, unfinished actions: %d); %s",
-			dir, holds, notes, intents, advice)
+// shareHead updates the head file, which then covers the rows of other hosts too, or tells
+// those hosts of a mismatch. A mismatch is not an error here, because Verify reports it.
+func (l *Ledger) shareHead(ctx context.Context) error {
+	if err := l.updateHead(ctx); !errors.As(err, new(*IntegrityError)) {
+		return err
 	}
 	return nil
 }
@@ -143,7 +132,7 @@ func (l *Ledger) leaseTime(ctx context.Context, q querier, local time.Time) (tim
 
 // reportMismatch records that this host's head file does not match the audit log. Other
 // hosts may have an older head that still matches, and would miss that rows were lost.
-func (l *Ledger) reportMismatch(ctx context.Context, mismatch error) error {
+func (l *Ledger) reportMismatch(ctx context.Context, mismatch *IntegrityError) error {
 	return l.update(ctx, "recording the mismatch for other hosts", func(w *writeTx) error {
 		if err := checkNoMismatch(ctx, w.tx); errors.As(err, new(*IntegrityError)) {
 			return nil // one report is enough
@@ -151,7 +140,7 @@ func (l *Ledger) reportMismatch(ctx context.Context, mismatch error) error {
 			return err
 		}
 		host, _ := os.Hostname() // only for display
-		_, err := w.appendRow(row{Kind: kindMismatch, Body: fmt.Appendf(nil, "host %s reported: %v", host, mismatch)})
+		_, err := w.appendRow(row{Kind: kindMismatch, Body: fmt.Appendf(nil, "host %s reported: %s", host, mismatch.Detail)})
 		return err
 	})
 }
@@ -168,7 +157,7 @@ func checkNoMismatch(ctx context.Context, q querier) error {
 	case err != nil:
 		return err
 	}
-	return &IntegrityError{Detail: string(report)}
+	return &IntegrityError{replaced: true, Detail: string(report)}
 }
 
 // arrayElements returns an SQL table expression with a row for each element of the JSON

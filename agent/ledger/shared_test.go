@@ -32,6 +32,8 @@ func TestShared(t *testing.T) {
 		"suspended writer":      testSuspendedWriter,
 		"restored database":     testRestoredDatabase,
 		"change of backend":     testChangeOfBackend,
+		"import":                testImport,
+		"heartbeat":             testHeartbeatRecordsHead,
 		"invalid text":          testInvalidText,
 		"invalid URL":           testInvalidURL,
 	} {
@@ -209,19 +211,78 @@ func testChangeOfBackend(t *testing.T, url string) {
 	local := mustOpen(t, dir, Options{})
 	hold, err := local.AddHold(ctx, Hold{Target: "ORDERS", Reason: "support case"})
 	must(t, err)
-	wantRefusal(Options{URL: url}, "holds: 1, notes: 0, unfinished actions: 0")
+	wantRefusal(Options{URL: url}, "would be ignored (1)")
 	must(t, local.LiftHold(ctx, hold.ID, "operator"))
 	note, err := local.AddNote(ctx, Note{Target: "ORDERS", Kind: DataBackup, Segment: "AMQA000001"})
 	must(t, err)
-	wantRefusal(Options{URL: url}, "holds: 0, notes: 1, unfinished actions: 0")
+	wantRefusal(Options{URL: url}, "would be ignored (1)")
 	must(t, local.EndNote(ctx, "ORDERS", note.ID, "operator", ""))
 	lease := mustClaim(t, local, scheduledRun(""))
 	must(t, local.RecordIntent(ctx, lease, []plugins.Action{deleteAction("AMQA000001")}))
-	wantRefusal(Options{URL: url}, "holds: 0, notes: 0, unfinished actions: 1")
+	wantRefusal(Options{URL: url}, "unfinished actions (1)")
+	_, err = Import(ctx, dir, Options{URL: url})
+	wantError(t, err, "unfinished actions (1)")
 	must(t, local.RecordOutcomes(ctx, lease, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}}))
 
 	mustOpen(t, dir, Options{URL: url})
 	wantRefusal(Options{}, filepath.Join(dir, sharedHeadFileName))
+}
+
+// An import copies the active holds and notes exactly, and only once.
+func testImport(t *testing.T, url string) {
+	ctx, dir := t.Context(), stateDir(t)
+	wantImported := func(want int) {
+		t.Helper()
+		if got, err := Import(ctx, dir, Options{URL: url}); err != nil || got != want {
+			t.Fatalf("imported %d, %v; want %d", got, err, want)
+		}
+	}
+	local := mustOpen(t, dir, Options{Clock: newClock().Now})
+	hold, err := local.AddHold(ctx, Hold{Target: "ORDERS", Reason: "restored", Segment: "LIB/AMQA000002", UntilStart: true})
+	must(t, err)
+	note, err := local.AddNote(ctx, Note{Target: "ORDERS", Kind: DataBackup, Segment: "AMQA000001", Position: "17", By: "operator"})
+	must(t, err)
+	ended, err := local.AddNote(ctx, Note{Target: "ORDERS", Kind: PageSetBackup, Position: "1000"})
+	must(t, err)
+	must(t, local.EndNote(ctx, "ORDERS", ended.ID, "operator", ""))
+
+	wantImported(2)
+	shared := mustOpen(t, dir, Options{URL: url})
+	holds, err := shared.Holds(ctx, "ORDERS")
+	must(t, err)
+	notes, err := shared.Notes(ctx, "ORDERS")
+	must(t, err)
+	if diff := cmp.Diff([]Hold{hold}, holds) + cmp.Diff([]Note{note}, notes); diff != "" {
+		t.Fatalf("-SQLite +PostgreSQL: %s", diff)
+	}
+	must(t, shared.LiftHold(ctx, hold.ID, "operator"))
+	wantImported(0)
+	if all, err := shared.AllNotes(ctx, "ORDERS"); err != nil || len(all) != 2 || all[1].Ended.By != "operator" {
+		t.Errorf("got notes %+v, %v; want an active and an ended one", all, err)
+	}
+	_, err = mustOpen(t, dir, Options{URL: url}).Verify(ctx)
+	must(t, err)
+
+	// A process that still uses SQLite adds a hold.
+	_, err = local.AddHold(ctx, Hold{Target: "ORDERS", Reason: "late"})
+	must(t, err)
+	_, err = Open(ctx, dir, Options{URL: url})
+	wantError(t, err, "mqhk history import")
+	must(t, os.Remove(filepath.Join(dir, headFileName)))
+	_, err = Import(ctx, dir, Options{URL: url})
+	wantError(t, err, "head file is missing")
+}
+
+// An agent notices the loss of a hold that another host added, and tells all hosts.
+func testHeartbeatRecordsHead(t *testing.T, url string) {
+	ctx := t.Context()
+	agent, other := openHost(t, url), openHost(t, url)
+	hold, err := openHost(t, url).AddHold(ctx, Hold{Target: "ORDERS", Reason: "support case"})
+	must(t, err)
+	must(t, agent.Heartbeat(ctx, Agent{ID: "a"}))
+	pgtest.Exec(t, url, fmt.Sprint("DELETE FROM trail WHERE seq >= ", hold.ID))
+	must(t, agent.Heartbeat(ctx, Agent{ID: "a"}))
+	wantError(t, requireIntegrityError(t, other), "reported: the latest rows are missing")
 }
 
 // Text that PostgreSQL cannot store, such as a file name, does not fail a run.
@@ -240,7 +301,9 @@ func testInvalidURL(t *testing.T, url string) {
 		strings.Replace(url, "/mqhk?", "/other?", 1):                  "create the database",
 		strings.Replace(url, "port=5432", "port=1", 1):                "check the server",
 		url + "x": "needs a schema",
-		"postgres://127.0.0.1/mqhk?sslmode=s3cr3t":                                        "invalid part or parameter",
+		"postgres://127.0.0.1/mqhk?sslmode=s3cr3t":                                        "invalid sslmode",
+		"postgres://127.0.0.1/mqhk?connect_timeout=s3cr3t":                                "invalid part or parameter",
+		url + "&ssl_mode=require":                                                         "ssl_mode",
 		"host=db password=s3cr3t":                                                         "is not valid",
 		"mysql://u:s3cr3t@db/mqhk":                                                        "is not valid",
 		"postgres://u:1/s3cr3t@127.0.0.1/mqhk":                                            "percent-encoded",

@@ -19,9 +19,14 @@ import (
 type IntegrityError struct {
 	Row    int64 // first inconsistent audit log row, or 0
 	Detail string
+
+	replaced bool // the audit log is valid, but is not the one that a head file describes
 }
 
 func (e *IntegrityError) Error() string {
+	if e.replaced {
+		return "the ledger was restored from a backup, replaced or truncated: " + e.Detail
+	}
 	if e.Row == 0 {
 		return "the ledger was modified outside mqhk: " + e.Detail
 	}
@@ -65,7 +70,7 @@ type verifyOptions struct{ head, indexes bool }
 
 // Recovery instructions for a ledger that fails verification.
 const (
-	acceptAdvice  = "check mqhk hold list and mqhk note list, add missing entries, then run mqhk history accept --reason TEXT"
+	acceptAdvice  = "check mqhk hold list and mqhk note list, add missing holds and notes (each note with its original --segment or --position), then run mqhk history accept --reason TEXT"
 	replaceAdvice = "stop the agent and restore the ledger from a backup, or move it aside to start a new ledger; " + acceptAdvice
 )
 

@@ -78,11 +78,11 @@ func (s *Service) AddHold(ctx context.Context, request HoldRequest) (result Adde
 		hold, err := l.AddHold(ctx, ledger.Hold{
 			Target: target.Name, Since: target.now, Until: until, Segment: segment, Reason: request.Reason, By: currentUser(),
 		})
-		if err != nil {
+		if hold.ID == 0 {
 			return classifyEntryError(err)
 		}
 		check := entryCheck{segment: segment, adviceIfMissing: "until it is, all segments of the target are held", retainsLog: true}
-		result = AddedHold{newHold(hold, target.now), target.checkEntry(ctx, l, dir, check)}
+		result = AddedHold{newHold(hold, target.now), target.checkEntry(ctx, l, dir, err, check)}
 		return nil
 	})
 	return result, err

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -220,6 +221,25 @@ func (s *Service) VerifyLedger(ctx context.Context) (result LedgerHead, err erro
 	return result, err
 }
 
+// Imported is the result of [Service.ImportLedger].
+type Imported struct {
+	Entries int    `json:"imported"` // holds and notes
+	Ledger  string `json:"ledger"`   // the database
+}
+
+// ImportLedger copies the active holds and notes from this host's SQLite ledger to PostgreSQL.
+func (s *Service) ImportLedger(ctx context.Context) (Imported, error) {
+	address, err := s.findLedger()
+	if err != nil {
+		return Imported{}, err
+	}
+	if address.url.Reveal() == "" {
+		return Imported{}, invalidErrorf("the configuration has no ledger block; add one that names the PostgreSQL database")
+	}
+	entries, err := ledger.Import(ctx, address.dir, ledger.Options{URL: address.url.Reveal()})
+	return Imported{entries, address.String()}, classifyLedgerError(err)
+}
+
 // Acceptance is the result of [Service.AcceptLedger].
 type Acceptance struct {
 	Accepted bool   `json:"accepted"` // false if there was nothing to accept
@@ -267,5 +287,13 @@ func needsAcceptance(ctx context.Context, l *ledger.Ledger, stores map[string]st
 }
 
 func noLedgerError(dir string) error {
-	return failedError(fmt.Errorf("%w: %s (is --state right?)", ledger.ErrNotExist, dir))
+	return failedError(fmt.Errorf("%w: %s (%s)", ledger.ErrNotExist, dir, wrongLedgerHint(dir)))
+}
+
+// wrongLedgerHint names the setting that selected the ledger at a [ledger.Location].
+func wrongLedgerHint(location string) string {
+	if strings.HasPrefix(location, "PostgreSQL database ") {
+		return `is "url" in the ledger block right?`
+	}
+	return "is --state right?"
 }

@@ -102,17 +102,23 @@ type entryCheck struct {
 // checkEntry checks a recorded hold or note for likely mistakes and returns them as
 // warnings: the wrong state directory, a mistyped segment name, or a queue manager that
 // removes segments itself. It is called after the entry has been written to the ledger,
-// so an unreachable target cannot delay or undo the entry.
-func (t entryTarget) checkEntry(ctx context.Context, l *ledger.Ledger, ledgerDir string, check entryCheck) Receipt {
+// so an unreachable target cannot delay or undo the entry. headErr is the error, if
+// any, from updating the head file afterwards.
+func (t entryTarget) checkEntry(ctx context.Context, l *ledger.Ledger, ledgerDir string, headErr error, check entryCheck) Receipt {
 	receipt := Receipt{Ledger: ledgerDir, Warnings: []string{}}
 	warnf := func(format string, args ...any) {
 		receipt.Warnings = append(receipt.Warnings, fmt.Sprintf(format, args...))
+	}
+	if errors.As(headErr, new(*ledger.IntegrityError)) {
+		warnf("deletion is blocked until you have added all missing holds and notes and run mqhk history accept: %v", errors.Unwrap(headErr))
+	} else if headErr != nil {
+		warnf("%v", headErr)
 	}
 	switch known, err := l.HasObserved(ctx, t.Name); {
 	case err != nil:
 		warnf("%v", err)
 	case !known:
-		warnf("this ledger has no run on %s: is --state right?", t.Name)
+		warnf("this ledger has no run on %s: %s", t.Name, wrongLedgerHint(ledgerDir))
 	}
 	mayRemoveSegments := t.driver != nil && t.driver.Info().RemovesSegments
 	if check.segment == "" && (!check.retainsLog || !mayRemoveSegments) {

@@ -99,13 +99,15 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 		return AddedNotes{}, err
 	}
 	result := AddedNotes{PerMember: resolved.PerMember}
+	var headErr error
 	for _, n := range resolved.Notes {
 		note, err := l.AddNote(ctx, ledger.Note{
 			Target: n.QueueManager, At: n.At, Kind: request.Kind, Segment: n.Segment, Position: n.Position, Text: n.Text, By: currentUser(),
 		})
-		if err != nil {
+		if note.ID == 0 {
 			return AddedNotes{}, classifyEntryError(err)
 		}
+		headErr = err
 		result.Notes = append(result.Notes, newNote(note, n.At.Location()))
 	}
 	// Warn the operator if the note may not have the intended effect, for example because
@@ -115,7 +117,7 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 		retainsLog := request.Kind == ledger.DataBackup || request.Kind == ledger.Replayed
 		check = entryCheck{segment: resolved.Notes[0].Segment, adviceIfMissing: "is the name right?", retainsLog: retainsLog}
 	}
-	result.Receipt = target.checkEntry(ctx, l, l.Location(), check)
+	result.Receipt = target.checkEntry(ctx, l, l.Location(), headErr, check)
 	return result, nil
 }
 
@@ -294,7 +296,8 @@ func olderNotes(ctx context.Context, l *ledger.Ledger, target string, id int64) 
 	}
 	var ids []int64
 	for _, n := range notes {
-		if n.Kind == notes[i].Kind && n.ID < id {
+		// After imports from several hosts, a newer note can have a lower ID.
+		if n.Kind == notes[i].Kind && n.ID < id && !n.At.After(notes[i].At) {
 			ids = append(ids, n.ID)
 		}
 	}

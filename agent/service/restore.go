@@ -66,7 +66,7 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
 		return results, invalidError(err)
 	}
-	if !request.DryRun {
+	if !request.DryRun && options.LedgerErr == nil {
 		command := strings.Join(append([]string{"archive restore"}, options.Segments...), " ")
 		if request.For != "" {
 			command += " --for " + request.For
@@ -110,15 +110,15 @@ func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (r
 
 	mode := connect.Plan
 	var l *ledger.Ledger
-	if !request.DryRun {
+	if request.DryRun {
+		l = s.openOptionalLedger(ctx)
+	} else {
 		mode = connect.Apply
 		callHook(s.Hooks.BeforeApply)
-		if l, err = s.openLedger(ctx); err != nil {
-			s.Log.Warn("cannot write the ledger", "err", err)
+		l, options.LedgerErr = s.openLedger(ctx)
+		if l == nil && !errors.Is(options.LedgerErr, ledger.ErrUnreachable) { // do not wait for a second timeout
+			l, _ = s.openLedgerReadOnly(ctx) // the restore warns with the first error
 		}
-	}
-	if l == nil {
-		l = s.openOptionalLedger(ctx)
 	}
 	s.attachLedger(l)
 	runOptions, err := s.runOptions(mode)

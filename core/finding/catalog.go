@@ -328,10 +328,11 @@ var generalCatalog = []Entry{
 	{LedgerEmpty, Critical, "A store holds segments of this queue manager that were saved by runs " +
 		"missing from the ledger. The ledger was lost, is an older copy, or is the " +
 		"wrong one, so holds and notes may be missing. Deletion is blocked.",
-		"Pass the correct directory with --state, or restore the ledger. If it is lost, enter its holds " +
-			"and notes again, then run mqhk history accept --reason ... to accept the new ledger.", operatingPage},
+		"Correct --state or the ledger block, or restore the ledger. If it is lost, enter its holds and notes again, " +
+			"each note with its original --segment or --position. Then run mqhk history accept --reason TEXT.", operatingPage},
 	{LedgerBroken, Critical, "The ledger fails verification: rows were changed or deleted, or it is an older copy. A hold may be missing, so deletion is blocked.",
-		"Follow the steps in the message; mqhk history verify repeats the check.", operatingPage},
+		"Follow the steps in the message; mqhk history verify repeats the check. A note that is added again " +
+			"without its original --segment or --position keeps too little log.", operatingPage},
 	{ConfigChanged, Critical, "The configuration files changed during a manual run, or the agent could not reload them. The task performs no actions.",
 		"Run mqhk policy validate and correct the errors. The agent then reloads the files; repeat a manual run.", goingLivePage},
 	{GuaranteeViolated, Critical, "The check after the run shows that the policy's recovery guarantee is not met.",

@@ -54,7 +54,7 @@ report of that run, in any --format. A run ID begins with the start time in UTC.
 	cmd.Flags().StringVar(&opts.outcome, "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
 	cmd.Flags().IntVar(&opts.limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all")
 	addDetailFlag(cmd, &opts.detail)
-	cmd.AddCommand(a.historyVerifyCommand(), a.historyAcceptCommand())
+	cmd.AddCommand(a.historyVerifyCommand(), a.historyAcceptCommand(), a.historyImportCommand())
 	return cmd
 }
 
@@ -247,6 +247,27 @@ if the verification fails.`,
 	}
 }
 
+func (a *app) historyImportCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "import",
+		Short: "Copy the holds and notes from the SQLite ledger to PostgreSQL",
+		Long: `Copy the holds and notes from the SQLite ledger in the state directory to the
+database of the ledger block. They keep their times and log positions, and
+get new IDs. Runs are not copied, and the SQLite ledger is not changed. Repeating
+the command adds no duplicates.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			result, err := a.Service().ImportLedger(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return a.PrintResult(result, func() string {
+				return fmt.Sprintf("holds and notes imported: %d\n", result.Entries) + formatReceipt(service.Receipt{Ledger: result.Ledger})
+			})
+		},
+	}
+}
+
 func (a *app) historyAcceptCommand() *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
@@ -256,9 +277,10 @@ func (a *app) historyAcceptCommand() *cobra.Command {
 not end at the last recorded head (finding ledger-broken) or has no record of the
 copies in the stores (finding ledger-empty).
 
-Check the holds and notes first: recent ones may be missing. If there is nothing
-to accept, the ledger is not changed. A ledger with modified or deleted records
-cannot be accepted; restore it from a backup.`,
+Check the holds and notes first: recent ones may be missing. Add each missing
+note with its original --segment or --position. If there is nothing to accept,
+the ledger is not changed. A ledger with modified or deleted records cannot be
+accepted; restore it from a backup.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.historyAccept(cmd.Context(), reason) },
 	}

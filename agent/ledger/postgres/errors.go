@@ -13,12 +13,16 @@ import (
 // ErrUnavailable is wrapped by every error of the server or of the connection to it.
 var ErrUnavailable = errors.New("the ledger's database is not available")
 
+// ErrUnreachable is the case of ErrUnavailable in which the server did not respond.
+var ErrUnreachable = fmt.Errorf("%w", ErrUnavailable)
+
 // adviceByCode maps SQLSTATE codes, or their two-character classes, to what the user
 // should do. See "PostgreSQL Error Codes" in the PostgreSQL manual.
 var adviceByCode = map[string]string{
 	"28":    `correct the user or password of "url" in the ledger block, or pg_hba.conf`,
 	"3D000": `create the database, or correct "url" in the ledger block`,
 	"42501": `grant the privilege to the user of "url" in the ledger block; see docs/postgresql.md`,
+	"42704": `correct the parameters of "url" in the ledger block`,
 	"42P07": `"url" in the ledger block must name a database or schema that only mqhk uses`,
 	"53100": "free some space on the database server",
 	"55P03": "another process holds a lock; try again",
@@ -68,9 +72,9 @@ func classify(ctx context.Context, err error) error {
 		// There is a line for each address and TLS mode that was tried. The cause is
 		// dropped, because it holds the password.
 		first, _, _ := strings.Cut(connectErr.Unwrap().Error(), "\n")
-		return fmt.Errorf(`%w: %s; check the server and "url" in the ledger block`, ErrUnavailable, first)
+		return fmt.Errorf(`%w: %s; check the server and "url" in the ledger block`, ErrUnreachable, first)
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%w: the server did not respond in time", ErrUnavailable)
+		return fmt.Errorf("%w: the server did not respond in time", ErrUnreachable)
 	}
 	return &databaseError{err.Error(), err}
 }

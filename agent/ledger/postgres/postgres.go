@@ -109,6 +109,8 @@ func parseURL(url string) (*pgx.ConnConfig, error) {
 	switch {
 	case errors.As(err, &fileErr):
 		return nil, fmt.Errorf(`"url" in the ledger block names a file that cannot be read: %w`, fileErr)
+	case err != nil && strings.Contains(err.Error(), "sslmode is invalid"):
+		return nil, errors.New(`"url" in the ledger block has an invalid sslmode; write sslmode=verify-full`)
 	case err != nil: // it quotes the URL
 		return nil, errors.New(`"url" in the ledger block has an invalid part or parameter; ` + advice)
 	}

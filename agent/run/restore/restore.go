@@ -36,7 +36,8 @@ const DefaultHoldDuration = 7 * 24 * time.Hour
 // The ledger may be nil, read-only or damaged.
 type Options struct {
 	operation.Env
-	Target mq.Target
+	LedgerErr error // why the ledger could not be opened for writing, if known
+	Target    mq.Target
 	// Segments are given as NAME, LIBRARY/NAME, or a range FIRST..LAST in the order in
 	// which they were written.
 	Segments []string
@@ -117,7 +118,7 @@ func (r *restorer) tryLedger(update func() error) {
 	if err != nil && !r.ledgerFailed {
 		r.ledgerFailed = true
 		r.Log.Warn("this restore is not recorded and its segments may not be held; once the ledger works again, run mqhk hold before the next apply",
-			"target", r.Target.Name, "err", err)
+			"target", r.Target.Name, "err", cmp.Or(r.LedgerErr, err))
 	}
 }
 

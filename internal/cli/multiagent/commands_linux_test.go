@@ -14,7 +14,7 @@ import (
 )
 
 // mqhk runs a command line with a state directory, and checks its exit status and output.
-func (s *site) mqhk(state, command string, wantSuccess bool, wantText string) {
+func (s *site) mqhk(state, command string, wantSuccess bool, wantText string) string {
 	s.t.Helper()
 	path := filepath.Join(s.t.TempDir(), "output")
 	file, err := os.Create(path)
@@ -26,6 +26,29 @@ func (s *site) mqhk(state, command string, wantSuccess bool, wantText string) {
 	if text := string(output); (code == 0) != wantSuccess || !strings.Contains(text, wantText) || strings.Contains(text, pgtest.Password) {
 		s.t.Errorf("mqhk %s: want success = %v and %q, without the password; got exit status %d and\n%s", command, wantSuccess, wantText, code, text)
 	}
+	return string(output)
+}
+
+func TestMoveAndRestoreDatabase(t *testing.T) {
+	s := newSite(t, 1)
+	state := t.TempDir()
+	local, err := ledger.Open(t.Context(), filepath.Join(state, service.LedgerDirName), ledger.Options{})
+	must(t, err)
+	_, err = local.AddNote(t.Context(), ledger.Note{Target: "QM0", Kind: ledger.DataBackup, Segment: "S0000001.LOG"})
+	must(t, err)
+	must(t, local.Close())
+	s.writeLogs()
+	s.mqhk(state, "plan", false, "run mqhk history import")
+	s.mqhk(state, "history import", true, "imported: 1")
+	s.mqhk(state, "note list", true, "S0000001.LOG")
+
+	s.mqhk(state, "hold QM0 --reason lost", true, `is "url" in the ledger block right?`)
+	pgtest.Exec(t, s.server.URL, "DELETE FROM trail WHERE kind = 'hold'")
+	s.mqhk(state, "hold QM0 --reason again", true, "warning: deletion is blocked")
+	s.mqhk(state, "note data-backup QM0 --segment S0000002.LOG", true, "warning: deletion is blocked")
+	s.mqhk(state, "history verify", false, "restored from a backup")
+	s.mqhk(state, "history accept --reason restored", true, "is accepted")
+	s.mqhk(state, "hold list", true, "again")
 }
 
 // The state directories stand for hosts.
@@ -86,7 +109,10 @@ func TestCommands(t *testing.T) {
 	s.server.Crash(t)
 	s.writeLogs()
 	s.mqhk(two, "run --apply", false, ledger.ErrUnavailable.Error())
-	s.mqhk(two, "archive restore QM0 S0000002.LOG", true, "this restore is not recorded")
+	output := s.mqhk(two, "archive restore QM0 S0000002.LOG", true, "this restore is not recorded")
+	if strings.Count(output, "not available") != 1 || !strings.Contains(output, database) {
+		t.Errorf("want one warning, which names the database; got\n%s", output)
+	}
 	if got := s.pending("QM0"); got != extentsPerRound+1 {
 		t.Errorf("without the database, %d old extents exist, want the new ones and the restored one", got)
 	}

@@ -1,0 +1,118 @@
+package ledger
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+)
+
+// This file handles the move from SQLite to PostgreSQL. The SQLite ledger is never changed.
+// The shared ledger can be used once it has a copy of every active hold and note.
+
+const moveAdvice = `see "Move from SQLite" in docs/postgresql.md`
+
+// Import copies the active holds and notes of the SQLite ledger in dir to the database at
+// options.URL, and returns how many were new. They keep their times and log positions.
+// Ended notes are copied too, because they can retain log; see [Ledger.noteLines].
+func Import(ctx context.Context, dir string, options Options) (imported int, err error) {
+	entries, err := readLocalEntries(ctx, dir, true /* forImport */)
+	if err != nil {
+		return 0, err
+	}
+	l, err := connectShared(ctx, dir, options, false /* readOnly */)
+	if err != nil {
+		return 0, fmt.Errorf("opening the ledger in %s: %w", Location(dir, options.URL), err)
+	}
+	defer func() { err = errors.Join(err, l.Close()) }()
+	if err := l.initializeShared(ctx); err != nil {
+		return 0, err
+	}
+	err = l.update(ctx, "importing holds and notes", func(w *writeTx) (err error) {
+		if entries, err = missingEntries(ctx, w.tx, entries); err != nil {
+			return err
+		}
+		newSeq := map[int64]int64{} // by sequence number in SQLite
+		for _, r := range entries {
+			switch {
+			case r.Kind != kindLift:
+				imported++
+			case newSeq[r.RefSeq] != 0:
+				imported--
+			default:
+				continue
+			}
+			if newSeq[r.Seq], err = w.appendRow(row{Kind: r.Kind, Target: r.Target, RefSeq: newSeq[r.RefSeq], Body: r.Body}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	return imported, l.shareHead(ctx)
+}
+
+// checkImported returns an error if the SQLite ledger in dir has entries that protect
+// segments or actions, and that the shared ledger lacks.
+func (l *Ledger) checkImported(ctx context.Context, dir string) error {
+	entries, err := readLocalEntries(ctx, dir, false /* forImport */)
+	if errors.Is(err, ErrNotExist) {
+		return nil
+	}
+	if len(entries) > 0 && l.version > 0 {
+		entries, err = missingEntries(ctx, l.db, entries)
+	}
+	if err == nil && len(entries) > 0 {
+		return fmt.Errorf("the SQLite ledger in %s has holds or notes that would be ignored (%d); run mqhk history import, and %s", dir, len(entries), moveAdvice)
+	}
+	return err
+}
+
+// readLocalEntries returns the rows of the active holds and notes of the SQLite ledger in
+// dir. It fails if there are open intents, which cannot be moved. With forImport, it
+// verifies the ledger, and adds the ended notes and all lift rows.
+func readLocalEntries(ctx context.Context, dir string, forImport bool) (entries []row, err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("reading the SQLite ledger in %s: %w; %s", dir, sqlite.Classify(err), moveAdvice)
+		}
+	}()
+	db, err := sqlite.OpenReadOnly(ctx, dir, sqlite.Options{})
+	if err != nil {
+		return nil, err
+	}
+	defer db.Close()
+	condition := "(" + activeHoldSQL + ") OR (" + activeNoteSQL + ")"
+	if forImport {
+		condition += " OR kind IN ('" + kindNote + "', '" + kindLift + "')"
+		if _, err := newLedger(db.DB, dir, Options{}).VerifyChain(ctx); err != nil {
+			return nil, err
+		}
+	}
+	var intents int
+	if err := db.QueryRowContext(ctx, "SELECT count(*) FROM open_intent").Scan(&intents); err != nil {
+		return nil, err
+	}
+	if intents > 0 {
+		return nil, fmt.Errorf("it has unfinished actions (%d)", intents)
+	}
+	return queryAll(ctx, db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE "+condition+" ORDER BY seq")
+}
+
+// missingEntries removes from entries those that the audit log has. That includes holds and
+// notes that have ended since their import, so that they do not return.
+func missingEntries(ctx context.Context, q querier, entries []row) ([]row, error) {
+	key := func(r row) [3]string { return [3]string{r.Kind, r.Target, string(r.Body)} }
+	present := map[[3]string]bool{}
+	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
+		r, err := scanRow(rows)
+		present[key(r)] = true
+		return err
+	}, "SELECT "+rowColumns+" FROM trail WHERE kind IN ('"+kindHold+"', '"+kindNote+"')")
+	return slices.DeleteFunc(entries, func(r row) bool { return present[key(r)] }), err
+}
