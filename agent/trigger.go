@@ -31,6 +31,7 @@ type triggerState struct {
 	checking      bool      // a check or the run that it triggered has not ended; guarded by handler.mu
 	lastRun       time.Time // a run that fails early leaves no row in the ledger
 	failureLogged time.Time // zero if the last check succeeded
+	suppressed    bool      // it was logged that the current blackout window prevents a run
 }
 
 // trigger returns the task's trigger, or nil.
@@ -49,9 +50,10 @@ func (t Task) triggerEntries() []schedule.Entry {
 
 // checkTrigger checks each target of a task, and runs the task on those that are too full.
 func (h *handler) checkTrigger(ctx context.Context, t Task, check schedule.Occurrence) {
-	if _, inBlackout := t.Schedule.BlackoutAt(check.At, h.Clock.Now()); inBlackout || t.trigger() == nil {
+	if t.trigger() == nil {
 		return
 	}
+	window, inBlackout := t.Schedule.BlackoutAt(check.At, h.Clock.Now())
 	var checks sync.WaitGroup
 	defer checks.Wait()
 	for i, state := range h.beginChecks(t) {
@@ -67,7 +69,15 @@ func (h *handler) checkTrigger(ctx context.Context, t Task, check schedule.Occur
 		checks.Go(func() {
 			defer h.endCheck(state, scheduled)
 			defer release()
-			if scheduled.Trigger = h.triggerReason(ctx, state, scheduled); scheduled.Trigger != "" {
+			if state.suppressed = state.suppressed && inBlackout; state.suppressed {
+				return
+			}
+			switch scheduled.Trigger = h.triggerReason(ctx, state, scheduled); {
+			case scheduled.Trigger == "":
+			case inBlackout:
+				state.suppressed = true
+				h.Log.Warn("triggered run skipped: blackout window", append(scheduled.Task.logAttrs(), "trigger", scheduled.Trigger, "window", window.String())...)
+			default:
 				release()
 				state.lastRun = check.At
 				h.dispatch(ctx, scheduled)

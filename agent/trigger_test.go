@@ -45,6 +45,21 @@ func TestSeveralAgentsRunATriggerOncePerInterval(t *testing.T) {
 	})
 }
 
+func TestSuppressedTriggerIsLoggedOncePerWindow(t *testing.T) {
+	tasks := nightlyTasks(t, `cron = "0 12 * * *"`+triggerSettings+blackout("00:10", "01:00")+blackout("01:30", "03:00"))
+	runner := &fakeRunner{duration: time.Second}
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
+		var logs logBuffer
+		if err := serve(t, 170*time.Minute, &Agent{Tasks: tasks, Ledger: db, Log: logs.logger(), Run: runner.run, UsedPercent: fullFrom("00:22")}); err != nil {
+			t.Error(err)
+		}
+		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00:00Z")
+		if lines := logs.lines("triggered run skipped", "85% full"); len(lines) != 2 {
+			t.Errorf("want one line for each window, got %q", lines)
+		}
+	})
+}
+
 func TestScheduledRunWaitsForTriggeredRun(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 2 * * *"`+triggerSettings)
 	runner := &fakeRunner{duration: 6 * time.Minute}

@@ -34,6 +34,9 @@ func (e *LeaseHeldError) Error() string {
 // already been sent, so the holder must call Check before each irreversible step and
 // limit the duration of that step to Remaining.
 type Lease struct {
+	// TakenFrom is the previous holder if its lease expired without being released.
+	TakenFrom string
+
 	ledger *Ledger
 	run    ScheduledRun
 	epoch  int64
@@ -181,4 +184,29 @@ type releaseBody struct {
 	Epoch     int64  `json:"epoch"`
 	Outcome   string `json:"outcome"`
 	Abandoned bool   `json:"again,omitempty"`
+}
+
+// ExpiredLease is a lease that was neither released nor taken over, usually because its
+// holder was killed.
+type ExpiredLease struct {
+	Target, Task, Holder string
+	Until                time.Time
+}
+
+// ExpiredLeases returns the expired leases, oldest first.
+func (l *Ledger) ExpiredLeases(ctx context.Context) (leases []ExpiredLease, err error) {
+	scan := func(rows *sql.Rows) (lease ExpiredLease, err error) {
+		var until int64
+		err = rows.Scan(&lease.Target, &lease.Task, &lease.Holder, &until)
+		lease.Until = fromNanos(until)
+		return lease, err
+	}
+	now, err := l.leaseTime(ctx, l.db, l.clock())
+	if err == nil {
+		leases, err = queryAll(ctx, l.db, scan, "SELECT target, task, holder, until FROM lease WHERE holder <> '' AND until <= ? ORDER BY until", now.UnixNano())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the expired leases: %w", err)
+	}
+	return leases, nil
 }

@@ -120,7 +120,7 @@ func (w *writeTx) acquireLease(lease *Lease) error {
 	case holder != "" && until > w.leaseNow.UnixNano():
 		return &LeaseHeldError{By: holder, Until: normalizeTime(w.now.Add(fromNanos(until).Sub(w.leaseNow)))}
 	}
-	lease.epoch, lease.until = epoch+1, w.now.Add(run.TTL)
+	lease.epoch, lease.until, lease.TakenFrom = epoch+1, w.now.Add(run.TTL), holder
 	_, err = w.exec(`INSERT INTO lease (target, task, epoch, holder, until) VALUES (?, ?, ?, ?, ?)
 		ON CONFLICT (target, task) DO UPDATE SET epoch = excluded.epoch, holder = excluded.holder, until = excluded.until`,
 		run.Target, run.Task, lease.epoch, run.Holder, toNanos(w.leaseNow.Add(run.TTL)))

@@ -74,7 +74,7 @@ var (
 	lastFailed   = describeTask("mqhk_last_run_failed", "Whether the last run failed or, in mode apply, the last apply.")
 	lastDuration = describeTask("mqhk_last_run_duration_seconds", "Duration of the last run.")
 	freedBytes   = describeTask("mqhk_freed_bytes_total", "Size of the log segments deleted since the agent started.")
-	findings     = describeTask("mqhk_findings", "Findings of the last run.", "severity")
+	findings     = describeTask("mqhk_findings", "Findings of the last run. A run that failed does not lower the counts.", "severity")
 	logBytes     = describeTask("mqhk_log_size_bytes", "Size of the log segments on the system after the last run.")
 	logSpaceUsed = describeTask("mqhk_log_filesystem_used_ratio", "Used part of the log's file system or ASP after the last run.")
 	backupTime   = describeTask("mqhk_cf_backup_timestamp_seconds", "When the coupling facility structure was last backed up, as of the last run.", "structure")
@@ -112,6 +112,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	defer cancel()
 	alarms, alarmsErr := c.source.Ledger().Alarms(ctx)
 	if alarmsErr == nil {
+		alarms = slices.DeleteFunc(alarms, service.IsDryRunAlarm) // mqhk_last_run_failed reports these
 		total := len(alarms)
 		archive := len(slices.DeleteFunc(alarms, notify.IsAlarm))
 		out.gauge(storeAlarms, float64(archive))
@@ -122,15 +123,19 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	if !page.Loaded {
 		return // every task would appear never to have succeeded
 	}
-	for health, count := range page.Totals.Health {
-		out.gauge(targetCount, float64(count), string(health))
-	}
 	tasks := map[string]bool{}
 	for _, target := range page.Targets {
+		if target.OtherHost {
+			page.Totals.Health[target.Health]--
+			continue
+		}
 		for _, task := range target.Tasks {
 			tasks[task.Task] = true
 			out.task(target.Name, task, now)
 		}
+	}
+	for health, count := range page.Totals.Health {
+		out.gauge(targetCount, float64(count), string(health))
 	}
 	counts := c.fleet.RunCounts()
 	for task := range tasks {
@@ -149,14 +154,16 @@ func (s samples) task(target string, t service.FleetTask, now time.Time) {
 		s.gauge(deadline, unixSeconds(t.Deadline), target, t.Task)
 	}
 	s.add(freedBytes, prometheus.CounterValue, float64(t.TotalBytesFreed), target, t.Task)
+	if t.Last != nil || t.Error != "" {
+		s.gauge(lastFailed, oneIf(t.Error != ""), target, t.Task)
+	}
 	if t.Last == nil {
 		return
 	}
-	s.gauge(lastFailed, oneIf(t.Error != ""), target, t.Task)
 	s.gauge(lastDuration, t.Last.Seconds, target, t.Task)
-	s.gauge(findings, float64(t.Last.Findings.Critical), target, t.Task, "critical")
-	s.gauge(findings, float64(t.Last.Findings.Warning), target, t.Task, "warning")
-	s.gauge(findings, float64(t.Last.Findings.Info), target, t.Task, "info")
+	s.gauge(findings, float64(t.Findings.Critical), target, t.Task, "critical")
+	s.gauge(findings, float64(t.Findings.Warning), target, t.Task, "warning")
+	s.gauge(findings, float64(t.Findings.Info), target, t.Task, "info")
 	if t.LogSegments > 0 {
 		s.gauge(logBytes, float64(t.LogBytes), target, t.Task)
 	}

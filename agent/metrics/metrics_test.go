@@ -115,6 +115,12 @@ func (s *testSource) apply(tb testing.TB, id string, names ...string) {
 	must(tb, s.ledger.FinishRun(tb.Context(), rec))
 }
 
+func TestTargetOnOtherHostIsNotExported(t *testing.T) {
+	s := newSource(t, "QM1")
+	s.fleet.Configure([]mq.Target{{Name: "QM1"}}, nil, mq.Target{Name: "QM2"})
+	expectLines(t, scrape(t, s), `mqhk_targets{health="never-run"} 1`)
+}
+
 func scrape(tb testing.TB, s Source) string {
 	tb.Helper()
 	response := httptest.NewRecorder()
@@ -145,7 +151,7 @@ func TestValues(t *testing.T) {
 	s.apply(t, "second", "QM1")
 	s.apply(t, "third", "QM1")
 	s.config.Err = errors.New("syntax error")
-	must(t, s.ledger.ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}, {Command: notify.AlarmName("chat")}, {Command: notify.AlarmName("mail")}}))
+	must(t, s.ledger.ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}, {Command: "archive prune (dry run)"}, {Command: notify.AlarmName("chat")}, {Command: notify.AlarmName("mail")}}))
 	expectLines(t, scrape(t, s),
 		`mqhk_ledger_up 1`,
 		`mqhk_archive_failures 1`,

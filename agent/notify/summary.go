@@ -70,7 +70,7 @@ func newSummary(ctx context.Context, daemon Daemon, config policies.Channel, s S
 	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
 	defer cancel()
 	// Only one agent sends the summary, so it must include the targets on other hosts,
-	// which the daemon's own tasks and Fleet do not.
+	// which the daemon's own tasks do not.
 	var targets []mq.Target
 	selected := map[string]bool{}
 	for _, t := range daemon.Config().Targets {
@@ -174,7 +174,7 @@ func taskEvent(s subject, task service.FleetTask) (Event, bool) {
 	switch {
 	case task.Health == service.HealthFailed:
 		e.Type, e.Text = policies.OnFailure, excerpt(task.Error)
-		if task.Last.Error != "" { // otherwise it is the error of an earlier apply
+		if task.Last != nil && task.Last.Error == task.Error { // otherwise it is from an earlier apply or an unfinished run
 			e.Run, e.Time = task.Last.ID, task.Last.Finished
 		}
 	case task.Health == service.HealthCritical: // the findings are the reason

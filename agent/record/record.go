@@ -99,7 +99,7 @@ type Target struct {
 	Unanswered   []string          `json:"unanswered"`          // queries that got no response
 	Charts       []Chart           `json:"pictures"`            // data for the diagrams in a report
 	ReadBack     *ReadBack         `json:"read_back,omitempty"` // state of the target after an apply
-	LogSpace     *LogSpace         `json:"log_space,omitempty"` // the file system or ASP of the log at the end of a recorded run
+	LogSpace     *LogSpace         `json:"log_space,omitempty"` // the file system or ASP of the log at the end of the run
 	Reclaim      *Reclaim          `json:"need,omitempty"`      // ways to free space; set by plan --need
 	Totals       Totals            `json:"totals"`
 }

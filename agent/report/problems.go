@@ -95,7 +95,7 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 		}
 		entry, _ := finding.Lookup(f.Code) // the codes of third-party plugins have no entry
 		text := strings.TrimPrefix(f.Text, plan.Name+": ")
-		if f.Code == finding.FileSystemFilling && plan.ReadBack != nil && plan.ReadBack.BytesFreed > 0 {
+		if f.Code == finding.FileSystemFilling && plan.ReadBack != nil && plan.ReadBack.BytesFreed > 0 && plan.LogSpace == nil {
 			text = "as observed before deleting, " + text
 		}
 		add(s, string(f.Code), entry.Remedy, "%s", text)

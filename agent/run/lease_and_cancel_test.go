@@ -466,3 +466,14 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 		})
 	}
 }
+
+func TestRunAfterCrashWarnsOnce(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	fixture.leaveCrashedRun()
+	fixture.now = shiftedClock(time.Hour)
+	for _, want := range []bool{true, false} {
+		if result := fixture.run(connect.Apply, "unsaved").Targets[0]; hasFinding(result, finding.PreviousRunUnfinished) != want {
+			t.Errorf("want the warning: %t; got %s", want, allMessages(result))
+		}
+	}
+}

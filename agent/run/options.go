@@ -38,7 +38,7 @@ type Options struct {
 	ShowProgress progress.Func
 	// After is used to wait. The default is time.After.
 	After func(time.Duration) <-chan time.Time
-	// RecordLogSpace makes [Run] set record.Target.LogSpace, which needs further queries.
+	// RecordLogSpace makes [Run], and on IBM i also [Plan], set record.Target.LogSpace, which needs further queries.
 	RecordLogSpace bool
 	// BytesToFree, if positive, adds to each plan a report on how to free that much space
 	// by relaxing the policy.

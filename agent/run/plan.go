@@ -36,7 +36,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 				out[i] = planned.record
 			}
 		})
-		r.recordLogSpace(ctx, jobs[0].target, cache, out)
+		r.recordLogSpace(ctx, jobs, cache, out)
 	})
 	if err != nil {
 		for i, j := range jobs {

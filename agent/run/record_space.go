@@ -2,26 +2,31 @@ package run
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // recordLogSpace sets LogSpace in those records of a target's jobs that cover its log. If
 // cache is nil, it queries the target again. The value is only for monitoring, so an error
 // does not fail the run.
-func (r *runner) recordLogSpace(ctx context.Context, target mq.Target, cache *querycache.Cache, out []record.Target) {
+func (r *runner) recordLogSpace(ctx context.Context, jobs []job, cache *querycache.Cache, out []record.Target) {
 	coversLog := func(t record.Target) bool { return t.Error == "" && t.Totals.Segments > 0 }
+	target := jobs[0].target
+	isNeeded := r.isRecorded || target.Platform == mq.IBMi // see updateSpaceFindings
 	driver, ok := drivers.For(target).(platform.SpaceReader)
-	if !ok || !r.RecordLogSpace || !r.isRecorded || ctx.Err() != nil || !slices.ContainsFunc(out, coversLog) {
+	if !ok || !r.RecordLogSpace || !isNeeded || ctx.Err() != nil || !slices.ContainsFunc(out, coversLog) {
 		return
 	}
 	if cache == nil {
-		_ = r.Env().Observe(ctx, target, func(cache *querycache.Cache) { r.recordLogSpace(ctx, target, cache, out) })
+		_ = r.Env().Observe(ctx, target, func(cache *querycache.Cache) { r.recordLogSpace(ctx, jobs, cache, out) })
 		return
 	}
 	space, err := driver.LogSpace(ctx, cache.View(), target)
@@ -31,6 +36,24 @@ func (r *runner) recordLogSpace(ctx context.Context, target mq.Target, cache *qu
 	for i := range out {
 		if coversLog(out[i]) {
 			out[i].LogSpace = &record.LogSpace{Bytes: space.Size, FreeBytes: space.Free}
+			updateSpaceFindings(&out[i], jobs[i])
+		}
+	}
+}
+
+// updateSpaceFindings makes the findings of t agree with t.LogSpace. It also reports a full
+// ASP. If the plugin did that, a transcript without the ASP's size would count as incomplete.
+func updateSpaceFindings(t *record.Target, j job) {
+	used := float64(t.LogSpace.Bytes-t.LogSpace.FreeBytes) / float64(t.LogSpace.Bytes) * 100
+	percent, free := math.Ceil(used), humanize.Bytes(t.LogSpace.FreeBytes)
+	if limit := j.request.Config.Int("asp_percent"); limit > 0 && used >= float64(limit) {
+		t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.ASPFilling, "the ASP of the journal receivers is %.0f%% full, %s free", percent, free))
+	}
+	i := slices.IndexFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.FileSystemFilling })
+	if i >= 0 && t.ReadBack != nil && t.ReadBack.BytesFreed > 0 {
+		t.Findings[i] = finding.ForTarget(t.Name, finding.FileSystemFilling, "after this run, the log file system is %.0f%% full, %s free", percent, free)
+		if used < float64(j.request.Config.Int("file_system_percent")) {
+			t.Findings[i].Severity = finding.Info
 		}
 	}
 }

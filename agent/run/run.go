@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/finding"
 )
 
 // This file holds the entry points Plan and Run. Both split the work into jobs: a job is
@@ -134,6 +135,11 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	}
 	rec.Targets = r.forEachTarget(ctx, jobs, r.runTarget)
 	jobs, leases = r.skipLockedTargets(ctx, jobs, leases, &rec)
+	for i, lease := range leases {
+		if t := &rec.Targets[i]; lease.TakenFrom != "" {
+			t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", lease.TakenFrom))
+		}
+	}
 	r.finishRunRecord(ctx, &rec)
 	err = FinishRun(ctx, r.Env(), rec)
 	for i, lease := range leases {
@@ -273,7 +279,7 @@ func (r *runner) runTarget(ctx context.Context, jobs []job, out []record.Target)
 		out[i] = r.applyJob(leaseCtx, j, shared)
 		stop()
 	}
-	r.recordLogSpace(ctx, jobs[0].target, nil, out)
+	r.recordLogSpace(ctx, jobs, nil, out)
 }
 
 // Concurrency limits of a run.

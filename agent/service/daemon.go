@@ -40,6 +40,7 @@ type Daemon struct {
 type loadedConfig struct {
 	*session
 	tasks       []agent.Task
+	fleetTasks  []agent.Task   // like tasks, but also on the targets of otherHostTargets
 	targetIndex map[string]int // positions in targets.list, by target name
 	status      ConfigStatus
 }
@@ -131,7 +132,13 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 	for i, t := range sess.targets.list {
 		index[t.Name] = i
 	}
-	return &loadedConfig{session: sess, tasks: tasks, targetIndex: index, status: ConfigStatus{LoadedAt: time.Now()}}, nil
+	fleetTasks := tasks
+	if others := sess.otherHostTargets(); len(others) > 0 {
+		if fleetTasks, err = agent.Tasks(sess.policies, slices.Concat(sess.targets.list, others)); err != nil {
+			return nil, invalidError(err)
+		}
+	}
+	return &loadedConfig{session: sess, tasks: tasks, fleetTasks: fleetTasks, targetIndex: index, status: ConfigStatus{LoadedAt: time.Now()}}, nil
 }
 
 // checkReplacement returns an error if changing from c to next requires a restart.

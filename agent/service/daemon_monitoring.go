@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -30,7 +32,7 @@ func (d *Daemon) initMonitoring() {
 	d.heartbeatNow = make(chan struct{}, 1)
 	configureFleet := func() {
 		loaded := d.loaded.Load()
-		d.fleet.Configure(loaded.targets.list, loaded.tasks)
+		d.fleet.Configure(loaded.targets.list, loaded.fleetTasks, loaded.otherHostTargets()...)
 	}
 	configureFleet()
 	d.OnReload(func(ConfigStatus) {
@@ -103,6 +105,12 @@ func (d *Daemon) startHeartbeat(ctx context.Context) (stop func()) {
 
 // Policies returns the selected policies of the last valid configuration.
 func (d *Daemon) Policies() []policies.Policy { return d.loaded.Load().policies }
+
+// ActiveHolds returns the holds on a target that have not expired or been lifted.
+func (d *Daemon) ActiveHolds(ctx context.Context, target string) ([]Hold, error) {
+	holds, err := readHolds(ctx, d.ledger, d.loaded.Load().targets, mq.Target{Name: target})
+	return slices.DeleteFunc(holds, func(h Hold) bool { return !h.Active }), err
+}
 
 // Version returns the version of mqhk.
 func (d *Daemon) Version() string { return d.service.Version }

@@ -29,15 +29,17 @@ type Fleet struct {
 	ledger *ledger.Ledger
 	now    func() time.Time
 
-	// reading guards seq and pending. Unlike a mutex, it lets a query stop waiting when its
+	// reading guards seq, pending and leasesRead. Unlike a mutex, it lets a query stop waiting when its
 	// context ends.
-	reading *semaphore.Weighted
-	seq     int64   // the last audit log row whose run is in results or pending
-	pending []int64 // runs that remain to be read
+	reading    *semaphore.Weighted
+	seq        int64   // the last audit log row whose run is in results or pending
+	pending    []int64 // runs that remain to be read
+	leasesRead time.Time
 
 	mu        sync.Mutex
 	loaded    bool // the runs from before the agent started have been read
 	results   map[targetTask]taskResults
+	expired   map[targetTask]ledger.ExpiredLease
 	runs      map[RunKind]int64
 	targets   map[string]*fleetEntry
 	sorted    []*FleetTarget // worst first
@@ -52,9 +54,10 @@ type RunKind struct{ Task, Outcome string }
 
 // fleetEntry is a configured target.
 type fleetEntry struct {
-	platform string
-	tasks    []scheduledSince
-	state    *FleetTarget // replaced, never modified
+	platform  string
+	otherHost bool
+	tasks     []scheduledSince
+	state     *FleetTarget // replaced, never modified
 }
 
 // scheduledSince is a task, and when this agent first scheduled it on a target.
@@ -70,14 +73,18 @@ func NewFleet(l *ledger.Ledger, now func() time.Time) *Fleet {
 	return f
 }
 
-// Configure replaces the targets and the scheduled tasks.
-func (f *Fleet) Configure(targets []mq.Target, tasks []agent.Task) {
+// Configure replaces the targets and the scheduled tasks. onOtherHosts are further targets,
+// which this agent does not run.
+func (f *Fleet) Configure(targets []mq.Target, tasks []agent.Task, onOtherHosts ...mq.Target) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	previous, now := f.targets, f.now()
 	f.targets = make(map[string]*fleetEntry, len(targets))
 	for _, t := range targets {
 		f.targets[t.Name] = &fleetEntry{platform: string(t.Platform)}
+	}
+	for _, t := range onOtherHosts {
+		f.targets[t.Name] = &fleetEntry{platform: string(t.Platform), otherHost: true}
 	}
 	for _, task := range tasks {
 		for _, t := range task.Targets {
@@ -145,7 +152,7 @@ func (f *Fleet) Target(ctx context.Context, name string) (*FleetTarget, error) {
 	return cmp.Or(f.targets[name], &fleetEntry{}).state, err
 }
 
-// RunCounts returns the number of runs on the configured targets between the start of the
+// RunCounts returns the number of runs on the targets of this host between the start of the
 // agent and the last query. A run counts once for each target.
 func (f *Fleet) RunCounts() map[RunKind]int64 {
 	f.mu.Lock()
@@ -171,6 +178,9 @@ func (f *Fleet) readRuns(ctx context.Context) error {
 		return fmt.Errorf("waiting for the ledger to be read: %w", err)
 	}
 	defer f.reading.Release(1)
+	if err := f.readLeases(ctx); err != nil {
+		return err
+	}
 	if err := f.readPending(ctx); err != nil {
 		return err
 	}
@@ -194,6 +204,28 @@ func (f *Fleet) readRuns(ctx context.Context) error {
 	}
 	f.seq = last
 	return f.readPending(ctx)
+}
+
+// leaseReadInterval limits how often a Fleet searches the leases of all tasks.
+const leaseReadInterval = 10 * time.Second
+
+// readLeases updates f.expired, unless it was read recently.
+func (f *Fleet) readLeases(ctx context.Context) error {
+	if f.now().Sub(f.leasesRead).Abs() < leaseReadInterval {
+		return nil
+	}
+	expired, err := expiredLeases(ctx, f.ledger)
+	if err != nil {
+		return err
+	}
+	f.leasesRead = f.now()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !maps.Equal(expired, f.expired) {
+		f.expired = expired
+		f.rebuild()
+	}
+	return nil
 }
 
 // readPending adds the runs in f.pending. After an error, the unread ones remain there.
@@ -223,7 +255,7 @@ func (f *Fleet) add(rec record.Record) {
 		results := f.results[key]
 		results.add(rec, t)
 		entry := f.targets[t.Name]
-		if f.loaded && entry != nil {
+		if f.loaded && entry != nil && !entry.otherHost {
 			f.runs[RunKind{key.task, run.RecordedOutcome(rec, t)}]++
 			if t.ReadBack != nil {
 				results.bytesFreed += t.ReadBack.BytesFreed
@@ -260,9 +292,10 @@ func (f *Fleet) rebuild() {
 // evaluate sets the state of a target and adds it to the totals.
 func (f *Fleet) evaluate(name string, entry *fleetEntry) {
 	now := f.now()
-	entry.state = &FleetTarget{Name: name, Platform: entry.platform, Tasks: make([]FleetTask, len(entry.tasks))}
+	entry.state = &FleetTarget{Name: name, Platform: entry.platform, OtherHost: entry.otherHost, Tasks: make([]FleetTask, len(entry.tasks))}
 	for i, s := range entry.tasks {
-		task := newFleetTask(s.task, f.results[targetTask{name, s.task.Name()}], s.since, now)
+		key := targetTask{name, s.task.Name()}
+		task := newFleetTask(s.task, f.results[key], f.expired[key], s.since, now)
 		entry.state.Tasks[i] = task
 		if !now.After(task.Deadline) && (f.rebuildAt.IsZero() || task.Deadline.Before(f.rebuildAt)) {
 			f.rebuildAt = task.Deadline

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
@@ -39,11 +40,12 @@ func compareHealth(a, b Health) int { return slices.Index(Healths, a) - slices.I
 type FleetTarget struct {
 	Name        string        `json:"name"`
 	Platform    string        `json:"platform"`
+	OtherHost   bool          `json:"other_host,omitempty"`  // an agent on another host runs its tasks
 	Health      Health        `json:"health"`                // of the worst task
 	Problem     string        `json:"problem,omitempty"`     // of the worst task
 	LastRun     time.Time     `json:"last_run,omitzero"`     // end of the last run of any task
 	LastSuccess time.Time     `json:"last_success,omitzero"` // the oldest of the tasks'; zero if one has never succeeded
-	Findings    FindingCounts `json:"findings"`              // sum over the tasks' last runs
+	Findings    FindingCounts `json:"findings"`              // sum over the tasks
 	BytesFreed  int64         `json:"bytes_freed"`           // sum over the tasks' last runs
 	LogBytes    int64         `json:"log_bytes"`             // the largest of the tasks'
 	Tasks       []FleetTask   `json:"tasks"`                 // worst first
@@ -59,6 +61,8 @@ type FleetTask struct {
 	// Error is why the last run failed. In mode apply, the error of the last apply
 	// remains until another apply finishes.
 	Error string `json:"error,omitempty"`
+	// Findings are those of the last run. A run that failed does not lower the counts.
+	Findings FindingCounts `json:"findings"`
 	// LastSuccess is the end of the last successful run. In mode apply, dry runs do not count.
 	LastSuccess time.Time `json:"last_success,omitzero"`
 	// Due is the latest start of the first scheduled run after LastSuccess, and Deadline is
@@ -114,9 +118,10 @@ type Measurements struct {
 // taskResults is the part of a task's runs on one target that a [Fleet] retains.
 type taskResults struct {
 	last         *FleetRun
-	success      *FleetRun // the last successful run
-	applySuccess *FleetRun // likewise, without dry runs
-	applyError   string    // of the last apply
+	success      *FleetRun     // the last successful run
+	applySuccess *FleetRun     // likewise, without dry runs
+	applyError   string        // of the last apply
+	findings     FindingCounts // of the last run without an error
 	measurements Measurements
 	bytesFreed   int64 // since the agent started
 }
@@ -135,6 +140,9 @@ func (r *taskResults) add(rec record.Record, t record.Target) {
 	r.last = newFleetRun(rec, t)
 	if !rec.DryRun {
 		r.applyError = r.last.Error
+	}
+	if t.Error == "" {
+		r.findings = r.last.Findings
 	}
 	if t.Succeeded(rec.DryRun) {
 		r.success = r.last
@@ -232,16 +240,18 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 
 // newFleetTask returns the state of a task at the time now. since is when this agent first
 // scheduled the task on the target in its current mode.
-func newFleetTask(task *agent.Task, r taskResults, since, now time.Time) FleetTask {
+func newFleetTask(task *agent.Task, r taskResults, expired ledger.ExpiredLease, since, now time.Time) FleetTask {
 	last := cmp.Or(r.last, &FleetRun{})
 	t := FleetTask{
 		Task: task.Name(), Mode: string(policies.Plan), Last: r.last, Error: last.Error,
 		Measurements: r.measurements, TotalBytesFreed: r.bytesFreed,
+		Findings: FindingCounts{max(last.Findings.Critical, r.findings.Critical), max(last.Findings.Warning, r.findings.Warning), max(last.Findings.Info, r.findings.Info)},
 	}
 	success := r.success
 	if task.Mode() == connect.Apply {
 		t.Mode, t.Error, success = string(policies.Apply), cmp.Or(last.Error, r.applyError), r.applySuccess
 	}
+	t.Error = cmp.Or(unfinishedError(expired, last.Finished), t.Error)
 	if success != nil {
 		t.LastSuccess, since = success.Finished, success.Started
 	}
@@ -281,7 +291,7 @@ func (t *FleetTarget) summarize() {
 		if task.Last == nil {
 			continue
 		}
-		t.Findings.add(task.Last.Findings, 1)
+		t.Findings.add(task.Findings, 1)
 		t.BytesFreed += task.Last.BytesFreed
 		if task.Last.Finished.After(t.LastRun) {
 			t.LastRun = task.Last.Finished

@@ -30,12 +30,14 @@ type fleetFixture struct {
 
 func newFleetFixture(tb testing.TB) *fleetFixture {
 	tb.Helper()
-	l, err := ledger.Open(tb.Context(), filepath.Join(tb.TempDir(), "ledger"), ledger.Options{})
+	x := &fleetFixture{tb: tb, now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	l, err := ledger.Open(tb.Context(), filepath.Join(tb.TempDir(), "ledger"), ledger.Options{Clock: func() time.Time { return x.now }})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { l.Close() })
-	return &fleetFixture{tb: tb, ledger: l, now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	x.ledger = l
+	return x
 }
 
 func (x *fleetFixture) start(mode policies.Mode, names ...string) *Fleet {
@@ -155,6 +157,49 @@ func TestFleetInterruptedRunHidesNoProblem(t *testing.T) {
 	if n := f.RunCounts()[RunKind{"night/logs", run.Interrupted}]; n != 2 {
 		t.Errorf("counted %d interrupted runs, want 2", n)
 	}
+}
+
+func TestFleetFailedRunKeepsFindings(t *testing.T) {
+	x := newFleetFixture(t)
+	f := x.start(policies.Plan, "A")
+	for i, target := range []record.Target{withFinding("A", finding.Critical), {Name: "A", Error: "no connection"}, {Name: "A"}} {
+		x.run("plan", target)
+		for _, fleet := range []*Fleet{f, x.start(policies.Plan, "A")} {
+			if got, want := x.page(fleet, FleetQuery{}).Totals.Findings.Critical, []int{1, 1, 0}[i]; got != want {
+				t.Errorf("after run %d: %d critical findings, want %d", x.runs, got, want)
+			}
+		}
+	}
+}
+
+// The processes that run on A and, by trigger, on B are killed.
+func TestUnfinishedRunIsAFailure(t *testing.T) {
+	x := newFleetFixture(t)
+	f := x.start(policies.Apply, "A", "B")
+	expect := func(fleet string, wantFailures int) {
+		t.Helper()
+		x.expect(f, FleetQuery{}, fleet)
+		runs, err := x.ledger.Runs(t.Context(), ledger.Filter{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		tasks := []TaskStatus{{Task: "night/logs", Mode: "apply"}}
+		failures, err := unresolvedFailures(t.Context(), x.ledger, t.TempDir(), []TargetStatus{{Name: "A", Tasks: tasks, runs: runs}, {Name: "B", Tasks: tasks, runs: runs}}, 0)
+		if err != nil || len(failures) != wantFailures {
+			t.Errorf("status has the failures %v, %v; want %d", failures, err, wantFailures)
+		}
+	}
+	x.run("apply", record.Target{Name: "A"})
+	for target, task := range map[string]string{"A": "night/logs", "B": run.TriggeredName("night/logs")} {
+		if _, err := x.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: target, Task: task, Holder: "agent 7", TTL: time.Minute}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect("B:never-run A:ok", 0)
+	x.now = x.now.Add(time.Minute)
+	expect("A:failed B:failed", 2)
+	x.run("apply", record.Target{Name: "B"})
+	expect("A:failed B:ok", 1)
 }
 
 func TestFleetNeverRunBecomesOverdueDespiteReloads(t *testing.T) {

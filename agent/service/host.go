@@ -44,6 +44,7 @@ func (t targetSet) onThisHost(patterns []string) (targetSet, error) {
 	if len(t.list) == len(all) {
 		return t, nil
 	}
+	t.onOtherHosts = slices.DeleteFunc(slices.Clone(all), func(target mq.Target) bool { return t.connections[target.Name].otherHost == nil })
 	for _, pattern := range patterns {
 		if matched := matchTargets(all, pattern); len(matched) > 0 && len(matchTargets(t.list, pattern)) == 0 {
 			return t, invalidError(t.connections[matched[0].Name].otherHost)
@@ -53,4 +54,13 @@ func (t targetSet) onThisHost(patterns []string) (targetSet, error) {
 		return t, invalidError(t.connections[all[0].Name].otherHost)
 	}
 	return t, nil
+}
+
+// otherHostTargets returns the targets on other hosts if the ledger is shared, and so has
+// their runs.
+func (s *session) otherHostTargets() []mq.Target {
+	if s.config.Ledger.URL.Reveal() == "" {
+		return nil
+	}
+	return s.targets.onOtherHosts
 }

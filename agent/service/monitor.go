@@ -147,12 +147,16 @@ func unresolvedFailures(ctx context.Context, l *ledger.Ledger, dir string, targe
 	if _, err := l.VerifyChain(ctx); err != nil {
 		return append(failures, Failure{Operation: "history verify", At: time.Now(), Error: err.Error()}), ctx.Err()
 	}
+	leases, err := expiredLeases(ctx, l)
+	if err != nil {
+		return nil, err
+	}
 	for _, t := range targets {
 		applies, err := failedApplies(ctx, l, t, maxAge)
 		if err != nil {
 			return nil, err
 		}
-		failures = append(failures, applies...)
+		failures = append(append(failures, applies...), t.unfinishedRuns(leases)...)
 	}
 	alarms, err := l.Alarms(ctx)
 	for _, a := range alarms {

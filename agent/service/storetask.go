@@ -149,7 +149,7 @@ func (r *storeRun) prune(ctx context.Context, checkConfig func() error) error {
 		command += " --store " + only
 	}
 	if r.rec.DryRun {
-		command += " (dry run)"
+		command += dryRunSuffix
 	}
 	if !errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(*ledger.LeaseHeldError)) {
 		r.replaceAlarms(ctx, commandAlarms(command, r.target.Name, err))

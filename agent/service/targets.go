@@ -38,8 +38,9 @@ type Selection struct {
 
 // targetSet is a list of targets with their connections.
 type targetSet struct {
-	list        []mq.Target
-	connections map[string]connection // by target name
+	list         []mq.Target
+	connections  map[string]connection // by target name
+	onOtherHosts []mq.Target           // removed from list by onThisHost
 }
 
 // Targets returns the targets that match any of the patterns, or all targets.
@@ -182,7 +183,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 // only returns the set of one target of t, whose connections use state.
 func (t targetSet) only(target mq.Target, state mq.Querier) targetSet {
 	conn := t.connections[target.Name]
-	set := targetSet{[]mq.Target{target}, map[string]connection{target.Name: conn}}
+	set := targetSet{list: []mq.Target{target}, connections: map[string]connection{target.Name: conn}}
 	if conn.reopen != nil {
 		// The new transcript may differ in hasAgentState. If it is unreadable, conn reports
 		// that as a failure to connect.

@@ -22,7 +22,7 @@ type TrendRun struct {
 // Trends returns at most limit runs for each task that is scheduled on a target.
 func (d *Daemon) Trends(ctx context.Context, target *FleetTarget, limit int) ([]Trend, error) {
 	trends := []Trend{}
-	for _, task := range d.Tasks() {
+	for _, task := range d.loaded.Load().fleetTasks {
 		if !slices.ContainsFunc(target.Tasks, func(t FleetTask) bool { return t.Task == task.Name() }) {
 			continue
 		}

@@ -9,9 +9,11 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
@@ -62,6 +64,8 @@ func (h *handler) status(ledgerErr error) agentStatus {
 type fleetData struct {
 	agentStatus
 	Agents []ledger.Agent `json:"agents"`
+	// FailedChannels are the notification channels whose last message was not delivered.
+	FailedChannels []string `json:"failed_channels,omitempty"`
 	service.FleetPage
 	Previous string             `json:"previous,omitempty"` // URLs of the adjacent pages
 	Next     string             `json:"next,omitempty"`
@@ -82,11 +86,17 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
 	defer cancel()
 	agents, agentsErr := h.daemon.Ledger().Agents(ctx)
+	alarms, alarmsErr := h.daemon.Ledger().Alarms(ctx)
 	page, err := h.fleetState.Page(ctx, q)
 	if !page.Loaded && agentsErr == nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = nil // the ledger works, but takes longer to read than one request
 	}
-	data = fleetData{agentStatus: h.status(cmp.Or(err, agentsErr)), Agents: append([]ledger.Agent{}, agents...), FleetPage: page, Query: q}
+	data = fleetData{agentStatus: h.status(cmp.Or(err, agentsErr, alarmsErr)), Agents: append([]ledger.Agent{}, agents...), FleetPage: page, Query: q}
+	for _, alarm := range alarms {
+		if channel, ok := strings.CutPrefix(alarm.Command, notify.AlarmName("")); ok {
+			data.FailedChannels = append(data.FailedChannels, channel)
+		}
+	}
 	if page.Offset > 0 {
 		data.Previous = withParameter(r, "offset", strconv.Itoa(max(page.Offset-q.Limit, 0)))
 	}
@@ -99,6 +109,7 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 type targetData struct {
 	agentStatus
 	*service.FleetTarget
+	Holds []service.Hold `json:"holds"` // only active ones
 }
 
 // target returns the target that the path or the parameter "target" names.
@@ -111,9 +122,10 @@ func (h *handler) target(r *http.Request) (targetData, error) {
 	defer cancel()
 	target, err := h.fleetState.Target(ctx, name)
 	if target == nil {
-		return targetData{}, errorf(http.StatusNotFound, "target %q is not in this agent's configuration, or is on another host", name)
+		return targetData{}, errorf(http.StatusNotFound, "target %q is not in this agent's configuration, or is on another host that does not share the ledger", name)
 	}
-	return targetData{h.status(err), target}, nil
+	holds, holdsErr := h.daemon.ActiveHolds(ctx, name)
+	return targetData{h.status(cmp.Or(err, holdsErr)), target, holds}, nil
 }
 
 type trendsData struct {

@@ -16,9 +16,11 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/builtin"
+	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 )
 
 // site is a daemon that is set up but does not run its schedules. The tests write its runs
@@ -56,12 +58,16 @@ func targetNames(n int) (names []string) {
 }
 
 func withSite(tb testing.TB, targets []string, test func(*site)) {
+	withSiteConfig(tb, "", targets, test)
+}
+
+func withSiteConfig(tb testing.TB, extra string, targets []string, test func(*site)) {
 	s := &site{tb: tb, configDir: tb.TempDir()}
 	var config strings.Builder
 	for _, name := range targets {
 		fmt.Fprintf(&config, "queue_manager %q {\n platform = \"multiplatforms\"\n zone = \"UTC\"\n connection \"local\" {}\n}\n", name)
 	}
-	writeFile(tb, filepath.Join(s.configDir, "site.hcl"), config.String()+sitePolicy)
+	writeFile(tb, filepath.Join(s.configDir, "site.hcl"), extra+config.String()+sitePolicy)
 	svc := service.Service{ConfigPath: s.configDir, StateDir: filepath.Join(tb.TempDir(), "state"), Builtins: builtin.Plugins("test"), Log: slog.New(slog.DiscardHandler)}
 	ctx, cancel := context.WithCancel(tb.Context())
 	defer cancel()
@@ -199,6 +205,47 @@ func TestTrends(t *testing.T) {
 			t.Errorf("got %d bytes of log and %+v, want the values that were confirmed after the apply", *r.LogBytes, r.FleetRun)
 		}
 		s.expect("/targets/QM00000", 200, "Last measured: 3 GiB", "Last measured: 1 GiB", "Last measured: 5 s")
+	})
+}
+
+func TestHolds(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		since := time.Now().Add(-2 * time.Hour)
+		for reason, until := range map[string]time.Time{"case 4711": {}, "expired case": since.Add(time.Hour)} {
+			_, err := s.daemon.Ledger().AddHold(t.Context(), ledger.Hold{Target: "QM00000", Since: since, Until: until, Reason: reason, By: "ops"})
+			s.check(err)
+		}
+		for _, path := range []string{"/targets/QM00000", "/api/v1/targets/QM00000"} {
+			if strings.Contains(s.expect(path, 200, "case 4711"), "expired case") {
+				t.Errorf("%s shows an expired hold", path)
+			}
+		}
+	})
+}
+
+func TestUndeliveredNotifications(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		s.check(s.daemon.Ledger().ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}, {Command: notify.AlarmName("chat")}}))
+		s.expect("/", 200, "cannot be delivered to: chat.")
+		s.expect("/api/v1/fleet", 200, `"failed_channels"`)
+	})
+}
+
+// Only a shared ledger has the runs of a target on another host.
+func TestTargetOnOtherHost(t *testing.T) {
+	host, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const block = "queue_manager %q {\n platform = \"multiplatforms\"\n zone = \"UTC\"\n connection \"local\" { host = %q }\n}\n"
+	targets := fmt.Sprintf(block+block, "NEAR", host, "FAR", "other.invalid")
+	withSiteConfig(t, targets, nil, func(s *site) { s.expect("/targets/FAR", 404) })
+	t.Setenv("MQHK_TEST_LEDGER", pgtest.Start(t).NewSchema(t))
+	withSiteConfig(t, targets+`ledger { url = env("MQHK_TEST_LEDGER") }`+"\n", nil, func(s *site) {
+		s.addRun(failure("FAR", "disk failure"))
+		s.expect("/", 200, "<dd>1 of 2", "disk failure")
+		s.expect("/api/v1/targets/FAR", 200, `"other_host": true`)
+		s.expect("/api/v1/trends?target=FAR", 200, "disk failure")
 	})
 }
 

@@ -42,6 +42,7 @@ const (
 	SegmentOrderUnknown     Code = "segment-order-unknown"
 	ChainBreak              Code = "chain-break"
 	ChainLong               Code = "chain-long"
+	ASPFilling              Code = "asp-filling"
 	NameClash               Code = "name-clash"
 	JournalingStopped       Code = "journaling-stopped"
 	JobWaiting              Code = "job-waits"
@@ -87,6 +88,7 @@ const (
 	CopyDamaged             Code = "copy-damaged"
 	CopyAmbiguous           Code = "copy-ambiguous"
 	GuaranteeViolated       Code = "guarantee-violated"
+	PreviousRunUnfinished   Code = "previous-run-unfinished"
 	OutcomeUnknown          Code = "outcome-unknown"
 	OptInRequired           Code = "opt-in-required"
 	NoTargetMatched         Code = "nothing-matched"
@@ -204,6 +206,8 @@ var generalCatalog = []Entry{
 		"No action needed. If a recovery needs the receiver, the plan reports that and blocks deletion.", ibmiRestorePages},
 	{ChainLong, Warning, "The receiver chain is long, which slows down restart, media recovery and listing.",
 		"Prune more often, or find out why the recovery points do not advance.", ibmiPage},
+	{ASPFilling, Warning, "On IBM i: the auxiliary storage pool (ASP) that holds the journal receivers is filling up.",
+		"Enlarge it, or run mqhk plan --need SIZE to see what can be deleted. If this usage is normal, raise asp_percent.", diskFullPage},
 	{NameClash, Critical, "The system could not attach a new receiver because its name is " +
 		"already in use (CPI70E3). The attached receiver keeps growing.",
 		"Attach a receiver with an unused name: CHGJRN JRN(lib/AMQxJRN) JRNRCV(lib/name).", ibmiPage},
@@ -334,7 +338,7 @@ var generalCatalog = []Entry{
 		"Follow the steps in the message; mqhk history verify repeats the check. A note that is added again " +
 			"without its original --segment or --position keeps too little log.", operatingPage},
 	{ConfigChanged, Critical, "The configuration files changed during a manual run, or the agent could not reload them. The task performs no actions.",
-		"Run mqhk policy validate and correct the errors. The agent then reloads the files; repeat a manual run.", goingLivePage},
+		"Run mqhk policy validate and correct the errors. The agent then reloads the files. The finding remains until the task runs again, on schedule or manually.", goingLivePage},
 	{GuaranteeViolated, Critical, "The check after the run shows that the policy's recovery guarantee is not met.",
 		"Verify the stores (mqhk archive verify) and read the report's outlook for each " +
 			"recovery. Put the target on hold (mqhk hold) until you know the cause.", conceptsPage},
@@ -351,6 +355,8 @@ var generalCatalog = []Entry{
 		"copy is ignored, so the receiver is not deleted on its account.",
 		"Use mqhk archive list to look for copies from another queue manager with the same name, or " +
 			"from before the queue manager was restored to an older state. Give each its own store.", conceptsPage},
+	{PreviousRunUnfinished, Warning, "The previous run of this task did not release its lock: its process was killed, or could not write to the ledger. Deletion is not blocked.",
+		"Find the cause in the log of that process and in the system log.", conceptsPage},
 	{OutcomeUnknown, Warning, "The outcome of an earlier action is unknown. The action is not sent again.",
 		"Check the system manually. mqhk history shows the action and what was observed.", conceptsPage},
 	{OptInRequired, Info, "The plan deletes or migrates z/OS archive logs, and the task has not opted in to that. An apply skips those actions and performs the rest.",
