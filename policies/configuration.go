@@ -18,6 +18,8 @@ type Configuration struct {
 	Plugins  PluginSettings
 	Ledger   Ledger
 	Warnings Diagnostics
+	// OmittedStore is set by [LoadPartial] if Stores may be incomplete, and says why.
+	OmittedStore error
 
 	checks Checks
 }

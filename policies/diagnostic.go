@@ -86,7 +86,8 @@ func (diags *Diagnostics) warn(at Position, summary, format string, args ...any)
 
 // newDiagnostic returns an error with the source line at the given position.
 func newDiagnostic(at Position, summary, detail string) Diagnostic {
-	d := Diagnostic{File: at.File, Line: at.Line, Column: at.Column, Summary: summary, Detail: detail}
+	d := Diagnostic{File: at.File, Line: at.Line, Column: at.Column,
+		Summary: ageSecretKey.ReplaceAllString(summary, hidden), Detail: ageSecretKey.ReplaceAllString(detail, hidden)}
 	d.Source, d.before, d.marked = at.line()
 	return d
 }

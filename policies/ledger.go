@@ -25,7 +25,7 @@ func (r *reader) readLedger(raw *hclsyntax.Block) {
 		r.diags.add(b.at, "duplicate ledger block", "the first is at %s", first)
 		return
 	}
-	b.require("url", `write url = env("MQHK_LEDGER_URL")`)
+	b.require("url", `write url = file("ledger.url")`)
 	r.config.Ledger = Ledger{URL: b.secret("url", false /* allowLiteral */), At: b.at}
 	b.finish()
 }

@@ -3,6 +3,7 @@ package policies
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -56,6 +57,7 @@ type reader struct {
 	// These are the targets and stores whose blocks have no errors, for LoadPartial.
 	validTargets []Target
 	validStores  []Store
+	omittedStore error // see Configuration.OmittedStore
 }
 
 // Load reads the given files, and the *.hcl files directly in the given directories, as
@@ -75,11 +77,17 @@ func Load(checks Checks, paths ...string) (*Configuration, error) {
 // used to decide what to delete.
 func LoadPartial(checks Checks, paths ...string) *Configuration {
 	r := readAll(checks, paths)
-	return &Configuration{
-		checks:  checks,
-		Targets: uniquelyNamed(r.validTargets, func(t Target) string { return t.Name }),
-		Stores:  uniquelyNamed(r.validStores, func(s Store) string { return s.Name }),
+	validStoreCount := len(r.validStores)
+	c := &Configuration{
+		checks:       checks,
+		Targets:      uniquelyNamed(r.validTargets, func(t Target) string { return t.Name }),
+		Stores:       uniquelyNamed(r.validStores, func(s Store) string { return s.Name }),
+		OmittedStore: r.omittedStore,
 	}
+	if c.OmittedStore == nil && len(c.Stores) < validStoreCount {
+		c.OmittedStore = errors.New("two stores have the same name")
+	}
+	return c
 }
 
 // uniquelyNamed returns the items whose names occur only once.
@@ -130,6 +138,8 @@ func readAll(checks Checks, paths []string) *reader {
 		r.checkStores()
 		r.checkMembers()
 		r.warnUnknownTargets()
+	} else if r.omittedStore == nil {
+		r.omittedStore = errors.New("a configuration file that may define a store cannot be read")
 	}
 	return r
 }
@@ -186,6 +196,9 @@ func (r *reader) readFile(s *source) bool {
 			if !s.hasSyntaxError && !hasBackslashError(diags, raw.Range()) && (*r.diags)[firstDiagnostic:].err() == nil {
 				r.validTargets = append(r.validTargets, r.config.Targets[firstTarget:]...)
 				r.validStores = append(r.validStores, r.config.Stores[firstStore:]...)
+			} else if blockType.kind == "store" && r.omittedStore == nil {
+				cause := slices.Concat(diags, (*r.diags)[firstDiagnostic:])
+				r.omittedStore = fmt.Errorf("store %q is invalid: %w", strings.Join(raw.Labels, " "), cause)
 			}
 		}
 	}

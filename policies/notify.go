@@ -216,12 +216,13 @@ func (b *block) secret(name string, allowLiteral bool) Secret {
 	if !b.has(name) {
 		return Secret{}
 	}
-	v := evaluator{source: b.source, allowSecrets: true, skipSecrets: b.skipSecrets, diags: b.diags}.readValue(b.body.Attributes[name].Expr)
+	hint := fmt.Sprintf(`write %s = env("NAME") or %[1]s = file("path")`, name)
+	v := evaluator{source: b.source, allowSecrets: true, skipSecrets: b.skipSecrets, hint: hint, diags: b.diags}.readValue(b.body.Attributes[name].Expr)
 	switch {
 	case v.kind == stringValue && allowLiteral:
 		return Secret{reveal: func() string { return v.text }}
 	case v.kind != secretValue && v.kind != invalidValue:
-		b.diags.add(v.at, "wrong type", `write %s = env("NAME") or %[1]s = file("path")`, name)
+		b.diags.add(v.at, "wrong type", "%s", hint)
 	}
 	return v.secret
 }

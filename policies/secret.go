@@ -1,11 +1,13 @@
 package policies
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 )
@@ -56,10 +58,20 @@ var secretFunctions = []string{"env", "file"}
 // private key.
 const maxSecretSize = 64 << 10
 
+// An argument of env or file that cannot be read is quoted only if it has the usual form,
+// because it may be the secret itself.
+var (
+	usualVariableName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,14}(_[A-Z0-9]{1,15})*$`)
+	usualFileName     = regexp.MustCompile(`^([A-Za-z]:)?[\w./\\ -]*\.[a-z]{1,8}$`)
+)
+
 // readEnv reads a secret from an environment variable. An empty value is an error, since
 // it usually means a forgotten export.
 func readEnv(name string) (Secret, error) {
 	value := os.Getenv(name)
+	if value == "" && !usualVariableName.MatchString(name) {
+		return Secret{}, errors.New("the environment variable is not set or empty; env takes the name of a variable, not the secret")
+	}
 	if value == "" {
 		return Secret{}, fmt.Errorf("environment variable %q is not set or empty", name)
 	}
@@ -75,6 +87,8 @@ func readSecretFile(dir, path string) (secret Secret, worldReadable bool, err er
 	}
 	info, err := os.Stat(full)
 	switch {
+	case err != nil && !usualFileName.MatchString(path):
+		return Secret{}, false, fmt.Errorf("secret file: %w; file takes the path of a file, not the secret", errors.Unwrap(err))
 	case err != nil:
 		return Secret{}, false, fmt.Errorf("secret file: %w", err)
 	case !info.Mode().IsRegular():

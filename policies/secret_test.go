@@ -130,3 +130,37 @@ func TestChannelWithoutSecrets(t *testing.T) {
 		t.Errorf("targets are %q", got)
 	}
 }
+
+// A secret that is written in the wrong place or with the wrong syntax is not echoed.
+func TestDiagnosticHidesMisplacedSecret(t *testing.T) {
+	const ageKey = "AGE-SECRET-KEY-1HUNTER2"
+	for _, text := range []string{
+		"store \"s\" {\n identity = \"hunter2\" x\n}",
+		`store "s" { identity = file("` + ageKey + `") }`,
+		`store "s" { identity = env("` + ageKey + `") }`,
+		`store "s" { kind = "` + ageKey + `" }`,
+		`store "s" { secret_key = hunter2 }`,
+		`store "s" { login = env("wJal/hunter2+K7") }`,
+		`store "s" { login = env("AKIAHUNTER2EXAMPLE00") }`,
+		`store "s" { login = file("wJal/hunter2") }`,
+		`ledger { url = hunter2 }`,
+		`ledger { url = "host=db password=hunter2" }`,
+		`ledger { url = file("postgres://u:hunter2@db.example.com") }`,
+		ageKey,
+	} {
+		path := filepath.Join(t.TempDir(), "p.hcl")
+		if err := os.WriteFile(path, []byte(text+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, err := Load(Checks{}, path)
+		diags, ok := errors.AsType[Diagnostics](err)
+		if !ok {
+			t.Fatalf("%s: got %v, want diagnostics", text, err)
+		}
+		for _, d := range diags {
+			if shown := d.render(false) + d.marked; strings.Contains(strings.ToLower(shown), "hunter2") {
+				t.Errorf("secret leaked:\n%s", shown)
+			}
+		}
+	}
+}

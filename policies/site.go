@@ -254,7 +254,8 @@ func (r *reader) checkSettings(s Settings, kind string, at Position, blockType s
 	}
 	_, problems := decodeSettings(s, fields)
 	*r.diags = append(*r.diags, problems...)
-	return len(problems) == 0
+	// The error of an invalid value, such as an unreadable secret, was reported earlier.
+	return len(problems) == 0 && !slices.ContainsFunc(s.arguments, func(a setting) bool { return a.value.kind == invalidValue })
 }
 
 // PluginSettings holds the directory of third-party plugins and the resource limits for

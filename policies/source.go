@@ -104,14 +104,18 @@ func (p Position) String() string {
 	return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
 }
 
-// secretLike matches a line that sets an argument whose value must be hidden in messages,
-// in case a password was written into the file. For the line `db_password = "x"`, the
-// first group is `db_password = `.
-var secretLike = regexp.MustCompile(`(?i)^(\s*[\w-]*(?:pass|pwd|secret|token|credential|key)[\w-]*\s*=\s*)\S.*$`)
+// hidden replaces text in a diagnostic that may be a secret.
+const hidden = "(hidden)"
 
-// urlWithUser matches a line with a URL that may contain a password. The first group is the
-// text before the URL.
-var urlWithUser = regexp.MustCompile(`^(.*?)"?\w+://.*@.*$`)
+// secretLike matches a line that may contain a secret that was written into the file: the
+// value of an argument with a name such as db_password, a call of env or file, a URL with
+// a user, or an age key. The two groups together are the text before it.
+var secretLike = regexp.MustCompile(`(?i)^(.*?)(?:` +
+	`((?:^|\{)\s*[\w-]*(?:pass|pwd|secret|token|credential|key|identity|url)[\w-]*\s*[=:]\s*)\S|` +
+	`\b(?:env|file)\(|"?\w+://.*@|"?AGE-SECRET-KEY-)`)
+
+// ageSecretKey matches an age key in a message, which may quote any value.
+var ageSecretKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-[\w-]+`)
 
 // line returns the source line at p, the text of that line before p, and the text that p
 // covers on that line. The value of an argument that looks like a secret is hidden.
@@ -127,14 +131,13 @@ func (p Position) line() (line, before, marked string) {
 	}
 	line = string(text[start:end])
 	before, marked = string(text[start:p.from]), string(text[p.from:min(p.to, end)])
-	match := secretLike.FindStringSubmatch(line)
-	if match == nil {
-		match = urlWithUser.FindStringSubmatch(line)
-	}
-	if match != nil {
-		line = match[1] + "(hidden)"
-		if len(before) >= len(match[1]) {
-			before, marked = match[1], "(hidden)"
+	if match := secretLike.FindStringSubmatch(line); match != nil {
+		shown := match[1] + match[2]
+		line = shown + hidden
+		if len(before) >= len(shown) {
+			before, marked = shown, hidden
+		} else if len(before)+len(marked) > len(shown) {
+			marked = line[len(before):]
 		}
 	}
 	return line, before, marked

@@ -163,7 +163,7 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 	// "Notify" is package recovery's word for marking as archived. AllowNotify checks that
 	// every policy permits it and that the segment has not changed since planning.
 	if err := a.guard.segmentGuard().AllowNotify(action.Segment, action.Fingerprint); err != nil {
-		return skippedResult(stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err))
+		return skippedResult(a.guard.refusal(err))
 	}
 	// The copy is read again, unless that was done recently. If it is bad, that only
 	// matters if the queue manager still waits for the segment.

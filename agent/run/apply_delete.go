@@ -9,7 +9,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -230,7 +229,7 @@ func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action,
 		return limit, nil
 	}
 	if err := a.guard.checkAction(action); err != nil {
-		return "", stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err)
+		return "", a.guard.refusal(err)
 	}
 	if err := a.checkLease(ctx); err != nil {
 		return "", err

@@ -209,6 +209,19 @@ func (g *deletionGuard) checkAction(a plugins.Action) error {
 	return g.withPolicyName(a, g.segmentGuard().Allow(a.Segment, a.Fingerprint))
 }
 
+// refusal returns the error that ends a run when the guard refuses an action. If a store
+// has become unreadable since planning, that is the cause, and not a faulty plan.
+func (g *deletionGuard) refusal(err error) *StopError {
+	for _, inv := range g.snapshot.Inventories {
+		for _, f := range inv.Findings {
+			if f.Code == finding.StoreUnreadable {
+				return stopErrorf(f.Code, "%s", f.Text)
+			}
+		}
+	}
+	return stopErrorf(finding.GuardRefused, "%s: %v", g.target.Name, err)
+}
+
 // withPolicyName prefixes a refusal with the name of the policy that retains the segment.
 // It finds that policy by checking each constraint alone until one refuses for the same
 // reason. If none does, or if err is nil or not a refusal, it returns err unchanged.
@@ -290,7 +303,7 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 	if refusalCount == 0 {
 		return cmp.Or(g.checkOrder(plan), g.checkDualLog(plan))
 	}
-	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refusalCount, g.target.Platform.CountSegments(removalCount), firstErr)
+	return g.refusal(fmt.Errorf("%d of %s that the plan would remove must be retained: %w", refusalCount, g.target.Platform.CountSegments(removalCount), firstErr))
 }
 
 // checkMarkArchived returns an error unless a segment may be marked as archived, which

@@ -435,3 +435,16 @@ func findCopyFile(t *testing.T, storeDir, name string) string {
 	}
 	return found
 }
+
+// A store that fails after planning is reported as the cause, and not as a faulty plan.
+func TestStoreFailsDuringApply(t *testing.T) {
+	fixture, _, storeDir := newStoreOnlyFixture(t)
+	fixture.runCommands(changeReceiver)
+	fixture.spyOnWriter().opened = func() {
+		fixture.must(os.WriteFile(filepath.Join(storeDir, "ORDERS.qm", "QMORDERS.AMQA000777.20200101000000.F2AD45EC8F977025.json"), []byte("{"), 0o600))
+	}
+	target := fixture.run(connect.Apply, "aggressive").Targets[0]
+	if !hasFinding(target, finding.StoreUnreadable) || hasFinding(target, finding.GuardRefused) {
+		t.Errorf("findings %v, want StoreUnreadable instead of GuardRefused", target.Findings)
+	}
+}

@@ -26,7 +26,7 @@ type CopyFilter struct {
 // CopyList is a list of copies, oldest first.
 type CopyList struct {
 	Copies   []Copy   `json:"copies"`
-	Problems []string `json:"problems"` // missing stores and unreadable manifests
+	Problems []string `json:"problems"` // missing stores or copies, and unreadable manifests
 
 	// Damaged and Incomplete are set by VerifyCopies. Damaged means that there are
 	// problems or a copy differs from its manifest. Incomplete means that a copy
@@ -37,20 +37,21 @@ type CopyList struct {
 
 // Copy describes the copy of a segment in a store.
 type Copy struct {
-	Store        string `json:"store"`
-	QueueManager string `json:"queue_manager"`
-	Library      string `json:"library,omitempty"`
-	Segment      string `json:"segment"`
-	Opened       string `json:"opened,omitempty"`      // attach time of a journal receiver, on the target's clock
-	Closed       string `json:"closed,omitempty"`      // detach time of a journal receiver
-	Incarnation  string `json:"incarnation,omitempty"` // distinguishes the logs of a queue manager that was re-created
-	Made         string `json:"made"`                  // when the copy was made, on the clock of the machine that made it
-	First        string `json:"first,omitempty"`       // first log entry in the segment
-	Last         string `json:"last,omitempty"`        // last log entry in the segment
-	Bytes        int64  `json:"bytes"`
-	SHA256       string `json:"sha256"`
-	Verified     bool   `json:"verified"`
-	Problem      string `json:"problem,omitempty"`
+	Store        string   `json:"store"`
+	QueueManager string   `json:"queue_manager"`
+	Library      string   `json:"library,omitempty"`
+	Segment      string   `json:"segment"`
+	Opened       string   `json:"opened,omitempty"`      // attach time of a journal receiver, on the target's clock
+	Closed       string   `json:"closed,omitempty"`      // detach time of a journal receiver
+	Incarnation  string   `json:"incarnation,omitempty"` // distinguishes the logs of a queue manager that was re-created
+	Made         string   `json:"made"`                  // when the copy was made, on the clock of the machine that made it
+	First        string   `json:"first,omitempty"`       // first log entry in the segment
+	Last         string   `json:"last,omitempty"`        // last log entry in the segment
+	Bytes        int64    `json:"bytes"`
+	SHA256       string   `json:"sha256"`
+	Verified     bool     `json:"verified"`
+	Problem      string   `json:"problem,omitempty"`
+	Recipients   []string `json:"recipients,omitempty"` // public keys to which the copy is encrypted
 }
 
 // ListCopies lists copies with the result of their last verification.
@@ -146,6 +147,7 @@ func (e storeEntry) toCopy(problem error) Copy {
 		Store: e.catalog.Name(), QueueManager: manifest.QueueManager, Library: manifest.Library, Segment: manifest.Segment,
 		Opened: manifest.Opened, Closed: manifest.Closed, Incarnation: manifest.Incarnation, Made: manifest.Created.Format(time.RFC3339),
 		First: manifest.First, Last: manifest.Last, Bytes: manifest.Bytes, SHA256: manifest.SHA256, Verified: problem == nil,
+		Recipients: manifest.Recipients,
 	}
 	if problem != nil {
 		c.Problem = problem.Error()
@@ -186,7 +188,8 @@ func (c *storeContents) newCopyList() CopyList {
 // A store whose directory does not exist is a problem if the ledger shows that the store
 // has been used, because its copies are then lost. If mustExist is set, it is also a
 // problem if there is no ledger or the filter names the store, and otherwise a warning:
-// the first copy creates the directory, so a new installation has none.
+// the first copy creates the directory, so a new installation has none. With mustExist, a
+// needed copy that no store has is a problem too.
 func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist bool) (storeContents, error) {
 	contents := storeContents{targets: []string{anyTarget}}
 	config, err := s.LoadConfig()
@@ -233,6 +236,9 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 		return nil
 	}
 	err = s.listCopies(ctx, &contents, state, storeNames, checkExists)
+	if err == nil && mustExist {
+		contents.addMissingCopies(ctx, state, storeNames)
+	}
 	return contents, err
 }
 

@@ -3,6 +3,7 @@ package service
 import (
 	"log/slog"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -89,7 +90,7 @@ func TestStoreEntryToCopy(t *testing.T) {
 		Store: "vault", QueueManager: "QM1", Segment: "AMQA000001", Opened: opened, Closed: opened,
 		Incarnation: "qmid=1", Made: "1970-01-01T00:01:00Z", Verified: true,
 	}
-	if got := entry.toCopy(nil); got != want {
+	if got := entry.toCopy(nil); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

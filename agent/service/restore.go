@@ -81,6 +81,7 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 // fails too, the restore runs without a ledger.
 func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (restore.Options, error) {
 	options := restore.Options{Needed: request.Needed || request.For != "", For: recovery.ParseRangeKind(request.For), Store: request.Store}
+	options.OmittedStore = s.config.OmittedStore
 	var err error
 	if options.Target, err = s.targets.single(request.Target); err != nil {
 		return options, err
@@ -89,6 +90,9 @@ func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (r
 		return options, invalidErrorf("%s is a recorded transcript and cannot be restored to", options.Target)
 	}
 	if err := s.checkStoreName(request.Store); err != nil {
+		if options.OmittedStore != nil {
+			err = invalidErrorf("--store %q cannot be used: %v", request.Store, options.OmittedStore)
+		}
 		return options, err
 	}
 	for _, text := range request.Segments {

@@ -56,7 +56,7 @@ func storeSchemas() map[string]schema.Schema {
 			{Name: "ca_file", Kind: schema.String, Doc: "PEM file with the certificates to trust, relative to the configuration file (default those of the system)."},
 			{Name: "allow_http", Kind: schema.Bool, Doc: "Allow an `http://` endpoint, whose traffic others can read and modify."},
 			{Name: "timeout", Kind: schema.Duration, Default: s3store.DefaultTimeout, Min: int64(time.Second), Max: int64(time.Hour),
-				Doc: "Time without progress after which a request fails. A request is tried up to three times."},
+				Doc: "Time without progress after which a request fails. A request is tried up to three times, but a server that does not respond to a read is not contacted for 30 seconds."},
 			compressByDefault, localRate, library, identity, recipients,
 		}},
 		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compressByDefault, localRate, library, identity, recipients}},

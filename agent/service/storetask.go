@@ -116,6 +116,7 @@ func (r *storeRun) verify(ctx context.Context) error {
 	if err := r.listCopies(ctx, &contents, r.state, names, nil); err != nil {
 		return err
 	}
+	contents.addMissingCopies(ctx, r.state, names)
 	list, err := r.verifyContents(ctx, &contents)
 	if err != nil {
 		return err

@@ -79,8 +79,11 @@ func (k *Keys) check(m Manifest) error {
 	if k != nil && slices.ContainsFunc(k.identityKeys, isRecipient) {
 		return nil
 	}
-	// The precision shortens post-quantum keys, which have about 2,000 characters.
-	return fmt.Errorf(`%w: add the secret key of %.62s to "identity" in the store block`, ErrNoKey, m.Recipients[0])
+	names := make([]string, len(m.Recipients))
+	for i, key := range m.Recipients {
+		names[i] = fmt.Sprintf("%.62s", key) // post-quantum keys have about 2,000 characters
+	}
+	return fmt.Errorf(`%w: add the secret key of %s to "identity" in the store block`, ErrNoKey, strings.Join(names, " or "))
 }
 
 // encrypt encrypts the data that write produces to dst.

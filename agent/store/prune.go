@@ -76,15 +76,18 @@ func decidePrune(entry Entry, end EndFunc, required []recovery.RequiredRange) Pr
 	case oldest < 0:
 		decision.Reason = "the log range required for recovery is unknown"
 	case position >= required[oldest].From:
-		decision.Reason = "it is required for " + describeRange(required[oldest])
+		decision.Reason = "required for " + describeRange(required[oldest])
 	default:
-		decision.Eligible, decision.Reason = true, "it precedes the oldest required range: "+describeRange(required[oldest])
+		decision.Eligible, decision.Reason = true, "older than the log required for "+describeRange(required[oldest])
 	}
 	return decision
 }
 
 func describeRange(r recovery.RequiredRange) string {
 	text := r.Kind.String()
+	if r.Kind == recovery.Hold {
+		text = "a hold"
+	}
 	if r.Name != "" {
 		text += " from " + r.Name
 	}

@@ -123,8 +123,8 @@ func TestPlanPruneReasons(t *testing.T) {
 	}
 	want := []string{
 		"it is not verified and is kept for inspection: the copy is damaged",
-		"it precedes the oldest required range: data-backup from S0000012.LOG (note 17)",
-		"it is required for data-backup from S0000012.LOG (note 17)",
+		"older than the log required for data-backup from S0000012.LOG (note 17)",
+		"required for data-backup from S0000012.LOG (note 17)",
 		"its position in the log is unknown",
 	}
 	for i, decision := range PlanPrune(entries, positionOf, required...) {

@@ -154,16 +154,23 @@ func (r *Repository) CheckExists(ctx context.Context, queueManager string) error
 func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {
 	return func(yield func(recovery.Copy, error) bool) {
 		var keyErr error
+		withoutKey := 0
 		for entry, err := range r.Entries(ctx, queueManager) {
-			if keyErr == nil && errors.Is(entry.Problem, ErrNoKey) {
-				keyErr = fmt.Errorf("store %s: %s: %w", r.name, entry.Copy.Segment, entry.Problem)
+			if errors.Is(entry.Problem, ErrNoKey) {
+				withoutKey++
+				if keyErr == nil {
+					keyErr = fmt.Errorf("%s: %w", entry.Copy.Segment, entry.Problem)
+				}
 			}
 			if !yield(entry.Copy, err) {
 				return
 			}
 		}
+		if withoutKey > 1 {
+			keyErr = fmt.Errorf("%d copies need a missing key, for example %w", withoutKey, keyErr)
+		}
 		if keyErr != nil {
-			yield(recovery.Copy{}, keyErr)
+			yield(recovery.Copy{}, fmt.Errorf("store %s: %w", r.name, keyErr))
 		}
 	}
 }
@@ -229,7 +236,8 @@ func (r *Repository) readEntry(ctx context.Context, files index, name string) (E
 		problem = backend.stat(ctx, files, m)
 	}
 	if problem == nil && m.Damage != nil {
-		problem = fmt.Errorf("%w: detected %s: %s", ErrDamaged, m.Damage.Detected.Format(time.RFC3339), m.Damage.Reason)
+		reason := strings.Replace(m.Damage.Reason, ErrDamaged.Error()+": ", "", 1)
+		problem = fmt.Errorf("%w: detected %s: %s", ErrDamaged, m.Damage.Detected.Format(time.RFC3339), reason)
 	}
 	return Entry{m, m.toCopy(r.name, problem == nil), problem}, nil
 }

@@ -309,7 +309,8 @@ var generalCatalog = []Entry{
 			"Multiplatforms: use kind directory, on a different file system from the log, inaccessible to " +
 			"other users. On IBM i: use kind savf, or another kind with a library for save files.", policiesPage},
 	{StoreUnreadable, Critical, "A store is missing, unreachable or accessible to other users, or has a damaged manifest or a copy whose key is not configured. Its contents are unknown, so deletion is blocked.",
-		"Unreachable S3 store or missing key: correct the setting that the message names. Missing store: mount it or correct its path; if its copies are permanently lost, create the named directory with mode 0700. Accessible store: find out who could write to it, then chmod 700 it. Damaged manifest: mqhk archive verify names it; restore it from a backup, or move it away with its copy.", policiesPage},
+		"Correct the cause that the message names. Mount a missing store; create its directory with mode 0700 only if the copies are permanently lost. " +
+			"For other causes, see \"If a store cannot be read\" in docs/stores.md.", policiesPage},
 	{StoreSameFilesystem, Warning, "The store has same_filesystem = true, so it could be lost together with the log that it protects.",
 		"Move the store to another disk, or preferably another machine. The setting is fine for a rehearsal.", policiesPage},
 	{GuardRefused, Critical, "The deletion guard, which observes the target independently, " +

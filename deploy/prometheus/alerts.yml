@@ -1,5 +1,5 @@
 # Alert rules for mqhk; see docs/monitoring.md. They work for /metrics and for
-# --metrics-file, and do not depend on a job name.
+# --metrics-file, and only MqhkScrapeFailed depends on a job name.
 #
 # The rules keep the instance label, because queue managers on different hosts may have
 # the same name. Agents that share a ledger each raise the alerts for its targets: group
@@ -14,6 +14,16 @@ groups:
         annotations:
           summary: The mqhk agent on {{ $labels.instance }} has produced no metrics for 5 minutes.
           description: Run "mqhk status" on that host, and read the agent's log.
+
+      # MqhkAgentDown ends after seven days for an agent that is scraped over HTTP. This
+      # rule does not end. It needs a scrape job whose name contains "mqhk".
+      - alert: MqhkScrapeFailed
+        expr: up{job=~".*mqhk.*"} == 0
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus cannot scrape the mqhk agent on {{ $labels.instance }}.
+          description: Run "mqhk status" on that host, and check the agent's --listen.
 
       - alert: MqhkMetricsAbsent
         expr: absent(mqhk_build_info)

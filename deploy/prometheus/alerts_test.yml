@@ -20,6 +20,19 @@ tests:
           - {labels: '{alertname="MqhkAgentDown", instance="file"}', value: 1}
           - {labels: '{alertname="MqhkMetricsAbsent"}', value: 1}
 
+  - name: an agent that was never scraped, while another reports
+    interval: 1m
+    input_series:
+      - {series: 'mqhk_build_info{instance="healthy"}', values: 1x70}
+      - {series: 'up{job="mqhk", instance="healthy"}', values: 1x70}
+      - {series: 'up{job="mqhk", instance="down"}', values: 0x70}
+      - {series: 'up{job="other", instance="unrelated"}', values: 0x70}
+    promql_expr_test:
+      - eval_time: 70m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="MqhkScrapeFailed", instance="down"}', value: 1}
+
   - name: agent problems
     interval: 1m
     input_series:

@@ -80,8 +80,9 @@ func (a *app) archiveVerifyCommand() *cobra.Command {
 results. A copy that does not match is marked as damaged. It no longer counts as
 a copy until it passes a later verification or the segment is saved again.
 
-The exit status is 3 if a copy is damaged or a store is missing. "mqhk status"
-then reports a failure until a later verification succeeds.
+The exit status is 3 if a copy is damaged, a store is missing, or no store has a
+copy that a recovery needs according to the last run. "mqhk status" then reports
+a failure until a later verification succeeds.
 
 A store's directory is created with its first copy. If the ledger records no copy
 in a store, a missing directory is only a warning, unless --store names the store.`,
@@ -212,8 +213,8 @@ copy is eligible for deletion if it is older than all of the following:
 Retention is counted from the oldest of these, not from today. If any of them
 is unknown, no copy is deleted.
 
-Without --apply this is a dry run. Only copies in directories managed by mqhk
-are deleted; an external archive must expire its own copies.`,
+Without --apply this is a dry run. Copies are deleted from stores of kind
+directory, savf and s3; any other archive must expire its own copies.`,
 		Example: `  mqhk archive prune QM1
   mqhk archive prune QM1 --store vault --apply`,
 		Args: cobra.ExactArgs(1),

@@ -171,7 +171,6 @@ var (
 //	# ...          the example is a fragment, and only its syntax is checked
 //	# ERROR: text  loading must fail with an error that contains text
 func TestDocumentedConfigurationsAreValid(t *testing.T) {
-	t.Setenv("MQHK_LEDGER_URL", "postgres://db.example.com/mqhk")
 	checks := newTestApp().Service().Checks()
 	complete := 0
 	for page, text := range readDocs(t) {
@@ -200,6 +199,9 @@ func checkConfigurationExample(t *testing.T, checks policies.Checks, example str
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "example.hcl")
 	if err := os.WriteFile(path, []byte(example), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(filepath.Dir(path), "ledger.url"), []byte("postgres://db.example.com/mqhk"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	config, err := policies.Load(checks, path)

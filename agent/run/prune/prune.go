@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -221,6 +222,12 @@ func (p *pruner) addActions(decisions []store.PruneDecision) {
 // copyName describes a copy by its segment, store and checksum.
 func copyName(c recovery.Copy) string {
 	return fmt.Sprintf("%s in store %s, SHA-256 %s", c.Segment, c.Store, c.SHA256)
+}
+
+// SegmentOf returns the segment whose copy an action of a prune deletes.
+func SegmentOf(action record.Action) string {
+	segment, _, _ := strings.Cut(action.Object, " in store ")
+	return segment
 }
 
 // finishRecord stores the outcome of each deletion, and of the whole prune, in rec.

@@ -112,3 +112,31 @@ func (r *restorer) checkStoresExist(ctx context.Context) error {
 	}
 	return nil
 }
+
+// notSearched returns why a store that may have the target's copies is not searched, or
+// nil. An operator who is told that no copy exists may give up the data.
+func (r *restorer) notSearched() error {
+	if r.OmittedStore != nil {
+		return fmt.Errorf("not all stores were searched: %w", r.OmittedStore)
+	}
+	if len(r.Backends) == 0 {
+		return errors.New("no store is configured; if there should be one, check --config")
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Backends)) {
+		if _, ok := r.Backends[name].(store.Catalog); !ok {
+			return fmt.Errorf("store %q was not searched, because it is external; look in your own backups", name)
+		}
+		if r.Store != "" && r.Store != name {
+			return fmt.Errorf("store %q was not searched; omit --store", name)
+		}
+	}
+	return nil
+}
+
+// withCause appends cause to err, unless it is nil.
+func withCause(err, cause error) error {
+	if cause == nil {
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, cause.Error())
+}

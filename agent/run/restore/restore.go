@@ -49,6 +49,8 @@ type Options struct {
 	For recovery.RangeKind
 	// Store limits the restore to one store. If it is empty, all stores are used.
 	Store string
+	// OmittedStore, if set, says why Backends may lack a configured store.
+	OmittedStore error
 	// Until is when the hold on the restored segments expires. A successful start of the
 	// queue manager lifts the hold earlier. The default is DefaultHoldDuration from now,
 	// by the target's clock.
@@ -165,7 +167,9 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	}
 	wanted, err := selectByName(restorable, r.Segments)
 	storeErr := cmp.Or(r.checkStoresExist(ctx), listErr)
+	notSearched := r.notSearched()
 	if errors.Is(err, ErrNoCopy) {
+		err = withCause(err, notSearched)
 		// A missing or unreadable store explains a missing copy, so report that instead.
 		err = cmp.Or(storeErr, err)
 	}
@@ -173,18 +177,23 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, nil, nil, err
 	}
 	results := rangeGaps(restorable, snap, r.Segments)
+	for i := range results {
+		if cause := cmp.Or(storeErr, notSearched); cause != nil {
+			results[i].Evidence = "a segment between these two is not on the system; " + cause.Error()
+		}
+	}
 	if !r.Needed {
 		return snap, wanted, results, nil
 	}
 	if !r.hasRecoveryPoints(snap) {
-		return snap, nil, nil, cmp.Or(storeErr, fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown))
+		return snap, nil, nil, cmp.Or(storeErr, withCause(fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown), notSearched))
 	}
 	required, unavailable := selectRequired(restorable, snap, r.For)
 	for _, gap := range unavailable {
 		result := gap.result()
 		result.Evidence += gap.otherLogHint(storedOfAllLogs)
-		if storeErr != nil {
-			result.Evidence = "required but not on the system; " + storeErr.Error()
+		if cause := cmp.Or(storeErr, notSearched); cause != nil {
+			result.Evidence = "required but not on the system; " + cause.Error()
 		}
 		results = append(results, result)
 	}
@@ -398,7 +407,7 @@ func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c rec
 	if damaged {
 		// Verify marks the copy as damaged in its store.
 		if verifyErr := backend.Verify(ctx, c); verifyErr != nil {
-			r.warnings.Add("the copy is damaged", verifyErr, "store", c.Store, "segment", c.Segment.String())
+			r.warnings.Add("verification failed", verifyErr, "store", c.Store, "segment", c.Segment.String())
 		}
 	}
 	return damaged || reader.err != nil, err

@@ -16,6 +16,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -41,11 +42,12 @@ type Config struct {
 }
 
 // DefaultTimeout is the default time after which a stalled connection fails.
-const DefaultTimeout = time.Minute
+const DefaultTimeout = 20 * time.Second
 
 const (
-	maxAttempts = 3               // per request
-	roleTimeout = 5 * time.Second // for the instance metadata service, which most machines lack
+	maxAttempts    = 3                // per request
+	outageDuration = 30 * time.Second // see outageTransport
+	roleTimeout    = 5 * time.Second  // for the instance metadata service, which most machines lack
 )
 
 // Store is a store in a bucket.
@@ -106,7 +108,8 @@ func NewBucket(config Config) (store.Bucket, error) {
 		return nil, err
 	}
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
-		Creds: newCredentials(config), Secure: endpoint.Scheme == "https", Region: config.Region, Transport: transport, MaxRetries: maxAttempts,
+		Creds: newCredentials(config), Secure: endpoint.Scheme == "https", Region: config.Region, Transport: &outageTransport{next: transport},
+		MaxRetries: maxAttempts,
 	})
 	if err != nil {
 		return nil, fmt.Errorf(`"endpoint" is invalid: %w`, err)
@@ -165,6 +168,27 @@ func newTransport(config Config) (*http.Transport, error) {
 			return timeoutConn{conn, config.Timeout}, nil
 		},
 	}, nil
+}
+
+// outageTransport fails all requests for outageDuration after a GET has timed out without a
+// response. A run lists the bucket several times, and would wait for each attempt.
+type outageTransport struct {
+	next  http.RoundTripper
+	until atomic.Pointer[time.Time]
+}
+
+func (t *outageTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if until := t.until.Load(); until != nil && time.Now().Before(*until) {
+		if request.Body != nil {
+			_ = request.Body.Close() // required of a RoundTripper
+		}
+		return nil, os.ErrDeadlineExceeded
+	}
+	response, err := t.next.RoundTrip(request)
+	if netErr, ok := errors.AsType[net.Error](err); ok && netErr.Timeout() && request.Method == http.MethodGet && request.Context().Err() == nil {
+		t.until.Store(new(time.Now().Add(outageDuration)))
+	}
+	return response, err
 }
 
 // timeoutConn fails if no data moves in either direction. A write also extends the read

@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -367,5 +368,24 @@ func TestCredentialsFromEnvironment(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", s3test.SecretKey)
 	if err := newStore(t, config).Ping(t.Context()); err != nil {
 		t.Error(err)
+	}
+}
+
+// A server that never responds costs one timeout, not one for each request and attempt.
+func TestUnresponsiveServer(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		<-r.Context().Done()
+	}))
+	defer server.Close()
+	s := newStore(t, Config{
+		Endpoint: server.URL, AllowHTTP: true, Bucket: "bucket", Region: "local", AccessKey: "a", SecretKey: "b", Timeout: 200 * time.Millisecond,
+	})
+	for range 2 {
+		assertOneLine(t, s.Ping(t.Context()), `"timeout"`)
+	}
+	if n := requests.Load(); n > 1 {
+		t.Errorf("the server received %d requests, want at most 1", n)
 	}
 }
