@@ -108,11 +108,12 @@ func (p Position) String() string {
 const hidden = "(hidden)"
 
 // secretLike matches a line that may contain a secret that was written into the file: the
-// value of an argument with a name such as db_password, a call of env or file, a URL with
-// a user, or an age key. The two groups together are the text before it.
+// value of an argument with a name such as db_password, a call of env or file, a URL (which
+// may contain a password or token), or an age key. The two groups together are the text
+// before it.
 var secretLike = regexp.MustCompile(`(?i)^(.*?)(?:` +
 	`((?:^|\{)\s*[\w-]*(?:pass|pwd|secret|token|credential|key|identity|url)[\w-]*\s*[=:]\s*)\S|` +
-	`\b(?:env|file)\(|"?\w+://.*@|"?AGE-SECRET-KEY-)`)
+	`\b(?:env|file)\(|"?\w+://|"?AGE-SECRET-KEY-)`)
 
 // ageSecretKey matches an age key in a message, which may quote any value.
 var ageSecretKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-[\w-]+`)
