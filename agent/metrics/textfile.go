@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -32,12 +31,12 @@ func StartFile(source Source, path string, log *slog.Logger) (stop func(), err e
 		}
 		return nil, fmt.Errorf("cannot write the file: %w; name a file in an existing directory that the agent's user may write to", err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
 	var loop sync.WaitGroup
 	loop.Go(func() {
 		for failing, stopped := false, false; !stopped; {
 			select {
-			case <-ctx.Done():
+			case <-done:
 				stopped = true
 			case <-time.After(fileInterval):
 			}
@@ -49,7 +48,7 @@ func StartFile(source Source, path string, log *slog.Logger) (stop func(), err e
 		}
 	})
 	return func() {
-		cancel()
+		close(done)
 		loop.Wait()
 	}, nil
 }

@@ -322,7 +322,7 @@ func TestSummary(t *testing.T) {
 		in.expect(t, time.Hour)
 		d.stop()
 		time.Sleep(48 * time.Hour)
-		d = startDaemon(t, l, in, channel)
+		startDaemon(t, l, in, channel)
 		wantText(t, in.expect(t, time.Hour, "summary: 1 failed, 1 critical, 2 not run, 2 warnings").Text,
 			"From 2000-01-02 07:30 CET to 2000-01-03 07:30 CET: 0 runs", "on QM1\n  The last scheduled run was missed")
 

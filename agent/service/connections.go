@@ -83,8 +83,8 @@ func (s *Service) newConnection(target mq.Target, block *policies.Connection, es
 	case simKind:
 		return estateConnection(estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
 	case localKind:
-		if err := checkTargetHost(target, settings.String("host")); err != nil {
-			return connection{dialer: otherHostDialer{err}, otherHost: err}, nil
+		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
+			return connection{dialer: otherHostDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it if the target is used
 		}
 		return connection{dialer: drivers.DialHost(local.New(local.Settings{
 			Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),

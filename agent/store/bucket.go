@@ -181,7 +181,7 @@ func (b *bucketStorage) checkExists(ctx context.Context, dir string) error {
 	prefix := strings.TrimPrefix(dir+"/", "/")
 	for object, err := range b.bucket.List(ctx, prefix) {
 		if err != nil || dir != "" || isQueueManagerDir(path.Base(object.Key)) {
-			return nil //nolint:nilerr // see storage.checkExists
+			return nil // see storage.checkExists
 		}
 	}
 	return fmt.Errorf(`%w or unused: %s%s has no objects of mqhk; check "bucket" and "prefix" in the store block`, ErrMissing, b.bucket.Location(), prefix)

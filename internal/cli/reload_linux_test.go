@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -44,7 +43,7 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 	a := newTestApp()
 	a.ConfigPath, a.StateDir = f.path("mqhk.d"), f.path("state")
 	whilePlanning := func() {}
-	a.Log = slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, attr slog.Attr) slog.Attr {
+	a.Log = slog.New(slog.NewTextHandler(new(strings.Builder), &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, attr slog.Attr) slog.Attr {
 		if attr.Equal(slog.String(slog.MessageKey, "planning")) {
 			whilePlanning()
 		}

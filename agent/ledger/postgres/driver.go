@@ -87,7 +87,7 @@ func (c conn) QueryContext(ctx context.Context, query string, args []driver.Name
 	limited, cancel := context.WithCancel(ctx)
 	r := &rows{outages: c.outages, ctx: ctx, cancel: cancel, timer: time.AfterFunc(responseTimeout, cancel)}
 	var err error
-	if r.Rows, err = c.Conn.QueryContext(limited, rebind(query), args); err != nil {
+	if r.Rows, err = c.Conn.QueryContext(limited, rebind(query), args); err != nil { //nolint:gocritic // the caller closes r
 		r.timer.Stop()
 		cancel()
 		return nil, c.outages.classify(ctx, err)

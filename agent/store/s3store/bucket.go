@@ -49,7 +49,7 @@ type download struct {
 
 func (d download) Read(p []byte) (int, error) {
 	n, err := d.ReadCloser.Read(p)
-	if err != io.EOF { // a wrapped io.EOF is a broken connection
+	if err != io.EOF { //nolint:errorlint // a wrapped io.EOF is a broken connection
 		err = d.explain(err)
 	}
 	return n, err
