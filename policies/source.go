@@ -111,6 +111,8 @@ const hidden = "(hidden)"
 // value of an argument with a name such as db_password, a call of env or file, a URL (which
 // may contain a password or token), or an age key. The two groups together are the text
 // before it.
+//
+//nolint:gocritic // the second ^ applies when the first group is empty
 var secretLike = regexp.MustCompile(`(?i)^(.*?)(?:` +
 	`((?:^|\{)\s*[\w-]*(?:pass|pwd|secret|token|credential|key|identity|url)[\w-]*\s*[=:]\s*)\S|` +
 	`\b(?:env|file)\(|"?\w+://|"?AGE-SECRET-KEY-)`)

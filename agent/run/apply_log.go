@@ -61,7 +61,7 @@ func ObjectName(action plugins.Action) string {
 // logResult logs the first failure of each kind as a warning at once, because the plan may
 // run for hours. It leaves repeated failures and skipped actions to logUnsuccessful.
 //
-//nolint:contextcheck // the log handlers do not use the context
+//nolint:contextcheck,nolintlint // the log handlers do not use the context
 func (a *applier) logResult(result actionResult) {
 	level := slog.LevelDebug
 	if result.state != plugins.Done && result.state != plugins.Planned {

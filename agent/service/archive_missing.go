@@ -63,11 +63,11 @@ func (c *storeContents) checkNeededCopies(ctx context.Context, state run.AgentSt
 			continue
 		}
 		if state.CheckStore(ctx, catalog.Name(), target) != nil {
-			return nil //nolint:nilerr // reported when that store is verified
+			return nil // reported when that store is verified
 		}
 		for e, err := range catalog.Entries(ctx, target) {
 			if err != nil {
-				return nil //nolint:nilerr // as above
+				return nil // as above
 			}
 			delete(missing, e.Copy.Segment.String())
 		}
