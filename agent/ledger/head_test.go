@@ -111,7 +111,7 @@ func TestDamagedHeadFile(t *testing.T) {
 		"zeros":             {func(text string) string { return strings.Repeat("\x00", len(text)) }, "head file has an invalid"},
 		"blank":             {func(string) string { return " " }, "head file has an invalid"},
 		"names a later row": {func(text string) string { return strings.Replace(text, "\n", "\n9", 1) }, "are missing"},
-		"wrong hash":        {func(text string) string { return text[:len(text)-3] + "ff\n" }, "does not match the head file"},
+		"wrong hash":        {func(text string) string { return text[:len(text)-65] + strings.Repeat("0", 64) + "\n" }, "does not match the head file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "missing" {

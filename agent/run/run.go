@@ -199,8 +199,8 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	return jobs, nil
 }
 
-// TriggeredName returns the name under which the triggered runs of a task are claimed. They
-// are kept apart from its scheduled runs, from which an agent learns what it has missed.
+// TriggeredName returns the name under which the triggered runs of a task are claimed. It
+// differs from the task name so that a triggered run does not hide a missed scheduled run.
 func TriggeredName(task string) string { return task + " (triggered)" }
 
 // leaseJobs acquires a lease for each job, and returns the leased jobs and their leases.

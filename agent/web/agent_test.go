@@ -31,58 +31,58 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// playground is a directory in which "mqhk init --simulator" has run.
-type playground struct {
+// installation is a directory in which "mqhk init --simulator" has run.
+type installation struct {
 	t   *testing.T
 	dir string
 }
 
-func newPlayground(t *testing.T) playground {
-	p := playground{t, t.TempDir()}
-	p.run(0, "init", "--simulator")
-	return p
+func newInstallation(t *testing.T) installation {
+	inst := installation{t, t.TempDir()}
+	inst.run(0, "init", "--simulator")
+	return inst
 }
 
-func (p playground) command(args ...string) *exec.Cmd {
+func (inst installation) command(args ...string) *exec.Cmd {
 	self, err := os.Executable()
 	if err != nil {
-		p.t.Fatal(err)
+		inst.t.Fatal(err)
 	}
-	cmd := exec.CommandContext(p.t.Context(), self, args...)
-	cmd.Dir = p.dir
+	cmd := exec.CommandContext(inst.t.Context(), self, args...)
+	cmd.Dir = inst.dir
 	return cmd
 }
 
-func (p playground) run(wantStatus int, args ...string) string {
-	p.t.Helper()
-	cmd := p.command(args...)
+func (inst installation) run(wantStatus int, args ...string) string {
+	inst.t.Helper()
+	cmd := inst.command(args...)
 	output, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != wantStatus {
-		p.t.Fatalf("mqhk %q: %v, want status %d:\n%s", args, err, wantStatus, output)
+		inst.t.Fatalf("mqhk %q: %v, want status %d:\n%s", args, err, wantStatus, output)
 	}
 	return string(output)
 }
 
 // startAgent returns the URL of an agent that runs until the end of the test.
-func (p playground) startAgent() string {
-	cmd := p.command("agent", "--listen", "127.0.0.1:0", "--log-format", "json")
+func (inst installation) startAgent() string {
+	cmd := inst.command("agent", "--listen", "127.0.0.1:0", "--log-format", "json")
 	stderr, err := cmd.StderrPipe()
 	if err == nil {
 		err = cmd.Start()
 	}
 	if err != nil {
-		p.t.Fatal(err)
+		inst.t.Fatal(err)
 	}
-	p.t.Cleanup(func() { cmd.Wait() })
+	inst.t.Cleanup(func() { cmd.Wait() })
 	for lines := bufio.NewScanner(stderr); lines.Scan(); {
-		p.t.Log(lines.Text())
+		inst.t.Log(lines.Text())
 		var entry struct{ URL string }
 		if json.Unmarshal(lines.Bytes(), &entry) == nil && entry.URL != "" {
 			go io.Copy(io.Discard, stderr)
 			return entry.URL
 		}
 	}
-	p.t.Fatal("the agent did not log its URL")
+	inst.t.Fatal("the agent did not log its URL")
 	return ""
 }
 
@@ -109,16 +109,16 @@ policy "yearly" {
 `
 
 func TestAgentWithBrowser(t *testing.T) {
-	p := newPlayground(t)
+	inst := newInstallation(t)
 	policy := fmt.Sprintf(yearlyPolicy, (time.Now().Month()+5)%12+1)
-	if err := os.WriteFile(filepath.Join(p.dir, "mqhk.d", "policy.hcl"), []byte(policy), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(inst.dir, "mqhk.d", "policy.hcl"), []byte(policy), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p.run(0, "run")
-	p.run(0, "run", "--apply", "--target", "ORDERS")
-	p.run(0, "sim", "fault", "PAYMENTS", "lose-extent", "S0000007.LOG")
-	p.run(3, "run", "--target", "PAYMENTS")
-	base := p.startAgent()
+	inst.run(0, "run")
+	inst.run(0, "run", "--apply", "--target", "ORDERS")
+	inst.run(0, "sim", "fault", "PAYMENTS", "lose-extent", "S0000007.LOG")
+	inst.run(3, "run", "--target", "PAYMENTS")
+	base := inst.startAgent()
 
 	t.Run("endpoints", func(t *testing.T) {
 		for path, want := range map[string]string{"/livez": "ok", "/readyz": "ok", "/metrics": "mqhk_config_last_reload_successful 1", "/api/v1/runs": `"ORDERS"`} {
@@ -141,7 +141,7 @@ func TestAgentWithBrowser(t *testing.T) {
 			{"--listen 127.0.0.1:0 --web-config missing.yml", "--web-config missing.yml: "},
 			{"--web-config web.yml", "--web-config needs --listen"},
 		} {
-			output := playground{t, p.dir}.run(cliutil.ExitUsage, strings.Fields("agent "+test.flags)...)
+			output := installation{t, inst.dir}.run(cliutil.ExitUsage, strings.Fields("agent "+test.flags)...)
 			if !strings.Contains(output, test.want) || strings.Count(output, "\n") != 1 {
 				t.Errorf("%s: got %q, want one line with %q", test.flags, output, test.want)
 			}
