@@ -41,6 +41,8 @@ type groundTruth struct {
 	published qmgr.Points
 	// publishedPointsUpToDate is set if both published points equal the real ones.
 	publishedPointsUpToDate bool
+	// receivers is the number of the journal's receivers that exist and have entries.
+	receivers int
 }
 
 // groundTruthOf reads the internal state of a running queue manager.

@@ -109,6 +109,8 @@ func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth) bool {
 		return s.occurrences["save by the operator"] > 0
 	case finding.RemoteJournalBehind:
 		return s.hasRemoteJournal && s.occurrences["remote journal"] > 0
+	case finding.ChainLong: // over the default long_chain of 200, if an empty attached receiver is counted
+		return actual.receivers >= 200
 	case finding.RecoveryPointTie, finding.ClockWentBack: // times can repeat
 		return true
 	}
@@ -160,6 +162,7 @@ func (s *soakFixture) readGroundTruth() (actual groundTruth) {
 		return nil
 	})
 	s.must(s.scan(s.t.Context(), s.dir))
+	actual.receivers = len(s.readable)
 	return actual
 }
 
