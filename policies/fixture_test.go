@@ -79,6 +79,7 @@ func testChecks() Checks {
 				{Name: "password", Kind: schema.String, Secret: true},
 				{Name: "key", Kind: schema.String, Secret: true},
 			}},
+			"zosmf": {},
 			"mqweb": {Fields: []schema.Field{
 				{Name: "key", Kind: schema.String, Secret: true},
 				{Name: "token", Kind: schema.String, Secret: true},

@@ -184,7 +184,7 @@ var language = []BlockType{{
 	},
 }, {
 	Name: "connection", Labels: `"KIND"`, Parent: "`queue_manager` or `sharing_group`",
-	Doc: "A connection says how mqhk reaches a target. Its arguments depend on the kind.",
+	Doc: "A connection says how mqhk reaches a target. Its arguments depend on the kind. A z/OS target may have both `mqweb` and `zosmf`.",
 }, {
 	Name: "store", Labels: `"NAME"`,
 	Doc: "A store holds copies of segments. The copies contain message data, and are encrypted only if the store sets `identity`. " +

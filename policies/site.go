@@ -22,6 +22,7 @@ import (
 type Target struct {
 	mq.Target
 	Connection *Connection // nil only for a group whose members each have their own connection
+	ZOSMF      *Connection // the connection "zosmf" beside a connection "mqweb"; optional
 	At         Position
 }
 
@@ -54,7 +55,7 @@ func (r *reader) readManager(raw *hclsyntax.Block) {
 		r.diags.add(b.pos("library"), "invalid library name", "%q: a library name must have 1 to 10 characters A-Z, 0-9, $, #, @, _ and dot", t.Library)
 	}
 	t.Zone = r.readZone(b)
-	t.Connection = r.readConnection(b)
+	r.readConnections(b, &t)
 	if t.Connection == nil && len(b.blocks("connection")) == 0 {
 		b.reportMissing(t.At, "missing connection", `specify how to reach the queue manager: connection "kind" { ... }`)
 	}
@@ -81,7 +82,7 @@ func (r *reader) readGroup(raw *hclsyntax.Block) {
 		r.diags.add(b.pos("backup_queue_manager"), "not a member", "%q; %s", t.Backup, suggest(t.Backup, t.Members))
 	}
 	t.Zone = r.readZone(b)
-	t.Connection = r.readConnection(b)
+	r.readConnections(b, &t)
 	b.finish()
 	r.config.Targets = append(r.config.Targets, t)
 }
@@ -116,12 +117,30 @@ func (r *reader) readZone(b *block) string {
 	return zone
 }
 
-// readConnection reads the connection block, if there is one.
-func (r *reader) readConnection(b *block) *Connection {
-	raw := b.single("connection")
-	if raw == nil {
-		return nil
+// readConnections reads a target's connection blocks. It has at most one, except that a
+// z/OS target may have both "mqweb" and "zosmf".
+func (r *reader) readConnections(b *block, t *Target) {
+	for _, raw := range b.blocks("connection") {
+		slot := &t.Connection
+		if slices.Equal(raw.Labels, []string{"zosmf"}) {
+			slot = &t.ZOSMF
+		}
+		if *slot != nil {
+			r.diags.add(b.source.pos(raw.TypeRange), "duplicate connection block", "the first is at %s", (*slot).At)
+			continue
+		}
+		*slot = r.readConnection(raw)
 	}
+	switch {
+	case t.ZOSMF == nil:
+	case t.Platform != mq.ZOS:
+		r.diags.add(t.ZOSMF.At, "wrong kind of connection", "z/OSMF is only for z/OS")
+	case t.Connection == nil || t.Connection.Kind != "mqweb":
+		r.diags.add(t.ZOSMF.At, "missing connection", `z/OSMF does not carry MQSC commands; add connection "mqweb" beside it`)
+	}
+}
+
+func (r *reader) readConnection(raw *hclsyntax.Block) *Connection {
 	c := openBlock(r.source, raw, r.diags, "kind")
 	if c == nil {
 		return nil
@@ -140,7 +159,7 @@ func (r *reader) readConnection(b *block) *Connection {
 // no connection and the member has no queue_manager block.
 func (r *reader) checkMembers() {
 	for _, t := range r.config.Targets {
-		if !t.Group || t.Connection != nil {
+		if !t.Group || t.Connection != nil || t.ZOSMF != nil {
 			continue
 		}
 		for _, member := range t.Members {

@@ -21,7 +21,17 @@ var (
 	// ErrNotSent means that a command did not reach the system, for example
 	// because the context had ended or the writer was closed.
 	ErrNotSent = errors.New("not sent")
+	// ErrAuthentication means that the server rejected the credentials, or that its host key
+	// or certificate was rejected. A run that fails for this reason is not retried.
+	ErrAuthentication = errors.New("authentication failed")
 )
+
+// NotSent returns an error with the text of err that also wraps [ErrNotSent].
+func NotSent(err error) error { return notSentError{err} }
+
+type notSentError struct{ error }
+
+func (e notSentError) Unwrap() []error { return []error{e.error, ErrNotSent} }
 
 // Errors of saving and restoring segments.
 var (

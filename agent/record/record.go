@@ -89,7 +89,7 @@ type Target struct {
 	Allow        []string          `json:"allow,omitempty"`   // the task's allow list, if it is not the default
 	Observed     string            `json:"observed"`          // observation time, by the target's clock
 	Error        string            `json:"error,omitempty"`   // why planning or applying stopped
-	Failure      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, claimed (locked by another agent), plan-refused, interrupted, ledger or other
+	Failure      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, authentication, claimed (locked by another agent), plan-refused, interrupted, ledger or other
 	NoLog        bool              `json:"no_log,omitempty"`  // the plan does not cover log segments, so Recovery, Segments and Totals are empty
 	Recovery     Recovery          `json:"recovery"`
 	Segments     []Segment         `json:"segments"`            // all log segments, oldest first

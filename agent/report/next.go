@@ -33,7 +33,7 @@ func addNextCommands(d *document, rec record.Record, o overview, options Options
 		}
 	}
 	worst := o.rows[0]
-	isUnreachable := slices.ContainsFunc(worst.plans, func(p record.Target) bool { return p.Failure == "connection" })
+	isUnreachable := slices.ContainsFunc(worst.plans, func(p record.Target) bool { return p.Failure == "connection" || p.Failure == "authentication" })
 	switch {
 	case isUnfinished(rec.Run):
 		suggest("see the open actions", "status")

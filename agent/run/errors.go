@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -130,13 +131,14 @@ func stopErrorf(code finding.Code, format string, args ...any) *StopError {
 
 // These are the values of record.Target.Failure, which classifies the error of a task.
 const (
-	FailedPlugin      = "plugin"
-	FailedConnection  = "connection"
-	FailedLocked      = "claimed"      // the target is locked by another agent
-	FailedSavedPlan   = "plan-refused" // the saved plan is out of date
-	FailedInterrupted = "interrupted"  // the run was canceled before the task started
-	FailedLedger      = "ledger"       // the ledger was unavailable
-	FailedOther       = "other"
+	FailedPlugin         = "plugin"
+	FailedConnection     = "connection"
+	FailedAuthentication = "authentication" // credentials, a host key or a certificate were rejected
+	FailedLocked         = "claimed"        // the target is locked by another agent
+	FailedSavedPlan      = "plan-refused"   // the saved plan is out of date
+	FailedInterrupted    = "interrupted"    // the run was canceled before the task started
+	FailedLedger         = "ledger"         // the ledger was unavailable
+	FailedOther          = "other"
 )
 
 // isLedgerUnavailable reports whether err is a ledger error that is likely to be temporary.
@@ -153,6 +155,8 @@ func failureKind(err error) string {
 		return FailedLedger
 	case errors.As(err, new(*PluginError)):
 		return FailedPlugin
+	case errors.Is(err, connect.ErrAuthentication):
+		return FailedAuthentication
 	case errors.As(err, new(*operation.ConnectionError)):
 		return FailedConnection
 	case errors.As(err, new(*ledger.LeaseHeldError)):

@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/connect/replay"
+	"github.com/mqhk/mqhk/agent/connect/rest"
 	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/mq"
@@ -72,16 +73,25 @@ func (reopeningDialer) Writer(context.Context) (connect.Writer, error) {
 	return nil, connect.ErrReadOnly
 }
 
-// newConnection sets up the connection that a configuration block describes.
+// transports holds the state that the connections of one loaded configuration share.
+type transports struct {
+	estates *sim.Estates
+	logins  rest.Logins
+}
+
+func newTransports() *transports { return &transports{estates: sim.NewEstates()} }
+
+// newConnection sets up the connection of a configured target. It does not connect.
 // policies.Load has already rejected unknown kinds.
-func (s *Service) newConnection(target mq.Target, block *policies.Connection, estates *sim.Estates) (connection, error) {
+func (s *Service) newConnection(configured policies.Target, shared *transports) (connection, error) {
+	target, block := configured.Target, configured.Connection
 	settings, err := policies.DecodeConfig(block.Settings, connectionSchemas()[block.Kind])
 	if err != nil {
 		return connection{}, err
 	}
 	switch block.Kind {
 	case simKind:
-		return estateConnection(estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
+		return estateConnection(shared.estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
 	case localKind:
 		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
 			return connection{dialer: otherHostDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it if the target is used

@@ -148,7 +148,7 @@ func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err 
 // targets that the patterns select, so that a broken connection of another target has no
 // effect.
 func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string, reopenTranscripts bool) error {
-	estates := sim.NewEstates()
+	shared := newTransports()
 	simulatorState, hasSimulatorState := s.simulatorStateDir()
 	for _, t := range config.Targets {
 		if t.Connection == nil {
@@ -164,7 +164,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 			return invalidErrorf("%s: %s is not simulated, but this configuration uses the simulator's ledger in %s; "+
 				"move the target to another configuration directory (mqhk init --config DIR), or name the real state directory with --state", t.At, t.Name, simulatorState)
 		}
-		open := func() (connection, error) { return s.newConnection(t.Target, t.Connection, estates) }
+		open := func() (connection, error) { return s.newConnection(t, shared) }
 		conn, err := open()
 		if err != nil {
 			return invalidError(err)

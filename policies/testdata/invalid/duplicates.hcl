@@ -25,6 +25,12 @@ queue_manager "QM1" {
   connection "sim" {} # ERROR: duplicate connection block
 }
 
+sharing_group "QSG8" {
+  members = ["QM81"]
+  connection "zosmf" {} # ERROR: add connection "mqweb" beside it
+  connection "zosmf" {} # ERROR: duplicate connection block
+}
+
 sharing_group "QM1" { # ERROR: target defined twice: the first target "QM1" is at testdata/invalid/duplicates.hcl:22:15
   members = ["QM1", "QM1"] # ERROR: duplicate member
   connection "sim" {}

@@ -114,6 +114,8 @@ func FailureLabel(target record.Target) string {
 		return "NO PLAN, plugin " + target.Plugin + " failed"
 	case "connection":
 		return "CONNECTION FAILED"
+	case "authentication":
+		return "AUTHENTICATION FAILED"
 	case "claimed":
 		return "SKIPPED, locked by another agent"
 	case "interrupted":
