@@ -154,3 +154,27 @@ func (e *Estate) Targets() []mq.Target {
 	}
 	return all
 }
+
+// QueueManager is a summary of a queue manager that is cheaper than its [ManagerStatus].
+type QueueManager struct {
+	Name     string
+	Platform mq.Platform
+	Clock    time.Time // the system's clock, including its offset
+	State    string    // in the platform's own words
+	Running  bool
+}
+
+// QueueManagers returns the queue managers whose files can be read. It lists the members
+// of a queue-sharing group, but not the group.
+func (e *Estate) QueueManagers() []QueueManager {
+	var all []QueueManager
+	for _, s := range e.systems {
+		for _, m := range s.managers() {
+			if t := m.target(); !t.Group || t.Name != m.Name() {
+				state, running := m.state()
+				all = append(all, QueueManager{Name: m.Name(), Platform: t.Platform, Clock: s.clock.Now(), State: state, Running: running})
+			}
+		}
+	}
+	return all
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -164,6 +165,15 @@ func (e *Estate) Group(name string) *zos.Group {
 		}
 	}
 	return nil
+}
+
+// BackupRunning reports whether a structure backup needs more simulated time; see
+// [zos.Group.BackupRunning].
+func (e *Estate) BackupRunning() bool {
+	return slices.ContainsFunc(e.systems, func(s *system) bool {
+		b, ok := s.backend.(*zosBackend)
+		return ok && b.group.BackupRunning()
+	})
 }
 
 // Submit sends the command q to the group that q names; see [zos.Group.Submit]. It takes

@@ -62,6 +62,19 @@ func (s *structure) startBackup(m *member, exclusionInterval time.Duration) erro
 	return nil
 }
 
+// BackupRunning reports whether a backup is in progress and not yet due to end. It is
+// false for a backup that hangs, because more time would not complete it.
+func (g *Group) BackupRunning() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, s := range g.Structures {
+		if s.Task != nil && g.now().Before(s.Task.Ended) {
+			return true
+		}
+	}
+	return false
+}
+
 // continueBackup completes the backup in progress (s.Task) if its end time has been
 // reached. The backup hangs while the member's log is full.
 func (s *structure) continueBackup() error {

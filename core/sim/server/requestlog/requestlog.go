@@ -1,0 +1,46 @@
+// Package requestlog collects the details that the simulator's server logs about one
+// request. Handlers must add them before they write the response.
+package requestlog
+
+import (
+	"context"
+	"regexp"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Entry describes a request.
+type Entry struct {
+	User     string   // empty if the request is not authenticated
+	Job      string   // the job that the request submitted, if any
+	Commands []string // without passwords
+	Changes  bool     // a command is not read-only, or the estate was opened for changes
+}
+
+type contextKey struct{}
+
+// NewContext returns a context that carries e.
+func NewContext(ctx context.Context, e *Entry) context.Context {
+	return context.WithValue(ctx, contextKey{}, e)
+}
+
+// FromContext returns the entry of a request, or an unused entry if ctx has none.
+func FromContext(ctx context.Context) *Entry {
+	if e, ok := ctx.Value(contextKey{}).(*Entry); ok {
+		return e
+	}
+	return &Entry{}
+}
+
+// password matches from a keyword with a secret value to the end of the command, because
+// the end of the value is unknown in a malformed command.
+var password = regexp.MustCompile(`(?is)\b(PASSWORD|LDAPPWD|KEYRPWD|SSLCRYP|INITKEY)\b.*`)
+
+// AddCommand records a command. A command that core/classify does not know counts as a
+// change.
+func (e *Entry) AddCommand(language mq.Language, text string) {
+	class, _, _ := classify.Classify(language, text) // the class is Unknown after an error
+	e.Changes = e.Changes || class != classify.Display
+	e.Commands = append(e.Commands, password.ReplaceAllString(text, "$1 ..."))
+}
