@@ -115,13 +115,28 @@ func ReadSettings(name string) (Settings, error) {
 	if problem != nil {
 		return Settings{}, Diagnostics{*problem}
 	}
+	return parseSettings(s, "config")
+}
+
+// ParseConnection reads the body of a connection block that was built from a command line.
+// Relative paths in it refer to the working directory. The error is a [Diagnostics].
+func ParseConnection(kind, body string) (*Connection, error) {
+	s, problem := newSource("command line", []byte(body))
+	if problem != nil {
+		return nil, Diagnostics{*problem}
+	}
+	settings, err := parseSettings(s, "connection")
+	return &Connection{Kind: kind, Settings: settings, At: Position{File: s.name}}, err
+}
+
+func parseSettings(s *source, blockType string) (Settings, error) {
 	body, diags := parse(s)
 	if body == nil {
 		return Settings{}, diags.err()
 	}
 	b := &block{kind: "a settings file", body: body, source: s, diags: &diags}
 	b.at = Position{File: s.name, Line: 1, Column: 1, source: s}
-	settings := b.remainingSettings("config")
+	settings := b.remainingSettings(blockType)
 	b.finish()
 	return settings, diags.err()
 }

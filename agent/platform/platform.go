@@ -95,8 +95,9 @@ type Info struct {
 	// SharingGroups is set if queue managers can form queue-sharing groups.
 	SharingGroups bool
 
-	// TranscriptsOnly is set if real systems are reached only through transcripts.
-	TranscriptsOnly bool
+	// TranscriptsUseLocalState is set if a plan from a collector's transcript uses the
+	// history and notes in the local ledger.
+	TranscriptsUseLocalState bool
 
 	// RestartPointHint and MediaPointHint tell an operator how to advance the restart
 	// point and the media recovery point.

@@ -2,17 +2,80 @@ package service
 
 import (
 	"context"
+	"slices"
 
-	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
 )
 
-// Discover returns the queue managers on this machine. bin and dataDir are the settings
-// bin and data of a local connection; either may be empty. If IBM MQ is not installed,
-// the error wraps [platform.ErrNotInstalled].
-func (s *Service) Discover(ctx context.Context, bin, dataDir string) ([]platform.QueueManager, error) {
-	found, err := drivers.Discover(ctx, local.New(local.Settings{Bin: bin, DataRoot: dataDir}))
+// DiscoverRequest is the input of [Service.Discover]. It has either a connection or a target.
+type DiscoverRequest struct {
+	Connection *policies.Connection
+	Target     string // the configured target whose connection is used
+	// IgnoreConfig is set if the result is for a new configuration.
+	IgnoreConfig bool
+}
+
+// Discovery is the result of [Service.Discover].
+type Discovery struct {
+	QueueManagers []platform.QueueManager
+	Connections   []*policies.Connection       // the blocks through which they are reached
+	Configured    map[string]policies.Position // the targets and group members in the configuration
+}
+
+// Discover returns the queue managers and queue-sharing groups behind a connection. It
+// changes nothing. If a host has no IBM MQ, the error wraps [platform.ErrNotInstalled].
+func (s *Service) Discover(ctx context.Context, request DiscoverRequest) (Discovery, error) {
+	config := &policies.Configuration{}
+	if !request.IgnoreConfig {
+		config = s.loadEmergencyConfig()
+	}
+	via := policies.Target{Connection: request.Connection}
+	if request.Target != "" {
+		i := slices.IndexFunc(config.Targets, func(t policies.Target) bool {
+			return t.Connection != nil && (t.Name == request.Target || t.String() == request.Target)
+		})
+		if i < 0 {
+			return Discovery{}, invalidErrorf("%q is not a configured target; for another host, specify ssh://USER@HOST or https://HOST:PORT", request.Target)
+		}
+		via = config.Targets[i]
+	}
+	result := Discovery{Connections: via.Connections(), Configured: map[string]policies.Position{}}
+	for _, t := range config.Targets {
+		for _, name := range append([]string{t.Name}, t.Members...) {
+			result.Configured[name] = t.At
+		}
+	}
+	var err error
+	result.QueueManagers, err = discover(ctx, via, newTransports())
+	return result, err
+}
+
+// discover lists the queue managers behind the connection of via, which may have no name.
+func discover(ctx context.Context, via policies.Target, shared *transports) (found []platform.QueueManager, err error) {
+	block := via.Connection
+	settings, err := policies.DecodeConfig(block.Settings, connectionSchemas()[block.Kind])
+	if err != nil {
+		return nil, invalidError(err)
+	}
+	switch block.Kind {
+	case localKind:
+		if err := checkTargetHost(via.Target, settings.String("host")); err != nil {
+			return nil, invalidError(err)
+		}
+		found, err = drivers.Discover(ctx, localTransport(settings))
+	case simKind:
+		var targets []mq.Target
+		targets, err = sim.Targets(ctx, resolvePath(block.Settings.Dir(), settings.String("estate")))
+		for _, t := range targets {
+			found = append(found, platform.QueueManager{Name: t.Name, Platform: t.Platform, Members: t.Members, Backup: t.Backup, Zone: t.Zone})
+		}
+	default:
+		return nil, invalidErrorf("a connection of kind %q cannot list queue managers", block.Kind)
+	}
 	if err != nil {
 		return nil, failedError(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/cli/setup"
 )
 
 // This file implements "mqhk target". A target is a queue manager or queue-sharing group
@@ -21,8 +22,8 @@ import (
 // which mqhk can plan without a connection.
 
 func (a *app) targetCommand() *cobra.Command {
-	cmd := cliutil.Group("target", "List and check targets, and record transcripts")
-	cmd.AddCommand(a.targetListCommand(), a.targetCheckCommand(), a.targetRecordCommand())
+	cmd := cliutil.Group("target", "Discover, list and check targets, and record transcripts")
+	cmd.AddCommand(setup.NewDiscoverCommand(a.App), a.targetListCommand(), a.targetCheckCommand(), a.targetRecordCommand())
 	return cmd
 }
 

@@ -77,7 +77,7 @@ func (s *session) listQueueManagers(ctx context.Context) (map[string]mqsc.Object
 // describe queries one queue manager. listing holds its attributes from dspmq.
 func (s *session) describe(ctx context.Context, name string, listing mqsc.Object) platform.QueueManager {
 	found := platform.QueueManager{
-		Name: name, Status: observe.Attribute(listing, "STATUS"), Version: observe.Attribute(listing, "INSTVER"),
+		Name: name, Platform: mq.Multiplatforms, Status: observe.Attribute(listing, "STATUS"), Version: observe.Attribute(listing, "INSTVER"),
 		Bin: cmp.Or(binDir(observe.Attribute(listing, "INSTPATH")), s.host.Bin),
 	}
 	if !validQueueManagerName.MatchString(name) {

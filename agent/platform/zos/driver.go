@@ -27,7 +27,7 @@ var _ platform.Tracker = Driver{}
 // Info describes z/OS. See [platform.Info] for the meaning of each field.
 func (Driver) Info() platform.Info {
 	return platform.Info{
-		Migrates: true, ObserveOnDemand: true, StablePositions: true, SharingGroups: true, TranscriptsOnly: true,
+		Migrates: true, ObserveOnDemand: true, StablePositions: true, SharingGroups: true, TranscriptsUseLocalState: true,
 		Samples: true, Script: platform.JCLScript,
 		ManualCheck: "run DISPLAY USAGE TYPE(DATASET) and DISPLAY CFSTATUS(*) " +
 			"TYPE(BACKUP) on every member, and see the log ranges in the CSQJU004 output.",

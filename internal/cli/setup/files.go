@@ -22,26 +22,12 @@ var templateFiles embed.FS
 // siteData is the input of the templates for site.hcl.
 type siteData struct {
 	Targets       []target
-	Data          string // directory of mqs.ini; empty for the default
 	Estate, State string // relative to the configuration directory, or absolute
-}
-
-// Prefix returns the text that starts each line of the target's block.
-func (t target) Prefix() string {
-	if t.Enabled {
-		return ""
-	}
-	return "# "
-}
-
-// quote returns s as an HCL string. Unlike in Go, ${ and %{ are special.
-func quote(s string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`, "${", "$${", "%{", "%%{").Replace(s) + `"`
 }
 
 // writeConfig writes site.hcl from the named template, and policy.hcl.
 func (a *app) writeConfig(r *result, created *createdPaths, siteTemplate string, site siteData) error {
-	templates, err := template.New("").Funcs(template.FuncMap{"quote": quote}).ParseFS(templateFiles, "*")
+	templates, err := template.New("").Funcs(template.FuncMap{"quote": quote, "blocks": blocks}).ParseFS(templateFiles, "*")
 	if err != nil {
 		return err
 	}

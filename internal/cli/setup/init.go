@@ -1,5 +1,6 @@
 // Package setup implements "mqhk init", which writes a first configuration for the queue
-// managers on this host or for a new simulated estate.
+// managers on this host or for a new simulated estate, and "mqhk target discover", which
+// prints such blocks for any connection.
 package setup
 
 import (
@@ -23,7 +24,6 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/demo"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/shell"
-	"github.com/mqhk/mqhk/policies"
 )
 
 // defaultEstateDir is the estate that the sim commands use by default.
@@ -53,10 +53,9 @@ type result struct {
 // target is a queue manager or queue-sharing group that was found or created.
 type target struct {
 	platform.QueueManager
-	Platform mq.Platform `json:"platform"`
-	Members  []string    `json:"members,omitempty"`
-	Backup   string      `json:"backup_queue_manager,omitempty"`
-	Enabled  bool        `json:"enabled"` // if false, its block is commented out
+	Enabled    bool   `json:"enabled"`              // if false, its block is commented out or omitted
+	Configured bool   `json:"configured,omitempty"` // the configuration already has this name
+	HCL        string `json:"hcl,omitempty"`
 }
 
 // step is a command to run next.
@@ -78,7 +77,8 @@ manager and never overwrites a configuration. Scheduled runs are dry runs until
 you set mode = "apply" in policy.hcl.
 
 A queue manager that is not running on this host, or that you cannot query, is
-commented out in site.hcl unless you specify --all.
+commented out in site.hcl unless you specify --all. For the queue managers of
+other hosts, including IBM i and z/OS, use "mqhk target discover".
 
 With --simulator, no IBM MQ is needed: init creates a simulated estate with
 IBM i, Linux and z/OS systems and a day of history. Its runs, holds and notes are
@@ -152,31 +152,30 @@ func (a *app) run(ctx context.Context) error {
 // configureHost writes the configuration for the queue managers on this host.
 func (a *app) configureHost(ctx context.Context, r *result, created *createdPaths) (err error) {
 	// A local connection resolves relative paths against the working directory.
-	for _, dir := range []*string{&a.bin, &a.data} {
-		if *dir != "" {
-			if *dir, err = filepath.Abs(*dir); err != nil {
+	local := connection{"local", map[string]string{}}
+	for name, dir := range map[string]string{"bin": a.bin, "data": a.data} {
+		if dir != "" {
+			if dir, err = filepath.Abs(dir); err != nil {
 				return err
 			}
+			local.arguments[name] = quote(dir)
 		}
 	}
-	found, err := a.Service().Discover(ctx, a.bin, a.data)
+	block, err := local.parse()
+	if err != nil {
+		return err
+	}
+	r.Targets, err = a.discover(ctx, service.DiscoverRequest{Connection: block, IgnoreConfig: true})
 	const locationHint = "If IBM MQ is installed elsewhere, name its directories with --bin and --data."
 	switch {
 	case errors.Is(err, platform.ErrNotInstalled):
-		return cliutil.Failed(fmt.Errorf("%w\n%s\nFor IBM i, z/OS or another host, see: mqhk collector --help\n%s", err, simulatorHint, locationHint))
+		return cliutil.Failed(fmt.Errorf("%w\n%s\nFor IBM i, z/OS or another host, see: mqhk target discover --help\n%s", err, simulatorHint, locationHint))
 	case errors.Is(err, fs.ErrPermission):
 		return cliutil.Failed(fmt.Errorf("%w; run mqhk as a member of group mqm", err))
 	case err != nil:
 		return cliutil.Failed(fmt.Errorf("%w\n%s", err, locationHint))
-	case len(found) == 0:
+	case len(r.Targets) == 0:
 		return fmt.Errorf("this host has no queue managers; create one with crtmqm\n%s", simulatorHint)
-	}
-	for _, manager := range found {
-		t := target{QueueManager: manager, Platform: mq.Multiplatforms, Enabled: manager.Problem == "" || a.all}
-		if !t.HasValidName() {
-			t.Enabled, t.Problem = false, "a configuration cannot contain this name; use mqhk collector and plan from its transcript"
-		}
-		r.Targets = append(r.Targets, t)
 	}
 	if !slices.ContainsFunc(r.Targets, func(t target) bool { return t.Enabled }) {
 		var problems strings.Builder
@@ -185,7 +184,7 @@ func (a *app) configureHost(ctx context.Context, r *result, created *createdPath
 		}
 		return fmt.Errorf("no queue manager on this host can be used now:\n%sCorrect this and run mqhk init again, or use --all to configure them anyway", &problems)
 	}
-	return a.writeConfig(r, created, "host.hcl.tmpl", siteData{Targets: r.Targets, Data: a.data})
+	return a.writeConfig(r, created, "host.hcl.tmpl", siteData{Targets: r.Targets})
 }
 
 // configureSimulator creates an estate and writes the configuration for it.
@@ -204,11 +203,11 @@ func (a *app) configureSimulator(ctx context.Context, r *result, created *create
 		return fmt.Errorf("creating the simulated estate: %w", err)
 	}
 	for _, t := range targets {
-		manager := platform.QueueManager{Name: t.Name}
+		manager := platform.QueueManager{Name: t.Name, Platform: t.Platform, Members: t.Members, Backup: t.Backup}
 		if t.Platform == mq.Multiplatforms {
 			manager.LogType, manager.LogManagement = "linear", "manual"
 		}
-		r.Targets = append(r.Targets, target{QueueManager: manager, Platform: t.Platform, Members: t.Members, Backup: t.Backup, Enabled: true})
+		r.Targets = append(r.Targets, target{QueueManager: manager, Enabled: true})
 	}
 	estate, err := pathFrom(a.configDir(), a.estate)
 	if err != nil {
@@ -276,16 +275,17 @@ func (t target) columns() []string {
 	return []string{t.Name, cmp.Or(t.Status, string(t.Platform)), description}
 }
 
-// HasValidName reports whether a configuration can contain the queue manager's name.
-func (t target) HasValidName() bool { return policies.IsManagerName(t.Name, t.Platform) }
-
 // Description says what kind of log the target has, and so what mqhk does for it.
 func (t target) Description() string {
 	switch {
+	case len(t.Members) > 0 && t.Backup == "":
+		return "queue-sharing group of " + strings.Join(t.Members, ", ")
 	case len(t.Members) > 0:
 		return "queue-sharing group of " + strings.Join(t.Members, ", ") + "; structure backups on " + t.Backup
 	case t.Platform == mq.IBMi:
 		return "journal receivers"
+	case t.Platform == mq.ZOS:
+		return "archive logs"
 	case t.LogType == "":
 		return "log type unknown"
 	case t.LogManagement == "archive":
