@@ -26,6 +26,11 @@ type Target struct {
 	At         Position
 }
 
+// Connections returns the target's connection blocks.
+func (t Target) Connections() []*Connection {
+	return slices.DeleteFunc([]*Connection{t.Connection, t.ZOSMF}, func(c *Connection) bool { return c == nil })
+}
+
 // Connection defines how to reach a target. Package connect interprets Kind and Settings.
 type Connection struct {
 	Kind     string

@@ -2,6 +2,8 @@ package platform
 
 import (
 	"errors"
+	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -24,4 +26,18 @@ type QueueManager struct {
 	Members  []string    `json:"members,omitempty"` // of a queue-sharing group
 	Backup   string      `json:"backup_queue_manager,omitempty"`
 	Zone     string      `json:"zone,omitempty"` // as Area/City
+}
+
+// ZoneName returns the first time zone that one of the candidates names, or "". A candidate
+// is a name or a path in the time zone database.
+func ZoneName(candidates ...string) string {
+	for _, name := range candidates {
+		if _, after, ok := strings.Cut(name, "zoneinfo/"); ok {
+			name = strings.TrimPrefix(after, "posix/")
+		}
+		if _, err := time.LoadLocation(name); err == nil && name != "" && name != "Local" {
+			return name
+		}
+	}
+	return ""
 }

@@ -96,10 +96,7 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
 			return connection{dialer: otherHostDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it if the target is used
 		}
-		return connection{dialer: drivers.DialHost(local.New(local.Settings{
-			Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),
-			DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
-		}))}, nil
+		return connection{dialer: drivers.DialHost(localTransport(settings))}, nil
 	default: // transcriptKind
 		recorded, err := transcript.Open(resolvePath(block.Settings.Dir(), settings.String("path")))
 		if err != nil {
@@ -117,13 +114,20 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 	}
 }
 
+func localTransport(settings schema.Value) connect.HostTransport {
+	return local.New(local.Settings{
+		Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),
+		DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
+	})
+}
+
 // replayConnection returns a connection that replays a transcript, which is a file of
 // recorded queries and responses. Normally the transcript also answers queries about the
-// agent's state (stores and earlier runs). On a platform that mqhk reaches only through
-// transcripts, the local ledger and stores answer those queries instead, unless the
+// agent's state (stores and earlier runs). On z/OS, where a job may collect a transcript
+// for every run, the local ledger and stores answer those queries instead, unless the
 // transcript contains responses to them.
 func replayConnection(target mq.Target, recorded *transcript.Transcript) connection {
-	usesLocalState := drivers.For(target).Info().TranscriptsOnly && !recorded.HasAgentState()
+	usesLocalState := drivers.For(target).Info().TranscriptsUseLocalState && !recorded.HasAgentState()
 	return connection{dialer: replay.Dial(recorded), isTranscript: true, hasAgentState: !usesLocalState}
 }
 

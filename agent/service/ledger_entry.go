@@ -57,7 +57,11 @@ func (s *Service) resolveEntryTarget(ctx context.Context, source Source, name st
 
 // queryTarget calls read with a read-only connection to target.
 func queryTarget(ctx context.Context, targets targetSet, target mq.Target, read func(context.Context, mq.Querier) error) error {
-	ctx, cancel := context.WithTimeout(ctx, entryQueryTimeout)
+	timeout := entryQueryTimeout
+	if drivers.For(target).Info().ObserveOnDemand { // reading the log takes several batch jobs
+		timeout = 3 * time.Minute
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	reader, err := connect.NewGate(connect.Plan, targets.dialers()).Reader(ctx, target)
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"net/url"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/replay"
@@ -60,13 +62,30 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 	case anonymise:
 		pseudonymKey := make([]byte, 32)
 		_, _ = rand.Read(pseudonymKey) // crypto/rand never fails
-		if result.Transcript, err = transcript.Anonymise(result.Transcript, pseudonymKey); err != nil {
+		configured, _ := sess.config.Target(target.Name)
+		if result.Transcript, err = transcript.Anonymise(result.Transcript, pseudonymKey, connectionNames(configured)...); err != nil {
 			return Recording{}, failedError(fmt.Errorf("anonymising: %w", err))
 		}
 	case sess.targets.isSimulated(target):
 		result.Comment = "# " + target.Name + " is a queue manager of a simulated estate.\n"
 	}
 	return result, nil
+}
+
+// connectionNames returns the hosts and users in a target's connection blocks.
+func connectionNames(target policies.Target) (names []string) {
+	for _, block := range target.Connections() {
+		for _, setting := range []string{"host", "user", "sudo_user", "jump_host", "url"} {
+			value, _ := block.Settings.Get(setting).(string)
+			if u, err := url.Parse("//" + strings.TrimPrefix(value, "https://")); err == nil {
+				names = append(names, u.Hostname(), u.User.Username())
+				if short, _, _ := strings.Cut(u.Hostname(), "."); short != u.Hostname() {
+					names = append(names, short)
+				}
+			}
+		}
+	}
+	return names
 }
 
 // recordPlan plans the session's policies on target while it records every query and

@@ -28,18 +28,24 @@ import (
 //
 // A response that cannot be decoded might contain any name, so it causes an error that
 // identifies its query.
-func Anonymise(t *Transcript, key []byte) (*Transcript, error) {
-	out, _, err := anonymise(t, key)
+//
+// names lists further names to replace, such as the host and user of the connection, which
+// messages may mention where they cannot be recognised.
+func Anonymise(t *Transcript, key []byte, names ...string) (*Transcript, error) {
+	out, _, err := anonymise(t, key, names...)
 	return out, err
 }
 
 // anonymise is like Anonymise but also returns the names and their pseudonyms.
-func anonymise(t *Transcript, key []byte) (*Transcript, *pseudonymTable, error) {
+func anonymise(t *Transcript, key []byte, names ...string) (*Transcript, *pseudonymTable, error) {
 	if len(key) == 0 {
 		return nil, nil, errors.New("anonymising transcript: no key")
 	}
 	s := &anonymiser{pseudonyms: newPseudonymTable(key), collecting: true, tokenCache: map[tokenKey]string{}}
 	s.pseudonyms.initZOS(t)
+	for _, name := range names {
+		s.rewriteIfName(name)
+	}
 	if _, err := s.rewriteTranscript(t); err != nil {
 		return nil, nil, err
 	}

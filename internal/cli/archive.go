@@ -294,7 +294,8 @@ from. Select them in one of three ways:
 
 This also works if the queue manager does not start: the needed segments are
 then determined from earlier runs. Nothing is restored if the queue manager is
-running on another host, or if its state on this host is unknown.
+running on a host other than the one that its connection reaches, or if its state
+there is unknown.
 
 Segments are restored newest first, and each copy is verified as it is read.
 Identical segments that are already on the system are skipped. Restored segments

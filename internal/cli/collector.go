@@ -24,7 +24,7 @@ func (a *app) collectorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "collector PLATFORM",
 		Short: "Print a script that records a transcript on the target system",
-		Long: `Print a collector script for a system that mqhk cannot connect to. Run the
+		Long: `Print a collector script for a system to which mqhk has no connection. Run the
 script there manually. It changes nothing except its output file, a transcript
 that you can copy to another machine and use with "mqhk plan --transcript".
 

@@ -75,8 +75,8 @@ Its position is the oldest of the RBAs that DISPLAY USAGE TYPE(DATASET) shows: t
 restart RBA, the restart RBA including offline page sets, the page set recovery
 RBA and the RBA of the oldest unit of work.
 
-The RBAs are read from the group or from --transcript. Run the job that writes
-the transcript before the page sets are copied: RBAs only move forward, so
+The RBAs are read from the group or from --transcript. Add the note, or record the
+transcript, before the page sets are copied: RBAs only move forward, so
 earlier values are safe and later ones would keep too little log. To give the RBA
 yourself, use for example --member QMA1 --position 0000002FC0007000.
 

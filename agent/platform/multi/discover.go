@@ -33,10 +33,29 @@ func Discover(ctx context.Context, t connect.HostTransport) (_ []platform.QueueM
 		return nil, err
 	}
 	var found []platform.QueueManager
+	zone := s.remoteZone(ctx)
 	for _, name := range slices.Sorted(maps.Keys(listed)) {
-		found = append(found, s.describe(ctx, name, listed[name]))
+		manager := s.describe(ctx, name, listed[name])
+		manager.Zone = zone
+		found = append(found, manager)
 	}
 	return found, ctx.Err()
+}
+
+// remoteZone returns the time zone of another host, or "" if it is unknown. AIX sets it in
+// /etc/environment.
+func (s *session) remoteZone(ctx context.Context) string {
+	if s.isLocal {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.host.Timeout)
+	defer cancel()
+	const script = "readlink /etc/localtime || cat /etc/timezone || sed -n 's/^TZ=//p' /etc/environment"
+	result, err := s.host.Exec.Run(ctx, []string{"sh", "-c", script}, nil)
+	if err != nil {
+		return ""
+	}
+	return platform.ZoneName(strings.TrimSpace(string(result.Stdout)))
 }
 
 // listQueueManagers returns the attributes that dspmq prints, by queue manager name.

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"embed"
 	"errors"
 	"fmt"
@@ -10,8 +11,8 @@ import (
 	"slices"
 	"strings"
 	"text/template"
-	"time"
 
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
@@ -148,13 +149,5 @@ func localZone(tz, etc string) string {
 		text, _ := os.ReadFile(filepath.Join(etc, "timezone"))
 		candidates = []string{link, strings.TrimSpace(string(text))}
 	}
-	for _, name := range candidates {
-		if _, after, ok := strings.Cut(name, "zoneinfo/"); ok {
-			name = strings.TrimPrefix(after, "posix/")
-		}
-		if _, err := time.LoadLocation(name); err == nil && name != "" && name != "Local" {
-			return name
-		}
-	}
-	return "UTC"
+	return cmp.Or(platform.ZoneName(candidates...), "UTC")
 }
