@@ -89,9 +89,23 @@ type Querier interface {
 // for it, or there is no suitable connection.
 type NoResponseError struct {
 	Query Query
+	// Needs is set if the target's connections never serve the query's language. It is
+	// the kind of connection that does.
+	Needs string
 }
 
-func (e *NoResponseError) Error() string { return "no response: " + e.Query.String() }
+// Values of [NoResponseError.Needs].
+const (
+	NeedsZOSMF      = "zosmf"
+	NeedsTranscript = "transcript"
+)
+
+func (e *NoResponseError) Error() string {
+	if e.Needs != "" {
+		return fmt.Sprintf("%s needs connection %q", e.Query, e.Needs)
+	}
+	return "no response: " + e.Query.String()
+}
 
 // RefusedError means that the query was not sent because it is not known to be read-only.
 type RefusedError struct {

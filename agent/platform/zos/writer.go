@@ -7,7 +7,6 @@ import (
 	"io"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/format/idcams"
@@ -105,24 +104,15 @@ func checkMQSCReply(command string, reply []byte) error {
 	if err != nil {
 		return fmt.Errorf("%s: cannot parse the reply: %w", command, err)
 	}
-	var messages []mqsc.Message
-	for _, r := range parsed.Replies {
-		messages = append(messages, r.Messages...)
-	}
-	if parsed.Failed || len(parsed.Unresponsive) > 0 {
-		failure := &connect.MessageError{Request: command, ID: "CSQN205I", Text: "the command server reported an error"}
-		// Find the message that gives the reason. Skip the completion message (CSQ9022)
-		// and the command server's own messages (CSQN...), unless they are errors.
-		if i := slices.IndexFunc(messages, func(m mqsc.Message) bool {
-			return !m.Is("CSQ9022") && (!strings.HasPrefix(m.ID, "CSQN") || strings.HasSuffix(m.ID, "E"))
-		}); i >= 0 {
-			failure.ID, failure.Text = messages[i].ID, messages[i].Text
-		}
-		return failure
+	if reason, failed := parsed.Failure(); failed {
+		return &connect.MessageError{Request: command, ID: reason.ID, Text: reason.Text}
 	}
 	// The command was accepted if the command server replied, or if the console shows
 	// CSQ9022I (normal completion). More means that part of the reply is missing.
-	accepted := len(parsed.Sets) > 0 || slices.ContainsFunc(messages, func(m mqsc.Message) bool { return m.Is("CSQ9022") })
+	accepted := len(parsed.Sets) > 0 || slices.ContainsFunc(parsed.Replies, func(r mqsc.Reply) bool {
+		_, ok := r.Message("CSQ9022")
+		return ok
+	})
 	if !accepted || parsed.More {
 		return fmt.Errorf("%s: the reply is incomplete", command)
 	}

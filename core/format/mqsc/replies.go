@@ -47,6 +47,25 @@ type ZOSResponse struct {
 	More bool
 }
 
+// Failure reports whether the command failed on any queue manager or did not reach one,
+// and returns the message that gives the reason.
+func (r ZOSResponse) Failure() (reason Message, failed bool) {
+	if !r.Failed && len(r.Unresponsive) == 0 {
+		return Message{}, false
+	}
+	for _, reply := range r.Replies {
+		for _, m := range reply.Messages {
+			// Skip the completion message, the command server's own messages unless they
+			// are errors, and the output of members on which the command succeeded.
+			isError := strings.HasSuffix(m.ID, "E")
+			if isError || reply.Failed && !m.Is("CSQ9022") && !strings.HasPrefix(m.ID, "CSQN") {
+				return m, true
+			}
+		}
+	}
+	return Message{ID: "CSQN205I", Text: "the command server reported an error"}, true
+}
+
 // ReplySet describes a reply set: a batch of messages from the command server. The values
 // come from message CSQN205I, which starts every set.
 type ReplySet struct {

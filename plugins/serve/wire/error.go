@@ -35,6 +35,7 @@ func EncodeError(err error) *Failure {
 	switch {
 	case errors.As(err, &noResponse):
 		failure.Kind, failure.Query = Failure_KIND_NOT_ANSWERED, EncodeQuery(0, noResponse.Query)
+		failure.Reason = noResponse.Needs
 	case errors.As(err, &refused):
 		failure.Kind, failure.Query = Failure_KIND_REFUSED, EncodeQuery(0, refused.Query)
 		failure.Reason = refused.Reason
@@ -75,7 +76,7 @@ func decodeCause(f *Failure, body []byte) error {
 	query := DecodeQuery(f.GetQuery())
 	switch f.GetKind() {
 	case Failure_KIND_NOT_ANSWERED:
-		return &mq.NoResponseError{Query: query}
+		return &mq.NoResponseError{Query: query, Needs: f.GetReason()}
 	case Failure_KIND_REFUSED:
 		return &mq.RefusedError{Query: query, Reason: f.GetReason()}
 	case Failure_KIND_FAILED:

@@ -1634,7 +1634,7 @@ type Failure struct {
 	Text          string                 `protobuf:"bytes,2,opt,name=text" json:"text,omitempty"`                                      // the complete error message
 	Query         *Query                 `protobuf:"bytes,3,opt,name=query" json:"query,omitempty"`                                    // KIND_NOT_ANSWERED to KIND_TIMED_OUT: the query that failed
 	Body          []byte                 `protobuf:"bytes,4,opt,name=body" json:"body,omitempty"`                                      // KIND_FAILED: the system's output, at most 256 KiB
-	Reason        string                 `protobuf:"bytes,5,opt,name=reason" json:"reason,omitempty"`                                  // KIND_REFUSED: why the host refused
+	Reason        string                 `protobuf:"bytes,5,opt,name=reason" json:"reason,omitempty"`                                  // KIND_REFUSED: why the host refused; KIND_NOT_ANSWERED: the kind of connection that is needed, if known
 	TimeoutNanos  int64                  `protobuf:"varint,6,opt,name=timeout_nanos,json=timeoutNanos" json:"timeout_nanos,omitempty"` // KIND_TIMED_OUT: the timeout that expired
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

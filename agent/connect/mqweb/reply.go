@@ -1,0 +1,96 @@
+package mqweb
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// reply is the complete reply to a command. Its body has one message on each line.
+type reply struct {
+	mq.Response
+	isZOS   bool
+	failure *mqsc.Message // the reason why the command failed, or nil
+}
+
+// setHeader is the ID of the message that starts each set of reply messages on z/OS.
+const setHeader = "CSQN205I"
+
+// parseReply parses the body of a response with status 200, which means only that the
+// command was submitted.
+func parseReply(body []byte) (reply, error) {
+	var envelope struct {
+		CommandResponse []struct {
+			CompletionCode int
+			Text           []string
+		}
+		OverallCompletionCode, OverallReasonCode int
+	}
+	if err := json.Unmarshal(body, &envelope); err != nil {
+		return reply{}, fmt.Errorf("cannot parse the response: %w", err)
+	}
+	var messages []string
+	failed := envelope.OverallCompletionCode != 0
+	for _, element := range envelope.CommandResponse {
+		messages = append(messages, element.Text...)
+		failed = failed || element.CompletionCode != 0
+	}
+	if len(messages) == 0 {
+		return reply{}, fmt.Errorf("the response has no reply from the queue manager (reason code %d)", envelope.OverallReasonCode)
+	}
+	r := reply{Response: mq.Response{Body: []byte(strings.Join(messages, "\n") + "\n")}, isZOS: strings.HasPrefix(messages[0], setHeader)}
+	if r.isZOS {
+		return r, r.checkZOS(messages)
+	}
+	// A DISPLAY command that matches nothing has the codes of a failure.
+	if parsed, _ := mqsc.ParseResponse(r.Body); failed && (len(messages) > 1 || !parsed.NotFound()) {
+		r.failure = &mqsc.Message{ID: fmt.Sprintf("reason code %d:", envelope.OverallReasonCode), Text: mq.FirstMessage(r.Body)}
+	}
+	return r, nil
+}
+
+// checkZOS verifies that no message is missing, and sets r.failure. It ignores the codes
+// in the JSON response, because IBM does not document them for z/OS. See the IBM topic
+// "Interpreting the reply messages from the command server".
+func (r *reply) checkZOS(messages []string) error {
+	var sizes []int // of the sets as received
+	for _, message := range messages {
+		if strings.HasPrefix(message, setHeader) {
+			sizes = append(sizes, 0)
+		}
+		sizes[len(sizes)-1]++
+	}
+	parsed, err := mqsc.ParseReplies(r.Body)
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot parse the reply: %w", err)
+	case len(parsed.Sets) != len(sizes):
+		return errors.New("cannot parse message " + setHeader + " in the reply")
+	case parsed.More:
+		return errors.New("the reply is incomplete: its last set of messages announces another; the server's mqRestRequestTimeout may be too short")
+	}
+	for i, set := range parsed.Sets {
+		if sizes[i] < set.Count {
+			return fmt.Errorf("the reply is incomplete: it has %d of the %d messages that %s announces", sizes[i], set.Count, setHeader)
+		}
+	}
+	if reason, failed := parsed.Failure(); failed {
+		r.failure = &reason
+		return nil
+	}
+	var responders []string
+	for _, part := range parsed.Replies {
+		if part.QueueManager != "" && !slices.Contains(responders, part.QueueManager) {
+			responders = append(responders, part.QueueManager)
+		}
+	}
+	if len(responders) < parsed.SentTo {
+		return fmt.Errorf("the reply is incomplete: %d of %d members replied", len(responders), parsed.SentTo)
+	}
+	return nil
+}
