@@ -33,9 +33,11 @@ type Dir interface {
 	Verify(ctx context.Context, marker string) error
 	// Names returns the names of all entries.
 	Names(ctx context.Context) ([]string, error)
-	// Remove unlinks a regular file. It returns [ErrFileChanged] if the file does
-	// not match the [FileFingerprint] or has other hard links.
-	Remove(ctx context.Context, name, fingerprint string) error
+	// Remove unlinks one or more regular files in order, and returns the number of
+	// confirmed deletes. It stops with [ErrFileChanged] at a file that does not match its
+	// [FileFingerprint] or has other hard links. After the first file, it may also stop
+	// without an error.
+	Remove(ctx context.Context, files ...Removal) (int, error)
 	// Sync makes earlier removals durable.
 	Sync(ctx context.Context) error
 	// Open opens a file for copying. Reading fails if the file changes meanwhile.

@@ -118,6 +118,31 @@ func ClockOf(w Writer) Clock {
 	return clock
 }
 
+// BatchRemoverOf returns nil unless w, a result of [Gate.Writer], can delete in batches.
+func BatchRemoverOf(w Writer) BatchRemover {
+	if scoped, ok := w.(*scopedWriter); ok {
+		if remover, ok := scoped.Writer.(BatchRemover); ok {
+			return scopedRemover{scoped, remover}
+		}
+	}
+	return nil
+}
+
+// scopedRemover restricts a BatchRemover to the target of its writer.
+type scopedRemover struct {
+	writer  *scopedWriter
+	remover BatchRemover
+}
+
+func (s scopedRemover) RemoveBatch(ctx context.Context, removals []Removal) (int, plugins.State, error) {
+	for _, r := range removals {
+		if err := s.writer.checkOwner(r.Segment); err != nil {
+			return 0, plugins.Failed, err
+		}
+	}
+	return s.remover.RemoveBatch(ctx, removals)
+}
+
 // scopedWriter restricts a writer to one target, and prevents Do from deleting or freeing
 // segments.
 type scopedWriter struct {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -17,7 +18,8 @@ import (
 // This file deletes and migrates segments. A delete is "ready" when the actions that it
 // depends on have succeeded. Ready deletes run in batches. Each batch is announced by one
 // intent in the ledger, and the deletion guard (guard.go) checks every segment again just
-// before it is deleted.
+// before it is deleted. Most writers delete one segment per call; a connect.BatchRemover
+// deletes for about a second per call.
 
 // performDeletes runs the ready deletes among the pending actions and returns the
 // remaining actions. progressed reports whether any action got a result. After the first
@@ -125,15 +127,19 @@ func (a *applier) deleteBatch(ctx context.Context, batch []plugins.Action) error
 		a.skipRemaining(batch, err.Error())
 		return err
 	}
-	for _, action := range batch {
+	var results []plugins.Result // of this action and the next ones, from one call of the writer
+	for i, action := range batch {
 		var result plugins.Result
 		switch {
+		case len(results) > 0:
+			result, results = results[0], results[1:]
 		case err != nil:
 			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + err.Error()}
 		case a.deleteStopReason != "":
 			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + a.deleteStopReason}
 		default:
-			result, err = a.deleteSegment(ctx, action)
+			results, err = a.deleteSegments(ctx, batch[i:])
+			result, results = results[0], results[1:]
 		}
 		result.Action = action.ID
 		if result.State != plugins.Done && a.deleteStopReason == "" {
@@ -179,22 +185,73 @@ func (a *applier) verifyCopies(ctx context.Context, batch []plugins.Action) erro
 	return nil
 }
 
-// deleteSegment deletes one segment. An error ends the run.
-func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plugins.Result, error) {
+// deleteSegments calls the writer once. It returns the result of the first action and, if
+// the writer deletes in batches, of the following actions that it may have attempted. An
+// error ends the run.
+func (a *applier) deleteSegments(ctx context.Context, actions []plugins.Action) ([]plugins.Result, error) {
+	action := actions[0]
 	if postponeReason, err := a.checkBeforeRemoval(ctx, action, a.guard.refresh); postponeReason != "" || err != nil {
-		return rejectedResult(postponeReason, err), err
+		return []plugins.Result{rejectedResult(postponeReason, err)}, err
 	}
-	segment, _ := a.guard.snapshot.Segment(action.Segment)
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Remaining(), cmp.Or(action.Timeout, deleteTimeout)))
-	response, state, err := a.writer.Remove(actionCtx, connect.Removal{
-		Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segment), Migrated: a.guard.snapshot.Segments[action.Segment].Migrated,
-	})
-	cancel()
-	if state == plugins.Done {
-		a.rememberDeleted(segment)
-		return plugins.Result{State: plugins.Done, Evidence: cmp.Or(formatEvidence(response, err), "confirmed by the system")}, nil
+	defer cancel()
+	if remover := connect.BatchRemoverOf(a.writer); remover != nil {
+		actions = a.permittedTogether(actions)
+		segments, removals := make([]recovery.Segment, len(actions)), make([]connect.Removal, len(actions))
+		for i := range actions {
+			segments[i], removals[i] = a.removalOf(actions[i])
+		}
+		deleted, state, err := remover.RemoveBatch(actionCtx, removals)
+		return a.batchResults(ctx, segments, deleted, state, err), nil
 	}
-	return a.checkDeleteOutcome(ctx, segment, response, err), nil
+	segment, removal := a.removalOf(action)
+	response, state, err := a.writer.Remove(actionCtx, removal)
+	if state == plugins.Done {
+		return []plugins.Result{a.confirmDeleted(segment, formatEvidence(response, err))}, nil
+	}
+	var timeout *connect.TimeoutError
+	mayBeRunning := errors.As(err, &timeout) && !timeout.JobEnded
+	return a.checkDeleteOutcomes(ctx, []recovery.Segment{segment}, formatEvidence(response, err), mayBeRunning), nil
+}
+
+// removalOf returns the segment of a delete action, and the request for the writer.
+func (a *applier) removalOf(action plugins.Action) (recovery.Segment, connect.Removal) {
+	segment, _ := a.guard.snapshot.Segment(action.Segment)
+	return segment, connect.Removal{
+		Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segment), Migrated: a.guard.snapshot.Segments[action.Segment].Migrated,
+	}
+}
+
+// permittedTogether returns the first action, which has passed checkBeforeRemoval, and
+// the following ones up to the first that the guard does not permit. Each is checked as
+// if those before it had succeeded, so that together they stay within the delete limits.
+func (a *applier) permittedTogether(actions []plugins.Action) []plugins.Action {
+	deleted := maps.Clone(a.guard.deleted)
+	defer func() { a.guard.deleted = deleted }() // the real deletes are counted later
+	for n := 1; n < len(actions); n++ {
+		a.guard.countDeleted(actions[n-1].Segment.QueueManager)
+		if postponeReason, err := a.checkWithGuard(actions[n]); postponeReason != "" || err != nil {
+			return actions[:n]
+		}
+	}
+	return actions
+}
+
+// batchResults converts the results of [connect.BatchRemover.RemoveBatch] to a result for
+// each segment that may have been attempted.
+func (a *applier) batchResults(ctx context.Context, segments []recovery.Segment, deleted int, state plugins.State, err error) []plugins.Result {
+	var results []plugins.Result
+	for _, segment := range segments[:deleted] {
+		results = append(results, a.confirmDeleted(segment, ""))
+	}
+	if state == plugins.Done {
+		return results
+	}
+	unconfirmed := segments[deleted:]
+	if state == plugins.Failed {
+		unconfirmed = unconfirmed[:1]
+	}
+	return append(results, a.checkDeleteOutcomes(ctx, unconfirmed, formatEvidence(mq.Response{}, err), state != plugins.Failed)...)
 }
 
 // migrate has DFSMShsm, the z/OS storage manager, move one archive log off primary disk.
@@ -225,14 +282,19 @@ func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action,
 	if err := refresh(ctx); err != nil {
 		return "", err
 	}
+	if postponeReason, err := a.checkWithGuard(action); postponeReason != "" || err != nil {
+		return postponeReason, err
+	}
+	return "", a.checkLease(ctx)
+}
+
+// checkWithGuard is the part of checkBeforeRemoval that depends on the action.
+func (a *applier) checkWithGuard(action plugins.Action) (postponeReason string, err error) {
 	if limit := a.guard.limitReached(action.Segment.QueueManager); limit != "" {
 		return limit, nil
 	}
 	if err := a.guard.checkAction(action); err != nil {
 		return "", a.guard.refusal(err)
-	}
-	if err := a.checkLease(ctx); err != nil {
-		return "", err
 	}
 	// z/OS can keep two copies of each log (dual logging). A run removes data sets of
 	// only one of these log copies: the one from which it removed first.
@@ -260,34 +322,40 @@ func isUnsaved(s recovery.Segment) bool {
 	return s.State != recovery.Saved && s.State != recovery.Freed
 }
 
-func (a *applier) rememberDeleted(segment recovery.Segment) {
+// confirmDeleted counts a segment as deleted and returns the result of its action.
+func (a *applier) confirmDeleted(segment recovery.Segment, evidence string) plugins.Result {
 	a.guard.countDeleted(segment.ID.QueueManager)
 	a.deletedBytes[segment.ID] = segment.Bytes
 	a.deletedFingerprints[segment.ID] = segment.Fingerprint
+	return plugins.Result{State: plugins.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}
 }
 
-// checkDeleteOutcome takes a new snapshot to find the result of a delete that the system
-// did not confirm, because neither an error message nor a timeout proves that the delete
+// checkDeleteOutcomes takes a new snapshot to find the results of deletes that the system
+// did not confirm, because neither an error message nor a timeout proves that a delete
 // failed. The outcome is Done if the segment is gone, Failed if it exists and the delete
 // command is no longer running, and otherwise Unknown.
-func (a *applier) checkDeleteOutcome(ctx context.Context, segment recovery.Segment, response mq.Response, err error) plugins.Result {
+func (a *applier) checkDeleteOutcomes(ctx context.Context, segments []recovery.Segment, evidence string, mayBeRunning bool) []plugins.Result {
 	a.guard.invalidate()
-	evidence := formatEvidence(response, err)
 	snap, observeErr := a.takeSnapshot(context.WithoutCancel(ctx))
-	switch {
-	case observeErr != nil:
-		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; checking the result failed: %v", evidence, observeErr)}
-	case snap.IncompleteReason() != "":
-		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; the list of segments is incomplete: %s", evidence, snap.IncompleteReason())}
+	outcome := func(segment recovery.Segment) plugins.Result {
+		switch {
+		case observeErr != nil:
+			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; checking the result failed: %v", evidence, observeErr)}
+		case snap.IncompleteReason() != "":
+			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; the list of segments is incomplete: %s", evidence, snap.IncompleteReason())}
+		}
+		switch why := snap.NotDeletedReason(segment.ID, segment.Fingerprint); {
+		case why == "":
+			return a.confirmDeleted(segment, evidence+"; checked again: it is gone")
+		case mayBeRunning:
+			return plugins.Result{State: plugins.Unknown, Evidence: evidence + "; checked again: " + why + ", and its job may still be running"}
+		default:
+			return plugins.Result{State: plugins.Failed, Evidence: evidence + "; checked again: " + why}
+		}
 	}
-	var timeout *connect.TimeoutError
-	switch why := snap.NotDeletedReason(segment.ID, segment.Fingerprint); {
-	case why == "":
-		a.rememberDeleted(segment)
-		return plugins.Result{State: plugins.Done, Evidence: evidence + "; checked again: it is gone"}
-	case errors.As(err, &timeout) && !timeout.JobEnded:
-		return plugins.Result{State: plugins.Unknown, Evidence: evidence + "; checked again: " + why + ", and its job may still be running"}
-	default:
-		return plugins.Result{State: plugins.Failed, Evidence: evidence + "; checked again: " + why}
+	results := make([]plugins.Result, len(segments))
+	for i, segment := range segments {
+		results[i] = outcome(segment)
 	}
+	return results
 }

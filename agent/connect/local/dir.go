@@ -66,10 +66,18 @@ func (d *logDir) Verify(_ context.Context, marker string) error {
 	return fmt.Errorf("%w: there is no %s in %s or its parent", connect.ErrNotLogDir, marker, d.path)
 }
 
-// Remove unlinks the named file if it is a regular file with one hard link and still has
+// Remove deletes only the first file, because a batch would not be faster.
+func (d *logDir) Remove(_ context.Context, files ...connect.Removal) (int, error) {
+	if err := d.remove(files[0].Segment.Name, files[0].Fingerprint); err != nil {
+		return 0, err
+	}
+	return 1, nil
+}
+
+// remove unlinks the named file if it is a regular file with one hard link and still has
 // the given fingerprint (see fingerprintOf). It does not list the directory, so its cost
 // does not depend on the number of extents.
-func (d *logDir) Remove(_ context.Context, name, fingerprint string) error {
+func (d *logDir) remove(name, fingerprint string) error {
 	info, err := d.root.Lstat(name)
 	if err != nil {
 		return err

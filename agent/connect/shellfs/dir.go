@@ -1,6 +1,7 @@
 package shellfs
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -34,16 +35,28 @@ const (
 	// directory or its parent.
 	verifyScript = changeDir + `test -f "$2" || test -f "$1/../$2" || test -f "../$2" || exit 61`
 
-	// removeScript deletes the file if stat prints exactly $3; see expectedStat.
-	removeScript = changeDir + `found=$(stat -c '%F|%h|%s|%.9Y' -- "$2") || exit 1
-test "$found" = "$3" || { printf '%s\n' "$2 is $found, expected $3" >&2; exit 62; }
-exec unlink "$2"`
+	// removeScript takes pairs of a file name and the text that stat must print for it;
+	// see expectedStat. It prints a dot for each deleted file, and "end" when it exits.
+	//
+	// If the connection is closed, printing fails and the script stops. A connection can
+	// also be lost unnoticed, so the script starts no further delete after one second.
+	removeScript = `trap 'printf end' EXIT; ` + changeDir + `shift
+sleep 1 >/dev/null 2>&1 &
+while test $# -gt 0; do
+found=$(stat -c '%F|%h|%s|%.9Y' -- "$1") || exit 1
+test "$found" = "$2" || { printf '%s\n' "$1 is $found, expected $2" >&2; exit 62; }
+unlink "./$1" && printf . || exit 1
+kill -0 $! 2>/dev/null || exit 0
+shift 2
+done`
 
 	syncScript = changeDir + `exec sync .`
 
-	statScript = changeDir + `exec stat -c '%F|%s|%i|%.9Y' -- "$2"`
-
-	readScript = changeDir + `exec cat -- "$2"`
+	// readScript prints a line from stat, the content of the file, and the line from stat
+	// again. It does not open other types of file, because a named pipe would block it.
+	readScript = changeDir + `before=$(stat -c '%F|%s|%i|%.9Y' -- "$2") || exit 1
+test "${before%%|*}" = "regular file" || { printf '%s\n' "$2 is not a regular file: $before" >&2; exit 62; }
+printf '%s\n' "$before" && cat -- "$2" && exec stat -c '%F|%s|%i|%.9Y' -- "$2"`
 
 	// discardScript deletes the temporary file of a restore, if it exists.
 	discardScript = changeDir + `test ! -e "$2" && exit 0; test -f "$2" && exec rm -- "$2"; exit 62`
@@ -80,16 +93,24 @@ func (d *logDir) runScript(ctx context.Context, script string, input io.Reader, 
 	if err != nil || result.ExitCode == 0 {
 		return result, err
 	}
-	exitErr := connect.NewExitError(result)
-	switch result.ExitCode {
-	case exitNotLogDir:
-		return result, fmt.Errorf("%w: cannot enter %s: %w", connect.ErrNotLogDir, d.path, exitErr)
-	case exitChanged:
-		return result, fmt.Errorf("%w: %w", connect.ErrFileChanged, exitErr)
-	case exitExists:
-		return result, fmt.Errorf("%w: %w", connect.ErrExists, exitErr)
+	return result, d.scriptError(connect.NewExitError(result))
+}
+
+// scriptError adds the meaning of a script's exit code, if any, to err.
+func (d *logDir) scriptError(err error) error {
+	var exitErr *connect.ExitError
+	if !errors.As(err, &exitErr) {
+		return err
 	}
-	return result, exitErr
+	switch exitErr.Code {
+	case exitNotLogDir:
+		return fmt.Errorf("%w: cannot enter %s: %w", connect.ErrNotLogDir, d.path, err)
+	case exitChanged:
+		return fmt.Errorf("%w: %w", connect.ErrFileChanged, err)
+	case exitExists:
+		return fmt.Errorf("%w: %w", connect.ErrExists, err)
+	}
+	return err
 }
 
 func (d *logDir) Verify(ctx context.Context, marker string) error {
@@ -137,12 +158,33 @@ func expectedStat(fingerprint string) (string, error) {
 	return fmt.Sprintf("%s|1|%s|%d.%09d", kind, match[1], modified.Unix(), modified.Nanosecond()), nil
 }
 
-func (d *logDir) Remove(ctx context.Context, name, fingerprint string) error {
-	want, err := expectedStat(fingerprint)
-	if err == nil {
-		_, err = d.runScript(ctx, removeScript, nil, name, want)
+// Remove deletes the files with one command.
+func (d *logDir) Remove(ctx context.Context, files ...connect.Removal) (int, error) {
+	var args []string
+	for i, file := range files {
+		want, err := expectedStat(file.Fingerprint)
+		if err != nil && i == 0 {
+			return 0, err
+		} else if err != nil {
+			break // reported when the caller continues with this file
+		}
+		args = append(args, file.Segment.Name, want)
 	}
-	return err
+	result, err := d.runScript(ctx, removeScript, nil, args...)
+	if err != nil && !errors.As(err, new(*connect.ExitError)) {
+		return 0, err
+	}
+	// The exit code may be that of a program such as kubectl, which lost its connection.
+	// Only complete output shows where the script stopped. The error must not wrap an
+	// ExitError, which would mean that the remaining files were not deleted.
+	deleted := bytes.Count(result.Stdout, []byte("."))
+	if string(result.Stdout) != strings.Repeat(".", deleted)+"end" || deleted > len(files) || deleted == 0 && err == nil {
+		return 0, fmt.Errorf("the output of the delete command is incomplete (exit code %d, error output %q)", result.ExitCode, bytes.TrimSpace(result.Stderr))
+	}
+	if deleted == len(files) {
+		return deleted, nil
+	}
+	return deleted, err
 }
 
 func (d *logDir) Sync(ctx context.Context) error {
@@ -205,49 +247,59 @@ func (r *holdbackReader) sourceErr() error {
 	return r.err
 }
 
-// Open runs stat before and after reading, to detect changes.
+// Open reads the file with one command, which runs stat before and after to detect
+// changes.
 func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error) {
-	before, err := d.runScript(ctx, statScript, nil, name)
-	if err != nil {
-		return connect.Content{}, err
-	}
-	// The fields are type, size, inode and modification time; see statScript.
-	fields := strings.Split(string(before.Stdout), "|")
-	if len(fields) != 4 || fields[0] != "regular file" {
-		return connect.Content{}, fmt.Errorf("%w: %s is not a regular file: stat printed %q", connect.ErrFileChanged, name, before.Stdout)
-	}
-	size, err := strconv.ParseInt(fields[1], 10, 64)
-	modified, timeErr := parseTimestamp(strings.TrimSpace(fields[3]))
-	if err = errors.Join(err, timeErr); err != nil {
-		return connect.Content{}, fmt.Errorf("%w: unexpected output from stat for %s: %q", connect.ErrFileChanged, name, before.Stdout)
-	}
 	stream, err := d.shell.Start(ctx, []string{"sh", "-c", readScript, "sh", d.path, name})
 	if err != nil {
 		return connect.Content{}, err
 	}
-	checked := &checkedReader{source: stream}
-	checked.check = func() error {
-		after, err := d.runScript(ctx, statScript, nil, name)
-		if err == nil && (!bytes.Equal(after.Stdout, before.Stdout) || checked.bytesRead != size) {
-			err = fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %q; after: %q)", connect.ErrFileChanged, name, checked.bytesRead, before.Stdout, after.Stdout)
+	output := bufio.NewReader(stream)
+	line, err := output.ReadSlice('\n')
+	if err != nil {
+		return connect.Content{}, errors.Join(fmt.Errorf("reading %s: %w", name, d.scriptError(err)), stream.Close())
+	}
+	before := string(line)
+	size, modified, err := parseReadStat(before)
+	if err != nil {
+		return connect.Content{}, errors.Join(fmt.Errorf("%w: unexpected output from stat for %s: %q", connect.ErrFileChanged, name, before), stream.Close())
+	}
+	// If the size of the file has changed, other bytes than the line from stat follow the
+	// expected content.
+	check := func() error {
+		after, err := io.ReadAll(io.LimitReader(output, int64(len(before))+1))
+		if err == nil && string(after) != before {
+			err = fmt.Errorf("%w: %s changed while it was read, or the output is incomplete (before: %q)", connect.ErrFileChanged, name, before)
 		}
 		return err
 	}
 	content := struct {
 		io.Reader
 		io.Closer
-	}{connect.ContextReader(ctx, checked), stream}
+	}{connect.ContextReader(ctx, &checkedReader{source: io.LimitReader(output, size), check: check}), stream}
 	fingerprint := connect.FileFingerprint(size, modified)
 	return connect.Content{ReadCloser: content, Bytes: size, Origin: d.path + "/" + name, Fingerprint: fingerprint}, nil
+}
+
+// parseReadStat parses the first line of readScript: type, size, inode and modification
+// time.
+func parseReadStat(line string) (int64, time.Time, error) {
+	var size int64
+	var inode uint64
+	var timestamp string
+	if _, err := fmt.Sscanf(line, "regular file|%d|%d|%s\n", &size, &inode, &timestamp); err != nil {
+		return 0, time.Time{}, err
+	}
+	modified, err := parseTimestamp(timestamp)
+	return size, modified, err
 }
 
 // checkedReader calls check when source ends. If check fails, Read returns that error
 // instead of io.EOF.
 type checkedReader struct {
-	source    io.Reader
-	check     func() error
-	bytesRead int64
-	err       error // returned by every later Read
+	source io.Reader
+	check  func() error
+	err    error // returned by every later Read
 }
 
 func (r *checkedReader) Read(b []byte) (int, error) {
@@ -255,7 +307,6 @@ func (r *checkedReader) Read(b []byte) (int, error) {
 		return 0, r.err
 	}
 	n, err := r.source.Read(b)
-	r.bytesRead += int64(n)
 	if errors.Is(err, io.EOF) {
 		err = cmp.Or(r.check(), err)
 	}

@@ -278,30 +278,63 @@ func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, er
 // Only a linear log with LogManagement=Manual allows this; in other modes MQ deletes
 // extents itself.
 func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
-	if err := w.lock(ctx); err != nil {
-		return mq.Response{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
-	}
-	defer w.unlock()
-	mayBeDeleted, err := w.remove(ctx, r)
-	switch {
-	case err == nil:
-		return mq.Response{}, plugins.Done, nil
-	case mayBeDeleted:
-		return mq.Response{}, plugins.Unknown, fmt.Errorf("deleting %s: %w", r.Segment, err)
-	}
-	return mq.Response{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
+	_, state, err := w.remove(ctx, r)
+	return mq.Response{}, state, err
 }
 
-// remove checks and deletes an extent. If it fails, mayBeDeleted reports whether the file
-// may have been deleted nevertheless. The caller holds the lock.
-func (w *writer) remove(ctx context.Context, r connect.Removal) (mayBeDeleted bool, err error) {
-	dir, err := w.logDirOf(ctx, r.Segment.QueueManager)
-	if err != nil {
-		return false, err
+// remoteWriter is the writer for a host whose files are reached through commands.
+type remoteWriter struct{ *writer }
+
+// RemoveBatch implements [connect.BatchRemover]. It checks each extent as Remove does.
+func (w remoteWriter) RemoveBatch(ctx context.Context, removals []connect.Removal) (int, plugins.State, error) {
+	return w.remove(ctx, removals...)
+}
+
+// remove checks and deletes extents, with the results of [connect.BatchRemover].
+func (w *writer) remove(ctx context.Context, removals ...connect.Removal) (int, plugins.State, error) {
+	first := removals[0].Segment
+	if err := w.lock(ctx); err != nil {
+		return 0, plugins.Failed, fmt.Errorf("deleting %s: %w", first, err)
 	}
-	status := w.latestStatus(r.Segment.QueueManager)
+	defer w.unlock()
+	dir, err := w.logDirOf(ctx, first.QueueManager)
+	if err != nil {
+		return 0, plugins.Failed, fmt.Errorf("deleting %s: %w", first, err)
+	}
+	status := w.latestStatus(first.QueueManager)
+	if err := dir.checkRemoval(removals[0], status); err != nil {
+		return 0, plugins.Failed, fmt.Errorf("deleting %s: %w", first, err)
+	}
+	// The batch ends before a later extent that fails the checks. The caller gets that
+	// error when it continues.
+	n := 1
+	for n < len(removals) && removals[n].Segment.QueueManager == first.QueueManager && dir.checkRemoval(removals[n], status) == nil {
+		n++
+	}
+	deleted, err := dir.Remove(ctx, removals[:n]...)
+	if err == nil {
+		return deleted, plugins.Done, nil
+	}
+	// These errors show that the remaining files were not deleted. After any other, such
+	// as a timeout, the outcome is unknown.
+	state := plugins.Unknown
+	if errors.As(err, new(*connect.ExitError)) ||
+		errors.As(err, new(*fs.PathError)) ||
+		errors.Is(err, connect.ErrNotSent) ||
+		errors.Is(err, connect.ErrFileChanged) ||
+		errors.Is(err, connect.ErrUnsupportedOS) {
+		state = plugins.Failed
+	}
+	if state == plugins.Unknown && n > 1 {
+		return deleted, state, fmt.Errorf("deleting %s to %s: %w", first, removals[n-1].Segment.Name, err)
+	}
+	return deleted, state, fmt.Errorf("deleting %s: %w", removals[deleted].Segment, err)
+}
+
+// checkRemoval returns an error unless the log's settings and status permit a delete.
+func (dir *logDir) checkRemoval(r connect.Removal, status logStatus) error {
 	if err := dir.requireManual(status); err != nil {
-		return false, err
+		return err
 	}
 	number, err := closedExtentNumber(r.Segment.Name, status)
 	if err == nil {
@@ -310,18 +343,7 @@ func (w *writer) remove(ctx context.Context, r connect.Removal) (mayBeDeleted bo
 	if err == nil && r.Fingerprint == "" {
 		err = fmt.Errorf("%w: no fingerprint was given", connect.ErrFileChanged)
 	}
-	if err != nil {
-		return false, err
-	}
-	err = dir.Remove(ctx, r.Segment.Name, r.Fingerprint)
-	// These errors show that the file was not deleted. After any other, such as a
-	// timeout, the outcome is unknown.
-	isUntouched := errors.As(err, new(*connect.ExitError)) ||
-		errors.As(err, new(*fs.PathError)) ||
-		errors.Is(err, connect.ErrNotSent) ||
-		errors.Is(err, connect.ErrFileChanged) ||
-		errors.Is(err, connect.ErrUnsupportedOS)
-	return err != nil && !isUntouched, err
+	return err
 }
 
 // Sync makes deletions durable, and verifies that each open directory is still the queue

@@ -452,3 +452,19 @@ func TestObserveFindsNothingEligible(t *testing.T) {
 		}
 	}
 }
+
+// A batch never includes an extent that a restart needs, whatever the caller requests.
+func TestRemoveBatchStopsAtRestartPoint(t *testing.T) {
+	fx := newFixture(t, defaultManager(), func(s *local.Settings) { s.Prefix = []string{"env"} })
+	remover := fx.writer().(connect.BatchRemover)
+	removals := []connect.Removal{fx.removal(111), fx.removal(112), fx.removal(110)}
+	if deleted, state, err := remover.RemoveBatch(t.Context(), removals); deleted != 1 || state != plugins.Done {
+		t.Errorf("%d deleted, %s, %v", deleted, state, err)
+	}
+	if deleted, state, err := remover.RemoveBatch(t.Context(), removals[1:]); deleted != 0 || state != plugins.Failed {
+		t.Errorf("from the restart point: %d deleted, %s, %v", deleted, state, err)
+	}
+	if fx.exists(111) || !fx.exists(112) || !fx.exists(110) {
+		t.Error("want only extent 111 to be deleted")
+	}
+}

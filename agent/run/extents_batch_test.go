@@ -1,0 +1,164 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/agent/connect/shellfs"
+	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// This file tests deletes through a connect.BatchRemover. In the log of
+// managerWithOlderMediaPoint, extents 100 to 107 are eligible for deletion.
+
+// runDelete runs the delete command for at most its first n files.
+type runDelete func(n int) (connect.ExecResult, error)
+
+// shellHost is a fake host whose files are reached through shell commands.
+type shellHost struct {
+	fakeCommands
+	files connect.FileSystem
+}
+
+func (shellHost) IsLocal() bool { return false }
+
+func (h shellHost) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, error) {
+	host, err := h.fakeCommands.OpenHost(ctx, mode)
+	host.Files = h.files
+	return host, err
+}
+
+// interceptingShell calls onDelete instead of each delete command.
+type interceptingShell struct {
+	shellfs.Shell
+	onDelete func(runDelete) (connect.ExecResult, error)
+}
+
+func (s interceptingShell) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
+	if !slices.ContainsFunc(argv, func(arg string) bool { return strings.Contains(arg, "unlink ") }) {
+		return s.Shell.Run(ctx, argv, stdin)
+	}
+	return s.onDelete(func(n int) (connect.ExecResult, error) {
+		const fixed = 5 // sh -c SCRIPT sh DIRECTORY; two arguments for each file follow
+		return s.Shell.Run(ctx, argv[:min(len(argv), fixed+2*n)], stdin)
+	})
+}
+
+// applyInBatches applies the policy "conservative" on a shellHost.
+func (s *extentFixture) applyInBatches(ctx context.Context, onDelete func(runDelete) (connect.ExecResult, error)) record.Target {
+	s.t.Helper()
+	s.run(connect.Plan, "conservative")
+	opts := s.options(connect.Apply, "conservative")
+	dialer := multi.Dial(shellHost{fakeCommands{s.host}, shellfs.New(interceptingShell{local.New(local.Settings{}), onDelete})})
+	opts.Gate = connect.NewGate(connect.Apply, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dialer, AgentState{s.ledger, nil})})
+	rec, err := Run(ctx, opts)
+	if ctx.Err() == nil {
+		s.must(err)
+	}
+	return rec.Targets[0]
+}
+
+func TestBatchContinuesWhereCommandStopped(t *testing.T) {
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	commands := 0
+	target := fixture.applyInBatches(t.Context(), func(run runDelete) (connect.ExecResult, error) {
+		commands++
+		return run(3)
+	})
+	fixture.checkActions(target, forExtents(100, 107, "delete N done"))
+	fixture.checkExtents(108, 120)
+	if open := fixture.countOpenIntents(); commands >= 8 || open != 0 || target.ReadBack.Deleted != 8 {
+		t.Errorf("%d commands, %d open intents, read-back %+v", commands, open, target.ReadBack)
+	}
+}
+
+func TestBatchStopsAtChangedExtent(t *testing.T) {
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	target := fixture.applyInBatches(t.Context(), func(run runDelete) (connect.ExecResult, error) {
+		fixture.must(os.Chtimes(fixture.extentPath(103), time.Time{}, time.Unix(1e9, 0)))
+		return run(8)
+	})
+	want := forExtents(100, 102, "delete N done") + ", delete 103 failed, " + forExtents(104, 107, "delete N skipped")
+	if got := extentOutcomes(target); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	fixture.checkExtents(103, 120)
+}
+
+func TestCancellationStopsAfterBatch(t *testing.T) {
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	target := fixture.applyInBatches(ctx, func(run runDelete) (connect.ExecResult, error) {
+		cancel()
+		return run(1)
+	})
+	if got, want := extentOutcomes(target), "delete 100 done, "+forExtents(101, 107, "delete N skipped"); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	fixture.checkExtents(101, 120)
+}
+
+// After a lost connection, the command may still delete the extents that exist. Their
+// outcome is unknown until the next run.
+func TestBatchWithLostConnection(t *testing.T) {
+	for name, test := range map[string]struct {
+		result connect.ExecResult
+		err    error
+	}{
+		"error":                {err: errors.New("connection lost")},
+		"exit code of kubectl": {result: connect.ExecResult{Stdout: []byte("."), ExitCode: 1}},
+		"output is missing":    {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+			target := fixture.applyInBatches(t.Context(), func(runDelete) (connect.ExecResult, error) {
+				fixture.must(errors.Join(os.Remove(fixture.extentPath(100)), os.Remove(fixture.extentPath(101))))
+				return test.result, test.err
+			})
+			if got, want := extentOutcomes(target), forExtents(100, 101, "delete N done")+", "+forExtents(102, 107, "delete N unknown"); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+			if open := fixture.countOpenIntents(); open != 6 {
+				t.Errorf("%d open intents, want 6", open)
+			}
+			fixture.checkActions(fixture.apply("conservative"), forExtents(102, 107, "delete N done"))
+			if open := fixture.countOpenIntents(); open != 0 {
+				t.Errorf("%d open intents after the next run", open)
+			}
+		})
+	}
+}
+
+// A batch ends before a segment that must be retained or would exceed a delete limit.
+func TestGuardChecksEachSegmentOfBatch(t *testing.T) {
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	snap := fixture.takeSnapshot()
+	var actions []plugins.Action
+	for n := 102; n <= 120; n++ {
+		segment, _ := snap.Segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(n)})
+		actions = append(actions, plugins.Action{Kind: plugins.KindDelete, Segment: segment.ID, Fingerprint: segment.Fingerprint})
+	}
+	policy := fixture.options(connect.Plan, "conservative").Policies[0]
+	constraint := ConstraintOf(policy, policy.Tasks[0])
+	for _, test := range []struct{ maxDeletes, maxPercent, want int }{{0, 0, 6}, {5, 0, 3}, {0, 20, 2}} {
+		constraint.Rule.MaxDeletes, constraint.Rule.MaxPercent = test.maxDeletes, test.maxPercent
+		a := &applier{shared: &targetState{}, guard: newDeletionGuard(fixture.target, []Constraint{constraint}, snap, time.Now, nil)}
+		a.guard.deleted["QM1"] = 2 // extents 100 and 101
+		if got := len(a.permittedTogether(actions)); got != test.want || a.guard.deleted["QM1"] != 2 {
+			t.Errorf("%+v: the batch has %d deletes, and %d are counted as done", test, got, a.guard.deleted["QM1"])
+		}
+	}
+}
