@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/classify"
-	"github.com/mqhk/mqhk/core/collector/jobtest"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/jobtest"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 )
 

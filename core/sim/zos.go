@@ -176,6 +176,17 @@ func (e *Estate) BackupRunning() bool {
 	})
 }
 
+// Groups returns all z/OS groups and stand-alone queue managers.
+func (e *Estate) Groups() []*zos.Group {
+	var all []*zos.Group
+	for _, s := range e.systems {
+		if b, ok := s.backend.(*zosBackend); ok {
+			all = append(all, b.group)
+		}
+	}
+	return all
+}
+
 // Submit sends the command q to the group that q names; see [zos.Group.Submit]. It takes
 // two seconds of simulated time.
 func (e *Estate) Submit(ctx context.Context, q mq.Query) (mq.Response, error) {

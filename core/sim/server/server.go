@@ -21,6 +21,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/server/requestlog"
+	"github.com/mqhk/mqhk/core/sim/server/zosmf"
 )
 
 const (
@@ -51,6 +52,7 @@ type Server struct {
 	opts     Options
 	listener net.Listener
 	sessions sessions
+	zosmf    *zosmf.Handler
 	// estateLock orders the requests, which would otherwise poll for the estate's file lock.
 	estateLock    sync.RWMutex
 	backupStarted chan struct{}
@@ -89,6 +91,7 @@ func Listen(ctx context.Context, opts Options) (*Server, error) {
 
 // Serve handles requests until ctx ends. It returns when no command is running.
 func (s *Server) Serve(ctx context.Context) error {
+	s.zosmf = zosmf.New(s.withEstate, s.opts.User)
 	server := &http.Server{
 		Handler:     s.logRequests(s.routes()),
 		ReadTimeout: readTimeout,
@@ -107,6 +110,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	err := server.Serve(s.listener)
 	cancel()
 	background.Wait()
+	s.zosmf.Close()
 	// Wait for a command that outlasted the timeout: an exit now would be a power failure.
 	s.estateLock.Lock()
 	defer s.estateLock.Unlock()
@@ -132,7 +136,7 @@ func (s *Server) routes() http.Handler {
 			mux.Handle(fmt.Sprintf(pattern, base), s.protectMQWeb(h))
 		}
 	}
-	mux.Handle("/zosmf/", s.protectZOSMF(http.NotFoundHandler()))
+	mux.Handle("/zosmf/", s.protectZOSMF(s.zosmf))
 	return mux
 }
 

@@ -36,10 +36,17 @@ var (
 
 	// deleteStatement matches, for example, DELETE 'NAME' NONVSAM PURGE. It captures the
 	// name and the option PURGE or NOPURGE. PURGE deletes a data set before it has expired.
-	deleteStatement = regexp.MustCompile(`^DELETE +'?([^' ]+)'?(?: +NONVSAM)?(?: +(NOPURGE|PURGE))?$`)
+	deleteStatement = regexp.MustCompile(`^DEL(?:ETE)? +'?([^' ]+)'?(?: +NONVSAM)?(?: +(NOPURGE|PURGE))?$`)
 	// migrateStatement matches, for example, HMIGRATE 'NAME' WAIT, and captures the name.
 	migrateStatement = regexp.MustCompile(`^HMIGRATE +'([^' ]+)'(?: +WAIT)?$`)
 )
+
+// Catalog returns the catalog entries of the group's data sets.
+func (g *Group) Catalog() (idcams.Listing, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.catalog()
+}
 
 // catalog lists the archive logs and shared message data sets. It is derived from the
 // files that exist, so a file that is removed by hand also disappears from the catalog.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
@@ -71,6 +72,28 @@ func (g *Group) queryUtility(q mq.Query) ([]string, error) {
 		return g.backupTable(q)
 	}
 	return nil, &mq.NoResponseError{Query: q}
+}
+
+// BSDSOwner returns the member that has a bootstrap data set with the given name, or "".
+func (g *Group) BSDSOwner(dataSet string) string {
+	for _, m := range g.Members {
+		if dataSet == m.bsdsName(1) || dataSet == m.bsdsName(2) {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+// EachMessage calls visit for each member's messages in the system log. visit must not
+// call the group.
+func (g *Group) EachMessage(visit func(member string, at time.Time, text string)) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, m := range g.Members {
+		for _, msg := range m.Syslog {
+			visit(m.Name, msg.At, msg.ID+" "+msg.Text)
+		}
+	}
 }
 
 func (g *Group) backupTable(q mq.Query) ([]string, error) {

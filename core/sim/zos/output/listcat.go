@@ -89,13 +89,21 @@ func Listcat(catalog idcams.Listing, command string, now time.Time) []string {
 	for line := range strings.Lines(command) {
 		lines = append(lines, "  "+strings.TrimRight(line, "\r\n"))
 	}
+	entries, code := ListEntries(catalog, command)
+	completion := "IDC0001I FUNCTION COMPLETED, HIGHEST"
+	if code == codeRejected {
+		completion = "IDC0002I IDCAMS PROCESSING COMPLETE. MAXIMUM"
+	}
+	return append(append(lines, entries...), fmt.Sprintf("%s CONDITION CODE WAS %d", completion, code))
+}
+
+// ListEntries returns the entries and error messages of [Listcat], and the condition code.
+func ListEntries(catalog idcams.Listing, command string) (lines []string, code int) {
 	req, invalid := parseListcat(command)
 	if invalid != "" {
 		return append(lines, "IDC3211I KEYWORD '"+invalid+"' IS IMPROPER",
-			fmt.Sprintf("IDC3202I ABOVE TEXT BYPASSED UNTIL NEXT COMMAND. CONDITION CODE IS %d", codeRejected),
-			fmt.Sprintf("IDC0002I IDCAMS PROCESSING COMPLETE. MAXIMUM CONDITION CODE WAS %d", codeRejected))
+			fmt.Sprintf("IDC3202I ABOVE TEXT BYPASSED UNTIL NEXT COMMAND. CONDITION CODE IS %d", codeRejected)), codeRejected
 	}
-	code := 0
 	for _, pattern := range req.patterns {
 		before := len(lines)
 		for i := range catalog.Clusters {
@@ -117,7 +125,7 @@ func Listcat(catalog idcams.Listing, command string, now time.Time) []string {
 			lines = append(lines, "IDC3012I ENTRY "+pattern+" NOT FOUND", reason, "IDC1566I ** "+pattern+" NOT LISTED")
 		}
 	}
-	return append(lines, fmt.Sprintf("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code))
+	return lines, code
 }
 
 // field joins a name and a value with dashes, as in "RELEASE----------------2".

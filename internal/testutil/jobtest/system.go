@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/jes"
 )
 
 // Failure is a fault to inject into the step that answers a query.
@@ -59,12 +60,12 @@ func (s *System) Submit(ctx context.Context, jcl string) error {
 	}
 	for _, j := range jobs {
 		r := jobRun{System: s, ctx: ctx}
-		for _, step := range j.steps {
-			if r.abended && !step.runsAfterAbend {
+		for _, step := range j.Steps {
+			if step.Bypassed(nil, r.abended) {
 				continue
 			}
 			if err := r.runStep(step); err != nil {
-				return fmt.Errorf("job %s, step %s: %w", j.name, step.name, err)
+				return fmt.Errorf("job %s, step %s: %w", j.Name, step.Name, err)
 			}
 		}
 		s.ConditionCodes = append(s.ConditionCodes, r.code)
@@ -72,13 +73,23 @@ func (s *System) Submit(ctx context.Context, jcl string) error {
 	return nil
 }
 
+// parseJobs parses JCL, and rejects a line whose end z/OS would ignore.
+func parseJobs(jcl string) ([]jes.Job, error) {
+	for line := range strings.SplitSeq(jcl, "\n") {
+		if len(line) > recordSize || strings.HasPrefix(line, "//") && len(line) > statementSize {
+			return nil, fmt.Errorf("line has %d columns: %s", len(line), line)
+		}
+	}
+	return jes.Parse(jcl, "MQADM")
+}
+
 // Programs returns the programs that the jobs call, in order, without running them.
 func Programs(jcl string) ([]string, error) {
 	jobs, err := parseJobs(jcl)
 	var programs []string
 	for _, j := range jobs {
-		for _, s := range j.steps {
-			programs = append(programs, s.program)
+		for _, s := range j.Steps {
+			programs = append(programs, s.Program)
 		}
 	}
 	return programs, err
@@ -95,29 +106,29 @@ type jobRun struct {
 
 // runStep runs one step's program, injects any failure, and appends the output to the
 // step's output file. Each fake program returns its output lines and condition code.
-func (r *jobRun) runStep(s step) error {
-	programs := map[string]func(step) ([]string, int, error){
+func (r *jobRun) runStep(s jes.Step) error {
+	programs := map[string]func(jes.Step) ([]string, int, error){
 		"IEBGENER": r.iebgener, "BPXBATCH": r.bpxbatch, "CSQUTIL": r.csqutil, "CSQJU004": r.csqju004, "IDCAMS": r.idcams,
 	}
-	program := programs[s.program]
+	program := programs[s.Program]
 	if program == nil {
-		return fmt.Errorf("unknown program %s", s.program)
+		return fmt.Errorf("unknown program %s", s.Program)
 	}
-	outputDD := map[string]string{"IEBGENER": "SYSUT2", "BPXBATCH": "STDOUT"}[s.program]
+	outputDD := map[string]string{"IEBGENER": "SYSUT2", "BPXBATCH": "STDOUT"}[s.Program]
 	if outputDD == "" {
 		outputDD = "SYSPRINT"
 	}
-	output, ok := s.dd(outputDD)
+	output, ok := s.DD(outputDD)
 	if !ok {
 		return fmt.Errorf("%s is missing", outputDD)
 	}
 	if err := r.open(output); err != nil {
 		return err
 	}
-	input, _ := s.dd("SYSUT1")
+	input, _ := s.DD("SYSUT1")
 	// Failures apply only to a step that writes the response to a query: one that runs a
 	// utility or copies a data set (DSN). Other steps write text such as a header.
-	writesResponse := outputDD == "SYSPRINT" || input.params["DSN"] != ""
+	writesResponse := outputDD == "SYSPRINT" || input.Params["DSN"] != ""
 	if r.Failures[r.header] == Abend && writesResponse {
 		r.abended = true
 		return nil
@@ -134,15 +145,15 @@ func (r *jobRun) runStep(s step) error {
 	for _, line := range lines {
 		b.WriteString(line + "\n")
 	}
-	r.Files[output.params["PATH"]] = append(r.Files[output.params["PATH"]], b.Bytes()...)
+	r.Files[output.Params["PATH"]] = append(r.Files[output.Params["PATH"]], b.Bytes()...)
 	return nil
 }
 
 // open checks that the z/OS UNIX file of a DD statement can be created or appended to,
 // and creates it if requested. The values of PATHOPTS correspond to the flags of open(2):
 // OWRONLY is O_WRONLY, and so on.
-func (r *jobRun) open(output dd) error {
-	path, options := output.params["PATH"], strings.Split(strings.Trim(output.params["PATHOPTS"], "()"), ",")
+func (r *jobRun) open(output jes.DD) error {
+	path, options := output.Params["PATH"], strings.Split(strings.Trim(output.Params["PATHOPTS"], "()"), ",")
 	_, exists := r.Files[path]
 	switch {
 	case !strings.HasPrefix(path, "/"):
@@ -165,12 +176,12 @@ func (r *jobRun) open(output dd) error {
 // iebgener fakes IEBGENER, which copies the input SYSUT1 as fixed-length records. The
 // input is either in-stream data, such as a transcript header, or a data set. The content
 // of a data set is the response to the query in the current header.
-func (r *jobRun) iebgener(s step) ([]string, int, error) {
-	from, ok := s.dd("SYSUT1")
+func (r *jobRun) iebgener(s jes.Step) ([]string, int, error) {
+	from, ok := s.DD("SYSUT1")
 	if !ok {
 		return nil, 0, errors.New("SYSUT1 is missing")
 	}
-	if name := from.params["DSN"]; name != "" {
+	if name := from.Params["DSN"]; name != "" {
 		language, rest, _ := strings.Cut(r.header, " ")
 		member, query, _ := strings.Cut(rest, ":")
 		response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.Language(language), QueueManager: member, Text: strings.TrimSpace(query)})
@@ -181,7 +192,7 @@ func (r *jobRun) iebgener(s step) ([]string, int, error) {
 		return lines, 0, err
 	}
 	var lines []string
-	for _, record := range from.records {
+	for _, record := range from.Records {
 		lines = append(lines, fmt.Sprintf("%-*s", recordSize, record))
 		if header, ok := strings.CutPrefix(record, ">>> "); ok {
 			r.header = header
@@ -192,14 +203,14 @@ func (r *jobRun) iebgener(s step) ([]string, int, error) {
 
 // bpxbatch fakes BPXBATCH, which runs a UNIX command. The fake supports only "PGM
 // /bin/date -u +FORMAT".
-func (r *jobRun) bpxbatch(s step) ([]string, int, error) {
-	parm, ok := s.dd("STDPARM")
-	if !ok || len(parm.records) != 1 {
+func (r *jobRun) bpxbatch(s jes.Step) ([]string, int, error) {
+	parm, ok := s.DD("STDPARM")
+	if !ok || len(parm.Records) != 1 {
 		return nil, 0, errors.New("STDPARM is not one line")
 	}
-	words := strings.Fields(parm.records[0])
+	words := strings.Fields(parm.Records[0])
 	if len(words) != 4 || words[0] != "PGM" || words[1] != "/bin/date" || words[2] != "-u" || words[3][0] != '+' {
-		return nil, 0, fmt.Errorf("%q is not a call of date", parm.records[0])
+		return nil, 0, fmt.Errorf("%q is not a call of date", parm.Records[0])
 	}
 	now := r.Now.UTC()
 	form := strings.NewReplacer("%t", "\t", "%Y", now.Format("2006"), "%m", now.Format("01"), "%d", now.Format("02"),

@@ -6,40 +6,37 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/jes"
 )
 
 // This file fakes the z/OS programs that answer queries. Each fake runs as one step of a
-// batch job. It reads the step's DD statements, which name its inputs (see jcl.go); SYSIN
+// batch job. It reads the step's DD statements, which name its inputs (see package jes); SYSIN
 // is the standard input. It returns the lines that it prints and its condition code (exit
 // status).
 
 const (
-	printWidth = 125 // record length of CSQUTIL and CSQJU004
-	pageLines  = 60
+	printWidth    = 125 // record length of CSQUTIL and CSQJU004
+	recordSize    = 80  // characters in a line of in-stream data
+	statementSize = 71  // characters in a line of a JCL statement
 )
 
-// paginate formats lines as a z/OS print file: it adds page headings, pads each record,
-// and prefixes a carriage control character ("1" starts a new page, and a blank starts a
-// new line).
-func paginate(heading, lines []string) []string {
-	var all []string
-	addRecord := func(text string) { all = append(all, fmt.Sprintf("%-*s", printWidth, text)) }
-	for i, line := range lines {
-		if i%pageLines == 0 {
-			for n, headingLine := range heading {
-				control := " "
-				if n == 0 {
-					control = "1"
-				}
-				addRecord(control + headingLine)
-			}
-		}
-		addRecord(" " + line)
+// paginate adds carriage control characters, page headings and padding to lines.
+func paginate(heading string, lines []string) []string {
+	for i := range lines {
+		lines[i] = " " + lines[i]
 	}
-	return all
+	return pad(jes.Paginate(lines, func(int) string { return heading }))
+}
+
+func pad(records []string) []string {
+	for i := range records {
+		records[i] = fmt.Sprintf("%-*s", printWidth, records[i])
+	}
+	return records
 }
 
 var (
@@ -49,39 +46,38 @@ var (
 	// listcatLevel matches a request for all data sets with a name prefix:
 	// "LISTCAT LEVEL(QMA1.ARC1) ALL".
 	listcatLevel = regexp.MustCompile(`^LISTCAT LEVEL\(([^()]+)\) ALL$`)
-	// listcatEntries matches a request for named data sets: "LISTCAT ENTRIES('A.B''C.D') ALL".
-	// The names are adjacent because idcams joins continued lines without a blank.
+	// listcatEntries matches a request for named data sets: "LISTCAT ENTRIES('A.B' 'C.D') ALL".
 	listcatEntries = regexp.MustCompile(`^LISTCAT ENTRIES\((.*)\) ALL$`)
 )
 
 // csqutil fakes CSQUTIL, the MQ utility that runs MQSC commands. The step's parameter
 // names the queue manager or group to connect to. If r.Failures has a failure for the
 // current query, csqutil prints the messages of that failure.
-func (r *jobRun) csqutil(s step) ([]string, int, error) {
-	input, ok := s.dd("SYSIN")
-	if !ok || len(input.records) != 1 {
+func (r *jobRun) csqutil(s jes.Step) ([]string, int, error) {
+	input, ok := s.DD("SYSIN")
+	if !ok || len(input.Records) != 1 {
 		return nil, 0, errors.New("SYSIN is not one statement")
 	}
-	parts := commandFunction.FindStringSubmatch(input.records[0])
+	parts := commandFunction.FindStringSubmatch(input.Records[0])
 	if parts == nil {
-		return nil, 0, fmt.Errorf("unknown CSQUTIL function %q", input.records[0])
+		return nil, 0, fmt.Errorf("unknown CSQUTIL function %q", input.Records[0])
 	}
-	commands, ok := s.dd(parts[1])
+	commands, ok := s.DD(parts[1])
 	if !ok {
 		return nil, 0, fmt.Errorf("%s is missing", parts[1])
 	}
-	if s.parm != r.Group.Name && !slices.ContainsFunc(r.Group.Members, func(m zos.Member) bool { return m.Name == s.parm }) {
-		return nil, 0, fmt.Errorf("%s is neither the group nor a member of it", s.parm)
+	if s.Parm != r.Group.Name && !slices.ContainsFunc(r.Group.Members, func(m zos.Member) bool { return m.Name == s.Parm }) {
+		return nil, 0, fmt.Errorf("%s is neither the group nor a member of it", s.Parm)
 	}
-	heading := []string{" CSQU000I CSQUTIL IBM MQ for z/OS V9.4.0", " CSQU001I CSQUTIL Queue Manager Utility - " + r.Now.Format("2006-01-02 15:04:05"), ""}
-	lines := []string{input.records[0], " CSQU127I  Executing COMMAND using input from " + parts[1] + " data set", " CSQU120I  Connecting to " + s.parm}
+	heading := " CSQU000I CSQUTIL IBM MQ for z/OS V9.4.0\n  CSQU001I CSQUTIL Queue Manager Utility - " + r.Now.Format(time.DateTime) + "\n "
+	lines := []string{input.Records[0], " CSQU127I  Executing COMMAND using input from " + parts[1] + " data set", " CSQU120I  Connecting to " + s.Parm}
 	if r.Failures[r.header] == NotConnected {
-		lines = append(lines, " CSQU009E  MQCONN for "+s.parm+" failed. MQCC=2 MQRC=2058", " CSQU147I CSQUTIL Utility terminated, return code=12")
+		lines = append(lines, " CSQU009E  MQCONN for "+s.Parm+" failed. MQCC=2 MQRC=2058", " CSQU147I CSQUTIL Utility terminated, return code=12")
 		return paginate(heading, lines), 12, nil
 	}
 	lines = append(lines, " CSQU121I  Connected to queue manager "+r.Group.Members[0].Name, " CSQU055I  Target queue manager is "+r.Group.Members[0].Name)
 	code, failed := 0, 0 // a step has one command, so failed is 0 or 1
-	for _, command := range commands.records {
+	for _, command := range commands.Records {
 		lines = append(lines, command)
 		response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.MQSC, QueueManager: r.Group.Name, Text: command})
 		switch {
@@ -95,7 +91,7 @@ func (r *jobRun) csqutil(s step) ([]string, int, error) {
 			lines = append(lines, strings.Split(strings.TrimSuffix(string(response.Body), "\n"), "\n")...)
 		}
 	}
-	lines = append(lines, fmt.Sprintf(" CSQU057I  %d commands read", len(commands.records)), fmt.Sprintf(" CSQU058I  1 commands issued and responses received, %d failed", failed),
+	lines = append(lines, fmt.Sprintf(" CSQU057I  %d commands read", len(commands.Records)), fmt.Sprintf(" CSQU058I  1 commands issued and responses received, %d failed", failed),
 		" CSQU143I  1 COMMAND statements attempted", fmt.Sprintf(" CSQU144I  %d  statements executed successfully", 1-failed),
 		fmt.Sprintf(" CSQU148I CSQUTIL Utility completed, return code=%d", code))
 	return paginate(heading, lines), code, nil
@@ -103,13 +99,13 @@ func (r *jobRun) csqutil(s step) ([]string, int, error) {
 
 // csqju004 fakes CSQJU004, the MQ utility that prints a member's bootstrap data set
 // (BSDS), the inventory of its logs. The DD statement SYSUT1 names the BSDS.
-func (r *jobRun) csqju004(s step) ([]string, int, error) {
-	data, ok := s.dd("SYSUT1")
+func (r *jobRun) csqju004(s jes.Step) ([]string, int, error) {
+	data, ok := s.DD("SYSUT1")
 	if !ok {
 		return nil, 0, errors.New("SYSUT1 is missing")
 	}
 	for _, m := range r.Group.Members {
-		if m.BSDS == nil || m.BSDS.DataSet != data.params["DSN"] {
+		if m.BSDS == nil || m.BSDS.DataSet != data.Params["DSN"] {
 			continue
 		}
 		response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.Job, QueueManager: m.Name, Text: "CSQJU004"})
@@ -119,39 +115,18 @@ func (r *jobRun) csqju004(s step) ([]string, int, error) {
 		}
 		return lines, 0, err
 	}
-	return nil, 0, fmt.Errorf("%s: %w", data.params["DSN"], ErrAllocation)
+	return nil, 0, fmt.Errorf("%s: %w", data.Params["DSN"], ErrAllocation)
 }
 
 // idcams fakes IDCAMS, the z/OS utility whose LISTCAT command lists data sets in the
-// catalog. Commands must not begin in column 1, and " -" continues a line.
-func (r *jobRun) idcams(s step) ([]string, int, error) {
-	input, ok := s.dd("SYSIN")
+// catalog.
+func (r *jobRun) idcams(s jes.Step) ([]string, int, error) {
+	input, ok := s.DD("SYSIN")
 	if !ok {
 		return nil, 0, errors.New("SYSIN is missing")
 	}
-	var lines []string
-	command, code := "", 0
-	for _, record := range input.records {
-		lines = append(lines, record)
-		if !strings.HasPrefix(record, " ") {
-			return nil, 0, fmt.Errorf("%q begins in column 1", record)
-		}
-		text := strings.TrimSpace(record)
-		if part, more := strings.CutSuffix(text, " -"); more {
-			command += part
-			continue
-		}
-		response, listCode, err := r.listcat(command + text)
-		if err != nil {
-			return nil, 0, err
-		}
-		lines, command, code = append(lines, response...), "", max(code, listCode)
-	}
-	if command != "" {
-		return nil, 0, fmt.Errorf("unterminated command %q", command)
-	}
-	lines = append(lines, fmt.Sprintf("IDC0002I IDCAMS PROCESSING COMPLETE. MAXIMUM CONDITION CODE WAS %d", code))
-	return paginate([]string{"IDCAMS  SYSTEM SERVICES                                           TIME: 02:00:00        05/28/26     PAGE      1", ""}, lines), code, nil
+	lines, code, err := jes.IDCAMS(input.Records, r.Now, r.listcat)
+	return pad(lines), code, err
 }
 
 // listcat runs one LISTCAT against the catalog of a group or member. It takes the name
@@ -168,7 +143,7 @@ func (r *jobRun) listcat(command string) ([]string, int, error) {
 	if parts := listcatLevel.FindStringSubmatch(command); parts != nil {
 		wanted = func(name string) bool { return strings.HasPrefix(name, parts[1]+".") }
 	} else if parts := listcatEntries.FindStringSubmatch(command); parts != nil {
-		requestedNames = strings.Split(strings.Trim(parts[1], "'"), "''")
+		requestedNames = strings.Fields(strings.ReplaceAll(parts[1], "'", ""))
 		wanted = func(name string) bool { return slices.Contains(requestedNames, name) }
 	} else {
 		return nil, 0, fmt.Errorf("unsupported LISTCAT %q", command)
@@ -183,7 +158,7 @@ func (r *jobRun) listcat(command string) ([]string, int, error) {
 	if len(found) == 0 && requestedNames == nil {
 		lines, code = append(lines, "IDC3012I ENTRY "+command+" NOT FOUND"), 4
 	}
-	return append(lines, "         THE NUMBER OF ENTRIES PROCESSED WAS:", fmt.Sprintf("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code)), code, nil
+	return append(lines, "         THE NUMBER OF ENTRIES PROCESSED WAS:"), code, nil
 }
 
 // selectEntries filters a LISTCAT listing, in which each catalog entry starts with a line
