@@ -39,9 +39,12 @@ type Group struct {
 	// table of structure backups, as CSV with a header line.
 	Repository string
 	// Libraries is the name prefix of the MQ product libraries SCSQANLE and SCSQAUTH. The
-	// default is the placeholder MQ.HLQ.
+	// default is [DefaultLibraries].
 	Libraries string
 }
+
+// DefaultLibraries is the placeholder for the prefix of the MQ libraries.
+const DefaultLibraries = "MQ.HLQ"
 
 // Maximum name lengths (z/OS MVS JCL Reference, DSNAME; CSQ6ARVP, ARCPFX1).
 const (
@@ -88,7 +91,7 @@ func (o Options) forZOS() (Options, error) {
 		o.QueueManager = g.Name // CSQUTIL then connects to any member on its system
 	}
 	if g.Libraries == "" {
-		g.Libraries = "MQ.HLQ"
+		g.Libraries = DefaultLibraries
 	}
 	g.Members, g.Structures, g.DataSets = sortedUnique(g.Members), sortedUnique(g.Structures), sortedUnique(g.DataSets)
 	o.Group = g

@@ -1,0 +1,193 @@
+// Package zosmf reaches z/OS through the REST services of z/OSMF. It runs IDCAMS, TSO and
+// CSQJU004 as batch jobs, and reads console messages from the operations log. It serves
+// neither MQSC nor Db2.
+package zosmf
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/rest"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Settings configure a [Transport]. Errors refer to them by their names in a connection block.
+type Settings struct {
+	JobCard   string // the parameters of the JOB statement
+	Libraries string // the prefix of the MQ libraries
+	// BSDS and Systems give each member's bootstrap data set and z/OS system, in the forms
+	// that collector.ByMember accepts.
+	BSDS, Systems []string
+	LogRange      time.Duration // how far back console messages are read
+}
+
+// Transport implements [connect.SubmitTransport]. It connects only when it is used.
+type Transport struct {
+	client    *rest.Client
+	target    mq.Target
+	settings  Settings
+	log       *slog.Logger
+	firstPoll time.Duration // the first wait for a job; later ones are longer
+}
+
+// New validates the settings and returns a transport to the target's sysplex.
+func New(client *rest.Client, target mq.Target, s Settings, log *slog.Logger) (*Transport, error) {
+	return &Transport{client, target, s, log, 100 * time.Millisecond}, s.validate(target)
+}
+
+// LocalDir returns "", because the logs are on another machine.
+func (*Transport) LocalDir() string { return "" }
+
+// Reader returns a reader that submits only jobs that change nothing.
+func (t *Transport) Reader(context.Context) (connect.Reader, error) {
+	return &reader{Transport: t}, nil
+}
+
+// OpenSubmitter returns a submitter that deletes and migrates data sets.
+func (t *Transport) OpenSubmitter(context.Context) (connect.Submitter, error) {
+	return submitter{t}, nil
+}
+
+type reader struct {
+	*Transport
+	jobPause, logPause pause
+	console            console
+}
+
+func (*reader) Close() error { return nil }
+
+func (r *reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language != mq.IDCAMS && q.Language != mq.Syslog && (q.Language != mq.Job || q.Text != printLogMap) {
+		return mq.Response{}, &mq.NoResponseError{Query: q}
+	}
+	if class, _, _ := classify.Classify(q.Language, q.Text); class != classify.Display {
+		return mq.Response{}, &mq.RefusedError{Query: q, Reason: "it is not known to be read-only"}
+	}
+	if q.Language == mq.Syslog {
+		return r.logPause.do(func() (mq.Response, error) { return r.readMessages(ctx, q) })
+	}
+	j, err := r.settings.buildJob(newJobName(), q.Language, q.QueueManager, q.Text)
+	if err != nil {
+		return mq.Response{}, &mq.RefusedError{Query: q, Reason: err.Error()}
+	}
+	response, err := r.jobPause.do(func() (mq.Response, error) { return r.run(ctx, j) })
+	if rejected := new(connect.MessageError); errors.As(err, &rejected) {
+		q.Text = strings.Fields(q.Text)[0] // a LISTCAT can have a hundred lines
+		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(rejected.ID + ": " + rejected.Text)}
+	} else if err != nil {
+		return mq.Response{}, err
+	}
+	return response, nil
+}
+
+// pause makes queries fail at once for a minute after one has timed out. Otherwise the
+// timeouts of an observation's many queries would add up, and delay structure backups.
+type pause struct {
+	mu    sync.Mutex
+	until time.Time
+	err   error
+}
+
+func (p *pause) do(query func() (mq.Response, error)) (mq.Response, error) {
+	p.mu.Lock()
+	until, err := p.until, p.err
+	p.mu.Unlock()
+	if time.Now().Before(until) {
+		return mq.Response{}, err
+	}
+	response, err := query()
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errNotStarted) || errors.Is(err, errLogTooLong) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.until, p.err = time.Now().Add(time.Minute), err
+	}
+	return response, err
+}
+
+type submitter struct{ *Transport }
+
+func (submitter) Close() error { return nil }
+
+// resultMessage captures a message of IDCAMS or DFSMShsm without its carriage control character.
+var resultMessage = regexp.MustCompile(`(?m)^[ 01+-]? *((?:IDC|ARC)[0-9]{4}[A-Z].*)$`)
+
+// Submit runs IDCAMS DELETE or HMIGRATE as a job, and returns the program's messages.
+func (s submitter) Submit(ctx context.Context, c plugins.Command) (mq.Response, error) {
+	if c.Language != mq.IDCAMS && c.Language != mq.TSO {
+		return mq.Response{}, connect.NotSent(&mq.NoResponseError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}})
+	}
+	j, err := s.settings.buildJob(newJobName(), c.Language, c.QueueManager, c.Text)
+	if err != nil {
+		return mq.Response{}, connect.NotSent(err)
+	}
+	response, err := s.run(ctx, j)
+	var messages []byte
+	for _, match := range resultMessage.FindAllSubmatch(response.Body, -1) {
+		messages = append(append(messages, match[1]...), '\n')
+	}
+	return mq.Response{Body: messages, At: response.At}, err
+}
+
+// statusError is an HTTP response that reports a failure.
+type statusError struct {
+	status int
+	text   string
+}
+
+func (e *statusError) Error() string { return fmt.Sprintf("HTTP %d: %s", e.status, e.text) }
+
+// call sends a request, and decodes the response into result unless that is nil. authority
+// names the access that the service needs, for the error after status 403.
+func (t *Transport) call(ctx context.Context, method, path, body, authority string, result any) (rest.Response, error) {
+	header := http.Header{}
+	header.Set("X-CSRF-ZOSMF-HEADER", "true")
+	switch {
+	case method == http.MethodDelete:
+		header.Set("X-IBM-Job-Modify-Version", "2.0") // synchronous
+	case strings.HasPrefix(body, "//"):
+		header.Set("Content-Type", "text/plain") // by default, z/OSMF then submits records of 80 columns
+	case body != "":
+		header.Set("Content-Type", "application/json")
+	}
+	response, err := t.client.Do(ctx, rest.Request{Method: method, Path: path, Header: header, Body: []byte(body)})
+	if err != nil {
+		return rest.Response{}, err
+	}
+	if response.Status < 200 || response.Status > 299 {
+		// The jobs service explains an error in "message", and the console service in "reason".
+		var report struct {
+			Message string
+			Reason  any
+		}
+		_ = json.Unmarshal(response.Body, &report) // a proxy may respond with HTML
+		reason, _ := report.Reason.(string)
+		text := oneLine(cmp.Or(report.Message, reason, http.StatusText(response.Status)))
+		switch response.Status {
+		case http.StatusForbidden:
+			text += "; the user must be connected to the z/OSMF user group (IZUUSER) and needs " + authority
+		case http.StatusNotFound:
+			text += `; check that "url" in connection "zosmf" is the address of z/OSMF`
+		}
+		return rest.Response{}, &statusError{response.Status, text}
+	}
+	if result != nil {
+		if err := json.Unmarshal(response.Body, result); err != nil {
+			return rest.Response{}, fmt.Errorf("cannot parse the response of z/OSMF: %w", err)
+		}
+	}
+	return response, nil
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
