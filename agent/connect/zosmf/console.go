@@ -26,7 +26,7 @@ const (
 )
 
 var (
-	errLogTooLong = fmt.Errorf(`it has more than %d messages; reduce "log_range" in connection "zosmf"`, maxPages*pageSize)
+	errLogTooLong = errors.New(`it has too many messages; reduce "log_range" in connection "zosmf"`)
 	// mqMessage matches a message of a queue manager's log, data, recovery, Db2 or coupling
 	// facility manager, or of its startup. It captures the command prefix.
 	mqMessage = regexp.MustCompile(`^[ *@0-9]*CSQ[EIJRY5][0-9]{3}[A-Z]\s+(\S+)`)
@@ -108,7 +108,11 @@ func (r *reader) fetchUntil(ctx context.Context, now time.Time) error {
 			return nil
 		}
 		// A page can end among messages with the same time, so that time is read again.
-		from = page.Items[len(page.Items)-1].Timestamp
+		last := page.Items[len(page.Items)-1].Timestamp
+		if last <= from {
+			break
+		}
+		from = last
 	}
 	return errLogTooLong
 }

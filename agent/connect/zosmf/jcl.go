@@ -20,8 +20,8 @@ const (
 	// maxColumns is the last column of a JCL statement. Column 72 would continue it.
 	maxColumns = 71
 	// jobValue matches a JCL value: a word, a string, or a list of those in parentheses.
-	// It excludes &, which starts a symbol.
-	jobValue = `(?:[A-Z0-9@#$.-]+|'[ -%(-~]*'|\((?:[A-Z0-9@#$.,-]|'[ -%(-~]*')*\))`
+	// It excludes symbols other than the user ID, because they could expand to anything.
+	jobValue = `(?:[A-Z0-9@#$.-]+|&SYSUID|'[ -%(-~]*'|\((?:[A-Z0-9@#$.,-]|'[ -%(-~]*')*\))`
 	// jobKeyword matches the allowed keywords. Others could delay the job (TYPRUN), or put
 	// a password into it.
 	jobKeyword = `(?:CLASS|MSGCLASS|NOTIFY|PRTY|REGION|SCHENV|TIME)=`
@@ -31,7 +31,7 @@ const (
 var (
 	// jobCardPattern matches the accounting information and the programmer's name, which
 	// are optional, and then keyword parameters. Each ends with a comma.
-	jobCardPattern = regexp.MustCompile(`^(?:` + jobValue + `?,){0,2}(?:` + jobKeyword + jobValue + `,)*$`)
+	jobCardPattern = regexp.MustCompile(`^(?:` + jobValue + `,|` + jobValue + `?,` + jobValue + `,)?(?:` + jobKeyword + jobValue + `,)*$`)
 	jobParameter   = regexp.MustCompile(`,?(?:` + jobKeyword + `)?` + jobValue + `,`)
 	namePattern    = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,7}$`)
 	systemPattern  = regexp.MustCompile(`^[A-Z0-9@#$]{1,8}$`)
@@ -69,9 +69,6 @@ func (s Settings) buildJob(name string, language mq.Language, member, text strin
 		return job{}, fmt.Errorf(`"job_card" must have the form %s, with no other keywords than CLASS, MSGCLASS, NOTIFY, PRTY, REGION, SCHENV and TIME`, DefaultJobCard)
 	}
 	parameters := jobParameter.FindAllString(card, -1)
-	if len(parameters) == 0 {
-		return job{}, fmt.Errorf(`"job_card" is empty; the default is %s`, DefaultJobCard)
-	}
 	var step []string
 	// In-stream lines start with a blank, so none can be read as JCL or as the delimiter.
 	input := " " + strings.ReplaceAll(text, "\n", "\n ")

@@ -23,6 +23,8 @@ const (
 	jobsPath      = "/zosmf/restjobs/jobs"
 	jobsAuthority = "access to its own jobs MQHK* in the classes JESJOBS and JESSPOOL"
 
+	noCode = "no return code"
+
 	maxPoll = 2 * time.Second
 	// maxRunTime limits a job if the caller does not. A migration to tape can take long.
 	maxRunTime = time.Hour
@@ -50,10 +52,12 @@ func (s jobStatus) path() string {
 	return jobsPath + "/" + url.PathEscape(s.Name) + "/" + url.PathEscape(s.ID)
 }
 
-func (s jobStatus) ended() bool { return s.Status == "OUTPUT" && s.Code != "" }
+func (s jobStatus) ended() bool { return s.Status == "OUTPUT" }
 
 // interrupted reports whether the program ended abnormally, so that its effect is unknown.
-func (s jobStatus) interrupted() bool { return strings.HasPrefix(s.Code, "ABEND") || s.Code == "SYS FAIL" }
+func (s jobStatus) interrupted() bool {
+	return strings.HasPrefix(s.Code, "ABEND") || s.Code == "SYS FAIL" || s.Code == noCode
+}
 
 // run submits a job, waits for it and returns its output. It purges a successful job and
 // keeps a failed one.
@@ -82,11 +86,11 @@ func (t *Transport) run(ctx context.Context, j job) (mq.Response, error) {
 	return response, err
 }
 
-// wait polls until the job has ended. The job may stay queued for the timeout of a request.
+// wait polls until the job has ended.
 func (t *Transport) wait(ctx context.Context, status jobStatus) (jobStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxRunTime)
 	defer cancel()
-	startBy := time.Now().Add(t.client.Settings().Timeout)
+	startBy := time.Now().Add(t.startTimeout)
 	for poll, failures := 0, 0; ; poll++ {
 		if err := t.sleep(ctx, poll); err != nil {
 			return status, err
@@ -99,7 +103,7 @@ func (t *Transport) wait(ctx context.Context, status jobStatus) (jobStatus, erro
 			}
 		case status.ended():
 			return status, nil
-		case status.Status != "ACTIVE" && time.Now().After(startBy):
+		case status.Status != "ACTIVE" && !time.Now().Before(startBy):
 			return status, fmt.Errorf(`%w (%s); check that an initiator serves the class in "job_card" on the system in "systems", or increase "timeout"`,
 				errNotStarted, cmp.Or(status.Waiting, "status "+status.Status))
 		default:
@@ -133,6 +137,7 @@ func (t *Transport) refresh(ctx context.Context, status *jobStatus) error {
 		return errors.New("z/OSMF did not identify the job")
 	}
 	*status = found[0]
+	status.Code = cmp.Or(status.Code, noCode)
 	return nil
 }
 
@@ -158,11 +163,13 @@ func (t *Transport) abandon(ctx context.Context, j job, status jobStatus, after 
 		return fmt.Errorf("%s: %w", status, cause)
 	}
 	var cancelErr error
+	canceled := false
 	for attempt := 0; attempt < maxAttempts && t.sleep(ctx, attempt) == nil; attempt++ {
 		if _ = t.refresh(ctx, &status); status.ended() { // after an error, the last status applies
 			break
-		} else if status.ID != "" {
+		} else if status.ID != "" && !canceled {
 			cancelErr = t.modify(ctx, http.MethodPut, status, `{"request":"cancel","version":"2.0"}`)
+			canceled = cancelErr == nil
 		}
 	}
 	text := fmt.Sprintf("%s: %s: %v; ", j.text, status, cause)

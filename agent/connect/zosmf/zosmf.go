@@ -35,16 +35,17 @@ type Settings struct {
 
 // Transport implements [connect.SubmitTransport]. It connects only when it is used.
 type Transport struct {
-	client    *rest.Client
-	target    mq.Target
-	settings  Settings
-	log       *slog.Logger
-	firstPoll time.Duration // the first wait for a job; later ones are longer
+	client       *rest.Client
+	target       mq.Target
+	settings     Settings
+	log          *slog.Logger
+	firstPoll    time.Duration // the first wait for a job; later ones are longer
+	startTimeout time.Duration // how long a job may stay queued
 }
 
 // New validates the settings and returns a transport to the target's sysplex.
 func New(client *rest.Client, target mq.Target, s Settings, log *slog.Logger) (*Transport, error) {
-	return &Transport{client, target, s, log, 100 * time.Millisecond}, s.validate(target)
+	return &Transport{client, target, s, log, 100 * time.Millisecond, client.Settings().Timeout}, s.validate(target)
 }
 
 // LocalDir returns "", because the logs are on another machine.

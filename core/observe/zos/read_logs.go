@@ -1,8 +1,6 @@
 package zos
 
 import (
-	"errors"
-
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -81,11 +79,11 @@ const printLogMapUtility = "CSQJU004"
 // a partial inventory could allow the deletion of required logs.
 func (r *reader) readBSDS() {
 	var missing []mq.Query
-	var errs error
+	var lastErr error
 	for _, name := range r.memberNames() {
 		body, err := r.query(mq.Job, name, printLogMapUtility)
 		if err != nil {
-			errs = errors.Join(errs, err)
+			lastErr = err
 			missing = append(missing, mq.Query{Language: mq.Job, QueueManager: name, Text: printLogMapUtility})
 			continue
 		}
@@ -101,9 +99,5 @@ func (r *reader) readBSDS() {
 			r.members[name].BSDS = &report
 		}
 	}
-	// With several failures, the finding lists only the queries and omits their errors.
-	if len(missing) > 1 {
-		errs = nil
-	}
-	r.reportUnanswered(finding.NotChecked, "log inventory (BSDS)", missing, errs)
+	r.reportUnanswered(finding.NotChecked, "log inventory (BSDS)", missing, lastErr)
 }
