@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"log/slog"
 
 	"github.com/mqhk/mqhk/agent/connect/mqweb"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
@@ -35,7 +36,7 @@ func (t *transports) mqwebServer(block *policies.Connection, settings schema.Val
 	return server, nil
 }
 
-func (t *transports) mqwebConnection(target policies.Target, settings schema.Value) (connection, error) {
+func (t *transports) mqwebConnection(target policies.Target, settings schema.Value, log *slog.Logger) (connection, error) {
 	server, err := t.mqwebServer(target.Connection, settings)
 	if err != nil {
 		return connection{}, err
@@ -48,6 +49,10 @@ func (t *transports) mqwebConnection(target policies.Target, settings schema.Val
 	if target.Zone == "" {
 		return connection{}, fmt.Errorf(`%s: %s: mqweb does not report the system's time zone; set "zone", as in zone = "Europe/Berlin"`, target.At, target.Name)
 	}
-	dialer, err := drivers.Dial(target.Target, transport)
+	combined, err := t.withZOSMF(target, transport, log)
+	if err != nil {
+		return connection{}, err
+	}
+	dialer, err := drivers.Dial(target.Target, combined)
 	return connection{dialer: dialer}, err
 }

@@ -30,6 +30,7 @@ const (
 func connectionSchemas() map[string]schema.Schema {
 	return map[string]schema.Schema{
 		mqwebKind: mqwebSchema(),
+		zosmfKind: zosmfSchema(),
 		transcriptKind: {Doc: "Responses from a recorded transcript.", Fields: []schema.Field{
 			{Name: "path", Kind: schema.String, Required: true, Doc: "Path of the transcript, relative to the configuration file."},
 			{Name: "max_age", Kind: schema.Duration, Min: int64(time.Minute), Max: int64(366 * 24 * time.Hour), Doc: "Maximum age of the transcript, by its CLOCK line; every task fails on an older one (default any age)."},
@@ -94,7 +95,7 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 	case simKind:
 		return estateConnection(shared.estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
 	case mqwebKind:
-		return shared.mqwebConnection(configured, settings)
+		return shared.mqwebConnection(configured, settings, s.Log)
 	case localKind:
 		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
 			return connection{dialer: otherHostDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it if the target is used
