@@ -103,7 +103,7 @@ var reasonCodes = map[string]int{
 // and its attributes on one line. It also serves IBM i.
 func runOnMultiplatforms(ctx context.Context, e *sim.Estate, m sim.QueueManager, text string, changes bool) ([]commandResponse, error) {
 	output, failed, err := runmqsc(ctx, e, m, text, changes)
-	responses := []commandResponse{}
+	var responses []commandResponse
 	for line := range strings.SplitSeq(runmqscSummary.Split(output, 2)[0], "\n") {
 		switch {
 		case messageStart.MatchString(line):
@@ -111,6 +111,9 @@ func runOnMultiplatforms(ctx context.Context, e *sim.Estate, m sim.QueueManager,
 		case len(responses) > 0 && line != "": // the banner and the echo come before the first message
 			responses[len(responses)-1].Text[0] += "   " + strings.TrimSpace(line)
 		}
+	}
+	if len(responses) == 0 { // the command was not run, or was END
+		responses = append(responses, commandResponse{Text: []string{syntaxErrorMessage}, ReasonCode: reasonCommandFailed})
 	}
 	for i := range responses {
 		response := &responses[i]
@@ -127,7 +130,7 @@ func runOnMultiplatforms(ctx context.Context, e *sim.Estate, m sim.QueueManager,
 func runmqsc(ctx context.Context, e *sim.Estate, m sim.QueueManager, text string, changes bool) (output string, failed bool, _ error) {
 	// A request has one command, but runmqsc would run a script. IBM i simulates only DISPLAY.
 	if _, err := classify.ParseMQSC(text); err != nil || changes && m.Platform == mq.IBMi {
-		return syntaxErrorMessage, true, nil //nolint:nilerr // the reply reports the error
+		return "", true, nil //nolint:nilerr // the reply reports the error
 	}
 	if m.Platform == mq.IBMi {
 		reply, err := e.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: m.Name, Text: text})

@@ -55,6 +55,7 @@ type Server struct {
 	zosmf    *zosmf.Handler
 	// estateLock orders the requests, which would otherwise poll for the estate's file lock.
 	estateLock    sync.RWMutex
+	stopped       bool // guarded by estateLock
 	backupStarted chan struct{}
 }
 
@@ -113,7 +114,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	s.zosmf.Close()
 	// Wait for a command that outlasted the timeout: an exit now would be a power failure.
 	s.estateLock.Lock()
-	defer s.estateLock.Unlock()
+	s.stopped = true
+	s.estateLock.Unlock()
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
@@ -151,6 +153,9 @@ func (s *Server) withEstate(ctx context.Context, write bool, do func(*sim.Estate
 	}
 	lock.Lock()
 	defer lock.Unlock()
+	if s.stopped {
+		return http.ErrServerClosed
+	}
 	estate, err := open(ctx, s.opts.Estate)
 	if err != nil {
 		return err

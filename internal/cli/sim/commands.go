@@ -54,8 +54,8 @@ On Multiplatforms, the commands for queues, logs, media images, units of work
 and object definitions are supported. On z/OS, these are supported:
 
 ` + helpList(simzos.Commands()) + `
-  DISPLAY ARCHIVE, CFSTATUS, CFSTRUCT, CONN, GROUP, LOG, QSTATUS, QUEUE, SMDS,
-    SMDSCONN, SYSTEM, USAGE
+  DISPLAY ARCHIVE, CFSTATUS, CFSTRUCT, CONN, GROUP, LOG, QMGR, QSTATUS, QUEUE,
+    SMDS, SMDSCONN, SYSTEM, USAGE
 
 BACKUP CFSTRUCT only starts a backup; "mqhk sim advance 1m" lets it finish.`,
 		Example: `  mqhk sim mqsc QM1 'DISPLAY QMSTATUS ALL'

@@ -42,6 +42,7 @@ var displays = map[string]struct {
 	"SMDS":     {csect: objectCsect, needsGroup: true, format: request.smds},
 	"SMDSCONN": {csect: objectCsect, needsGroup: true, format: request.smdsconn},
 	"CONN":     {csect: objectCsect, format: request.conn},
+	"QMGR":     {csect: "CSQMDRTS", format: request.qmgr},
 	"USAGE":    {csect: "CSQIDUSE", format: request.usageReport},
 	"LOG":      {csect: "CSQJC001", format: request.logReport},
 	"ARCHIVE":  {csect: "CSQJC001", format: func(r request) ([]string, *rejection) { return r.parameterReport(r.member.Archive) }},
@@ -212,6 +213,13 @@ func (r request) formatDataSets(attributes []string, describe func(*zos.DataSet)
 		}
 	}
 	return schema{attributes: attributes, selectors: []string{"CFSTRUCT"}, always: attributes}.format(r.member.Prefix, r.cmd, objects)
+}
+
+// qmgr always shows the few attributes that are simulated, in the layout of the IBM topic
+// "Examples of commands and their replies".
+func (r request) qmgr() ([]string, *rejection) {
+	line := fmt.Sprintf("CSQM409I %s QMNAME(%s) PLATFORM(MVS) QSGNAME(%-4s)", r.member.Prefix, r.member.Name, r.group.Name)
+	return []string{line}, checkKeywords(r.cmd, "ALL", "QMNAME", "PLATFORM", "QSGNAME")
 }
 
 func (r request) conn() ([]string, *rejection) {
