@@ -46,6 +46,7 @@ minute by minute until the backup is due to end.`,
 					return cliutil.Usagef("--client-ca: cannot read a certificate from %s; specify a PEM file", clientCAFile)
 				}
 			}
+			a.SetStopsBySignal()
 			a.ExtendGrace(time.Minute) // a running command must end before the process does
 			opts.Estate, opts.Log = a.dir, a.Log
 			s, err := server.Listen(cmd.Context(), opts)
