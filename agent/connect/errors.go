@@ -21,6 +21,9 @@ var (
 	// ErrNotSent means that a command did not reach the system, for example
 	// because the context had ended or the writer was closed.
 	ErrNotSent = errors.New("not sent")
+	// ErrStillRunning means that a transport stopped waiting for a command without knowing
+	// that it has ended.
+	ErrStillRunning = errors.New("the command may still be running on the host")
 	// ErrAuthentication means that the server rejected the credentials, or that its host key
 	// or certificate was rejected. A run that fails for this reason is not retried.
 	ErrAuthentication = errors.New("authentication failed")

@@ -110,6 +110,24 @@ const (
 // ErrOutputTooLong means that a program printed more than [MaxOutput] bytes.
 var ErrOutputTooLong = fmt.Errorf("the command printed more than %d MiB", MaxOutput>>20)
 
+// LimitedBuffer keeps the first Limit bytes written to it and discards the rest.
+type LimitedBuffer struct {
+	Limit  int
+	OnFull func() // optional; called when the limit is reached
+	buf    []byte
+}
+
+func (b *LimitedBuffer) Write(p []byte) (int, error) {
+	b.buf = append(b.buf, p[:min(len(p), b.Limit-len(b.buf))]...)
+	if b.OnFull != nil && len(b.buf) == b.Limit {
+		b.OnFull()
+	}
+	return len(p), nil
+}
+
+// Bytes returns the bytes that were kept.
+func (b *LimitedBuffer) Bytes() []byte { return b.buf }
+
 // Executor runs programs. It is safe for concurrent use.
 type Executor interface {
 	// Run runs a program, without a shell, and waits for it. stdin may be nil. A

@@ -210,7 +210,7 @@ func (a *applier) deleteSegments(ctx context.Context, actions []plugins.Action) 
 		return []plugins.Result{a.confirmDeleted(segment, formatEvidence(response, err))}, nil
 	}
 	var timeout *connect.TimeoutError
-	mayBeRunning := errors.As(err, &timeout) && !timeout.JobEnded
+	mayBeRunning := errors.As(err, &timeout) && !timeout.JobEnded || errors.Is(err, connect.ErrStillRunning)
 	return a.checkDeleteOutcomes(ctx, []recovery.Segment{segment}, formatEvidence(response, err), mayBeRunning), nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/agent/connect/rest"
 	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -39,6 +40,7 @@ func connectionSchemas() map[string]schema.Schema {
 			{Name: "estate", Kind: schema.String, Required: true, Doc: "Directory of the estate, relative to the configuration file."},
 			{Name: "user", Kind: schema.String, Doc: "IBM i: user profile for queries and commands (default QMQM, which has all authorities)."},
 		}},
+		sshKind: sshSchema(),
 		localKind: {Doc: "A queue manager on this machine (Multiplatforms), accessed as the user who runs mqhk.", Fields: []schema.Field{
 			{Name: "host", Kind: schema.String, Doc: "Name of the queue manager's machine, as `hostname` or `hostname -s` prints it. mqhk on other machines skips the target. Required with a [ledger](#ledger) block."},
 			{Name: "prefix", Kind: schema.Strings, Doc: "Prefix of every command, for a container: `[\"docker\", \"exec\", \"-i\", \"NAME\"]`. Files are read and changed through it too."},
@@ -79,6 +81,7 @@ func (reopeningDialer) Writer(context.Context) (connect.Writer, error) {
 type transports struct {
 	estates *sim.Estates
 	logins  rest.Logins
+	ssh     ssh.Pool
 }
 
 func newTransports() *transports { return &transports{estates: sim.NewEstates()} }
@@ -96,6 +99,8 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 		return estateConnection(shared.estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
 	case mqwebKind:
 		return shared.mqwebConnection(configured, settings, s.Log)
+	case sshKind:
+		return shared.sshConnection(target, block, settings)
 	case localKind:
 		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
 			return connection{dialer: otherHostDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it if the target is used

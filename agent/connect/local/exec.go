@@ -1,7 +1,6 @@
 package local
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,21 +8,15 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/shellfs"
 	"github.com/mqhk/mqhk/internal/procgroup"
 )
 
-const (
-	// Exit codes of timeout(1), which limits commands in a container.
-	exitTimedOut = 124
-	exitKilled   = 137
-
-	// killDelay is the time between SIGTERM and SIGKILL.
-	killDelay = 2 * time.Second
-)
+// killDelay is the time between SIGTERM and SIGKILL.
+const killDelay = 2 * time.Second
 
 var errPipeOpen = errors.New("output may be incomplete: a child process still holds the pipe open")
 
@@ -43,11 +36,11 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 	if err != nil {
 		return connect.ExecResult{}, err
 	}
-	stdout := &limitedBuffer{limit: connect.MaxOutput, onFull: func() { cancel(connect.ErrOutputTooLong) }}
-	stderr := &limitedBuffer{limit: connect.MaxStderr}
+	stdout := &connect.LimitedBuffer{Limit: connect.MaxOutput, OnFull: func() { cancel(connect.ErrOutputTooLong) }}
+	stderr := &connect.LimitedBuffer{Limit: connect.MaxStderr}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stderr
 	err = cmd.Run()
-	result := connect.ExecResult{Stdout: stdout.buf.Bytes(), Stderr: stderr.buf.Bytes(), ExitCode: cmd.ProcessState.ExitCode()}
+	result := connect.ExecResult{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), ExitCode: cmd.ProcessState.ExitCode()}
 	if ctx.Err() != nil || errors.Is(err, exec.ErrWaitDelay) {
 		procgroup.Kill(cmd)
 	}
@@ -55,13 +48,13 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 	switch {
 	case ctx.Err() != nil:
 		return result, context.Cause(ctx)
-	case stdout.isFull.Load():
+	case len(result.Stdout) == connect.MaxOutput:
 		return result, connect.ErrOutputTooLong
 	case cmd.ProcessState == nil:
 		return result, &startError{err}
 	case errors.Is(err, exec.ErrWaitDelay):
 		return result, errPipeOpen
-	case !t.IsLocal() && (result.ExitCode == exitTimedOut || result.ExitCode == exitKilled):
+	case !t.IsLocal() && shellfs.IsTimeout(result.ExitCode):
 		return result, context.DeadlineExceeded
 	case err == nil, errors.As(err, &exit) && exit.Exited():
 		return result, nil
@@ -87,22 +80,6 @@ func (t *Transport) newCommand(ctx context.Context, argv []string) (*exec.Cmd, e
 	return cmd, nil
 }
 
-// limitedBuffer keeps the first limit bytes written to it and discards the rest.
-type limitedBuffer struct {
-	buf    bytes.Buffer
-	limit  int
-	onFull func()      // optional; called once, when the limit is reached
-	isFull atomic.Bool // onFull has been called
-}
-
-func (b *limitedBuffer) Write(p []byte) (int, error) {
-	b.buf.Write(p[:min(len(p), b.limit-b.buf.Len())])
-	if b.onFull != nil && b.buf.Len() == b.limit && !b.isFull.Swap(true) {
-		b.onFull()
-	}
-	return len(p), nil
-}
-
 // Start implements [shellfs.Shell].
 func (t *Transport) Start(ctx context.Context, argv []string) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -111,7 +88,7 @@ func (t *Transport) Start(ctx context.Context, argv []string) (io.ReadCloser, er
 		cancel()
 		return nil, err
 	}
-	s := &commandOutput{stderr: &limitedBuffer{limit: connect.MaxStderr}, cmd: cmd, cancel: cancel}
+	s := &commandOutput{stderr: &connect.LimitedBuffer{Limit: connect.MaxStderr}, cmd: cmd, cancel: cancel}
 	cmd.Stderr = s.stderr
 	s.stdout, err = cmd.StdoutPipe()
 	if err == nil {
@@ -127,7 +104,7 @@ func (t *Transport) Start(ctx context.Context, argv []string) (io.ReadCloser, er
 // commandOutput is the standard output of a running command.
 type commandOutput struct {
 	stdout io.Reader
-	stderr *limitedBuffer
+	stderr *connect.LimitedBuffer
 	cmd    *exec.Cmd
 	cancel context.CancelFunc
 	err    error // returned by every later Read; nil while the command may be running
@@ -149,7 +126,7 @@ func (s *commandOutput) wait() error {
 	err := s.cmd.Wait()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.Exited() {
-		return connect.NewExitError(connect.ExecResult{Stderr: s.stderr.buf.Bytes(), ExitCode: exit.ExitCode()})
+		return connect.NewExitError(connect.ExecResult{Stderr: s.stderr.Bytes(), ExitCode: exit.ExitCode()})
 	}
 	return err
 }

@@ -12,7 +12,6 @@ import (
 	"context"
 	"os"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -68,9 +67,6 @@ var inheritedEnv = []string{
 // containerEnv lists the additional variables that container tools need.
 var containerEnv = []string{"DOCKER_HOST", "DOCKER_CONFIG", "DOCKER_CONTEXT", "DOCKER_CERT_PATH", "DOCKER_TLS_VERIFY", "CONTAINER_HOST", "CONTAINERS_CONF", "XDG_RUNTIME_DIR", "KUBECONFIG"}
 
-// cLocaleEnv selects the C locale, so that commands print English.
-var cLocaleEnv = []string{"LC_ALL=C", "LANG=C", "LANGUAGE=C"}
-
 func (t *Transport) environment() []string {
 	names := inheritedEnv
 	if !t.IsLocal() {
@@ -82,7 +78,7 @@ func (t *Transport) environment() []string {
 			env = append(env, name+"="+value)
 		}
 	}
-	return append(env, cLocaleEnv...)
+	return append(env, shellfs.CLocale()...)
 }
 
 // commandLine applies the Prefix setting to argv. A signal to docker exec does not reach
@@ -92,14 +88,5 @@ func (t *Transport) commandLine(ctx context.Context, argv []string) []string {
 	if t.IsLocal() {
 		return argv
 	}
-	timeout := t.settings.Timeout
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = time.Until(deadline)
-	}
-	// Expire a tenth of the time early, but at most one second.
-	timeout -= min(time.Second, timeout/10)
-	// Never pass 0, which timeout(1) takes to mean no limit.
-	seconds := strconv.FormatFloat(max(timeout.Seconds(), 0.001), 'f', 3, 64)
-	killAfter := strconv.FormatFloat(killDelay.Seconds(), 'f', -1, 64)
-	return slices.Concat(t.settings.Prefix, []string{"timeout", "-k", killAfter, seconds, "env"}, cLocaleEnv, argv)
+	return slices.Concat(t.settings.Prefix, shellfs.Wrap(ctx, t.settings.Timeout, argv))
 }

@@ -32,7 +32,7 @@ func TestEnvironment(t *testing.T) {
 // second before the transport's own timeout.
 func TestContainerCommandLine(t *testing.T) {
 	transport := New(Settings{Prefix: []string{"docker", "exec", "-i", "mq"}, Timeout: 10 * time.Second})
-	want := "docker exec -i mq timeout -k 2 9.000 env LC_ALL=C LANG=C LANGUAGE=C /opt/mqm/bin/dspmq"
+	want := "docker exec -i mq timeout -k 2 9.000 env -u MQSERVER -u MQCHLLIB -u MQCCDTURL -u MQ_CONNECT_TYPE -u BLOCK_SIZE -u LS_BLOCK_SIZE LC_ALL=C LANG=C LANGUAGE=C /opt/mqm/bin/dspmq"
 	if got := strings.Join(transport.commandLine(context.Background(), []string{"/opt/mqm/bin/dspmq"}), " "); got != want {
 		t.Errorf("command line: got %s, want %s", got, want)
 	}

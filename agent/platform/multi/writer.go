@@ -156,7 +156,7 @@ func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Con
 // commandOutcome converts the error from running a command to the results of Do. A
 // command that was rejected or not started changed nothing; after any other error the
 // outcome is unknown. After a timeout the command is no longer running (JobEnded),
-// because the transport kills it.
+// because the transport kills it, unless the transport reports otherwise.
 func commandOutcome(ctx context.Context, c plugins.Command, start time.Time, response mq.Response, err error) (mq.Response, plugins.State, error) {
 	var exitErr *connect.ExitError
 	switch {
@@ -168,7 +168,7 @@ func commandOutcome(ctx context.Context, c plugins.Command, start time.Time, res
 	case errors.Is(err, connect.ErrNotSent):
 		return response, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
-		return response, plugins.Unknown, &connect.TimeoutError{Command: c, After: time.Since(start), JobEnded: true, Err: err}
+		return response, plugins.Unknown, &connect.TimeoutError{Command: c, After: time.Since(start), JobEnded: !errors.Is(err, connect.ErrStillRunning), Err: err}
 	default:
 		return response, plugins.Unknown, fmt.Errorf("%s: %w", c.Text, err)
 	}

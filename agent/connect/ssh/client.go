@@ -1,0 +1,239 @@
+package ssh
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/pkg/sftp"
+	"golang.org/x/crypto/ssh"
+
+	"github.com/mqhk/mqhk/agent/connect"
+)
+
+// Client runs programs on a host. It is safe for concurrent use. It connects on demand,
+// also after a connection broke, but never sends a command twice.
+//
+// A host allows only a few sessions at a time, so a call may wait for others. A caller may
+// use Run while it has one stream from Start or SFTP open, but must not open a second one.
+type Client struct {
+	settings Settings
+	server   *server
+	// wrap, if set, changes argv just before it is sent.
+	wrap func(ctx context.Context, argv []string) []string
+}
+
+// Connect logs in, and keeps the connection open until release is called. Readers and
+// writers call it when they are opened, so that a login failure is the error of the run.
+func (c *Client) Connect(ctx context.Context) (release func(), err error) {
+	release = c.server.hold()
+	if _, err := c.server.connect(ctx, c.settings.Timeout); err != nil {
+		release()
+		return nil, notSentError{err}
+	}
+	return release, nil
+}
+
+// notSentError matches [connect.ErrNotSent] and keeps the text of its cause.
+type notSentError struct{ error }
+
+func (e notSentError) Unwrap() []error { return []error{e.error, connect.ErrNotSent} }
+
+// session is an SSH session, which runs one program.
+type session struct {
+	*ssh.Session
+	conn  *connection
+	close func() // closes the session and lets the next caller open one
+}
+
+// open waits for room in each semaphore and opens a session.
+func (c *Client) open(ctx context.Context, semaphores ...chan struct{}) (*session, error) {
+	var acquired []chan struct{}
+	unhold := c.server.hold()
+	release := func() {
+		for _, semaphore := range acquired {
+			<-semaphore
+		}
+		unhold()
+	}
+	for _, semaphore := range semaphores {
+		select {
+		case semaphore <- struct{}{}:
+			acquired = append(acquired, semaphore)
+		case <-ctx.Done():
+			release()
+			return nil, notSentError{fmt.Errorf("waiting for a free SSH session: %w", context.Cause(ctx))}
+		}
+	}
+	// No command has been sent yet, so it is safe to try again: once if the connection
+	// turns out to be broken, and until the timeout if the server has no free session.
+	for start, isFirst := time.Now(), true; ; isFirst = false {
+		conn, err := c.server.connect(ctx, c.settings.Timeout)
+		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+			release()
+			return nil, notSentError{err}
+		}
+		s, err := conn.newSession()
+		if err == nil {
+			return &session{s, conn, sync.OnceFunc(func() { _ = s.Close(); release() })}, nil
+		}
+		if !isFirst && (!isRefused(err) || time.Since(start) > c.settings.Timeout) {
+			release()
+			return nil, notSentError{fmt.Errorf("opening a session on %s: %w; check MaxSessions in sshd_config", c.settings.Host, err)}
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// Run implements [connect.Executor]. A program that sh cannot start has exit code 126 or
+// 127. If ctx ends or the connection breaks, the error wraps [connect.ErrStillRunning].
+func (c *Client) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		deadline = time.Now().Add(c.settings.Timeout)
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	stdout, err := c.start(ctx, argv, stdin, c.server.sessions)
+	if err != nil {
+		return connect.ExecResult{}, err
+	}
+	defer stdout.Close()
+	output, err := io.ReadAll(io.LimitReader(stdout, connect.MaxOutput+1))
+	switch {
+	case len(output) > connect.MaxOutput:
+		return connect.ExecResult{}, connect.ErrOutputTooLong
+	case err != nil && (!errors.As(err, new(*connect.ExitError)) || stdout.result.ExitCode == 0): // stdin may fail with an ExitError
+		return connect.ExecResult{}, err
+	}
+	return connect.ExecResult{Stdout: output, Stderr: stdout.result.Stderr, ExitCode: stdout.result.ExitCode}, nil
+}
+
+// Start starts a program and returns its standard output, which ends with io.EOF only if
+// the program succeeded, and with a [*connect.ExitError] if it has another exit code.
+func (c *Client) Start(ctx context.Context, argv []string) (io.ReadCloser, error) {
+	stdout, err := c.start(ctx, argv, nil, c.server.streams, c.server.sessions)
+	if err != nil {
+		return nil, err
+	}
+	return stdout, nil
+}
+
+// output is the standard output of a running program.
+type output struct {
+	*io.PipeReader
+	result connect.ExecResult // without Stdout; set before Read returns io.EOF or an ExitError
+	input  sync.Mutex         // held while the caller's standard input is read
+	cancel context.CancelFunc
+}
+
+// Close abandons the program if it is still running. Its input is not read afterwards.
+func (o *output) Close() error {
+	o.cancel()
+	o.input.Lock()
+	defer o.input.Unlock()
+	return o.PipeReader.Close()
+}
+
+func (c *Client) start(ctx context.Context, argv []string, stdin io.Reader, semaphores ...chan struct{}) (*output, error) {
+	s, err := c.open(ctx, semaphores...)
+	if err != nil {
+		return nil, err
+	}
+	if c.wrap != nil {
+		argv = c.wrap(ctx, argv)
+	}
+	line, err := commandLine(c.settings.SudoUser, argv)
+	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+		s.close()
+		return nil, notSentError{err}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	reader, writer := io.Pipe()
+	o := &output{PipeReader: reader, cancel: cancel}
+	stop := context.AfterFunc(ctx, func() {
+		writer.CloseWithError(fmt.Errorf("%w; %w", context.Cause(ctx), connect.ErrStillRunning))
+		_ = s.Signal(ssh.SIGTERM) // not every server delivers it
+		s.close()
+	})
+	if stdin != nil {
+		s.Stdin = readerFunc(func(b []byte) (int, error) {
+			o.input.Lock()
+			defer o.input.Unlock()
+			return connect.ContextReader(ctx, stdin).Read(b)
+		})
+	}
+	go func() {
+		var err error
+		if o.result, err = c.execute(s, line, writer); err == nil && o.result.ExitCode != 0 {
+			err = connect.NewExitError(o.result)
+		}
+		if stop() {
+			s.close()
+			writer.CloseWithError(err)
+		}
+	}()
+	return o, nil
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
+
+// execute runs a line from [commandLine] and waits for it. A nonzero exit code is not an
+// error.
+func (c *Client) execute(s *session, line string, w io.Writer) (connect.ExecResult, error) {
+	messages := &connect.LimitedBuffer{Limit: connect.MaxStderr}
+	stdout, stderr := &afterMarker{w: w}, &afterMarker{w: messages}
+	s.Stdout, s.Stderr = stdout, stderr
+	lost := fmt.Errorf("the SSH session to %s ended before the command's result arrived; %w", c.settings.Host, connect.ErrStillRunning)
+	if s.Start(line) != nil {
+		s.conn.confirm()
+		return connect.ExecResult{}, lost
+	}
+	err := s.Wait()
+	if !s.conn.confirm() || errors.As(err, new(*ssh.ExitMissingError)) {
+		return connect.ExecResult{}, lost
+	}
+	exit := new(ssh.ExitError)
+	switch {
+	case errors.As(err, &exit) && exit.Signal() != "":
+		return connect.ExecResult{}, fmt.Errorf("the command was ended by a signal: %w", exit)
+	case !stdout.isFound:
+		advice := "check the login shell and its startup files"
+		if c.settings.SudoUser != "" {
+			advice = fmt.Sprintf(`"sudo_user" needs this line in sudoers: %s ALL=(%s) NOPASSWD: /bin/sh`, c.settings.User, c.settings.SudoUser)
+		}
+		reason := cmp.Or(lastLine(stderr.skipped), lastLine(stdout.skipped))
+		return connect.ExecResult{}, notSentError{fmt.Errorf("%s cannot run commands on %s: %q; %s", c.settings.User, c.settings.Host, reason, advice)}
+	case exit.ExitStatus() == 0 && err != nil && !errors.Is(err, io.EOF): // io.EOF: the program left input unread
+		return connect.ExecResult{}, err
+	}
+	return connect.ExecResult{Stderr: messages.Bytes(), ExitCode: exit.ExitStatus()}, nil
+}
+
+// SFTP opens an SFTP session as the login user. It ends when release is called or ctx
+// ends. Compare the length of a download with the file's size, because package sftp may
+// report a lost connection as io.EOF.
+func (c *Client) SFTP(ctx context.Context, options ...sftp.ClientOption) (client *sftp.Client, release func(), err error) {
+	s, err := c.open(ctx, c.server.streams, c.server.sessions)
+	if err != nil {
+		return nil, nil, err
+	}
+	stop := context.AfterFunc(ctx, s.close)
+	release = func() { stop(); s.close() }
+	stdin, inErr := s.StdinPipe()
+	stdout, outErr := s.StdoutPipe()
+	if err = cmp.Or(inErr, outErr, s.RequestSubsystem("sftp")); err == nil {
+		client, err = sftp.NewClientPipe(stdout, stdin, options...)
+	}
+	if err != nil {
+		release()
+		return nil, nil, notSentError{fmt.Errorf("starting SFTP on %s: %w; sshd needs the sftp subsystem, and login scripts must print nothing", c.settings.Host, err)}
+	}
+	return client, release, nil
+}
