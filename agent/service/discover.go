@@ -1,9 +1,11 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
+	"github.com/mqhk/mqhk/agent/connect/mqweb"
 	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
@@ -15,6 +17,7 @@ import (
 type DiscoverRequest struct {
 	Connection *policies.Connection
 	Target     string // the configured target whose connection is used
+	Zone       string // the system's time zone; optional
 	// IgnoreConfig is set if the result is for a new configuration.
 	IgnoreConfig bool
 }
@@ -51,6 +54,9 @@ func (s *Service) Discover(ctx context.Context, request DiscoverRequest) (Discov
 	}
 	var err error
 	result.QueueManagers, err = discover(ctx, via, newTransports())
+	for i := range result.QueueManagers {
+		result.QueueManagers[i].Zone = cmp.Or(request.Zone, via.Zone, result.QueueManagers[i].Zone)
+	}
 	return result, err
 }
 
@@ -73,6 +79,12 @@ func discover(ctx context.Context, via policies.Target, shared *transports) (fou
 		for _, t := range targets {
 			found = append(found, platform.QueueManager{Name: t.Name, Platform: t.Platform, Members: t.Members, Backup: t.Backup, Zone: t.Zone})
 		}
+	case mqwebKind:
+		server, setupErr := shared.mqwebServer(block, settings)
+		if setupErr != nil {
+			return nil, invalidError(setupErr)
+		}
+		found, err = discoverMQWeb(ctx, server)
 	default:
 		return nil, invalidErrorf("a connection of kind %q cannot list queue managers", block.Kind)
 	}
@@ -80,4 +92,24 @@ func discover(ctx context.Context, via policies.Target, shared *transports) (fou
 		return nil, failedError(err)
 	}
 	return found, nil
+}
+
+// discoverMQWeb lists each queue-sharing group once, instead of its members.
+func discoverMQWeb(ctx context.Context, server mqweb.Server) (found []platform.QueueManager, err error) {
+	list, err := server.ListQueueManagers(ctx)
+	for _, m := range list {
+		manager := platform.QueueManager{Name: m.Name, Status: m.State, Platform: m.Platform, Problem: m.Problem}
+		switch {
+		case m.Group != "":
+			manager.Name, manager.Status, manager.Members = m.Group, "", m.Members
+		case m.Platform == "":
+			manager.Problem = cmp.Or(m.Problem, "it is not running, so its platform and group are unknown")
+		case m.Platform != mq.ZOS:
+			manager.Problem = "mqweb cannot reach its log; use mqhk target discover ssh://USER@HOST"
+		}
+		if !slices.ContainsFunc(found, func(other platform.QueueManager) bool { return other.Name == manager.Name }) {
+			found = append(found, manager)
+		}
+	}
+	return found, err
 }

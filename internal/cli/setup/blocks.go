@@ -85,7 +85,7 @@ func (a *app) block(t target, connections []*policies.Connection) string {
 		set("platform", quote(string(t.Platform)))
 	}
 	if set("zone", quote(t.Zone)); t.Zone == "" && connections[0].Kind != "local" {
-		text.WriteString("# Set the system's time zone:\n# zone = \"Area/City\"\n")
+		text.WriteString("# Set the system's time zone, which could not be determined:\n# zone = \"Area/City\"\n")
 	}
 	for _, c := range connections {
 		fmt.Fprintf(&text, "connection %s {\n", quote(c.Kind))
@@ -105,7 +105,7 @@ func (a *app) block(t target, connections []*policies.Connection) string {
 	switch skipped := comment(t.Name + " was skipped: " + t.Problem); {
 	case t.Enabled:
 		return comment(t.Name+": "+t.Description()) + block + "\n"
-	case t.Configured || !t.hasValidNames():
+	case t.Configured || t.Platform == "" || !t.hasValidNames():
 		return skipped
 	default:
 		return skipped + "# To include it, uncomment this block.\n# " + strings.ReplaceAll(block, "\n", "\n# ") + "\n"

@@ -10,7 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
@@ -45,10 +47,10 @@ With the name of a configured target, its connection is used. Queue managers tha
 are already configured get only a comment. The blocks of those that cannot be
 queried are commented out.
 
-Each flag sets the argument of the same name in the connection block. Passwords
+Each flag sets the corresponding argument of the block. Passwords
 are printed only as references to their files.`,
 		Example: `  mqhk target discover ssh://mqhk@mq1.example.com --sudo-user mqm > mqhk.d/mq1.hcl
-  mqhk target discover https://zos1.example.com:9443 --user MQHK --password-file mqweb.txt
+  mqhk target discover https://zos1.example.com:9443 --user MQHK --password-file mqweb.txt --zone Europe/Berlin
   mqhk target discover QM1`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -62,11 +64,15 @@ are printed only as references to their files.`,
 	for _, flag := range connectionFlags {
 		cmd.Flags().String(flag.name, "", flag.usage)
 	}
+	cmd.Flags().StringVar(&a.zone, "zone", "", "time zone of the system, as `AREA/CITY`; only that of Linux and AIX can be detected")
 	return cmd
 }
 
 // discoverRequest returns the request for an address or a target name.
 func (a *app) discoverRequest(cmd *cobra.Command, address string) (request service.DiscoverRequest, err error) {
+	if request.Zone = a.zone; a.zone != platform.ZoneName(a.zone) {
+		return request, cliutil.Usagef("--zone %q is not a time zone such as Europe/Berlin", a.zone)
+	}
 	c := connection{"local", map[string]string{}}
 	if strings.Contains(address, "://") {
 		if c, err = parseAddress(address); err != nil {
@@ -144,6 +150,9 @@ func (a *app) printDiscovered(ctx context.Context, request service.DiscoverReque
 		return err
 	case len(targets) == 0:
 		return cliutil.Failed(errors.New("the connection works, but no queue manager was found"))
+	}
+	if slices.ContainsFunc(targets, func(t target) bool { return t.Enabled && t.Zone == "" && t.Platform != mq.Multiplatforms }) {
+		a.Log.Warn(`the system's time zone is unknown; set "zone" in the blocks, or specify --zone`)
 	}
 	return a.PrintResult(map[string]any{"targets": targets}, func() string { return blocks(targets) })
 }

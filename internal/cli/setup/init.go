@@ -31,13 +31,14 @@ const defaultEstateDir = "estate"
 
 const simulatorHint = "To try mqhk without IBM MQ, run: mqhk init --simulator"
 
-// app holds the flags of mqhk init.
+// app holds the flags of mqhk init and mqhk target discover.
 type app struct {
 	*cliutil.App
 	execute        demo.ExecuteFunc
 	simulator, all bool
 	bin, data      string
 	estate         string
+	zone           string
 }
 
 // result is the output of mqhk init.
