@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
@@ -60,7 +58,7 @@ func (r CheckReport) Failed(strict bool) bool {
 	})
 }
 
-// CheckTargets implements "mqhk check". It tests whether the data, authorities and
+// CheckTargets implements "mqhk target check". It tests whether the data, authorities and
 // directories that the configured tasks require are available. It changes nothing.
 func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (CheckReport, error) {
 	s = s.forSource(request.Source)
@@ -72,6 +70,7 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 	if err != nil {
 		return result, err
 	}
+	request.deferRemoteErrors = true
 	targets, err := s.resolveTargets(ctx, config, request.Source, request.Targets)
 	if err != nil {
 		return result, err
@@ -92,11 +91,11 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 		for _, name := range storeNames {
 			requirements.Stores = append(requirements.Stores, infos[name])
 		}
-		dialer := targets.connections[target.Name].dialer
+		conn := targets.connections[target.Name]
 		if request.User != "" {
-			dialer = connect.WithUser(dialer, request.User)
+			conn.dialer = connect.WithUser(conn.dialer, request.User)
 		}
-		checks, logDir, err := checkTarget(ctx, dialer, target, requirements)
+		checks, logDir, err := checkTarget(ctx, conn, target, requirements)
 		if err != nil {
 			return result, failedError(err)
 		}
@@ -108,22 +107,6 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 	}
 	result.Host, err = s.checkHost(ctx, config, targets.list, storeUses)
 	return result, err
-}
-
-// checkTarget checks one target over a read-only connection. logDir is empty unless
-// the target's log is on this machine.
-func checkTarget(ctx context.Context, dialer connect.Dialer, target mq.Target, requirements platform.Needs) (checks []platform.CheckResult, logDir string, err error) {
-	gate := connect.NewGate(connect.Plan, map[string]connect.Dialer{target.Name: dialer})
-	reader, err := gate.Reader(ctx, target)
-	if err != nil {
-		return nil, "", err
-	}
-	defer func() { err = errors.Join(err, reader.Close()) }()
-	checks, err = platform.Check(ctx, drivers.For(target), target, reader, requirements)
-	for _, c := range checks {
-		logDir = cmp.Or(logDir, c.LogDir)
-	}
-	return checks, gate.LocalLogPath(target, logDir), err
 }
 
 // requirements returns the kinds of access that the user's own (not bundled) policies

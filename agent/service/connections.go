@@ -59,6 +59,7 @@ type connection struct {
 	otherHost     error // not nil if the target is local to another host
 	hasAgentState bool  // the transcript answers queries about stores and history itself
 
+	remote []*policies.Connection     // the blocks, if the target is reached over a network
 	reopen func() (connection, error) // set if the transcript is not kept in memory
 }
 
@@ -103,7 +104,7 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 		return shared.sshConnection(target, block, settings)
 	case localKind:
 		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
-			return connection{dialer: otherHostDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it if the target is used
+			return connection{dialer: failingDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it if the target is used
 		}
 		return connection{dialer: drivers.DialHost(localTransport(settings))}, nil
 	default: // transcriptKind

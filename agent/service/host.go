@@ -29,11 +29,11 @@ func checkTargetHost(target mq.Target, host string) error {
 	return fmt.Errorf(`%s is on host %q, but this is host %q; run mqhk there, or correct "host" in its connection block`, target.Name, host, own)
 }
 
-// otherHostDialer is the dialer of a target on another host. It always fails.
-type otherHostDialer struct{ err error }
+// failingDialer is the dialer of a target that cannot be used, such as one on another host.
+type failingDialer struct{ err error }
 
-func (d otherHostDialer) Reader(context.Context) (connect.Reader, error) { return nil, d.err }
-func (d otherHostDialer) Writer(context.Context) (connect.Writer, error) { return nil, d.err }
+func (d failingDialer) Reader(context.Context) (connect.Reader, error) { return nil, d.err }
+func (d failingDialer) Writer(context.Context) (connect.Writer, error) { return nil, d.err }
 
 // onThisHost returns t without the targets on other hosts, so that they are neither
 // claimed nor recorded as failed or missed here. It is an error if none remains, or if a

@@ -24,6 +24,9 @@ type Source struct {
 	// reopenTranscripts makes the connections read configured transcripts when they are used,
 	// instead of keeping them in memory. The job that collects them may also replace them.
 	reopenTranscripts bool
+	// deferRemoteErrors makes an unusable setting of a remote connection, such as a missing
+	// file, an error of its dialer, so that the other targets are not affected.
+	deferRemoteErrors bool
 }
 
 // Selection selects policies and targets.
@@ -64,7 +67,7 @@ func (s *Service) resolveTargets(ctx context.Context, config *policies.Configura
 	case source.Estate != "":
 		err = addEstateTargets(ctx, &targets, source.Estate)
 	default:
-		err = s.addConfiguredTargets(&targets, config, patterns, source.reopenTranscripts)
+		err = s.addConfiguredTargets(&targets, config, patterns, source)
 	}
 	if err != nil || len(patterns) == 0 {
 		return targets, err
@@ -147,7 +150,7 @@ func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err 
 // addConfiguredTargets adds all configured targets. It sets up connections only for the
 // targets that the patterns select, so that a broken connection of another target has no
 // effect.
-func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string, reopenTranscripts bool) error {
+func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string, source Source) error {
 	shared := newTransports()
 	simulatorState, hasSimulatorState := s.simulatorStateDir()
 	for _, t := range config.Targets {
@@ -166,10 +169,15 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 		}
 		open := func() (connection, error) { return s.newConnection(t, shared) }
 		conn, err := open()
+		if t.Connection.Kind == sshKind || t.Connection.Kind == mqwebKind {
+			if conn.remote = t.Connections(); err != nil && source.deferRemoteErrors {
+				conn.dialer, err = failingDialer{err}, nil
+			}
+		}
 		if err != nil {
 			return invalidError(err)
 		}
-		if conn.isTranscript && reopenTranscripts {
+		if conn.isTranscript && source.reopenTranscripts {
 			conn.dialer, conn.reopen = reopeningDialer(open), open
 		}
 		targets.connections[t.Name] = conn

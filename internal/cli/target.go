@@ -113,7 +113,11 @@ func (a *app) targetCheckCommand() *cobra.Command {
 		Long: `Check that each target provides the data and the authorities that its configured
 tasks need. A target without tasks is checked for everything. Only display
 commands are run. The commands that grant missing authorities are printed for an
-administrator to run.
+administrator to run on the target's system.
+
+Each connection to another system is tested first, and has a line of its own. If
+it fails, the checks that depend on it are omitted. Over z/OSMF, the check submits
+jobs that only list data.
 
 mqhk works without the optional items, but each plan then reports what it could
 not check.
