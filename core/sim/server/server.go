@@ -15,7 +15,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -214,7 +213,7 @@ func (s *Server) logRequests(next http.Handler) http.Handler {
 				attrs = append(attrs, "job", entry.Job)
 			}
 			if len(entry.Commands) > 0 {
-				attrs = append(attrs, "command", strings.Join(entry.Commands, "; "))
+				attrs = append(attrs, "command", entry.CommandText())
 			}
 			s.opts.Log.Info("request", attrs...)
 		}}

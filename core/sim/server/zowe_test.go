@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -67,5 +68,42 @@ func TestZoweRunsMQSC(t *testing.T) {
 		if out := zowe("mq", "run", "mqsc", c.manager, c.command); !strings.Contains(out, c.want) {
 			t.Errorf("%s: output does not contain %q:\n%s", c.command, c.want, out)
 		}
+	}
+}
+
+func TestZoweSubmitsJob(t *testing.T) {
+	t.Parallel()
+	s := servetest.Start(t, servetest.NewEstate(t))
+	zowe := newZowe(t, s)
+	jcl := filepath.Join(t.TempDir(), "listcat.jcl")
+	const text = "//LISTCAT  JOB (),'TEST',CLASS=A\n//RUN      EXEC PGM=IDCAMS\n//SYSPRINT DD SYSOUT=*\n//SYSIN    DD *\n  LISTCAT LEVEL(MQ.QM01)\n/*\n"
+	if err := os.WriteFile(jcl, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	data := func(into any, args ...string) {
+		t.Helper()
+		out := zowe(append(args, "--response-format-json")...)
+		if err := json.Unmarshal([]byte(out), &struct{ Data any }{into}); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	var job struct{ JobID, Status, RetCode string }
+	data(&job, "jobs", "submit", "local-file", jcl, "--wait-for-output")
+	if job.Status != "OUTPUT" || job.RetCode != "CC 0000" {
+		t.Fatalf("job: %+v", job)
+	}
+	var files []struct {
+		ID     int
+		DDName string
+	}
+	data(&files, "jobs", "list", "spool-files-by-jobid", job.JobID)
+	if len(files) == 0 || files[len(files)-1].DDName != "SYSPRINT" {
+		t.Fatalf("spool files: %+v", files)
+	}
+	if out := zowe("jobs", "view", "spool-file-by-id", job.JobID, strconv.Itoa(files[len(files)-1].ID)); !strings.Contains(out, "MQ.QM01.APP1.SMDS") {
+		t.Errorf("SYSPRINT does not list the data set:\n%s", out)
+	}
+	if r := s.Requests()[0]; r.Changes || !strings.Contains(r.Job, job.JobID) || !strings.Contains(r.Command, "LISTCAT LEVEL(MQ.QM01)") {
+		t.Errorf("log of the submission: %+v", r)
 	}
 }

@@ -5,6 +5,7 @@ package requestlog
 import (
 	"context"
 	"regexp"
+	"strings"
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
@@ -14,7 +15,7 @@ import (
 type Entry struct {
 	User     string   // empty if the request is not authenticated
 	Job      string   // the job that the request submitted, if any
-	Commands []string // without passwords
+	Commands []string // as sent; log only [Entry.CommandText]
 	Changes  bool     // a command is not read-only, or the estate was opened for changes
 }
 
@@ -42,5 +43,14 @@ var password = regexp.MustCompile(`(?is)\b(PASSWORD|LDAPPWD|KEYRPWD|SSLCRYP|INIT
 func (e *Entry) AddCommand(language mq.Language, text string) {
 	class, _, _ := classify.Classify(language, text) // the class is Unknown after an error
 	e.Changes = e.Changes || class != classify.Display
-	e.Commands = append(e.Commands, password.ReplaceAllString(text, "$1 ..."))
+	e.Commands = append(e.Commands, text)
+}
+
+// CommandText returns the commands on one line, without passwords.
+func (e *Entry) CommandText() string {
+	texts := make([]string, len(e.Commands))
+	for i, text := range e.Commands {
+		texts[i] = password.ReplaceAllString(text, "$1 ...")
+	}
+	return strings.Join(texts, "; ")
 }
