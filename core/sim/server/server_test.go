@@ -208,7 +208,7 @@ func TestAuthentication(t *testing.T) {
 		return c.do("POST", base+"/login", fmt.Sprintf(`{"username":%q,"password":%q}`, user, password), "Authorization", "-", csrf, "-")
 	}
 	with := func(cookie *http.Cookie, method, path string) response {
-		return c.do(method, path, "", "Authorization", "-", "Cookie", cookie.Name+"="+cookie.Value)
+		return c.do(method, path, "", "Authorization", "-", "Cookie", cookie.Name+"="+cookie.Value, "X-CSRF-ZOSMF-HEADER", "")
 	}
 	wrong := c
 	wrong.Server = &servetest.Server{URL: c.URL, User: c.User, Password: c.Password + "x"}
