@@ -43,12 +43,12 @@ queue_manager "QM1" {
 }
 `
 
-// createExtents creates backlogExtents files of realistic size. They are sparse after the
-// first block, because they would otherwise take 1.6 TB.
-func createExtents(b *testing.B, dir string) {
+// createExtents creates count files of realistic size. They are sparse after the first
+// block, because backlogExtents of them would otherwise take 1.6 TB.
+func createExtents(b *testing.B, dir string, count int) {
 	b.Helper()
 	head := make([]byte, 4096)
-	for n := range backlogExtents {
+	for n := range count {
 		name := filepath.Join(dir, mq.ExtentName(n))
 		copy(head, name)
 		if err := os.WriteFile(name, head, 0o660); err != nil {
@@ -104,12 +104,12 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			createExtents(b, m.ActiveDir())
+			createExtents(b, m.ActiveDir(), backlogExtents)
 			baselineDir := filepath.Join(round, "files")
 			if err := os.Mkdir(baselineDir, 0o700); err != nil {
 				b.Fatal(err)
 			}
-			createExtents(b, baselineDir)
+			createExtents(b, baselineDir, backlogExtents)
 			config := filepath.Join(round, "mqhk.d")
 			if err := os.Mkdir(config, 0o700); err != nil {
 				b.Fatal(err)
