@@ -54,10 +54,9 @@ type CLJob interface {
 	ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)
 	// WriteSaveFile replaces the content of an existing save file.
 	WriteSaveFile(ctx context.Context, queueManager string, file cl.Qualified, content io.Reader) error
-	// AssociateReceivers adds restored receivers, if any, to the receiver chain of the
-	// queue manager's journal. It does the same as option 9 of WRKJRN, or
-	// QSYS2.ASSOCIATE_JOURNAL_RECEIVER.
-	AssociateReceivers(ctx context.Context, queueManager string) error
+	// AssociateReceiver adds a restored receiver to the receiver chain of the queue
+	// manager's journal, as option 9 of WRKJRN and QSYS2.ASSOCIATE_JOURNAL_RECEIVER do.
+	AssociateReceiver(ctx context.Context, queueManager string, receiver cl.Qualified) error
 	io.Closer
 }
 

@@ -23,6 +23,7 @@ type QueueManager struct {
 	Problem       string `json:"problem,omitempty"`        // why a plan for it would fail now
 
 	Platform mq.Platform `json:"platform"`
+	Library  string      `json:"library,omitempty"` // on IBM i
 	Members  []string    `json:"members,omitempty"` // of a queue-sharing group
 	Backup   string      `json:"backup_queue_manager,omitempty"`
 	Zone     string      `json:"zone,omitempty"` // as Area/City

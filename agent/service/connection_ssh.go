@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/pase"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/mq"
@@ -55,6 +57,13 @@ func (t *transports) sshConnection(target mq.Target, block *policies.Connection,
 		return connection{}, fmt.Errorf("%s: connection %q: %w", block.At, block.Kind, err)
 	}
 	client := t.ssh.Client(ssh.Settings{Endpoint: endpoint, SudoUser: settings.String("sudo_user"), Timeout: settings.Duration("timeout")})
-	dialer, err := drivers.Dial(target, client.Host(settings.String("bin"), settings.String("data")))
+	var transport connect.Transport = client.Host(settings.String("bin"), settings.String("data"))
+	if target.Platform == mq.IBMi {
+		if settings.String("sudo_user")+settings.String("bin")+settings.String("data") != "" {
+			return connection{}, fmt.Errorf(`%s: "sudo_user", "bin" and "data" do not apply to IBM i; remove them`, block.At)
+		}
+		transport = pase.New(client, settings.Duration("timeout"))
+	}
+	dialer, err := drivers.Dial(target, transport)
 	return connection{dialer: dialer}, err
 }

@@ -193,6 +193,8 @@ var messageColumns = concatColumns(columnsOf(textCell, `MESSAGE_QUEUE_LIBRARY ME
 const (
 	managerFilter = "M.MESSAGE_ID IN ('AMQ7460', 'AMQ7462', 'AMQ7432', 'AMQ7472')"
 	journalFilter = "(M.MESSAGE_ID IN ('CPI70E3', 'CPA7090', 'CPA7025', 'CPA705E', 'CPF7091', 'CPF8135', 'CPF8136', 'CPF8137') OR M.MESSAGE_TYPE = 'REPLY') AND M.MESSAGE_TIMESTAMP > CURRENT TIMESTAMP - 31 DAYS"
+
+	recoveryFilter = "(" + managerFilter + " OR " + journalFilter + ")"
 )
 
 // maxMessages limits the number of messages in a response, since a message queue may not
@@ -203,7 +205,7 @@ const maxMessages = 500
 // manager's library (not the queue of the same name in the product library QMQM). The
 // journal may send its messages there too, so the query uses both filters.
 func recoveryMessagesQuery(o Options) sqlQuery {
-	return messageQueueQuery(o.Library, "QMQMMSG", "("+managerFilter+" OR "+journalFilter+")", "The recovery points as messages: AMQ7460 and AMQ7462.")
+	return messageQueueQuery(o.Library, "QMQMMSG", recoveryFilter, "The recovery points as messages: AMQ7460 and AMQ7462.")
 }
 
 // operatorMessagesQuery returns the query for QSYSOPR, the system operator's message
@@ -239,10 +241,7 @@ func journalMessagesQuery(o Options) sqlQuery {
 
 // messageQueueQuery returns the query for a named message queue.
 func messageQueueQuery(library, name, filter, about string) sqlQuery {
-	function := messageSource{
-		columns: fmt.Sprintf("'%s' AS MESSAGE_QUEUE_LIBRARY, '%s' AS MESSAGE_QUEUE_NAME, M.*", library, name),
-		from:    fmt.Sprintf("TABLE(QSYS2.MESSAGE_QUEUE_INFO(QUEUE_LIBRARY => '%s', QUEUE_NAME => '%s')) M", library, name),
-	}
+	function := queueFunction("'"+library+"'", "'"+name+"'")
 	view := messageSource{
 		columns: "M.*",
 		from:    "QSYS2.MESSAGE_QUEUE_INFO M",
@@ -259,6 +258,15 @@ func messageQueueQuery(library, name, filter, about string) sqlQuery {
 // messageSource holds the SELECT, FROM and optional WHERE clauses that read a message
 // queue.
 type messageSource struct{ columns, from, where string }
+
+// queueFunction returns the table function that reads one message queue. Its arguments
+// are SQL literals.
+func queueFunction(library, name string) messageSource {
+	return messageSource{
+		columns: fmt.Sprintf("%s AS MESSAGE_QUEUE_LIBRARY, %s AS MESSAGE_QUEUE_NAME, M.*", library, name),
+		from:    fmt.Sprintf("TABLE(QSYS2.MESSAGE_QUEUE_INFO(QUEUE_LIBRARY => %s, QUEUE_NAME => %s)) M", library, name),
+	}
+}
 
 // messageAttempts returns three attempts to read a message queue:
 //
@@ -277,9 +285,13 @@ func messageAttempts(function, view messageSource, filter string) []attempt {
 
 // attempt selects the newest messages that match filter, oldest first.
 func (s messageSource) attempt(columns []column, filter string) attempt {
+	return selectFrom(columns, s.newest(filter)+" ORDER BY MESSAGE_TIMESTAMP")
+}
+
+// newest returns the table of the newest messages that match filter.
+func (s messageSource) newest(filter string) string {
 	if s.where != "" {
 		filter = s.where + " AND " + filter
 	}
-	return selectFrom(columns, fmt.Sprintf("(SELECT %s FROM %s WHERE %s ORDER BY M.MESSAGE_TIMESTAMP DESC FETCH FIRST %d ROWS ONLY) X"+
-		" ORDER BY MESSAGE_TIMESTAMP", s.columns, s.from, filter, maxMessages))
+	return fmt.Sprintf("(SELECT %s FROM %s WHERE %s ORDER BY M.MESSAGE_TIMESTAMP DESC FETCH FIRST %d ROWS ONLY) X", s.columns, s.from, filter, maxMessages)
 }

@@ -119,6 +119,21 @@ func (e *Estate) findIBMiBackend(queueManager string) (*ibmiBackend, error) {
 	return b, nil
 }
 
+// IBMiMachine returns the named IBM i system or, if name is empty, the only one. It returns
+// nil if there is no such system.
+func (e *Estate) IBMiMachine(name string) *ibmi.Machine {
+	var found []*ibmi.Machine
+	for _, s := range e.systems {
+		if b, ok := s.backend.(*ibmiBackend); ok && (name == "" || s.name == name) {
+			found = append(found, b.machine)
+		}
+	}
+	if len(found) != 1 {
+		return nil
+	}
+	return found[0]
+}
+
 // IBMiManager returns the named IBM i queue manager, or nil.
 func (e *Estate) IBMiManager(name string) *qmgr.Manager {
 	if b, err := e.findIBMiBackend(name); err == nil {

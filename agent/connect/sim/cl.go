@@ -140,10 +140,10 @@ func (j *clJob) WriteSaveFile(ctx context.Context, queueManager string, file cl.
 	return transportError("writing "+file.String(), j.estate.WriteSaveFile(ctx, queueManager, file.Library, file.Name, content))
 }
 
-// AssociateReceivers makes restored receivers known to the queue manager's journal. It
+// AssociateReceiver makes all restored receivers known to the queue manager's journal. It
 // uses CHGJRN JRNRCV(*ASSOC). That value exists only in the simulator, and stands in for
 // option 9 of the interactive WRKJRN screen.
-func (j *clJob) AssociateReceivers(ctx context.Context, queueManager string) error {
+func (j *clJob) AssociateReceiver(ctx context.Context, queueManager string, _ cl.Qualified) error {
 	if err := j.lockAndStartJob(ctx); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package drivers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -69,7 +70,13 @@ func Dial(target mq.Target, transport connect.Transport) (connect.Dialer, error)
 // it, the queries of that target fail, and the other targets of a run are not affected.
 func DialHost(transport connect.HostTransport) connect.Dialer { return multi.Dial(transport) }
 
-// Discover returns the queue managers of the host that transport reaches.
-func Discover(ctx context.Context, transport connect.HostTransport) ([]platform.QueueManager, error) {
-	return multi.Discover(ctx, transport)
+// Discover returns the queue managers of the system that transport reaches.
+func Discover(ctx context.Context, transport connect.Transport) ([]platform.QueueManager, error) {
+	switch t := transport.(type) {
+	case connect.HostTransport:
+		return multi.Discover(ctx, t)
+	case connect.CLTransport:
+		return ibmi.Discover(ctx, t)
+	}
+	return nil, errors.New("this kind of connection cannot list queue managers")
 }

@@ -277,7 +277,7 @@ func classifyFailure(err error) (failureCause, string) {
 	switch {
 	case match == nil:
 		return causeUnknown, line
-	case slices.Contains(notAuthorizedIDs, match[1]):
+	case slices.Contains(notAuthorizedIDs, match[1]), strings.HasSuffix(line, "(SQLSTATE 42501)"):
 		return causeDenied, line
 	case slices.Contains(libraryNotAuthorizedIDs, match[1]):
 		return causeLibraryDenied, line

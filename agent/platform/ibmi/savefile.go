@@ -45,7 +45,7 @@ func saveFileText(id recovery.SegmentID) string {
 
 // saveFile is a receiver's save file and the commands that use it.
 type saveFile struct {
-	name                          cl.Qualified
+	name, receiver                cl.Qualified
 	create, save, restore, delete plugins.Command
 }
 
@@ -66,7 +66,7 @@ func saveFileFor(id recovery.SegmentID, store connect.Store) (saveFile, error) {
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return saveFile{}, err
 	}
-	return saveFile{file, newCommand(id, create), newCommand(id, save), newCommand(id, restore), newCommand(id, remove)}, nil
+	return saveFile{file, cl.Qualified{Library: id.Library, Name: id.Name}, newCommand(id, create), newCommand(id, save), newCommand(id, restore), newCommand(id, remove)}, nil
 }
 
 // Restore errors. They are joined with the system's [connect.MessageError].
@@ -100,11 +100,12 @@ func (w *writer) Save(ctx context.Context, id recovery.SegmentID, store connect.
 	return content, nil
 }
 
-// createSaveFile creates savf. If it already exists (CPF7010) it is replaced: the name is
-// reserved for mqhk, so an interrupted run must have left it behind.
+// createSaveFile creates savf. If that fails with CPF7302 (not created), as it does for an
+// existing file, the file is replaced: the name is reserved for mqhk, so an interrupted
+// run must have left it behind.
 func (w *writer) createSaveFile(ctx context.Context, savf saveFile) (mq.Response, error) {
 	response, err := w.job.Run(ctx, savf.create)
-	if !isRejectedWith(err, "CPF7010") {
+	if !isRejectedWith(err, "CPF7302") {
 		return response, err
 	}
 	if err := w.deleteSaveFile(ctx, savf); err != nil {
@@ -210,7 +211,7 @@ func (w *writer) uploadAndRestore(ctx context.Context, savf saveFile, content io
 	case err != nil:
 		return response, err
 	}
-	if err := w.job.AssociateReceivers(ctx, savf.restore.QueueManager); err != nil {
+	if err := w.job.AssociateReceiver(ctx, savf.restore.QueueManager, savf.receiver); err != nil {
 		return response, fmt.Errorf("the receiver was restored but not associated with its journal: %w", err)
 	}
 	return response, nil

@@ -96,7 +96,7 @@ func (fx *flakyJob) Run(_ context.Context, c plugins.Command) (mq.Response, erro
 	file, _ := command.Get("FILE")
 	switch exists := fx.files[file.Text]; {
 	case command.Name == "CRTSAVF" && exists:
-		return mq.Response{}, &connect.MessageError{ID: "CPF7010", Request: c.Text}
+		return mq.Response{}, &connect.MessageError{ID: "CPF7302", Request: c.Text}
 	case command.Name == "CRTSAVF":
 		fx.files[file.Text] = true
 	case command.Name == "DLTF" && !exists:
@@ -124,8 +124,8 @@ func (fx *flakyJob) WriteSaveFile(_ context.Context, _ string, file cl.Qualified
 	}
 	return nil
 }
-func (fx *flakyJob) AssociateReceivers(context.Context, string) error { return nil }
-func (fx *flakyJob) Close() error                                     { return nil }
+func (fx *flakyJob) AssociateReceiver(context.Context, string, cl.Qualified) error { return nil }
+func (fx *flakyJob) Close() error                                                  { return nil }
 
 // No sequence of operations and failures deletes a foreign save file, that is, one that
 // mqhk did not create. The save files that mqhk leaves behind after a failure never block

@@ -22,8 +22,7 @@ const (
 // Patterns for the lines that runmqsc prints in English around the queue manager's
 // messages: the banner before them, and the trailer with its command counts after them.
 var (
-	bannerPattern  = regexp.MustCompile(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
-	trailerPattern = regexp.MustCompile(`(?im)^[ \t]*(?:one|no|[0-9]+) MQSC commands? read\.[ \t]*\r?$`)
+	bannerPattern = regexp.MustCompile(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
 	// failedCountPattern matches a nonzero count of failed commands.
 	failedCountPattern = regexp.MustCompile(`(?im)^[ \t]*(?:one|[0-9]+) (?:commands? ha(?:s|ve) a syntax error|valid MQSC commands? could not be processed)\.`)
 	// preamblePattern matches the copyright notice, the banner and blank lines.
@@ -96,7 +95,7 @@ func newRejectionError(result connect.ExecResult, parsed mqsc.Response, cause mq
 	for _, message := range parsed.Messages {
 		body = append(append(body, formatMessage(message)...), '\n')
 		for _, line := range message.Lines {
-			if trailerPattern.MatchString(line) {
+			if mqsc.HasTrailer([]byte(line)) {
 				break
 			}
 			body = append(append(body, strings.TrimSpace(line)...), '\n')
@@ -121,7 +120,7 @@ func parseOutput(queueManager string, result connect.ExecResult) (mqsc.Response,
 		return mqsc.Response{}, errors.New("unexpected output from runmqsc: no line names the queue manager")
 	case string(banner[1]) != queueManager:
 		return mqsc.Response{}, fmt.Errorf("queue manager %q responded instead of %s", banner[1], queueManager)
-	case !trailerPattern.Match(result.Stdout):
+	case !mqsc.HasTrailer(result.Stdout):
 		return mqsc.Response{}, errors.New("the response is incomplete: the final command count is missing")
 	}
 	parsed, err := mqsc.ParseResponse(result.Stdout)

@@ -48,7 +48,7 @@ func DeleteReceiver(library, name string, options ...DeleteOption) (Command, err
 
 // CreateSaveFile returns CRTSAVF FILE(library/name) TEXT('text'), which creates an empty
 // save file (IBM i's archive file) for [SaveReceivers]. text is an optional description
-// of up to 50 printable ASCII characters. The command fails with CPF7010 if the file
+// of up to 50 printable ASCII characters. The command fails with CPF7302 if the file
 // exists.
 func CreateSaveFile(file Qualified, text string) (Command, error) {
 	name, err := objectValue(file.Library, file.Name)
@@ -163,6 +163,14 @@ func RecordImages(queueManager string) (Command, error) {
 		{Keyword: "MQMNAME", Values: []Value{characterValue(queueManager)}},
 		{Keyword: "DSPJRNDTA", Values: words("*YES")},
 	}}, nil
+}
+
+// RunMQSC returns RUNMQSC, which reads MQSC commands from standard input.
+func RunMQSC(queueManager string) (Command, error) {
+	if err := checkQueueManager(queueManager); err != nil {
+		return Command{}, err
+	}
+	return Command{Library: "QMQM", Name: "RUNMQSC", Params: []Param{{Keyword: "MQMNAME", Values: []Value{characterValue(queueManager)}}}}, nil
 }
 
 // objectValue validates both names and returns library/name.

@@ -309,3 +309,9 @@ func (s *attributeStore) add(object []Attribute, attribute Attribute) []Attribut
 	end := len(s.chunk)
 	return s.chunk[end-len(object)-1 : end : end]
 }
+
+var trailerPattern = regexp.MustCompile(`(?im)^[ \t]*(?:one|no|[0-9]+) MQSC commands? read\.[ \t]*\r?$`)
+
+// HasTrailer reports whether output has the count of commands, in English, that runmqsc
+// prints after the last response. Output without it may be incomplete.
+func HasTrailer(output []byte) bool { return trailerPattern.Match(output) }

@@ -2,6 +2,7 @@ package ibmi
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
@@ -41,7 +42,12 @@ func saveCommands() []command {
 
 func createSaveFile(_ context.Context, c *call) error {
 	id := c.args.object("FILE", defaultLib)
-	if err := c.sys.CreateSaveFile(id); err != nil {
+	err := c.sys.CreateSaveFile(id)
+	if escape := new(os400.Error); errors.As(err, &escape) && escape.ID == "CPF7010" { // the object exists
+		c.send(Diagnostic, "CPF5813", id.Name, id.Library)
+		return newCommandError("CPF7302", id, id.Name, id.Library)
+	}
+	if err != nil {
 		return err
 	}
 	c.complete("CPC7301", id)

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/multi"
+	"github.com/mqhk/mqhk/core/sim/pase"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/shell"
@@ -261,7 +263,7 @@ func formatCLResult(result ibmi.Result) string {
 // generateScriptsCommand returns "mqhk sim commands", which writes shell scripts that
 // imitate IBM MQ's control commands.
 func (a *app) generateScriptsCommand() *cobra.Command {
-	var system, program string
+	var system, program, user string
 	cmd := &cobra.Command{
 		Use:   "commands DIR",
 		Short: "Generate runmqsc, dspmq, rcdmqimg and other scripts that call the simulator",
@@ -269,7 +271,10 @@ func (a *app) generateScriptsCommand() *cobra.Command {
 as "bin" of connection "local", or put it first in PATH, to use a simulated queue
 manager like a real one. Each script calls mqhk sim control on this estate and has
 the same output and exit status. A command that makes changes waits while another
-process is using the estate.`,
+process is using the estate.
+
+For an IBM i system it writes the programs that connection "ssh" uses: system,
+getjobid and sftp-server.`,
 		Example: `  mqhk sim commands mqm/bin
   PATH=$PWD/mqm/bin:$PATH rcdmqimg -m QM1 -t all '*'`,
 		Args: cobra.ExactArgs(1),
@@ -282,6 +287,9 @@ process is using the estate.`,
 			}
 			return a.viewEstate(cmd.Context(), func(e *sim.Estate) error {
 				host, err := e.HostByName(system)
+				if machine := e.IBMiMachine(system); err != nil && machine != nil {
+					return a.writePASEScripts(args[0], program, machine.System().Settings().Name, user)
+				}
 				if err != nil {
 					return err
 				}
@@ -290,6 +298,7 @@ process is using the estate.`,
 		},
 	}
 	cmd.Flags().StringVar(&system, "system", "", "`NAME` of the system (default the only one)")
+	cmd.Flags().StringVar(&user, "user", "QMQM", "IBM i: user `PROFILE` that runs the programs")
 	cmd.Flags().StringVar(&program, "program", "", "`PATH` of mqhk that the scripts run (default this program)")
 	return cmd
 }
@@ -297,11 +306,49 @@ process is using the estate.`,
 // writeCommandScripts writes one script per control command to dir, and prints a
 // connection block that uses them.
 func (a *app) writeCommandScripts(dir, program string, host sim.Host) error {
+	if err := a.writeScripts(dir, program, sim.ControlCommands(), "control", "--system", host.Name()); err != nil {
+		return err
+	}
+	return a.Print(fmt.Sprintf("Wrote %d commands to %s.\n\nconnection \"local\" {\n  bin  = %q\n  data = %q\n}\n",
+		len(sim.ControlCommands()), dir, absPath(dir), host.DataRoot()))
+}
+
+// writePASEScripts writes the programs of an IBM i system to dir, and prints the settings
+// with which an SSH server uses them.
+func (a *app) writePASEScripts(dir, program, system, user string) error {
+	if err := a.writeScripts(dir, program, pase.Programs(), "pase", system, strings.ToUpper(user)); err != nil {
+		return err
+	}
+	return a.Print(fmt.Sprintf("Wrote %d commands to %s. Settings for sshd_config:\n\nSetEnv \"PATH=%s:/usr/bin:/bin\"\nSubsystem sftp %[3]s/sftp-server\n",
+		len(pase.Programs()), dir, absPath(dir)))
+}
+
+// paseCommand returns the hidden command that the scripts of writePASEScripts run.
+func (a *app) paseCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    "pase SYSTEM PROFILE -- PROGRAM [ARGUMENT]...",
+		Short:  "Run a PASE program on an IBM i system",
+		Hidden: true,
+		Args:   cobra.MinimumNArgs(3),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			process := pase.Process{Estate: a.dir, System: args[0], User: args[1], Stdin: cmd.InOrStdin(), Stdout: a.Stdout, Stderr: a.Stderr}
+			code, err := process.Run(cmd.Context(), args[2:])
+			if err != nil {
+				return withExitCode(err)
+			}
+			return a.forwardResult(sim.CommandResult{ExitCode: code})
+		},
+	}
+}
+
+// writeScripts writes a script for each name. It runs a subcommand of mqhk sim, followed by
+// the name and the script's arguments.
+func (a *app) writeScripts(dir, program string, names []string, subcommand ...string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("writing the commands: %w", err)
 	}
-	for _, name := range sim.ControlCommands() {
-		line, ok := shell.Line(absPath(program), "--log-level", "error", "sim", "--estate", absPath(a.dir), "control", "--system", host.Name(), "--", name)
+	for _, name := range names {
+		line, ok := shell.Line(slices.Concat([]string{absPath(program), "--log-level", "error", "sim", "--estate", absPath(a.dir)}, subcommand, []string{"--", name})...)
 		if !ok {
 			return cliutil.Usagef("cannot use %q and %q in a script: a path contains unprintable characters", absPath(program), absPath(a.dir))
 		}
@@ -313,8 +360,7 @@ func (a *app) writeCommandScripts(dir, program string, host sim.Host) error {
 			return fmt.Errorf("writing the commands: %w", err)
 		}
 	}
-	return a.Print(fmt.Sprintf("Wrote %d commands to %s.\n\nconnection \"local\" {\n  bin  = %q\n  data = %q\n}\n",
-		len(sim.ControlCommands()), dir, absPath(dir), host.DataRoot()))
+	return nil
 }
 
 // writeScript creates a script unless an identical one exists. It returns [fs.ErrExist]

@@ -30,7 +30,7 @@ clock. Their journals and logs are real files, so a recovery fails if a required
 one is missing. Only these commands advance the clock. See docs/simulator.md.`
 	cmd.PersistentFlags().StringVar(&s.dir, "estate", "estate", "`DIR` of the estate")
 	cmd.AddCommand(s.initCommand(), s.statusCommand(), s.advanceCommand(), s.workloadCommand(), s.faultCommand(), s.clCommand(),
-		s.mqscCommand(), s.controlCommand(), s.generateScriptsCommand(), s.serveCommand())
+		s.mqscCommand(), s.controlCommand(), s.paseCommand(), s.generateScriptsCommand(), s.serveCommand())
 	return cmd
 }
 

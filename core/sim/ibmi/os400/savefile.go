@@ -48,6 +48,10 @@ const (
 	maxIndexSize   = 64 << 20 // far more than any real save needs
 )
 
+// PadToRecords rounds size up to whole records of a real save file, which have 528 bytes.
+// A save file that is padded to that size is valid too.
+func PadToRecords(size int64) int64 { return (size + 527) / 528 * 528 }
+
 func (index *saveIndex) encode() ([]byte, error) {
 	text, err := json.Marshal(index)
 	if err != nil {
@@ -90,7 +94,7 @@ func readIndex(f io.ReaderAt, size int64) (saveIndex, int64, error) {
 		}
 		end += entry.Size
 	}
-	if end != size {
+	if size != end && size != PadToRecords(end) {
 		return saveIndex{}, 0, errBadSaveFile
 	}
 	return index, saveHeaderSize + length, nil

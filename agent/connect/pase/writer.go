@@ -1,0 +1,155 @@
+package pase
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/pkg/sftp"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// writer implements [connect.CLJob].
+type writer struct{ *session }
+
+func (w writer) Run(ctx context.Context, c plugins.Command) (mq.Response, error) {
+	return w.runCL(ctx, c)
+}
+
+func (w writer) RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error) {
+	return w.runCL(ctx, c)
+}
+
+// Sync does nothing: IBM i has no separate step that makes a deletion durable.
+func (writer) Sync(context.Context) error { return nil }
+
+// AssociateReceiver calls QSYS2.ASSOCIATE_JOURNAL_RECEIVER with the journal to which the
+// receiver was attached.
+func (w writer) AssociateReceiver(ctx context.Context, _ string, receiver cl.Qualified) error {
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	query, err := formatSQL("QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_LIBRARY=%s JOURNAL_RECEIVER_NAME=%s", receiver.Library, receiver.Name)
+	if err != nil {
+		return err
+	}
+	row, found, err := w.firstRow(ctx, query)
+	if !found {
+		return cmp.Or(err, fmt.Errorf("QSYS2.JOURNAL_RECEIVER_INFO does not list %s; grant *OBJOPR, *OBJMGT and *READ to it", receiver))
+	}
+	statement, err := formatSQL("SELECT COUNT(*) FROM TABLE(QSYS2.ASSOCIATE_JOURNAL_RECEIVER("+
+		"JOURNAL_LIBRARY => %s, JOURNAL_NAME => %s, RECEIVER_LIBRARY => %s, RECEIVER_NAME => %s)) X",
+		row.Text("JOURNAL_LIBRARY"), row.Text("JOURNAL_NAME"), receiver.Library, receiver.Name)
+	if err == nil {
+		_, _, err = w.db2(ctx, statement)
+	}
+	return err
+}
+
+// recordLength is the length of the records of a save file, in bytes.
+const recordLength = 528
+
+// saveFile is a save file that is open in an SFTP session of its own.
+type saveFile struct {
+	*sftp.File
+	client  *sftp.Client
+	release func()
+}
+
+// openSaveFile opens an existing save file. The transfer fails when ctx ends.
+func (w writer) openSaveFile(ctx context.Context, name cl.Qualified, flags int) (*saveFile, error) {
+	path, err := saveFilePath(name)
+	if err != nil {
+		return nil, err
+	}
+	client, release, err := w.shell.SFTP(ctx)
+	if err != nil {
+		return nil, err
+	}
+	file, err := client.OpenFile(path, flags)
+	if err != nil {
+		release()
+		return nil, fmt.Errorf("opening %s: %w", path, err)
+	}
+	return &saveFile{file, client, release}, nil
+}
+
+func (f *saveFile) Close() error {
+	defer f.release()
+	return f.File.Close()
+}
+
+// saveFilePath returns the path of a save file in the integrated file system.
+func saveFilePath(name cl.Qualified) (string, error) {
+	if err := errors.Join(cl.CheckName(name.Library), cl.CheckName(name.Name)); err != nil {
+		return "", fmt.Errorf("%w: %w", connect.ErrNotSent, err)
+	}
+	if strings.ContainsAny(name.Library+name.Name, `"/`) {
+		return "", fmt.Errorf("%w: save file %s has a quoted name", connect.ErrNotSent, name)
+	}
+	return "/QSYS.LIB/" + name.Library + ".LIB/" + name.Name + ".FILE", nil
+}
+
+// ReadSaveFile opens a save file. The content ends with io.EOF only if it has exactly the
+// size that the system reported.
+func (w writer) ReadSaveFile(ctx context.Context, _ string, name cl.Qualified) (io.ReadCloser, int64, error) {
+	f, err := w.openSaveFile(ctx, name, os.O_RDONLY)
+	if err != nil {
+		return nil, 0, err
+	}
+	info, err := f.Stat()
+	if err == nil && (info.Size() == 0 || info.Size()%recordLength != 0) {
+		err = fmt.Errorf("its size, %d bytes, is not that of one or more records of %d bytes", info.Size(), recordLength)
+	}
+	if err != nil {
+		return nil, 0, errors.Join(err, f.Close())
+	}
+	// The client sends the requests for one large read without waiting for each reply.
+	return &exactReader{bufio.NewReaderSize(f.File, 4096*recordLength), f, info.Size()}, info.Size(), nil
+}
+
+// exactReader fails if its source is longer or shorter than expected.
+type exactReader struct {
+	source io.Reader
+	io.Closer
+	remaining int64
+}
+
+func (r *exactReader) Read(p []byte) (int, error) {
+	n, err := r.source.Read(p)
+	r.remaining -= int64(n)
+	switch {
+	case r.remaining < 0:
+		return 0, errors.New("the save file is longer than the system reported")
+	case r.remaining > 0 && errors.Is(err, io.EOF):
+		return n, fmt.Errorf("the last %d bytes of the save file are missing: %w", r.remaining, io.ErrUnexpectedEOF)
+	}
+	return n, err
+}
+
+// WriteSaveFile fills a save file and checks its size.
+func (w writer) WriteSaveFile(ctx context.Context, _ string, name cl.Qualified, content io.Reader) error {
+	// A save file cannot be open for both reading and writing, and only CRTSAVF creates one.
+	f, err := w.openSaveFile(ctx, name, os.O_WRONLY|os.O_TRUNC)
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	sent, err := f.ReadFromWithConcurrency(content, 0)
+	if err := errors.Join(err, f.File.Close()); err != nil {
+		return err
+	}
+	info, err := f.client.Stat(f.Name())
+	if err == nil && info.Size() < sent {
+		err = fmt.Errorf("it has only %d of %d bytes", info.Size(), sent)
+	}
+	return err
+}

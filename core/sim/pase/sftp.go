@@ -1,0 +1,126 @@
+package pase
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/pkg/sftp"
+
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+)
+
+// saveFiles serves the save files of /QSYS.LIB over SFTP, in whole records. As on a real
+// system, a save file must exist and cannot be open for both reading and writing (IBM
+// Documentation, "Support for save files in the QSYS.LIB file system"). An open file is
+// held in memory. Authorities are not checked.
+type saveFiles struct {
+	Process
+	ctx context.Context
+}
+
+func (p Process) serveSFTP(ctx context.Context) error {
+	files := saveFiles{p, ctx}
+	server := sftp.NewRequestServer(stdio{p.Stdin, p.Stdout}, sftp.Handlers{FileGet: files, FilePut: files, FileCmd: files, FileList: files})
+	if err := server.Serve(); !errors.Is(err, io.EOF) {
+		return err
+	}
+	return nil
+}
+
+type stdio struct {
+	io.Reader
+	io.Writer
+}
+
+func (stdio) Close() error { return nil }
+
+var saveFilePath = regexp.MustCompile(`^/QSYS\.LIB/([^/]+)\.LIB/([^/]+)\.FILE$`)
+
+// read returns the name and the content of the save file at path.
+func (s saveFiles) read(path string) (id os400.ID, content []byte, err error) {
+	names := saveFilePath.FindStringSubmatch(strings.ToUpper(path))
+	if names == nil {
+		return id, nil, fs.ErrNotExist
+	}
+	id = os400.ID{Library: names[1], Name: names[2]}
+	err = s.withHost(s.ctx, sim.OpenReadOnly, func(h host) error {
+		file, size, err := h.System().FetchSaveFile(id)
+		if err != nil {
+			return err
+		}
+		content = make([]byte, os400.PadToRecords(size))
+		_, err = io.ReadFull(file, content[:size])
+		return errors.Join(err, file.Close())
+	})
+	if escape := new(os400.Error); errors.As(err, &escape) && escape.ID == "CPF9801" {
+		err = fs.ErrNotExist
+	}
+	return id, content, err
+}
+
+// Fileread opens a save file for reading.
+func (s saveFiles) Fileread(r *sftp.Request) (io.ReaderAt, error) {
+	_, content, err := s.read(r.Filepath)
+	return bytes.NewReader(content), err
+}
+
+// Filewrite opens a save file for writing.
+func (s saveFiles) Filewrite(r *sftp.Request) (io.WriterAt, error) {
+	if r.Pflags().Read {
+		return nil, fs.ErrPermission
+	}
+	id, _, err := s.read(r.Filepath)
+	return &upload{files: s, id: id}, err
+}
+
+// Filecmd rejects all other changes.
+func (saveFiles) Filecmd(*sftp.Request) error { return sftp.ErrSSHFxOpUnsupported }
+
+// Filelist returns the size of a save file.
+func (s saveFiles) Filelist(r *sftp.Request) (sftp.ListerAt, error) {
+	_, content, err := s.read(r.Filepath)
+	return fileSize(len(content)), err
+}
+
+// fileSize is the status of a save file, and a list with only that status.
+type fileSize int64
+
+func (fileSize) Name() string       { return "" }
+func (f fileSize) Size() int64      { return int64(f) }
+func (fileSize) Mode() fs.FileMode  { return 0o600 }
+func (fileSize) ModTime() time.Time { return time.Time{} }
+func (fileSize) IsDir() bool        { return false }
+func (fileSize) Sys() any           { return nil }
+
+func (f fileSize) ListAt(list []fs.FileInfo, offset int64) (int, error) {
+	return copy(list, []fs.FileInfo{f}[min(offset, 1):]), io.EOF
+}
+
+// upload replaces the content of a save file when it is closed.
+type upload struct {
+	files   saveFiles
+	id      os400.ID
+	mu      sync.Mutex
+	content []byte
+}
+
+func (u *upload) WriteAt(data []byte, offset int64) (int, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.content = append(u.content, make([]byte, max(0, int(offset)+len(data)-len(u.content)))...)
+	return copy(u.content[offset:], data), nil
+}
+
+func (u *upload) Close() error {
+	return u.files.withHost(u.files.ctx, sim.Open, func(h host) error {
+		return h.estate.WriteSaveFile(u.files.ctx, h.manager, u.id.Library, u.id.Name, bytes.NewReader(u.content))
+	})
+}
