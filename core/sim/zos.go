@@ -170,10 +170,7 @@ func (e *Estate) Group(name string) *zos.Group {
 // BackupRunning reports whether a structure backup needs more simulated time; see
 // [zos.Group.BackupRunning].
 func (e *Estate) BackupRunning() bool {
-	return slices.ContainsFunc(e.systems, func(s *system) bool {
-		b, ok := s.backend.(*zosBackend)
-		return ok && b.group.BackupRunning()
-	})
+	return slices.ContainsFunc(e.Groups(), (*zos.Group).BackupRunning)
 }
 
 // Groups returns all z/OS groups and stand-alone queue managers.

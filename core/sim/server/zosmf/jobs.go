@@ -239,7 +239,8 @@ func (h *Handler) updateJob(reference, request string) *job {
 	case j.status == "ACTIVE":
 		h.cancel()
 	case j.status == "INPUT":
-		j.status, j.result = "OUTPUT", "CANCELED"
+		j.status, j.result, j.Steps = "OUTPUT", "CANCELED", nil
+		defer h.purgeOldest()
 	}
 	if request == "purge" {
 		h.jobs = slices.Delete(h.jobs, i, i+1)
