@@ -311,5 +311,6 @@ func (r *jobBuilder) parseParams(text string, positional bool) (map[string]strin
 		}
 		text = text[len(parts[0]):]
 	}
+	delete(params, "")
 	return params, nil
 }
