@@ -34,8 +34,9 @@ var (
 
 // logPage is the response to "Get messages from a hardcopy log".
 type logPage struct {
-	Source   string    `json:"source"`   // OPERLOG, or SYSLOG of the system of z/OSMF
-	Timezone float64   `json:"timezone"` // hours east of UTC
+	Source   string    `json:"source"`        // OPERLOG, or SYSLOG of the system of z/OSMF
+	Timezone float64   `json:"timezone"`      // hours east of UTC
+	Next     int64     `json:"nextTimestamp"` // messages from this time on are not in the page
 	Total    *int      `json:"totalitems"`
 	Items    []logItem `json:"items"`
 }
@@ -103,16 +104,17 @@ func (r *reader) fetchUntil(ctx context.Context, now time.Time) error {
 				c.items = append(c.items, item)
 			}
 		}
-		if len(page.Items) < pageSize {
+		switch n := len(page.Items); {
+		case n >= pageSize && page.Items[n-1].Timestamp <= from:
+			return errLogTooLong
+		case n >= pageSize: // it may end among messages with the same time, so that time is read again
+			from = page.Items[n-1].Timestamp
+		case n > 0 && from < page.Next && page.Next <= now.UnixMilli():
+			from = page.Next
+		default:
 			c.readAt = now
 			return nil
 		}
-		// A page can end among messages with the same time, so that time is read again.
-		last := page.Items[len(page.Items)-1].Timestamp
-		if last <= from {
-			break
-		}
-		from = last
 	}
 	return errLogTooLong
 }

@@ -21,6 +21,7 @@ var serverTime = time.Date(2026, time.May, 28, 12, 0, 0, 0, time.UTC)
 // (GetLogsData.ts): names are padded, and a message has a leading blank and carriage returns.
 type fakeLog struct {
 	source string
+	limit  int // if not 0, a page ends after this many messages, and sets nextTimestamp
 
 	mu    sync.Mutex
 	items []logItem
@@ -42,15 +43,19 @@ func (f *fakeLog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		from, _ = strconv.ParseInt(r.FormValue("timestamp"), 10, 64)
 	}
 	var items []string
+	next := from + span.Milliseconds()
 	for _, item := range f.items {
-		if from <= item.Timestamp && item.Timestamp < from+span.Milliseconds() && len(items) < 10000 {
+		if f.limit > 0 && len(items) == f.limit {
+			next = min(next, item.Timestamp)
+		}
+		if from <= item.Timestamp && item.Timestamp < next && len(items) < 10000 {
 			message, _ := json.Marshal(item.Message)
 			items = append(items, fmt.Sprintf(`{"jobName":"%-8s","system":"SYSA    ","type":"HARDCOPY","message":%s,"timestamp":%d}`, item.Job, message, item.Timestamp))
 		}
 	}
 	f.sent += len(items)
 	w.Header().Set("Date", serverTime.Format(http.TimeFormat))
-	fmt.Fprintf(w, `{"timezone":-4,"source":%q,"totalitems":%d,"items":[%s]}`, f.source, len(items), strings.Join(items, ","))
+	fmt.Fprintf(w, `{"timezone":-4,"nextTimestamp":%d,"source":%q,"totalitems":%d,"items":[%s]}`, next, f.source, len(items), strings.Join(items, ","))
 }
 
 func TestMessages(t *testing.T) {
@@ -81,6 +86,18 @@ func TestMessages(t *testing.T) {
 	}
 	if log.sent > pageSize+100 {
 		t.Errorf("%d messages were sent; the log was read more than once", log.sent)
+	}
+}
+
+func TestShortPageIsContinued(t *testing.T) {
+	log := &fakeLog{source: "OPERLOG", limit: 2}
+	for age := 5 * time.Hour; age > 0; age -= time.Hour {
+		log.add(age, "QMA1MSTR", "CSQJ111A !QMA1 OUT OF SPACE IN ACTIVE LOG DATA SETS", 1)
+	}
+	r := &reader{Transport: newTransport(t, log)}
+	response, err := r.Query(t.Context(), mq.Query{Language: mq.Syslog, QueueManager: "QMA1"})
+	if err != nil || strings.Count(string(response.Body), "CSQJ111A") != 5 {
+		t.Errorf("got %v\n%s", err, response.Body)
 	}
 }
 

@@ -86,5 +86,6 @@ connection "zosmf" {
   user     = %[4]q
   password = file(%[5]q)
   ca_file  = %[3]q
+  bsds     = ["MQ.*.BSDS01"]
 }
 `
