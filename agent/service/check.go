@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -119,11 +120,15 @@ func (s *Service) requirements(config *policies.Configuration, target mq.Target)
 			if !target.Matches(task.Targets) {
 				continue
 			}
-			requirements.Uses = append(requirements.Uses, platform.ForPlan, platform.ForDelete)
+			requirements.Uses = append(requirements.Uses, platform.ForPlan)
+			builtin, isBuiltin := s.Builtins[task.Plugin]
+			if !isBuiltin || slices.Contains(builtin.Plugin.Describe().Actions, plugins.KindDelete) {
+				requirements.Uses = append(requirements.Uses, platform.ForDelete)
+			}
 			if task.Allow.Has(policies.Commands("BACKUP CFSTRUCT")[0]) {
 				requirements.Uses = append(requirements.Uses, platform.ForBackup)
 			}
-			if builtin, ok := s.Builtins[task.Plugin]; ok { // only the schemas of built-in plugins are known here
+			if isBuiltin { // only the schemas of built-in plugins are known here
 				settings, err := policies.DecodeConfig(task.Config, builtin.Plugin.Describe().Schema)
 				if err != nil {
 					return requirements, nil, err

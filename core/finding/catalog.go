@@ -24,6 +24,7 @@ func (e Entry) Links() []string { return strings.Fields(e.Docs) }
 const (
 	NoResponse              Code = "no-response"
 	NotChecked              Code = "not-checked"
+	CheckSkipped            Code = "check-skipped"
 	ResponseInvalid         Code = "response-invalid"
 	SQLServiceMissing       Code = "sql-service-missing"
 	LibraryUnknown          Code = "library-unknown"
@@ -149,6 +150,8 @@ var generalCatalog = []Entry{
 	{NotChecked, Warning, "An optional check was skipped because its query got no response or the response lacks a column.",
 		"Collect the data if you can; the collector script includes the " +
 			"query. Until then, check manually before you delete.", sharedPages},
+	{CheckSkipped, Info, "Checks were skipped because the target's connections cannot read the data that they need.",
+		`For the BSDS, the catalog and console messages, add connection "zosmf" beside "mqweb". No connection reads Db2.`, zosPage},
 	{ResponseInvalid, Critical, "A response could not be parsed or is inconsistent.",
 		"Inspect the named response and query the system again.", sharedPages},
 	{SQLServiceMissing, Critical, "The system does not have the SQL service, or the response lacks a required column.",

@@ -39,7 +39,7 @@ var structureCatalog = []Entry{
 			"structure as soon as possible; a new backup does not need the older logs.", zosPage},
 	{RecoverabilityUnknown, Warning, "It is unknown whether RECOVER CFSTRUCT would work now, because some data that it needs was not checked.",
 		"Collect the data that the finding names: the CSQJU004 output " +
-			"and catalog entries of every member whose log is needed.", zosPage},
+			"and catalog entries of every member whose log is needed. Connection \"zosmf\" reads both; only a transcript can contain the Db2 table.", zosPage},
 	{NeverBackedUp, Critical, "A recoverable structure has never been backed up. A recovery " +
 		"would read all logs since the structure was created.",
 		"Back it up. A backup of all structures does not cover structures that were created after it.", zosPage},

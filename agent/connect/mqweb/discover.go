@@ -3,12 +3,13 @@ package mqweb
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
 // QueueManager describes a queue manager in the installation of a server.
@@ -68,18 +69,37 @@ func (c *session) describe(ctx context.Context, m *QueueManager) error {
 		m.Platform = mq.Multiplatforms
 		return nil
 	}
-	s.target.Platform = mq.ZOS
-	group, err := zos.Read(ctx, s, s.target, 0)
-	if err == nil && group.Members[0].System["QSGNAME"] != "" {
-		m.Group = strings.TrimRight(group.Members[0].System["QSGNAME"], "@") // IBM pads short names with @
-		s.target = mq.Target{Name: m.Group, Platform: mq.ZOS, Group: true, Members: []string{m.Name}}
-		group, err = zos.Read(ctx, s, s.target, 0)
-		for _, member := range group.Members {
-			m.Members = append(m.Members, member.Name)
+	system, err := s.report(ctx, "DISPLAY SYSTEM", "CSQJ322I")
+	for _, setting := range system.Settings() {
+		if setting.Name == "QSGNAME" {
+			m.Group = strings.TrimRight(setting.Value(), "@") // IBM pads short names with @
 		}
 	}
-	if err == nil && len(group.Findings) > 0 {
-		return errors.New(group.Findings[0].Text)
+	if m.Group == "" {
+		return err
 	}
+	group, err := s.report(ctx, "DISPLAY GROUP", "CSQ5102I")
+	table, _ := group.ReadTable()
+	for _, row := range table.Rows {
+		if name := table.Get(row, "NAME"); name != "" {
+			m.Members = append(m.Members, name)
+		}
+	}
+	slices.Sort(m.Members)
 	return err
+}
+
+// report runs a DISPLAY command on z/OS and returns the report with the given message ID.
+func (s *targetSession) report(ctx context.Context, command, id string) (mqsc.Message, error) {
+	response, err := s.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: s.target.Name, Text: command})
+	if err != nil {
+		return mqsc.Message{}, err
+	}
+	parsed, _ := mqsc.ParseReplies(response.Body) // Query has verified it
+	for _, part := range parsed.Replies {
+		if message, ok := part.Message(id); ok && message.Ended() {
+			return message, nil
+		}
+	}
+	return mqsc.Message{}, fmt.Errorf("%s: report %s is missing or incomplete", command, id)
 }

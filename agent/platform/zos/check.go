@@ -40,7 +40,8 @@ var (
 		{description: "archive settings (DISPLAY ARCHIVE)", kinds: zos.Archives, uses: forDelete},
 		{description: "BSDS of each member (CSQJU004)", kinds: zos.BSDS, uses: forDelete},
 		{description: "catalog entries of the archive logs (LISTCAT)", kinds: zos.ArchiveCatalog, uses: forDelete},
-		{description: "shared message data sets (DISPLAY SMDS, LISTCAT)", kinds: zos.DataSets | zos.Catalog, uses: forPlan, groupOnly: true},
+		{description: "shared message data sets (DISPLAY SMDS)", kinds: zos.DataSets, uses: forPlan, groupOnly: true},
+		{description: "extents of shared message data sets (LISTCAT)", kinds: zos.Catalog, uses: forPlan, groupOnly: true},
 		{description: "backup table in Db2 (CSQ.ADMIN_B_STRBACKUP)", kinds: zos.Repository, uses: forPlan, groupOnly: true, optional: true},
 		{description: "console messages (SYSLOG)", kinds: zos.Messages, uses: forPlan, optional: true},
 	}
@@ -70,6 +71,16 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		problems := slices.DeleteFunc(slices.Clone(group.Findings), func(f finding.Finding) bool { return slices.Contains(earlierProblems, f) })
 		result := queries.evaluate(problems)
 		result.Description, result.Uses, result.Optional = check.description, uses, check.optional
+		switch queries.neededConnection() {
+		case mq.NeedsTranscript:
+			result.Verdict, result.Detail = platform.Unknown, "only a transcript can contain it"
+		case mq.NeedsZOSMF:
+			result.Verdict, result.Detail, result.Optional = platform.Unknown, `needs z/OSMF; add connection "zosmf"`, true
+			// Only a task that deletes archive logs cannot work without the data.
+			if slices.Contains(uses, platform.ForDelete) && len(needs.Uses) > 0 {
+				result.Verdict, result.Optional = platform.No, false
+			}
+		}
 		results = append(results, result)
 	}
 	if target.Group && queries.anySucceeded {
@@ -131,6 +142,16 @@ func (l *cachingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, er
 		l.anySucceeded = l.anySucceeded || r.err == nil
 	}
 	return r.response, r.err
+}
+
+// neededConnection returns the kind of connection that the current check lacks, or "".
+func (l *cachingQuerier) neededConnection() string {
+	for _, q := range l.sent {
+		if e, ok := errors.AsType[*mq.NoResponseError](l.cache[q].err); ok && e.Needs != "" {
+			return e.Needs
+		}
+	}
+	return ""
 }
 
 // evaluate returns the result of the current check, from the queries sent for it and the

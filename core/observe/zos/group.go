@@ -93,7 +93,7 @@ const (
 	Notes                                // the agent's notes on the group and on each member
 	Holds                                // the agent's holds on the group and on each member
 	History                              // the agent's samples of the group from earlier runs
-	Applications                         // DISPLAY CONN of the member that takes the backups
+	Applications                         // for planning backups: DISPLAY CONN of the backup member, and estimates for a BSDS that cannot be read
 
 	Everything DataKinds = 1<<iota - 1
 )

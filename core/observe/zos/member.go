@@ -40,7 +40,10 @@ type Member struct {
 	Archive Parameters // DISPLAY ARCHIVE
 	System  Parameters // DISPLAY SYSTEM
 	Usage   LogUsage
-	BSDS    *bsds.Report // nil if missing or incomplete
+	BSDS    *bsds.Report // nil if missing or incomplete; see also HasBSDS
+	// LogsEstimated is set if the BSDS was not read, and the field BSDS has only estimates
+	// of the number and size of the active logs. See [Applications].
+	LogsEstimated bool
 
 	// Archives holds the catalog entries of the member's archive data sets: all entries
 	// under the prefixes in Searched, and any others that the BSDS names.
@@ -55,6 +58,9 @@ type Member struct {
 	Applications    []Application
 	HasApplications bool
 }
+
+// HasBSDS reports whether the member's BSDS was read.
+func (m Member) HasBSDS() bool { return m.BSDS != nil && !m.LogsEstimated }
 
 // ArchiveRetention returns ARCRETN, the retention period of new archive data sets in
 // days.

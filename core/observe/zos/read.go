@@ -53,6 +53,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 		{BSDS, r.readBSDS},
 		{Catalog, r.readCatalog},
 		{ArchiveCatalog, r.readArchiveCatalog},
+		{Applications, r.estimateActiveLogs}, // after the steps that use the BSDS
 		{Repository, r.readRepository},
 		{Allocations, r.readAllocations},
 		{Messages, r.readMessages},
@@ -88,6 +89,7 @@ type reader struct {
 	hasDefinitions bool // DISPLAY CFSTRUCT got a response
 
 	failedQueries map[mq.Query]error        // queries that failed, to avoid repeating them
+	unsupported   []mq.Language             // languages that the connection does not serve; see skippedChecks
 	mqscCache     map[string]cachedResponse // latest MQSC response of each queue manager; see runMQSC
 	listingCache  cachedListing             // latest LISTCAT response; only one is kept because listings are large
 	interned      map[string]string         // see intern
@@ -181,13 +183,18 @@ func (r *reader) intern(value string) string {
 	return known
 }
 
-// query sends a query to the group or to a member. Responses are large and not cached, so
-// no two callers may send the same query. A failed query is not repeated.
-func (r *reader) query(language mq.Language, queueManager, text string) ([]byte, error) {
+func (r *reader) newQuery(language mq.Language, queueManager, text string) mq.Query {
 	q := mq.Query{Language: language, QueueManager: queueManager, Text: text}
 	if queueManager != r.target.Name && !language.ServedByAgent() {
 		q.Scope = r.target.Name
 	}
+	return q
+}
+
+// query sends a query to the group or to a member. Responses are large and not cached, so
+// no two callers may send the same query. A failed query is not repeated.
+func (r *reader) query(language mq.Language, queueManager, text string) ([]byte, error) {
+	q := r.newQuery(language, queueManager, text)
 	if err, ok := r.failedQueries[q]; ok {
 		return nil, err
 	}
@@ -198,13 +205,26 @@ func (r *reader) query(language mq.Language, queueManager, text string) ([]byte,
 	if err != nil {
 		r.failedQueries[q] = err
 	}
+	if noResponse, ok := errors.AsType[*mq.NoResponseError](err); ok && skippedChecks[noResponse.Needs] != "" {
+		r.unsupported = append(r.unsupported, language)
+		r.addFinding(finding.CheckSkipped, "%s", skippedChecks[noResponse.Needs])
+	}
 	return response.Body, err
+}
+
+// skippedChecks describes the checks that depend on each value of
+// [mq.NoResponseError.Needs]. The text is the same for every task, so that a report shows it
+// once.
+var skippedChecks = map[string]string{
+	mq.NeedsZOSMF: `these checks need z/OSMF: which logs exist and whether a recovery could read them (BSDS and catalog); ` +
+		`how often an SMDS can still expand (catalog); backup, offload and expansion errors (console messages). Add connection "zosmf"`,
+	mq.NeedsTranscript: "the backups are not compared with the Db2 table " + BackupTable + ", which only a transcript can contain",
 }
 
 // reportUnanswered records queries that got no response. It adds a finding of the form
 // "<subject> unknown: <reason>", where subject describes the missing data.
 func (r *reader) reportUnanswered(code finding.Code, subject string, queries []mq.Query, err error) {
-	if r.ctx.Err() != nil || len(queries) == 0 {
+	if r.ctx.Err() != nil || len(queries) == 0 || slices.Contains(r.unsupported, queries[0].Language) {
 		return
 	}
 	var names []string

@@ -1,6 +1,9 @@
 package zos
 
 import (
+	"errors"
+	"slices"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -100,4 +103,34 @@ func (r *reader) readBSDS() {
 		}
 	}
 	r.reportUnanswered(finding.NotChecked, "log inventory (BSDS)", missing, lastErr)
+}
+
+// estimateActiveLogs estimates the active logs of each member whose BSDS the connection
+// cannot read, so that structure backups do not depend on z/OSMF. No MQSC command shows the
+// size of an active log. IBM advises a primary allocation for archive logs (PRIQTY) that
+// holds one, and its defaults for the two match (IBM topic "Using CSQ6ARVP").
+func (r *reader) estimateActiveLogs() {
+	const track = 48 << 10 // bytes of log on a 3390 track
+	for _, name := range r.memberNames() {
+		m := r.members[name]
+		err := r.failedQueries[r.newQuery(mq.Job, name, printLogMapUtility)]
+		if noResponse, ok := errors.AsType[*mq.NoResponseError](err); err == nil || ok && noResponse.Needs == "" {
+			continue // the BSDS was read, or can be added to the transcript
+		}
+		unit := map[string]int64{"BLK": m.Archive.Number("BLKSIZE").Value, "TRK": track, "CYL": 15 * track}[m.Archive["ALCUNIT"]]
+		quantity, count := m.Archive.Number("PRIQTY").Value, m.Log.Total.Value
+		if unit <= 0 || unit > 1<<20 || quantity <= 0 || quantity > 1<<30 || count <= 0 || count > 1000 {
+			continue
+		}
+		// IBM does not document whether DISPLAY LOG counts both copies, so assume that it does.
+		if count >= 4 && count%2 == 0 && slices.ContainsFunc(m.Log.Copies, func(c LogCopy) bool { return c.Copy == 2 && c.DataSet != "" }) {
+			count /= 2
+		}
+		const maxLogSize = 4 << 30
+		start, _ := bsds.NewRBA(0, bsds.Width8)
+		end, _ := start.Add(uint64(min(unit*quantity, maxLogSize)) - 1) //nolint:gosec // positive
+		m.BSDS, m.LogsEstimated = &bsds.Report{}, true
+		m.BSDS.Active[0] = slices.Repeat([]bsds.Log{{Start: start, End: end}}, int(count))
+		r.addFinding(finding.CheckSkipped, "the size of the active logs, into which a backup must fit, is estimated from PRIQTY, because the BSDS was not read")
+	}
 }

@@ -96,6 +96,7 @@ func (m *member) snapshot() observezos.Member {
 	observed.Archive = observezos.Parameters{
 		"ARCRETN": strconv.Itoa(g.Spec.Retention), "ARCPFX1": m.archivePrefix(1), "ARCPFX2": m.archivePrefix(2),
 		"CATALOG": "YES", "UNIT": archiveUnit, "TSTAMP": "EXT", "ARCWTOR": "NO",
+		"ALCUNIT": "BLK", "BLKSIZE": strconv.Itoa(2 * pageSize), "PRIQTY": strconv.FormatInt((g.Spec.LogSize/pageSize+1)/2, 10),
 	}
 	observed.System = observezos.Parameters{"LOGLOAD": strconv.Itoa(logLoad), "STATIME": strconv.Itoa(int(statisticsInterval.Minutes()))}
 	if g.Spec.IsGroup() {

@@ -88,7 +88,8 @@ func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if cached.err == nil && cached.response.At.After(v.newest) {
 		v.newest = cached.response.At
 	}
-	if errors.As(cached.err, new(*mq.NoResponseError)) && !slices.Contains(v.unanswered, q.String()) {
+	// A query that needs another connection is reported as finding.CheckSkipped instead.
+	if e, ok := errors.AsType[*mq.NoResponseError](cached.err); ok && e.Needs == "" && !slices.Contains(v.unanswered, q.String()) {
 		v.unanswered = append(v.unanswered, q.String())
 	}
 	return cached.response, cached.err
