@@ -25,6 +25,7 @@ func TestErrorRoundTrip(t *testing.T) {
 	}
 	for _, want := range []error{
 		&mq.NoResponseError{Query: query},
+		&mq.NoResponseError{Query: query, Needs: mq.NeedsZOSMF},
 		&mq.RefusedError{Query: query, Reason: "a release"},
 		&mq.QueryError{Query: query, Body: long},
 		&mq.TimeoutError{Query: query, After: time.Second},

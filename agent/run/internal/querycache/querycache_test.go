@@ -55,3 +55,26 @@ func TestConcurrentQueries(t *testing.T) {
 		})
 	}
 }
+
+// mqscOnly has no response to MQSC, and needs z/OSMF for other languages.
+type mqscOnly struct{}
+
+func (mqscOnly) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language == mq.MQSC {
+		return mq.Response{}, &mq.NoResponseError{Query: q}
+	}
+	return mq.Response{}, &mq.NoResponseError{Query: q, Needs: mq.NeedsZOSMF}
+}
+
+func TestUnansweredOmitsQueriesThatNeedAnotherConnection(t *testing.T) {
+	view := New(mqscOnly{}).View()
+	group := mq.Query{Language: mq.MQSC, QueueManager: "QSG1", Text: "DISPLAY GROUP"}
+	for _, q := range []mq.Query{group, {Language: mq.Job, QueueManager: "QMA1", Text: "CSQJU004"}} {
+		if _, err := view.Query(t.Context(), q); !errors.As(err, new(*mq.NoResponseError)) {
+			t.Fatal(err)
+		}
+	}
+	if got := view.Unanswered(); len(got) != 1 || got[0] != group.String() {
+		t.Errorf("unanswered: %q", got)
+	}
+}

@@ -1,0 +1,158 @@
+package mqweb
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/rest"
+	"github.com/mqhk/mqhk/agent/platform"
+	zosdriver "github.com/mqhk/mqhk/agent/platform/zos"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/server"
+	simzos "github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/internal/testutil/servetest"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/cfbackup"
+	"github.com/mqhk/mqhk/plugins/plugintest"
+	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/smdsexpand"
+)
+
+var simulated = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QM01", "QM02", "QMBK"}, Backup: "QMBK", Zone: "Europe/Berlin"}
+
+// startSimulator serves an estate in which a backup ends only when the test advances the
+// clock. The client authenticates with a certificate.
+func startSimulator(t *testing.T, specs ...sim.Spec) (*servetest.Server, Server) {
+	t.Helper()
+	s := servetest.Start(t, servetest.NewEstate(t, specs...), func(o *server.Options) { o.BackupDelay = time.Hour })
+	return s, newServer(t, rest.Settings{URL: s.URL, CAFile: s.CAFile, CertFile: s.CertFile, KeyFile: s.KeyFile}, false)
+}
+
+func plan(t *testing.T, p plugins.Plugin, querier mq.Querier) plugins.Plan {
+	t.Helper()
+	config, err := schema.New(p.Describe().Schema, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request := plugins.Request{Round: 1, Target: simulated, Config: config, Retention: recovery.RetentionRule{Strategy: recovery.Conservative}}
+	outcome := plugintest.Start(t, p).Plan(t.Context(), request, querier)
+	if outcome.Err != nil {
+		t.Fatal(outcome.Err)
+	}
+	return outcome.Plan
+}
+
+func TestBackupWithoutZOSMF(t *testing.T) {
+	served, server := startSimulator(t)
+	s := open(t, server, simulated)
+	actions := plan(t, cfbackup.Plugin{}, s).Actions
+	if len(actions) == 0 {
+		t.Fatal("no backup is planned")
+	}
+	if slices.ContainsFunc(served.Requests(), func(r servetest.Request) bool { return r.Changes }) {
+		t.Errorf("planning changed the group: %v", served.Requests())
+	}
+	for _, action := range actions {
+		if _, err := s.Submit(t.Context(), action.Command); err != nil {
+			t.Fatal(err)
+		}
+		served.Update(t, func(e *sim.Estate) error {
+			_, err := e.Advance(t.Context(), 5*time.Minute, nil)
+			return err
+		})
+		confirmed := plugintest.Start(t, cfbackup.Plugin{}).Confirm(t.Context(), action, s)
+		if confirmed.Result.State != plugins.Done || !strings.Contains(confirmed.Result.Evidence, "backup is QMBK") {
+			t.Fatalf("%s: %+v, %v", action.Command.Text, confirmed.Result, confirmed.Err)
+		}
+	}
+	for _, p := range []plugins.Plugin{cfbackup.Plugin{}, smdsexpand.Plugin{}} {
+		mentions := 0
+		for _, f := range plan(t, p, s).Findings {
+			if f.Severity != finding.Info && f.Code != finding.RecoverabilityUnknown {
+				t.Errorf("%s: %v", p.Describe().Name, f)
+			}
+			mentions += strings.Count(f.Text, `Add connection "zosmf"`)
+		}
+		if mentions != 1 {
+			t.Errorf("%s: %d findings say to add z/OSMF, want 1", p.Describe().Name, mentions)
+		}
+	}
+}
+
+// The active logs that are estimated for backups never count as a BSDS.
+func TestDeletionIsBlockedWithoutZOSMF(t *testing.T) {
+	_, server := startSimulator(t)
+	g, err := zos.Read(t.Context(), open(t, server, simulated), simulated, zos.Everything)
+	if err != nil || !g.Members[0].LogsEstimated {
+		t.Fatalf("the logs are not estimated: %v", err)
+	}
+	if a := logmap.New(&g.Members[0]).CheckFromRBA(g.Members[0].Log.Latest); a.State != logmap.Unknown {
+		t.Errorf("the state of the log is known: %+v", a)
+	}
+	for _, log := range archives.Build(&g, archives.RulesFor(recovery.Conservative, 0)).Logs {
+		if !slices.ContainsFunc(log.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.BSDSNotRead }) {
+			t.Errorf("%s: %v", log.Inventory.QueueManager, log.Inventory.Findings)
+		}
+	}
+}
+
+func TestCheckFailsOnlyIfATaskDeletes(t *testing.T) {
+	_, server := startSimulator(t)
+	s := open(t, server, simulated)
+	for use, want := range map[platform.Use]int{platform.ForBackup: 0, platform.ForDelete: 2} {
+		results := zosdriver.Driver{}.Preflight(t.Context(), s, simulated, platform.Needs{Uses: []platform.Use{platform.ForPlan, use}})
+		failed := slices.DeleteFunc(results, func(r platform.CheckResult) bool { return r.Verdict != platform.No })
+		if len(failed) != want || want > 0 && !strings.Contains(failed[0].Detail, `add connection "zosmf"`) {
+			t.Errorf("%s: failed checks %+v, want %d", use, failed, want)
+		}
+	}
+}
+
+func TestOtherTargets(t *testing.T) {
+	_, server := startSimulator(t,
+		sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01", "QM02"}}}, sim.ZOS{Spec: simzos.Spec{Name: "SOLO"}},
+		sim.Multi{Spec: qmgr.Spec{Name: "PAY.1"}})
+	list, err := server.ListQueueManagers(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.SortFunc(list, func(a, b QueueManager) int { return strings.Compare(a.Name, b.Name) })
+	members := []string{"QM01", "QM02"}
+	if diff := cmp.Diff([]QueueManager{
+		{Name: "PAY.1", State: "running", Platform: mq.Multiplatforms},
+		{Name: "QM01", State: "running", Platform: mq.ZOS, Group: "QSG1", Members: members},
+		{Name: "QM02", State: "running", Platform: mq.ZOS, Group: "QSG1", Members: members},
+		{Name: "SOLO", State: "running", Platform: mq.ZOS},
+	}, list); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+
+	standalone := mq.Target{Name: "SOLO", Platform: mq.ZOS}
+	if g, err := zos.Read(t.Context(), open(t, server, standalone), standalone, zos.Logs|zos.Usage); err != nil || len(g.Findings) > 0 || !g.Members[0].Usage.Known {
+		t.Errorf("stand-alone queue manager: %v, %v", g.Findings, err)
+	}
+
+	multi := mq.Target{Name: "PAY.1", Platform: mq.Multiplatforms}
+	s := open(t, server, multi)
+	for text, want := range map[string]string{"DISPLAY QMSTATUS": "QMNAME(PAY.1)", "DISPLAY QLOCAL(MISSING)": "AMQ8147"} {
+		if response, err := s.Query(t.Context(), mq.Query{Language: mq.MQSC, QueueManager: "PAY.1", Text: text}); err != nil || !strings.Contains(string(response.Body), want) {
+			t.Errorf("%s: %s, %v", text, response.Body, err)
+		}
+	}
+	if _, err := (Transport{server, multi}).Writer(t.Context()); !errors.Is(err, connect.ErrReadOnly) {
+		t.Errorf("Writer: %v", err)
+	}
+}
