@@ -248,6 +248,9 @@ func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 		{"receiver still exists, job may be running", "unknown", "may still be running", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			return mq.Response{}, plugins.Unknown, timeout(false /* jobEnded */)
 		}},
+		{"receiver still exists, connection lost", "unknown", "its job may still be running", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+			return mq.Response{}, plugins.Unknown, connect.ErrStillRunning
+		}},
 		{"timeout, but receiver is gone", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			_, _, _ = next()
 			return mq.Response{}, plugins.Unknown, timeout(false /* jobEnded */)

@@ -2,14 +2,20 @@ package ssh_test
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
+	"github.com/mqhk/mqhk/internal/testutil/netproxy"
+	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
 )
 
@@ -35,6 +41,32 @@ func run(t *testing.T, e connect.Executor, argv ...string) string {
 	}
 	return string(result.Stdout)
 }
+
+func waitFor(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for start := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(start) > 2*time.Minute {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+	}
+}
+
+// wantError checks that err wraps target, is one line and contains the texts.
+func wantError(t *testing.T, err, target error, texts ...string) {
+	t.Helper()
+	if !errors.Is(err, target) || strings.Contains(err.Error(), "\n") {
+		t.Fatalf("got error %v, want one line that wraps %q", err, target)
+	}
+	t.Log(err)
+	for _, text := range texts {
+		if !strings.Contains(err.Error(), text) {
+			t.Errorf("the error lacks %q", text)
+		}
+	}
+}
+
+// untilTestEnds is a script that keeps running as long as the directory $1 exists.
+const untilTestEnds = `while test -d "$1"; do sleep 0.1; done`
 
 // A program's input, output and exit code are passed unchanged, and the output of a login
 // script is not part of them.
@@ -72,4 +104,97 @@ func TestSFTP(t *testing.T) {
 		}
 		release()
 	}
+}
+
+func TestFailedInputOrKilledProgramIsAnError(t *testing.T) {
+	client := newClient(sshtest.Start(t, sshtest.Options{}).Endpoint)
+	broken := &connect.ExitError{Code: 1} // as from a store of kind "command"
+	_, err := client.Run(t.Context(), []string{"cat"}, iotest.ErrReader(broken))
+	wantError(t, err, broken)
+	if _, err := client.Run(t.Context(), sh(`echo part; kill -TERM $$`), nil); err == nil || errors.Is(err, connect.ErrNotSent) {
+		t.Errorf("killed program: got %v", err)
+	}
+	_, err = client.Run(t.Context(), []string{"head", "-c", "70000000", "/dev/zero"}, nil)
+	wantError(t, err, connect.ErrOutputTooLong)
+}
+
+// Output is incomplete after a lost connection, even if the exit status has arrived. The
+// command is not repeated, and the next one gets a new connection.
+func TestLostConnection(t *testing.T) {
+	for name, script := range map[string]string{
+		"before the exit status": `echo $PPID; ` + untilTestEnds,
+		"after the exit status":  `echo $$; (` + untilTestEnds + `) &`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := sshtest.Start(t, sshtest.Options{})
+			proxy := netproxy.Start(t, server.Addr(), 0)
+			client := newClient(server.Via(proxy.Port()))
+			stream, err := client.Start(t.Context(), sh(script, server.Dir))
+			must(t, err)
+			defer stream.Close()
+			pid := make([]byte, 32)
+			n, err := stream.Read(pid)
+			must(t, err)
+			if strings.HasSuffix(script, "&") { // sshd sends the status when it reaps the process
+				run(t, client, sh(`while kill -0 $1; do sleep 0.01; done`, string(pid[:n]))...)
+			}
+			proxy.Cut()
+			_, err = io.ReadAll(stream)
+			wantError(t, err, connect.ErrStillRunning)
+			if errors.Is(err, connect.ErrNotSent) {
+				t.Error("the command is reported as not sent")
+			}
+			run(t, client, "true")
+			if got := strings.Count(strings.Join(server.Commands(), ""), untilTestEnds); got != 1 {
+				t.Errorf("the command was sent %d times", got)
+			}
+		})
+	}
+}
+
+func TestCanceledCommandIsNotSent(t *testing.T) {
+	server := sshtest.Start(t, sshtest.Options{})
+	client := newClient(server.Endpoint)
+	run(t, client, "true")
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 20 { // more than there are sessions
+		_, err := client.Run(ctx, []string{"false"}, nil)
+		if !errors.Is(err, connect.ErrNotSent) {
+			t.Fatalf("got %v", err)
+		}
+	}
+	run(t, client, "true")
+	if got := server.Commands(); len(got) != 2 {
+		t.Errorf("the server received %q", got)
+	}
+}
+
+func TestSudo(t *testing.T) {
+	client := func(server *sshtest.Server, user string) *ssh.Client {
+		return new(ssh.Pool).Client(ssh.Settings{Endpoint: server.Endpoint, SudoUser: user})
+	}
+	t.Run("fake", func(t *testing.T) {
+		bin := t.TempDir()
+		must(t, os.WriteFile(filepath.Join(bin, "sudo"), []byte(`#!/bin/sh
+test "$1 $2 $3 $4 $5" = "-n -u mqm -- /bin/sh" || { echo 'sudo: a password is required' >&2; exit 1; }
+shift 4; AS=mqm exec "$@"`), 0o700))
+		server := sshtest.Start(t, sshtest.Options{Path: bin})
+		if got := run(t, client(server, "mqm"), "printenv", "AS"); got != "mqm\n" {
+			t.Errorf("got %q", got)
+		}
+		_, err := client(server, "other").Run(t.Context(), []string{"true"}, nil)
+		wantError(t, err, connect.ErrNotSent, "a password is required", server.User+" ALL=(other) NOPASSWD: /bin/sh")
+	})
+	t.Run("real", func(t *testing.T) {
+		if os.Geteuid() != 0 {
+			t.Skip("only root may use sudo without an entry in sudoers")
+		}
+		program.Require(t, "sudo")
+		host := openHost(t, client(sshtest.Start(t, sshtest.Options{}), "nobody"))
+		result, err := host.Exec.Run(t.Context(), sh("id -un; cat"), strings.NewReader("input"))
+		if string(result.Stdout) != "nobody\ninput" || err != nil {
+			t.Errorf("got %q, %v", result.Stdout, err)
+		}
+	})
 }

@@ -157,6 +157,7 @@ func verifyHostKey(config *ssh.ClientConfig, file, address string) error {
 			config.HostKeyAlgorithms = append(config.HostKeyAlgorithms, k.Key.Type())
 		}
 	}
+	slices.Reverse(supported) // so that an error shows the fingerprint of a key, not of a certificate
 	config.HostKeyAlgorithms = append(config.HostKeyAlgorithms, supported...)
 
 	config.HostKeyCallback = func(_ string, _ net.Addr, key ssh.PublicKey) error {

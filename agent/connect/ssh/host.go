@@ -72,6 +72,11 @@ func (h host) clock(ctx context.Context) (func() time.Time, error) {
 
 // Run interprets the exit codes of the commands that [shellfs.Wrap] adds.
 func (h host) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
+	if _, ok := ctx.Deadline(); !ok && stdin != nil { // a restore may take longer than a query
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Hour)
+		defer cancel()
+	}
 	result, err := h.Client.Run(ctx, argv, stdin)
 	var signal *ssh.ExitError
 	switch {

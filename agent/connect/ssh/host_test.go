@@ -1,0 +1,95 @@
+package ssh_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/ssh"
+	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/sshtest"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+func openHost(t *testing.T, client *ssh.Client) connect.Host {
+	t.Helper()
+	host, err := client.Host("", "").OpenHost(t.Context(), connect.Apply)
+	must(t, err)
+	t.Cleanup(func() { host.Close() })
+	return host
+}
+
+func TestHostEnvironment(t *testing.T) {
+	server := sshtest.Start(t, sshtest.Options{LoginScript: "export MQSERVER=OTHER LANGUAGE=de; echo Welcome"})
+	host := openHost(t, newClient(server.Endpoint))
+	got := run(t, host.Exec, sh(`echo "$MQSERVER|$LANGUAGE|$LC_ALL|$PATH"`)...)
+	if !strings.HasPrefix(got, "|C|C|/opt/freeware/bin:") || !strings.HasSuffix(got, ":/opt/mqm/bin:/usr/mqm/bin\n") {
+		t.Errorf("got %q", got)
+	}
+	content, err := host.Files.ReadFile(t.Context(), server.KnownHosts)
+	if string(content) != readFile(t, server.KnownHosts) || err != nil {
+		t.Errorf("read %q, %v", content, err)
+	}
+	_, err = host.Exec.Run(t.Context(), []string{"/missing/runmqsc"}, nil)
+	wantError(t, err, connect.ErrNotSent, "No such file", `"bin"`)
+}
+
+func TestHostClock(t *testing.T) {
+	bin := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(bin, "date"), []byte("#!/bin/sh\necho 2001-06-15T12:00:00+0530"), 0o700))
+	now := openHost(t, newClient(sshtest.Start(t, sshtest.Options{Path: bin}).Endpoint)).Now()
+	if got := now.Format("2006-01-02 -0700"); got != "2001-06-15 +0530" {
+		t.Errorf("got %s", now)
+	}
+}
+
+// A command that times out is ended on the host, and is reported as ended only if it is.
+func TestTimeoutEndsCommand(t *testing.T) {
+	server := sshtest.Start(t, sshtest.Options{})
+	host := openHost(t, newClient(server.Endpoint))
+	pidFile := filepath.Join(server.Dir, "pid")
+	var pid []byte
+	var err error
+	for timeout := time.Second; len(pid) == 0; timeout *= 2 { // until the command had time to start
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		_, err = host.Exec.Run(ctx, sh(`echo $$ >"$2"; `+untilTestEnds, server.Dir, pidFile), nil)
+		cancel()
+		wantError(t, err, context.DeadlineExceeded)
+		pid, _ = os.ReadFile(pidFile)
+	}
+	hasEnded := func() bool { return exec.Command("sh", "-c", "kill -0 "+string(pid)).Run() != nil }
+	if !errors.Is(err, connect.ErrStillRunning) && !hasEnded() {
+		t.Error("the command is reported as ended, but is running")
+	}
+	waitFor(t, "the command has ended", hasEnded)
+}
+
+func TestAbandonedCommandIsNotReportedAsEnded(t *testing.T) {
+	bin := t.TempDir()
+	started := filepath.Join(bin, "started")
+	must(t, os.WriteFile(filepath.Join(bin, "rcdmqimg"), []byte("#!/bin/sh\nset -- '"+bin+"'; touch \"$1/started\"; "+untilTestEnds), 0o700))
+	server := sshtest.Start(t, sshtest.Options{Path: bin})
+	writer, err := multi.Dial(newClient(server.Endpoint).Host("", "")).Writer(t.Context())
+	must(t, err)
+	defer writer.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	done := make(chan error, 1)
+	go func() {
+		_, _, err := writer.Do(ctx, plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: "rcdmqimg -m QM1 -t all '*'"})
+		done <- err
+	}()
+	waitFor(t, "rcdmqimg runs", func() bool { _, err := os.Stat(started); return err == nil || len(done) > 0 })
+	cancel()
+	var timeout *connect.TimeoutError
+	if err := <-done; !errors.As(err, &timeout) || timeout.JobEnded {
+		t.Errorf("got %v", err)
+	}
+}
