@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
 )
 
@@ -20,6 +22,7 @@ import (
 func TestMultiplatformsOverSSH(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
+	const passphrase = "correct-horse"
 	dir := t.TempDir()
 	estate, bin, config := filepath.Join(dir, "estate"), filepath.Join(dir, "bin"), filepath.Join(dir, "mqhk.d")
 	server := sshtest.Start(t, sshtest.Options{Path: bin, Shell: "bash", LoginScript: "echo Welcome; export MQSERVER=OTHER"})
@@ -29,7 +32,7 @@ func TestMultiplatformsOverSSH(t *testing.T) {
 	for _, qm := range [][2]string{{"QM1", "--no-sync"}, {"QM2", "--management=archive"}} {
 		sim("init", qm[0], qm[1], "--platform", "multiplatforms", "--system", "SYS1", "--pages", "64", "--primaries", "10")
 		sim("workload", qm[0], "office", "--seed", "7")
-		site += fmt.Sprintf("queue_manager %q {\nplatform = \"multiplatforms\"\n%s}\n", qm[0], sshtest.Block(server.Endpoint, fmt.Sprintf("data = %q", data)))
+		site += fmt.Sprintf("queue_manager %q {\nplatform = \"multiplatforms\"\n%s}\n", qm[0], sshtest.Block(server.Endpoint, fmt.Sprintf("data = %q", data), `passphrase = file("passphrase")`))
 	}
 	sim("advance", "75m")
 	sim("commands", bin, "--program", writeMqhkWrapper(t, dir))
@@ -38,7 +41,9 @@ func TestMultiplatformsOverSSH(t *testing.T) {
 	if err := errors.Join(
 		os.Rename(runmqsc, runmqsc+".sim"),
 		os.WriteFile(runmqsc, []byte("#!/bin/sh\ntee -a \"$0.log\" | \"$0.sim\" \"$@\"\n"), 0o700),
+		exec.Command(program.Require(t, "ssh-keygen"), "-p", "-a", "1", "-N", passphrase, "-f", server.KeyFile).Run(),
 		os.Mkdir(config, 0o700),
+		os.WriteFile(filepath.Join(config, "passphrase"), []byte(passphrase), 0o600),
 		os.WriteFile(filepath.Join(config, "site.hcl"), []byte(site), 0o600),
 	); err != nil {
 		t.Fatal(err)
@@ -50,6 +55,9 @@ func TestMultiplatformsOverSSH(t *testing.T) {
 		var out strings.Builder
 		execute(append([]string{"--config", config, "--state", filepath.Join(dir, "state")}, args...), &out, &out)
 		t.Logf("mqhk %s\n%s", strings.Join(args, " "), &out)
+		if strings.Contains(out.String(), passphrase) {
+			t.Error("the output contains the passphrase")
+		}
 		if after, _ := server.Connections(); after != before+1 || !regexp.MustCompile(pattern).MatchString(out.String()) {
 			t.Fatalf("%d connections, want 1 and output that matches %s", after-before, pattern)
 		}
@@ -66,10 +74,10 @@ func TestMultiplatformsOverSSH(t *testing.T) {
 		t.Errorf("a dry run sent this MQSC:\n%s", input)
 	}
 	// In a command line, the program follows the locale.
-	program := regexp.MustCompile(`'LANGUAGE=C' '(?:sh' '-c' '(test -f "\$1" && exec cat) |([^']*)')`)
+	programPattern := regexp.MustCompile(`'LANGUAGE=C' '(?:sh' '-c' '(test -f "\$1" && exec cat) |([^']*)')`)
 	readOnly := []string{"date", "id", "ls", "stat", "dspmq", "dspmqaut", "dspmqver", "dspmqinf", "dspmqtrn", "runmqsc", `test -f "$1" && exec cat`}
 	for _, command := range server.Commands() {
-		if match := program.FindStringSubmatch(command); match == nil || !slices.Contains(readOnly, match[1]+match[2]) {
+		if match := programPattern.FindStringSubmatch(command); match == nil || !slices.Contains(readOnly, match[1]+match[2]) {
 			t.Errorf("a dry run sent %s", command)
 		}
 	}
@@ -86,5 +94,5 @@ func TestMultiplatformsOverSSH(t *testing.T) {
 	sim("control", "--", "rcrmqobj", "-m", "QM1", "-t", "qlocal", "ORDERS.IN")
 
 	server.ChangeHostKeys()
-	remote(`host key of .* has changed`, "plan", "--policy", "conservative")
+	remote(`has\s+changed\s+and\s+does\s+not\s+match`, "plan", "--policy", "conservative")
 }
