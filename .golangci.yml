@@ -111,7 +111,7 @@ linters:
           deny:
             - {pkg: github.com/prometheus/exporter-toolkit, desc: only for agent/web}
         ssh:
-          files: ["$all", "!$test", "!${config-path}/agent/connect/**", "!${config-path}/internal/testutil/**"]
+          files: ["$all", "!$test", "!${config-path}/agent/connect/**", "!${config-path}/core/sim/pase/**", "!${config-path}/internal/testutil/**"]
           deny:
             - {pkg: golang.org/x/crypto/ssh, desc: only for the transports in agent/connect}
             - {pkg: github.com/pkg/sftp, desc: only for the transports in agent/connect}

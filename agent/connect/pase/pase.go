@@ -53,13 +53,6 @@ func New(shell Shell, timeout time.Duration) *Transport {
 	return &Transport{shell: shell, timeout: cmp.Or(timeout, connect.DefaultTimeout), missing: map[string][]string{}}
 }
 
-// IsIBMi reports whether shell is connected to an IBM i system, which has programs that
-// no other system has.
-func IsIBMi(ctx context.Context, shell connect.Executor) (bool, error) {
-	result, err := shell.Run(ctx, []string{"sh", "-c", "command -v system && command -v getjobid"}, nil)
-	return err == nil && result.ExitCode == 0, err
-}
-
 // LocalDir returns "": the journals are on another machine.
 func (*Transport) LocalDir() string { return "" }
 

@@ -76,7 +76,7 @@ const maxTestedReceivers = 64
 func newManagerObjects(target mq.Target, state ibmi.JournalState) managerObjects {
 	journal := state.Journal
 	objects := managerObjects{
-		library:         cmp.Or(journal.Library, target.Library, "QM"+target.Name),
+		library:         cmp.Or(journal.Library, state.Library, target.Library, "QM"+target.Name),
 		journal:         cmp.Or(journal.Name, "AMQAJRN"),
 		listedReceivers: len(state.Receivers), journalReceivers: journal.Receivers,
 	}

@@ -18,6 +18,7 @@ import (
 // for core/recovery, and details for the report.
 type JournalState struct {
 	Inventory  recovery.Inventory
+	Library    string // the queue manager's library; set even if its journal was not found
 	Journal    Journal
 	Receivers  []Receiver          // in attach order, excluding those never attached
 	Breaks     []int               // each index i marks missing receivers between Receivers[i-1] and Receivers[i]
@@ -216,6 +217,7 @@ func (jr *journalReader) findJournal() bool {
 	if !ok {
 		return false
 	}
+	jr.state.Library = library
 	query := "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='" + library + "'"
 	t, ok := jr.queryTable(query, requiredQuery)
 	if !ok {
