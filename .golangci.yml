@@ -78,7 +78,7 @@ linters:
             - {pkg: github.com/mqhk/mqhk/agent, desc: plugins plan and only the agent acts}
             - {pkg: github.com/mqhk/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
         agent:
-          files: ["${config-path}/agent/**"]
+          files: ["${config-path}/agent/**", "!${config-path}/agent/service/contract_fixture_linux_test.go"]
           deny:
             - {pkg: github.com/mqhk/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
             - {pkg: github.com/spf13/cobra, desc: flags belong in internal/cli}

@@ -40,6 +40,8 @@ type Proxy struct {
 	stats  Stats
 	limits [2]int64 // the value of stats.Bytes at which to cut; negative for none
 	links  map[*link]bool
+	// New connections are refused once stats.Cuts has reached refuseFrom, unless that is 0.
+	refuseFrom int
 }
 
 // link is one proxied connection.
@@ -109,12 +111,25 @@ func (p *Proxy) CutAfter(direction Direction, n int64) {
 	p.limits[direction] = n
 }
 
+// RefuseAfterCut sets whether new connections are closed at once after the next cut.
+func (p *Proxy) RefuseAfterCut(refuse bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refuseFrom = 0; refuse {
+		p.refuseFrom = p.stats.Cuts + 1
+	}
+}
+
 func (p *Proxy) serve(ctx context.Context, client net.Conn, address string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = client.Close() })
 	l := &link{close: cancel}
 	p.mu.Lock()
+	if p.refuseFrom > 0 && p.stats.Cuts >= p.refuseFrom {
+		p.mu.Unlock()
+		return
+	}
 	p.stats.Connections++
 	p.links[l] = true
 	p.mu.Unlock()
