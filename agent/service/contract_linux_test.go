@@ -38,7 +38,7 @@ func task(plugin, strategy, settings string) string {
 func multiplatformsSetup(management string) []string {
 	return []string{
 		"sim|init|QM1|--platform=multiplatforms|--pages=64|--primaries=10|--no-sync|--management=" + management,
-		"sim|workload|QM1|office|--seed=7", "sim|advance|3h", "sim|workload|QM1|stop",
+		"sim|workload|QM1|office|--seed=7", "sim|advance|80m", "sim|workload|QM1|stop",
 	}
 }
 
@@ -56,7 +56,7 @@ func scenarios() []scenario {
 		images = "config {\nrecord_images = true\n}"
 	)
 	backedUp := groupSetup("sim|mqsc|QMBK|BACKUP CFSTRUCT(*)", "sim|advance|15m", "note|pageset-backup|QSG1|tape 1")
-	journal := []string{"sim|init|QM1|--threshold=256KiB|--no-sync", "sim|workload|QM1|office|--seed=7", "sim|advance|3h", "sim|workload|QM1|stop"}
+	journal := []string{"sim|init|QM1|--threshold=256KiB|--no-sync", "sim|workload|QM1|office|--seed=7", "sim|advance|2h", "sim|workload|QM1|stop"}
 	const ibmiTarget, saveFileStore = "queue_manager \"QM1\" {\nplatform = \"ibmi\"", "kind = \"savf\"\nlibrary = \"QGPL\""
 	return []scenario{
 		{name: "extents", setup: multiplatformsSetup("manual"), target: multiplatformsTarget, store: directoryStore,
@@ -70,7 +70,7 @@ func scenarios() []scenario {
 		{name: "restored receivers", setup: journal, target: ibmiTarget, store: saveFileStore,
 			task: task("journal", "aggressive", save), restores: true, connections: []string{"ssh"}},
 		{name: "structure backups", setup: groupSetup(), target: groupTarget, store: directoryStore,
-			task: task("cfbackup", "conservative", ""), actions: []string{"Do"}, connections: []string{"mqweb+zosmf", "mqweb-ltpa", "mqweb"}},
+			task: task("cfbackup", "conservative", "config {\nskip_younger = \"30m\"\n}"), actions: []string{"Do"}, connections: []string{"mqweb+zosmf", "mqweb-ltpa", "mqweb"}},
 		{name: "deleted archive logs", setup: backedUp, target: groupTarget, store: directoryStore,
 			task: task("archive", "conservative", `allow = ["delete-archive-logs"]`), actions: []string{"Remove"}, connections: []string{"mqweb+zosmf"}},
 		{name: "migrated archive logs", setup: backedUp, target: groupTarget, store: directoryStore,

@@ -1,0 +1,312 @@
+package service_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/netproxy"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// The tests in this file cut a remote connection before, during and after each kind of
+// action, and during plans and restores. The nightly run makes more than 200 cuts.
+
+// cut says when a connection is cut.
+type cut struct {
+	action   string // a method of connect.Writer
+	call     int    // which call of the method, from 0
+	when     string // before, during or after
+	staysOff bool   // the server cannot be reached for the rest of the run
+	// During an action, the cut comes after this many bytes in this direction.
+	direction netproxy.Direction
+	bytes     int64
+}
+
+// traffic is the number of bytes in each netproxy.Direction.
+type traffic [2]int64
+
+func trafficSince(proxy *netproxy.Proxy, start traffic) traffic {
+	now := proxy.Stats().Bytes
+	return traffic{now[0] - start[0], now[1] - start[1]}
+}
+
+func randomCut(random *rand.Rand, total traffic) cut {
+	direction := netproxy.Direction(random.IntN(2))
+	return cut{when: "during", staysOff: random.IntN(2) == 0, direction: direction, bytes: random.Int64N(max(total[direction], 1))}
+}
+
+// cutter performs a cut, and measures the traffic of every action.
+type cutter struct {
+	cut
+	proxy *netproxy.Proxy
+
+	mu    sync.Mutex
+	calls map[string][]traffic // by action
+}
+
+// begin is called at the start of an action, and its result at the end.
+func (c *cutter) begin(action string) (end func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	call, start := len(c.calls[action]), c.proxy.Stats()
+	c.calls[action] = append(c.calls[action], traffic{})
+	isChosen := action == c.action && call == c.call
+	if isChosen {
+		c.proxy.RefuseAfterCut(c.staysOff)
+		switch c.when {
+		case "before":
+			c.proxy.Cut()
+		case "during":
+			c.proxy.CutAfter(c.direction, c.bytes)
+		}
+	}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.calls[action][call] = trafficSince(c.proxy, start.Bytes)
+		if isChosen && c.proxy.Stats().Cuts == start.Cuts {
+			c.proxy.Cut()
+		}
+	}
+}
+
+func (c *client) applyWithCut(t *testing.T, planned cut) (record.Record, map[string][]traffic) {
+	t.Helper()
+	cutter := &cutter{cut: planned, proxy: c.proxy, calls: map[string][]traffic{}}
+	rec := c.apply(t, func(d connect.Dialer) connect.Dialer { return cuttingDialer{d, cutter} })
+	c.disconnect(t)
+	return rec, cutter.calls
+}
+
+type cuttingDialer struct {
+	connect.Dialer
+	*cutter
+}
+
+func (d cuttingDialer) Writer(ctx context.Context) (connect.Writer, error) {
+	w, err := d.Dialer.Writer(ctx)
+	if remover, ok := w.(connect.BatchRemover); ok {
+		return cuttingRemover{cuttingWriter{w, d.cutter}, remover}, err
+	}
+	return cuttingWriter{w, d.cutter}, err
+}
+
+type cuttingWriter struct {
+	connect.Writer
+	*cutter
+}
+
+func (w cuttingWriter) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
+	defer w.begin("Do")()
+	return w.Writer.Do(ctx, c)
+}
+
+func (w cuttingWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
+	defer w.begin("Remove")()
+	return w.Writer.Remove(ctx, r)
+}
+
+func (w cuttingWriter) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+	defer w.begin("Migrate")()
+	return w.Writer.Migrate(ctx, id)
+}
+
+func (w cuttingWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+	defer w.begin("MarkArchived")()
+	return w.Writer.MarkArchived(ctx, id)
+}
+
+// Save counts the transfer of the content as part of the action.
+func (w cuttingWriter) Save(ctx context.Context, id recovery.SegmentID, store connect.Store) (connect.Content, error) {
+	end := sync.OnceFunc(w.begin("Save"))
+	content, err := w.Writer.Save(ctx, id, store)
+	if err != nil {
+		end()
+		return content, err
+	}
+	content.ReadCloser = hookedContent{content, end}
+	return content, nil
+}
+
+type hookedContent struct {
+	connect.Content
+	closed func()
+}
+
+func (c hookedContent) Close() error {
+	defer c.closed()
+	return c.Content.Close()
+}
+
+type cuttingRemover struct {
+	cuttingWriter
+	remover connect.BatchRemover
+}
+
+func (w cuttingRemover) RemoveBatch(ctx context.Context, r []connect.Removal) (int, plugins.State, error) {
+	defer w.begin("Remove")()
+	return w.remover.RemoveBatch(ctx, r)
+}
+
+// forEachRemoteSystem runs test for each selected scenario, with its remote connection.
+func forEachRemoteSystem(t *testing.T, selected func(scenario) bool, test func(t *testing.T, sys *system, connection string, random *rand.Rand)) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	t.Parallel()
+	for i, s := range scenarios() {
+		if selected(s) {
+			t.Run(s.name, func(t *testing.T) {
+				t.Parallel()
+				test(t, newSystem(t, s), s.connections[len(s.connections)-1], testrun.Rand(i))
+			})
+		}
+	}
+}
+
+func TestCutsAroundActions(t *testing.T) {
+	hasActions := func(s scenario) bool { return len(s.actions) > 0 }
+	forEachRemoteSystem(t, hasActions, func(t *testing.T, sys *system, connection string, random *rand.Rand) {
+		before := sys.observe(t)
+		_, calls := sys.connect(t, connection).applyWithCut(t, cut{})
+		complete := sys.observe(t)
+		moments := testrun.Pick([]string{"during"}, slices.Repeat([]string{"before", "during", "during", "during", "after"}, 4))
+		for _, action := range sys.actions {
+			for _, when := range moments {
+				call := random.IntN(len(calls[action]))
+				c := randomCut(random, calls[action][call])
+				c.action, c.call, c.when = action, call, when
+				t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+					sys.reset(t)
+					sys.checkCutRun(t, sys.connect(t, connection), c, before, complete)
+				})
+			}
+		}
+	})
+}
+
+// checkCutRun applies the task with a cut, and then again without one. before is the initial
+// state, and complete is the state after a run without a cut.
+func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, complete state) {
+	t.Helper()
+	rec, _ := c.applyWithCut(t, planned)
+	t.Log(describeRun(rec))
+	after := s.observe(t)
+	for name := range before.Segments {
+		_, isNeeded := complete.Segments[name]
+		switch _, exists := after.Segments[name]; {
+		case exists:
+		case isNeeded:
+			t.Errorf("%s was deleted, but is needed", name)
+		case slices.Contains(complete.Copies, name) && !slices.Contains(after.Copies, name):
+			t.Errorf("%s was deleted without a copy", name)
+		}
+	}
+	for _, a := range rec.Targets[0].Actions {
+		name := a.Object[strings.LastIndex(a.Object, "/")+1:]
+		_, exists := after.Segments[name]
+		if a.Kind == "delete" && a.Outcome != "unknown" && exists == (a.Outcome == "done") {
+			t.Errorf("the delete of %s is reported as %s, but exists = %v", name, a.Outcome, exists)
+		}
+		if a.Outcome != "done" && rec.Run.Outcome == run.Applied {
+			t.Errorf("the run is reported as done, but %s %s is %s", a.Kind, name, a.Outcome)
+		}
+	}
+
+	rec = c.apply(t, nil)
+	c.disconnect(t)
+	if rec.Run.Outcome != run.Applied {
+		t.Errorf("the next run did not succeed:\n%s", describeRun(rec))
+	}
+	final := s.observe(t)
+	if len(final.Remaining) > len(complete.Remaining) || final.Outlook.MediaRecovery.Ready != complete.Outlook.MediaRecovery.Ready {
+		t.Errorf("after the next run (-without a cut +with):\n%s", cmp.Diff(complete, final))
+	}
+	if c.https != nil {
+		sent := map[string]bool{}
+		for _, request := range c.https.Requests() {
+			if strings.HasPrefix(request.Command, "BACKUP") && sent[request.Command] {
+				t.Errorf("%s was repeated", request.Command)
+			}
+			sent[request.Command] = true
+		}
+	}
+}
+
+// A plan whose connection is cut either equals the complete plan or says that data is
+// missing. It never deletes more.
+func TestCutsDuringPlans(t *testing.T) {
+	deletes := func(s scenario) bool { return s.restores || s.name == "deleted archive logs" }
+	forEachRemoteSystem(t, deletes, func(t *testing.T, sys *system, connection string, random *rand.Rand) {
+		c := sys.connect(t, connection)
+		complete := decisionsOf(c.plan(t))
+		total := trafficSince(c.proxy, traffic{})
+		for range testrun.Pick(3, 30) {
+			c.disconnect(t)
+			planned := randomCut(random, total)
+			c.proxy.RefuseAfterCut(planned.staysOff)
+			c.proxy.CutAfter(netproxy.ToClient, random.Int64N(total[netproxy.ToClient]))
+			plan := c.plan(t)
+			got := decisionsOf(plan)
+			saysSo := plan.Error != "" || len(plan.Unanswered) > 0 || slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.Severity != finding.Info })
+			if diff := cmp.Diff(complete, got); diff != "" && !saysSo {
+				t.Errorf("the plan differs without saying why:\n%s", diff)
+			}
+			for _, action := range got.Actions {
+				if !slices.Contains(complete.Actions, action) {
+					t.Errorf("only the incomplete plan has %s", action)
+				}
+			}
+			if plan.Totals.Lost > 0 {
+				t.Errorf("segments are reported as lost: %+v", plan.Findings)
+			}
+		}
+		c.disconnect(t)
+	})
+}
+
+// A restore whose connection is cut leaves no partial segment, and can be repeated.
+func TestCutsDuringRestores(t *testing.T) {
+	restores := func(s scenario) bool { return s.restores }
+	forEachRemoteSystem(t, restores, func(t *testing.T, sys *system, connection string, random *rand.Rand) {
+		restore := func(t *testing.T, planned cut) (state, traffic) {
+			sys.reset(t)
+			sys.connect(t, "sim").apply(t, nil)
+			c := sys.connect(t, connection)
+			c.proxy.RefuseAfterCut(planned.staysOff)
+			c.proxy.CutAfter(planned.direction, planned.bytes)
+			_, err := c.Restore(t.Context(), restoreAll)
+			t.Log(err)
+			used := trafficSince(c.proxy, traffic{})
+			c.disconnect(t)
+			_, err = c.Restore(t.Context(), restoreAll)
+			must(t, err)
+			c.disconnect(t)
+			return sys.observe(t), used
+		}
+		complete, total := restore(t, cut{bytes: -1})
+		for range testrun.Pick(1, 15) {
+			planned := randomCut(random, total)
+			t.Run(fmt.Sprintf("%+v", planned), func(t *testing.T) {
+				if got, _ := restore(t, planned); !cmp.Equal(complete, got) {
+					t.Errorf("-without a cut +with:\n%s", cmp.Diff(complete, got))
+				}
+			})
+		}
+	})
+}
