@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -187,6 +188,9 @@ func TestCutsAroundActions(t *testing.T) {
 		complete := sys.observe(t)
 		moments := testrun.Pick([]string{"during"}, slices.Repeat([]string{"before", "during", "during", "during", "after"}, 4))
 		for _, action := range sys.actions {
+			if len(calls[action]) == 0 {
+				t.Fatalf("the task did not call %s", action)
+			}
 			for _, when := range moments {
 				call := random.IntN(len(calls[action]))
 				c := randomCut(random, calls[action][call])
@@ -230,11 +234,13 @@ func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, compl
 
 	rec = c.apply(t, nil)
 	c.disconnect(t)
-	if rec.Run.Outcome != run.Applied {
+	isWithheld := func(a record.Action) bool { return strings.HasPrefix(a.Evidence, "not sent again") }
+	switch final := s.observe(t); {
+	case planned.action == "Do" && slices.ContainsFunc(rec.Targets[0].Actions, isWithheld):
+		// A command whose outcome is unknown is not repeated until its timeout has passed.
+	case rec.Run.Outcome != run.Applied:
 		t.Errorf("the next run did not succeed:\n%s", describeRun(rec))
-	}
-	final := s.observe(t)
-	if len(final.Remaining) > len(complete.Remaining) || final.Outlook.MediaRecovery.Ready != complete.Outlook.MediaRecovery.Ready {
+	case len(final.Remaining) > len(complete.Remaining) || final.Outlook.MediaRecovery.Ready != complete.Outlook.MediaRecovery.Ready:
 		t.Errorf("after the next run (-without a cut +with):\n%s", cmp.Diff(complete, final))
 	}
 	if c.https != nil {
@@ -284,26 +290,29 @@ func TestCutsDuringPlans(t *testing.T) {
 func TestCutsDuringRestores(t *testing.T) {
 	restores := func(s scenario) bool { return s.restores }
 	forEachRemoteSystem(t, restores, func(t *testing.T, sys *system, connection string, random *rand.Rand) {
-		restore := func(t *testing.T, planned cut) (state, traffic) {
+		restoreWithCut := func(t *testing.T, planned cut) (state, traffic) {
 			sys.reset(t)
 			sys.connect(t, "sim").apply(t, nil)
 			c := sys.connect(t, connection)
 			c.proxy.RefuseAfterCut(planned.staysOff)
 			c.proxy.CutAfter(planned.direction, planned.bytes)
-			_, err := c.Restore(t.Context(), restoreAll)
-			t.Log(err)
+			results, err := c.Restore(t.Context(), restoreAll)
+			t.Log(results, err)
 			used := trafficSince(c.proxy, traffic{})
 			c.disconnect(t)
-			_, err = c.Restore(t.Context(), restoreAll)
-			must(t, err)
+			hasFailed := slices.ContainsFunc(results, func(r restore.Result) bool { return r.State != plugins.Done })
+			if err != nil || hasFailed {
+				_, err = c.Restore(t.Context(), restoreAll)
+				must(t, err)
+			}
 			c.disconnect(t)
 			return sys.observe(t), used
 		}
-		complete, total := restore(t, cut{bytes: -1})
+		complete, total := restoreWithCut(t, cut{bytes: -1})
 		for range testrun.Pick(1, 15) {
 			planned := randomCut(random, total)
 			t.Run(fmt.Sprintf("%+v", planned), func(t *testing.T) {
-				if got, _ := restore(t, planned); !cmp.Equal(complete, got) {
+				if got, _ := restoreWithCut(t, planned); !cmp.Equal(complete, got) {
 					t.Errorf("-without a cut +with:\n%s", cmp.Diff(complete, got))
 				}
 			})

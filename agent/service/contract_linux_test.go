@@ -87,10 +87,14 @@ type decisions struct {
 	Warnings []string
 }
 
+// ignoredFindings depend on the connection. Connections "local" and "ssh" compare the age of
+// extents with the real clock, and no remote connection reads Db2.
+var ignoredFindings = []finding.Code{finding.RestartPointNotMoving, finding.MediaPointNotMoving, finding.NeverImaged, finding.RecoverabilityUnknown}
+
 func decisionsOf(plan record.Target) decisions {
 	d := decisions{Error: plan.Error, Segments: plan.Segments, Recovery: plan.Recovery, Actions: describeActions(plan)}
 	for _, f := range plan.Findings {
-		if f.Severity != finding.Info {
+		if f.Severity != finding.Info && !slices.Contains(ignoredFindings, f.Code) {
 			d.Warnings = append(d.Warnings, string(f.Code)+": "+f.Text)
 		}
 	}
