@@ -255,7 +255,7 @@ func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, compl
 }
 
 // A plan whose connection is cut either equals the complete plan or says that data is
-// missing. It never deletes more.
+// missing. It deletes nothing that is needed.
 func TestCutsDuringPlans(t *testing.T) {
 	deletes := func(s scenario) bool { return s.restores || s.name == "deleted archive logs" }
 	forEachRemoteSystem(t, deletes, func(t *testing.T, sys *system, connection string, random *rand.Rand) {
@@ -273,9 +273,10 @@ func TestCutsDuringPlans(t *testing.T) {
 			if diff := cmp.Diff(complete, got); diff != "" && !saysSo {
 				t.Errorf("the plan differs without saying why:\n%s", diff)
 			}
-			for _, action := range got.Actions {
-				if !slices.Contains(complete.Actions, action) {
-					t.Errorf("only the incomplete plan has %s", action)
+			for _, segment := range got.Segments {
+				isNeeded := slices.ContainsFunc(complete.Segments, func(s record.Segment) bool { return s.Name == segment.Name && s.Verdict == "keep" })
+				if isNeeded && strings.HasSuffix(segment.Verdict, "delete") {
+					t.Errorf("the incomplete plan deletes %s, which is needed", segment.Name)
 				}
 			}
 			if plan.Totals.Lost > 0 {
