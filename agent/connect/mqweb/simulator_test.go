@@ -1,6 +1,7 @@
 package mqweb
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -92,6 +93,24 @@ func TestBackupWithoutZOSMF(t *testing.T) {
 	}
 }
 
+// zosmfDown is a querier on which z/OSMF does not respond.
+type zosmfDown struct{ mq.Querier }
+
+func (z zosmfDown) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	response, err := z.Querier.Query(ctx, q)
+	if e, ok := errors.AsType[*mq.NoResponseError](err); ok && e.Needs == mq.NeedsZOSMF {
+		err = &mq.TimeoutError{Query: q, After: time.Minute}
+	}
+	return response, err
+}
+
+func TestBackupWhileZOSMFIsDown(t *testing.T) {
+	_, server := startSimulator(t)
+	if p := plan(t, cfbackup.Plugin{}, zosmfDown{open(t, server, simulated)}); len(p.Actions) == 0 {
+		t.Errorf("no backup is planned: %v", p.Findings)
+	}
+}
+
 // The active logs that are estimated for backups never count as a BSDS.
 func TestDeletionIsBlockedWithoutZOSMF(t *testing.T) {
 	_, server := startSimulator(t)
@@ -99,8 +118,8 @@ func TestDeletionIsBlockedWithoutZOSMF(t *testing.T) {
 	if err != nil || !g.Members[0].LogsEstimated {
 		t.Fatalf("the logs are not estimated: %v", err)
 	}
-	if a := logmap.New(&g.Members[0]).CheckFromRBA(g.Members[0].Log.Latest); a.State != logmap.Unknown {
-		t.Errorf("the state of the log is known: %+v", a)
+	if len(logmap.NewGroup(&g).Members) > 0 || len(logmap.New(&g.Members[0]).BSDS.Active[0]) > 0 {
+		t.Error("a log map has the estimated logs")
 	}
 	for _, log := range archives.Build(&g, archives.RulesFor(recovery.Conservative, 0)).Logs {
 		if !slices.ContainsFunc(log.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.BSDSNotRead }) {
