@@ -102,6 +102,9 @@ func discoverMQWeb(ctx context.Context, server mqweb.Server) (found []platform.Q
 		switch {
 		case m.Group != "":
 			manager.Name, manager.Status, manager.Members = m.Group, "", m.Members
+			if len(m.Members) == 0 { // DISPLAY GROUP failed
+				manager.Members = []string{m.Name}
+			}
 		case m.Platform == "":
 			manager.Problem = cmp.Or(m.Problem, "it is not running, so its platform and group are unknown")
 		case m.Platform != mq.ZOS:
