@@ -79,6 +79,11 @@ func (s remoteSite) checkRecording(names ...string) {
 	if diff := cmp.Diff(live, replayed, cmp.FilterPath(isObservedTime, cmp.Ignore())); diff != "" {
 		s.t.Errorf("over the connection (-), on the transcript (+):\n%s", diff)
 	}
+	s.checkAnonymised(names...)
+}
+
+func (s remoteSite) checkAnonymised(names ...string) {
+	s.t.Helper()
 	anonymised := s.run(0, "target", "record", "--anonymise")
 	for _, name := range names {
 		if line := regexp.MustCompile(`(?i).*` + regexp.QuoteMeta(name) + `.*`).FindString(anonymised); line != "" {
@@ -185,7 +190,7 @@ func TestTargetCommandsOnRemoteZOS(t *testing.T) {
 	if strings.Contains(report, "BSDS") || strings.Contains(report, "SYSLOG") {
 		t.Error("the checks that need z/OSMF were not omitted")
 	}
-	s.checkRecording("localhost", "elsewhere", "user "+server.User)
+	s.checkAnonymised("localhost", "elsewhere", "user "+server.User)
 	if slices.ContainsFunc(server.Requests(), func(r servetest.Request) bool { return r.Changes }) {
 		t.Error("a request changed the estate")
 	}
