@@ -35,8 +35,8 @@ func sshSchema() schema.Schema {
 	}}
 }
 
-// sshConnection returns the connection for a block whose decoded form is settings.
-func (t *transports) sshConnection(target mq.Target, block *policies.Connection, settings schema.Value) (connection, error) {
+// sshClient returns the client for a block whose decoded form is settings.
+func (t *transports) sshClient(block *policies.Connection, settings schema.Value) (*ssh.Client, error) {
 	file := func(path string) string {
 		if rest, ok := strings.CutPrefix(path, "~/"); ok {
 			if home, err := os.UserHomeDir(); err == nil {
@@ -54,15 +54,30 @@ func (t *transports) sshConnection(target mq.Target, block *policies.Connection,
 		KnownHosts: file(cmp.Or(settings.String("known_hosts"), "~/.ssh/known_hosts")), JumpHost: settings.String("jump_host"),
 	}
 	if err := endpoint.Validate(); err != nil {
-		return connection{}, fmt.Errorf("%s: connection %q: %w", block.At, block.Kind, err)
+		return nil, fmt.Errorf("%s: connection %q: %w", block.At, block.Kind, err)
 	}
-	client := t.ssh.Client(ssh.Settings{Endpoint: endpoint, SudoUser: settings.String("sudo_user"), Timeout: settings.Duration("timeout")})
-	var transport connect.Transport = client.Host(settings.String("bin"), settings.String("data"))
-	if target.Platform == mq.IBMi {
-		if settings.String("sudo_user")+settings.String("bin")+settings.String("data") != "" {
-			return connection{}, fmt.Errorf(`%s: "sudo_user", "bin" and "data" do not apply to IBM i; remove them`, block.At)
-		}
-		transport = pase.New(client, settings.Duration("timeout"))
+	return t.ssh.Client(ssh.Settings{Endpoint: endpoint, SudoUser: settings.String("sudo_user"), Timeout: settings.Duration("timeout")}), nil
+}
+
+// sshTransport returns the transport to a system of the given platform.
+func sshTransport(client *ssh.Client, platform mq.Platform, block *policies.Connection, settings schema.Value) (connect.Transport, error) {
+	if platform != mq.IBMi {
+		return client.Host(settings.String("bin"), settings.String("data")), nil
+	}
+	if settings.String("sudo_user")+settings.String("bin")+settings.String("data") != "" {
+		return nil, fmt.Errorf(`%s: "sudo_user", "bin" and "data" do not apply to IBM i; remove them`, block.At)
+	}
+	return pase.New(client, settings.Duration("timeout")), nil
+}
+
+func (t *transports) sshConnection(target mq.Target, block *policies.Connection, settings schema.Value) (connection, error) {
+	client, err := t.sshClient(block, settings)
+	if err != nil {
+		return connection{}, err
+	}
+	transport, err := sshTransport(client, target.Platform, block, settings)
+	if err != nil {
+		return connection{}, err
 	}
 	dialer, err := drivers.Dial(target, transport)
 	return connection{dialer: dialer}, err

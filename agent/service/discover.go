@@ -3,6 +3,8 @@ package service
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"os"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/connect/mqweb"
@@ -10,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -26,6 +29,7 @@ type DiscoverRequest struct {
 type Discovery struct {
 	QueueManagers []platform.QueueManager
 	Connections   []*policies.Connection       // the blocks through which they are reached
+	Host          string                       // this machine's name, if a local connection must specify it
 	Configured    map[string]policies.Position // the targets and group members in the configuration
 }
 
@@ -51,6 +55,9 @@ func (s *Service) Discover(ctx context.Context, request DiscoverRequest) (Discov
 		for _, name := range append([]string{t.Name}, t.Members...) {
 			result.Configured[name] = t.At
 		}
+	}
+	if config.Ledger.At.Line > 0 && via.Connection.Kind == localKind {
+		result.Host, _ = os.Hostname() // if it is unknown, validation asks for it
 	}
 	var err error
 	result.QueueManagers, err = discover(ctx, via, newTransports())
@@ -79,6 +86,8 @@ func discover(ctx context.Context, via policies.Target, shared *transports) (fou
 		for _, t := range targets {
 			found = append(found, platform.QueueManager{Name: t.Name, Platform: t.Platform, Members: t.Members, Backup: t.Backup, Zone: t.Zone})
 		}
+	case sshKind:
+		return discoverSSH(ctx, block, settings, shared)
 	case mqwebKind:
 		server, setupErr := shared.mqwebServer(block, settings)
 		if setupErr != nil {
@@ -90,6 +99,32 @@ func discover(ctx context.Context, via policies.Target, shared *transports) (fou
 	}
 	if err != nil {
 		return nil, failedError(err)
+	}
+	return found, nil
+}
+
+// discoverSSH detects the platform of a host and lists its queue managers.
+func discoverSSH(ctx context.Context, block *policies.Connection, settings schema.Value, shared *transports) ([]platform.QueueManager, error) {
+	client, err := shared.sshClient(block, settings)
+	if err != nil {
+		return nil, invalidError(err)
+	}
+	// Only IBM i has the program getjobid.
+	result, err := client.Run(ctx, []string{"sh", "-c", `test "$(uname)" = OS400 || command -v getjobid`}, nil)
+	if err != nil {
+		return nil, failedError(err)
+	}
+	detected := mq.Multiplatforms
+	if result.ExitCode == 0 {
+		detected = mq.IBMi
+	}
+	transport, err := sshTransport(client, detected, block, settings)
+	if err != nil {
+		return nil, invalidError(err)
+	}
+	found, err := drivers.Discover(ctx, transport)
+	if err != nil {
+		return nil, failedError(fmt.Errorf("%s: %w", settings.String("host"), err))
 	}
 	return found, nil
 }

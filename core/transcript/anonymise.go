@@ -98,6 +98,8 @@ func (s *anonymiser) rewriteBlock(b *block) (*block, error) {
 	s.pseudonyms.addWords(b)
 	var err error
 	switch {
+	case b.neededConnection() != "":
+		out.body = b.body
 	case b.failed:
 		out.body, err = s.rewriteLines(b.body, func(line string) string { return s.rewriteFreeText(line, strict) })
 	case b.language == mq.SQL, b.language == mq.DB2, b.language.ServedByAgent():

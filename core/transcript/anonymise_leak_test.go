@@ -348,3 +348,19 @@ func extentPlan(t *rapid.T, transcript *Transcript) string {
 	decision := recovery.Decide([]recovery.Inventory{got.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative})
 	return fmt.Sprintf("%+v\n%+v\n%+v\n%+v", got.Inventory, got.Log, got.Extents, decision)
 }
+
+// The sentences of a message are kept, so a name in one is found only if it is given.
+func TestAnonymiseGivenNames(t *testing.T) {
+	parsed, err := Parse(strings.NewReader(">>> QMGR QM01 zos\n>>> SYSLOG QM01\nIRR010I USERID HOUSEKPR IS ASSIGNED TO THIS JOB.\n>>> ERROR JOB QM01: CSQJU004\nneeds connection zosmf\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	anonymised, err := Anonymise(parsed, []byte("key"), "housekpr", "zosmf", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	if _, err := anonymised.WriteTo(&text); err != nil || strings.Contains(text.String(), "HOUSEKPR") || !strings.Contains(text.String(), "needs connection zosmf") {
+		t.Errorf("got %v and:\n%s", err, &text)
+	}
+}

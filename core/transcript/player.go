@@ -102,6 +102,8 @@ func (p *Player) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 		return mq.Response{}, nil
 	case !ok:
 		return mq.Response{}, &mq.NoResponseError{Query: q}
+	case found.block.neededConnection() != "":
+		return mq.Response{}, &mq.NoResponseError{Query: q, Needs: found.block.neededConnection()}
 	case found.block.failed:
 		return mq.Response{}, &mq.QueryError{Query: q, Body: found.block.body}
 	}

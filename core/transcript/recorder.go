@@ -89,6 +89,8 @@ func newEvent(q mq.Query, got mq.Response, err error) (event, bool) {
 	switch {
 	case err == nil:
 		e.body, e.at = bytes.Clone(got.Body), got.At
+	case errors.As(err, &notAnswered) && notAnswered.Needs != "":
+		e.failed, e.body = true, []byte(needsPrefix+notAnswered.Needs+"\n")
 	case errors.As(err, &notAnswered), errors.As(err, &refused):
 		e.unanswered = true
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
@@ -99,6 +101,19 @@ func newEvent(q mq.Query, got mq.Response, err error) (event, bool) {
 		e.failed, e.body = true, []byte(err.Error()+"\n")
 	}
 	return e, true
+}
+
+// needsPrefix starts the body of an ERROR block that records [mq.NoResponseError.Needs].
+const needsPrefix = "needs connection "
+
+// neededConnection returns the kind of connection that an ERROR block names, or "".
+func (b *block) neededConnection() string {
+	for _, kind := range []string{mq.NeedsZOSMF, mq.NeedsTranscript} {
+		if b.failed && string(bytes.TrimSpace(b.body)) == needsPrefix+kind {
+			return kind
+		}
+	}
+	return ""
 }
 
 // oneLine joins the lines of a query, which must fit on the header line of its block. The

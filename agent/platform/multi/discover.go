@@ -120,7 +120,10 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 		status, ok := o.Get("STATUS")
 		return ok && status != "RUNNING"
 	})
-	const advice = "; run mqhk as a member of group " + adminGroup
+	advice := "; run mqhk as a member of group " + adminGroup
+	if !s.isLocal {
+		advice = "; the connection's user must be a member of group " + adminGroup
+	}
 	switch {
 	case !isRunning && found.Status != "" && found.Status != "Running":
 		found.Problem = "not running on this host"

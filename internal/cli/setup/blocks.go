@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
 	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/policies"
@@ -65,9 +66,10 @@ func quoteList(list []string) string {
 	return "[" + strings.Join(quoted, ", ") + "]"
 }
 
-// block returns the target's block with the given connections, after a comment that
+// block returns the target's block with the connections that found it, after a comment that
 // describes it. Unless the target is enabled, the block is commented out.
-func (a *app) block(t target, connections []*policies.Connection) string {
+func (a *app) block(t target, found service.Discovery) string {
+	connections := found.Connections
 	var text strings.Builder
 	set := func(name, value string) {
 		if value != `""` {
@@ -83,15 +85,17 @@ func (a *app) block(t target, connections []*policies.Connection) string {
 	} else {
 		fmt.Fprintf(&text, "queue_manager %s {\n", quote(t.Name))
 		set("platform", quote(string(t.Platform)))
+		set("library", quote(t.Library))
 	}
 	if set("zone", quote(t.Zone)); t.Zone == "" && connections[0].Kind != "local" {
 		text.WriteString("# Set the system's time zone, which could not be determined:\n# zone = \"Area/City\"\n")
 	}
+	detected := map[string]string{"bin": t.Bin, "host": found.Host}
 	for _, c := range connections {
 		fmt.Fprintf(&text, "connection %s {\n", quote(c.Kind))
 		for _, field := range a.Service().Checks().Connections[c.Kind].Fields {
-			if field.Name == "bin" && t.Bin != "" {
-				set("bin", quote(t.Bin))
+			if value := detected[field.Name]; value != "" {
+				set(field.Name, quote(value))
 			} else {
 				set(field.Name, expression(c.Settings.Get(field.Name)))
 			}

@@ -3,6 +3,7 @@ package setup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -137,7 +138,7 @@ func (a *app) discover(ctx context.Context, request service.DiscoverRequest) ([]
 		case !t.hasValidNames():
 			t.Enabled, t.Problem = false, "a configuration cannot contain this name; use mqhk collector and plan from its transcript"
 		}
-		t.HCL = a.block(t, found.Connections)
+		t.HCL = a.block(t, found)
 		targets = append(targets, t)
 	}
 	return targets, err
@@ -146,6 +147,8 @@ func (a *app) discover(ctx context.Context, request service.DiscoverRequest) ([]
 func (a *app) printDiscovered(ctx context.Context, request service.DiscoverRequest) error {
 	targets, err := a.discover(ctx, request)
 	switch {
+	case errors.Is(err, platform.ErrNotInstalled):
+		return cliutil.Failed(fmt.Errorf("%w; name its directories with --bin and --data, or specify another host", err))
 	case err != nil:
 		return err
 	case len(targets) == 0:
