@@ -44,7 +44,7 @@ func (t combinedTransport) OpenSubmitter(ctx context.Context) (Submitter, error)
 type combinedReader struct{ mqsc, system Reader }
 
 func (r combinedReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	if q.Language == mq.MQSC || q.Language == mq.DB2 { // neither serves Db2, and mqsc reports that
+	if q.Language == mq.MQSC || q.Language.ServedByAgent() || q.Language == mq.DB2 { // neither serves Db2, and mqsc reports that
 		return r.mqsc.Query(ctx, q)
 	}
 	return r.system.Query(ctx, q)

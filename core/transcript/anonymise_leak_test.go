@@ -351,7 +351,7 @@ func extentPlan(t *rapid.T, transcript *Transcript) string {
 
 // The sentences of a message are kept, so a name in one is found only if it is given.
 func TestAnonymiseGivenNames(t *testing.T) {
-	parsed, err := Parse(strings.NewReader(">>> QMGR QM01 zos\n>>> SYSLOG QM01\nIRR010I USERID HOUSEKPR IS ASSIGNED TO THIS JOB.\n>>> ERROR JOB QM01: CSQJU004\nneeds connection zosmf\n"))
+	parsed, err := Parse("test", strings.NewReader(">>> QMGR QM01 zos\n>>> SYSLOG QM01\nIRR010I USERID HOUSEKPR IS ASSIGNED TO THIS JOB.\n>>> ERROR JOB QM01: CSQJU004\nneeds connection zosmf\n"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

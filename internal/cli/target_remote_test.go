@@ -145,8 +145,6 @@ func TestTargetCommandsOnRemoteMultiplatforms(t *testing.T) {
 func TestTargetCommandsOnRemoteIBMi(t *testing.T) {
 	s := newRemoteSite(t)
 	s.sim("init", "ORDERS", "--threshold", "512KiB", "--no-sync")
-	s.sim("workload", "ORDERS", "office", "--seed", "7")
-	s.sim("advance", "2h")
 	_, discover := s.startSSH()
 	found := s.run(0, discover...)
 	s.match(found, `platform = "ibmi"`, `library += "QMORDERS"`, `# zone =`)
@@ -182,6 +180,7 @@ func TestTargetCommandsOnRemoteZOS(t *testing.T) {
 	s.match(s.run(0, "target", "check"), `yes .*connection mqweb.*\n +yes .*connection zosmf`, `yes .*BSDS`)
 	s.checkRecording()
 	s.checkAnonymised("localhost", "QSG1", server.Password)
+	s.match(s.run(0, "note", "pageset-backup", "QSG1"), `noted: .*QM02`)
 	s.match(s.run(0, "target", "discover", "QSG1"), `^# QSG1 was skipped: already configured.*\n$`)
 
 	// Without z/OSMF, one check fails, and those of mqweb still run.

@@ -103,6 +103,9 @@ func (a *app) discoverRequest(cmd *cobra.Command, address string) (request servi
 			c.arguments[flag.argument] = "file(" + quote(value) + ")"
 		}
 	}
+	if c.kind == "ssh" && c.arguments["user"] == quote("") {
+		return request, cliutil.Usagef("missing user; write the address as ssh://USER@HOST")
+	}
 	if request.Target == "" {
 		request.Connection, err = c.parse()
 	}
