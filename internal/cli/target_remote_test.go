@@ -81,11 +81,12 @@ func (s remoteSite) checkRecording() {
 	}
 }
 
+// checkAnonymised looks for whole words, because a random pseudonym may contain a short name.
 func (s remoteSite) checkAnonymised(names ...string) {
 	s.t.Helper()
 	anonymised := s.run(0, "target", "record", "--policy", "conservative", "--anonymise")
 	for _, name := range names {
-		if line := regexp.MustCompile(`(?i).*` + regexp.QuoteMeta(name) + `.*`).FindString(anonymised); line != "" {
+		if line := regexp.MustCompile(`(?i).*\b` + regexp.QuoteMeta(name) + `\b.*`).FindString(anonymised); line != "" {
 			s.t.Errorf("the anonymised transcript contains %s: %s", name, line)
 		}
 	}
