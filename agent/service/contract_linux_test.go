@@ -88,8 +88,8 @@ type decisions struct {
 }
 
 // ignoredFindings depend on the connection. Connections "local" and "ssh" compare the age of
-// extents with the real clock, and no remote connection reads Db2.
-var ignoredFindings = []finding.Code{finding.RestartPointNotMoving, finding.MediaPointNotMoving, finding.NeverImaged, finding.RecoverabilityUnknown}
+// extents with the real clock.
+var ignoredFindings = []finding.Code{finding.RestartPointNotMoving, finding.MediaPointNotMoving, finding.NeverImaged}
 
 func decisionsOf(plan record.Target) decisions {
 	d := decisions{Error: plan.Error, Segments: plan.Segments, Recovery: plan.Recovery, Actions: describeActions(plan)}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
@@ -50,7 +51,7 @@ func (pl planner) structureFindings(plan structurePlan) []finding.Finding {
 		found = append(found, pl.newFinding(finding.NeverBackedUp, "%s is recoverable but was never backed up", s.Name))
 	case r.answer == no:
 		found = append(found, pl.newFinding(finding.RecoverWouldFail, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
-	case r.answer == notKnown:
+	case r.answer == notKnown && pl.group.CanQuery(mq.Job): // otherwise finding.CheckSkipped says why
 		found = append(found, pl.newFinding(finding.RecoverabilityUnknown, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
 	}
 	switch warn, critical := pl.checkOverdue(s); {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
@@ -230,7 +231,9 @@ func (rc *readinessChecker) checkBackup(r *readiness, problems *problemList, s z
 // an older copy.
 func (rc *readinessChecker) checkBackupTable(problems *problemList, s zos.Structure) {
 	if !rc.group.HasRepository {
-		problems.add(notKnown, "%s was not read", zos.BackupTable)
+		if rc.group.CanQuery(mq.DB2) {
+			problems.add(notKnown, "%s was not read", zos.BackupTable)
+		}
 		return
 	}
 	rows := rc.backupRows[s.Name]

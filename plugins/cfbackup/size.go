@@ -1,6 +1,7 @@
 package cfbackup
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -131,6 +132,7 @@ func countActiveLogs(m *zos.Member) (total, waiting int64) {
 	if m.BSDS != nil && len(m.BSDS.Active[0]) > 0 {
 		total = min(total, int64(len(m.BSDS.Active[0])))
 	}
+	total = cmp.Or(m.EstimatedLogs.Count, total)
 	return total, m.Log.ToOffload.Value
 }
 
@@ -160,25 +162,10 @@ func (s logSpace) String() string {
 // (CSQJ110E) and stops when it is full (CSQJ111A).
 func activeLogSpace(m *zos.Member) logSpace {
 	log := m.Log
-	if m.BSDS == nil || !log.Known || !log.Total.Known || !log.ToOffload.Known || len(log.Copies) == 0 {
+	if !log.Known || !log.Total.Known || !log.ToOffload.Known || len(log.Copies) == 0 {
 		return logSpace{}
 	}
-	var logSize int64 // size of the smallest data set; the BSDS shows no size for unused ones
-	for _, active := range m.BSDS.Active[0] {
-		if active.Status == bsds.New || active.Start.Zero() && active.End.Zero() {
-			continue
-		}
-		if order, ok := active.Start.Compare(active.End); !ok || order > 0 {
-			continue // the range is invalid
-		}
-		if active.Truncated {
-			continue // it was closed before it was full, so its range is less than its size
-		}
-		const maxBytes = 1 << 50                                                                                         // prevents overflow
-		if bytes := int64(min(active.End.Value()-active.Start.Value(), maxBytes)) + 1; logSize == 0 || bytes < logSize { //nolint:gosec // bounded
-			logSize = bytes
-		}
-	}
+	logSize := activeLogSize(m)
 	if logSize == 0 || log.Total.Value < 1 || log.Total.Value > 1000 { // unknown or implausible
 		return logSpace{}
 	}
@@ -194,4 +181,28 @@ func activeLogSpace(m *zos.Member) logSpace {
 	restOfCurrent := max(100-percentFull, 0) * (logSize / 100)
 	reserve := logSize / 2
 	return logSpace{free: max(archivedLogs*logSize+restOfCurrent-reserve, 0), size: total * logSize, known: true}
+}
+
+// activeLogSize returns the size of a member's smallest active log in bytes, or 0 if it is
+// unknown. The BSDS shows no size for unused logs.
+func activeLogSize(m *zos.Member) (logSize int64) {
+	if m.BSDS == nil {
+		return m.EstimatedLogs.Bytes
+	}
+	for _, active := range m.BSDS.Active[0] {
+		if active.Status == bsds.New || active.Start.Zero() && active.End.Zero() {
+			continue
+		}
+		if order, ok := active.Start.Compare(active.End); !ok || order > 0 {
+			continue // the range is invalid
+		}
+		if active.Truncated {
+			continue // it was closed before it was full, so its range is less than its size
+		}
+		const maxBytes = 1 << 50                                                                                         // prevents overflow
+		if bytes := int64(min(active.End.Value()-active.Start.Value(), maxBytes)) + 1; logSize == 0 || bytes < logSize { //nolint:gosec // bounded
+			logSize = bytes
+		}
+	}
+	return logSize
 }

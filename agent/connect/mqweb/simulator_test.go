@@ -18,7 +18,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
-	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
@@ -111,15 +110,11 @@ func TestBackupWhileZOSMFIsDown(t *testing.T) {
 	}
 }
 
-// The active logs that are estimated for backups never count as a BSDS.
 func TestDeletionIsBlockedWithoutZOSMF(t *testing.T) {
 	_, server := startSimulator(t)
 	g, err := zos.Read(t.Context(), open(t, server, simulated), simulated, zos.Everything)
-	if err != nil || !g.Members[0].LogsEstimated {
-		t.Fatalf("the logs are not estimated: %v", err)
-	}
-	if len(logmap.NewGroup(&g).Members) > 0 || len(logmap.New(&g.Members[0]).BSDS.Active[0]) > 0 {
-		t.Error("a log map has the estimated logs")
+	if err != nil {
+		t.Fatal(err)
 	}
 	for _, log := range archives.Build(&g, archives.RulesFor(recovery.Conservative, 0)).Logs {
 		if !slices.ContainsFunc(log.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.BSDSNotRead }) {

@@ -1,6 +1,7 @@
 package zos
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -37,7 +38,13 @@ type Group struct {
 	Findings []finding.Finding
 	// Unanswered lists the queries that got no response, formatted for reports.
 	Unanswered []string
+	// Unsupported lists the languages that the target's connections do not serve.
+	Unsupported []mq.Language
 }
+
+// CanQuery reports whether the target's connections serve a language that [Read] used. If
+// not, a finding with the code [finding.CheckSkipped] names the checks that depend on it.
+func (g *Group) CanQuery(language mq.Language) bool { return !slices.Contains(g.Unsupported, language) }
 
 // Member returns the member with the given name.
 func (g *Group) Member(name string) (*Member, bool) {

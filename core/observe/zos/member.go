@@ -40,10 +40,9 @@ type Member struct {
 	Archive Parameters // DISPLAY ARCHIVE
 	System  Parameters // DISPLAY SYSTEM
 	Usage   LogUsage
-	BSDS    *bsds.Report // nil if missing or incomplete; see also HasBSDS
-	// LogsEstimated is set if the BSDS was not read, and the field BSDS has only estimates
-	// of the number and size of the active logs. See [Applications].
-	LogsEstimated bool
+	BSDS    *bsds.Report // nil if missing or incomplete
+	// EstimatedLogs is set instead of BSDS if the connection cannot read that; see [Applications].
+	EstimatedLogs ActiveLogEstimate
 
 	// Archives holds the catalog entries of the member's archive data sets: all entries
 	// under the prefixes in Searched, and any others that the BSDS names.
@@ -59,8 +58,12 @@ type Member struct {
 	HasApplications bool
 }
 
-// HasBSDS reports whether the member's BSDS was read.
-func (m Member) HasBSDS() bool { return m.BSDS != nil && !m.LogsEstimated }
+// ActiveLogEstimate is an estimate of one copy of a member's active logs. The zero value
+// means that there is none.
+type ActiveLogEstimate struct {
+	Count int64
+	Bytes int64 // of each data set
+}
 
 // ArchiveRetention returns ARCRETN, the retention period of new archive data sets in
 // days.

@@ -89,7 +89,6 @@ type reader struct {
 	hasDefinitions bool // DISPLAY CFSTRUCT got a response
 
 	failedQueries map[mq.Query]error        // queries that failed, to avoid repeating them
-	unsupported   []mq.Language             // languages that the connection does not serve; see skippedChecks
 	mqscCache     map[string]cachedResponse // latest MQSC response of each queue manager; see runMQSC
 	listingCache  cachedListing             // latest LISTCAT response; only one is kept because listings are large
 	interned      map[string]string         // see intern
@@ -206,7 +205,7 @@ func (r *reader) query(language mq.Language, queueManager, text string) ([]byte,
 		r.failedQueries[q] = err
 	}
 	if noResponse, ok := errors.AsType[*mq.NoResponseError](err); ok && skippedChecks[noResponse.Needs] != "" {
-		r.unsupported = append(r.unsupported, language)
+		r.group.Unsupported = append(r.group.Unsupported, language)
 		r.addFinding(finding.CheckSkipped, "%s", skippedChecks[noResponse.Needs])
 	}
 	return response.Body, err
@@ -224,7 +223,7 @@ var skippedChecks = map[string]string{
 // reportUnanswered records queries that got no response. It adds a finding of the form
 // "<subject> unknown: <reason>", where subject describes the missing data.
 func (r *reader) reportUnanswered(code finding.Code, subject string, queries []mq.Query, err error) {
-	if r.ctx.Err() != nil || len(queries) == 0 || slices.Contains(r.unsupported, queries[0].Language) {
+	if r.ctx.Err() != nil || len(queries) == 0 || !r.group.CanQuery(queries[0].Language) {
 		return
 	}
 	var names []string

@@ -127,10 +127,7 @@ func (r *reader) estimateActiveLogs() {
 			count /= 2
 		}
 		const maxLogSize = 4 << 30
-		start, _ := bsds.NewRBA(0, bsds.Width8)
-		end, _ := start.Add(uint64(min(unit*quantity, maxLogSize)) - 1) //nolint:gosec // positive
-		m.BSDS, m.LogsEstimated = &bsds.Report{}, true
-		m.BSDS.Active[0] = slices.Repeat([]bsds.Log{{Start: start, End: end}}, int(count))
+		m.EstimatedLogs = ActiveLogEstimate{Count: count, Bytes: min(unit*quantity, maxLogSize)}
 		r.addFinding(finding.CheckSkipped, "the size of the active logs, into which a backup must fit, is estimated from PRIQTY, because the BSDS was not read")
 	}
 }

@@ -125,7 +125,7 @@ func newBuilder(g *zos.Group, rules Rules) *builder {
 		l := &memberLog{member: m}
 		b.members = append(b.members, l)
 		b.byName[m.Name] = l
-		if !m.HasBSDS() {
+		if m.BSDS == nil {
 			b.blockAll(finding.BSDSNotRead, "the BSDS of %s was not read", m.Name)
 			continue
 		}

@@ -23,7 +23,7 @@ func BlockingFindings(g *zos.Group) []finding.Finding {
 		}
 	}
 	c.checkAdminStructure()
-	members := slices.DeleteFunc(slices.Clone(g.Members), func(m zos.Member) bool { return !m.HasBSDS() })
+	members := slices.DeleteFunc(slices.Clone(g.Members), func(m zos.Member) bool { return m.BSDS == nil })
 	c.checkActiveLogStatus(members)
 	c.checkConditionalRestarts(members)
 	c.checkCheckpoints(members)

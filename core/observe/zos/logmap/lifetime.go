@@ -26,7 +26,7 @@ func ArchiveRateOf(m *zos.Member, now time.Time) ArchiveRate {
 	if capacity := m.ArchiveCapacity(); capacity.Known {
 		rate.Capacity = zos.KnownNumber(min(max(capacity.Value, 0), bsds.MaxArchives))
 	}
-	if !m.HasBSDS() {
+	if m.BSDS == nil {
 		return rate
 	}
 	const firstCopy = 1 // MQ can write each archive log twice, as copy 1 and copy 2

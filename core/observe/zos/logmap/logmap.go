@@ -44,9 +44,6 @@ type Map struct {
 // New returns the map of a member whose BSDS was read.
 func New(member *zos.Member) *Map {
 	m := &Map{Member: member, BSDS: member.BSDS, entries: make(map[string]int, len(member.Archives.NonVSAM)), missing: map[string]bool{}}
-	if member.LogsEstimated { // an estimate does not show which logs exist
-		m.BSDS = &bsds.Report{}
-	}
 	for i := range member.Archives.NonVSAM {
 		m.entries[strings.ToUpper(member.Archives.NonVSAM[i].Name)] = i
 	}

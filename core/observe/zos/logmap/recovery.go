@@ -54,7 +54,7 @@ func NewGroup(g *zos.Group) *Group {
 	maps := &Group{Members: map[string]*Map{}, group: g, backupStarts: g.EventsOf("CSQE120")}
 	for i := range g.Members {
 		m := &g.Members[i]
-		if m.HasBSDS() {
+		if m.BSDS != nil {
 			maps.Members[m.Name] = New(m)
 		}
 		if lrsn := m.Usage.Structures.From; isValidLRSN(lrsn) && (!maps.oldestLRSN.Known() || lrsn.Before(maps.oldestLRSN)) {
