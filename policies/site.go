@@ -137,6 +137,8 @@ func (r *reader) readConnections(b *block, t *Target) {
 		*slot = r.readConnection(raw)
 	}
 	switch {
+	case t.Platform != mq.ZOS && t.Connection != nil && t.Connection.Kind == "mqweb":
+		r.diags.add(t.Connection.At, "wrong kind of connection", `mqweb is only for z/OS, because it cannot reach the logs of other platforms; use connection "ssh"`)
 	case t.ZOSMF == nil:
 	case t.Platform != mq.ZOS:
 		r.diags.add(t.ZOSMF.At, "wrong kind of connection", "z/OSMF is only for z/OS")

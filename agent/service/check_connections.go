@@ -59,7 +59,7 @@ func checkTarget(ctx context.Context, conn connection, target mq.Target, needs p
 // probeQuery returns a query that needs what most queries over a kind of connection need,
 // and advice for a failure that gives none.
 func probeQuery(kind string, target mq.Target) (q mq.Query, advice string) {
-	q = mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY QMSTATUS ALL"}
+	q = mq.Query{Language: mq.MQSC, QueueManager: target.Name}
 	switch {
 	case kind == zosmfKind: // the job succeeds even if the data set does not exist
 		q.Language, q.Text = mq.IDCAMS, "LISTCAT ENTRIES('SYS1.PARMLIB')"
@@ -67,9 +67,9 @@ func probeQuery(kind string, target mq.Target) (q mq.Query, advice string) {
 		q.Text = "DISPLAY GROUP"
 	case target.Platform == mq.ZOS:
 		q.Text = "DISPLAY SYSTEM"
-	case kind == sshKind && target.Platform == mq.IBMi:
+	case target.Platform == mq.IBMi:
 		q.Language, q.Text = mq.Space, "*SYSTEM"
-	case kind == sshKind:
+	default:
 		q.Language, q.Text, advice = mq.LogDir, "/usr", "; the host needs GNU coreutils (on AIX, from the AIX Toolbox)"
 	}
 	return q, advice
@@ -100,7 +100,8 @@ func describeConnection(block *policies.Connection) string {
 
 var userinfoPassword = regexp.MustCompile(`:.*@`)
 
-// mqscOnly sends only MQSC queries. It spares the checks a z/OSMF that has already failed.
+// mqscOnly sends only MQSC queries, so that the checks do not wait for a z/OSMF that has
+// already failed.
 type mqscOnly struct{ mq.Querier }
 
 func (m mqscOnly) Query(ctx context.Context, q mq.Query) (mq.Response, error) {

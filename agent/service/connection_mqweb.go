@@ -6,7 +6,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect/mqweb"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -15,7 +14,7 @@ const mqwebKind = "mqweb"
 
 func mqwebSchema() schema.Schema {
 	return schema.Schema{
-		Doc: "MQSC commands through the administrative REST API. A z/OS target must set `zone`. On other platforms, the connection serves only queries.",
+		Doc: "z/OS: MQSC commands through the administrative REST API. The target must set `zone`.",
 		Fields: append(restFields("https://host:9443"), schema.Field{
 			Name: "auth", Kind: schema.String, Default: "basic", OneOf: []string{"basic", "ltpa"},
 			Doc: "`basic` sends the password with every request; `ltpa` logs in for a token.",
@@ -41,15 +40,11 @@ func (t *transports) mqwebConnection(target policies.Target, settings schema.Val
 	if err != nil {
 		return connection{}, err
 	}
-	transport := mqweb.Transport{Server: server, Target: target.Target}
-	if target.Platform != mq.ZOS {
-		return connection{dialer: transport}, nil
-	}
 	// MQ prints times such as BKUPTIME in local time, and the server's clock is in GMT.
 	if target.Zone == "" {
 		return connection{}, fmt.Errorf(`%s: %s: mqweb does not report the system's time zone; set "zone", as in zone = "Europe/Berlin"`, target.At, target.Name)
 	}
-	combined, err := t.withZOSMF(target, transport, log)
+	combined, err := t.withZOSMF(target, mqweb.Transport{Server: server, Target: target.Target}, log)
 	if err != nil {
 		return connection{}, err
 	}

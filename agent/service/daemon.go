@@ -63,7 +63,7 @@ func (s *Service) WithSimulatedAgent(ctx context.Context, estateDir string, serv
 		if at := sess.config.Ledger.At; at.Line > 0 {
 			return invalidErrorf("%s: simulated runs must not be recorded in a shared ledger; use a configuration without a ledger block", at)
 		}
-		if _, ok := s.simulatorStateDir(); !ok && s.StateDir == "" {
+		if _, ok := s.SimulatorStateDir(); !ok && s.StateDir == "" {
 			return invalidErrorf("simulated runs must not be recorded in your default ledger; " +
 				"name a separate state directory with --state, or use a configuration from mqhk init --simulator")
 		}

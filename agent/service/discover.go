@@ -142,8 +142,6 @@ func discoverMQWeb(ctx context.Context, server mqweb.Server) (found []platform.Q
 			}
 		case m.Platform == "":
 			manager.Problem = cmp.Or(m.Problem, "it is not running, so its platform and group are unknown")
-		case m.Platform != mq.ZOS:
-			manager.Problem = "mqweb cannot reach its log; use mqhk target discover ssh://USER@HOST"
 		}
 		if !slices.ContainsFunc(found, func(other platform.QueueManager) bool { return other.Name == manager.Name }) {
 			found = append(found, manager)

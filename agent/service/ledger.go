@@ -42,8 +42,8 @@ func (s *Service) withoutSimulatorState() *Service {
 	return &adjusted
 }
 
-// simulatorStateDir returns the configuration's own state directory, if it is in use.
-func (s *Service) simulatorStateDir() (string, bool) {
+// SimulatorStateDir returns the configuration's own state directory, if it is in use.
+func (s *Service) SimulatorStateDir() (string, bool) {
 	config, ok := s.FindConfig()
 	if !ok || s.StateDir != "" || s.ignoreSimulatorState {
 		return "", false
@@ -60,7 +60,7 @@ func (s *Service) stateDir() (string, error) {
 	if s.StateDir != "" {
 		return s.StateDir, nil
 	}
-	if dir, ok := s.simulatorStateDir(); ok {
+	if dir, ok := s.SimulatorStateDir(); ok {
 		return dir, nil
 	}
 	// The XDG Base Directory Specification says to ignore a relative path.

@@ -152,7 +152,7 @@ func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err 
 // effect.
 func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string, source Source) error {
 	shared := newTransports()
-	simulatorState, hasSimulatorState := s.simulatorStateDir()
+	simulatorState, hasSimulatorState := s.SimulatorStateDir()
 	for _, t := range config.Targets {
 		if t.Connection == nil {
 			continue // a group whose members have their own connections

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,9 +15,9 @@ import (
 type QueueManager struct {
 	Name  string
 	State string // as the server reports it, such as "running" or "ended"
-	// Platform is empty if the queue manager cannot be queried and is not in a known group.
+	// Platform is empty unless the queue manager is known to be on z/OS.
 	Platform mq.Platform `json:"-"`
-	Group    string      `json:"-"` // z/OS: its queue-sharing group, if any
+	Group    string      `json:"-"` // its queue-sharing group, if any
 	Members  []string    `json:"-"` // all members of Group, including those on other systems
 	Problem  string      `json:"-"` // why the fields above may be incomplete
 }
@@ -49,26 +48,16 @@ func (s Server) ListQueueManagers(ctx context.Context) ([]QueueManager, error) {
 	return list, ctx.Err()
 }
 
-var ibmiPlatform = regexp.MustCompile(`PLATFORM\(OS400 *\)`)
-
 // describe sets the platform, group and members of a running queue manager.
 func (c *session) describe(ctx context.Context, m *QueueManager) error {
 	s := &targetSession{c, mq.Target{Name: m.Name}}
-	r, err := s.run(ctx, m.Name, "DISPLAY QMGR PLATFORM")
-	switch {
-	case err != nil:
+	// Unlike DISPLAY SYSTEM, this command is valid on all platforms.
+	if _, err := s.run(ctx, m.Name, "DISPLAY QMGR PLATFORM"); errors.Is(err, errNotZOS) {
+		return errors.New("it is not on z/OS, and mqweb cannot reach its log; use mqhk target discover ssh://USER@HOST")
+	} else if err != nil {
 		return err
-	case r.isZOS:
-		m.Platform = mq.ZOS
-	case r.failure != nil:
-		return errors.New(r.failure.Text)
-	case ibmiPlatform.Match(r.Body):
-		m.Platform = mq.IBMi
-		return nil
-	default:
-		m.Platform = mq.Multiplatforms
-		return nil
 	}
+	m.Platform = mq.ZOS
 	system, err := s.report(ctx, "DISPLAY SYSTEM", "CSQJ322I")
 	for _, setting := range system.Settings() {
 		if setting.Name == "QSGNAME" {

@@ -14,50 +14,43 @@ import (
 // reply is the complete reply to a command. Its body has one message on each line.
 type reply struct {
 	mq.Response
-	isZOS   bool
 	failure *mqsc.Message // the reason why the command failed, or nil
 }
 
 // setHeader is the ID of the message that starts each set of reply messages on z/OS.
 const setHeader = "CSQN205I"
 
+var errNotZOS = errors.New("the reply is not from a queue manager on z/OS")
+
 // parseReply parses the body of a response with status 200, which means only that the
 // command was submitted.
 func parseReply(body []byte) (reply, error) {
 	var envelope struct {
-		CommandResponse []struct {
-			CompletionCode int
-			Text           []string
-		}
-		OverallCompletionCode, OverallReasonCode int
+		CommandResponse   []struct{ Text []string }
+		OverallReasonCode int
 	}
 	if err := json.Unmarshal(body, &envelope); err != nil {
 		return reply{}, fmt.Errorf("cannot parse the response: %w", err)
 	}
 	var messages []string
-	failed := envelope.OverallCompletionCode != 0
 	for _, element := range envelope.CommandResponse {
 		messages = append(messages, element.Text...)
-		failed = failed || element.CompletionCode != 0
 	}
 	if len(messages) == 0 {
 		return reply{}, fmt.Errorf("the response has no reply from the queue manager (reason code %d)", envelope.OverallReasonCode)
 	}
-	r := reply{Response: mq.Response{Body: []byte(strings.Join(messages, "\n") + "\n")}, isZOS: strings.HasPrefix(messages[0], setHeader)}
-	if r.isZOS {
-		return r, r.checkZOS(messages)
+	if !strings.HasPrefix(messages[0], setHeader) {
+		return reply{}, fmt.Errorf("%w: %s", errNotZOS, mq.FirstLine([]byte(messages[0])))
 	}
-	// A DISPLAY command that matches nothing has the codes of a failure.
-	if parsed, _ := mqsc.ParseResponse(r.Body); failed && (len(messages) > 1 || !parsed.NotFound()) {
-		r.failure = &mqsc.Message{ID: fmt.Sprintf("reason code %d:", envelope.OverallReasonCode), Text: mq.FirstMessage(r.Body)}
-	}
-	return r, nil
+	r := reply{Response: mq.Response{Body: []byte(strings.Join(messages, "\n") + "\n")}}
+	err := r.check(messages)
+	return r, err
 }
 
-// checkZOS verifies that no message is missing, and sets r.failure. It ignores the codes
+// check verifies that no message is missing, and sets r.failure. It ignores the codes
 // in the JSON response, because IBM does not document them for z/OS. See the IBM topic
 // "Interpreting the reply messages from the command server".
-func (r *reply) checkZOS(messages []string) error {
+func (r *reply) check(messages []string) error {
 	var sizes []int // of the sets as received
 	for _, message := range messages {
 		if strings.HasPrefix(message, setHeader) {

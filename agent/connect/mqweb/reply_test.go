@@ -64,27 +64,18 @@ func envelope(completionCode int, texts ...[]string) string {
 }
 
 func TestParseReply(t *testing.T) {
-	// On Multiplatforms each object is one string, as IBM's mq-mcp-server and MKurator read it.
-	queue := func(name string) []string {
-		return []string{"AMQ8409I: Display Queue details.   QUEUE(" + name + ")                       TYPE(QLOCAL)   CURDEPTH(7)          "}
-	}
-	notFound := []string{"AMQ8147E: IBM MQ object ORDERS.OLD not found."}
 	for name, test := range map[string]struct {
 		body    string
 		objects int
 		failure string
 	}{
-		"z/OS":                              {body: envelope(0, displayed), objects: 2},
-		"z/OS without a match":              {body: envelope(0, noMatch)},
-		"z/OS failure":                      {body: envelope(2, rejected), failure: "CSQM125I"},
-		"z/OS failure with code 0":          {body: envelope(0, rejected), failure: "CSQM125I"},
-		"CMDSCOPE in several elements":      {body: envelope(0, routed...), objects: 2},
-		"CMDSCOPE in one element":           {body: envelope(0, slices.Concat(routed...)), objects: 2},
-		"CMDSCOPE with a failed member":     {body: envelope(0, routed[0], routed[1], notAuthorized, routed[3]), objects: 1, failure: "CSQ9016E"},
-		"Multiplatforms":                    {body: envelope(0, queue("ORDERS.IN"), queue("ORDERS.OUT")), objects: 2},
-		"Multiplatforms without a match":    {body: envelope(2, notFound)},
-		"Multiplatforms with a part failed": {body: envelope(2, queue("ORDERS.IN"), notFound), objects: 1, failure: "3008"},
-		"Multiplatforms failure":            {body: envelope(2, []string{"AMQ8135E: Not authorized."}), failure: "AMQ8135E"},
+		"objects":                       {body: envelope(0, displayed), objects: 2},
+		"no match":                      {body: envelope(0, noMatch)},
+		"failure":                       {body: envelope(2, rejected), failure: "CSQM125I"},
+		"failure with code 0":           {body: envelope(0, rejected), failure: "CSQM125I"},
+		"CMDSCOPE in several elements":  {body: envelope(0, routed...), objects: 2},
+		"CMDSCOPE in one element":       {body: envelope(0, slices.Concat(routed...)), objects: 2},
+		"CMDSCOPE with a failed member": {body: envelope(0, routed[0], routed[1], notAuthorized, routed[3]), objects: 1, failure: "CSQ9016E"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, err := parseReply([]byte(test.body))
@@ -129,7 +120,7 @@ func TestIncompleteReplyIsAnError(t *testing.T) {
 	}
 }
 
-// An accepted z/OS reply has at least the announced number of messages, and no set that
+// An accepted reply has at least the announced number of messages, and no set that
 // failed unless the reply reports a failure.
 func FuzzParseReply(f *testing.F) {
 	for _, seed := range []string{envelope(0, displayed), envelope(0, routed...), envelope(2, rejected), envelope(2, []string{"AMQ8147E: not found."})} {
@@ -137,7 +128,7 @@ func FuzzParseReply(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r, err := parseReply(body)
-		if err != nil || !r.isZOS {
+		if err != nil {
 			return
 		}
 		parsed, _ := mqsc.ParseReplies(r.Body)

@@ -1,5 +1,5 @@
 // Package mqweb is the transport that sends MQSC commands to the administrative REST API
-// of IBM MQ, which the mqweb server provides.
+// of IBM MQ for z/OS, which the mqweb server provides.
 //
 // It uses only the plain text form of a command (runCommand), because the JSON form does
 // not support DISPLAY GROUP, LOG or USAGE. See docs/mqweb.md.
@@ -164,10 +164,10 @@ func (c *session) statusError(request string, response rest.Response) error {
 	const mqrcNotAuthorized = 2035
 	switch {
 	case id == "MQWB0103E" || reason == mqrcNotAuthorized:
-		text += "; the user needs access to SYSTEM.ADMIN.COMMAND.QUEUE and SYSTEM.REST.REPLY.QUEUE (on z/OS: UPDATE in class MQQUEUE, " +
+		text += "; the user needs access to SYSTEM.ADMIN.COMMAND.QUEUE and SYSTEM.REST.REPLY.QUEUE (UPDATE in class MQQUEUE, " +
 			"and for the server's own user UPDATE to hlq.ALTERNATE.USER.userid in class MQADMIN)"
 	case response.Status == http.StatusForbidden:
-		text += "; give the user the role MQWebUser or MQWebAdmin (on z/OS: READ access to MQWEB.com.ibm.mq.rest.MQWebUser in class EJBROLE)"
+		text += "; give the user the role MQWebUser or MQWebAdmin (READ access to MQWEB.com.ibm.mq.rest.MQWebUser in class EJBROLE)"
 	}
 	switch response.Status {
 	case http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound:

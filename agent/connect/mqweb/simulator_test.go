@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/rest"
 	"github.com/mqhk/mqhk/agent/platform"
 	zosdriver "github.com/mqhk/mqhk/agent/platform/zos"
@@ -146,7 +145,7 @@ func TestOtherTargets(t *testing.T) {
 	slices.SortFunc(list, func(a, b QueueManager) int { return strings.Compare(a.Name, b.Name) })
 	members := []string{"QM01", "QM02"}
 	if diff := cmp.Diff([]QueueManager{
-		{Name: "PAY.1", State: "running", Platform: mq.Multiplatforms},
+		{Name: "PAY.1", State: "running", Problem: "it is not on z/OS, and mqweb cannot reach its log; use mqhk target discover ssh://USER@HOST"},
 		{Name: "QM01", State: "running", Platform: mq.ZOS, Group: "QSG1", Members: members},
 		{Name: "QM02", State: "running", Platform: mq.ZOS, Group: "QSG1", Members: members},
 		{Name: "SOLO", State: "running", Platform: mq.ZOS},
@@ -157,16 +156,5 @@ func TestOtherTargets(t *testing.T) {
 	standalone := mq.Target{Name: "SOLO", Platform: mq.ZOS}
 	if g, err := zos.Read(t.Context(), open(t, server, standalone), standalone, zos.Logs|zos.Usage); err != nil || len(g.Findings) > 0 || !g.Members[0].Usage.Known {
 		t.Errorf("stand-alone queue manager: %v, %v", g.Findings, err)
-	}
-
-	multi := mq.Target{Name: "PAY.1", Platform: mq.Multiplatforms}
-	s := open(t, server, multi)
-	for text, want := range map[string]string{"DISPLAY QMSTATUS": "QMNAME(PAY.1)", "DISPLAY QLOCAL(MISSING)": "AMQ8147"} {
-		if response, err := s.Query(t.Context(), mq.Query{Language: mq.MQSC, QueueManager: "PAY.1", Text: text}); err != nil || !strings.Contains(string(response.Body), want) {
-			t.Errorf("%s: %s, %v", text, response.Body, err)
-		}
-	}
-	if _, err := (Transport{server, multi}).Writer(t.Context()); !errors.Is(err, connect.ErrReadOnly) {
-		t.Errorf("Writer: %v", err)
 	}
 }

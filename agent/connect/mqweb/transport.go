@@ -15,8 +15,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Transport reaches one queue manager or queue-sharing group through a server. For a
-// target that is not on z/OS it is a read-only [connect.Dialer].
+// Transport reaches one z/OS queue manager or queue-sharing group through a server.
 type Transport struct {
 	Server Server
 	Target mq.Target
@@ -32,11 +31,6 @@ func (t Transport) Reader(ctx context.Context) (connect.Reader, error) { return 
 
 // OpenSubmitter connects to the server.
 func (t Transport) OpenSubmitter(ctx context.Context) (connect.Submitter, error) { return t.open(ctx) }
-
-// Writer always fails. On z/OS, the platform driver builds a writer on OpenSubmitter.
-func (Transport) Writer(context.Context) (connect.Writer, error) {
-	return nil, fmt.Errorf(`%w: except on z/OS, "mqweb" serves only MQSC queries; use connection "ssh"`, connect.ErrReadOnly)
-}
 
 func (t Transport) open(ctx context.Context) (*targetSession, error) {
 	opened, err := t.Server.open(ctx)
@@ -63,7 +57,7 @@ func (s *targetSession) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	case q.Language.ServedByAgent():
 		return mq.Response{}, nil
 	case q.Language != mq.MQSC:
-		return mq.Response{}, s.unsupported(q)
+		return mq.Response{}, unsupported(q)
 	}
 	if class, _, err := classify.Classify(q.Language, q.Text); err != nil || class != classify.Display {
 		return mq.Response{}, &mq.RefusedError{Query: q, Reason: "it is not a DISPLAY command"}
@@ -85,7 +79,7 @@ func (s *targetSession) Query(ctx context.Context, q mq.Query) (mq.Response, err
 // Submit sends an MQSC command once.
 func (s *targetSession) Submit(ctx context.Context, c plugins.Command) (mq.Response, error) {
 	if c.Language != mq.MQSC {
-		return mq.Response{}, connect.NotSent(s.unsupported(mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}))
+		return mq.Response{}, connect.NotSent(unsupported(mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}))
 	}
 	// The server reports a member that has stopped with status 503, which leaves the
 	// outcome unknown. So choose the member from a new list.
@@ -98,10 +92,9 @@ func (s *targetSession) Submit(ctx context.Context, c plugins.Command) (mq.Respo
 }
 
 // unsupported returns the error for a language other than MQSC.
-func (s *targetSession) unsupported(q mq.Query) error {
+func unsupported(q mq.Query) error {
 	err := &mq.NoResponseError{Query: q}
 	switch {
-	case s.target.Platform != mq.ZOS:
 	case q.Language == mq.DB2:
 		err.Needs = mq.NeedsTranscript
 	case slices.Contains([]mq.Language{mq.IDCAMS, mq.TSO, mq.Job, mq.Syslog, mq.MVS}, q.Language):
@@ -129,8 +122,6 @@ func (s *targetSession) run(ctx context.Context, name, text string) (reply, erro
 	switch {
 	case err != nil:
 		return reply{}, fmt.Errorf("%s: %w", text, err)
-	case s.target.Platform != "" && r.isZOS != (s.target.Platform == mq.ZOS):
-		return reply{}, fmt.Errorf("%s: the reply is not from a queue manager on %s: %s", text, s.target.Platform.DisplayName(), mq.FirstLine(r.Body))
 	case r.failure != nil && r.failure.Is("CSQ9016"):
 		r.failure.Text += "; " + requiredAccess(s.target.Name, text)
 	}

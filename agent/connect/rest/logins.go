@@ -30,7 +30,7 @@ func (l *Logins) get(key loginKey) *login {
 type login struct {
 	firstRequest *semaphore.Weighted // held by the request that tests the password
 	rejected     atomic.Bool
-	acceptedAt   atomic.Int64 // Unix time of the last response other than status 401
+	acceptedAt   atomic.Int64 // Unix time of the last successful response
 }
 
 // acceptedFor is how long after a response the password is assumed to be still valid.
@@ -65,7 +65,9 @@ func (l *login) send(ctx context.Context, request func() (Response, error)) (Res
 	case response.Status == http.StatusUnauthorized:
 		l.rejected.Store(true)
 		return Response{}, errPasswordRejected
+	case response.Status < http.StatusMultipleChoices:
+		// A server or proxy can send an error, such as 404, without checking the password.
+		l.acceptedAt.Store(time.Now().Unix())
 	}
-	l.acceptedAt.Store(time.Now().Unix())
 	return response, nil
 }

@@ -52,10 +52,9 @@ const idleTimeout = 15 * time.Second
 func New(s Settings, logins *Logins) (*Client, error) {
 	u, err := url.Parse(s.URL)
 	switch {
-	case err != nil || u.User != nil: // the URL may hold a password, so it is not shown
+	case err != nil || u.Scheme != "https" || u.Hostname() == "" || strings.ContainsAny(s.URL, "@?#"):
+		// An invalid URL may hold a password, so it is not shown.
 		return nil, errors.New(`"url" must have the form https://host:port, without a user or password`)
-	case u.Scheme != "https" || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
-		return nil, fmt.Errorf(`"url" must have the form https://host:port, not %q`, s.URL)
 	case (s.User == "") != (s.Password == ""):
 		return nil, errors.New(`set both "user" and "password", or neither`)
 	case (s.CertFile == "") != (s.KeyFile == ""):

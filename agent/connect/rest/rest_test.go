@@ -53,12 +53,18 @@ var post = Request{Method: http.MethodPost, Path: "/command", Body: []byte("{}")
 func TestRejectedPasswordIsSentOnce(t *testing.T) {
 	var attempts atomic.Int32
 	_, settings := startServer(t, nil, func(w http.ResponseWriter, r *http.Request) {
-		if _, password, _ := r.BasicAuth(); password != "correct" {
+		if r.URL.Path != post.Path {
+			http.NotFound(w, r)
+		} else if _, password, _ := r.BasicAuth(); password != "correct" {
 			attempts.Add(1)
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 	})
 	var logins Logins
+	// Status 404 does not show that the password is correct.
+	if _, err := newClient(t, settings, &logins).Do(t.Context(), Request{Method: http.MethodGet, Path: "/missing"}); err != nil {
+		t.Fatal(err)
+	}
 	var wg sync.WaitGroup
 	for range 20 {
 		client := newClient(t, settings, &logins)
@@ -152,7 +158,8 @@ func TestRedirectTimeoutAndRefusedConnection(t *testing.T) {
 func TestInvalidSettings(t *testing.T) {
 	for want, s := range map[string]Settings{
 		"without a user or password": {URL: "https://me:" + testPassword + "@host"},
-		`not "http://host"`:          {URL: "http://host"},
+		"https://host:port":          {URL: "me:" + testPassword + "@host:9443"},
+		`"url" must`:                 {URL: "http://host"},
 		`both "user" and "password"`: {URL: "https://host", User: "me"},
 		`or "cert_file"`:             {URL: "https://host"},
 		`"ca_file": open`:            {URL: "https://host", User: "me", Password: testPassword, CAFile: "missing.pem"},

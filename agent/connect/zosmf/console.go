@@ -28,8 +28,9 @@ const (
 var (
 	errLogTooLong = errors.New(`it has too many messages; reduce "log_range" in connection "zosmf"`)
 	// mqMessage matches a message of a queue manager's log, data, recovery, Db2 or coupling
-	// facility manager, or of its startup. It captures the command prefix.
-	mqMessage = regexp.MustCompile(`^[ *@0-9]*CSQ[EIJRY5][0-9]{3}[A-Z]\s+(\S+)`)
+	// facility manager, or of its startup. It captures the command prefix without a leading
+	// special character, such as QMA1 for !QMA1.
+	mqMessage = regexp.MustCompile(`^[ *@0-9]*CSQ[EIJRY5][0-9]{3}[A-Z]\s+[^A-Z0-9\s]?(\S+)`)
 )
 
 // logPage is the response to "Get messages from a hardcopy log".
@@ -74,7 +75,7 @@ func (r *reader) readMessages(ctx context.Context, q mq.Query) (mq.Response, err
 	var body []byte
 	for _, item := range c.items {
 		prefix := mqMessage.FindStringSubmatch(item.Message)[1]
-		if strings.TrimSpace(item.Job) == q.QueueManager+"MSTR" || prefix == q.QueueManager || prefix[1:] == q.QueueManager {
+		if strings.TrimSpace(item.Job) == q.QueueManager+"MSTR" || prefix == q.QueueManager {
 			body = fmt.Appendf(body, "%s %s\n", time.UnixMilli(item.Timestamp).In(zone).Format("2006-01-02 15:04:05.00"), oneLine(item.Message))
 		}
 	}

@@ -64,6 +64,7 @@ func TestMessages(t *testing.T) {
 	log.add(3*time.Hour, "PAYROLL", "IEF403I PAYROLL - STARTED", pageSize-1)
 	log.add(2*time.Hour, "QMA1MSTR", "CSQE120I !A Backup of structure APP1\r   started at RBA=000000529193", 2) // across the page boundary
 	log.add(time.Hour, "QMB1MSTR", "CSQJ111A !QMB1 OUT OF SPACE IN ACTIVE LOG DATA SETS", 1)
+	log.add(time.Hour, "STC00124", "CSQJ111A XQMA1 OUT OF SPACE IN ACTIVE LOG DATA SETS", 1)
 	log.add(2*time.Second, "STC00123", "CSQJ110E !QMA2 LAST COPY 1 ACTIVE LOG DATA SET IS 75 PERCENT FULL", 1)
 	r := &reader{Transport: newTransport(t, log)}
 	read := func() (events []string) {

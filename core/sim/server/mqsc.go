@@ -39,7 +39,7 @@ func (s *Server) runMQSC(w http.ResponseWriter, r *http.Request) (any, error) {
 	var responses []commandResponse
 	ctx := context.WithoutCancel(r.Context()) // a received command runs even if the client disconnects
 	err = s.withEstate(ctx, entry.Changes, func(e *sim.Estate) error {
-		m, err := findManager(e, r, r.PathValue("name"), true)
+		m, err := findManager(e, r.PathValue("name"), true)
 		if err != nil {
 			return err
 		}

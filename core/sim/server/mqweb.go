@@ -9,11 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 )
-
-const gatewayHeader = "ibm-mq-rest-gateway-qmgr"
 
 // MQ completion and reason codes.
 const (
@@ -89,15 +86,7 @@ func readJSON(r *http.Request, into any) error {
 	return nil
 }
 
-// findManager returns the named queue manager. It also checks the gateway queue manager,
-// if the request names one. Every queue manager can be reached through every other.
-func findManager(e *sim.Estate, r *http.Request, name string, mustRun bool) (sim.QueueManager, error) {
-	if gateway := r.Header.Get(gatewayHeader); gateway != "" && gateway != name {
-		if _, err := findManager(e, r, gateway, true); err != nil {
-			return sim.QueueManager{}, err
-		}
-		mustRun = true
-	}
+func findManager(e *sim.Estate, name string, mustRun bool) (sim.QueueManager, error) {
 	all := e.QueueManagers()
 	i := slices.IndexFunc(all, func(m sim.QueueManager) bool { return m.Name == name })
 	switch {
@@ -121,7 +110,7 @@ func (s *Server) listManagers(_ http.ResponseWriter, r *http.Request) (any, erro
 	err := s.withEstate(r.Context(), false, func(e *sim.Estate) error {
 		managers := e.QueueManagers()
 		if name := r.PathValue("name"); name != "" {
-			m, err := findManager(e, r, name, false)
+			m, err := findManager(e, name, false)
 			if err != nil {
 				return err
 			}
@@ -137,19 +126,4 @@ func (s *Server) listManagers(_ http.ResponseWriter, r *http.Request) (any, erro
 		return nil
 	})
 	return object{"qmgr": list}, err
-}
-
-// listInstallations reports one installation, which is on z/OS if any queue manager is.
-func (s *Server) listInstallations(_ http.ResponseWriter, r *http.Request) (any, error) {
-	installation := object{"name": "Installation1", "platform": "unix", "version": "9.4.0.0"}
-	if name := r.PathValue("name"); name != "" && name != installation["name"] {
-		return nil, newError(http.StatusNotFound, "MQWB0001E", "The installation '"+name+"' does not exist.", "Omit the name to list the installations.")
-	}
-	err := s.withEstate(r.Context(), false, func(e *sim.Estate) error {
-		if slices.ContainsFunc(e.Targets(), func(t mq.Target) bool { return t.Platform == mq.ZOS }) {
-			installation["platform"] = "zos"
-		}
-		return nil
-	})
-	return object{"installation": []object{installation}}, err
 }

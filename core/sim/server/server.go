@@ -111,7 +111,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	cancel()
 	background.Wait()
 	s.zosmf.Close()
-	// Wait for a command that outlasted the timeout: an exit now would be a power failure.
+	// Wait for a command that outlasted the timeout: an exit now would leave the estate as
+	// after a crash.
 	s.estateLock.Lock()
 	s.stopped = true
 	s.estateLock.Unlock()
@@ -131,8 +132,6 @@ func (s *Server) routes() http.Handler {
 			"POST %s/admin/action/qmgr/{name}/mqsc": s.runMQSC,
 			"GET %s/admin/qmgr":                     s.listManagers,
 			"GET %s/admin/qmgr/{name...}":           s.listManagers,
-			"GET %s/admin/installation":             s.listInstallations,
-			"GET %s/admin/installation/{name...}":   s.listInstallations,
 		} {
 			mux.Handle(fmt.Sprintf(pattern, base), s.protectMQWeb(h))
 		}

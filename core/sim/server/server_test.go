@@ -28,9 +28,8 @@ import (
 )
 
 const (
-	base    = "/ibmmq/rest/v3"
-	csrf    = "ibm-mq-rest-csrf-token"
-	gateway = "ibm-mq-rest-gateway-qmgr"
+	base = "/ibmmq/rest/v3"
+	csrf = "ibm-mq-rest-csrf-token"
 )
 
 type client struct {
@@ -182,13 +181,9 @@ func TestQueueManagersAndErrors(t *testing.T) {
 	}
 	c.do("GET", base+"/admin/qmgr/QM02", "").want(200, `{"qmgr":[{"name":"QM02","state":"ended"}]}`)
 	c.do("GET", base+"/admin/qmgr/qm02", "").want(404, "MQWB0009E")
-	c.do("GET", base+"/admin/installation", "").want(200, `"platform":"zos"`)
 	c.mqsc("QSG1", "DISPLAY LOG").want(404, `{"error":[{`, `"msgId":"MQWB0009E"`, `"completionCode":2,"reasonCode":2058`)
 	c.mqsc("QM02", "DISPLAY LOG").want(503, `"reasonCode":2059`)
 	c.mqsc("QM1", "DEFINE QLOCAL(A)").want(503, `"reasonCode":2059`)
-	c.mqsc("ORDERS", "DISPLAY QMGR", gateway, "QM01").want(200, succeeded)
-	c.mqsc("ORDERS", "DISPLAY QMGR", gateway, "QM02").want(503)
-	c.mqsc("ORDERS", "DISPLAY QMGR", gateway, "NONE").want(404, "'NONE'")
 	c.mqsc("QM01", "DISPLAY LOG", csrf, "-").want(400, "MQWB0100E")
 	c.mqsc("QM01", "DISPLAY LOG", "Content-Type", "text/plain").want(415)
 	c.do("POST", mqscPath("QM01"), "{").want(400, "MQWB0107E")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/server"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/shell"
 )
 
 func (a *app) serveCommand() *cobra.Command {
@@ -54,7 +55,13 @@ minute by minute until the backup is due to end.`,
 				return cliutil.Usagef("--listen: %w; specify a free HOST:PORT of this machine", err)
 			}
 			if err == nil {
-				err = a.Print(fmt.Sprintf(serveBanner, a.dir, s.URL, absPath(s.CAFile), opts.User, absPath(passwordFile)))
+				banner := fmt.Sprintf(serveBanner, a.dir, s.URL, absPath(s.CAFile), opts.User, absPath(passwordFile))
+				// By default, only connections of kind "sim" may use the simulator's ledger.
+				if dir, ok := a.Service().SimulatorStateDir(); ok {
+					word, _ := shell.Word(dir)
+					banner += fmt.Sprintf(stateHint, word)
+				}
+				err = a.Print(banner)
 			}
 			if err == nil {
 				err = s.Serve(cmd.Context())
@@ -88,4 +95,10 @@ connection "zosmf" {
   ca_file  = %[3]q
   bsds     = ["MQ.*.BSDS01"]
 }
+`
+
+const stateHint = `
+Then add --state to each command, because mqhk cannot tell this server from a real one:
+
+  mqhk plan --state %s
 `

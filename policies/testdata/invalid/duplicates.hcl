@@ -43,3 +43,8 @@ store "vault" {
 store "vault" { # ERROR: store defined twice
   kind = "external"
 }
+
+queue_manager "LINUX1" {
+  platform = "multiplatforms"
+  connection "mqweb" {} # ERROR: mqweb is only for z/OS
+}

@@ -18,22 +18,16 @@ import (
 	"github.com/mqhk/mqhk/core/sim/server/requestlog"
 )
 
-// HeldClass is a job class without an initiator. Its jobs wait until they are canceled.
-const HeldClass = "Z"
-
 const (
-	jobsPath    = "/zosmf/restjobs/jobs"
-	maxJCLBytes = 1 << 20
-	// Beyond these limits, the oldest finished jobs are purged.
-	maxJobs       = 1000
-	maxSpoolBytes = 64 << 20
+	jobsPath = "/zosmf/restjobs/jobs"
+	// maxJobs is the number of finished jobs that are kept.
+	maxJobs = 1000
 )
 
 var (
 	jobStatement = regexp.MustCompile(`^//([A-Z@#$][A-Z0-9@#$]{0,7}) +JOB\b`)
 	// jobPath captures a correlator or NAME/ID, then "/files", then the ID of a spool file.
-	jobPath     = regexp.MustCompile(`^` + jobsPath + `/([^/]+:|[^/]+/[^/]+)(/files(?:/(\w+)/records)?)?$`)
-	recordRange = regexp.MustCompile(`^(\d{1,9})([-,])(\d{1,9})$`)
+	jobPath = regexp.MustCompile(`^` + jobsPath + `/([^/]+:|[^/]+/[^/]+)(/files(?:/(\w+)/records)?)?$`)
 )
 
 // job is a job in the queue. Handler.mu guards the fields that change.
@@ -42,7 +36,7 @@ type job struct {
 	messageClass string
 	status       string // INPUT, ACTIVE or OUTPUT
 	result       any    // a string once the job has ended
-	held         bool
+	held         bool   // it waits until it is canceled
 	files        []jes.SpoolFile
 }
 
@@ -72,7 +66,7 @@ func (h *Handler) status(r *http.Request, j *job) object {
 
 // readJCL returns the JCL in a request. If it is not acceptable, readJCL sends the error.
 func readJCL(w http.ResponseWriter, r *http.Request) (jcl string, ok bool) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxJCLBytes))
+	body, err := io.ReadAll(r.Body)
 	jcl = strings.ReplaceAll(string(body), "\r\n", "\n")
 	longest := len(slices.MaxFunc(strings.Split(jcl, "\n"), func(a, b string) int { return len(a) - len(b) }))
 	limit := numberOr(r.Header.Get("X-IBM-Intrdr-Lrecl"), 80)
@@ -135,7 +129,7 @@ func (h *Handler) submit(w http.ResponseWriter, r *http.Request) {
 
 // startNext starts the oldest job that may run, unless one is active. h.mu must be held.
 func (h *Handler) startNext() {
-	i := slices.IndexFunc(h.jobs, func(j *job) bool { return j.status == "INPUT" && !j.held && j.Params["CLASS"] != HeldClass })
+	i := slices.IndexFunc(h.jobs, func(j *job) bool { return j.status == "INPUT" && !j.held })
 	if i < 0 || h.cancel != nil || h.closed {
 		return
 	}
@@ -154,16 +148,12 @@ func (h *Handler) startNext() {
 }
 
 func (h *Handler) purgeOldest() {
-	count, size := 0, 0
+	finished := 0
 	for i, j := range slices.Backward(h.jobs) {
 		if j.status != "OUTPUT" {
 			continue
 		}
-		count, size = count+1, size+len(j.JCL)
-		for _, f := range j.files {
-			size += len(f.Text)
-		}
-		if count > maxJobs || count > 1 && size > maxSpoolBytes {
+		if finished++; finished > maxJobs {
 			h.jobs = slices.Delete(h.jobs, i, i+1)
 		}
 	}
@@ -192,11 +182,11 @@ func (h *Handler) serveJob(w http.ResponseWriter, r *http.Request) {
 		reject(w, 7, "No match for method %s and pathInfo='%s'", r.Method, strings.TrimPrefix(r.URL.Path, jobsPath))
 		return
 	}
-	update := struct{ Request, Version string }{Version: r.Header.Get("X-IBM-Job-Modify-Version")}
+	var update struct{ Request string }
 	if r.Method == http.MethodDelete {
 		update.Request = "purge"
 	} else if r.Method == http.MethodPut {
-		if json.NewDecoder(io.LimitReader(r.Body, 4096)).Decode(&update) != nil || update.Request != "cancel" && update.Request != "release" {
+		if json.NewDecoder(r.Body).Decode(&update) != nil || update.Request != "cancel" {
 			reject(w, 6, "Request does not contain a valid job update request")
 			return
 		}
@@ -207,14 +197,12 @@ func (h *Handler) serveJob(w http.ResponseWriter, r *http.Request) {
 			parts[1] = name + "(" + id + ")"
 		}
 		reject(w, 10, "No job found for reference: '%s'", parts[1])
-	case update.Request != "" && update.Version == "1.0": // asynchronous
-		w.WriteHeader(http.StatusAccepted)
 	case update.Request != "":
 		reply(w, http.StatusOK, j.document(object{
 			"original-jobid": j.ID, "owner": h.user, "member": "JES2", "sysname": jes.SystemName, "status": 0, "message": "Request was successful.",
 		}))
 	case parts[3] != "":
-		j.sendRecords(w, r, parts[3])
+		j.sendRecords(w, parts[3])
 	case parts[2] != "":
 		j.listFiles(w, r)
 	default:
@@ -222,7 +210,7 @@ func (h *Handler) serveJob(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// updateJob applies a request, if any, to a job. It returns a copy of the job, or nil.
+// updateJob applies a request to a job: "cancel", "purge" or none. It returns a copy of the job, or nil.
 func (h *Handler) updateJob(reference, request string) *job {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -233,9 +221,6 @@ func (h *Handler) updateJob(reference, request string) *job {
 	j := h.jobs[i]
 	switch {
 	case request == "":
-	case request == "release":
-		j.held = false
-		h.startNext()
 	case j.status == "ACTIVE":
 		h.cancel()
 	case j.status == "INPUT":
@@ -268,31 +253,18 @@ func (j *job) listFiles(w http.ResponseWriter, r *http.Request) {
 	reply(w, http.StatusOK, list)
 }
 
-// sendRecords sends a spool file. A range is FIRST-LAST or FIRST,COUNT. Records count from
-// 0, and a LAST of 0 means the end of the file.
-func (j *job) sendRecords(w http.ResponseWriter, r *http.Request, id string) {
+// sendRecords sends a whole spool file.
+func (j *job) sendRecords(w http.ResponseWriter, id string) {
 	text, found := j.JCL, id == "JCL"
 	for i, f := range j.files {
 		if id == strconv.Itoa(fileID(i)) {
 			text, found = f.Text, true
 		}
 	}
-	wanted := cmp.Or(r.Header.Get("X-IBM-Record-Range"), "0-0")
-	parts := recordRange.FindStringSubmatch(wanted)
-	switch {
-	case !found:
+	if !found {
 		reject(w, 12, "Job '%s(%s)' does not contain spool file id %s", j.Name, j.ID, id)
-	case parts == nil:
-		reject(w, 11, "Record range '%s' is not valid for spool file record request", wanted)
-	default:
-		records := slices.Collect(strings.Lines(text))
-		records = records[min(numberOr(parts[1], 0), len(records)):]
-		if n := numberOr(parts[3], 0); parts[2] == "," {
-			records = records[:min(n, len(records))]
-		} else if n > 0 {
-			records = records[:min(max(n+1-numberOr(parts[1], 0), 0), len(records))]
-		}
-		w.Header().Set("Content-Type", "text/plain; charset=UTF-8")
-		_, _ = io.WriteString(w, strings.Join(records, "")) // fails only if the client has disconnected
+		return
 	}
+	w.Header().Set("Content-Type", "text/plain; charset=UTF-8")
+	_, _ = io.WriteString(w, text) // fails only if the client has disconnected
 }

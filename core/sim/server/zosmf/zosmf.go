@@ -1,6 +1,6 @@
 // Package zosmf serves an estate through the REST interfaces of z/OSMF that mqhk uses: the
 // jobs interface and the hardcopy log ("z/OSMF Programming Guide"). The estate's z/OS
-// systems appear as one system. The caller authenticates requests.
+// systems appear as one system. The caller authenticates requests and limits their size.
 package zosmf
 
 import (

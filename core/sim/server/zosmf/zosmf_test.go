@@ -19,7 +19,6 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/jes"
 	"github.com/mqhk/mqhk/core/sim/server/requestlog"
 	"github.com/mqhk/mqhk/core/sim/zos"
 )
@@ -195,18 +194,12 @@ func TestDeleteJobsRunInOrder(t *testing.T) {
 	if result, files := f.output(second); result != "CC 0000" || !strings.Contains(files["SYSPRINT"], "NOT DELETED") {
 		t.Errorf("second job: %v\n%s", result, files["SYSPRINT"])
 	}
-	records := strings.SplitAfter(files["SYSPRINT"], "\n")
-	for wanted, want := range map[string][]string{"2-3": records[2:4], "2,3": records[2:5], "7-0": records[7:], "7-99": records[7:], "99,1": nil} {
-		if got := f.send("GET", first+"/files/102/records", "", "X-IBM-Record-Range", wanted).Body.String(); got != strings.Join(want, "") {
-			t.Errorf("range %s: %q", wanted, got)
-		}
-	}
 }
 
 func TestHoldCancelAndPurge(t *testing.T) {
 	f := newFixture(t)
 	steps := idcamsStep + " DELETE " + f.archives[0]
-	held, waiting := f.submitJob("//HELD JOB TYPRUN=HOLD\n"+steps), f.submitJob("//WAITS JOB CLASS="+HeldClass+"\n"+steps)
+	held, waiting := f.submitJob("//HELD JOB TYPRUN=HOLD\n"+steps), f.submitJob("//WAITS JOB TYPRUN=HOLD\n"+steps)
 	f.running.Wait()
 	want := object{
 		"jobname": "HELD", "jobid": "JOB00001", "job-correlator": "J0000001N1......E0000000.......:", "owner": "OPER", "subsystem": "JES2", "type": "JOB",
@@ -226,11 +219,7 @@ func TestHoldCancelAndPurge(t *testing.T) {
 	if result, _ := f.output(waiting); result != "CANCELED" || f.writes.Load() != 0 {
 		t.Errorf("canceled job: %v, %d writes", result, f.writes.Load())
 	}
-	f.send("PUT", held, `{"request":"release"}`)
-	if result, _ := f.output(held); result != "CC 0000" {
-		t.Errorf("released job: %v", result)
-	}
-	if w := f.send("DELETE", held, "", "X-IBM-Job-Modify-Version", "1.0"); w.Code != 202 || f.send("GET", held, "").Code != 400 {
+	if w := f.send("DELETE", held, ""); w.Code != 200 || f.send("GET", held, "").Code != 400 {
 		t.Errorf("purge: status %d, or the job still exists", w.Code)
 	}
 }
@@ -245,15 +234,12 @@ func TestCancelActiveJob(t *testing.T) {
 }
 
 func TestOldOutputIsPurged(t *testing.T) {
-	large := []jes.SpoolFile{{Text: strings.Repeat(" ", 1<<20)}}
-	for want, files := range map[int][]jes.SpoolFile{maxJobs: nil, maxSpoolBytes >> 20: large} {
-		h := &Handler{jobs: []*job{{status: "INPUT"}}}
-		for i := range maxJobs + 5 {
-			h.jobs = append(h.jobs, &job{status: "OUTPUT", result: i, files: files})
-		}
-		if h.purgeOldest(); len(h.jobs) != 1+want || h.jobs[0].status != "INPUT" || h.jobs[want].result != maxJobs+4 {
-			t.Errorf("%d jobs remain, want the waiting job and the newest %d", len(h.jobs), want)
-		}
+	h := &Handler{jobs: []*job{{status: "INPUT"}}}
+	for i := range maxJobs + 5 {
+		h.jobs = append(h.jobs, &job{status: "OUTPUT", result: i})
+	}
+	if h.purgeOldest(); len(h.jobs) != 1+maxJobs || h.jobs[0].status != "INPUT" || h.jobs[maxJobs].result != maxJobs+4 {
+		t.Errorf("%d jobs remain, want the waiting job and the newest %d", len(h.jobs), maxJobs)
 	}
 }
 
@@ -268,7 +254,6 @@ func TestErrors(t *testing.T) {
 		7:  f.send("DELETE", url+"/files", ""),
 		9:  f.send("PUT", jobsPath, card+strings.Repeat("X", 81)),
 		10: f.send("GET", jobsPath+"/OTHER/JOB00001", ""),
-		11: f.send("GET", url+"/files/2/records", "", "X-IBM-Record-Range", "x"),
 		12: f.send("GET", url+"/files/1/records", ""),
 		13: f.send("PUT", jobsPath, "//S1 EXEC PGM=IEFBR14"),
 		17: f.send("PUT", jobsPath, ""),
