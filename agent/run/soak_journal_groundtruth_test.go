@@ -126,9 +126,10 @@ func (c *receiverChain) missingFrom(position wal.LSN) []receiver {
 }
 
 // isLagging reports whether a recovery point is old enough for the journal plugin to warn
-// about it: at least 20 receivers or 7 days behind.
-func (c *receiverChain) isLagging(p qmgr.Point, now time.Time) bool {
-	attachedSince := 0
+// about it: at least 20 receivers or 7 days behind. unscanned is the number of newer
+// receivers that c does not list.
+func (c *receiverChain) isLagging(p qmgr.Point, now time.Time, unscanned int) bool {
+	attachedSince := unscanned
 	for _, r := range c.all {
 		if !r.attach.Before(p.Time.Truncate(time.Second)) {
 			attachedSince++

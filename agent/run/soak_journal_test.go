@@ -96,21 +96,23 @@ func TestJournalSoak(t *testing.T) {
 }
 
 // isJustified reports whether a finding is explained by the simulator's state or the
-// events so far. No event justifies a critical finding.
-func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth) bool {
+// events so far. No event justifies a critical finding. unscanned is the number of receivers
+// that the run both filled (with media images) and deleted, so that no scan has seen them.
+func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth, unscanned int) bool {
 	// The agent knows a recovery point (where a recovery starts reading) only as the queue
 	// manager last published it in a message.
 	switch f.Code {
 	case finding.MediaPointNotMoving:
-		return s.isLagging(actual.published.Media, s.now())
+		return s.isLagging(actual.published.Media, s.now(), unscanned)
 	case finding.StartupPointNotMoving:
-		return s.isLagging(actual.published.Startup, s.now())
+		return s.isLagging(actual.published.Startup, s.now(), unscanned)
 	case finding.SaveDoubtful: // a receiver was saved while it was attached
 		return s.occurrences["save by the operator"] > 0
 	case finding.RemoteJournalBehind:
 		return s.hasRemoteJournal && s.occurrences["remote journal"] > 0
-	case finding.ChainLong: // over the default long_chain of 200, if an empty attached receiver is counted
-		return actual.receivers >= 200
+	case finding.ChainLong:
+		// The default limit is 200. The plugin also counts an empty attached receiver.
+		return actual.receivers+unscanned >= 200
 	case finding.RecoveryPointTie, finding.ClockWentBack: // times can repeat
 		return true
 	}
@@ -125,9 +127,16 @@ func (s *soakFixture) apply() record.Outlook {
 	s.must(err)
 	target := rec.Targets[0]
 	actual := s.readGroundTruth()
+	unscanned := 0
+	for _, a := range target.Actions {
+		isScanned := func(r receiver) bool { return strings.HasSuffix(a.Object, r.name) }
+		if a.Kind == "delete" && a.Outcome == "done" && !slices.ContainsFunc(s.all, isScanned) {
+			unscanned++
+		}
+	}
 	for _, f := range target.Findings {
 		s.occurrences["finding "+string(f.Code)]++
-		if !s.isJustified(f, before) && !s.isJustified(f, actual) {
+		if !s.isJustified(f, before, unscanned) && !s.isJustified(f, actual, unscanned) {
 			s.rt.Errorf("night %d: unjustified finding: %v", s.tally.night, f)
 		}
 	}

@@ -279,7 +279,7 @@ func TestCutsDuringPlans(t *testing.T) {
 					t.Errorf("the incomplete plan deletes %s, which is needed", segment.Name)
 				}
 			}
-			if plan.Totals.Lost > 0 {
+			if outlook := plan.Recovery.Outlook; plan.Totals.Lost > 0 || outlook.Restart.Ready == "impossible" || outlook.MediaRecovery.Ready == "impossible" {
 				t.Errorf("segments are reported as lost: %+v", plan.Findings)
 			}
 		}

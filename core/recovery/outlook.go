@@ -61,7 +61,7 @@ func (k RangeKind) isZOSMedia() bool { return k == PageSet || k == Structure }
 // cannot be determined.
 func (d *decider) recoveryFrom(from int) Recovery {
 	var r Recovery
-	if from == unknownIndex {
+	if from == unknownIndex || d.segmentsUnknown() {
 		return r
 	}
 	if from < 0 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -166,6 +167,20 @@ func TestMissingNeededExtents(t *testing.T) {
 		}
 		if n := len(facts.Inventory.Segments); n > 60 {
 			t.Errorf("%s: got %d segments, want at most 60", c.name, n)
+		}
+	}
+}
+
+// Extents that could not be listed are not reported as missing.
+func TestUnlistedExtents(t *testing.T) {
+	inventory := defaultLog().without(activeDir).read(t).Inventory
+	decision := recovery.Decide([]recovery.Inventory{inventory}, recovery.RetentionRule{Strategy: recovery.Conservative})
+	if outlook := decision.Managers[0].Outlook; outlook != (recovery.Outlook{}) {
+		t.Errorf("got the outlook %+v, want an unknown one", outlook)
+	}
+	for _, f := range decision.Findings {
+		if f.Code == finding.ExtentMissing {
+			t.Errorf("got the finding %v", f)
 		}
 	}
 }
