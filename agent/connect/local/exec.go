@@ -20,13 +20,6 @@ const killDelay = 2 * time.Second
 
 var errPipeOpen = errors.New("output may be incomplete: a child process still holds the pipe open")
 
-// startError means that a command could not be started. It matches
-// [connect.ErrNotSent].
-type startError struct{ err error }
-
-func (e *startError) Error() string   { return e.err.Error() }
-func (e *startError) Unwrap() []error { return []error{e.err, connect.ErrNotSent} }
-
 // Run implements [connect.Executor]. When ctx ends, the command's process group is
 // terminated, and killed shortly afterwards.
 func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
@@ -51,7 +44,7 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 	case len(result.Stdout) == connect.MaxOutput:
 		return result, connect.ErrOutputTooLong
 	case cmd.ProcessState == nil:
-		return result, &startError{err}
+		return result, connect.NotSent(err)
 	case errors.Is(err, exec.ErrWaitDelay):
 		return result, errPipeOpen
 	case !t.IsLocal() && shellfs.IsTimeout(result.ExitCode):
@@ -71,7 +64,7 @@ func (t *Transport) newCommand(ctx context.Context, argv []string) (*exec.Cmd, e
 		path, err = filepath.Abs(path)
 	}
 	if err != nil {
-		return nil, &startError{fmt.Errorf("cannot run %s: %w", argv[0], err)}
+		return nil, connect.NotSent(fmt.Errorf("cannot run %s: %w", argv[0], err))
 	}
 	cmd := exec.CommandContext(ctx, path, argv[1:]...) //nolint:gosec // allow-listed commands, run without a shell
 	cmd.Env = t.environment()
@@ -96,7 +89,7 @@ func (t *Transport) Start(ctx context.Context, argv []string) (io.ReadCloser, er
 	}
 	if err != nil {
 		cancel()
-		return nil, &startError{err}
+		return nil, connect.NotSent(err)
 	}
 	return s, nil
 }

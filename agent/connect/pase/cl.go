@@ -30,9 +30,9 @@ const (
 	// maxCommandTime limits a command whose context has no earlier deadline.
 	maxCommandTime = 12 * time.Hour
 	// A running command is checked for an inquiry message at intervals that double from
-	// firstCheck to lastCheck.
-	firstCheck = time.Second
-	lastCheck  = 32 * time.Second
+	// minCheckInterval to maxCheckInterval.
+	minCheckInterval = time.Second
+	maxCheckInterval = 32 * time.Second
 )
 
 // process is a running commandScript.
@@ -71,7 +71,7 @@ func (s *session) runCL(ctx context.Context, c plugins.Command) (mq.Response, er
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	}
-	if !isCommand.MatchString(c.Text) {
+	if !commandPattern.MatchString(c.Text) {
 		return mq.Response{}, fmt.Errorf("%q: %w: it is not one line of CL", c.Text, connect.ErrNotSent)
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxCommandTime)
@@ -93,7 +93,10 @@ func (s *session) runCL(ctx context.Context, c plugins.Command) (mq.Response, er
 		after := time.Since(started).Round(time.Second)
 		endErr := s.endJob(context.WithoutCancel(ctx), p)
 		if !p.succeeded() { // the command can complete before its job is ended
-			return mq.Response{}, &connect.TimeoutError{Command: c, After: after, JobEnded: endErr == nil, Err: withEndError(cause, endErr)}
+			if endErr != nil {
+				cause = fmt.Errorf("%w; its job could not be ended, so check WRKACTJOB: %w", cause, endErr)
+			}
+			return mq.Response{}, &connect.TimeoutError{Command: c, After: after, JobEnded: endErr == nil, Err: cause}
 		}
 	}
 	if p.err != nil {
@@ -102,15 +105,8 @@ func (s *session) runCL(ctx context.Context, c plugins.Command) (mq.Response, er
 	return mq.Response{Body: p.result.Stdout, At: s.now()}, exitError(c.Text, p.result)
 }
 
-// isCommand matches text that "system" cannot take for an option.
-var isCommand = regexp.MustCompile(`^[A-Za-z*][ -~]*$`)
-
-func withEndError(cause, endErr error) error {
-	if endErr == nil {
-		return cause
-	}
-	return fmt.Errorf("%w; its job could not be ended, so check WRKACTJOB: %w", cause, endErr)
-}
+// commandPattern matches text that "system" cannot take for an option.
+var commandPattern = regexp.MustCompile(`^[A-Za-z*][ -~]*$`)
 
 func (p *process) succeeded() bool {
 	select {
@@ -123,7 +119,7 @@ func (p *process) succeeded() bool {
 
 // wait returns nil when the process is done, or the reason to end its job.
 func (s *session) wait(ctx context.Context, p *process) error {
-	for interval := firstCheck; ; interval = min(2*interval, lastCheck) {
+	for interval := minCheckInterval; ; interval = min(2*interval, maxCheckInterval) {
 		select {
 		case <-p.done:
 			return nil

@@ -340,7 +340,7 @@ func FuzzCommandScript(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if !isCommand.MatchString(text) || len(text) > 32000 {
+		if !commandPattern.MatchString(text) || len(text) > 32000 {
 			return
 		}
 		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", commandScript, "sh", text)

@@ -176,7 +176,7 @@ func (d *logDir) Remove(ctx context.Context, files ...connect.Removal) (int, err
 	}
 	// The exit code may be that of a program such as kubectl, which lost its connection.
 	// Only complete output shows where the script stopped. The error must not wrap an
-	// ExitError, which would mean that the remaining files were not deleted.
+	// ExitError, from which the caller concludes that the remaining files still exist.
 	deleted := bytes.Count(result.Stdout, []byte("."))
 	if string(result.Stdout) != strings.Repeat(".", deleted)+"end" || deleted > len(files) || deleted == 0 && err == nil {
 		return 0, fmt.Errorf("the output of the delete command is incomplete (exit code %d, error output %q)", result.ExitCode, bytes.TrimSpace(result.Stderr))

@@ -25,6 +25,9 @@ type Client struct {
 	server   *server
 	// wrap, if set, changes argv just before it is sent.
 	wrap func(ctx context.Context, argv []string) []string
+	// hasEndMarker means that the caller checks that the output of a successful program
+	// is complete, which saves the round trip of [connection.confirm].
+	hasEndMarker bool
 }
 
 // Connect logs in, and keeps the connection open until release is called. Readers and
@@ -33,15 +36,10 @@ func (c *Client) Connect(ctx context.Context) (release func(), err error) {
 	release = c.server.hold()
 	if _, err := c.server.connect(ctx, c.settings.Timeout); err != nil {
 		release()
-		return nil, notSentError{err}
+		return nil, connect.NotSent(err)
 	}
 	return release, nil
 }
-
-// notSentError matches [connect.ErrNotSent] and keeps the text of its cause.
-type notSentError struct{ error }
-
-func (e notSentError) Unwrap() []error { return []error{e.error, connect.ErrNotSent} }
 
 // session is an SSH session, which runs one program.
 type session struct {
@@ -66,7 +64,7 @@ func (c *Client) open(ctx context.Context, semaphores ...chan struct{}) (*sessio
 			acquired = append(acquired, semaphore)
 		case <-ctx.Done():
 			release()
-			return nil, notSentError{fmt.Errorf("waiting for a free SSH session: %w", context.Cause(ctx))}
+			return nil, connect.NotSent(fmt.Errorf("waiting for a free SSH session: %w", context.Cause(ctx)))
 		}
 	}
 	// No command has been sent yet, so it is safe to try again: once if the connection
@@ -75,7 +73,7 @@ func (c *Client) open(ctx context.Context, semaphores ...chan struct{}) (*sessio
 		conn, err := c.server.connect(ctx, c.settings.Timeout)
 		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 			release()
-			return nil, notSentError{err}
+			return nil, connect.NotSent(err)
 		}
 		s, err := conn.newSession()
 		if err == nil {
@@ -83,7 +81,7 @@ func (c *Client) open(ctx context.Context, semaphores ...chan struct{}) (*sessio
 		}
 		if !isFirst && (!isRefused(err) || time.Since(start) > c.settings.Timeout) {
 			release()
-			return nil, notSentError{fmt.Errorf("opening a session on %s: %w; check MaxSessions in sshd_config", c.settings.Host, err)}
+			return nil, connect.NotSent(fmt.Errorf("opening a session on %s: %w; check MaxSessions in sshd_config", c.settings.Host, err))
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
@@ -150,7 +148,7 @@ func (c *Client) start(ctx context.Context, argv []string, stdin io.Reader, sema
 	line, err := commandLine(c.settings.SudoUser, argv)
 	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 		s.close()
-		return nil, notSentError{err}
+		return nil, connect.NotSent(err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	reader, writer := io.Pipe()
@@ -191,12 +189,16 @@ func (c *Client) execute(s *session, line string, w io.Writer) (connect.ExecResu
 	stdout, stderr := &afterMarker{w: w}, &afterMarker{w: messages}
 	s.Stdout, s.Stderr = stdout, stderr
 	lost := fmt.Errorf("the SSH session to %s ended before the command's result arrived; %w", c.settings.Host, connect.ErrStillRunning)
+	if c.hasEndMarker && len(s.conn.spare) == 0 {
+		go s.conn.confirm() // opens the next command's session meanwhile
+	}
 	if s.Start(line) != nil {
-		s.conn.confirm()
+		s.conn.confirm() // closes a broken connection, so that the next command reconnects
 		return connect.ExecResult{}, lost
 	}
 	err := s.Wait()
-	if !s.conn.confirm() || errors.As(err, new(*ssh.ExitMissingError)) {
+	skipConfirm := c.hasEndMarker && err == nil && stdout.isFound
+	if !skipConfirm && !s.conn.confirm() || errors.As(err, new(*ssh.ExitMissingError)) {
 		return connect.ExecResult{}, lost
 	}
 	exit := new(ssh.ExitError)
@@ -209,7 +211,7 @@ func (c *Client) execute(s *session, line string, w io.Writer) (connect.ExecResu
 			advice = fmt.Sprintf(`"sudo_user" needs this line in sudoers: %s ALL=(%s) NOPASSWD: /bin/sh`, c.settings.User, c.settings.SudoUser)
 		}
 		reason := cmp.Or(lastLine(stderr.skipped), lastLine(stdout.skipped))
-		return connect.ExecResult{}, notSentError{fmt.Errorf("%s cannot run commands on %s: %q; %s", c.settings.User, c.settings.Host, reason, advice)}
+		return connect.ExecResult{}, connect.NotSent(fmt.Errorf("%s cannot run commands on %s: %q; %s", c.settings.User, c.settings.Host, reason, advice))
 	case exit.ExitStatus() == 0 && err != nil && !errors.Is(err, io.EOF): // io.EOF: the program left input unread
 		return connect.ExecResult{}, err
 	}
@@ -233,7 +235,7 @@ func (c *Client) SFTP(ctx context.Context, options ...sftp.ClientOption) (client
 	}
 	if err != nil {
 		release()
-		return nil, nil, notSentError{fmt.Errorf("starting SFTP on %s: %w; sshd needs the sftp subsystem, and login scripts must print nothing", c.settings.Host, err)}
+		return nil, nil, connect.NotSent(fmt.Errorf("starting SFTP on %s: %w; sshd needs the sftp subsystem, and login scripts must print nothing", c.settings.Host, err))
 	}
 	return client, release, nil
 }

@@ -21,8 +21,8 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 )
 
-// hop is a server to log in to.
-type hop struct{ user, address, settings string }
+// hop is a server to log in to. Error messages tell the user to check settingNames.
+type hop struct{ user, address, settingNames string }
 
 // route returns the jump host, if there is one, and the host.
 func (e Endpoint) route() ([]hop, error) {
@@ -82,9 +82,9 @@ func (e Endpoint) dial(ctx context.Context) (*ssh.Client, error) {
 			return nil, fmt.Errorf(`%w: %s rejected user %s with %s; check "user" and "key_file", and add the public key to the user's authorized_keys`,
 				connect.ErrAuthentication, h.address, h.user, cmp.Or(e.KeyFile, "the keys of ssh-agent"))
 		case ctx.Err() != nil:
-			return nil, fmt.Errorf(`no SSH server at %s responded within "timeout"; check %s`, h.address, h.settings)
+			return nil, fmt.Errorf(`no SSH server at %s responded within "timeout"; check %s`, h.address, h.settingNames)
 		default:
-			return nil, fmt.Errorf("connecting to %s: %w; check %s, and that sshd is running", h.address, err, h.settings)
+			return nil, fmt.Errorf("connecting to %s: %w; check %s, and that sshd is running", h.address, err, h.settingNames)
 		}
 	}
 	return client, nil

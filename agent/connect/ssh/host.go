@@ -1,12 +1,15 @@
 package ssh
 
 import (
+	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -19,10 +22,28 @@ import (
 // on AIX, in PATH. It leaves the home directory, which the sudo user may be unable to read.
 const pathScript = `cd / && export PATH="/opt/freeware/bin:$PATH:/opt/mqm/bin:/usr/mqm/bin" && exec "$@"`
 
+// queryScript runs its arguments after $2, with $1 as their standard input. If they succeed,
+// it prints the end marker $2 on standard output and standard error.
+const queryScript = `input=$1 end=$2; shift 2; printf %s "$input" | "$@" && printf %s "$end" && printf %s "$end" >&2`
+
+// maxClockAge is how long a reading of the host's clock is used for new readers and writers.
+const maxClockAge = time.Minute
+
+// clock is a reading of the host's clock. MQ reports times in the host's zone.
+type clock struct {
+	readAt time.Time // on this machine
+	skew   time.Duration
+	zone   *time.Location
+}
+
+func (c *clock) now() time.Time { return time.Now().Add(c.skew).In(c.zone) }
+
 // host is the transport to a Linux or AIX host with GNU coreutils.
 type host struct {
 	*Client
 	bin, dataRoot string
+	clock         *atomic.Pointer[clock] // the latest reading
+	isReadOnly    bool
 }
 
 // Host returns the transport to the queue managers of a Linux or AIX host. See
@@ -32,29 +53,33 @@ func (c *Client) Host(bin, dataRoot string) connect.HostTransport {
 	wrapped.wrap = func(ctx context.Context, argv []string) []string {
 		return slices.Concat([]string{"sh", "-c", pathScript, "sh"}, shellfs.Wrap(ctx, c.settings.Timeout, argv))
 	}
-	return host{&wrapped, bin, dataRoot}
+	return host{Client: &wrapped, bin: bin, dataRoot: dataRoot, clock: new(atomic.Pointer[clock])}
 }
 
 func (host) IsLocal() bool { return false }
 
-func (h host) OpenHost(ctx context.Context, _ connect.Mode) (connect.Host, error) {
+func (h host) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, error) {
+	h.isReadOnly = mode != connect.Apply
 	release, err := h.Connect(ctx)
 	if err != nil {
 		return connect.Host{}, err
 	}
-	now, err := h.clock(ctx)
+	clock, err := h.readClock(ctx)
 	if err != nil {
 		release()
 		return connect.Host{}, err
 	}
 	return connect.Host{
 		Exec: h, Files: shellfs.New(h), Bin: h.bin, DataRoot: h.dataRoot, Timeout: h.settings.Timeout,
-		Now: now, Close: func() error { release(); return nil },
+		Now: clock.now, Close: func() error { release(); return nil },
 	}, nil
 }
 
-// clock returns the host's clock and UTC offset, in which MQ reports times.
-func (h host) clock(ctx context.Context) (func() time.Time, error) {
+// readClock returns a recent reading of the host's clock.
+func (h host) readClock(ctx context.Context) (*clock, error) {
+	if c := h.clock.Load(); c != nil && time.Since(c.readAt) < maxClockAge {
+		return c, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, h.settings.Timeout)
 	defer cancel()
 	result, err := h.Client.Run(ctx, []string{"date", "+%Y-%m-%dT%H:%M:%S%z"}, nil)
@@ -66,8 +91,9 @@ func (h host) clock(ctx context.Context) (func() time.Time, error) {
 		return nil, fmt.Errorf("%s needs GNU coreutils (timeout, env, date): %w", h.settings.Host, connect.NewExitError(result))
 	}
 	// A difference of a few seconds is only the delay of the response.
-	skew := time.Until(at).Truncate(5 * time.Second)
-	return func() time.Time { return time.Now().Add(skew).In(at.Location()) }, nil
+	c := &clock{time.Now(), time.Until(at).Truncate(5 * time.Second), at.Location()}
+	h.clock.Store(c)
+	return c, nil
 }
 
 // Run interprets the exit codes of the commands that [shellfs.Wrap] adds.
@@ -77,14 +103,45 @@ func (h host) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.
 		ctx, cancel = context.WithTimeout(ctx, time.Hour)
 		defer cancel()
 	}
-	result, err := h.Client.Run(ctx, argv, stdin)
+	run := h.Client.Run
+	if h.isReadOnly {
+		run = h.query
+	}
+	result, err := run(ctx, argv, stdin)
 	var signal *ssh.ExitError
 	switch {
 	case shellfs.IsTimeout(result.ExitCode), errors.As(err, &signal) && shellfs.IsTimeout(signal.ExitStatus()):
 		return result, context.DeadlineExceeded
 	// A script may have changed something before one of its commands was not found.
 	case argv[0] != "sh" && (result.ExitCode == 126 || result.ExitCode == 127):
-		return result, notSentError{fmt.Errorf(`cannot run %s on %s: %s; check "bin"`, argv[0], h.settings.Host, lastLine(result.Stderr))}
+		return result, connect.NotSent(fmt.Errorf(`cannot run %s on %s: %s; check "bin"`, argv[0], h.settings.Host, lastLine(result.Stderr)))
 	}
 	return result, err
+}
+
+// query is like [Client.Run], but needs one round trip instead of two or three. It is not
+// used for changes: queryScript turns a signal into an exit code, so that a killed program
+// would appear to have rejected the change.
+func (h host) query(ctx context.Context, argv []string, stdin io.Reader) (result connect.ExecResult, err error) {
+	// sshd accepts input only after it has started the program, so send it as an argument.
+	var input []byte
+	if stdin != nil {
+		if input, err = io.ReadAll(stdin); err != nil {
+			return result, connect.NotSent(err)
+		}
+	}
+	end, client := rand.Text(), *h.Client
+	client.hasEndMarker = true
+	client.wrap = func(ctx context.Context, argv []string) []string {
+		return append([]string{"sh", "-c", queryScript, "sh", string(input), end}, h.wrap(ctx, argv)...)
+	}
+	if result, err = client.Run(ctx, argv, nil); err != nil || result.ExitCode != 0 {
+		return result, err
+	}
+	stdout, hasStdout := bytes.CutSuffix(result.Stdout, []byte(end))
+	stderr, hasStderr := bytes.CutSuffix(result.Stderr, []byte(end))
+	if !hasStdout || !hasStderr {
+		return connect.ExecResult{}, fmt.Errorf("the output of %s on %s is incomplete; check the network", argv[0], h.settings.Host)
+	}
+	return connect.ExecResult{Stdout: stdout, Stderr: stderr}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -41,12 +42,49 @@ func TestHostEnvironment(t *testing.T) {
 	wantError(t, err, connect.ErrNotSent, "No such file", `"bin"`)
 }
 
+func TestQuery(t *testing.T) {
+	open := func(o sshtest.Options) connect.Executor {
+		host, err := newClient(sshtest.Start(t, o).Endpoint).Host("", "").OpenHost(t.Context(), connect.Plan)
+		must(t, err)
+		t.Cleanup(func() { host.Close() })
+		return host.Exec
+	}
+	queries := open(sshtest.Options{})
+	const input = "DISPLAY Q('%s\\n') $HOME `id`\nend\n"
+	for _, code := range []int{0, 10} {
+		result, err := queries.Run(t.Context(), sh(`cat; printf warning >&2; exit $1`, strconv.Itoa(code)), strings.NewReader(input))
+		if err != nil || string(result.Stdout) != input || string(result.Stderr) != "warning" || result.ExitCode != code {
+			t.Errorf("got %q, %q, exit code %d, %v", result.Stdout, result.Stderr, result.ExitCode, err)
+		}
+	}
+	_, err := queries.Run(t.Context(), []string{"/missing/runmqsc"}, nil)
+	wantError(t, err, connect.ErrNotSent, "No such file")
+
+	// The exit code is 0, but only the first lines of one of the two streams arrive.
+	for _, redirect := range []string{"", "3>&1 1>&2 2>&3"} {
+		script := `{ sh -c "$SSH_ORIGINAL_COMMAND" ` + redirect + ` | sed -n 1,2p; } ` + redirect + `; exit 0`
+		result, err := open(sshtest.Options{LoginScript: script}).Run(t.Context(), sh("seq 3; seq 3 >&2"), nil)
+		if err == nil || !strings.Contains(err.Error(), "incomplete") {
+			t.Errorf("%s: got %q, %q, %v", script, result.Stdout, result.Stderr, err)
+		}
+	}
+}
+
 func TestHostClock(t *testing.T) {
 	bin := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(bin, "date"), []byte("#!/bin/sh\necho 2001-06-15T12:00:00+0530"), 0o700))
-	now := openHost(t, newClient(sshtest.Start(t, sshtest.Options{Path: bin}).Endpoint)).Now()
-	if got := now.Format("2006-01-02 -0700"); got != "2001-06-15 +0530" {
-		t.Errorf("got %s", now)
+	server := sshtest.Start(t, sshtest.Options{Path: bin})
+	transport := newClient(server.Endpoint).Host("", "")
+	for range 2 {
+		host, err := transport.OpenHost(t.Context(), connect.Plan)
+		must(t, err)
+		if now := host.Now(); now.Format("2006-01-02 -0700") != "2001-06-15 +0530" {
+			t.Errorf("got %s", now)
+		}
+		must(t, host.Close())
+	}
+	if got := server.Commands(); len(got) != 1 {
+		t.Errorf("the clock was not read exactly once: %q", got)
 	}
 }
 

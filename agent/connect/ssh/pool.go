@@ -133,7 +133,7 @@ func (s *server) connect(ctx context.Context, timeout time.Duration) (*connectio
 	if s.conn == nil || s.conn.needsDial() {
 		lifetime, cancel := context.WithCancel(context.WithoutCancel(ctx))
 		s.conn = &connection{close: cancel, closed: lifetime.Done(), spare: make(chan *ssh.Session, 1), dialed: make(chan struct{})}
-		go s.conn.serve(lifetime, s.endpoint, timeout)
+		go s.conn.dialAndKeepAlive(lifetime, s.endpoint, timeout)
 	}
 	c := s.conn
 	s.mu.Unlock()
@@ -161,9 +161,9 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// serve dials, and then sends keep-alive requests until the connection is closed. It
-// closes a connection that does not reply, which ends everything that waits for it.
-func (c *connection) serve(ctx context.Context, e Endpoint, timeout time.Duration) {
+// dialAndKeepAlive sends keep-alive requests until the connection is closed. It closes a
+// connection that does not reply, which ends everything that waits for it.
+func (c *connection) dialAndKeepAlive(ctx context.Context, e Endpoint, timeout time.Duration) {
 	defer c.close()
 	watchdog := time.AfterFunc(timeout, c.close)
 	defer watchdog.Stop()

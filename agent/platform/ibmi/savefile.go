@@ -108,8 +108,8 @@ func (w *writer) createSaveFile(ctx context.Context, savf saveFile) (mq.Response
 	if !isRejectedWith(err, "CPF7302") {
 		return response, err
 	}
-	if err := w.deleteSaveFile(ctx, savf); err != nil {
-		return response, fmt.Errorf("removing the leftover of an earlier run: %w", err)
+	if deleteErr := w.deleteSaveFile(ctx, savf); deleteErr != nil {
+		return response, fmt.Errorf("%w; deleting any save file left by an earlier run also failed: %w", err, deleteErr)
 	}
 	return w.job.Run(ctx, savf.create)
 }
