@@ -136,13 +136,16 @@ func (r *reader) readConnections(b *block, t *Target) {
 		}
 		*slot = r.readConnection(raw)
 	}
+	isMQWeb := t.Connection != nil && t.Connection.Kind == "mqweb"
 	switch {
-	case t.Platform != mq.ZOS && t.Connection != nil && t.Connection.Kind == "mqweb":
+	case isMQWeb && t.Platform != mq.ZOS:
 		r.diags.add(t.Connection.At, "wrong kind of connection", `mqweb is only for z/OS, because it cannot reach the logs of other platforms; use connection "ssh"`)
+	case isMQWeb && t.Zone == "": // MQ prints times such as BKUPTIME in local time, and HTTP dates are in GMT
+		r.diags.add(t.At, "missing zone", `mqweb does not report the system's time zone; set it, as in zone = "Europe/Berlin"`)
 	case t.ZOSMF == nil:
 	case t.Platform != mq.ZOS:
 		r.diags.add(t.ZOSMF.At, "wrong kind of connection", "z/OSMF is only for z/OS")
-	case t.Connection == nil || t.Connection.Kind != "mqweb":
+	case !isMQWeb:
 		r.diags.add(t.ZOSMF.At, "missing connection", `z/OSMF does not carry MQSC commands; add connection "mqweb" beside it`)
 	}
 }

@@ -40,10 +40,6 @@ func (t *transports) mqwebConnection(target policies.Target, settings schema.Val
 	if err != nil {
 		return connection{}, err
 	}
-	// MQ prints times such as BKUPTIME in local time, and the server's clock is in GMT.
-	if target.Zone == "" {
-		return connection{}, fmt.Errorf(`%s: %s: mqweb does not report the system's time zone; set "zone", as in zone = "Europe/Berlin"`, target.At, target.Name)
-	}
 	combined, err := t.withZOSMF(target, mqweb.Transport{Server: server, Target: target.Target}, log)
 	if err != nil {
 		return connection{}, err

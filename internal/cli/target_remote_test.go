@@ -163,8 +163,7 @@ func TestTargetCommandsOnRemoteZOS(t *testing.T) {
 	s.match(s.run(1, append(discover, s.path("wrong.txt"))...), `password of user MQHK was rejected`)
 	discover = append(discover, server.PasswordFile)
 	s.configure(s.run(0, discover...))
-	s.run(0, "policy", "validate")
-	s.match(s.run(1, "target", "check"), `QSG1: 0 of 1 .*\n.*\n.*set "zone"`)
+	s.match(s.run(4, "policy", "validate"), `missing zone`)
 
 	s.configure("")
 	found := s.run(0, append(discover, "--zone", "Europe/Berlin")...)

@@ -73,7 +73,7 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		result.Description, result.Uses, result.Optional = check.description, uses, check.optional
 		switch queries.neededConnection() {
 		case mq.NeedsTranscript:
-			result.Verdict, result.Detail = platform.Unknown, "only a transcript can contain it"
+			continue // no setting or authority would change the result
 		case mq.NeedsZOSMF:
 			result.Verdict, result.Detail, result.Optional = platform.Unknown, `needs z/OSMF; add connection "zosmf"`, true
 			// Only a task that deletes archive logs cannot work without the data.

@@ -48,3 +48,8 @@ queue_manager "LINUX1" {
   platform = "multiplatforms"
   connection "mqweb" {} # ERROR: mqweb is only for z/OS
 }
+
+queue_manager "QM91" { # ERROR: missing zone
+  platform = "zos"
+  connection "mqweb" {}
+}

@@ -20,6 +20,7 @@ queue_manager "QM.linux_1" {
 
 queue_manager "QMA1" {
   platform = "zos"
+  zone     = "UTC"
   connection "mqweb" {
     key = file("secret.txt")
   }
@@ -27,6 +28,7 @@ queue_manager "QMA1" {
 
 queue_manager "QMBK" {
   platform = "zos"
+  zone     = "UTC"
   connection "mqweb" {
     token = env("MQHK_TEST_PASSWORD")
   }
