@@ -21,6 +21,8 @@ var (
 	// ErrNotSent means that a command did not reach the system, for example
 	// because the context had ended or the writer was closed.
 	ErrNotSent = errors.New("not sent")
+	// ErrUnreachable means that a remote system could not be connected to, or did not respond.
+	ErrUnreachable = errors.New("the system cannot be reached")
 	// ErrStillRunning means that a transport stopped waiting for a command without knowing
 	// that it has ended.
 	ErrStillRunning = errors.New("the command may still be running on the host")
@@ -30,11 +32,17 @@ var (
 )
 
 // NotSent returns an error with the text of err that also wraps [ErrNotSent].
-func NotSent(err error) error { return notSentError{err} }
+func NotSent(err error) error { return markedError{err, ErrNotSent} }
 
-type notSentError struct{ error }
+// Unreachable returns an error with the text of err that also wraps [ErrUnreachable].
+func Unreachable(err error) error { return markedError{err, ErrUnreachable} }
 
-func (e notSentError) Unwrap() []error { return []error{e.error, ErrNotSent} }
+type markedError struct {
+	error
+	mark error
+}
+
+func (e markedError) Unwrap() []error { return []error{e.error, e.mark} }
 
 // Errors of saving and restoring segments.
 var (

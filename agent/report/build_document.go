@@ -122,7 +122,7 @@ func describeChanges(rec record.Record) (mode string, changes cell) {
 	case rec.DryRun:
 		return "NOT A DRY RUN", styled(toneError, fmt.Sprintf("the record is marked as a dry run, but %s reached a system.", humanize.Count(attempted, "action")))
 	case total == 0:
-		return "APPLY", styled(toneWarning, "this run was allowed to change systems; there was nothing to do and nothing was changed.")
+		return "APPLY", styled(toneWarning, "this run was allowed to change systems; no action was performed and nothing was changed.")
 	}
 	parts := []string{fmt.Sprintf("%d done", states[plugins.Done])}
 	for _, state := range []plugins.State{plugins.Failed, plugins.Unknown, plugins.Pending, plugins.Retry, plugins.Skipped, plugins.Planned} {

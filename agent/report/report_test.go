@@ -70,7 +70,7 @@ func TestBannerUsesActionOutcomes(t *testing.T) {
 		t.Errorf("banner of a dry run with a completed action: %q", b.text)
 	}
 	r.DryRun, r.Targets[0].Actions = false, nil
-	if b := banner(r); !strings.Contains(b.text, "nothing was changed") || !strings.HasPrefix(b.text, "APPLY") {
+	if b := banner(r); !strings.Contains(b.text, "no action was performed and nothing was changed") || !strings.HasPrefix(b.text, "APPLY") {
 		t.Errorf("banner of an apply without actions: %q", b.text)
 	}
 }

@@ -58,6 +58,8 @@ type applier struct {
 	deletedFingerprints map[recovery.SegmentID]string
 	reconcileFindings   []finding.Finding // from checking the unfinished actions of earlier runs; reported with the plan's findings
 
+	connectionFailures connectionFailures
+
 	unsuccessful   []actionResult     // results that logUnsuccessful has yet to log
 	loggedFailures map[resultKey]bool // the failures among them that were logged at once
 	archiveMeter   *progress.Meter    // bytes archived; nil if progress is not shown

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
@@ -43,7 +45,7 @@ const (
 // whether it ran or skipped any.
 //
 // An error ends the round and skips the remaining actions. The error is a *StopError, or
-// comes from the context or the ledger.
+// comes from the context, the connection or the ledger.
 func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
 	pending := actions
 	for progressed := true; progressed && len(pending) > 0; {
@@ -222,10 +224,10 @@ func idempotencyKey(a plugins.Action) string {
 }
 
 // recordIntent makes the intent to perform actions durable; no action runs without one.
-// It fails if the task does not allow an action, the configuration has changed or the
-// lease is lost.
+// It fails if the task does not allow an action, the configuration has changed, the target
+// cannot be reached or the lease is lost.
 func (a *applier) recordIntent(ctx context.Context, actions []plugins.Action) error {
-	if err := cmp.Or(a.recheckAllowList(actions), a.checkConfig()); err != nil {
+	if err := cmp.Or(a.recheckAllowList(actions), a.checkConfig(), a.connectionFailures.check()); err != nil {
 		return err
 	}
 	err := a.Ledger.RecordIntent(ctx, a.lease.Lease, actions)
@@ -233,6 +235,40 @@ func (a *applier) recordIntent(ctx context.Context, actions []plugins.Action) er
 		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
 	}
 	return err
+}
+
+// maxConnectionFailures is the number of consecutive connection failures after which the
+// remaining actions are skipped. Each failure may take a whole timeout.
+const maxConnectionFailures = 3
+
+// connectionFailures counts the consecutive calls of a writer that did not reach the
+// target. It is safe for concurrent use. Deletes need not be counted, because they stop at
+// the first failure.
+type connectionFailures struct {
+	mu    sync.Mutex
+	count int
+	last  error
+}
+
+// record takes the error of a call, which may be nil.
+func (f *connectionFailures) record(err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if errors.Is(err, connect.ErrUnreachable) {
+		f.count, f.last = f.count+1, err
+	} else {
+		f.count = 0
+	}
+}
+
+// check returns an error if no further action should be attempted.
+func (f *connectionFailures) check() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.count < maxConnectionFailures {
+		return nil
+	}
+	return &operation.ConnectionError{Err: fmt.Errorf("stopped after %d consecutive connection failures: %w", maxConnectionFailures, f.last)}
 }
 
 // checkLease returns an error unless the ledger confirms that this run still holds the

@@ -48,6 +48,7 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	// Save opens the segment for copying (on IBM i, through a temporary save file).
 	// backend.Put then writes the copy to the store.
 	content, err := a.writer.Save(actionCtx, action.Segment, a.Stores[action.Store])
+	a.connectionFailures.record(err)
 	if err != nil {
 		return failedResult("%v", err)
 	}
@@ -181,6 +182,7 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Remaining(), cmp.Or(action.Timeout, deleteTimeout)))
 	defer cancel()
 	response, state, err := a.writer.MarkArchived(actionCtx, action.Segment)
+	a.connectionFailures.record(err)
 	if state != plugins.Done && a.refreshAndCheckMarked(ctx, action.Segment) {
 		return resultAlreadyMarked, nil
 	}

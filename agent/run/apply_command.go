@@ -36,6 +36,7 @@ func (a *applier) sendCommand(ctx context.Context, action plugins.Action) plugin
 		// Canceling the run must not interrupt a command that is being sent.
 		actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 		response, state, err := a.writer.Do(actionCtx, action.Command)
+		a.connectionFailures.record(err)
 		cancel()
 		result = a.confirm(ctx, action, plugins.Result{State: state, Evidence: formatEvidence(response, err)}, timeout)
 		if result.State != plugins.Retry || a.wait(ctx, min(result.PollAfter, timeout)) != nil {
@@ -195,6 +196,7 @@ func (a *applier) commandSender(action plugins.Action, view *querycache.View) fu
 			return mq.Response{}, err
 		}
 		response, _, err := a.writer.Do(ctx, c)
+		a.connectionFailures.record(err)
 		return response, err
 	}
 }

@@ -265,6 +265,7 @@ func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.R
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
 	response, state, err := a.writer.Migrate(actionCtx, action.Segment)
+	a.connectionFailures.record(err)
 	if state == plugins.Done {
 		a.guard.countDeleted(action.Segment.QueueManager)
 	}

@@ -45,6 +45,11 @@ func checkTarget(ctx context.Context, conn connection, target mq.Target, needs p
 			querier = mqscOnly{reader}
 		}
 	}
+	if uses := needs.Filter(platform.ForSave, platform.ForRestore); conn.checkSFTP != nil && len(uses) > 0 && len(needs.Stores) > 0 {
+		check := connectionResult("SFTP, which copies save files", conn.checkSFTP(ctx))
+		check.Uses = uses
+		checks = append(checks, check)
+	}
 	results, err := platform.Check(ctx, drivers.For(target), target, querier, needs)
 	_, isMQSCOnly := querier.(mqscOnly)
 	for _, c := range results {

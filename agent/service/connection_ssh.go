@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -80,5 +81,17 @@ func (t *transports) sshConnection(target mq.Target, block *policies.Connection,
 		return connection{}, err
 	}
 	dialer, err := drivers.Dial(target, transport)
-	return connection{dialer: dialer}, err
+	conn := connection{dialer: dialer}
+	if target.Platform == mq.IBMi {
+		conn.checkSFTP = func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, settings.Duration("timeout"))
+			defer cancel()
+			_, release, err := client.SFTP(ctx)
+			if err == nil {
+				release()
+			}
+			return err
+		}
+	}
+	return conn, err
 }

@@ -61,6 +61,8 @@ type connection struct {
 
 	remote []*policies.Connection     // the blocks, if the target is reached over a network
 	reopen func() (connection, error) // set if the transcript is not kept in memory
+
+	checkSFTP func(context.Context) error // set if segments are copied with SFTP
 }
 
 // reopeningDialer reads a transcript again for each reader.

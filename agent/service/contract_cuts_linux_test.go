@@ -204,6 +204,34 @@ func TestCutsAroundActions(t *testing.T) {
 	})
 }
 
+// Each attempt to reach a host that does not respond takes a whole timeout.
+func TestUnreachableTargetEndsRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	t.Parallel()
+	for _, s := range scenarios() {
+		method := "Save"
+		switch s.name { // the plan needs more actions than are attempted
+		case "restored extents", "restored receivers":
+			s.setup = slices.Insert(s.setup, 2, "sim|advance|3h")
+		case "migrated archive logs":
+			method, s.setup = "Migrate", slices.Insert(s.setup, 1, s.setup[1:13]...)
+		default:
+			continue
+		}
+		t.Run(s.name, func(t *testing.T) {
+			t.Parallel()
+			c := newSystem(t, s).connect(t, s.connections[len(s.connections)-1])
+			rec, calls := c.applyWithCut(t, cut{action: method, when: "before", staysOff: true})
+			// The calls that find the connection broken may not count, and copies run in pairs.
+			if n, run := len(calls[method]), describeRun(rec); n > 6 || !strings.Contains(run, "not attempted: stopped after 3 consecutive connection failures") {
+				t.Errorf("%d calls:\n%s", n, run)
+			}
+		})
+	}
+}
+
 // checkCutRun applies the task with a cut, and then again without one. before is the initial
 // state, and complete is the state after a run without a cut.
 func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, complete state) {

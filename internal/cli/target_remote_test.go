@@ -114,8 +114,9 @@ func TestTargetCommandsOnRemoteMultiplatforms(t *testing.T) {
 	s.sim("advance", "1h")
 	server, discover := s.startSSH()
 	s.writeProgram("readlink", "echo /usr/share/zoneinfo/Asia/Tokyo")
-	discover = append(discover, "--data", s.path("estate/systems/SYS1/var/mqm"), "--bin", s.path("bin"))
-	found := s.run(0, discover...)
+	discover = append(discover, "--data", s.path("estate/systems/SYS1/var/mqm"))
+	s.match(s.run(0, discover...), `(?m)^queue_manager "QM1"`) // runmqsc is in PATH, but not in the installation
+	found := s.run(0, append(discover, "--bin", s.path("bin"))...)
 	s.match(found, `platform = "multiplatforms"`, `zone += "Asia/Tokyo"`)
 	s.configure(found)
 	s.checkRecording()

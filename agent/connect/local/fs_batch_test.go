@@ -33,6 +33,15 @@ func TestSlowBatchStopsEarly(t *testing.T) {
 	}
 }
 
+func TestBatchErrorHasOnlyTheMessage(t *testing.T) {
+	bin := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(bin, "unlink"), []byte("#!/bin/sh\necho 'unlink: denied' >&2; exit 1\n"), 0o700))
+	fx := newFixture(t, defaultManager(), "env", "PATH="+bin+":"+os.Getenv("PATH"))
+	if _, err := fx.openDir().Remove(t.Context(), fx.removals()...); err == nil || err.Error() != "unlink: denied (exit code 1)" {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestBatchStopsWhenOutputIsClosed(t *testing.T) {
 	fx := newFixture(t, defaultManager(), "sh", "-c", `exec "$@" >&-`, "sh")
 	deleted, err := fx.openDir().Remove(t.Context(), fx.removals()...)

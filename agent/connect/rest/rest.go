@@ -201,9 +201,9 @@ func describeError(err error, connected bool) error {
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return connect.NotSent(errors.New(`the server does not use TLS on this port; correct "url"`))
 	case !connected:
-		return connect.NotSent(fmt.Errorf("cannot connect: %w", err))
+		return connect.NotSent(connect.Unreachable(fmt.Errorf("cannot connect: %w", err)))
 	}
-	return fmt.Errorf("no response: %w", err)
+	return connect.Unreachable(fmt.Errorf("no response: %w", err))
 }
 
 func authenticationError(format string, args ...any) error {

@@ -93,7 +93,8 @@ func (d *logDir) runScript(ctx context.Context, script string, input io.Reader, 
 	if err != nil || result.ExitCode == 0 {
 		return result, err
 	}
-	return result, d.scriptError(connect.NewExitError(result))
+	// Standard output is for the caller to parse, and is not part of the message.
+	return result, d.scriptError(connect.NewExitError(connect.ExecResult{Stderr: result.Stderr, ExitCode: result.ExitCode}))
 }
 
 // scriptError adds the meaning of a script's exit code, if any, to err.

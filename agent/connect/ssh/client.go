@@ -73,7 +73,7 @@ func (c *Client) open(ctx context.Context, semaphores ...chan struct{}) (*sessio
 		conn, err := c.server.connect(ctx, c.settings.Timeout)
 		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 			release()
-			return nil, connect.NotSent(err)
+			return nil, connect.NotSent(connect.Unreachable(err))
 		}
 		s, err := conn.newSession()
 		if err == nil {

@@ -82,7 +82,7 @@ func (e Endpoint) dial(ctx context.Context) (*ssh.Client, error) {
 			return nil, fmt.Errorf(`%w: %s rejected user %s with %s; check "user" and "key_file", and add the public key to the user's authorized_keys`,
 				connect.ErrAuthentication, h.address, h.user, cmp.Or(e.KeyFile, "the keys of ssh-agent"))
 		case ctx.Err() != nil:
-			return nil, fmt.Errorf(`no SSH server at %s responded within "timeout"; check %s`, h.address, h.settingNames)
+			return nil, fmt.Errorf(`%s did not respond within "timeout"; check the network, the state of the host and its sshd, and %s`, h.address, h.settingNames)
 		default:
 			return nil, fmt.Errorf("connecting to %s: %w; check %s, and that sshd is running", h.address, err, h.settingNames)
 		}

@@ -106,10 +106,11 @@ func (s *session) describe(ctx context.Context, name string, listing mqsc.Object
 	installation := *s
 	installation.host.Bin = found.Bin
 	response, statusErr := installation.refreshStatus(ctx, name)
-	if errors.Is(statusErr, connect.ErrNotSent) && s.host.Bin != "" {
-		// The given directory may hold wrappers for an installation that is not visible here.
-		installation.host.Bin, found.Bin = s.host.Bin, s.host.Bin
-		response, statusErr = installation.refreshStatus(ctx, name)
+	if errors.Is(statusErr, connect.ErrNotSent) {
+		// The given directory or PATH may hold wrappers for an installation that is not visible here.
+		if fallback, err := s.refreshStatus(ctx, name); !errors.Is(err, connect.ErrNotSent) {
+			installation, found.Bin, response, statusErr = *s, s.host.Bin, fallback, err
+		}
 	}
 	settings, settingsErr := installation.readLogSettings(ctx, name)
 	found.LogType = strings.ToLower(cmp.Or(s.latestStatus(name).logType, string(settings.Type.Value)))

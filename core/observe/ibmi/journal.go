@@ -234,7 +234,11 @@ func (jr *journalReader) findJournal() bool {
 			local = append(local, row)
 		}
 	}
-	if len(local) != 1 {
+	if len(local) == 0 { // IBM i omits the journals to which the user is not authorized
+		jr.AddFinding(finding.JournalUnknown, "library %s has no local AMQxJRN journal, or the user has no authority to it; run mqhk target check", library)
+		return false
+	}
+	if len(local) > 1 {
 		jr.AddFinding(finding.JournalUnknown, "library %s has %d local AMQxJRN journals; expected one", library, len(local))
 		return false
 	}
