@@ -61,4 +61,6 @@ func (s combinedSubmitter) Submit(ctx context.Context, c plugins.Command) (mq.Re
 	return s.system.Submit(ctx, c)
 }
 
+func (s combinedSubmitter) CancelJobs(ctx context.Context) error { return CancelJobs(ctx, s.system) }
+
 func (s combinedSubmitter) Close() error { return errors.Join(s.mqsc.Close(), s.system.Close()) }

@@ -63,6 +63,7 @@ type Writer interface {
 	Save(ctx context.Context, id recovery.SegmentID, store Store) (Content, error)
 	// Discard deletes the temporary object of an interrupted Save or Restore.
 	// It succeeds if there is none. Save and Restore do this themselves if needed.
+	// On z/OS, it cancels the target's queued jobs instead; see [JobCanceler].
 	Discard(ctx context.Context, id recovery.SegmentID, store Store) error
 	// Restore recreates a segment in its original location from a copy.
 	Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Response, error)

@@ -76,6 +76,21 @@ type Submitter interface {
 	io.Closer
 }
 
+// JobCanceler is a [Submitter] whose commands can wait in a queue after mqhk has ended.
+type JobCanceler interface {
+	// CancelJobs cancels the target's queued deletes and migrations. It fails if one may
+	// still run. The caller must hold the target's lease.
+	CancelJobs(context.Context) error
+}
+
+// CancelJobs calls [JobCanceler.CancelJobs] if s has that method.
+func CancelJobs(ctx context.Context, s Submitter) error {
+	if canceler, ok := s.(JobCanceler); ok {
+		return canceler.CancelJobs(ctx)
+	}
+	return nil
+}
+
 // HostTransport runs programs and accesses files on a queue manager's host.
 type HostTransport interface {
 	// OpenHost opens the host. Unless mode is Apply, the transport may refuse

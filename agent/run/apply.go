@@ -251,7 +251,9 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 		a.skipRemaining(planned.plan.Actions, err.Error())
 		return err
 	}
+	stopLogging := a.logWhenCanceled(ctx)
 	err = a.perform(ctx, a.skipArchivesWithoutStore(planned.plan))
+	stopLogging()
 	a.logUnsuccessful()
 	a.Log.Info("plan executed", "run", a.ID, "target", a.job.target.Name, "policy", a.job.policy.Name, "task", a.job.task.Name,
 		"round", a.round, "actions", len(planned.plan.Actions), "dur", time.Since(start))

@@ -107,3 +107,18 @@ func (a *applier) logReconciled(intents []ledger.OpenIntent, outcomes []ledger.R
 		a.Log.Info("reconciled open intents of an earlier run", a.logAttrs(group...)...)
 	}
 }
+
+// logWhenCanceled explains why the run does not end at once if ctx is canceled before stop
+// is called.
+func (a *applier) logWhenCanceled(ctx context.Context) (stop func()) {
+	logged := make(chan struct{})
+	unregister := context.AfterFunc(ctx, func() {
+		defer close(logged)
+		a.Log.InfoContext(ctx, "stopping; waiting for the current action to end", "target", a.job.target.Name)
+	})
+	return func() {
+		if !unregister() {
+			<-logged
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -32,6 +33,15 @@ func (a *applier) reconcile(ctx context.Context) error {
 	if len(open) == 0 {
 		return nil
 	}
+	// On z/OS, a job of the earlier run may still be queued. It must not run after the
+	// snapshot, because the segment may be needed by then.
+	isJob := func(o ledger.OpenIntent) bool {
+		return a.job.info().Migrates && (o.Action.Kind == plugins.KindDelete || o.Action.Kind == plugins.KindArchive)
+	}
+	var cancelErr error
+	if i := slices.IndexFunc(open, isJob); i >= 0 {
+		cancelErr = a.discard(ctx, open[i].Action)
+	}
 	a.shared.invalidate() // drop the cached responses, which are older than the outcomes found here
 	var snap snapshot.Snapshot
 	if slices.ContainsFunc(open, func(o ledger.OpenIntent) bool { return a.job.needsSnapshot(o.Action) }) {
@@ -42,6 +52,9 @@ func (a *applier) reconcile(ctx context.Context) error {
 	var reconciled []ledger.Reconciliation
 	for _, intent := range open {
 		state, evidence := a.intentOutcome(ctx, intent, snap)
+		if state != plugins.Done && cancelErr != nil && isJob(intent) {
+			state, evidence = plugins.Unknown, strings.ReplaceAll(cancelErr.Error(), "\n", "; ")
+		}
 		if state == plugins.Unknown {
 			if key := idempotencyKey(intent.Action); key != "" {
 				a.unresolved[key] = evidence
@@ -87,7 +100,7 @@ func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, s
 		if snap.HasCopy(action.Segment) {
 			state, evidence = plugins.Done, "checked later: the store has a verified copy"
 		}
-		if err := a.discardTempFile(ctx, action); err != nil {
+		if err := a.discard(ctx, action); err != nil {
 			evidence += fmt.Sprintf("; its temporary file could not be deleted: %v", err)
 		}
 		return state, evidence
@@ -136,8 +149,8 @@ func (a *applier) isCommandRunning(ctx context.Context, c plugins.Command) (runn
 	return running, known && err == nil
 }
 
-// discardTempFile deletes the temporary file of an interrupted archive action.
-func (a *applier) discardTempFile(ctx context.Context, action plugins.Action) error {
+// discard removes the temporary file or the queued job of an interrupted action.
+func (a *applier) discard(ctx context.Context, action plugins.Action) error {
 	if err := a.openWriter(ctx); err != nil {
 		return err
 	}

@@ -98,6 +98,7 @@ policy "report" {
 type groupFixture struct {
 	*journalFixture
 	editPlan func(*plugins.Plan) // changes the archive plugin's plan
+	system   *faultySystem       // if set, it receives all commands other than MQSC
 
 	mu      sync.Mutex
 	queries map[mq.Query]int // how often each query was sent to the group
@@ -235,7 +236,12 @@ func (g *groupFixture) options(mode connect.Mode, policyNames ...string) Options
 		g.must(err)
 		selected = append(selected, found...)
 	}
-	dialer := connect.WithAgentState(countingDialer{zosdriver.Dial(simconn.NewEstates().Transport(g.dir, "QSG1")), g}, AgentState{Ledger: g.ledger})
+	var transport connect.SubmitTransport = simconn.NewEstates().Transport(g.dir, "QSG1")
+	if g.system != nil {
+		g.system.SubmitTransport = transport
+		transport = connect.Combine(transport, g.system)
+	}
+	dialer := connect.WithAgentState(countingDialer{zosdriver.Dial(transport), g}, AgentState{Ledger: g.ledger})
 	g.runs++
 	return Options{
 		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: selected, Targets: []mq.Target{g.target}, Ledger: g.ledger,

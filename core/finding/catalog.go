@@ -145,8 +145,8 @@ const recordImagesCommands = "CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN), then " +
 // meaning, the remedy and the pages of the manual.
 var generalCatalog = []Entry{
 	{NoResponse, Critical, "A query that the plan requires got no response.",
-		"Add the response to the transcript (mqhk collector prints the script), or grant " +
-			"the connection the missing authority, which mqhk target check names.", sharedPages},
+		"Run mqhk target check, which names a connection error or a missing authority. " +
+			"With a transcript, add the response to it (mqhk collector prints the script).", sharedPages},
 	{NotChecked, Warning, "An optional check was skipped because its query got no response or the response lacks a column.",
 		"Collect the data if you can; the collector script includes the " +
 			"query. Until then, check manually before you delete.", sharedPages},

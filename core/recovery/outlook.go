@@ -67,11 +67,16 @@ func (d *decider) recoveryFrom(from int) Recovery {
 	if from < 0 {
 		r.Missing, r.Total = 1, 1 // at least one unknown older segment
 	}
+	unchecked := false
 	for i := max(from, 0); i < len(d.Segments); i++ {
 		if s := &d.Segments[i]; s.hasEntries() {
 			// z/OS can keep two archive logs with the same records. If this one is
 			// unreadable, only the other is counted.
 			if _, hasDuplicate := d.findDuplicate(i); hasDuplicate && !s.State.Readable() {
+				continue
+			}
+			if d.isUnchecked(s) {
+				unchecked = true
 				continue
 			}
 			r.Total++
@@ -83,6 +88,8 @@ func (d *decider) recoveryFrom(from int) Recovery {
 		return Recovery{} // the missing segments may be in a store that could not be read
 	case r.Missing > 0:
 		r.Readiness = Impossible
+	case unchecked:
+		return Recovery{}
 	case r.InStore > 0:
 		r.Readiness = RestoreFirst
 	default:

@@ -35,7 +35,7 @@ func (d *decider) checkNeededReadable() {
 	)
 	for i := max(d.firstNeeded, 0); i < len(d.Segments); i++ {
 		s := d.Segments[i]
-		if !s.hasEntries() || s.State.Readable() {
+		if !s.hasEntries() || s.State.Readable() || d.isUnchecked(&s) {
 			continue
 		}
 		if _, hasDuplicate := d.findDuplicate(i); hasDuplicate {

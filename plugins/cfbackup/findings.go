@@ -46,8 +46,8 @@ func (pl planner) structureFindings(plan structurePlan) []finding.Finding {
 		return nil
 	}
 	found := pl.structureFailureFindings(s, r)
-	switch neverBackedUp := s.Backup.Known && s.Backup.Status == zos.None; {
-	case neverBackedUp:
+	switch {
+	case hasNoBackup(s.Backup):
 		found = append(found, pl.newFinding(finding.NeverBackedUp, "%s is recoverable but was never backed up", s.Name))
 	case r.answer == no:
 		found = append(found, pl.newFinding(finding.RecoverWouldFail, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))

@@ -29,6 +29,7 @@ func TestFindings(t *testing.T) {
 	}{
 		"healthy":                            {nil, func(*zos.Group) {}, "", ""},
 		"never backed up":                    {nil, func(g *zos.Group) { g.Structures[0].Backup = zos.Backup{Known: true, Status: zos.None} }, finding.NeverBackedUp, "APP1"},
+		"first backup hangs":                 {nil, func(g *zos.Group) { g.Structures[0].Backup = zos.Backup{Known: true, Status: zos.InBackup} }, finding.NeverBackedUp, "APP1"},
 		"needed log missing":                 {nil, func(g *zos.Group) { moveBackupToArchive(g); uncatalogue(&g.Members[2], 5) }, finding.RecoverWouldFail, "the log of QMBK"},
 		"a BSDS not read":                    {nil, func(g *zos.Group) { g.Members[0].BSDS = nil }, finding.RecoverabilityUnknown, "QMA1"},
 		"backup failed":                      {nil, func(g *zos.Group) { addEvent(g, "CSQE106E", 0, map[string]string{"REASON": "00C510AB"}) }, finding.BackupFailed, "enlarge the region of QMBK"},

@@ -126,7 +126,7 @@ func (rc *readinessChecker) check(s zos.Structure) readiness {
 	switch {
 	case !b.Known:
 		problems.add(notKnown, "its last backup is unknown")
-	case b.Status == zos.None:
+	case hasNoBackup(b):
 		problems.add(no, "it was never backed up: a recovery would need all logs since the structure was created")
 	case !b.Taken():
 		problems.add(notKnown, "its last backup was not reported (STATUS(%s))", b.Status)

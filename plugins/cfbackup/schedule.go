@@ -161,6 +161,12 @@ func isIncomplete(b zos.Backup) bool {
 	return !b.Start.Known() || !b.End.Known()
 }
 
+// hasNoBackup reports whether no backup of the structure has ever completed. While the
+// first one runs or hangs, the status is INBACKUP instead of NONE.
+func hasNoBackup(b zos.Backup) bool {
+	return b.Known && (b.Status == zos.None || b.Status == zos.InBackup && b.QueueManager == "" && !isIncomplete(b))
+}
+
 func explainUnrecoverable(s zos.Structure) string {
 	if s.Defined.Recover == zos.No {
 		return fmt.Sprintf("RECOVER(NO) at CFLEVEL(%d): its messages are lost if it fails", s.Defined.Level.Value)

@@ -143,7 +143,7 @@ func (c *Client) Do(ctx context.Context, request Request) (Response, error) {
 	}
 	switch {
 	case errors.Is(err, errPasswordRejected):
-		err = authenticationError(`the password of user %s was rejected, or it has expired; correct "password". It is not sent again until the configuration is reloaded`, c.settings.User)
+		err = authenticationError(`the password of user %s was rejected, or it has expired; correct "password" or its file, then send SIGHUP to a running agent, which does not try again until then`, c.settings.User)
 	case err == nil && response.Status == http.StatusUnauthorized && request.Auth != Token:
 		err = authenticationError(`the server does not map the certificate in "cert_file" to a user`)
 	}
@@ -200,8 +200,12 @@ func describeError(err error, connected bool) error {
 		return authenticationError(`the server refused the TLS handshake (%v); if it requires a client certificate, check "cert_file"`, op.Err)
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return connect.NotSent(errors.New(`the server does not use TLS on this port; correct "url"`))
+	case !connected && errors.Is(err, context.DeadlineExceeded):
+		return connect.NotSent(connect.Unreachable(fmt.Errorf(`cannot connect: %w; check "url" and the server, or increase "timeout"`, err)))
 	case !connected:
-		return connect.NotSent(connect.Unreachable(fmt.Errorf("cannot connect: %w", err)))
+		return connect.NotSent(connect.Unreachable(fmt.Errorf(`cannot connect: %w; check "url", and that the server is running`, err)))
+	case errors.Is(err, context.DeadlineExceeded):
+		return connect.Unreachable(fmt.Errorf(`no response: %w; check the server, or increase "timeout"`, err))
 	}
 	return connect.Unreachable(fmt.Errorf("no response: %w", err))
 }

@@ -70,7 +70,7 @@ func TestRejectedPasswordIsSentOnce(t *testing.T) {
 		client := newClient(t, settings, &logins)
 		wg.Go(func() {
 			_, err := client.Do(t.Context(), post)
-			if !errors.Is(err, connect.ErrAuthentication) || !errors.Is(err, connect.ErrNotSent) || strings.Contains(err.Error(), testPassword) {
+			if !errors.Is(err, connect.ErrAuthentication) || !errors.Is(err, connect.ErrNotSent) || strings.Contains(err.Error(), testPassword) || !strings.Contains(err.Error(), "SIGHUP") {
 				t.Errorf("error: %v", err)
 			}
 		})
@@ -145,12 +145,12 @@ func TestRedirectTimeoutAndRefusedConnection(t *testing.T) {
 		t.Errorf("redirect: %+v, %v", response, err)
 	}
 	settings.Timeout = 50 * time.Millisecond
-	if _, err := newClient(t, settings, &Logins{}).Do(t.Context(), Request{Method: http.MethodGet, Path: "/hang"}); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := newClient(t, settings, &Logins{}).Do(t.Context(), Request{Method: http.MethodGet, Path: "/hang"}); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), `"timeout"`) {
 		t.Errorf("timeout: %v", err)
 	}
 	client.CloseIdleConnections()
 	server.Close()
-	if _, err := client.Do(t.Context(), post); !errors.Is(err, connect.ErrNotSent) {
+	if _, err := client.Do(t.Context(), post); !errors.Is(err, connect.ErrNotSent) || !strings.Contains(err.Error(), `"url"`) {
 		t.Errorf("closed port: %v", err)
 	}
 }

@@ -77,6 +77,7 @@ func (f *fakeJES) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	kind := map[string]string{
 		"PUT ": "submit", "GET /job": "status", "GET ?prefix=" + f.name: "list", "GET /job/files": "files",
+		fmt.Sprintf("GET ?owner=*&prefix=%.6s*", f.name): "list",
 		"GET /records": "records", "PUT /job": "cancel", "DELETE /job": "purge",
 	}[r.Method+" "+path]
 	f.requests = append(f.requests, kind)

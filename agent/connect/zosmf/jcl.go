@@ -3,6 +3,7 @@ package zosmf
 import (
 	"crypto/rand"
 	"fmt"
+	"hash/crc32"
 	"regexp"
 	"slices"
 	"strings"
@@ -60,6 +61,14 @@ type job struct {
 // newJobName returns a random name. JES2 does not run jobs of the same name concurrently,
 // and only the name identifies a job whose submission got no response.
 func newJobName() string { return "MQHK" + rand.Text()[:4] }
+
+// modifyPrefix returns the first six characters of the names of the jobs that modify a
+// target. No name from newJobName has such a digit. Two targets rarely share a prefix, and
+// canceling the other's queued job only postpones its action.
+func modifyPrefix(target string) string {
+	sum := crc32.ChecksumIEEE([]byte(target))
+	return fmt.Sprintf("MQHK%c%c", "0189"[sum%4], 'A'+sum/4%26)
+}
 
 // buildJob returns the job that runs a command for a member. All JCL comes from here.
 func (s Settings) buildJob(name string, language mq.Language, member, text string) (job, error) {

@@ -23,7 +23,10 @@ const (
 	jobsPath      = "/zosmf/restjobs/jobs"
 	jobsAuthority = "access to its own jobs MQHK* in the classes JESJOBS and JESSPOOL"
 
-	noCode = "no return code"
+	noCode        = "no return code"
+	cancelRequest = `{"request":"cancel","version":"2.0"}`
+	// maxListed is the number of jobs after which z/OSMF truncates a list.
+	maxListed = 1000
 
 	maxPoll = 2 * time.Second
 	// maxRunTime limits a job if the caller does not. A migration to tape can take long.
@@ -168,7 +171,7 @@ func (t *Transport) abandon(ctx context.Context, j job, status jobStatus, after 
 		if _ = t.refresh(ctx, &status); status.ended() { // after an error, the last status applies
 			break
 		} else if status.ID != "" && !canceled {
-			cancelErr = t.modify(ctx, http.MethodPut, status, `{"request":"cancel","version":"2.0"}`)
+			cancelErr = t.modify(ctx, http.MethodPut, status, cancelRequest)
 			canceled = cancelErr == nil
 		}
 	}
@@ -184,6 +187,30 @@ func (t *Transport) abandon(ctx context.Context, j job, status jobStatus, after 
 	// An interrupted program may have passed its request to DFSMShsm, which continues it.
 	ended := status.ended() && !status.interrupted()
 	return &abandonedError{text, &connect.TimeoutError{Command: plugins.Command{Text: j.text}, After: after, JobEnded: ended, Err: errors.New(cause.Error())}}
+}
+
+// CancelJobs implements [connect.JobCanceler]. It includes the jobs of other users, because
+// another agent may have submitted them.
+func (s submitter) CancelJobs(ctx context.Context) error {
+	pattern := modifyPrefix(s.target.Name) + "*"
+	var jobs []jobStatus
+	_, err := s.call(ctx, http.MethodGet, jobsPath+"?owner=*&prefix="+pattern, "", jobsAuthority, &jobs)
+	if err != nil {
+		return fmt.Errorf("cannot list the jobs %s: %w", pattern, err)
+	} else if len(jobs) >= maxListed {
+		return fmt.Errorf("there are too many jobs %s to list; purge them", pattern)
+	}
+	for _, status := range jobs {
+		var cancelErr error
+		if status.Status == "INPUT" {
+			cancelErr = s.modify(ctx, http.MethodPut, status, cancelRequest)
+			_ = s.refresh(ctx, &status) // after an error, the last status applies
+		}
+		if !status.ended() {
+			err = errors.Join(err, fmt.Errorf("%s has status %s and may still run; cancel it yourself", status, status.Status), cancelErr)
+		}
+	}
+	return err
 }
 
 // modify cancels or purges a job. The HTTP status is 200 even if JES refuses.

@@ -211,3 +211,36 @@ func TestWrongPasswordIsSentOnce(t *testing.T) {
 		t.Errorf("got %v after %v", err, jes.requests)
 	}
 }
+
+// A job that an earlier process left queued is found by its name.
+func TestCancelJobs(t *testing.T) {
+	for name, test := range map[string]struct {
+		jes     *fakeJES
+		cancels int
+		want    string
+	}{
+		"queued":   {&fakeJES{cancelCode: "CANCELED"}, 1, ""},
+		"ended":    {&fakeJES{code: "CC 0000"}, 0, ""},
+		"refused":  {&fakeJES{}, 1, "(JOB00042) has status INPUT"},
+		"running":  {&fakeJES{fault: respond("list", 200, `[{"jobname":"MQHK0AAA","jobid":"JOB00042","status":"ACTIVE"}]`)}, 0, "(JOB00042) has status ACTIVE"},
+		"list cut": {&fakeJES{fault: cut("list")}, 0, "cannot list the jobs MQHK"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			// Submit a job only to get its name.
+			first := &fakeJES{fault: respond("submit", 400, "{}")}
+			_, _ = submitter{newTransport(t, first)}.Submit(t.Context(), deleteCommand)
+			first.mu.Lock()
+			test.jes.name = first.name
+			first.mu.Unlock()
+			err := connect.CancelJobs(t.Context(), submitter{newTransport(t, test.jes)})
+			if test.want != "" {
+				wantError(t, err, test.want)
+			} else if err != nil {
+				t.Error(err)
+			}
+			if n := test.jes.count("cancel"); n != test.cancels {
+				t.Errorf("%d requests to cancel, want %d", n, test.cancels)
+			}
+		})
+	}
+}

@@ -6,6 +6,7 @@ package zosmf
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -129,7 +130,7 @@ func (s submitter) Submit(ctx context.Context, c plugins.Command) (mq.Response, 
 	if c.Language != mq.IDCAMS && c.Language != mq.TSO {
 		return mq.Response{}, connect.NotSent(&mq.NoResponseError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}})
 	}
-	j, err := s.settings.buildJob(newJobName(), c.Language, c.QueueManager, c.Text)
+	j, err := s.settings.buildJob(modifyPrefix(s.target.Name)+rand.Text()[:2], c.Language, c.QueueManager, c.Text)
 	if err != nil {
 		return mq.Response{}, connect.NotSent(err)
 	}

@@ -150,8 +150,11 @@ func checkHSMReply(command string, reply []byte) error {
 // Sync does nothing: a catalog update is durable when IDCAMS reports it.
 func (writer) Sync(context.Context) error { return nil }
 
-// Discard does nothing, because Save and Restore create nothing.
-func (writer) Discard(context.Context, recovery.SegmentID, connect.Store) error { return nil }
+// Discard cancels the jobs that an interrupted Remove or Migrate left in the input queue,
+// for any segment of the target.
+func (w writer) Discard(ctx context.Context, _ recovery.SegmentID, _ connect.Store) error {
+	return connect.CancelJobs(ctx, w.Submitter)
+}
 
 // MarkArchived fails: SET LOG has no ARCHIVED parameter on z/OS.
 func (writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {

@@ -49,6 +49,9 @@ type Member struct {
 	Archives    idcams.Listing
 	Searched    []string // archive name prefixes under which the catalog was completely listed
 	HasArchives bool     // every archive data set in the BSDS was looked up in the catalog
+	// LogsError says why the query for the BSDS or for Archives failed. It is empty if the
+	// transcript or the connection does not have the data at all.
+	LogsError string
 
 	Connections []StructureConnection // its connections to structures, from DISPLAY CFSTATUS TYPE(CONNECT)
 

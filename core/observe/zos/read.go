@@ -235,14 +235,21 @@ func (r *reader) reportUnanswered(code finding.Code, subject string, queries []m
 		names = append(names, truncateQuery(name))
 	}
 	reason := "no response to " + joinFirstFew(names)
-	// Show the error itself if it says more than that there was no response.
-	if !errors.As(err, new(*mq.NoResponseError)) && err != nil {
-		reason = err.Error()
+	if text := failureText(err); text != "" {
+		reason = text
 		if len(names) > 1 {
 			reason = joinFirstFew(names) + ": " + reason
 		}
 	}
 	r.addFinding(code, "%s unknown: %s", subject, reason)
+}
+
+// failureText returns the text of err if it says more than that there was no response.
+func failureText(err error) string {
+	if err == nil || errors.As(err, new(*mq.NoResponseError)) {
+		return ""
+	}
+	return err.Error()
 }
 
 // truncateQuery shortens a query for use in a finding.

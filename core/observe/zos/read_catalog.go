@@ -174,7 +174,7 @@ func (r *reader) readArchiveCatalog() {
 			text := listcatEntriesCommand(batch)
 			listing, err := r.listCatalog(name, text)
 			if err != nil {
-				m.HasArchives = false
+				m.HasArchives, m.LogsError = false, failureText(err)
 				lastErr, unanswered = err, appendUnanswered(unanswered, name, text, err)
 				continue
 			}

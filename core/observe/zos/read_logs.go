@@ -86,7 +86,7 @@ func (r *reader) readBSDS() {
 	for _, name := range r.memberNames() {
 		body, err := r.query(mq.Job, name, printLogMapUtility)
 		if err != nil {
-			lastErr = err
+			lastErr, r.members[name].LogsError = err, failureText(err)
 			missing = append(missing, mq.Query{Language: mq.Job, QueueManager: name, Text: printLogMapUtility})
 			continue
 		}

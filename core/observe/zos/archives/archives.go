@@ -125,12 +125,16 @@ func newBuilder(g *zos.Group, rules Rules) *builder {
 		l := &memberLog{member: m}
 		b.members = append(b.members, l)
 		b.byName[m.Name] = l
-		if m.BSDS == nil {
+		switch {
+		case m.LogsError != "":
+			b.blockAll(finding.NoResponse, "cannot list the archive logs: %s", m.LogsError)
+		case m.BSDS == nil:
 			b.blockAll(finding.BSDSNotRead, "the BSDS of %s was not read", m.Name)
-			continue
 		}
-		l.logMap = b.logMaps.Members[m.Name]
-		l.buildSegments()
+		if m.BSDS != nil {
+			l.logMap = b.logMaps.Members[m.Name]
+			l.buildSegments()
+		}
 	}
 	return b
 }

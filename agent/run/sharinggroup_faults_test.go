@@ -1,0 +1,118 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// faultySystem takes the place of z/OSMF. It runs no command that changes something.
+type faultySystem struct {
+	connect.SubmitTransport
+	unreachable mq.Language  // queries in this language fail
+	submit      func() error // returns the error of each command
+	cancelErr   error
+	cancels     int
+}
+
+func (s *faultySystem) Reader(ctx context.Context) (connect.Reader, error) {
+	reader, err := s.SubmitTransport.Reader(ctx)
+	return unreachableReader{reader, s.unreachable}, err
+}
+
+func (s *faultySystem) OpenSubmitter(context.Context) (connect.Submitter, error) { return s, nil }
+func (s *faultySystem) CancelJobs(context.Context) error                         { s.cancels++; return s.cancelErr }
+func (s *faultySystem) Close() error                                             { return nil }
+
+func (s *faultySystem) Submit(context.Context, plugins.Command) (mq.Response, error) {
+	return mq.Response{}, s.submit()
+}
+
+type unreachableReader struct {
+	connect.Reader
+	unreachable mq.Language
+}
+
+func (r unreachableReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language == r.unreachable {
+		return mq.Response{}, errors.New("connection refused")
+	}
+	return r.Reader.Query(ctx, q)
+}
+
+func TestLostConnectionIsNotLostData(t *testing.T) {
+	t.Parallel()
+	fixture := newGroupFixture(t, 0)
+	for _, language := range []mq.Language{mq.Job, mq.IDCAMS} { // the BSDS, the catalog
+		fixture.system = &faultySystem{unreachable: language}
+		got := fixture.run(connect.Plan, "delete").Targets[0]
+		if outlook := got.Recovery.Outlook; outlook.MediaRecovery.Ready != "unknown" || outlook.Restart.Ready == "impossible" || len(got.Actions) > 0 {
+			t.Errorf("%s: outlook %+v, %d actions", language, outlook, len(got.Actions))
+		}
+		for i, f := range got.Findings {
+			if (i == 0 || f.Severity == finding.Critical) && (f.Code != finding.NoResponse || !strings.Contains(f.Text, "connection refused")) {
+				t.Errorf("%s: finding %d is %+v", language, i, f)
+			}
+		}
+	}
+}
+
+// The first run leaves a job in the input queue. Its intent stays open until the job has
+// been canceled.
+func TestQueuedJobIsCanceled(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{"delete", "migrate"} {
+		fixture := newGroupFixture(t, 0)
+		system := &faultySystem{submit: func() error { return &connect.TimeoutError{Err: context.DeadlineExceeded} }}
+		fixture.system = system
+		fixture.run(connect.Apply, policy)
+		system.submit = func() error { return connect.ErrNotSent }
+		for i, cancelErr := range []error{errors.New("job JOB00042 may still run"), nil} {
+			system.cancelErr = cancelErr
+			text := findingText(fixture.run(connect.Apply, policy).Targets[0], finding.OutcomeUnknown)
+			open, err := fixture.ledger.OpenIntents(t.Context(), "QSG1")
+			fixture.must(err)
+			if mayRun := cancelErr != nil; system.cancels != i+1 || strings.Contains(text, "JOB00042") != mayRun || len(open) > 0 != mayRun {
+				t.Errorf("%s, cancel error %v: %d cancels, %d open intents, finding %q", policy, cancelErr, system.cancels, len(open), text)
+			}
+		}
+	}
+}
+
+type writerFunc func([]byte)
+
+func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
+
+func TestCancellationIsLoggedDuringAction(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	logged := make(chan struct{})
+	fixture := newGroupFixture(t, 0)
+	fixture.system = &faultySystem{submit: func() error {
+		cancel()
+		select {
+		case <-logged:
+		case <-time.After(time.Minute):
+			t.Error("nothing was logged while the action ran")
+		}
+		return connect.ErrNotSent
+	}}
+	opts := fixture.options(connect.Apply, "delete")
+	opts.Log = slog.New(slog.NewTextHandler(writerFunc(func(line []byte) {
+		if strings.Contains(string(line), "waiting for the current action") {
+			close(logged)
+		}
+	}), nil))
+	if _, err := Run(ctx, opts); ctx.Err() == nil {
+		t.Errorf("no action ran: %v", err)
+	}
+}
