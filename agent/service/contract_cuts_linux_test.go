@@ -255,11 +255,15 @@ func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, compl
 		if a.Kind == "delete" && a.Outcome != "unknown" && exists == (a.Outcome == "done") {
 			t.Errorf("the delete of %s is reported as %s, but exists = %v", name, a.Outcome, exists)
 		}
+		if c.https != nil && a.Kind == "command" && a.Outcome == "failed" && c.timesReceived(a.Command) > 0 {
+			t.Errorf("%s is reported as failed, but the server ran it", a.Command)
+		}
 		if a.Outcome != "done" && rec.Run.Outcome == run.Applied {
 			t.Errorf("the run is reported as done, but %s %s is %s", a.Kind, name, a.Outcome)
 		}
 	}
 
+	first := rec.Targets[0].Actions
 	rec = c.apply(t, nil)
 	c.disconnect(t)
 	isWithheld := func(a record.Action) bool { return strings.HasPrefix(a.Evidence, "not sent again") }
@@ -271,15 +275,23 @@ func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, compl
 	case len(final.Remaining) > len(complete.Remaining) || final.Outlook.MediaRecovery.Ready != complete.Outlook.MediaRecovery.Ready:
 		t.Errorf("after the next run (-without a cut +with):\n%s", cmp.Diff(complete, final))
 	}
-	if c.https != nil {
-		sent := map[string]bool{}
-		for _, request := range c.https.Requests() {
-			if strings.HasPrefix(request.Command, "BACKUP") && sent[request.Command] {
-				t.Errorf("%s was repeated", request.Command)
-			}
-			sent[request.Command] = true
+	for _, a := range first {
+		if c.https != nil && a.Kind == "command" && c.timesReceived(a.Command) > 1 {
+			t.Errorf("%s was repeated", a.Command)
 		}
 	}
+}
+
+// timesReceived returns how often the mqweb server received an MQSC command. CMDSCOPE is
+// ignored, because the connection may add or remove it.
+func (c *client) timesReceived(command string) (n int) {
+	prefix, _, _ := strings.Cut(command, "CMDSCOPE")
+	for _, request := range c.https.Requests() {
+		if strings.HasPrefix(request.Command, prefix) {
+			n++
+		}
+	}
+	return n
 }
 
 // A plan whose connection is cut either equals the complete plan or says that data is

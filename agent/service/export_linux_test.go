@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -9,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 )
 
-// ApplyThrough is like [Service.Run] in apply mode, except that it wraps every dialer and
-// polls for the outcome of a command without the delay that the plugin asks for.
+// ApplyThrough is like [Service.Run] in apply mode, except that it wraps every dialer, and
+// advances the run's clock instead of waiting between polls for the outcome of a command.
 func (s *Service) ApplyThrough(ctx context.Context, selection Selection, wrap func(connect.Dialer) connect.Dialer) (record.Record, error) {
 	sess, err := s.newSession(ctx, selection)
 	if err != nil {
@@ -28,6 +29,11 @@ func (s *Service) ApplyThrough(ctx context.Context, selection Selection, wrap fu
 	if err != nil {
 		return record.Record{}, err
 	}
-	options.After = func(time.Duration) <-chan time.Time { return time.After(20 * time.Millisecond) }
+	var skipped atomic.Int64
+	options.Now = func() time.Time { return time.Now().Add(time.Duration(skipped.Load())) }
+	options.After = func(d time.Duration) <-chan time.Time {
+		skipped.Add(int64(d))
+		return time.After(50 * time.Millisecond)
+	}
 	return run.Run(ctx, options)
 }

@@ -32,7 +32,7 @@ func TestQueryErrors(t *testing.T) {
 		err  error
 		want string
 	}{
-		{&NoResponseError{q}, "no response: MQSC QM1: DISPLAY QMSTATUS"},
+		{&NoResponseError{Query: q}, "no response: MQSC QM1: DISPLAY QMSTATUS"},
 		{&RefusedError{q, "class never"}, "refused: MQSC QM1: DISPLAY QMSTATUS: class never"},
 		{&QueryError{q, []byte("AMQ8146\r\nmore")}, "failed: MQSC QM1: DISPLAY QMSTATUS: AMQ8146"},
 		{&QueryError{q, nil}, "failed: MQSC QM1: DISPLAY QMSTATUS: "},
