@@ -31,7 +31,7 @@ func (s Server) ListQueueManagers(ctx context.Context) ([]QueueManager, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer c.Close()
+	defer c.logOut(ctx)
 	list := slices.Clone(*c.local.Load())
 	for i := range list {
 		if m := &list[i]; m.State == stateRunning && m.Group == "" {

@@ -48,23 +48,28 @@ func (s Server) open(ctx context.Context) (*session, error) {
 			_, err = c.storeList(response)
 		}
 		if err != nil {
-			_ = c.Close()
+			c.logOut(ctx)
 			return nil, err
 		}
 		return c, nil
 	}
-	_ = c.Close()
+	c.logOut(ctx)
 	return nil, fmt.Errorf(`%s has no administrative REST API at /ibmmq/rest; set "url" to the host and port of the mqweb server`, s.Client.Settings().URL)
 }
 
-// Close logs out. A failure is ignored, because the token expires anyway.
+// Close logs out.
 func (c *session) Close() error {
+	c.logOut(context.Background())
+	return nil
+}
+
+// logOut invalidates the token, if any. A failure is ignored, because the token expires anyway.
+func (c *session) logOut(ctx context.Context) {
 	if c.cookies.Load() != nil {
-		_, _ = c.send(context.Background(), http.MethodDelete, "/login", nil, rest.Token)
+		_, _ = c.send(ctx, http.MethodDelete, "/login", nil, rest.Token)
 		c.cookies.Store(nil)
 	}
 	c.Client.CloseIdleConnections()
-	return nil
 }
 
 // queueManagers returns the queue managers of the server's installation, with their states.

@@ -39,7 +39,8 @@ func (t Transport) open(ctx context.Context) (*targetSession, error) {
 	}
 	s := &targetSession{opened, t.Target}
 	if _, err := s.receiver(ctx, t.Target.Name); err != nil {
-		return nil, errors.Join(err, s.Close())
+		s.logOut(ctx)
+		return nil, err
 	}
 	return s, nil
 }

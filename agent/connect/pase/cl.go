@@ -106,7 +106,7 @@ func (s *session) runCL(ctx context.Context, c plugins.Command) (mq.Response, er
 }
 
 // commandPattern matches text that "system" cannot take for an option.
-var commandPattern = regexp.MustCompile(`^[A-Za-z*][ -~]*$`)
+var commandPattern = regexp.MustCompile(`^[A-Za-z*][[:print:]]*$`)
 
 func (p *process) succeeded() bool {
 	select {

@@ -82,7 +82,7 @@ func parseTables(output string) ([][]string, error) {
 		switch count := footer.FindStringSubmatch(line); {
 		case strings.Contains(line, "CLI ERROR"):
 			return nil, errIncomplete
-		case count != nil && count[1] != strconv.Itoa(len(rows)):
+		case len(count) > 1 && count[1] != strconv.Itoa(len(rows)):
 			return nil, fmt.Errorf("%w: it has %d of %s lines", errIncomplete, len(rows), count[1])
 		case count != nil:
 			tables, rows, inTable = append(tables, rows), nil, false

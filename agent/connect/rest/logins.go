@@ -23,7 +23,7 @@ type loginKey struct{ host, user, password string }
 
 func (l *Logins) get(key loginKey) *login {
 	stored, _ := l.byKey.LoadOrStore(key, &login{firstRequest: semaphore.NewWeighted(1)})
-	return stored.(*login) //nolint:forcetypeassert // the map holds nothing else
+	return stored.(*login)
 }
 
 // login is the state of one password on one host.

@@ -22,7 +22,7 @@ const (
 	maxColumns = 71
 	// jobValue matches a JCL value: a word, a string, or a list of those in parentheses.
 	// It excludes symbols other than the user ID, because they could expand to anything.
-	jobValue = `(?:[A-Z0-9@#$.-]+|&SYSUID|'[ -%(-~]*'|\((?:[A-Z0-9@#$.,-]|'[ -%(-~]*')*\))`
+	jobValue = `(?:[A-Z0-9@#$.-]+|&SYSUID|'[\x20-\x25\x28-\x7e]*'|\((?:[A-Z0-9@#$.,-]|'[ -%(-~]*')*\))`
 	// jobKeyword matches the allowed keywords. Others could delay the job (TYPRUN), or put
 	// a password into it.
 	jobKeyword = `(?:CLASS|MSGCLASS|NOTIFY|PRTY|REGION|SCHENV|TIME)=`
@@ -122,7 +122,7 @@ func (s Settings) buildJob(name string, language mq.Language, member, text strin
 // namesDataSet reports whether text matches the pattern and the captured name is valid.
 func namesDataSet(pattern *regexp.Regexp, text string) bool {
 	match := pattern.FindStringSubmatch(text)
-	return match != nil && isDataSetName(match[1])
+	return len(match) > 1 && isDataSetName(match[1])
 }
 
 func isDataSetName(name string) bool {

@@ -230,7 +230,7 @@ func (t *Transport) purge(ctx context.Context, status jobStatus) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	if err := t.modify(ctx, http.MethodDelete, status, ""); err != nil {
-		t.log.WarnContext(ctx, "cannot purge job; its output remains on the spool", "job", status.Name, "id", status.ID, "error", err)
+		t.log.WarnContext(ctx, "cannot purge job; its output remains on the spool", "job", status.Name, "id", status.ID, "err", err)
 	}
 }
 

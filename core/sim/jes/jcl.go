@@ -292,7 +292,7 @@ func (r *jobBuilder) parseParams(text string, positional bool) (map[string]strin
 	params := map[string]string{}
 	for text != "" {
 		parts := paramPattern.FindStringSubmatch(text)
-		if parts == nil || parts[1] == "" && !positional {
+		if len(parts) == 0 || parts[1] == "" && !positional {
 			return nil, fmt.Errorf("invalid parameters %q", text)
 		}
 		missing := ""

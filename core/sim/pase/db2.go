@@ -157,7 +157,7 @@ func (p Process) selectRows(ctx context.Context, h host, service, expression str
 	rows := make([]string, len(table.Rows()))
 	for n, cell := range strings.Split(expression, " CONCAT ',' CONCAT ") {
 		column := cellColumn.FindStringSubmatch(cell)
-		if column == nil || !table.Has(column[1]) {
+		if len(column) == 0 || !table.Has(column[1]) {
 			return nil, &sqlError{"42703", -206, "Column or global variable " + strings.Join(column[min(1, len(column)):], "") + " not found."}
 		}
 		for i, row := range table.Rows() {

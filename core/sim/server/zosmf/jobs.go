@@ -119,7 +119,7 @@ func (h *Handler) submit(w http.ResponseWriter, r *http.Request) {
 	j.ID = fmt.Sprintf("JOB%05d", h.lastID)
 	h.jobs = append(h.jobs, j)
 	document := h.status(r, j)
-	h.startNext()
+	h.startNext() //nolint:contextcheck // a job outlives its request
 	h.mu.Unlock()
 	entry := requestlog.FromContext(r.Context())
 	entry.Job, entry.Commands, entry.Changes = j.Name+"("+j.ID+")", commands, !readOnly
@@ -143,7 +143,7 @@ func (h *Handler) startNext() {
 		defer h.mu.Unlock()
 		j.status, j.result, j.files, j.Steps, h.cancel = "OUTPUT", result, files, nil, nil
 		h.purgeOldest()
-		h.startNext()
+		h.startNext() //nolint:contextcheck // each job has its own context
 	})
 }
 
@@ -178,7 +178,7 @@ func (h *Handler) listJobs(w http.ResponseWriter, r *http.Request) {
 // serveJob handles the requests for one job.
 func (h *Handler) serveJob(w http.ResponseWriter, r *http.Request) {
 	parts := jobPath.FindStringSubmatch(r.URL.Path)
-	if parts == nil || r.Method != http.MethodGet && (parts[2] != "" || r.Method != http.MethodPut && r.Method != http.MethodDelete) {
+	if len(parts) == 0 || r.Method != http.MethodGet && (parts[2] != "" || r.Method != http.MethodPut && r.Method != http.MethodDelete) {
 		reject(w, 7, "No match for method %s and pathInfo='%s'", r.Method, strings.TrimPrefix(r.URL.Path, jobsPath))
 		return
 	}
