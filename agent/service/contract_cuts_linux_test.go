@@ -24,7 +24,8 @@ import (
 )
 
 // The tests in this file cut a remote connection before, during and after each kind of
-// action, and during plans and restores. The nightly run makes more than 200 cuts.
+// action, and during plans and restores. The nightly run makes 320 cuts. An ordinary run
+// makes a few, and cuts only the last kind of action of each scenario.
 
 // cut says when a connection is cut.
 type cut struct {
@@ -187,7 +188,7 @@ func TestCutsAroundActions(t *testing.T) {
 		_, calls := sys.connect(t, connection).applyWithCut(t, cut{})
 		complete := sys.observe(t)
 		moments := testrun.Pick([]string{"during"}, slices.Repeat([]string{"before", "during", "during", "during", "after"}, 4))
-		for _, action := range sys.actions {
+		for _, action := range testrun.Pick(sys.actions[len(sys.actions)-1:], sys.actions) {
 			if len(calls[action]) == 0 {
 				t.Fatalf("the task did not call %s", action)
 			}
