@@ -22,7 +22,7 @@ const (
 	maxColumns = 71
 	// jobValue matches a JCL value: a word, a string, or a list of those in parentheses.
 	// It excludes symbols other than the user ID, because they could expand to anything.
-	jobValue = `(?:[A-Z0-9@#$.-]+|&SYSUID|'[\x20-\x25\x28-\x7e]*'|\((?:[A-Z0-9@#$.,-]|'[ -%(-~]*')*\))`
+	jobValue = `(?:[A-Z0-9@#$.-]+|&SYSUID|'[\x20-\x25\x28-\x7e]*'|\((?:[A-Z0-9@#$.,-]|'[\x20-\x25\x28-\x7e]*')*\))`
 	// jobKeyword matches the allowed keywords. Others could delay the job (TYPRUN), or put
 	// a password into it.
 	jobKeyword = `(?:CLASS|MSGCLASS|NOTIFY|PRTY|REGION|SCHENV|TIME)=`
