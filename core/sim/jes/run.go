@@ -30,7 +30,11 @@ type Submission struct {
 }
 
 // SpoolFile is an output file of a job. Each record ends with a newline.
-type SpoolFile struct{ Step, DD, Text string }
+type SpoolFile struct {
+	Step string `json:"step"`
+	DD   string `json:"dd"`
+	Text string `json:"text"`
+}
 
 // execution is the state of a running job.
 type execution struct {
