@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -87,7 +88,9 @@ type transports struct {
 	ssh     ssh.Pool
 }
 
-func newTransports() *transports { return &transports{estates: sim.NewEstates()} }
+func (s *Service) newTransports() *transports {
+	return &transports{estates: cmp.Or(s.Estates, sim.NewEstates())}
+}
 
 // newConnection sets up the connection of a configured target. It does not connect.
 // policies.Load has already rejected unknown kinds.

@@ -60,7 +60,7 @@ func (s *Service) Discover(ctx context.Context, request DiscoverRequest) (Discov
 		result.Host, _ = os.Hostname() // if it is unknown, validation asks for it
 	}
 	var err error
-	result.QueueManagers, err = discover(ctx, via, newTransports())
+	result.QueueManagers, err = discover(ctx, via, s.newTransports())
 	for i := range result.QueueManagers {
 		result.QueueManagers[i].Zone = cmp.Or(request.Zone, via.Zone, result.QueueManagers[i].Zone)
 	}

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/user"
 
+	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/internal/progress"
 )
 
@@ -32,6 +33,10 @@ type Service struct {
 	Builtins Builtins
 	Log      *slog.Logger // must not be nil
 	Hooks    Hooks
+
+	// Estates lets the connections to simulated targets share the estates that the caller
+	// holds open. It may be nil.
+	Estates *sim.Estates
 
 	ignoreSimulatorState bool // see forSource
 }

@@ -151,7 +151,7 @@ func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err 
 // targets that the patterns select, so that a broken connection of another target has no
 // effect.
 func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string, source Source) error {
-	shared := newTransports()
+	shared := s.newTransports()
 	simulatorState, hasSimulatorState := s.SimulatorStateDir()
 	for _, t := range config.Targets {
 		if t.Connection == nil {

@@ -27,6 +27,17 @@ type Estates struct {
 // NewEstates returns an empty set of estates.
 func NewEstates() *Estates { return &Estates{byDir: make(map[string]*sharedEstate)} }
 
+// Open opens the estate in dir for writing until release is called. Meanwhile all readers
+// and writers of e share it, which saves them from loading and saving its state. The
+// caller may use the estate only while none of them is open.
+func (e *Estates) Open(ctx context.Context, dir string) (estate *sim.Estate, release func() error, err error) {
+	s, err := e.shared(dir).openWrite(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	return s.estate, s.Close, nil
+}
+
 // shared returns the sharedEstate for dir. All paths that lead to the same directory get
 // the same one.
 func (e *Estates) shared(dir string) *sharedEstate {

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent"
+	simconnect "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
@@ -23,13 +25,20 @@ type AgentSimulation struct {
 	Estate string        // directory of the estate
 	Until  time.Time     // simulated time at which the simulation ends
 	Jobs   []ExternalJob // sorted by time
-	// OnRun is called after each run. An error ends the simulation.
+	// OnRun is called after each run. An error ends the simulation. The estate is locked
+	// during the call; use [AgentSimulation.Update] to reach it.
 	OnRun func(agent.ScheduledRun, record.Record) error
 
 	now time.Time // the agent's simulated time; syncClocks advances the estate to it before a run or job
+
+	// The estate stays open between runs, because loading and saving it costs more than a run.
+	estates *simconnect.Estates
+	estate  *sim.Estate // nil while closed
+	release func() error
 }
 
 // ExternalJob is work that happens outside mqhk at a given time, such as a backup job.
+// The estate is closed before Run is called, so the job can open it.
 type ExternalJob struct {
 	At  time.Time
 	Run func(context.Context) error
@@ -40,15 +49,21 @@ var errSimulationEnded = errors.New("the simulated period has ended")
 
 // Run runs the configured policies until s.Until, and
 // leaves the estate at that time. It returns the first error of a run or job.
-func (s *AgentSimulation) Run(ctx context.Context) error {
+func (s *AgentSimulation) Run(ctx context.Context) (err error) {
+	svc := s.App.Service()
+	s.estates = simconnect.NewEstates()
+	svc.Estates = s.estates
+	batch := new(run.Batch) // starts each plugin once, not once for each run
+	defer func() { err = errors.Join(err, batch.Close(), s.closeEstate()) }()
 	if err := s.syncClocks(ctx); err != nil {
 		return err
 	}
 	serveCtx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	err := s.App.Service().WithSimulatedAgent(ctx, s.Estate, func(daemon *service.Daemon) error {
+	err = svc.WithSimulatedAgent(ctx, s.Estate, func(daemon *service.Daemon) error {
 		realRun := daemon.Agent.Run
 		daemon.Agent.Run = func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
+			scheduled.Batch = batch
 			record, err := s.runOnce(ctx, scheduled, realRun)
 			if err != nil {
 				stop(fmt.Errorf("task %s at %s: %w", scheduled.Task.Name(), scheduled.Key, err))
@@ -90,11 +105,11 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 }
 
 // runOnce performs one scheduled run at the current time.
-func (s *AgentSimulation) runOnce(ctx context.Context, scheduled agent.ScheduledRun, run agent.Runner) (record.Record, error) {
+func (s *AgentSimulation) runOnce(ctx context.Context, scheduled agent.ScheduledRun, runner agent.Runner) (record.Record, error) {
 	if err := s.syncClocks(ctx); err != nil {
 		return record.Record{}, err
 	}
-	record, err := run(ctx, scheduled)
+	record, err := runner(ctx, scheduled)
 	if err != nil {
 		return record, err
 	}
@@ -108,7 +123,7 @@ func (s *AgentSimulation) sleep(ctx context.Context, d time.Duration) error {
 	for len(s.Jobs) > 0 && !s.Jobs[0].At.After(wake) {
 		job := s.Jobs[0]
 		s.Jobs, s.now = s.Jobs[1:], job.At
-		if err := s.syncClocks(ctx); err != nil {
+		if err := errors.Join(s.syncClocks(ctx), s.closeEstate()); err != nil {
 			return err
 		}
 		if err := job.Run(ctx); err != nil {
@@ -128,9 +143,28 @@ func (s *AgentSimulation) sleep(ctx context.Context, d time.Duration) error {
 // syncClocks sets the agent's clock and the estate's clock to the later of the two. After
 // a run the estate's clock is ahead, because commands and backups take simulated time.
 func (s *AgentSimulation) syncClocks(ctx context.Context) error {
-	return Update(ctx, s.App, s.Estate, func(e *sim.Estate) error {
+	return s.Update(ctx, func(e *sim.Estate) error {
 		_, err := e.Advance(ctx, max(s.now.Sub(e.Now()), 0), nil)
 		s.now = e.Now()
 		return err
 	})
+}
+
+// Update calls update with the open estate. Call it only from OnRun.
+func (s *AgentSimulation) Update(ctx context.Context, update func(*sim.Estate) error) (err error) {
+	if s.estate == nil {
+		if s.estate, s.release, err = s.estates.Open(ctx, s.Estate); err != nil {
+			return withExitCode(err)
+		}
+		logProblems(s.App, s.Estate, s.estate)
+	}
+	return withExitCode(update(s.estate))
+}
+
+func (s *AgentSimulation) closeEstate() error {
+	if s.estate == nil {
+		return nil
+	}
+	s.estate = nil
+	return s.release()
 }

@@ -49,10 +49,14 @@ func (a *app) updateEstate(ctx context.Context, fn func(*sim.Estate) error) erro
 	if err != nil {
 		return withExitCode(err)
 	}
-	for _, problem := range estate.Problems() {
-		a.Log.Warn("problem in estate", "estate", a.dir, "err", problem)
-	}
+	logProblems(a.App, a.dir, estate)
 	return withExitCode(errors.Join(fn(estate), estate.Close(ctx)))
+}
+
+func logProblems(a *cliutil.App, dir string, estate *sim.Estate) {
+	for _, problem := range estate.Problems() {
+		a.Log.Warn("problem in estate", "estate", dir, "err", problem)
+	}
 }
 
 // Update opens the estate in dir, calls update and closes the estate.
