@@ -220,7 +220,7 @@ func (e *Estate) Console(ctx context.Context, name string, script []byte) (Comma
 			continue
 		}
 		text := statement.String()
-		result, err := group.Console(name, text)
+		result, err := group.MQSC(name, text)
 		if errors.Is(err, engine.ErrStopped) {
 			output.Stderr = fmt.Appendf(nil, "CSQY004I +%s QUEUE MANAGER IS NOT ACTIVE; issue START QMGR on a member first\n", name)
 			output.ExitCode = exitNotActive

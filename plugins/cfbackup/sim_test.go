@@ -72,7 +72,7 @@ func (g simGroup) injectFault(target, name string, args ...string) {
 // runMQSC issues a command and reports whether it succeeded.
 func (g simGroup) runMQSC(member, format string, args ...any) bool {
 	g.t.Helper()
-	result, err := g.Group("QSG1").Console(member, fmt.Sprintf(format, args...))
+	result, err := g.Group("QSG1").MQSC(member, fmt.Sprintf(format, args...))
 	g.must(err)
 	return result.OK
 }

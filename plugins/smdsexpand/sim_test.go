@@ -137,7 +137,7 @@ func TestWarningPrecedesFullDataSet(t *testing.T) {
 		for _, expand := range []string{"YES", "NO"} {
 			t.Run(fmt.Sprintf("%d blocks a day, DSEXPAND(%s)", perDay, expand), func(t *testing.T) {
 				h := newSimHost(t, smallDataSet)
-				_, err := h.Group("QSG1").Console("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSEXPAND("+expand+")")
+				_, err := h.Group("QSG1").MQSC("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSEXPAND("+expand+")")
 				h.must(err)
 				warned, full := h.runBacklog(testrun.Rand(perDay), perDay, 120)
 				t.Logf("first warning after %.0f h, first 2192 after %.0f h, lead %.0f h", warned.Hours(), full.Hours(), (full - warned).Hours())
@@ -182,7 +182,7 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 		t.Errorf("full and unable to expand: severity %s, want critical", got)
 	}
 	severityAfter("add-volume", "APP1")
-	_, err = h.Group("QSG1").Console("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSEXPAND(YES)")
+	_, err = h.Group("QSG1").MQSC("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSEXPAND(YES)")
 	h.must(err)
 	severityAfter("add-volume", "APP1")
 	if got := severityAfter("drain", "BACKLOG"); got != finding.Warning {

@@ -53,8 +53,9 @@ type archiveLog struct {
 	Stamp  string // the date and time parts of the data set name; see archiveStamp
 }
 
-// checkpoint holds the RBA range and the LRSN of a checkpoint record.
-type checkpoint struct{ Start, End, LRSN uint64 }
+// checkpoint holds the RBA range and the LRSN of a checkpoint record, and the restart RBA
+// that it set. Restart is 0 in a BSDS that an earlier version wrote.
+type checkpoint struct{ Start, End, LRSN, Restart uint64 }
 
 // bsdsName returns the data set name of a BSDS. Here and in the following methods,
 // copyNumber is 1 or 2.

@@ -58,6 +58,9 @@ func startQueueManager(c *call) error {
 	if c.active() {
 		return reject("CSQY003I", "QUEUE MANAGER IS ALREADY ACTIVE")
 	}
+	if err := c.checkStructures(); err != nil {
+		return err
+	}
 	c.log.loadBSDS()
 	err := c.restart()
 	if errors.Is(err, errRestart) {

@@ -155,9 +155,9 @@ func FuzzConsole(f *testing.F) {
 	}
 	fx := newFixture(f, smallSpec())
 	f.Fuzz(func(t *testing.T, command string) {
-		result, err := fx.Console("QM01", command)
+		result, err := fx.MQSC("QM01", command)
 		if errors.Is(err, engine.ErrStopped) {
-			result, err = fx.Console("QM01", "START QMGR")
+			result, err = fx.MQSC("QM01", "START QMGR")
 		}
 		// Every response must have a completion message: CSQ9022I (normal) or CSQ9023E
 		// (abnormal).

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -142,7 +141,7 @@ func (c Connection) Unit(number uint64) (workload.Unit, error) {
 	switch {
 	case c.group.Units[number] != nil:
 		return unitHandle{c.group, number}, nil
-	case slices.ContainsFunc(c.group.Members, func(m *member) bool { return m.UnitsUnknown }):
+	case !c.group.adminComplete():
 		return nil, ErrMemberInactive // the unit may be in doubt on a member that has not restarted yet
 	}
 	return nil, engine.ErrUnitEnded

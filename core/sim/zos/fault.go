@@ -1,6 +1,10 @@
 package zos
 
-import "fmt"
+import (
+	"fmt"
+
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
+)
 
 // This file holds the methods that inject faults into a simulated queue-sharing group and
 // remove them again. A member is one of the group's queue managers. Where a method takes
@@ -83,7 +87,11 @@ func (g *Group) updateStructure(name string, fn func(*structure) error) error {
 }
 
 // FailStructure discards the content of a structure, as a coupling facility failure does.
+// The name may be CSQ_ADMIN, the administration structure.
 func (g *Group) FailStructure(name string) error {
+	if name == observezos.AdminStructure && g.Spec.IsGroup() {
+		return g.update(g.failAdminStructure)
+	}
 	return g.updateStructure(name, func(s *structure) error {
 		if s.failed() {
 			return fmt.Errorf("%w: structure %s has already failed", ErrInvalid, name)

@@ -63,6 +63,8 @@ type state struct {
 	Members    []*member
 	Structures map[string]*structure
 
+	Allocations map[string]allocation // by structure name; a missing entry is the zero value
+
 	Units map[uint64]*unit `json:"-"` // open units of work by ID; IBM MQ keeps them in the administration structure
 	Turn  int              `json:"-"` // index of the member that served the last call addressed to the whole group
 }
@@ -131,6 +133,7 @@ func Open(opts Options) (*Group, error) {
 				s.FailedAt = g.now()
 			}
 		}
+		g.deallocateStructures()
 	}
 	return g, nil
 }

@@ -80,7 +80,7 @@ func (f *fixture) advanceMinutes(minutes int) {
 // fails as wantOK says, and that its output contains every string in want.
 func (f *fixture) runCommand(wantOK bool, member, text string, want ...string) {
 	f.t.Helper()
-	result, err := f.Console(member, text)
+	result, err := f.MQSC(member, text)
 	f.check(err)
 	got := strings.Join(result.Lines, "\n")
 	if result.OK != wantOK {

@@ -43,8 +43,8 @@ type member struct {
 	StartedRBA uint64                  `json:"-"` // the restart RBA that the member used when it last started
 	RestartRBA uint64                  `json:"-"` // where a restart would start to read the log; set by each checkpoint
 	Syslog     []consoleMessage        `json:"-"`
-	// UnitsUnknown means that the member's units of work are not known. It is set from a
-	// power failure until the restart has read the log.
+	// UnitsUnknown means that the member's units of work are not known. It is set from
+	// the loss of the administration structure until the member or a peer has read the log.
 	UnitsUnknown bool `json:"-"`
 
 	EndRBA        uint64 `json:"-"` // position of the next log record
@@ -119,6 +119,8 @@ func (m *member) create() error {
 func (m *member) activate() error {
 	m.Status, m.StartedAt, m.StartedRBA = observezos.MemberActive, m.group.now(), m.RestartRBA
 	m.issue("CSQY022I", "QUEUE MANAGER INITIALIZATION COMPLETE")
+	m.connectStructures()
+	m.rebuildPeers()
 	m.group.retryAutoRecovery()
 	return m.checkpoint()
 }
@@ -160,7 +162,7 @@ func (m *member) checkpoint() error {
 	m.RestartRBA, m.Records, m.CheckpointDue = pages.RestartRBA, 0, false
 	bsds := &m.log.bsds
 	bsds.HighestRBA = m.EndRBA
-	bsds.Checkpoints = lastN(append(bsds.Checkpoints, checkpoint{begin.rba, m.EndRBA - 1, begin.lrsn}), maxCheckpoints)
+	bsds.Checkpoints = lastN(append(bsds.Checkpoints, checkpoint{begin.rba, m.EndRBA - 1, begin.lrsn, m.RestartRBA}), maxCheckpoints)
 	return m.log.saveBSDS()
 }
 

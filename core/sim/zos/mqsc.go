@@ -60,11 +60,11 @@ type Result struct {
 	OK    bool
 }
 
-// Console issues an MQSC command on the named member, or on any active member if name is
+// MQSC issues an MQSC command on the named member, or on any active member if name is
 // the name of the group. The result includes the console messages that the command
 // caused. Result.OK is false if the command was rejected, or if it started a recovery
 // that failed. The error wraps [engine.ErrStopped] if no such member is active.
-func (g *Group) Console(name, text string) (Result, error) {
+func (g *Group) MQSC(name, text string) (Result, error) {
 	const console = true
 	return g.mqsc(name, text, console)
 }

@@ -75,6 +75,9 @@ func (g *Group) findQueue(m *member, name string) (*queue, error) {
 			if s.failed() {
 				return nil, ErrStructureFailed
 			}
+			if !g.adminComplete() {
+				return nil, ErrAdminIncomplete
+			}
 			return q, nil
 		}
 	}

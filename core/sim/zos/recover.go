@@ -123,6 +123,9 @@ func (m *member) recoverStructures(structures []*structure, purge bool) error {
 	switch {
 	case m.DB2Down:
 		return failAll(reasonNoDB2)
+	case !g.adminComplete():
+		m.issue("CSQE103E", "CSQERCFT Unable to recover structures, admin structure data incomplete")
+		return errRecovery
 	case slices.ContainsFunc(structures, (*structure).hasDisabledDataSet):
 		return failAll(reasonSMDSMissing)
 	}

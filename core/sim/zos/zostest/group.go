@@ -172,7 +172,7 @@ func (s *scenario) runCommand(member, format string, args ...any) {
 		return
 	}
 	var result simzos.Result
-	if result, s.err = s.group.Console(member, fmt.Sprintf(format, args...)); s.err == nil && !result.OK {
+	if result, s.err = s.group.MQSC(member, fmt.Sprintf(format, args...)); s.err == nil && !result.OK {
 		s.err = fmt.Errorf("command failed: %q", result.Lines)
 	}
 }

@@ -106,7 +106,7 @@ func (h *History) failIfUnexpected(err error, expected ...error) {
 // tryCommand issues a command that may be rejected. name is a member or the group, QSG1.
 func (h *History) tryCommand(name, command string) zos.Result {
 	h.t.Helper()
-	result, err := h.Group.Console(name, command)
+	result, err := h.Group.MQSC(name, command)
 	h.logf("%s %s: %v", name, command, result.OK)
 	h.failIfUnexpected(err, engine.ErrStopped)
 	return result
