@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -196,6 +197,20 @@ func (e *Estate) Submit(ctx context.Context, q mq.Query) (mq.Response, error) {
 		return resp, err
 	}
 	return resp, e.finishCommand(ctx)
+}
+
+// RunApplication calls run with a connection to the named z/OS queue manager, or to one
+// active member of the named group. It takes two seconds of simulated time.
+func (e *Estate) RunApplication(ctx context.Context, name string, run func(member string, c zos.Connection) error) error {
+	group := e.Group(name)
+	if group == nil {
+		return fmt.Errorf("%w on z/OS: %q", ErrNoManager, name)
+	}
+	member, err := group.Connect(name).Member()
+	if err == nil {
+		err = run(member, group.Connect(member))
+	}
+	return cmp.Or(e.finishCommand(ctx), err)
 }
 
 // The exit codes of [Estate.Console] match those of runmqsc.

@@ -22,8 +22,10 @@ func zosFaults() []FaultKind {
 	structure := []string{"STRUCTURE"}
 	return []FaultKind{
 		{"crash", nil, "the member, or every member, ends abnormally; START QMGR restarts it", crashManager},
-		{"fail-structure", structure, "the structure loses its content (CSQE035E, reason 2373)",
+		{"fail-structure", structure, "the structure loses its content (CSQE035E, reason 2373); CSQ_ADMIN is rebuilt",
 			onZOS("Structure %s has failed", (*zos.Group).FailStructure)},
+		{"lose-connectivity", structure, "the member loses its link to the structure and ends, unless CFCONLOS is TOLERATE", setConnectivity(false)},
+		{"restore-connectivity", structure, "the link works again", setConnectivity(true)},
 		{"stop-offload", nil, "log offload hangs, so the active logs fill up (CSQJ110E, CSQJ111A)",
 			onZOS("Log offload on %s is stopped", func(g *zos.Group, name string) error { return g.SetOffload(name, false) })},
 		{"start-offload", nil, "log offload continues",
@@ -60,6 +62,19 @@ func onZOS(resultFormat string, inject func(g *zos.Group, name string) error) fa
 			err = fmt.Errorf("%w: %s", ErrUsage, strings.TrimPrefix(err.Error(), zos.ErrInvalid.Error()+": "))
 		}
 		return fmt.Sprintf(resultFormat, name), err
+	}
+}
+
+// setConnectivity returns a fault that cuts or restores the link to the structure args[0].
+func setConnectivity(connected bool) faultFunc {
+	return func(ctx context.Context, target *faultTarget, args []string) (string, error) {
+		name, format := target.manager.Name(), " has lost connectivity to %s"
+		if connected {
+			format = " has connectivity to %s"
+		}
+		result, err := onZOS(name+format, func(g *zos.Group, structure string) error { return g.SetConnectivity(name, structure, connected) })(ctx, target, args)
+		state, _ := target.manager.state()
+		return result + " and is " + state, err
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // Reason codes of CSQE106E and CSQE158E.
 const (
 	reasonNoDB2       = "00C50006" // Db2 is not available
-	reasonFailed      = "00C5004F" // the structure failed, or the log was full
+	reasonFailed      = "00C5004F" // the structure failed or is unreachable, or the log was full
 	reasonLogRead     = "00C5005B" // recovery could not read a log
 	reasonSMDSMissing = "00C50D00" // a shared message data set (SMDS) is not available
 )

@@ -255,6 +255,8 @@ func backupStructures(c *call) error {
 			return notRecoverable(s)
 		case s.failed():
 			return reject("CSQE035E", "CSQELRBK Structure %s in failed state, recovery needed", s.Name)
+		case !c.canUse(s):
+			return reject("CSQE106E", "CSQELRBK Unable to backup structure %s, reason=%s", s.Name, reasonFailed)
 		// a backup or recovery is running
 		case s.Task != nil:
 			inUse := structureInUse("CSQELRBK", s)

@@ -12,7 +12,8 @@ import (
 
 // Connection is an application's connection to one member (a queue manager) or to the
 // whole group. On a group connection, the active members take turns to run the units of
-// work. The backup member, which is dedicated to backing up structures, takes no turn.
+// work. The backup member, which is dedicated to backing up structures, serves only if no
+// other member is active.
 type Connection struct {
 	group *Group
 	name  string
@@ -41,8 +42,20 @@ func (c Connection) withMember(fn func(*member) error) error {
 				return fn(m)
 			}
 		}
+		if m := g.anyMember(); m != nil {
+			return fn(m)
+		}
 	}
 	return fmt.Errorf("%s: %w", c.name, engine.ErrStopped)
+}
+
+// Member returns the name of the member that would serve a new application.
+func (c Connection) Member() (name string, err error) {
+	err = c.withMember(func(m *member) error {
+		name = m.Name
+		return nil
+	})
+	return name, err
 }
 
 // Now returns the simulated time.

@@ -28,6 +28,8 @@ func (m *member) display(snapshot *observezos.Group, cmd mqsc.Command) output.Re
 	switch object := cmd.Object(); {
 	case object == "QUEUE" || object == "QLOCAL" || object == "QSTATUS":
 		return m.reply(output.Objects(m.prefix(), cmd, m.queueObjects(object)))
+	case object == "QMGR":
+		return m.reply(output.QueueManager(m.prefix(), cmd, m.attributes()))
 	case m.DB2Down && slices.Contains([]string{"GROUP", "CFSTRUCT", "CFSTATUS", "SMDS"}, object):
 		return m.rejectionReply(cmd, "CSQMDRTC", reject("CSQM294I", "CSQMDRTC CANNOT GET INFORMATION FROM DB2"))
 	}
@@ -73,6 +75,9 @@ func (g *Group) snapshot() *observezos.Group {
 	snapshot.Admin = observezos.Structure{
 		Name: observezos.AdminStructure, Type: "ADMIN", Status: observezos.Active, OffloadUse: "NONE", Connections: g.connections(observezos.AdminStructure, false /* failed */),
 		SizeMaxKB: numberOf(adminBaseKB + adminKBPerMember*len(g.Members)), SizeUsed: numberOf(min(100, used*100/entries)), EntriesMax: numberOf(entries), EntriesUsed: numberOf(used),
+	}
+	if !g.adminComplete() {
+		snapshot.Admin.Status = observezos.Failed
 	}
 	for _, s := range g.sortedStructures() {
 		snapshot.Structures = append(snapshot.Structures, s.snapshot())
@@ -172,7 +177,7 @@ func (g *Group) connections(structure string, failed bool) []observezos.Structur
 	var all []observezos.StructureConnection
 	for _, m := range g.Members {
 		c := observezos.StructureConnection{Structure: structure, Member: m.Name, Image: "SYSA", Status: observezos.Active}
-		if failed || !m.active() {
+		if failed || !m.active() || !m.reaches(structure) {
 			c.Status = observezos.Failed
 		}
 		all = append(all, c)

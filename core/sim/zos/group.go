@@ -260,7 +260,7 @@ func (g *Group) abandon() {
 }
 
 // Tick runs the background work that is due: checkpoints, backups, expansions of shared
-// message data sets and automatic recovery.
+// message data sets, automatic recovery and intra-group queuing.
 func (g *Group) Tick() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -276,6 +276,7 @@ func (g *Group) Tick() error {
 	}
 	err = errors.Join(err, g.autoRecover())
 	for _, m := range g.Members {
+		err = errors.Join(err, m.runIGQAgent())
 		if m.active() && (m.CheckpointDue || m.Records >= logLoad) {
 			err = errors.Join(err, m.checkpoint())
 		}

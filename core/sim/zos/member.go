@@ -31,6 +31,7 @@ const (
 type member struct {
 	Name   string
 	Queues map[string]*queue // private queues
+	ManagerAttributes
 
 	// DB2Down, OffloadStopped and BackupsHang are injected faults. Offload is the
 	// archiving of full logs.
@@ -236,7 +237,10 @@ func (m *member) stop() error {
 // crash ends the member abnormally and performs peer recovery, in which the surviving
 // members resolve its units of work. A unit is committed if its commit record reached the
 // log, stays in doubt if it was prepared, and is backed out otherwise.
-func (m *member) crash() {
+func (m *member) crash() { m.abend("00E50702") }
+
+// abend is like crash, with the reason code that message CSQV086E shows.
+func (m *member) abend(reason string) {
 	g := m.group
 	readable, unforced := m.log.recoverTail(), m.unforced
 	m.unforced = nil
@@ -255,7 +259,7 @@ func (m *member) crash() {
 			g.finish(u, committed)
 		}
 	}
-	m.issue("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=00E50702")
+	m.issue("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=%s", reason)
 	m.disconnect(observezos.MemberFailed)
 	if peer := g.anyMember(); peer != nil {
 		for _, s := range g.sortedStructures() {

@@ -38,6 +38,7 @@ var commands = map[string]command{
 	"ARCHIVE LOG":      {csect: "CSQJC005", run: archiveLogCommand},
 	"START QMGR":       {csect: "CSQYASCP", run: startQueueManager},
 	"STOP QMGR":        {csect: "CSQYSCMD", run: stopQueueManager, keywords: []string{"MODE"}},
+	"ALTER QMGR":       {csect: "CSQMAMMS", run: alterQueueManager, scopeAll: true, keywords: []string{"IGQ", "SQQMNAME", "CFCONLOS"}},
 	"DEFINE QLOCAL":    {csect: "CSQMAQLC", run: defineLocalQueue, keywords: []string{"QSGDISP", "CFSTRUCT"}},
 	"DEFINE CFSTRUCT":  {csect: "CSQMACFS", run: defineStructure, groupOnly: true, keywords: structureKeywords},
 	"ALTER CFSTRUCT":   {csect: "CSQMACFS", run: alterStructure, groupOnly: true, keywords: structureKeywords},

@@ -64,24 +64,43 @@ func (q *queue) depth() int {
 	return n
 }
 
-// findQueue looks for a queue first among the private queues of m, which may be nil, and
-// then among the shared queues.
+// findQueue looks for a queue first among the private queues of m and then among the
+// shared queues.
 func (g *Group) findQueue(m *member, name string) (*queue, error) {
-	if m != nil && m.Queues[name] != nil {
-		return m.Queues[name], nil
+	if q := m.Queues[name]; q != nil {
+		return q, nil
 	}
+	q := g.sharedQueue(name)
+	if q == nil {
+		return nil, fmt.Errorf("queue %s: %w", name, engine.ErrNoObject)
+	}
+	if err := m.checkAccess(q.structure); err != nil {
+		return nil, err
+	}
+	return q, nil
+}
+
+// sharedQueue returns the named shared queue, or nil.
+func (g *Group) sharedQueue(name string) *queue {
 	for _, s := range g.Structures {
 		if q := s.Queues[name]; q != nil {
-			if s.failed() {
-				return nil, ErrStructureFailed
-			}
-			if !g.adminComplete() {
-				return nil, ErrAdminIncomplete
-			}
-			return q, nil
+			return q
 		}
 	}
-	return nil, fmt.Errorf("queue %s: %w", name, engine.ErrNoObject)
+	return nil
+}
+
+// checkAccess returns an error if the member's applications cannot use the queues in s.
+func (m *member) checkAccess(s *structure) error {
+	switch {
+	case !m.canUse(s):
+		return ErrNoConnectivity
+	case s.failed():
+		return ErrStructureFailed
+	case !m.group.adminComplete():
+		return ErrAdminIncomplete
+	}
+	return nil
 }
 
 // enqueue appends a message, whose ID must be the highest on the queue.

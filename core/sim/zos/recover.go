@@ -123,6 +123,8 @@ func (m *member) recoverStructures(structures []*structure, purge bool) error {
 	switch {
 	case m.DB2Down:
 		return failAll(reasonNoDB2)
+	case slices.ContainsFunc(structures, func(s *structure) bool { return !m.canUse(s) }):
+		return failAll(reasonFailed)
 	case !g.adminComplete():
 		m.issue("CSQE103E", "CSQERCFT Unable to recover structures, admin structure data incomplete")
 		return errRecovery

@@ -41,7 +41,7 @@ type Definition struct {
 	Level    int
 	Recover  bool   // RECOVER: the structure can be backed up and holds persistent messages
 	RecAuto  bool   // RECAUTO: recover automatically after a failure
-	ConLoss  string // CFCONLOS: the reaction to a lost connection; displayed, but not simulated
+	ConLoss  string // CFCONLOS: the reaction to a loss of connectivity; see [member.tolerates]
 	Offload  string // where large bodies go at CFLEVEL(5): SMDS or DB2
 	Rules    [3]offloadRule
 	DSGroup  string // name pattern of the data sets; * stands for the owning member
@@ -247,7 +247,7 @@ func (s *structure) fail() error {
 		m.issue("CSQE007I", "EEPLSTRFAILURE event received for structure %s connection name %s", s.Name, m.connectionName())
 		switch {
 		case s.Level < recoverableCFLevel:
-			m.crash() // these levels do not tolerate a structure failure
+			m.abend(reasonConnectivity) // these levels do not tolerate a structure failure
 		case s.Recover:
 			m.issue("CSQE035E", "CSQEQSR1 Structure %s in failed state, recovery needed", s.Name)
 		}

@@ -21,13 +21,15 @@ import (
 // Errors of puts and gets, with IBM MQ's reason codes. Package engine defines further
 // errors.
 var (
-	ErrMessageTooBig   = errors.New("reason 2030 (MQRC_MSG_TOO_BIG_FOR_Q)")
-	ErrNotPersistent   = errors.New("reason 2048 (MQRC_PERSISTENT_NOT_ALLOWED)")
-	ErrMemberInactive  = errors.New("reason 2059 (MQRC_Q_MGR_NOT_AVAILABLE)")
-	ErrMediumFull      = errors.New("reason 2192 (MQRC_STORAGE_MEDIUM_FULL)")
-	ErrDB2Unavailable  = errors.New("reason 2342 (MQRC_DB2_NOT_AVAILABLE)")
-	ErrStructureFailed = errors.New("reason 2373 (MQRC_CF_STRUC_FAILED)")
-	ErrSMDSUnavailable = errors.New("reason 2561 (MQRC_DATA_SET_NOT_AVAILABLE)")
+	ErrMessageTooBig   = &ReasonError{2030, "MQRC_MSG_TOO_BIG_FOR_Q"}
+	ErrNotPersistent   = &ReasonError{2048, "MQRC_PERSISTENT_NOT_ALLOWED"}
+	ErrMemberInactive  = &ReasonError{2059, "MQRC_Q_MGR_NOT_AVAILABLE"}
+	ErrUnknownManager  = &ReasonError{2087, "MQRC_UNKNOWN_REMOTE_Q_MGR"}
+	ErrMediumFull      = &ReasonError{2192, "MQRC_STORAGE_MEDIUM_FULL"}
+	ErrDB2Unavailable  = &ReasonError{2342, "MQRC_DB2_NOT_AVAILABLE"}
+	ErrNoConnectivity  = &ReasonError{2345, "MQRC_CF_NOT_AVAILABLE"}
+	ErrStructureFailed = &ReasonError{2373, "MQRC_CF_STRUC_FAILED"}
+	ErrSMDSUnavailable = &ReasonError{2561, "MQRC_DATA_SET_NOT_AVAILABLE"}
 )
 
 const maxMessageSize = 100 << 20
@@ -136,15 +138,25 @@ func (m *member) get(u *unit, queueName string) (engine.Message, error) {
 	}
 	msg := q.Messages[i]
 	out, err := msg.toEngineMessage(m)
-	if err == nil && msg.Persistent {
-		err = m.logFor(u, &record{kind: getRecord, structure: q.structureName(), queue: q.Name, message: msg.ID})
+	if err == nil {
+		err = m.remove(u, msg)
 	}
 	if err != nil {
 		return engine.Message{}, err
 	}
+	return out, nil
+}
+
+// remove adds the get of an available message to a unit of work.
+func (m *member) remove(u *unit, msg *message) error {
+	if msg.Persistent {
+		if err := m.logFor(u, &record{kind: getRecord, structure: msg.queue.structureName(), queue: msg.queue.Name, message: msg.ID}); err != nil {
+			return err
+		}
+	}
 	msg.GotBy = u.ID
 	u.Changes = append(u.Changes, change{Message: msg.ID, Get: true})
-	return out, nil
+	return nil
 }
 
 // toEngineMessage returns the message as an application receives it. reader is the member

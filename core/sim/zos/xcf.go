@@ -31,6 +31,12 @@ const (
 	connectionFailed = "FAILED-PERSISTENT"
 )
 
+// Reason codes of CSQV086E.
+const (
+	reasonStructureUnusable = "00C51027"
+	reasonConnectivity      = "00C510AB" // connectivity was lost, or the structure failed
+)
+
 // updateAllocation calls fn to change the allocation of the named structure.
 func (g *Group) updateAllocation(name string, fn func(*allocation)) {
 	if g.Allocations == nil {
@@ -113,6 +119,10 @@ func (m *member) checkStructures() error {
 			return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=%s", reasonStructureUnusable)
 		}
 	}
+	if !m.reaches(observezos.AdminStructure) { // CFCONLOS does not apply to a start
+		m.issue("CSQE020E", "Structure %s connection as %s failed", observezos.AdminStructure, m.connectionName())
+		return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=%s", reasonStructureUnusable)
+	}
 	return nil
 }
 
@@ -131,8 +141,6 @@ func (m *member) connectStructures() {
 		g.Allocations[name] = a
 	}
 }
-
-const reasonStructureUnusable = "00C51027"
 
 // The operands of the supported commands. z/OS accepts several abbreviations.
 var (

@@ -42,7 +42,6 @@ var displays = map[string]struct {
 	"SMDS":     {csect: objectCsect, needsGroup: true, format: request.smds},
 	"SMDSCONN": {csect: objectCsect, needsGroup: true, format: request.smdsconn},
 	"CONN":     {csect: objectCsect, format: request.conn},
-	"QMGR":     {csect: "CSQMDRTS", format: request.qmgr},
 	"USAGE":    {csect: "CSQIDUSE", format: request.usageReport},
 	"LOG":      {csect: "CSQJC001", format: request.logReport},
 	"ARCHIVE":  {csect: "CSQJC001", format: func(r request) ([]string, *rejection) { return r.parameterReport(r.member.Archive) }},
@@ -215,11 +214,17 @@ func (r request) formatDataSets(attributes []string, describe func(*zos.DataSet)
 	return schema{attributes: attributes, selectors: []string{"CFSTRUCT"}, always: attributes}.format(r.member.Prefix, r.cmd, objects)
 }
 
-// qmgr always shows the few attributes that are simulated, in the layout of the IBM topic
-// "Examples of commands and their replies".
-func (r request) qmgr() ([]string, *rejection) {
-	line := fmt.Sprintf("CSQM409I %s QMNAME(%s) PLATFORM(MVS) QSGNAME(%-4s)", r.member.Prefix, r.member.Name, r.group.Name)
-	return []string{line}, checkKeywords(r.cmd, "ALL", "QMNAME", "PLATFORM", "QSGNAME")
+// QueueManager formats the reply to DISPLAY QMGR, in the layout of the IBM topic "Examples
+// of commands and their replies". It always shows the few attributes that are simulated.
+func QueueManager(prefix string, cmd mqsc.Command, object []string) (lines []string, ok bool) {
+	if err := checkKeywords(cmd, append(attributeNames(object), "QMNAME", "ALL")...); err != nil {
+		return err.reply(prefix, cmd), false
+	}
+	line := "CSQM409I " + prefix
+	for i := 0; i < len(object); i += 2 {
+		line += fmt.Sprintf(" %s(%s)", object[i], object[i+1])
+	}
+	return []string{line, Completion(prefix, "CSQMDRTS", cmd, true)}, true
 }
 
 func (r request) conn() ([]string, *rejection) {
