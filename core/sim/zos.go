@@ -71,7 +71,7 @@ func (e *Estate) zosOptions(saved systemState) (zos.Options, *clock) {
 	if e.state.NoSync {
 		disk = fsys.NoSync(disk)
 	}
-	return zos.Options{Disk: disk, Now: c.Now}, c
+	return zos.Options{Disk: disk, Now: c.Now, NameInUse: e.usedOnOtherSystem(saved.Name)}, c
 }
 
 func openZOS(e *Estate, saved systemState) (*system, error) {

@@ -34,6 +34,8 @@ func zosFaults() []FaultKind {
 			onZOS("Db2 is unavailable to %s", func(g *zos.Group, name string) error { return g.SetDB2(name, false) })},
 		{"start-db2", nil, "Db2 is available again",
 			onZOS("Db2 is available to %s", func(g *zos.Group, name string) error { return g.SetDB2(name, true) })},
+		{"delete-queue-row", []string{"QUEUE"}, "Db2 loses the definition of a shared queue; CSQ5PQSG VERIFY QSG reports it (CSQU578E)",
+			onZOS("The definition of %s is deleted from CSQ.OBJ_B_QUEUE", (*zos.Group).DeleteQueueRow)},
 		{"hang-backups", nil, "backups are accepted but do not finish until the member is restarted",
 			onZOS("Backups on %s hang until it is restarted", (*zos.Group).HangBackups)},
 		{"fill-volumes", structure, "the structure's shared message data sets cannot expand (CSQE218E)",

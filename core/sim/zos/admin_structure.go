@@ -74,6 +74,9 @@ func (m *member) rebuildPeers() {
 // rebuildPartition has m read the BSDS and the log of owner, from the restart RBA of the
 // last checkpoint, to find the owner's in-doubt units of work.
 func (m *member) rebuildPartition(owner *member) error {
+	if owner.NoXCFEntry { // APAR PH64232
+		return errNoXCFEntry
+	}
 	owner.log.loadBSDS()
 	var from uint64
 	if all := owner.log.bsds.Checkpoints; len(all) > 0 {

@@ -61,6 +61,10 @@ func startQueueManager(c *call) error {
 	if err := c.checkStructures(); err != nil {
 		return err
 	}
+	if c.NoXCFEntry {
+		c.issue("CSQ5011E", "XCF group CSQG%s has no entry for %s; run CSQ5PQSG ADD QMGR", c.group.Spec.Name, c.Name)
+		return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=00F50013")
+	}
 	c.log.loadBSDS()
 	err := c.restart()
 	if errors.Is(err, errRestart) {

@@ -33,7 +33,7 @@ func (m *member) display(snapshot *observezos.Group, cmd mqsc.Command) output.Re
 	case m.DB2Down && slices.Contains([]string{"GROUP", "CFSTRUCT", "CFSTATUS", "SMDS"}, object):
 		return m.rejectionReply(cmd, "CSQMDRTC", reject("CSQM294I", "CSQMDRTC CANNOT GET INFORMATION FROM DB2"))
 	}
-	return m.reply(output.Display(snapshot, &snapshot.Members[m.number()-1], cmd))
+	return m.reply(output.Display(snapshot, &snapshot.Members[slices.Index(m.group.Members, m)], cmd))
 }
 
 // queueObjects describes the queues that m can see, each as a list of alternating
@@ -41,7 +41,7 @@ func (m *member) display(snapshot *observezos.Group, cmd mqsc.Command) output.Re
 func (m *member) queueObjects(object string) [][]string {
 	queues := sortedValues(m.Queues)
 	for _, s := range m.group.sortedStructures() {
-		queues = append(queues, sortedValues(s.Queues)...)
+		queues = append(queues, slices.DeleteFunc(sortedValues(s.Queues), func(q *queue) bool { return !q.definedInDB2() })...)
 	}
 	nameAttribute, typeValue := "QUEUE", "QLOCAL"
 	if object == "QSTATUS" {
@@ -90,7 +90,7 @@ func (g *Group) snapshot() *observezos.Group {
 
 func (m *member) snapshot() observezos.Member {
 	g := m.group
-	observed := observezos.Member{Name: m.Name, Number: numberOf(m.number()), Prefix: m.prefix(), Status: m.Status, Version: "940", DB2: "DB2P", DB2Connection: "ACTIVE"}
+	observed := observezos.Member{Name: m.Name, Number: numberOf(m.number()), Prefix: m.prefix(), Status: m.Status, Version: "940", DB2: DB2Subsystem, DB2Connection: "ACTIVE"}
 	switch {
 	case !m.active():
 		observed.DB2Connection = "INACTIVE"

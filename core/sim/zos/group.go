@@ -1,6 +1,7 @@
 package zos
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,6 +35,9 @@ var ErrSuspended = errors.New("the group is open for queries only")
 type Options struct {
 	Disk fsys.FS
 	Now  func() time.Time // in the local time zone; must not go backwards
+	// NameInUse reports whether another system has a queue manager with this name. It may
+	// be nil.
+	NameInUse func(name string) bool
 }
 
 // Group is a simulated queue-sharing group or stand-alone queue manager. Its
@@ -43,6 +47,8 @@ type Group struct {
 	state
 	disk fsys.FS
 	now  func() time.Time
+
+	nameInUse func(string) bool // see Options
 
 	resumed        bool                // the group is open for changes; see Resume
 	powerFailed    bool                // Open found no valid memory file, and Resume has not run yet
@@ -57,11 +63,13 @@ type Group struct {
 // exported fields in gob encoding. config.json omits the fields tagged json:"-", so a
 // power failure loses them.
 type state struct {
-	Spec       Spec
-	Created    time.Time
-	LRSN       uint64 // the last log record sequence number assigned; see nextLRSN
-	Members    []*member
-	Structures map[string]*structure
+	Spec    Spec
+	Created time.Time
+	LRSN    uint64 // the last log record sequence number assigned; see nextLRSN
+	Members []*member
+	// GroupRemoved is set from REMOVE QSG until ADD QSG; see csq5pqsg.go.
+	GroupRemoved bool
+	Structures   map[string]*structure
 
 	Allocations map[string]allocation // by structure name; a missing entry is the zero value
 
@@ -81,7 +89,7 @@ func Create(opts Options, spec Spec) (*Group, error) {
 	if err := errors.Join(opts.Disk.MkdirAll(dasdDir), opts.Disk.MkdirAll(migratedDir)); err != nil {
 		return nil, err
 	}
-	g := &Group{disk: opts.Disk, now: opts.Now, resumed: true}
+	g := &Group{disk: opts.Disk, now: opts.Now, nameInUse: opts.NameInUse, resumed: true}
 	g.Spec, g.Created = spec.withDefaults(), opts.Now()
 	for _, name := range spec.QueueManagers() {
 		g.Members = append(g.Members, &member{Name: name})
@@ -108,7 +116,7 @@ func Create(opts Options, spec Spec) (*Group, error) {
 // Open reads a group without writing anything. Queries work at once; changes require
 // [Group.Resume].
 func Open(opts Options) (*Group, error) {
-	g := &Group{disk: opts.Disk, now: opts.Now}
+	g := &Group{disk: opts.Disk, now: opts.Now, nameInUse: opts.NameInUse}
 	err := readGob(g.disk, memoryFile, &g.state)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errChecksum) {
 		g.powerFailed = true
@@ -147,8 +155,8 @@ func (g *Group) restorePointers() {
 	if g.Structures == nil {
 		g.Structures = map[string]*structure{}
 	}
-	for _, m := range g.Members {
-		m.group, m.log = g, &memberLog{member: m}
+	for i, m := range g.Members {
+		m.group, m.log, m.Number = g, &memberLog{member: m}, cmp.Or(m.Number, i+1)
 		m.Queues = g.restoreQueuePointers(m.Queues, nil)
 	}
 	for _, s := range g.Structures {
@@ -166,8 +174,10 @@ func (g *Group) restoreQueuePointers(queues map[string]*queue, s *structure) map
 	if queues == nil {
 		return map[string]*queue{}
 	}
-	for _, q := range queues {
-		q.structure = s
+	for _, q := range sortedValues(queues) {
+		if q.structure = s; s != nil && q.ListHeader == 0 { // stored by an earlier version
+			s.insertQueueRow(q)
+		}
 		for _, msg := range q.Messages {
 			g.addToIndex(q, msg)
 		}

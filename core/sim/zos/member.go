@@ -30,8 +30,13 @@ const (
 // [state]).
 type member struct {
 	Name   string
+	Number int               // member number in the group; it does not change when another member is removed
 	Queues map[string]*queue // private queues
 	ManagerAttributes
+
+	// NoXCFEntry means that the XCF group lacks the member, as at an alternative site. The
+	// member cannot start, and its log cannot be read by others, until CSQ5PQSG ADD QMGR.
+	NoXCFEntry bool
 
 	// DB2Down, OffloadStopped and BackupsHang are injected faults. Offload is the
 	// archiving of full logs.
@@ -78,7 +83,7 @@ func (m *member) active() bool { return m.Status == observezos.MemberActive }
 
 // prefix returns the member's command prefix, which appears in all of its messages.
 func (m *member) prefix() string      { return "+" + m.Name }
-func (m *member) number() int         { return slices.Index(m.group.Members, m) + 1 }
+func (m *member) number() int         { return m.Number }
 func (m *member) pageSetName() string { return "MQ." + m.Name + ".PSID00" }
 
 // issue writes a message to the console and the system log.
@@ -106,15 +111,19 @@ func (m *member) reportLogError(owner *member, err error) {
 }
 
 func (m *member) create() error {
+	if err := m.createLog(); err != nil {
+		return err
+	}
+	return m.activate()
+}
+
+func (m *member) createLog() error {
 	if err := m.log.create(); err != nil {
 		return err
 	}
 	// DISPLAY commands show RBA 0 for "none". Write a dummy record first, so that the
 	// first real checkpoint is not at RBA 0.
-	if err := m.log.append(&record{kind: checkpointRecord}); err != nil {
-		return err
-	}
-	return m.activate()
+	return m.log.append(&record{kind: checkpointRecord})
 }
 
 func (m *member) activate() error {

@@ -97,11 +97,7 @@ func (g *Group) EachMessage(visit func(member string, at time.Time, text string)
 }
 
 func (g *Group) backupTable(q mq.Query) ([]string, error) {
-	reachable := false
-	for _, m := range g.Members {
-		reachable = reachable || !m.DB2Down
-	}
-	if !reachable {
+	if !g.db2Running() {
 		return nil, &mq.QueryError{Query: q, Body: []byte("DSNE110E DB2P NOT VALID SUBSYSTEM ID, COMMAND TERMINATED")}
 	}
 	var rows []observezos.BackupRow

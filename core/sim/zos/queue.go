@@ -21,6 +21,8 @@ const (
 type queue struct {
 	Name     string
 	Messages []*message `json:"-"` // sorted by ID, which is the order of their puts
+	// ListHeader is the number of a shared queue in its structure, from 1.
+	ListHeader int `json:",omitempty"`
 
 	structure *structure // the structure that holds a shared queue; nil for a private queue
 }
@@ -83,7 +85,7 @@ func (g *Group) findQueue(m *member, name string) (*queue, error) {
 // sharedQueue returns the named shared queue, or nil.
 func (g *Group) sharedQueue(name string) *queue {
 	for _, s := range g.Structures {
-		if q := s.Queues[name]; q != nil {
+		if q := s.Queues[name]; q != nil && q.definedInDB2() {
 			return q
 		}
 	}

@@ -200,6 +200,9 @@ func (m *member) replayStructures(structures []*structure, r *replay) error {
 	m.issue("CSQE132I", "CSQERRPB Structure recovery started, using log range from LRSN=%012X to LRSN=%012X", from, g.LRSN)
 	var readers []*logReader
 	for _, owner := range g.Members {
+		if owner.NoXCFEntry { // APAR PH63327
+			return &logError{owner, errNoXCFEntry}
+		}
 		owner.log.loadBSDS()
 		ranges, err := owner.log.rangesFromLRSN(from)
 		if err != nil {

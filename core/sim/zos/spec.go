@@ -21,6 +21,8 @@ type Spec struct {
 	// BackupMember names an optional additional member that runs no applications and is
 	// meant for structure backups.
 	BackupMember string
+	// Emptied marks a group from which CSQ5PQSG has removed all of Members.
+	Emptied bool `json:",omitempty"`
 
 	LogSize     int64 // bytes per active log data set, a multiple of 4 KiB; default 2 MiB
 	ActiveLogs  int   // number of active log data sets, which are reused in rotation; default 6
@@ -51,7 +53,7 @@ const (
 var subsystemName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,3}$`)
 
 // IsGroup reports whether s describes a queue-sharing group.
-func (s Spec) IsGroup() bool { return len(s.Members) > 0 }
+func (s Spec) IsGroup() bool { return len(s.Members) > 0 || s.Emptied }
 
 // QueueManagers returns the names of all queue managers, the backup member last.
 func (s Spec) QueueManagers() []string {
@@ -96,7 +98,7 @@ func (s Spec) Validate() error {
 		name             string
 		value, low, high int64
 	}{
-		{"number of members", int64(len(s.QueueManagers())), 1, maxMembers},
+		{"number of members", int64(len(s.QueueManagers())), 0, maxMembers},
 		{"log size in bytes", s.LogSize, 32 << 10, 1 << 30},
 		{"number of active logs", int64(s.ActiveLogs), 2, 310},
 		{"MAXARCH", int64(s.MaxArchives), 10, 1000},

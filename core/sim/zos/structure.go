@@ -87,6 +87,9 @@ type structure struct {
 	Definition
 	Queues   map[string]*queue
 	DataSets []*smds // one per member; allocated when OFFLOAD(SMDS) is first set
+	// QueueRows holds the structure's rows of CSQ.OBJ_B_QUEUE in Db2: the name of each
+	// queue, by list header.
+	QueueRows map[int]string
 
 	// Since is the log record sequence number (LRSN) at which the structure was last
 	// known to hold no persistent messages: when it became recoverable or was purged.
@@ -129,7 +132,12 @@ func (s *structure) alter(d Definition) error {
 	return nil
 }
 
-func (s *structure) defineQueue(name string) { s.Queues[name] = &queue{Name: name, structure: s} }
+func (s *structure) defineQueue(name string) {
+	if s.Queues[name] == nil { // otherwise only its row in Db2 was lost
+		s.Queues[name] = &queue{Name: name, structure: s}
+	}
+	s.insertQueueRow(s.Queues[name])
+}
 
 func (s *structure) failed() bool { return !s.FailedAt.IsZero() }
 
