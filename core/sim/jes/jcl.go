@@ -9,6 +9,7 @@
 package jes
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -54,6 +55,12 @@ func (s Step) DD(name string) (DD, bool) {
 		}
 	}
 	return DD{}, false
+}
+
+// dataSet returns the name of the data set that a DD statement allocates, or "".
+func (s Step) dataSet(ddName string) string {
+	d, _ := s.DD(ddName)
+	return cmp.Or(d.Params["DSN"], d.Params["DSNAME"])
 }
 
 // Bypassed reports whether the step's COND parameter prevents it from running. codes has

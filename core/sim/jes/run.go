@@ -71,14 +71,14 @@ func (s Submission) Run(ctx context.Context, withEstate EstateFunc) (string, []S
 // Commands returns the commands that the job may run, and whether all are read-only.
 func (j Job) Commands() (all []string, readOnly bool) {
 	for _, s := range j.Steps {
-		input, _ := s.DD("SYSIN")
-		commands := readCommands(input.Records, 2)
-		if s.Program != "IDCAMS" {
-			input, _ = s.DD("SYSTSIN")
+		var commands []command
+		if input, _ := s.DD("SYSIN"); s.Program == "IDCAMS" {
+			commands = readCommands(input.Records, 2)
+		} else if input, _ := s.DD("SYSTSIN"); strings.HasPrefix(s.Program, "IKJEFT") {
 			commands = readCommands(input.Records, 1)
 		}
-		if input, ok := s.DD("SYSUT1"); ok || len(commands) == 0 {
-			all = append(all, strings.TrimSpace(s.Program+" "+input.Params["DSN"]))
+		if len(commands) == 0 {
+			all = append(all, strings.TrimSpace(s.Program+" "+cmp.Or(s.dataSet("SYSUT1"), s.Parm)))
 		}
 		for _, c := range commands {
 			if parts := ifPattern.FindStringSubmatch(c.text); parts != nil {
@@ -177,6 +177,8 @@ func (x *execution) runStep(ctx context.Context, s Step) (code int, err error) {
 	inputDD, outputDD := "SYSIN", "SYSPRINT"
 	switch s.Program {
 	case "IDCAMS":
+	case "CSQ5PQSG":
+		inputDD = outputDD
 	case "CSQJU004":
 		inputDD = "SYSUT1"
 	case "IKJEFT01", "IKJEFT1A", "IKJEFT1B":
@@ -194,6 +196,8 @@ func (x *execution) runStep(ctx context.Context, s Step) (code int, err error) {
 	switch input, _ := s.DD(inputDD); s.Program {
 	case "IDCAMS":
 		report, code, err = IDCAMS(input.Records, x.now, func(text string) ([]string, int, error) { return x.idcamsCommand(ctx, text) })
+	case "CSQ5PQSG":
+		report, code, err = x.groupUtility(ctx, s)
 	case "CSQJU004":
 		report, code, err = x.printLogMap(ctx, owners[inputDD])
 	default:

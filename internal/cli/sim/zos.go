@@ -1,13 +1,17 @@
 package sim
 
 import (
+	"cmp"
+	"errors"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/jes"
+	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
@@ -58,4 +62,39 @@ func (a *app) printOutcomes(outcomes []jes.Outcome) error {
 		}
 	}
 	return err
+}
+
+func (a *app) consoleCommand() *cobra.Command {
+	var target string
+	cmd := &cobra.Command{
+		Use:   "console COMMAND",
+		Short: "Issue a command at the z/OS console",
+		Long: `Issue a command as an operator types it, and print the messages that it causes.
+A command that starts with a queue manager's command prefix, such as +QM01, is
+an MQSC command. The z/OS commands DISPLAY XCF, SETXCF FORCE and REPLY are
+supported too. The exit status is 1 if the command fails.`,
+		Example: `  mqhk sim console '+QM01 START QMGR'
+  mqhk sim console 'D XCF,STRUCTURE,STRNAME=QSG1*'`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
+				prefix, _, _ := strings.Cut(strings.ToUpper(args[0]), " ")
+				group := e.Group(cmp.Or(target, strings.TrimPrefix(prefix, "+")))
+				if all := e.Groups(); group == nil && target == "" && len(all) == 1 {
+					group = all[0]
+				}
+				if group == nil {
+					return cliutil.Usagef("cannot choose a console in %s; name a z/OS group or queue manager with --target", a.dir)
+				}
+				lines, err := group.Console(args[0])
+				printErr := a.PrintText(lines, func(out *cliutil.Text) { out.Printf("%s", strings.Join(append(lines, ""), "\n")) })
+				if errors.Is(err, simzos.ErrCommandFailed) {
+					err = cliutil.Exit(cliutil.ExitFailed, nil)
+				}
+				return cmp.Or(printErr, err)
+			})
+		},
+	}
+	cmd.Flags().StringVar(&target, "target", "", "`NAME` of the group or queue manager (default that of the command prefix, or the only one on z/OS)")
+	return cmd
 }
