@@ -32,6 +32,22 @@ type ZOS struct {
 	zos.Spec
 	// System names the new system. If empty, a name is chosen.
 	System string
+
+	shipped fsys.FS // not nil for an alternative site; see [Estate.AddSite]
+}
+
+// AddSite adds an alternative site that is created from the files that [zos.Group.Ship]
+// wrote to shipped, and returns its group; see [zos.CreateSite]. Both sites use the same
+// names, so they need separate estates.
+func (e *Estate) AddSite(ctx context.Context, shipped fsys.FS) (*zos.Group, error) {
+	shipment, err := zos.ReadShipment(shipped)
+	if err == nil {
+		err = e.Add(ctx, ZOS{Spec: shipment.Spec, shipped: shipped})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return e.Group(shipment.Spec.Name), nil
 }
 
 var _ Spec = ZOS{}
@@ -61,7 +77,11 @@ func (z ZOS) create(_ context.Context, s *system, _ bool) (start func(context.Co
 	if !ok || b.group != nil {
 		return nil, fmt.Errorf("%w: system %s is in use; a z/OS group or queue manager needs its own", ErrUsage, s.name)
 	}
-	b.group, err = zos.Create(b.opts, z.Spec)
+	if z.shipped != nil {
+		b.group, err = zos.CreateSite(b.opts, z.shipped)
+	} else {
+		b.group, err = zos.Create(b.opts, z.Spec)
+	}
 	return func(context.Context) error { return nil }, err
 }
 

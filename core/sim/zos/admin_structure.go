@@ -77,18 +77,21 @@ func (m *member) rebuildPartition(owner *member) error {
 	if owner.NoXCFEntry { // APAR PH64232
 		return errNoXCFEntry
 	}
-	owner.log.loadBSDS()
+	log, err := owner.log.forRecovery()
+	if err != nil {
+		return err
+	}
 	var from uint64
-	if all := owner.log.bsds.Checkpoints; len(all) > 0 {
+	if all := log.bsds.Checkpoints; len(all) > 0 {
 		last := all[len(all)-1]
 		from = cmp.Or(last.Restart, last.Start)
 	}
-	ranges, err := owner.log.rangesFromRBA(from)
+	ranges, err := log.rangesFromRBA(from)
 	if err != nil {
 		return err
 	}
 	r := newReplay()
-	if err := mergeLogs([]*logReader{{log: owner.log, ranges: ranges, rba: from}}, func(_ *member, rec *record) { r.apply(rec) }); err != nil {
+	if err := mergeLogs([]*logReader{{log: log, ranges: ranges, rba: from}}, func(_ *member, rec *record) { r.apply(rec) }); err != nil {
 		return err
 	}
 	maps.Copy(m.group.Units, r.inDoubt)

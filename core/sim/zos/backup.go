@@ -83,7 +83,7 @@ func (s *structure) continueBackup() error {
 		return nil
 	}
 	m := g.member(running.Member)
-	if m.BackupsHang || m.LogFull || !g.adminComplete() { // the image includes the in-doubt units of work
+	if m.BackupsHang || m.LogFull || m.LogSuspended || !g.adminComplete() { // the image includes the in-doubt units of work
 		return nil
 	}
 	if m.DB2Down {

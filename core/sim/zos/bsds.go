@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
@@ -23,6 +24,7 @@ const maxCheckpoints = 100
 // bsdsContent is the content of a BSDS. One entry describes both copies of a log data
 // set.
 type bsdsContent struct {
+	Member      string // empty in a BSDS that an earlier version wrote
 	Active      []activeLog
 	Current     int // index in Active of the log that is being written
 	Archives    []archiveLog
@@ -30,6 +32,9 @@ type bsdsContent struct {
 	HighestRBA  uint64 // the log is durable at least up to this RBA
 	Checkpoints []checkpoint
 	LRSN        uint64 // the group's LRSN when the BSDS was written
+
+	Restarts []restartRecord `json:",omitempty"` // oldest first
+	Utility  uint64          `json:",omitempty"` // the LRSN at which CSQJU003 last ran
 }
 
 // logRange is the part of the log that one data set holds: the RBAs from Start up to, but
@@ -37,20 +42,31 @@ type bsdsContent struct {
 type logRange struct {
 	Start, End         uint64
 	StartLRSN, EndLRSN uint64
+	// Cut is the RBA from which a conditional restart discarded the records, or 0. The log
+	// continues at End.
+	Cut uint64 `json:",omitempty"`
 }
+
+// logNames holds the data set names of both copies of a log. A copy that the BSDS does not
+// list has an empty name.
+type logNames [bsds.Copies]string
 
 type activeLog struct {
 	logRange
+	Names     logNames
 	Offloaded bool // the content has been copied to an archive log
 }
 
 func (a activeLog) used() bool     { return a.StartLRSN != 0 }
+func (a activeLog) open() bool     { return a.used() && a.End == 0 }
 func (a activeLog) reusable() bool { return !a.used() || a.Offloaded }
 
 type archiveLog struct {
 	logRange
 	Number int
 	Stamp  string // the date and time parts of the data set name; see archiveStamp
+	// Names replaces the names that Number and Stamp give. Only CSQJU003 sets it.
+	Names logNames `json:",omitzero"`
 }
 
 // checkpoint holds the RBA range and the LRSN of a checkpoint record, and the restart RBA
@@ -64,8 +80,16 @@ func (m *member) bsdsName(copyNumber int) string {
 	return fmt.Sprintf("MQ.%s.BSDS%02d", m.Name, copyNumber)
 }
 
-func (m *member) activeName(copyNumber, index int) string {
-	return fmt.Sprintf("MQ.%s.LOGCOPY%d.DS%02d", m.Name, copyNumber, index+1)
+// defaultActiveNames returns the names that an active log has unless CSQJU003 replaced it.
+func (m *member) defaultActiveNames(index int) (names logNames) {
+	for c := range names {
+		names[c] = fmt.Sprintf("MQ.%s.LOGCOPY%d.DS%02d", m.Name, c+1, index+1)
+	}
+	return names
+}
+
+func (l *memberLog) activeName(copyNumber, index int) string {
+	return l.bsds.Active[index].Names[copyNumber-1]
 }
 
 func (m *member) archivePrefix(copyNumber int) string {
@@ -79,15 +103,43 @@ func (m *member) archiveName(copyNumber int, a archiveLog, letter byte) string {
 	return fmt.Sprintf("%s.%s.%c%07d", m.archivePrefix(copyNumber), a.Stamp, letter, a.Number)
 }
 
+func (m *member) archiveNames(a archiveLog) logNames {
+	if a.Names != (logNames{}) {
+		return a.Names
+	}
+	return logNames{m.archiveName(1, a, 'A'), m.archiveName(2, a, 'A')}
+}
+
+var errNotBSDS = errors.New("it is empty or holds no BSDS of this group")
+
+// readBSDS reads a data set that holds the BSDS of any member.
+func (g *Group) readBSDS(dataSet string) (*memberLog, error) {
+	content, err := dataSetContent(g.disk, dataSet)
+	if err != nil {
+		return nil, err
+	}
+	l := &memberLog{}
+	err = json.Unmarshal(content, &l.bsds)
+	owner, _, _ := strings.Cut(strings.TrimPrefix(dataSet, "MQ."), ".")
+	l.member = g.member(cmp.Or(l.bsds.Member, owner))
+	b := &l.bsds
+	if err != nil || l.member == nil || b.LRSN == 0 || b.Current < 0 || b.Current >= max(1, len(b.Active)) {
+		return nil, fmt.Errorf("data set %s: %w", dataSet, errNotBSDS)
+	}
+	b.Member = l.Name
+	for i := range b.Active {
+		b.Active[i].Names = cmp.Or(b.Active[i].Names, l.defaultActiveNames(i))
+	}
+	return l, nil
+}
+
 // loadBSDS reads the first readable copy of the BSDS. It sets l.bsdsErr if neither copy
 // is readable.
 func (l *memberLog) loadBSDS() {
 	for c := 1; c <= bsds.Copies; c++ {
-		var content bsdsContent
-		err := readJSON(l.group.disk, dataSetPath(l.bsdsName(c)), &content)
-		if err == nil && content.Current >= 0 && content.Current < len(content.Active) {
-			l.bsds, l.bsdsErr = content, nil
-			l.EndRBA = max(l.EndRBA, content.HighestRBA)
+		if read, err := l.group.readBSDS(l.bsdsName(c)); err == nil && read.member == l.member {
+			l.bsds, l.bsdsErr = read.bsds, nil
+			l.EndRBA = max(l.EndRBA, l.bsds.HighestRBA)
 			return
 		}
 	}
@@ -95,7 +147,7 @@ func (l *memberLog) loadBSDS() {
 }
 
 func (l *memberLog) saveBSDS() error {
-	l.bsds.LRSN = l.group.LRSN
+	l.bsds.Member, l.bsds.LRSN = l.Name, l.group.LRSN
 	content, err := json.Marshal(&l.bsds)
 	for c := 1; c <= bsds.Copies && err == nil; c++ {
 		err = fsys.Replace(l.group.disk, dataSetPath(l.bsdsName(c)), content)
@@ -110,12 +162,16 @@ type locatedRange struct {
 	dataSets []string
 }
 
+func (n logNames) listed() []string {
+	return slices.DeleteFunc(n[:], func(name string) bool { return name == "" })
+}
+
 // ranges returns all ranges that the BSDS lists, oldest first.
 func (l *memberLog) ranges() []locatedRange {
 	var all []locatedRange
-	for i, a := range l.bsds.Active {
+	for _, a := range l.bsds.Active {
 		if a.used() {
-			all = append(all, locatedRange{a.logRange, []string{l.activeName(1, i), l.activeName(2, i)}})
+			all = append(all, locatedRange{a.logRange, a.Names.listed()})
 		}
 	}
 	activeCount := len(all)
@@ -124,13 +180,16 @@ func (l *memberLog) ranges() []locatedRange {
 		if i < 0 {
 			i, all = len(all), append(all, locatedRange{logRange: a.logRange})
 		}
-		all[i].dataSets = append(all[i].dataSets, l.archiveName(1, a, 'A'), l.archiveName(2, a, 'A'))
+		all[i].dataSets = append(all[i].dataSets, l.archiveNames(a).listed()...)
 	}
 	slices.SortFunc(all, func(a, b locatedRange) int { return cmp.Compare(a.Start, b.Start) })
 	return all
 }
 
-var errNotInBSDS = errors.New("is older than every log data set in the BSDS")
+var (
+	errNotInBSDS = errors.New("is older than every log data set in the BSDS")
+	errBeyondLog = errors.New("is beyond the end of the log")
+)
 
 // rangesFromRBA returns the range that contains rba and all later ranges. The last range,
 // that of the current active log, has no End yet.
@@ -139,10 +198,14 @@ func (l *memberLog) rangesFromRBA(rba uint64) ([]locatedRange, error) {
 		return nil, l.bsdsErr
 	}
 	all := l.ranges()
-	if rba < all[0].Start {
+	i := slices.IndexFunc(all, func(r locatedRange) bool { return r.End == 0 || rba < r.End })
+	switch {
+	case i < 0:
+		return nil, fmt.Errorf("RBA %016X %w", rba, errBeyondLog)
+	case rba < all[0].Start:
 		return nil, fmt.Errorf("RBA %016X %w", rba, errNotInBSDS)
 	}
-	return all[slices.IndexFunc(all, func(r locatedRange) bool { return r.End == 0 || rba < r.End }):], nil
+	return all[i:], nil
 }
 
 // rangesFromLRSN returns the ranges that hold all records from lrsn on.
@@ -151,12 +214,19 @@ func (l *memberLog) rangesFromLRSN(lrsn uint64) ([]locatedRange, error) {
 		return nil, l.bsdsErr
 	}
 	all := l.ranges()
+	i := slices.IndexFunc(all, func(r locatedRange) bool { return r.End == 0 || lrsn <= r.EndLRSN })
+	switch {
+	case i < 0:
+		return nil, fmt.Errorf("LRSN %012X %w", lrsn, errBeyondLog)
 	// A first range that starts at RBA 0 is the beginning of the log, so nothing older is
 	// missing.
-	if all[0].Start != 0 && lrsn < all[0].StartLRSN {
+	case all[0].Start != 0 && lrsn < all[0].StartLRSN:
 		return nil, fmt.Errorf("LRSN %012X %w", lrsn, errNotInBSDS)
+	// CSQJU003 deleted the data set before all[i], or added it without LRSNs.
+	case i > 0 && lrsn < all[i].StartLRSN && (all[i-1].End != all[i].Start || all[i-1].EndLRSN == 0):
+		return nil, fmt.Errorf("LRSN %012X is in no log data set in the BSDS", lrsn)
 	}
-	return all[slices.IndexFunc(all, func(r locatedRange) bool { return r.End == 0 || lrsn <= r.EndLRSN }):], nil
+	return all[i:], nil
 }
 
 // logMap returns the BSDS as the print log map utility (CSQJU004) reports it.
@@ -170,8 +240,11 @@ func (l *memberLog) logMap() bsds.Report {
 		report.Group, report.Number = g.Spec.Name, l.number()
 	}
 	for c := range bsds.Copies {
-		for i, a := range l.bsds.Active {
-			entry := l.logMapEntry(l.activeName(c+1, i), a.logRange)
+		for _, a := range l.bsds.Active {
+			if a.Names[c] == "" {
+				continue
+			}
+			entry := l.logMapEntry(a.Names[c], a.logRange)
 			entry.Created, entry.Status = g.wallClock(g.Created).Time, bsds.NotReusable
 			// The log was switched before it was full.
 			entry.Truncated = a.End != 0 && a.End-a.Start < uint64(g.Spec.LogSize)
@@ -184,12 +257,21 @@ func (l *memberLog) logMap() bsds.Report {
 			report.Active[c] = append(report.Active[c], entry)
 		}
 		for _, a := range l.bsds.Archives {
-			entry := l.logMapEntry(l.archiveName(c+1, a, 'A'), a.logRange)
-			entry.Created = g.wallClock(entry.EndTime).Time
+			entry := l.logMapEntry(l.archiveNames(a)[c], a.logRange)
+			if entry.DataSet == "" {
+				continue
+			}
+			entry.Created = g.wallClock(lrsnTime(cmp.Or(a.EndLRSN, l.bsds.Utility))).Time
 			entry.Volume, entry.Unit, entry.Catalogued = archiveVolume, archiveUnit, bsds.Yes
 			report.Archive[c] = append(report.Archive[c], entry)
 			report.HighestOffloaded = entry.End
 		}
+	}
+	if l.bsds.Utility != 0 {
+		report.Utility = g.wallClock(lrsnTime(l.bsds.Utility)).Time
+	}
+	for _, r := range l.bsds.Restarts {
+		report.Restarts = append(report.Restarts, r.report())
 	}
 	for _, c := range slices.Backward(l.bsds.Checkpoints) {
 		report.Checkpoints = append(report.Checkpoints, bsds.Checkpoint{Start: rbaOf(c.Start), End: rbaOf(c.End), At: lrsnTime(c.LRSN)})
@@ -200,8 +282,8 @@ func (l *memberLog) logMap() bsds.Report {
 // logMapEntry describes one log data set as CSQJU004 does: its end RBA is inclusive, the
 // current active log ends at its capacity, and an unused log has zero RBAs.
 func (l *memberLog) logMapEntry(dataSet string, r logRange) bsds.Log {
-	if r.StartLRSN == 0 {
-		return bsds.Log{DataSet: dataSet, Start: rbaOf(0), End: rbaOf(0)}
+	if r.StartLRSN == 0 { // unused, or added by CSQJU003 without LRSNs
+		return bsds.Log{DataSet: dataSet, Start: rbaOf(r.Start), End: rbaOf(max(r.End, 1) - 1)}
 	}
 	end := cmp.Or(r.End, r.Start+uint64(l.group.Spec.LogSize))
 	entry := bsds.Log{DataSet: dataSet, Start: rbaOf(r.Start), End: rbaOf(end - 1), StartTime: lrsnTime(r.StartLRSN)}

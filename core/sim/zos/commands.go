@@ -41,6 +41,9 @@ func archiveLogCommand(c *call) error {
 	if c.requireNoName(); c.err != nil {
 		return c.err
 	}
+	if c.LogSuspended {
+		return ErrLogSuspended
+	}
 	if c.log.onLastLog() {
 		return reject("CSQJ319I", "CURRENT ACTIVE LOG DATA SET IS THE LAST AVAILABLE ACTIVE LOG DATA SET. ARCHIVE LOG PROCESSING WILL BE TERMINATED")
 	}
@@ -65,12 +68,7 @@ func startQueueManager(c *call) error {
 		c.issue("CSQ5011E", "XCF group CSQG%s has no entry for %s; run CSQ5PQSG ADD QMGR", c.group.Spec.Name, c.Name)
 		return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=00F50013")
 	}
-	c.log.loadBSDS()
-	err := c.restart()
-	if errors.Is(err, errRestart) {
-		return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=00D1032A")
-	}
-	return err
+	return c.start(false /* confirmed */)
 }
 
 func stopQueueManager(c *call) error {

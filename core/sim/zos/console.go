@@ -20,6 +20,8 @@ var ErrCommandFailed = errors.New("the command failed")
 var systemCommands = map[string]func(g *Group, operands string) error{
 	"D":       (*Group).displayXCF,
 	"DISPLAY": (*Group).displayXCF,
+	"R":       (*Group).reply,
+	"REPLY":   (*Group).reply,
 	"SETXCF":  (*Group).setXCF,
 }
 

@@ -3,7 +3,6 @@ package zos
 import (
 	"errors"
 	"io/fs"
-	"strings"
 
 	"github.com/mqhk/mqhk/core/wal"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -46,23 +45,24 @@ func allocateDataSet(d fsys.FS, dataSet string, content []byte, size int64) erro
 
 // dualDisk implements dual logging, in which every active log exists in two copies. It
 // repeats each write to a data set of copy 1 on the matching data set of copy 2.
-type dualDisk struct{ fsys.FS }
-
-func secondCopy(name string) string { return strings.Replace(name, ".LOGCOPY1.", ".LOGCOPY2.", 1) }
-
-func (d dualDisk) Create(name string) (fsys.File, error)    { return openBoth(d.FS.Create, name) }
-func (d dualDisk) OpenWrite(name string) (fsys.File, error) { return openBoth(d.FS.OpenWrite, name) }
-
-func (d dualDisk) Remove(name string) error {
-	return errors.Join(removeIfExists(d.FS, name), removeIfExists(d.FS, secondCopy(name)))
+type dualDisk struct {
+	fsys.FS
+	second string // the name of copy 2
 }
 
-func openBoth(open func(string) (fsys.File, error), name string) (fsys.File, error) {
+func (d dualDisk) Create(name string) (fsys.File, error)    { return d.openBoth(d.FS.Create, name) }
+func (d dualDisk) OpenWrite(name string) (fsys.File, error) { return d.openBoth(d.FS.OpenWrite, name) }
+
+func (d dualDisk) Remove(name string) error {
+	return errors.Join(removeIfExists(d.FS, name), removeIfExists(d.FS, dataSetPath(d.second)))
+}
+
+func (d dualDisk) openBoth(open func(string) (fsys.File, error), name string) (fsys.File, error) {
 	first, err := open(name)
 	if err != nil {
 		return nil, err
 	}
-	second, err := open(secondCopy(name))
+	second, err := open(dataSetPath(d.second))
 	if err != nil {
 		return nil, errors.Join(err, first.Close())
 	}

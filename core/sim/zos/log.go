@@ -27,6 +27,13 @@ import (
 // suspend the application instead.
 var ErrLogFull = errors.New("CSQJ111A OUT OF SPACE IN ACTIVE LOG DATA SETS")
 
+// ErrLogSuspended is returned between SUSPEND QMGR LOG and RESUME QMGR LOG. IBM MQ would
+// suspend the application instead.
+var ErrLogSuspended = errors.New("CSQJ372I UPDATE ACTIVITY SUSPENDED")
+
+// mustWait reports whether err means that the log accepts no records for now.
+func mustWait(err error) bool { return errors.Is(err, ErrLogFull) || errors.Is(err, ErrLogSuspended) }
+
 // A record is written as one or more fragments, so that it can span data sets.
 // Each fragment is a wal record whose first byte holds these flags. A fragment
 // without flags is padding.
@@ -76,6 +83,9 @@ func (l *memberLog) usedBytes() int64 { return int64(l.EndRBA - l.current().Star
 // create allocates the ring of active logs and starts writing to the first one.
 func (l *memberLog) create() error {
 	l.bsds.Active = make([]activeLog, l.group.Spec.ActiveLogs)
+	for i := range l.bsds.Active {
+		l.bsds.Active[i].Names = l.defaultActiveNames(i)
+	}
 	// startActiveLog allocates the data sets with index 0.
 	for i := 1; i < len(l.bsds.Active); i++ {
 		for c := 1; c <= bsds.Copies; c++ {
@@ -91,7 +101,7 @@ func (l *memberLog) create() error {
 // is formatted before the BSDS refers to it, so a crash in between leaves the previous
 // data set current.
 func (l *memberLog) startActiveLog(index int) error {
-	d, name := dualDisk{l.group.disk}, dataSetPath(l.activeName(1, index))
+	d, name := dualDisk{l.group.disk, l.activeName(2, index)}, dataSetPath(l.activeName(1, index))
 	if err := d.Remove(name); err != nil {
 		return err
 	}
@@ -101,7 +111,7 @@ func (l *memberLog) startActiveLog(index int) error {
 	}
 	l.writer = w
 	l.bsds.Current, l.bsds.HighestRBA = index, l.EndRBA
-	*l.current() = activeLog{logRange: logRange{Start: l.EndRBA, StartLRSN: l.group.nextLRSN()}}
+	*l.current() = activeLog{logRange: logRange{Start: l.EndRBA, StartLRSN: l.group.nextLRSN()}, Names: l.current().Names}
 	for c := 1; c <= bsds.Copies; c++ {
 		l.issue("CSQJ001I", "CURRENT COPY %d ACTIVE LOG DATA SET IS DSNAME=%s, STARTRBA=%016X ENDRBA=%016X",
 			c, l.activeName(c, index), l.EndRBA, l.EndRBA+uint64(l.group.Spec.LogSize)-1)
@@ -115,6 +125,12 @@ func (l *memberLog) open() error {
 	if l.bsdsErr != nil {
 		return l.bsdsErr
 	}
+	if err := l.bsds.checkActiveLogs(); err != nil {
+		return err
+	}
+	if !l.current().open() {
+		return notInLog(l.bsds.HighestRBA)
+	}
 	longer, other := l.activeName(1, l.bsds.Current), l.activeName(2, l.bsds.Current)
 	tail, err := l.findTail(longer)
 	switch otherTail, otherErr := l.findTail(other); {
@@ -127,7 +143,7 @@ func (l *memberLog) open() error {
 		return err
 	}
 	l.EndRBA = uint64(tail.LSN) - lsnBase
-	l.writer, err = wal.Resume(dualDisk{l.group.disk}, tail, wal.Options{})
+	l.writer, err = wal.Resume(dualDisk{l.group.disk, l.activeName(2, l.bsds.Current)}, tail, wal.Options{})
 	return err
 }
 
@@ -205,6 +221,9 @@ func (l *memberLog) append(r *record) error {
 	if l.writer == nil {
 		return wal.ErrClosed
 	}
+	if l.LogSuspended {
+		return ErrLogSuspended
+	}
 	if err := l.ensureSpace(fragmentSize); err != nil {
 		return err
 	}
@@ -225,7 +244,7 @@ func (l *memberLog) append(r *record) error {
 		}
 		l.EndRBA, rest = uint64(l.writer.End())-lsnBase, rest[n:]
 	}
-	l.LastLRSN = r.lrsn
+	l.LastLRSN = l.group.LRSN // above r.lrsn if the record continues in another data set
 	l.Records++
 	l.warnLastLog()
 	return nil

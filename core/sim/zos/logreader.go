@@ -1,6 +1,7 @@
 package zos
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -26,7 +27,7 @@ func (l *memberLog) readDataSet(dataSet string, r logRange) (*wal.Reader, error)
 	// Durable tells the reader how far the log must reach; an earlier end is damage.
 	opts := wal.ReadOptions{ID: l.id(), Durable: wal.LSN(max(l.DurableRBA, l.bsds.HighestRBA) + lsnBase)}
 	if r.End != 0 { // End is 0 in the current active log
-		opts.Until = wal.LSN(r.End + lsnBase)
+		opts.Until = wal.LSN(cmp.Or(r.Cut, r.End) + lsnBase)
 		opts.Durable = opts.Until
 	}
 	open := func(name string) (wal.Source, error) { return openDataSet(l.group.disk, name) }
@@ -79,11 +80,17 @@ func (r *logReader) next() error {
 func (r *logReader) nextFragment() (wal.Record, error) {
 	for len(r.ranges) > 0 {
 		current := &r.ranges[0]
+		if r.rba < current.Start {
+			return wal.Record{}, fmt.Errorf("RBA %016X is in no log data set in the BSDS", r.rba)
+		}
 		if len(r.failures) == len(current.dataSets) {
 			return wal.Record{}, fmt.Errorf("RBA %016X is not readable: %s", r.rba, strings.Join(r.failures, ", "))
 		}
 		dataSet := current.dataSets[len(r.failures)] // the first copy that has not failed
 		fragment, err := r.read(dataSet, current.logRange)
+		if err == nil && current.Cut != 0 && uint64(fragment.Next)-lsnBase > current.Cut {
+			err = io.EOF
+		}
 		switch {
 		case err == nil:
 			r.rba = uint64(fragment.Next) - lsnBase
@@ -94,7 +101,7 @@ func (r *logReader) nextFragment() (wal.Record, error) {
 		case errors.As(err, new(*wal.DamageError)) || !errors.Is(err, io.EOF):
 			r.failures = append(r.failures, dataSet+" damaged")
 		default: // io.EOF: this range is complete
-			r.ranges, r.failures = r.ranges[1:], nil
+			r.rba, r.ranges, r.failures = max(r.rba, current.End), r.ranges[1:], nil
 		}
 		r.close()
 	}

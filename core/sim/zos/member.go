@@ -59,6 +59,8 @@ type member struct {
 	Records       int    `json:"-"` // log records written since the last checkpoint
 	CheckpointDue bool   `json:"-"`
 	LogFull       bool   `json:"-"`
+	LogSuspended  bool   `json:"-"` // by SUSPEND QMGR LOG
+	AwaitsReply   bool   `json:"-"` // START QMGR has issued CSQJ245D
 	WarnedPercent int64  `json:"-"` // the percentage in the last "log is filling" warning (CSQJ110E)
 
 	group    *Group
@@ -147,10 +149,10 @@ func (m *member) oldestUnitRBA() (rba uint64, found bool) {
 }
 
 // checkpoint writes the page set and advances the restart RBA. It does nothing
-// while the log is full.
+// while the log is full or suspended.
 func (m *member) checkpoint() error {
 	begin := record{kind: checkpointRecord}
-	if err := m.log.append(&begin); errors.Is(err, ErrLogFull) {
+	if err := m.log.append(&begin); mustWait(err) {
 		return nil
 	} else if err != nil {
 		return err
@@ -181,8 +183,9 @@ func (m *member) checkpoint() error {
 var errRestart = errors.New("restart failed")
 
 // restart rebuilds the private queues and the in-doubt units of work from the
-// page set and the log.
-func (m *member) restart() error {
+// page set and the log. A conditional restart has truncated the log, and passes a function
+// that starts a new active log; otherwise resumeLogging is nil.
+func (m *member) restart(resumeLogging func() error) error {
 	m.issue("CSQR001I", "RESTART INITIATED")
 	var pages pageSet
 	if err := readGob(m.group.disk, dataSetPath(m.pageSetName()), &pages); err != nil {
@@ -194,15 +197,28 @@ func (m *member) restart() error {
 	// LRSN are already in the page set, so replay skips them.
 	replayed.from[""] = pages.LRSN
 	for _, q := range pages.Queues {
+		m.defineQueue(q.Name)
 		for _, msg := range q.Messages {
 			msg.GotBy = 0 // no unit of work has this message until the replay finds its get
 			replayed.messages[msg.ID] = recoveredMessage{message: msg, queue: q.Name}
 		}
 	}
-	if err := m.replayLog(pages.RestartRBA, replayed); err != nil {
+	var err error
+	if resumeLogging == nil {
+		err = m.log.open()
+		m.DurableRBA = m.EndRBA
+	}
+	if err == nil {
+		err = m.replayLog(&pages, replayed)
+	}
+	if err != nil {
 		m.log.abandon()
-		m.reportLogError(m, err)
-		return errRestart
+		return m.restartFailed(err)
+	}
+	if resumeLogging != nil {
+		if err := resumeLogging(); err != nil {
+			return err
+		}
 	}
 	if err := replayed.install(m.group, func(string) map[string]*queue { return m.Queues }); err != nil {
 		return err
@@ -212,17 +228,44 @@ func (m *member) restart() error {
 	return errors.Join(m.log.offload(), m.activate())
 }
 
-// replayLog opens the log and applies its records to r, starting at the RBA from.
-func (m *member) replayLog(from uint64, r *replay) error {
-	if err := m.log.open(); err != nil {
+// restartFailed reports why the log could not be replayed.
+func (m *member) restartFailed(err error) error {
+	switch {
+	case errors.As(err, new(*rejection)):
 		return err
+	case errors.Is(err, errBeyondLog):
+		return reject("CSQI053E", "PAGE SET 0 IS NEWER THAN THE END OF THE LOG, DSNAME=%s", m.pageSetName())
 	}
-	m.DurableRBA = m.EndRBA
-	ranges, err := m.log.rangesFromRBA(from)
+	m.reportLogError(m, err)
+	return errRestart
+}
+
+// replayLog applies the log to r, which holds the messages of pages. It fails with
+// errBeyondLog unless the log has the checkpoint that wrote the page set.
+func (m *member) replayLog(pages *pageSet, r *replay) error {
+	ranges, err := m.log.rangesFromRBA(pages.RestartRBA)
 	if err != nil {
 		return err
 	}
-	return mergeLogs([]*logReader{{log: m.log, ranges: ranges, rba: from}}, func(_ *member, rec *record) { r.apply(rec) })
+	found := false
+	err = mergeLogs([]*logReader{{log: m.log, ranges: ranges, rba: pages.RestartRBA}}, func(_ *member, rec *record) {
+		found = found || rec.kind == checkpointRecord && rec.lrsn == pages.LRSN
+		if rec.kind == putRecord && rec.structure == "" {
+			m.defineQueue(rec.queue) // definitions are not logged, and the page set may be older
+		}
+		r.apply(rec)
+	})
+	if err == nil && !found {
+		return errBeyondLog
+	}
+	return err
+}
+
+// defineQueue creates a private queue unless it exists.
+func (m *member) defineQueue(name string) {
+	if m.Queues[name] == nil {
+		m.Queues[name] = &queue{Name: name}
+	}
 }
 
 // stop ends the member normally. Open units of work are backed out unless they are in
@@ -280,7 +323,7 @@ func (m *member) abend(reason string) {
 // disconnect sets the status of a member that has ended and drops what the member held in
 // memory: private messages, its running backups, and its data set buffers.
 func (m *member) disconnect(status observezos.MemberStatus) {
-	m.Status, m.BackupsHang = status, false
+	m.Status, m.BackupsHang, m.LogSuspended = status, false, false
 	m.group.discard(m.Queues)
 	for _, s := range m.group.Structures {
 		if s.Task != nil && s.Task.Member == m.Name {

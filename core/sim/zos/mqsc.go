@@ -39,6 +39,8 @@ var commands = map[string]command{
 	"START QMGR":       {csect: "CSQYASCP", run: startQueueManager},
 	"STOP QMGR":        {csect: "CSQYSCMD", run: stopQueueManager, keywords: []string{"MODE"}},
 	"ALTER QMGR":       {csect: "CSQMAMMS", run: alterQueueManager, scopeAll: true, keywords: []string{"IGQ", "SQQMNAME", "CFCONLOS"}},
+	"SUSPEND QMGR":     {csect: "CSQJC00A", run: suspendLog, keywords: []string{"LOG"}},
+	"RESUME QMGR":      {csect: "CSQJC00A", run: resumeLog, keywords: []string{"LOG"}},
 	"DEFINE QLOCAL":    {csect: "CSQMAQLC", run: defineLocalQueue, keywords: []string{"QSGDISP", "CFSTRUCT"}},
 	"DEFINE CFSTRUCT":  {csect: "CSQMACFS", run: defineStructure, groupOnly: true, keywords: structureKeywords},
 	"ALTER CFSTRUCT":   {csect: "CSQMACFS", run: alterStructure, groupOnly: true, keywords: structureKeywords},
@@ -193,6 +195,8 @@ func (m *member) execute(cmd mqsc.Command) (output.Reply, error) {
 	switch err := spec.run(c); {
 	case errors.As(err, &rejected):
 		return m.rejectionReply(cmd, spec.csect, rejected), nil
+	case errors.Is(err, ErrLogSuspended):
+		return m.rejectionReply(cmd, spec.csect, reject("CSQJ372I", "UPDATE ACTIVITY IS SUSPENDED; issue RESUME QMGR LOG first")), nil
 	case err != nil:
 		return output.Reply{}, err
 	}

@@ -102,11 +102,20 @@ func (g *Group) backupTable(q mq.Query) ([]string, error) {
 	}
 	var rows []observezos.BackupRow
 	for _, s := range g.sortedStructures() {
-		if b := s.Backup; b != nil {
-			rows = append(rows, observezos.BackupRow{Structure: s.Name, QueueManager: b.Member, Start: rbaOf(b.Start), End: rbaOf(b.End), At: g.wallClock(b.Ended)})
+		if row := g.backupRow(s); row != nil {
+			rows = append(rows, *row)
 		}
 	}
 	return output.BackupTable(g.Spec.Name, rows), nil
+}
+
+// backupRow returns the structure's row in CSQ.ADMIN_B_STRBACKUP, or nil without a backup.
+func (g *Group) backupRow(s *structure) *observezos.BackupRow {
+	b := s.Backup
+	if b == nil {
+		return nil
+	}
+	return &observezos.BackupRow{Structure: s.Name, QueueManager: b.Member, Start: rbaOf(b.Start), End: rbaOf(b.End), At: g.wallClock(b.Ended)}
 }
 
 // Submit runs a command that changes something: an MQSC command, an IDCAMS DELETE of a

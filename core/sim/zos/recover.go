@@ -92,7 +92,7 @@ func (r *replay) install(g *Group, queuesOf func(structure string) map[string]*q
 		}
 		q := queuesOf(msg.structure)[msg.queue]
 		if q == nil {
-			return fmt.Errorf("the log has a message for queue %s, which %s does not define", msg.queue, configFile)
+			return fmt.Errorf("the log has a message for shared queue %s, which Db2 does not define; restore a newer copy of Db2", msg.queue)
 		}
 		if msg.Offload == offloadSMDS {
 			if err := q.structure.dataSet(msg.Owner).write(q, msg.message, msg.Body); err != nil {
@@ -125,6 +125,8 @@ func (m *member) recoverStructures(structures []*structure, purge bool) error {
 		return failAll(reasonNoDB2)
 	case slices.ContainsFunc(structures, func(s *structure) bool { return !m.canUse(s) }):
 		return failAll(reasonFailed)
+	case !purge && slices.ContainsFunc(structures, func(s *structure) bool { return s.Since == 0 }):
+		return failAll(reasonNoDB2 + ": CSQ.ADMIN_B_STRBACKUP has no row for it")
 	case !g.adminComplete():
 		m.issue("CSQE103E", "CSQERCFT Unable to recover structures, admin structure data incomplete")
 		return errRecovery
@@ -203,14 +205,21 @@ func (m *member) replayStructures(structures []*structure, r *replay) error {
 		if owner.NoXCFEntry { // APAR PH63327
 			return &logError{owner, errNoXCFEntry}
 		}
-		owner.log.loadBSDS()
-		ranges, err := owner.log.rangesFromLRSN(from)
+		log, err := owner.log.forRecovery()
 		if err != nil {
 			return &logError{owner, err}
 		}
-		readers = append(readers, &logReader{log: owner.log, ranges: ranges, rba: ranges[0].Start})
+		ranges, err := log.rangesFromLRSN(from)
+		if err != nil {
+			return &logError{owner, err}
+		}
+		readers = append(readers, &logReader{log: log, ranges: ranges, rba: ranges[0].Start})
 	}
+	complete := map[string]bool{} // the structures whose backup ends within the log
 	err := mergeLogs(readers, func(owner *member, rec *record) {
+		if s := g.Structures[rec.structure]; rec.kind == backupRecord && s != nil && s.Backup.contains(owner, rec.rba) && s.Backup.End == rec.rba {
+			complete[s.Name] = true
+		}
 		if rec.kind != imageRecord && rec.kind != imagePrepareRecord {
 			r.apply(rec)
 			return
@@ -226,6 +235,11 @@ func (m *member) replayStructures(structures []*structure, r *replay) error {
 	})
 	if err != nil {
 		return err
+	}
+	for _, s := range structures {
+		if b := s.Backup; b != nil && !complete[s.Name] {
+			return &logError{g.member(b.Member), fmt.Errorf("the backup of %s at RBA %016X %w", s.Name, b.End, errBeyondLog)}
+		}
 	}
 	for _, reader := range readers {
 		g.recoveryBytes += reader.bytes
