@@ -129,7 +129,7 @@ func TestRunCommand(t *testing.T) {
 	c := start(t, allPlatforms(t))
 	c.mqsc("QM01", "DISPLAY CFSTRUCT(NONE)").want(200, succeeded,
 		`"text":["CSQN205I   COUNT=       3, RETURN=00000000, REASON=00000000","CSQM297I +QM01 `)
-	c.mqsc("QM01", "DISPLAY QMGR PLATFORM").want(200, succeeded, `"CSQM409I +QM01 QMNAME(QM01) PLATFORM(MVS) QSGNAME(QSG1)"`)
+	c.mqsc("QM01", "DISPLAY QMGR PLATFORM").want(200, succeeded, `"CSQM409I +QM01 QMNAME(QM01) PLATFORM(MVS) QSGNAME(QSG1) IGQ(DISABLED) SQQMNAME(USE) CFCONLOS(TERMINATE)"`)
 	c.mqsc("QM01", "DISPLAY LOG CMDSCOPE(*)").want(200, succeeded, "CSQJ370I +QM01", "CSQJ370I +QM02", "CSQN122I")
 	c.mqsc("QM01", "BACKUP CFSTRUCT(NONE)").want(200, failed, "CSQ9023E")
 	c.mqsc("QM1", "DEFINE QLOCAL(A)").want(200, succeeded, `"text":["AMQ8006I: IBM MQ queue created."]`)

@@ -28,7 +28,8 @@
 //
 // [Group.Resume] removes the memory file and [Group.Suspend] writes it. If the file is
 // missing, the process was killed, which counts as a power failure: every member
-// has failed and so has every recoverable structure.
+// has failed and so has every recoverable structure. The first member that starts
+// rebuilds the administration structure from the logs of all members.
 //
 // # Logging
 //
@@ -61,7 +62,10 @@
 //     OFFLOAD(DB2) need Db2 to be available, but are kept with the structure.
 //   - SMDS buffer waits are counted, but take no time.
 //   - Each member has one page set. There are no message priorities, channels,
-//     RACF, JES, tapes or CF connectivity failures; CFCONLOS has no effect.
+//     RACF, JES or tapes.
+//   - There is one coupling facility, so a structure never moves to another.
+//   - While the administration structure is incomplete, a call on a shared queue
+//     fails. IBM MQ makes it wait.
 //   - SYSLOG holds each member's last 500 messages of 48 hours, and is lost in a
 //     power failure.
 //

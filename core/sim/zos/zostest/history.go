@@ -275,6 +275,7 @@ func (h *History) Verify() int {
 	if !h.Group.Active("QSG1") {
 		h.mustCommand(pick(h.rand, members), "START QMGR")
 	}
+	h.failIfUnexpected(h.Group.FailStructure("CSQ_ADMIN"))
 	for _, s := range structures {
 		h.failIfUnexpected(h.Group.FailStructure(s), zos.ErrInvalid)
 	}
