@@ -64,6 +64,13 @@ linters:
             - $gostd
             - github.com/mqhk/mqhk/core/finding
             - github.com/mqhk/mqhk/internal/humanize
+        runbook:
+          files: ["${config-path}/core/runbook/**", "!$test"]
+          list-mode: strict
+          allow:
+            - $gostd
+            - github.com/mqhk/mqhk/core/format/bsds
+            - github.com/mqhk/mqhk/internal/humanize
         formats:
           files: ["${config-path}/core/format/**", "!$test"]
           list-mode: strict

@@ -95,7 +95,7 @@ var groupCmpOptions = []cmp.Option{
 	cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
 	cmp.Comparer(func(a, b mq.Timestamp) bool { return a.Equal(b.Time) }),
 	cmp.Comparer(func(a, b time.Time) bool { return a.Equal(b) }),
-	cmpopts.IgnoreFields(bsds.Log{}, "Line"), cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"), cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),
+	cmpopts.IgnoreFields(bsds.Log{}, "Line"), cmpopts.IgnoreFields(bsds.Report{}, "NameLine"), cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"), cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),
 	cmpopts.IgnoreFields(zos.Event{}, "Line"), cmpopts.IgnoreFields(zos.BackupRow{}, "Line"), cmpopts.IgnoreFields(idcams.Listing{}, "Messages"),
 	cmpopts.SortSlices(func(a, b idcams.NonVSAM) bool { return a.Name < b.Name }),
 	cmpopts.EquateEmpty(),

@@ -134,7 +134,7 @@ func (r *Report) Find(rba RBA) Location {
 func (r *Report) Newest() (newest Entry, activeOnly, ok bool) {
 	var found entryRef
 	for ref := range r.entryRefs {
-		if !ref.archived && !r.isClosed(ref) {
+		if !ref.archived && !r.IsClosed(ref.logCopy, *ref.log) {
 			continue
 		}
 		if found.log == nil || found.log.End.Before(ref.log.End) {
@@ -147,10 +147,13 @@ func (r *Report) Newest() (newest Entry, activeOnly, ok bool) {
 	return found.toEntry(), !found.archived, true
 }
 
-// isClosed reports whether an active log is no longer being written: it was truncated, it
-// ends at or below the highest RBA written, or another log continues it.
-func (r *Report) isClosed(ref entryRef) bool {
-	log := ref.log
+// IsClosed reports whether an active log of copy 1 or 2 has been used and is no longer
+// being written: it was truncated, it ends at or below the highest RBA written, or another
+// log continues it.
+func (r *Report) IsClosed(logCopy int, log Log) bool {
+	if !log.Start.Known() || log.isEmpty() {
+		return false
+	}
 	// The log being written may have an "open end": all Fs in place of its end RBA or end
 	// LRSN (the time-based log position of a queue-sharing group).
 	hasEnd := !log.EndLRSN.IsOpenEnd() && !log.End.IsOpenEnd()
@@ -159,7 +162,7 @@ func (r *Report) isClosed(ref entryRef) bool {
 		return true
 	}
 	next, err := log.End.Add(1)
-	return err == nil && slices.ContainsFunc(r.Active[ref.logCopy-1], func(other Log) bool {
+	return err == nil && slices.ContainsFunc(r.Active[logCopy-1], func(other Log) bool {
 		return other.Start == next && !other.isEmpty()
 	})
 }

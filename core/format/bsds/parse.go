@@ -340,6 +340,9 @@ func (p *parser) parseHeaderLine(text string) error {
 			return p.errorAtLine(err.Error())
 		}
 	}
+	if p.report.NameLine == 0 && (p.report.Group != "" || p.report.Member != "") {
+		p.report.NameLine = p.lineNumber
+	}
 	return nil
 }
 

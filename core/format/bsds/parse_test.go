@@ -15,7 +15,7 @@ import (
 )
 
 var ignoreLineNumbers = cmp.Options{
-	cmpopts.IgnoreFields(bsds.Log{}, "Line"), cmpopts.EquateEmpty(),
+	cmpopts.IgnoreFields(bsds.Log{}, "Line"), cmpopts.IgnoreFields(bsds.Report{}, "NameLine"), cmpopts.EquateEmpty(),
 	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }), cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
 }
 

@@ -24,6 +24,8 @@ type Report struct {
 	Member  string // queue manager; empty if not printed
 	Number  int    // member number within the group; 0 if not printed
 
+	NameLine int // first line that names the group or the queue manager, from 1; 0 if none
+
 	System  time.Time // last update of the BSDS, in local time
 	Utility time.Time // last change by the change log inventory utility (CSQJU003), in local time
 

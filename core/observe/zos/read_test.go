@@ -43,7 +43,7 @@ var compareOptions = []cmp.Option{
 	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }),
 	cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
 	cmp.Comparer(func(a, b mq.Timestamp) bool { return a.Equal(b.Time) }),
-	cmpopts.IgnoreFields(bsds.Log{}, "Line"),
+	cmpopts.IgnoreFields(bsds.Log{}, "Line"), cmpopts.IgnoreFields(bsds.Report{}, "NameLine"),
 	cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"),
 	cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),
 	cmpopts.IgnoreFields(zos.BackupRow{}, "Line"),
