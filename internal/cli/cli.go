@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/internal/cli/capacity"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/cli/demo"
 	"github.com/mqhk/mqhk/internal/cli/plugin"
@@ -152,7 +153,7 @@ func (a *app) addCommands(root *cobra.Command) {
 	}
 	addGroup("start", "Get started:", setup.NewCommand(a.App, a.executeNested), demo.NewCommand(a.App, a.executeNested))
 	addGroup("run", "Plan and run:", a.planCommand(), a.runCommand(), a.agentCommand())
-	addGroup("monitor", "Monitor:", a.statusCommand(), a.historyCommand(), a.nextCommand(), a.notifyCommand())
+	addGroup("monitor", "Monitor:", a.statusCommand(), a.historyCommand(), capacity.NewStatsCommand(a.App), a.nextCommand(), a.notifyCommand())
 	addGroup("protect", "Protect and restore logs:", a.holdCommand(), a.noteCommand(), a.archiveCommand(), a.eligibleCommand(), recovery.NewCommand(a.App))
 	addGroup("configure", "Configure:", a.targetCommand(), a.policyCommand(), a.collectorCommand(), a.sizeCommand(), plugin.NewCommand(a.App))
 	addGroup("other", "Other commands:", sim.NewCommand(a.App), a.versionCommand(), plugin.NewServeCommand(a.App))

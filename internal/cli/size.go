@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/core/logsize"
+	"github.com/mqhk/mqhk/internal/cli/capacity"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
@@ -30,7 +31,7 @@ type sizeOptions struct {
 
 func (a *app) sizeCommand() *cobra.Command {
 	cmd := cliutil.Group("size", "Calculate recommended sizes")
-	cmd.AddCommand(a.sizeLogCommand())
+	cmd.AddCommand(a.sizeLogCommand(), capacity.NewStructureCommand(a.App), capacity.NewSMDSCommand(a.App))
 	return cmd
 }
 

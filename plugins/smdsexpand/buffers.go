@@ -4,10 +4,8 @@ import (
 	"cmp"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/qsgsize"
 )
-
-// maxBuffers is the highest number of buffers (DSBUFS) that ALTER SMDS accepts.
-const maxBuffers = 9999
 
 // bufferPool describes a queue manager's buffers for one coupling facility structure,
 // through which it accesses all of the structure's shared message data sets (SMDS). A
@@ -50,7 +48,7 @@ func (p bufferPool) storage() zos.Number {
 // poolResize is a recommended number of buffers.
 type poolResize struct {
 	buffers   int64
-	shortfall int64 // buffers that are needed but would exceed maxBuffers or the storage limit
+	shortfall int64 // buffers that are needed but would exceed qsgsize.MaxBuffers or the storage limit
 }
 
 // recommendResize recommends one more buffer for each request that was waiting at the
@@ -65,27 +63,14 @@ func (p bufferPool) recommendResize(maxStorage int64) (poolResize, bool) {
 	if wanted <= p.buffers.Value {
 		return poolResize{}, false
 	}
-	resize := poolResize{buffers: max(p.buffers.Value, min(wanted, maxBuffers, maxStorage/p.blockSize.Value))}
+	resize := poolResize{buffers: max(p.buffers.Value, min(wanted, qsgsize.MaxBuffers, maxStorage/p.blockSize.Value))}
 	resize.shortfall = wanted - resize.buffers
 	return resize, true
 }
 
-// minBlockSize is the smallest recommended block size (DSBLOCK). With smaller blocks,
-// each message takes several of them, and the space map of a large data set needs more
-// than one block. The space map is the part of a data set that records which blocks are
-// in use.
-const minBlockSize = 64 << 10
-
-// mapHeader is the size of the header of a space map block. The rest of the block has one
-// byte per data block.
-const mapHeader = 4 << 10
-
-// mapBlockCoverage returns the bytes of data that one space map block covers: 63 GB for
-// 256 KB blocks (see IBM's defect report APAR PI40571).
-func mapBlockCoverage(blockSize int64) int64 { return max(0, blockSize-mapHeader) * blockSize }
-
 // exceedsOneMapBlock reports whether a data set has small blocks and needs more than one
-// space map block. In that situation a defect in old MQ releases overwrote messages.
+// block for its space map, which records the blocks in use. In that situation a defect in
+// old MQ releases overwrote messages.
 func exceedsOneMapBlock(blockSize zos.Number, dataBlocks zos.Number) bool {
-	return blockSize.Known && dataBlocks.Known && blockSize.Value < minBlockSize && totalSize(dataBlocks.Value, blockSize.Value).Value > mapBlockCoverage(blockSize.Value)
+	return blockSize.Known && dataBlocks.Known && blockSize.Value < qsgsize.MinRecommendedBlockSize && totalSize(dataBlocks.Value, blockSize.Value).Value > qsgsize.MapBlockCoverage(blockSize.Value)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
@@ -16,103 +17,32 @@ import (
 // disk volume. z/OS limits the number of extents and the total size. The z/OS catalog
 // shows a data set's current allocation.
 
-// Automatic expansion, as documented for DSEXPAND in DEFINE CFSTRUCT.
-const (
-	expandPercent = 90 // usage at which a data set expands
-	growthDivisor = 10 // without a secondary quantity, it grows by a tenth
-)
-
-// Disk allocation units in bytes, for the IBM 3390 disk layout that z/OS uses. A track
-// holds twelve 4 KB blocks, and a cylinder has fifteen tracks.
-const (
-	track    = 12 * 4096
-	cylinder = 15 * track
-)
-
 // maxPlausibleSize is a size in bytes well above the 16 TB limit of a data set. Larger
 // values are treated as unknown.
 const maxPlausibleSize = 1 << 50
 
-// growth describes how a data set expands. Sizes are in bytes.
-type growth struct {
-	unit      int64 // sizes are rounded up to this unit: a track or a cylinder
-	secondary int64 // the secondary quantity; if 0, each expansion adds a tenth of the size
-}
-
 // growthOf returns the growth defined by a catalog entry, or false if its secondary
 // quantity is unknown.
-func growthOf(c *idcams.Cluster) (growth, bool) {
-	g := growth{unit: track}
-	if c == nil || !c.Secondary.Known || c.Secondary.Value < 0 || c.Secondary.Value > maxPlausibleSize/cylinder {
+func growthOf(c *idcams.Cluster) (qsgsize.Growth, bool) {
+	g := qsgsize.Growth{Unit: qsgsize.Track}
+	if c == nil || !c.Secondary.Known || c.Secondary.Value < 0 || c.Secondary.Value > maxPlausibleSize/qsgsize.Cylinder {
 		return g, false
 	}
 	switch kind := strings.ToUpper(c.SpaceType); {
 	case strings.HasPrefix(kind, "CYL"):
-		g.unit = cylinder
-		g.secondary = c.Secondary.Value * cylinder
+		g.Unit = qsgsize.Cylinder
+		g.Secondary = c.Secondary.Value * qsgsize.Cylinder
 	case strings.HasPrefix(kind, "TRACK"), strings.HasPrefix(kind, "TRK"):
-		g.secondary = c.Secondary.Value * track
+		g.Secondary = c.Secondary.Value * qsgsize.Track
 	case strings.HasPrefix(kind, "MEG"):
-		g.secondary = roundUp(c.Secondary.Value<<20, track)
+		g.Secondary = qsgsize.RoundUp(c.Secondary.Value<<20, qsgsize.Track)
 	case strings.HasPrefix(kind, "KILO"):
-		g.secondary = roundUp(c.Secondary.Value<<10, track)
+		g.Secondary = qsgsize.RoundUp(c.Secondary.Value<<10, qsgsize.Track)
 	// The unit is unknown, which does not matter if the quantity is 0.
 	default:
 		return g, c.Secondary.Value == 0
 	}
 	return g, true
-}
-
-func roundUp(bytes, unit int64) int64 { return (bytes + unit - 1) / unit * unit }
-
-// nextIncrement returns the bytes that the next expansion adds to a data set of the given
-// size.
-func (g growth) nextIncrement(size int64) int64 {
-	if g.secondary > 0 {
-		return g.secondary
-	}
-	return max(roundUp((size+growthDivisor-1)/growthDivisor, g.unit), g.unit)
-}
-
-// expansionsToExceed returns the number of expansions needed to grow from size to more
-// than wanted.
-func (g growth) expansionsToExceed(size, wanted int64) int64 {
-	if size > wanted {
-		return 0
-	}
-	if g.secondary > 0 {
-		return (wanted-size)/g.secondary + 1
-	}
-	var count int64
-	for ; size <= wanted; count++ {
-		size += g.nextIncrement(size)
-	}
-	return count
-}
-
-// sizeAfter returns the size after a number of expansions, capped at limit.
-func (g growth) sizeAfter(size, expansions, limit int64) int64 {
-	if g.secondary > 0 {
-		if expansions > (limit-size)/g.secondary {
-			return max(size, limit)
-		}
-		return size + expansions*g.secondary
-	}
-	for range expansions {
-		next := size + g.nextIncrement(size)
-		if next > limit {
-			return max(size, limit)
-		}
-		size = next
-	}
-	return size
-}
-
-// sizeToHold returns the smallest data set size of which the given bytes are less than
-// expandPercent. That is bytes*100/expandPercent + 1, calculated so that it cannot
-// overflow.
-func sizeToHold(bytes int64) int64 {
-	return bytes/expandPercent*100 + bytes%expandPercent*100/expandPercent + 1
 }
 
 // limits holds the limits that DFSMS, the storage management of z/OS, puts on a data set
@@ -208,13 +138,13 @@ func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, opts allocationOptions) 
 // guaranteedSize returns the size that a data set can reach even if every expansion takes
 // the maximum number of extents. It assumes that the volumes have enough free space,
 // which the plugin does not observe.
-func (h headroom) guaranteedSize(l limits, g growth, size int64) int64 {
-	return g.sizeAfter(size, h.minExpansions(l), h.maxBytes)
+func (h headroom) guaranteedSize(l limits, g qsgsize.Growth, size int64) int64 {
+	return g.SizeAfter(size, h.minExpansions(l), h.maxBytes)
 }
 
 // firstLimit describes the limit that the data set reaches first.
-func (h headroom) firstLimit(l limits, g growth, size int64) string {
-	if g.sizeAfter(size, h.maxExpansions(l), h.maxBytes) < h.maxBytes {
+func (h headroom) firstLimit(l limits, g qsgsize.Growth, size int64) string {
+	if g.SizeAfter(size, h.maxExpansions(l), h.maxBytes) < h.maxBytes {
 		return h.extentLimitText
 	}
 	return h.sizeLimitText
@@ -264,7 +194,7 @@ func (s *dataSetState) expectedDemand(c config) (demand, bool) {
 	if d.bytes <= 0 || d.bytes > maxPlausibleSize || !s.size.Known || s.size.Value <= 0 {
 		return demand{}, false
 	}
-	wanted := sizeToHold(d.bytes)
+	wanted := qsgsize.SizeToHold(d.bytes)
 	if s.size.Value >= wanted {
 		return demand{}, false
 	}
@@ -274,7 +204,7 @@ func (s *dataSetState) expectedDemand(c config) (demand, bool) {
 	}
 	d.fits = d.fits && s.headroom.guaranteedSize(c.limits, s.growth, s.size.Value) >= wanted
 	if wanted <= c.limits.maxBytesExtended {
-		d.expansions = s.growth.expansionsToExceed(s.size.Value, wanted-1)
+		d.expansions = s.growth.ExpansionsToExceed(s.size.Value, wanted-1)
 	}
 	return d, true
 }

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
@@ -14,70 +15,6 @@ import (
 // takes one or more extents. Here an extent is a contiguous area on a disk volume, not a
 // log file. The z/OS catalog has an entry with each data set's current allocation, and
 // the headroom is the number of extents and bytes that it can still get.
-
-// The secondary quantity is the amount by which a data set expands. If it is 0, each
-// expansion adds a tenth of the current size: from 1000 cylinders, 16 expansions reach
-// 4608. The sizes in this test are in cylinders, a unit of disk space.
-func TestExpansionsToExceed(t *testing.T) {
-	tests := []struct {
-		name                          string
-		secondary, size, sizeToExceed int64
-		want                          int64
-	}{
-		{"no secondary quantity", 0, 1000, 5000, 17},
-		{"size to exceed is reached exactly after 16 expansions", 0, 1000, 4608, 17},
-		{"size to exceed is just below the size after 16 expansions", 0, 1000, 4607, 16},
-		{"size equals the size to exceed", 0, 1000, 1000, 1},
-		{"size is already larger", 0, 1001, 1000, 0},
-		{"each expansion adds at least one cylinder", 0, 1, 5, 5},
-		{"a secondary quantity", 500, 1000, 5000, 9},
-		{"secondary quantity ends just above the size to exceed", 500, 1000, 4999, 8},
-		{"large secondary quantity", 5000, 1000, 5000, 1},
-	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			g := growth{unit: cylinder, secondary: test.secondary * cylinder}
-			if got := g.expansionsToExceed(test.size*cylinder, test.sizeToExceed*cylinder); got != test.want {
-				t.Errorf("%d expansions, want %d", got, test.want)
-			}
-		})
-	}
-}
-
-// The number of expansions that expansionsToExceed returns must be enough, and one fewer
-// must not be. sizeAfter must respect its size limit.
-func TestExpansionsToExceedIsMinimal(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		g := growth{unit: rapid.SampledFrom([]int64{track, cylinder}).Draw(t, "unit")}
-		g.secondary = rapid.Int64Range(0, 500).Draw(t, "secondary") * g.unit
-		size := rapid.Int64Range(1, 5000).Draw(t, "size") * g.unit
-		wanted := rapid.Int64Range(1, 1<<40).Draw(t, "wanted")
-		const unlimited = 1 << 60
-		n := g.expansionsToExceed(size, wanted)
-		if got := g.sizeAfter(size, n, unlimited); got <= wanted {
-			t.Fatalf("%d expansions give %d bytes, want more than %d", n, got, wanted)
-		}
-		if n > 0 && g.sizeAfter(size, n-1, unlimited) > wanted {
-			t.Fatalf("%d expansions are one too many", n)
-		}
-		bound := rapid.Int64Range(1, 1<<40).Draw(t, "bound")
-		if got := g.sizeAfter(size, n, bound); got < size || got > max(size, bound) {
-			t.Fatalf("sizeAfter grew %d bytes to %d with a limit of %d", size, got, bound)
-		}
-	})
-}
-
-// sizeToHold must return the smallest data set size of which the given bytes are less
-// than expandPercent, the usage at which MQ expands a data set.
-func TestSizeToHoldIsMinimal(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		bytes := rapid.Int64Range(0, 1<<50).Draw(t, "bytes")
-		size := sizeToHold(bytes)
-		if bytes*100 >= size*expandPercent || size > 1 && bytes*100 < (size-1)*expandPercent {
-			t.Fatalf("sizeToHold(%d) = %d, which is not the smallest sufficient size", bytes, size)
-		}
-	})
-}
 
 // growthOf converts the catalog's secondary quantity to bytes, rounded up to whole
 // tracks. A track has 49152 bytes and a cylinder 737280. A quantity in records cannot be
@@ -87,18 +24,18 @@ func TestGrowthOf(t *testing.T) {
 	tests := []struct {
 		kind      string
 		secondary idcams.Number
-		want      growth
+		want      qsgsize.Growth
 		known     bool
 	}{
-		{"CYLINDER", number(100), growth{cylinder, 100 * 737280}, true},
-		{"CYLINDER", number(0), growth{cylinder, 0}, true},
-		{"TRACK", number(3), growth{track, 3 * 49152}, true},
-		{"MEGABYTE", number(1), growth{track, 22 * 49152}, true},
-		{"KILOBYTE", number(1), growth{track, 49152}, true},
-		{"RECORD", number(0), growth{track, 0}, true},
-		{"RECORD", number(10), growth{track, 0}, false},
-		{"CYLINDER", idcams.Number{}, growth{track, 0}, false},
-		{"CYLINDER", number(-1), growth{track, 0}, false},
+		{"CYLINDER", number(100), qsgsize.Growth{Unit: qsgsize.Cylinder, Secondary: 100 * 737280}, true},
+		{"CYLINDER", number(0), qsgsize.Growth{Unit: qsgsize.Cylinder, Secondary: 0}, true},
+		{"TRACK", number(3), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 3 * 49152}, true},
+		{"MEGABYTE", number(1), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 22 * 49152}, true},
+		{"KILOBYTE", number(1), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 49152}, true},
+		{"RECORD", number(0), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 0}, true},
+		{"RECORD", number(10), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 0}, false},
+		{"CYLINDER", idcams.Number{}, qsgsize.Growth{Unit: qsgsize.Track, Secondary: 0}, false},
+		{"CYLINDER", number(-1), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 0}, false},
 	}
 	for _, test := range tests {
 		got, known := growthOf(&idcams.Cluster{SpaceType: test.kind, Secondary: test.secondary})

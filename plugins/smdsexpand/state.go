@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/qsgsize"
 )
 
 // dataSetState is an observed shared message data set, together with the values that the
@@ -23,7 +24,7 @@ type dataSetState struct {
 	// how far the data set can still grow
 	headroom headroom
 	// by how much each expansion enlarges it
-	growth    growth
+	growth    qsgsize.Growth
 	hasGrowth bool // whether growth is known
 	// the owner's buffers for the data set
 	pool bufferPool
@@ -145,7 +146,7 @@ func (s *dataSetState) expansionBlocker() string {
 		return "DSEXPAND(NO)"
 	case s.headroom.isExhausted:
 		return "no extent is left for an expansion: " + s.headroom.extentLimitText
-	case s.headroom.known && s.size.Known && s.hasGrowth && s.size.Value+s.growth.nextIncrement(s.size.Value) > s.headroom.maxBytes:
+	case s.headroom.known && s.size.Known && s.hasGrowth && s.size.Value+s.growth.NextIncrement(s.size.Value) > s.headroom.maxBytes:
 		return "size limit reached: " + s.headroom.sizeLimitText
 	}
 	return ""

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
@@ -192,7 +193,7 @@ func (c *call) applyAttributes(name string, d Definition) Definition {
 		rule.Size = c.size(fmt.Sprintf("OFFLD%dSZ", i+1), rule.Size, func(n int64) bool { return n <= 64<<10 })
 		rule.Threshold = int64(c.number(fmt.Sprintf("OFFLD%dTH", i+1), int(rule.Threshold), 0, 100))
 	}
-	d.DSBlock, d.DSBufs = c.size("DSBLOCK", d.DSBlock, validBlockSize), c.number("DSBUFS", d.DSBufs, 1, 9999)
+	d.DSBlock, d.DSBufs = c.size("DSBLOCK", d.DSBlock, qsgsize.ValidBlockSize), c.number("DSBUFS", d.DSBufs, 1, 9999)
 	switch d.DSGroup = cmp.Or(c.value("DSGROUP"), d.DSGroup); {
 	case d.DSGroup == "" && d.Offload == "SMDS":
 		c.fail(reject("CSQM132I", "OFFLOAD(SMDS) REQUIRES DSGROUP"))

@@ -60,7 +60,7 @@
 //   - Defining a structure activates it and allocates its SMDS.
 //   - Db2 holds only definitions and CSQ.ADMIN_B_STRBACKUP. Messages with
 //     OFFLOAD(DB2) need Db2 to be available, but are kept with the structure.
-//   - SMDS buffer waits are counted, but take no time.
+//   - SMDS I/O and buffer waits are counted, but take no time.
 //   - Each member has one page set. There are no message priorities, channels,
 //     RACF, JES or tapes.
 //   - There is one coupling facility, so a structure never moves to another.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/qsgsize"
 )
 
 // This file simulates the disk space of a shared message data set (SMDS) and its
@@ -15,11 +16,11 @@ import (
 // volume, not a log file.
 
 const (
-	trackSize  = 12 * pageSize // bytes per track of a linear data set on an IBM 3390 disk
-	maxVolumes = 59
+	trackSize  = qsgsize.Track
+	maxVolumes = qsgsize.MaxVolumes
 
 	// An expansion starts when the data set is expansionPercent full.
-	expansionPercent = 90
+	expansionPercent = qsgsize.ExpandPercent
 	// An expansion takes expansionOverhead plus the time to format its pages.
 	expansionOverhead    = 20 * time.Second
 	formatPagesPerSecond = 500
@@ -33,6 +34,7 @@ type Allocation struct {
 	Extents            []int  // number of extents on each volume; 0 for a candidate (still unused) volume
 	ConstraintRemoval  bool   // lifts the limit of 255 extents
 	VolumesFull        bool   // injected fault: no volume has space for another extent
+	VolumesSlow        bool   // injected fault: I/O takes longer
 	ExpansionError     string // the EXPANDST attribute, FAILED or MAXIMUM; empty means NORMAL
 }
 
@@ -41,7 +43,7 @@ var (
 	errNoVolume    = errors.New("no space on any volume")
 )
 
-func tracksFor(bytes int64) int64 { return (bytes + trackSize - 1) / trackSize }
+func tracksFor(bytes int64) int64 { return qsgsize.DivideUp(bytes, trackSize) }
 
 // newAllocation returns an allocation with one extent of at least primaryBytes.
 func newAllocation(primaryBytes int64, spec SMDSSpec) Allocation {
@@ -64,10 +66,7 @@ func (a *Allocation) extentCount() int {
 // increment returns the number of tracks that the next expansion adds: the secondary
 // allocation or, without one, 10% of the current size.
 func (a *Allocation) increment() int64 {
-	if a.Secondary > 0 {
-		return a.Secondary
-	}
-	return (a.Tracks + 9) / 10
+	return qsgsize.Growth{Unit: trackSize, Secondary: a.Secondary * trackSize}.NextIncrement(a.Tracks*trackSize) / trackSize
 }
 
 // extend adds one extent.

@@ -37,6 +37,7 @@ type message struct {
 	// or 0.
 	GotBy uint64
 
+	InSCM    bool // the entry and elements are in storage class memory
 	Offload  offload
 	Owner    string   // the member whose SMDS holds the body
 	Location location // where in that SMDS the body is
@@ -109,6 +110,9 @@ func (m *member) checkAccess(s *structure) error {
 func (g *Group) enqueue(q *queue, msg *message) {
 	q.Messages = append(q.Messages, msg)
 	g.addToIndex(q, msg)
+	if q.structure != nil {
+		q.structure.prestage(msg)
+	}
 }
 
 // addToIndex links msg to q, adds it to the group's map of messages by ID, and counts its
@@ -132,6 +136,7 @@ func (g *Group) dequeue(msg *message) {
 	delete(g.messages, msg.ID)
 	if q.structure != nil {
 		q.structure.account(msg, -1)
+		q.structure.prefetch(q)
 	}
 }
 

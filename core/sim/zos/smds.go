@@ -8,6 +8,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/mqhk/mqhk/core/format/qesd"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -19,9 +20,6 @@ import (
 // controlBlocks is the number of blocks at the start of a data set that hold no messages:
 // the header and the space map.
 const controlBlocks = 2
-
-// validBlockSize reports whether n is a power of two from 8 KiB to 1 MiB.
-func validBlockSize(n int64) bool { return n >= 8<<10 && n <= 1<<20 && n&(n-1) == 0 }
 
 // smds is the shared message data set of one structure and member. It is divided into
 // blocks. A block holds messages of only one queue, and each message starts on a new 4
@@ -41,6 +39,7 @@ type smds struct {
 	Stamp        uint64            `json:"-"`
 	Cursors      map[string]cursor `json:"-"` // where each queue writes its next message, by queue name
 	Buffers      bufferPool        `json:"-"`
+	Statistics   []qesd.Record     `json:"-"` // the owner's SMF records, oldest first
 	ExpansionDue time.Time         `json:"-"` // zero unless an expansion is in progress
 	WarnedFull   bool              `json:"-"` // the "has become full" message (CSQE239I) has been issued
 	WarnedAlmost bool              `json:"-"` // the "almost full" message (CSQE213I, at 90%) has been issued
@@ -203,7 +202,7 @@ func (s *smds) write(q *queue, msg *message, body []byte) error {
 		if _, err := s.file.WriteAt(body[:n], int64(c.Block)*s.structure.DSBlock+int64(c.Offset)); err != nil {
 			return err
 		}
-		s.Buffers.countWrite(s, c.Block)
+		s.countWrite(c.Block, n)
 		loc.Blocks, body = append(loc.Blocks, c.Block), body[n:]
 		c.Offset += (n + pageSize - 1) / pageSize * pageSize // round up to a whole page
 	}
@@ -230,9 +229,7 @@ func (s *smds) read(reader *member, msg *message) ([]byte, error) {
 		block, n := msg.Location.Blocks[i], min(len(rest), s.blockSize()-offset)
 		_, err = s.file.ReadAt(rest[:n], int64(block)*s.structure.DSBlock+int64(offset))
 		rest, offset = rest[n:], 0
-		if reader.Name == s.Owner {
-			s.Buffers.countRead(s, block)
-		}
+		s.countRead(reader, block, n)
 	}
 	if err != nil || crc32.ChecksumIEEE(body) != msg.Location.CRC {
 		reader.issue("CSQI034E", "Block of the message data for entry ID %012X in CFSTRUCT(%s) does not match the data in SMDS(%s)", msg.ID, s.structure.Name, s.Owner)

@@ -42,11 +42,9 @@ type bufferPool struct {
 	Reads, ReadsSaved int // all reads, and the reads that found their block cached
 }
 
-func (p *bufferPool) countRead(d *smds, block int)  { p.countRequest(d, block, true) }
-func (p *bufferPool) countWrite(d *smds, block int) { p.countRequest(d, block, false) }
-
-// countRequest counts a read or write of one block in the buffer statistics.
-func (p *bufferPool) countRequest(d *smds, block int, isRead bool) {
+// countRequest counts a read or write of one block in the buffer statistics. It
+// reports whether the request needs I/O.
+func (p *bufferPool) countRequest(d *smds, block int, isRead bool) bool {
 	now, total := d.structure.group.now(), d.bufferCount()
 	p.expire(now)
 	cached := slices.Contains(p.Saved, block)
@@ -58,7 +56,7 @@ func (p *bufferPool) countRequest(d *smds, block int, isRead bool) {
 	}
 	if isRead && cached {
 		p.ReadsSaved++
-		return
+		return false
 	}
 	if now.After(p.BusyUntil) {
 		p.Busy, p.BusyUntil = 0, now.Add(ioTime)
@@ -70,6 +68,7 @@ func (p *bufferPool) countRequest(d *smds, block int, isRead bool) {
 	if p.Busy > total {
 		p.Waits++
 	}
+	return true
 }
 
 // expire starts a new statistics interval if the current one is over.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"github.com/mqhk/mqhk/core/qsgsize"
 )
 
 // ErrInvalid is wrapped by errors about an invalid [Spec] or argument.
@@ -30,6 +32,7 @@ type Spec struct {
 	Retention   int   // ARCRETN: days until an archive log expires; 0 sets no expiration date
 
 	StructureSize int64 // bytes per coupling facility structure; default 64 MiB
+	SCMSize       int64 // SCMMAXSIZE: bytes of storage class memory per application structure; default none
 	SMDS          SMDSSpec
 }
 
@@ -46,7 +49,7 @@ type SMDSSpec struct {
 }
 
 const (
-	maxMembers = 32
+	maxMembers = qsgsize.MaxMembers
 	pageSize   = 4096
 )
 
@@ -104,6 +107,7 @@ func (s Spec) Validate() error {
 		{"MAXARCH", int64(s.MaxArchives), 10, 1000},
 		{"ARCRETN", int64(s.Retention), 0, 9999},
 		{"structure size in bytes", s.StructureSize, 64 << 10, 1 << 40},
+		{"storage class memory in bytes", s.SCMSize, 0, 1 << 40},
 		{"SMDS primary allocation in bytes", s.SMDS.Primary, (controlBlocks + 1) * s.SMDS.BlockSize, 1 << 36},
 		{"SMDS secondary allocation in bytes", s.SMDS.Secondary, 0, 1 << 36},
 		{"number of SMDS volumes", int64(s.SMDS.Volumes), 1, maxVolumes},
@@ -115,7 +119,7 @@ func (s Spec) Validate() error {
 	if s.LogSize%pageSize != 0 {
 		return fmt.Errorf("%w: log size %d is not a multiple of 4 KiB", ErrInvalid, s.LogSize)
 	}
-	if !validBlockSize(s.SMDS.BlockSize) {
+	if !qsgsize.ValidBlockSize(s.SMDS.BlockSize) {
 		return fmt.Errorf("%w: SMDS block size %d: use a power of two from 8 KiB to 1 MiB", ErrInvalid, s.SMDS.BlockSize)
 	}
 	return nil

@@ -35,6 +35,7 @@ type StructureStatus struct {
 	QueueStatus
 	BackupMember string       `json:"backup_member,omitempty"` // the member that ran the last backup
 	BackupTime   time.Time    `json:"backup_time,omitzero"`
+	SCM          SCMStatus    `json:"storage_class_memory,omitzero"`
 	DataSets     []SMDSStatus `json:"data_sets,omitempty"`
 }
 
@@ -72,7 +73,7 @@ func (g *Group) Status() Status {
 		status.Members = append(status.Members, ms)
 	}
 	for _, s := range g.sortedStructures() {
-		ss := StructureStatus{Name: s.Name, State: s.status(), PercentUsed: s.percentUsed(), QueueStatus: countMessages(s.Queues)}
+		ss := StructureStatus{Name: s.Name, State: s.status(), PercentUsed: s.percentUsed(), QueueStatus: countMessages(s.Queues), SCM: s.scmStatus()}
 		if s.Backup != nil {
 			ss.BackupMember, ss.BackupTime = s.Backup.Member, s.Backup.Ended.In(zone)
 		}

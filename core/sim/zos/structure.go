@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/core/qsgsize"
 )
 
 // This file simulates a coupling facility structure, which holds shared queues. To
@@ -18,21 +20,20 @@ const (
 	largeMessageCFLevel = 4 // the lowest level that supports messages above maxCFMessageSize
 	maxCFLevel          = 5 // adds offload to an SMDS and the offload rules
 
-	maxStructures         = 63
-	maxQueuesPerStructure = 512
-	maxCFMessageSize      = 63 << 10 // a larger message must be offloaded
+	maxStructures         = qsgsize.MaxStructures
+	maxQueuesPerStructure = qsgsize.MaxQueuesPerStructure
+	maxCFMessageSize      = qsgsize.MaxCFMessageSize // a larger message must be offloaded
 	defaultBlockSize      = 256 << 10
 )
 
 // A structure is divided into entries and elements in the ratio 1:6. A message
 // takes one entry, and elements for its headers and body.
 const (
-	elementSize       = 256
-	elementsPerEntry  = 6
-	messageHeaderSize = 372
+	elementSize      = qsgsize.ElementSize
+	elementsPerEntry = qsgsize.ElementsPerEntry
 	// inlineSize is the largest body that is never offloaded. Such a body fits in two
 	// elements, and an offloaded message would take two elements too.
-	inlineSize = 2*elementSize - messageHeaderSize
+	inlineSize = qsgsize.OffloadedElements*elementSize - qsgsize.MessageHeaderSize
 )
 
 // Definition holds the attributes of DEFINE CFSTRUCT. It is exported for
@@ -102,8 +103,9 @@ type structure struct {
 	AutoRecovered bool    `json:"-"` // automatic recovery was tried and failed; see retryAutoRecovery
 
 	group             *Group
-	entries, elements int64 // number in use
-	inDB2             int   // messages offloaded to Db2
+	entries, elements int64 // number in use, without those in storage class memory
+	scm               SCMStatus
+	inDB2             int // messages offloaded to Db2
 }
 
 func (g *Group) defineStructure(name string, d Definition) error {
@@ -156,22 +158,21 @@ func (s *structure) maxEntries() int64 {
 }
 
 func (s *structure) percentUsed() int64 {
-	return max(s.entries*100/s.maxEntries(), s.elements*100/(s.maxEntries()*elementsPerEntry))
+	return min(100, max(s.entries*100/s.maxEntries(), s.elements*100/(s.maxEntries()*elementsPerEntry)))
 }
 
 // elementsOf returns the number of elements that a message takes in the structure.
 func elementsOf(msg *message) int64 {
 	if msg.Offload != notOffloaded {
-		return 2
+		return qsgsize.OffloadedElements
 	}
-	return int64(messageHeaderSize+msg.Length+elementSize-1) / elementSize
+	return qsgsize.Elements(int64(msg.Length))
 }
 
 // account counts the space of a message as used if delta is 1, or releases it if
 // delta is -1.
 func (s *structure) account(msg *message, delta int) {
-	s.entries += int64(delta)
-	s.elements += int64(delta) * elementsOf(msg)
+	s.accountEntry(msg, int64(delta))
 	switch msg.Offload {
 	case offloadSMDS:
 		s.dataSet(msg.Owner).account(msg, delta)

@@ -137,6 +137,9 @@ func (m *member) get(u *unit, queueName string) (engine.Message, error) {
 		return engine.Message{}, engine.ErrNoMessage
 	}
 	msg := q.Messages[i]
+	if msg.InSCM {
+		q.structure.fetch(msg)
+	}
 	out, err := msg.toEngineMessage(m)
 	if err == nil {
 		err = m.remove(u, msg)

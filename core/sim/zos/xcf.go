@@ -178,6 +178,9 @@ func (g *Group) displayStructure(name string) {
 	connected := g.connectedMembers(name)
 	g.print(" STATUS: ALLOCATED")
 	g.print(" CFNAME         : CF01")
+	if s := g.Structures[name]; s != nil && g.Spec.SCMSize > 0 {
+		s.displaySCM()
+	}
 	g.print(" DISPOSITION    : KEEP")
 	g.print(" # CONNECTIONS  : %d", len(connected))
 	if len(connected) > 0 {

@@ -296,6 +296,7 @@ func (z *zosFlags) register(flags *pflag.FlagSet) {
 	flags.IntVar(&z.MaxArchives, "maxarch", 0, "`NUMBER` of archive logs that the BSDS records (default 500)")
 	flags.IntVar(&z.Retention, "arcretn", 0, "`DAYS` until an archive log expires (default no expiration date)")
 	addSizeFlag(&z.StructureSize, "structure-size", "`SIZE` of each structure (default 64MiB)")
+	addSizeFlag(&z.SCMSize, "scm-size", "`SIZE` of the storage class memory (SCMMAXSIZE) of each application structure (default none)")
 	addSizeFlag(&z.SMDS.BlockSize, "dsblock", "SMDS block `SIZE` of structure APP1 (default 256KiB)")
 	addSizeFlag(&z.SMDS.Primary, "smds-primary", "initial `SIZE` of each SMDS (default 20MiB)")
 	addSizeFlag(&z.SMDS.Secondary, "smds-secondary", "`SIZE` that an SMDS expansion adds (default 10%)")

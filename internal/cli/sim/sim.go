@@ -33,6 +33,7 @@ one is missing. Only these commands advance the clock. See docs/simulator.md.`
 		s.mqscCommand(), s.controlCommand(), s.paseCommand(), s.generateScriptsCommand(), s.serveCommand())
 	cmd.AddCommand(s.submitCommand(), s.consoleCommand())
 	cmd.AddCommand(s.putCommand(), s.getCommand())
+	cmd.AddCommand(s.smfCommand())
 	return cmd
 }
 

@@ -163,6 +163,9 @@ func addZOS(t *cliutil.Table, status *simzos.Status) {
 			backup = fmt.Sprintf("backed up %s on %s", s.BackupTime.Format(statusTimeLayout), s.BackupMember)
 		}
 		addRow(t, "structure "+s.Name, "%s, %d%% full, %s, %s", s.State, s.PercentUsed, formatQueues(s.QueueStatus, "shared"), backup)
+		if scm := s.SCM; scm.MaxBytes > 0 {
+			addRow(t, "", "storage class memory: %d%% of %s used, %s", scm.Bytes*100/scm.MaxBytes, humanize.Bytes(scm.MaxBytes), humanize.Count(scm.Entries, "message"))
+		}
 		for _, d := range s.DataSets {
 			text := fmt.Sprintf("%s: %d%% of %.1f MiB used, %s", d.Name, d.PercentUsed, float64(d.Bytes)/(1<<20), humanize.Count(d.Extents, "extent"))
 			if d.Failed {
