@@ -1,6 +1,8 @@
 package platform
 
 import (
+	"time"
+
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -32,6 +34,7 @@ type Snapshot struct {
 type SegmentInfo struct {
 	Metadata store.Metadata           // written to the manifest of a copy
 	CopiedBy func(recovery.Copy) bool // reports whether a copy in a store is a copy of this segment
+	Modified time.Time                // Multiplatforms: when the extent was last written; zero if unknown
 	LogCopy  int                      // z/OS: 1 or 2 with dual logging, otherwise 0
 	Migrated bool                     // z/OS: the segment has been migrated, that is, moved to cheaper storage
 }

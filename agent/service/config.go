@@ -96,6 +96,9 @@ func (s *Service) loadConfigWith(checks policies.Checks) (*policies.Configuratio
 	if err != nil {
 		return nil, invalidError(err)
 	}
+	if s.Override != nil {
+		config.Policies = []policies.Policy{s.Override.Policy}
+	}
 	for _, warning := range config.Warnings {
 		s.Log.Warn("configuration", "warning", warning.String())
 	}

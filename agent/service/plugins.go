@@ -58,6 +58,9 @@ func (s *Service) Registry() (*registry.Registry, error) {
 }
 
 func (s *Service) registryFor(config *policies.Configuration) *registry.Registry {
+	if s.Override != nil {
+		return s.Override.Plugins
+	}
 	pluginRegistry := &registry.Registry{Builtins: s.Builtins.Names(), Settings: config.Plugins}
 	if path, ok := s.FindConfig(); ok {
 		pluginRegistry.Config = lockFileDir(path)

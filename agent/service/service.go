@@ -16,7 +16,9 @@ import (
 	"os/user"
 
 	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/internal/progress"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // Service performs operations on one configuration and one state directory.
@@ -38,7 +40,17 @@ type Service struct {
 	// holds open. It may be nil.
 	Estates *sim.Estates
 
+	// Override, if set, replaces the policies and plugins of the configuration.
+	Override *Override
+
 	ignoreSimulatorState bool // see forSource
+}
+
+// Override is a policy from another configuration, with that configuration's plugins.
+// Targets, stores, the ledger and notification channels cannot be overridden.
+type Override struct {
+	Policy  policies.Policy
+	Plugins *registry.Registry
 }
 
 // Hooks notify the caller of events during an operation. Any of them may be nil.

@@ -180,7 +180,9 @@ func (e *Estate) load() error {
 		return err
 	}
 	for _, w := range e.workloads {
-		w.Pause(e.state.Now) // skip the work of a time step that a crash interrupted
+		if !w.Profile().CatchUp {
+			w.Pause(e.state.Now) // skip the work of a time step that a crash interrupted
+		}
 	}
 	for _, saved := range e.state.Systems {
 		s, err := e.openSystem(saved)

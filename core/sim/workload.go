@@ -24,6 +24,9 @@ func (e *Estate) SetWorkload(queueManager string, p workload.Profile, seed uint6
 	return e.saveWorkloads()
 }
 
+// Workload returns the workload of a queue manager, or nil. The caller must not run it.
+func (e *Estate) Workload(queueManager string) *workload.State { return e.workloads[queueManager] }
+
 // StopWorkload removes a queue manager's workload. Its open units of work stay open.
 func (e *Estate) StopWorkload(queueManager string) error {
 	if _, _, err := e.find(queueManager); err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/demo"
 	"github.com/mqhk/mqhk/internal/cli/plugin"
 	"github.com/mqhk/mqhk/internal/cli/recovery"
+	"github.com/mqhk/mqhk/internal/cli/rehearse"
 	"github.com/mqhk/mqhk/internal/cli/setup"
 	"github.com/mqhk/mqhk/internal/cli/sim"
 )
@@ -151,7 +152,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		}
 		root.AddCommand(commands...)
 	}
-	addGroup("start", "Get started:", setup.NewCommand(a.App, a.executeNested), demo.NewCommand(a.App, a.executeNested))
+	addGroup("start", "Get started:", setup.NewCommand(a.App, a.executeNested), demo.NewCommand(a.App, a.executeNested), rehearse.NewCommand(a.App))
 	addGroup("run", "Plan and run:", a.planCommand(), a.runCommand(), a.agentCommand())
 	addGroup("monitor", "Monitor:", a.statusCommand(), a.historyCommand(), capacity.NewStatsCommand(a.App), a.nextCommand(), a.notifyCommand())
 	addGroup("protect", "Protect and restore logs:", a.holdCommand(), a.noteCommand(), a.archiveCommand(), a.eligibleCommand(), recovery.NewCommand(a.App))

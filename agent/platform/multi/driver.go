@@ -87,6 +87,7 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 	owner, group, _ := strings.Cut(e.Owner, ":")
 	return platform.SegmentInfo{
 		Metadata: store.Metadata{First: number, Last: number, Incarnation: incarnation, Mode: e.Mode, Owner: owner, Group: group, Bytes: e.Bytes},
+		Modified: e.Modified,
 		CopiedBy: func(c recovery.Copy) bool {
 			// The incarnations need not be equal: a stopped queue manager reports less
 			// about its log than the copy's manifest records.

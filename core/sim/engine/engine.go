@@ -41,6 +41,7 @@ type Engine struct {
 	recordsBeforeResume uint64  // records written between the last checkpoint and Resume
 	rotationPending     bool    // the newest segment in the platform's list has no header yet; the next record starts it
 	lastLSN             wal.LSN // position of the last record written
+	recoveryBytes       int64   // see Status.RecoveryBytes
 	encodeBuf           []byte  // reused for encoding records
 }
 
@@ -140,6 +141,9 @@ type Status struct {
 	End, Durable wal.LSN
 	// Log counts the writes since Create, Start or Resume.
 	Log wal.Counts
+	// RecoveryBytes is the amount of log that the start and all later media recoveries
+	// have read. It is zero after Resume.
+	RecoveryBytes int64
 }
 
 // Status returns the current status. It also works on a stopped engine.
@@ -147,6 +151,7 @@ func (e *Engine) Status() Status {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := Status{RecoveryPoints: e.recoveryPoints(), End: e.log.End(), Durable: e.log.Durable(), Log: e.log.Counts()}
+	s.RecoveryBytes = e.recoveryBytes
 	s.Segment, s.Used = e.log.Current()
 	s.Records = e.recordsBeforeResume + s.Log.Records - e.recordsAtCheckpoint
 	return s

@@ -234,6 +234,7 @@ func (e *Engine) readLog(ctx context.Context, errInfo LogError, opts wal.ReadOpt
 		if err != nil {
 			return wal.Tail{}, newLogError(errInfo.Purpose, errInfo.Object, errInfo.From, err)
 		}
+		e.recoveryBytes += int64(rec.Next - rec.LSN)
 		err = process(rec.LSN, rec.Payload)
 		// Check for cancellation every 1024 records.
 		if err == nil && i%1024 == 0 {

@@ -157,6 +157,7 @@ func (r *runner) endLong(ctx context.Context, u Unit, long longUnit) error {
 	r.unforced = true
 	r.report.LongEnded++
 	r.report.Units.Long++
+	r.state.Queued += long.Count
 	r.scheduleGet(long.Queue, long.Count, false /* noSyncpoint */)
 	return nil
 }

@@ -47,6 +47,9 @@ type Profile struct {
 	Long LongUnits `json:"long"`
 	// Bursts configures periods of heavy traffic.
 	Bursts Bursts `json:"bursts"`
+	// CatchUp is set if work that falls due during an operator's commands is always done
+	// afterwards. The work then does not depend on the number of commands.
+	CatchUp bool `json:"catch_up,omitempty"`
 }
 
 // Messages holds the average number of messages on a 24-hour working day, excluding

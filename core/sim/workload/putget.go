@@ -59,6 +59,7 @@ func (r *runner) putNoSyncpoint(ctx context.Context, queueIndex int, persistent 
 	r.countPut(&m)
 	if persistent {
 		r.report.NoSyncpoint++
+		r.state.Queued++
 	}
 	return true, nil
 }
@@ -73,6 +74,7 @@ func (r *runner) putAll(ctx context.Context, u Unit, queueIndex, n int) (bool, e
 		}
 		r.countPut(&m)
 	}
+	r.uncommitted = n
 	return true, nil
 }
 
@@ -146,7 +148,7 @@ func (r *runner) limitGets(ctx context.Context, queueIndex, n int) (int, error) 
 // getNoSyncpoint gets one message outside a unit of work.
 func (r *runner) getNoSyncpoint(ctx context.Context, queueIndex int) error {
 	name := r.state.Profile.Queues[queueIndex].Name
-	_, err := r.qm.Get(ctx, name)
+	m, err := r.qm.Get(ctx, name)
 	switch {
 	case errors.Is(err, engine.ErrNoMessage):
 		r.report.EmptyGets++
@@ -157,6 +159,9 @@ func (r *runner) getNoSyncpoint(ctx context.Context, queueIndex int) error {
 	}
 	r.report.Gets++
 	r.report.NoSyncpoint++
+	if m.Persistent {
+		r.state.Queued--
+	}
 	return nil
 }
 
@@ -164,14 +169,18 @@ func (r *runner) getNoSyncpoint(ctx context.Context, queueIndex int) error {
 // got fewer than n messages although the queue was not empty, a get failed.
 func (r *runner) getAll(ctx context.Context, u Unit, queueIndex, n int) (got int, empty bool, err error) {
 	name := r.state.Profile.Queues[queueIndex].Name
+	r.uncommitted = 0
 	for got < n {
-		_, err := u.Get(ctx, name)
+		m, err := u.Get(ctx, name)
 		if errors.Is(err, engine.ErrNoMessage) {
 			r.report.EmptyGets++
 			return got, true, nil
 		}
 		if err != nil {
 			return got, false, r.recordFailure(ctx, "get", name, err)
+		}
+		if m.Persistent {
+			r.uncommitted--
 		}
 		got++
 		r.report.Gets++

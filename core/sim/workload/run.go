@@ -23,6 +23,8 @@ type runner struct {
 	now      timestamp
 	// unforced is set while the log has commits that are not yet forced (synced) to disk.
 	unforced bool
+	// uncommitted is the change to savedState.Queued if the current unit of work commits.
+	uncommitted int
 }
 
 // Run performs the workload up to the time until, rounded down to a whole second. The

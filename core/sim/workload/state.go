@@ -44,6 +44,8 @@ type savedState struct {
 	BurstEnd timestamp `json:"burst_end"`
 	// Messages is the number of the last message generated.
 	Messages uint64 `json:"messages"`
+	// Queued is the number of persistent messages put, less those got, in committed work.
+	Queued int `json:"queued,omitempty"`
 	// Order is the last sequence number given to an entry of Due or Long. Of two entries
 	// with the same time, the one that was scheduled first runs first.
 	Order uint64 `json:"order"`
@@ -91,6 +93,11 @@ func (s *State) Profile() Profile {
 	p.Hours, p.Queues = slices.Clone(p.Hours), slices.Clone(p.Queues)
 	return p
 }
+
+// Counts returns the number of messages that the workload has generated, and the number
+// of committed persistent messages that it has not got again. The queues must hold that
+// many, unless another application uses them.
+func (s *State) Counts() (generated uint64, queued int) { return s.saved.Messages, s.saved.Queued }
 
 // Until returns the time up to which the workload has run.
 func (s *State) Until() time.Time { return s.saved.Until }

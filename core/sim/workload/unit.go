@@ -38,6 +38,7 @@ func (r *runner) endUnit(ctx context.Context, u Unit, queueIndex int, commit boo
 	if commit {
 		err := u.CommitAsync(ctx)
 		if err == nil {
+			r.state.Queued += r.uncommitted
 			r.unforced = true // the commit is not on disk until the log is forced (synced)
 			return true, nil
 		}

@@ -56,7 +56,7 @@ type Group struct {
 	console        []string            // messages issued during the current command; nil between commands
 	recoveryFailed bool                // the current command started a recovery that failed
 
-	recoveryBytes int64 // bytes of log that RECOVER CFSTRUCT has read since Open
+	recoveryBytes int64 // bytes of log that recoveries have read since Open
 }
 
 // state is the part of a group that is stored, in two files. The memory file holds all

@@ -248,13 +248,15 @@ func (m *member) replayLog(pages *pageSet, r *replay) error {
 		return err
 	}
 	found := false
-	err = mergeLogs([]*logReader{{log: m.log, ranges: ranges, rba: pages.RestartRBA}}, func(_ *member, rec *record) {
+	reader := &logReader{log: m.log, ranges: ranges, rba: pages.RestartRBA}
+	err = mergeLogs([]*logReader{reader}, func(_ *member, rec *record) {
 		found = found || rec.kind == checkpointRecord && rec.lrsn == pages.LRSN
 		if rec.kind == putRecord && rec.structure == "" {
 			m.defineQueue(rec.queue) // definitions are not logged, and the page set may be older
 		}
 		r.apply(rec)
 	})
+	m.group.recoveryBytes += reader.bytes
 	if err == nil && !found {
 		return errBeyondLog
 	}

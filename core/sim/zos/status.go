@@ -10,8 +10,8 @@ import (
 type Status struct {
 	Members    []MemberStatus    `json:"members"`
 	Structures []StructureStatus `json:"structures,omitempty"`
-	// RecoveryBytes is the number of log bytes that RECOVER CFSTRUCT has read since the
-	// group was opened.
+	// RecoveryBytes is the number of log bytes that restarts and RECOVER CFSTRUCT have read
+	// since the group was opened.
 	RecoveryBytes int64 `json:"-"`
 }
 

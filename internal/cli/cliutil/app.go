@@ -31,6 +31,8 @@ type App struct {
 	StateDir   string // --state
 	Format     string // --format
 
+	Override *service.Override // see [service.Service]; usually nil
+
 	bars          *progressBars // nil unless progress bars are enabled
 	extraGrace    atomic.Int64  // set by ExtendGrace, in nanoseconds
 	stopsBySignal atomic.Bool
@@ -44,7 +46,7 @@ func NewApp(build Build, stdout, stderr io.Writer) *App {
 // Service returns the service for the current values of the global flags.
 func (a *App) Service() *service.Service {
 	return &service.Service{
-		ConfigPath: a.ConfigPath, StateDir: a.StateDir, Version: Version(a.Release), Builtins: a.Builtins, Log: a.Log,
+		ConfigPath: a.ConfigPath, StateDir: a.StateDir, Version: Version(a.Release), Builtins: a.Builtins, Log: a.Log, Override: a.Override,
 		Hooks: service.Hooks{
 			InvalidConfig:    func(err error) { a.ReportError(err) },
 			TranscriptLoaded: tuneGCForTranscript,

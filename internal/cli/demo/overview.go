@@ -79,9 +79,7 @@ func (s *session) runAgent(ctx context.Context) error {
 	if err := s.Print(formatRunLine("Time", "Target", "Plugin", "Result")); err != nil {
 		return err
 	}
-	silentApp := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
-	silentApp.ConfigPath, silentApp.StateDir = s.workDir.path(configDir), s.workDir.path(stateDir)
-	simulation := simcli.AgentSimulation{App: silentApp, Estate: s.estate, Until: until, OnRun: s.printRun}
+	simulation := simcli.AgentSimulation{App: s.silentApp(), Estate: s.estate, Until: until, OnRun: s.printRun}
 	for day := range s.nights {
 		backupTime, err := simcli.ParseLocalTime(demoTime(day, 23), zone)
 		if err != nil {
@@ -185,38 +183,23 @@ func describeRun(record record.Record) string {
 
 func formatMiB(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
 
-// drill is a recovery exercise: a failure of one system and the steps that recover from
-// it.
+// drill is a failure of one system and the description of its recovery.
 type drill struct {
-	target, failure string
-	fault           []string // arguments of mqhk sim fault, after the target
-	steps           []drillStep
+	target, title string
+	failure       simcli.Failure
+	needsRestore  string // the IBM message ID with which the first attempt must fail, if any
+	steps         []string
 }
 
-// drillStep is a command line and its description.
-type drillStep struct {
-	text          string // printed after the command has run
-	args          []string
-	wantMessageID string // if set, the command must fail with this IBM message ID; otherwise it must succeed
-}
-
-// drills returns one drill per system. RCRMQMOBJ (IBM i) and rcrmqobj (Linux) re-create a
-// damaged queue from the log.
-func (s *session) drills() []drill {
-	recreateOnLinux := []string{"rcrmqobj", "-m", linuxManager, "-t", "qlocal", overviewQueue}
-	recreateOnIBMi := "RCRMQMOBJ OBJ(" + overviewQueue + ") OBJTYPE(*LCLQ) MQMNAME(" + ibmiManager + ")"
+// drills returns one drill per system.
+func drills() []drill {
 	return []drill{
-		{ibmiManager, "(IBM i): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
-			{text: "RCRMQMOBJ re-creates it from the receivers that were kept", args: s.clArgs(recreateOnIBMi)},
-		}},
-		{linuxManager, "(Linux): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
-			{text: "rcrmqobj fails with AMQ6767: the policy moved older extents to the store", args: s.controlArgs(recreateOnLinux...), wantMessageID: "AMQ6767"},
-			{text: "mqhk archive restore brings them back", args: s.withConfig("archive", "restore", linuxManager, "--for", "media")},
-			{text: "rcrmqobj re-creates the queue", args: s.controlArgs(recreateOnLinux...)},
-		}},
-		{demoGroup, "(z/OS): structure " + demoStructure + " fails and loses its shared queues", []string{"fail-structure", demoStructure}, []drillStep{
-			{text: "RECOVER CFSTRUCT rebuilds it from the last backup and the logs of all members", args: s.simArgs("mqsc", demoBackupMember, recoverStructureCommand)},
-		}},
+		{ibmiManager, "(IBM i): queue " + overviewQueue + " is damaged", simcli.Damage(mq.IBMi, ibmiManager, overviewQueue), "",
+			[]string{"RCRMQMOBJ re-creates it from the receivers that were kept"}},
+		{linuxManager, "(Linux): queue " + overviewQueue + " is damaged", simcli.Damage(mq.Multiplatforms, linuxManager, overviewQueue), "AMQ6767",
+			[]string{"rcrmqobj fails with AMQ6767: the policy moved older extents to the store", "mqhk archive restore brings them back", "rcrmqobj re-creates the queue"}},
+		{demoGroup, "(z/OS): structure " + demoStructure + " fails and loses its shared queues", simcli.FailStructure(demoGroup, demoBackupMember, demoStructure), "",
+			[]string{"RECOVER CFSTRUCT rebuilds it from the last backup and the logs of all members"}},
 	}
 }
 
@@ -225,9 +208,9 @@ func (s *session) recoverSystems(ctx context.Context) error {
 	if err := s.printSection("Each system fails and is recovered"); err != nil {
 		return err
 	}
-	for i, d := range s.drills() {
+	for i, d := range drills() {
 		// A blank line separates the drills.
-		if err := s.Print(strings.Repeat("\n", min(i, 1)) + "  " + d.target + " " + d.failure + "\n"); err != nil {
+		if err := s.Print(strings.Repeat("\n", min(i, 1)) + "  " + d.target + " " + d.title + "\n"); err != nil {
 			return err
 		}
 		if err := s.runDrill(ctx, d); err != nil {
@@ -237,32 +220,31 @@ func (s *session) recoverSystems(ctx context.Context) error {
 	return nil
 }
 
-// runDrill causes the failure, runs the recovery steps and verifies that no message was
-// lost.
+// runDrill causes the failure, recovers and verifies that no message was lost.
 func (s *session) runDrill(ctx context.Context, d drill) error {
-	before, err := s.takeSnapshot(ctx, d.target)
-	if err != nil {
+	result, err := d.failure.Run(ctx, s.silentApp(), s.estate)
+	switch {
+	case err != nil:
+		return err
+	case result.Err != nil:
+		return result.Err
+	case d.needsRestore == "" && result.FirstErr != nil:
+		return fmt.Errorf("the recovery needed a restore: %w", result.FirstErr)
+	case !strings.Contains(fmt.Sprint(result.FirstErr), d.needsRestore):
+		return fmt.Errorf("the first attempt did not fail with %s", d.needsRestore)
+	}
+	if err := s.verifyRecovery(ctx, d.target, result.Before, "the recovery"); err != nil {
 		return err
 	}
-	if _, err := s.runQuietly(ctx, s.simArgs(append([]string{"fault", d.target}, d.fault...)...)...); err != nil {
-		return err
-	}
-	for _, step := range d.steps {
-		_, err := s.runQuietly(ctx, step.args...)
-		switch {
-		case step.wantMessageID != "" && err == nil:
-			return fmt.Errorf("%s succeeded; expected %s", commandLine(step.args), step.wantMessageID)
-		case err != nil && (step.wantMessageID == "" || !strings.Contains(err.Error(), step.wantMessageID)):
-			return err
-		}
-		if err := s.Print("    " + step.text + "\n"); err != nil {
-			return err
-		}
-	}
-	if err := s.verifyRecovery(ctx, d.target, before, "the recovery"); err != nil {
-		return err
-	}
-	return s.Print(fmt.Sprintf("    Verified: all %s persistent messages are back, with the same order and content\n", humanize.Comma(before.messageCount())))
+	return s.Print(fmt.Sprintf("    %s\n    Verified: all %s persistent messages are back, with the same order and content\n",
+		strings.Join(d.steps, "\n    "), humanize.Comma(result.Before.MessageCount())))
+}
+
+// silentApp returns an App for the overview's configuration that logs nothing.
+func (s *session) silentApp() *cliutil.App {
+	app := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
+	app.ConfigPath, app.StateDir = s.workDir.path(configDir), s.workDir.path(stateDir)
+	return app
 }
 
 // printOverviewSummary prints the result and where to find more.

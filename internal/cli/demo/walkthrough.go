@@ -309,15 +309,15 @@ func (s *session) apply(ctx context.Context, name string, args []string) error {
 // crash advances to 10:00 on the given day, counted from the start of the demo, and
 // crashes the queue manager. It returns a snapshot of the messages and units of work from
 // just before the crash.
-func (s *session) crash(ctx context.Context, manager string, day int) (snapshot, error) {
+func (s *session) crash(ctx context.Context, manager string, day int) (simcli.Snapshot, error) {
 	if err := s.advanceTo(ctx, demoTime(day, 10)); err != nil {
-		return snapshot{}, err
+		return simcli.Snapshot{}, err
 	}
 	before, err := s.takeSnapshot(ctx, manager)
 	if err != nil {
 		return before, err
 	}
-	if len(before.open) == 0 || len(before.inDoubt) == 0 {
+	if len(before.Open) == 0 || len(before.InDoubt) == 0 {
 		return before, errNoUnitsOfWork
 	}
 	_, err = s.runAndShow(ctx, 0, abridged, s.simArgs("fault", manager, "crash")...)
@@ -325,12 +325,12 @@ func (s *session) crash(ctx context.Context, manager string, day int) (snapshot,
 }
 
 // verifyRestart verifies the messages and units of work after a restart.
-func (s *session) verifyRestart(ctx context.Context, manager string, before snapshot) error {
+func (s *session) verifyRestart(ctx context.Context, manager string, before simcli.Snapshot) error {
 	if err := s.verifyAndPrint(ctx, manager, before, "the crash", "the restart"); err != nil {
 		return err
 	}
 	return s.Print(fmt.Sprintf("Unit of work IDs: %s backed out (not committed); %s still in doubt.\n",
-		formatUnits(before.open), formatUnits(before.inDoubt)))
+		simcli.FormatUnits(before.Open), simcli.FormatUnits(before.InDoubt)))
 }
 
 // recoverIBMiQueue damages a queue (demoSize.queue) and re-creates it from its media
@@ -358,7 +358,7 @@ func (s *session) simulateNextDay(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, number := range before.inDoubt {
+	for _, number := range before.InDoubt {
 		if _, err := s.runAndShow(ctx, 0, abridged, s.clArgs("RSVMQMTRN TRANNUM('0,"+number+"') MQMNAME("+ibmiManager+") RESOLVE(*COMMIT)")...); err != nil {
 			return err
 		}
@@ -367,8 +367,8 @@ func (s *session) simulateNextDay(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if after.messageCount() <= before.messageCount() || len(after.inDoubt) > 0 {
-		return fmt.Errorf("committing the in-doubt units of work failed: %d messages before, %d after", before.messageCount(), after.messageCount())
+	if after.MessageCount() <= before.MessageCount() || len(after.InDoubt) > 0 {
+		return fmt.Errorf("committing the in-doubt units of work failed: %d messages before, %d after", before.MessageCount(), after.MessageCount())
 	}
 	if err := s.openAfternoonUnits(ctx, s.nights); err != nil {
 		return err

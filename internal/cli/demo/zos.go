@@ -37,26 +37,6 @@ func (s *session) initGroupArgs(flags ...string) []string {
 	return append(s.simArgs("init", demoGroup, "--platform", "zos", "--members", "QM01,QM02", "--backup-member", demoBackupMember), flags...)
 }
 
-// readGroup adds the messages on the shared queues of the demo's workload to the
-// snapshot. It connects to the group under the given name.
-func (snap *snapshot) readGroup(group *simzos.Group, name string) error {
-	profile, err := workload.BundledProfile(demoGroupProfile)
-	if err != nil {
-		return err
-	}
-	for _, q := range profile.Queues {
-		found, err := group.Connect(name).Browse(q.Name)
-		if err != nil {
-			return fmt.Errorf("reading the messages of %s: %w", q.Name, err)
-		}
-		snap.queues[q.Name] = nil
-		for _, m := range found {
-			snap.add(q.Name, m)
-		}
-	}
-	return nil
-}
-
 // startGroupWorkload starts a workload of large messages whose backlog grows by
 // 2 MB on the first day and levels off at about 10 MB.
 func startGroupWorkload(e *sim.Estate, seed uint64) error {

@@ -112,21 +112,30 @@ func (r *agentResult) add(task agent.Task, rec record.Record) {
 	totals.Runs++
 	totals.Deleted += summary.CompletedDeletes
 	totals.BytesFreed += summary.BytesFreed
-	failure := ""
 	for _, target := range rec.Targets {
-		if reason := service.FailureReason(target); reason != "" && failure == "" {
-			failure = target.Name + ": " + reason
-		}
 		for _, f := range target.Findings {
 			if f.Severity > finding.Info && !slices.Contains(totals.Findings, string(f.Code)) {
 				totals.Findings = append(totals.Findings, string(f.Code))
 			}
 		}
 	}
-	if failure != "" || rec.Run.Outcome == operation.Failed {
+	if failure := RunFailure(rec); failure != "" {
 		totals.Failed++
-		totals.Error = cmp.Or(totals.Error, failure, "see mqhk history "+rec.Run.ID)
+		totals.Error = cmp.Or(totals.Error, failure)
 	}
+}
+
+// RunFailure returns why a run failed, or "" if it did not.
+func RunFailure(rec record.Record) string {
+	for _, target := range rec.Targets {
+		if reason := service.FailureReason(target); reason != "" {
+			return target.Name + ": " + reason
+		}
+	}
+	if rec.Run.Outcome == operation.Failed {
+		return "see mqhk history " + rec.Run.ID
+	}
+	return ""
 }
 
 func (r agentResult) writeText(out *cliutil.Text) {

@@ -1,4 +1,4 @@
-package demo
+package sim
 
 import (
 	"slices"
@@ -8,14 +8,14 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// The function differences must detect each kind of change between two snapshots of a
+// The function Differences must detect each kind of change between two snapshots of a
 // queue manager: a lost, added, changed or reordered message, a missing queue, and a
 // change to the open or in-doubt units of work. Each kind is tried on 12 random
 // snapshots.
 func TestDifferences(t *testing.T) {
 	random := testrun.Rand(0)
 	for _, change := range slices.Repeat([]string{"message lost", "message added", "body changed", "put time changed", "order changed", "queue missing", "unit left open", "in-doubt unit lost"}, 12) {
-		snap := snapshot{queues: map[string][]message{}, inDoubt: []string{"7"}}
+		snap := Snapshot{queues: map[string][]message{}, InDoubt: []string{"7"}}
 		for _, name := range []string{"A", "B"} {
 			list := make([]message, 2+random.IntN(8))
 			for i := range list {
@@ -24,7 +24,7 @@ func TestDifferences(t *testing.T) {
 			}
 			snap.queues[name] = list
 		}
-		if found := differences(snap, cloneSnapshot(snap)); len(found) > 0 {
+		if found := Differences(snap, cloneSnapshot(snap)); len(found) > 0 {
 			t.Fatalf("identical snapshots differ: %v", found)
 		}
 		changed := cloneSnapshot(snap)
@@ -44,18 +44,18 @@ func TestDifferences(t *testing.T) {
 		case "queue missing":
 			delete(changed.queues, "B")
 		case "unit left open":
-			changed.open = []string{"8"}
+			changed.Open = []string{"8"}
 		case "in-doubt unit lost":
-			changed.inDoubt = nil
+			changed.InDoubt = nil
 		}
-		if found := differences(snap, changed); len(found) == 0 {
+		if found := Differences(snap, changed); len(found) == 0 {
 			t.Fatalf("change %q is not detected", change)
 		}
 	}
 }
 
-func cloneSnapshot(snap snapshot) snapshot {
-	c := snapshot{queues: map[string][]message{}, open: snap.open, inDoubt: snap.inDoubt}
+func cloneSnapshot(snap Snapshot) Snapshot {
+	c := Snapshot{queues: map[string][]message{}, Open: snap.Open, InDoubt: snap.InDoubt}
 	for name, list := range snap.queues {
 		c.queues[name] = append([]message{}, list...)
 	}

@@ -1,0 +1,71 @@
+package rehearse
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// tasksFor returns the tasks of p to rehearse, and the target or platform for which they were
+// chosen. A policy may have different tasks for different targets, which must not be mixed.
+func (s *scenario) tasksFor(p policies.Policy, config *policies.Configuration) (tasks []policies.Task, subject string) {
+	tasksOn := func(target mq.Target) []policies.Task {
+		return slices.DeleteFunc(slices.Clone(p.Tasks), func(t policies.Task) bool { return !target.Matches(t.Targets) })
+	}
+	if s.Like != nil {
+		return tasksOn(mq.Target{Name: s.Like.Target, Platform: s.Platform}), s.Like.Target
+	}
+	for _, target := range config.Targets {
+		if tasks := tasksOn(target.Target); target.Platform == s.Platform && len(tasks) > 0 {
+			return tasks, target.Name
+		}
+	}
+	return tasksOnPlatform(p, s.Platform), "platform " + string(s.Platform)
+}
+
+// tasksOnPlatform returns the tasks of p that can match a target on the platform.
+func tasksOnPlatform(p policies.Policy, platform mq.Platform) []policies.Task {
+	return slices.DeleteFunc(slices.Clone(p.Tasks), func(t policies.Task) bool {
+		return !slices.ContainsFunc(t.Targets, func(pattern string) bool {
+			platformPattern, _, _ := strings.Cut(pattern, "/")
+			matches, _ := path.Match(platformPattern, string(platform)) // patterns were validated
+			return matches
+		})
+	})
+}
+
+// adaptPolicy returns a copy of p that applies the given tasks to the simulated target.
+func adaptPolicy(p policies.Policy, tasks []policies.Task) policies.Policy {
+	// A task without a schedule runs when the bundled policies do.
+	nightly := policies.Bundled(policies.Checks{})[0].Schedule
+	for i := range tasks {
+		schedule := *nightly
+		if own := p.ScheduleOf(tasks[i]); own != nil {
+			schedule = *own
+		}
+		// The simulated disk is unlimited, so a trigger would never fire.
+		schedule.Mode, schedule.Trigger = policies.Apply, nil
+		tasks[i].Schedule, tasks[i].Targets = &schedule, []string{"*/" + targetName}
+	}
+	p.Tasks, p.StoreTasks = tasks, slices.Clone(p.StoreTasks)
+	for i, t := range p.StoreTasks {
+		if t.Operation == policies.PruneStore {
+			p.StoreTasks[i].Schedule.Mode = policies.Apply
+		}
+	}
+	return p
+}
+
+// storeNames returns the names of the stores that p uses.
+func storeNames(p policies.Policy) []string {
+	var names []string
+	for _, t := range p.AllTasks() {
+		if t.Store != "" && !slices.Contains(names, t.Store) {
+			names = append(names, t.Store)
+		}
+	}
+	return names
+}

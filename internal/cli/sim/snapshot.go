@@ -1,0 +1,185 @@
+package sim
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/engine"
+)
+
+// message holds the compared properties of a persistent message.
+type message struct {
+	sequence uint64
+	put      time.Time
+	body     [sha256.Size]byte
+}
+
+func (m message) equal(o message) bool {
+	return m.sequence == o.sequence && m.put.Equal(o.put) && m.body == o.body
+}
+
+func (m message) String() string {
+	return fmt.Sprintf("message %d, put %s", m.sequence, m.put.Format(time.RFC3339))
+}
+
+// Snapshot holds the messages and units of work (transactions) of a queue manager at one
+// time. One from before a failure is compared with one from after the recovery.
+//
+// A recovery must restore the committed persistent messages, in order, and keep the
+// in-doubt units of work. It must back out (roll back) the open units of work.
+type Snapshot struct {
+	queues map[string][]message // persistent messages by queue name
+	// IDs of the units of work that have uncommitted changes
+	Open []string
+	// IDs of the units of work that are prepared and wait for a commit decision
+	InDoubt []string
+	// Queued is the number of messages that the queues hold by the workload's own count.
+	Queued int
+}
+
+// MessageCount returns the number of messages.
+func (snap Snapshot) MessageCount() int {
+	n := 0
+	for _, list := range snap.queues {
+		n += len(list)
+	}
+	return n
+}
+
+// QueueCount returns the number of queues.
+func (snap Snapshot) QueueCount() int { return len(snap.queues) }
+
+// TakeSnapshot reads the messages on the queues of the workload of a queue manager or
+// queue-sharing group. If a queue cannot be read, it returns the messages of the others
+// together with an error.
+func TakeSnapshot(e *sim.Estate, target string) (snap Snapshot, err error) {
+	work := e.Workload(target)
+	if work == nil {
+		return snap, fmt.Errorf("%s has no workload", target)
+	}
+	snap.queues = map[string][]message{}
+	_, snap.Queued = work.Counts()
+	group, qmgr := e.Group(target), e.Engine(target)
+	if group == nil && qmgr == nil {
+		return snap, fmt.Errorf("queue manager %s is not running", target)
+	}
+	if qmgr != nil {
+		for _, u := range qmgr.Units() {
+			switch {
+			case u.Prepared:
+				snap.InDoubt = append(snap.InDoubt, fmt.Sprint(u.ID))
+			case u.Changes > 0:
+				snap.Open = append(snap.Open, fmt.Sprint(u.ID))
+			}
+		}
+	}
+	for _, q := range work.Profile().Queues {
+		var found []engine.Message
+		var readErr error
+		snap.queues[q.Name] = nil // record empty queues too
+		if group != nil {
+			found, readErr = group.Connect(target).Browse(q.Name)
+		} else {
+			readErr = qmgr.Browse(q.Name, func(m engine.Message) bool { snap.add(q.Name, m); return true })
+		}
+		if readErr != nil {
+			err = fmt.Errorf("reading the messages of %s: %w", q.Name, readErr)
+			continue
+		}
+		for _, m := range found {
+			snap.add(q.Name, m)
+		}
+	}
+	return snap, err
+}
+
+// Lost returns how many of the messages that the workload counted before a failure are
+// missing or changed after the recovery.
+func Lost(before, after Snapshot) int {
+	intact := 0
+	for name, list := range before.queues {
+		found := make(map[uint64]message, len(after.queues[name]))
+		for _, m := range after.queues[name] {
+			found[m.sequence] = m
+		}
+		for _, m := range list {
+			if m.equal(found[m.sequence]) {
+				intact++
+			}
+		}
+	}
+	return max(before.Queued-intact, 0)
+}
+
+// add records a message if it is persistent.
+func (snap *Snapshot) add(queue string, m engine.Message) {
+	if m.Persistent {
+		snap.queues[queue] = append(snap.queues[queue], message{m.Sequence, m.PutTime, sha256.Sum256(m.Body)})
+	}
+}
+
+// Differences describes each difference between the snapshots taken before and after a
+// recovery.
+func Differences(before, after Snapshot) []string {
+	var diffs []string
+	for _, name := range slices.Sorted(maps.Keys(mergeMaps(before.queues, after.queues))) {
+		diffs = append(diffs, queueDifferences(name, before.queues[name], after.queues[name])...)
+	}
+	if !slices.Equal(before.InDoubt, after.InDoubt) {
+		diffs = append(diffs, fmt.Sprintf("in-doubt units of work changed from %s to %s", FormatUnits(before.InDoubt), FormatUnits(after.InDoubt)))
+	}
+	if len(after.Open) > 0 {
+		diffs = append(diffs, "the restart did not back out these units of work: "+FormatUnits(after.Open))
+	}
+	return diffs
+}
+
+func mergeMaps(a, b map[string][]message) map[string][]message {
+	both := maps.Clone(a)
+	if both == nil {
+		both = map[string][]message{}
+	}
+	maps.Copy(both, b)
+	return both
+}
+
+// queueDifferences compares the messages of one queue.
+func queueDifferences(name string, before, after []message) []string {
+	if slices.EqualFunc(before, after, message.equal) {
+		return nil
+	}
+	var diffs []string
+	unmatched := make(map[uint64]message, len(after))
+	for _, m := range after {
+		unmatched[m.sequence] = m
+	}
+	for _, m := range before {
+		switch got, ok := unmatched[m.sequence]; {
+		case !ok:
+			diffs = append(diffs, fmt.Sprintf("%s: %s, is missing", name, m))
+		case !got.equal(m):
+			diffs = append(diffs, fmt.Sprintf("%s: %s, has changed", name, m))
+		}
+		delete(unmatched, m.sequence)
+	}
+	for _, sequence := range slices.Sorted(maps.Keys(unmatched)) {
+		diffs = append(diffs, fmt.Sprintf("%s: %s, is unexpected", name, unmatched[sequence]))
+	}
+	if len(diffs) == 0 {
+		diffs = append(diffs, name+": the order of the messages has changed")
+	}
+	return diffs
+}
+
+// FormatUnits lists IDs of units of work.
+func FormatUnits(ids []string) string {
+	if len(ids) == 0 {
+		return "none"
+	}
+	return strings.Join(ids, ", ")
+}
