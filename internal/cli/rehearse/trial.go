@@ -86,7 +86,7 @@ func (t *trial) jobs() []simcli.ExternalJob {
 				return models[t.Platform].weeklyJob(ctx, t)
 			}})
 		}
-		jobs = append(jobs, simcli.ExternalJob{At: begin.Add(day), Run: func(context.Context) error {
+		jobs = append(jobs, simcli.ExternalJob{At: begin.Add(day), KeepOpen: true, Run: func(context.Context) error {
 			t.meter.Add(int64(day))
 			err := t.measureDisk(0)
 			if n+1 < t.Nights {

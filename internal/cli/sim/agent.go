@@ -42,6 +42,8 @@ type AgentSimulation struct {
 type ExternalJob struct {
 	At  time.Time
 	Run func(context.Context) error
+	// KeepOpen leaves the estate open instead, for a job that does not open it.
+	KeepOpen bool
 }
 
 // errSimulationEnded stops the agent at the end of the simulated period.
@@ -123,7 +125,11 @@ func (s *AgentSimulation) sleep(ctx context.Context, d time.Duration) error {
 	for len(s.Jobs) > 0 && !s.Jobs[0].At.After(wake) {
 		job := s.Jobs[0]
 		s.Jobs, s.now = s.Jobs[1:], job.At
-		if err := errors.Join(s.syncClocks(ctx), s.closeEstate()); err != nil {
+		err := s.syncClocks(ctx)
+		if !job.KeepOpen {
+			err = errors.Join(err, s.closeEstate())
+		}
+		if err != nil {
 			return err
 		}
 		if err := job.Run(ctx); err != nil {
