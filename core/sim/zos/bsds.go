@@ -139,7 +139,7 @@ func (l *memberLog) loadBSDS() {
 	for c := 1; c <= bsds.Copies; c++ {
 		if read, err := l.group.readBSDS(l.bsdsName(c)); err == nil && read.member == l.member {
 			l.bsds, l.bsdsErr = read.bsds, nil
-			l.EndRBA = max(l.EndRBA, l.bsds.HighestRBA)
+			l.EndRBA, l.DurableRBA = max(l.EndRBA, l.bsds.HighestRBA), max(l.DurableRBA, l.bsds.HighestRBA)
 			return
 		}
 	}

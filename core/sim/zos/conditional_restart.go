@@ -69,10 +69,8 @@ func (m *member) checkPeers() error {
 	}
 	for _, peer := range m.group.Members {
 		var got uint64
-		if peer.log.loadBSDS(); peer.log.bsdsErr == nil {
-			if r := peer.log.bsds.lastRestart(); r.Active || r.Completed && want != 0 {
-				got = r.EndLRSN
-			}
+		if r := peer.log.bsds.lastRestart(); peer.log.bsdsErr == nil && (r.Active || r.Completed && want != 0) {
+			got = r.EndLRSN
 		}
 		if got != want && m.log.bsdsErr == nil {
 			return reject("CSQJ077E", "LOG OR BSDS READ ERROR FOR QMGR %s: its CRESTART LRSN is %s, but that of %s is %s", peer.Name, describe(got), m.Name, describe(want))
@@ -131,10 +129,8 @@ func (l *memberLog) checkDataSets() error {
 			}
 		}
 	}
-	if l.current().open() {
-		if err := errors.Join(l.open(), l.close()); err != nil {
-			return reject("CSQJ102E", "LOG RBA CONTENT OF LOG DATA SET DSNAME=%s, STARTRBA=%016X, DOES NOT AGREE WITH BSDS INFORMATION", l.current().Names[0], l.current().Start)
-		}
+	if a := l.current(); a.open() && !l.recoverTail() {
+		return reject("CSQJ102E", "LOG RBA CONTENT OF LOG DATA SET DSNAME=%s, STARTRBA=%016X, DOES NOT AGREE WITH BSDS INFORMATION", a.Names[0], a.Start)
 	}
 	return nil
 }

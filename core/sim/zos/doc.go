@@ -50,13 +50,20 @@
 // LRSN. Both locate log data sets through the BSDS and fail if a required range
 // is unreadable in every copy.
 //
+// # Alternative site
+//
+// [Group.Ship] copies what a site would send away, and [CreateSite] creates a second
+// group from those files alone. The operator's steps are [Group.RestoreDB2],
+// [Group.DefineDataSet], [Group.CopyDataSet], [Group.RunCSQJU003] and START QMGR. No list
+// of steps is checked: a restart or recovery fails because it cannot read what it needs.
+//
 // # Differences from IBM MQ
 //
 //   - The files have their own formats, and many message texts are unconfirmed.
 //   - Offload, checkpoints, restart, peer recovery and RECOVER CFSTRUCT take no
 //     simulated time, so STATUS(INRECOVER) is never shown.
 //   - RECOVER reads the logs of all members, forwards. IBM MQ may need fewer.
-//   - When the active logs are full, a put fails. IBM MQ makes it wait.
+//   - When the active logs are full or suspended, a put fails. IBM MQ makes it wait.
 //   - Defining a structure activates it and allocates its SMDS.
 //   - Db2 holds only definitions and CSQ.ADMIN_B_STRBACKUP. Messages with
 //     OFFLOAD(DB2) need Db2 to be available, but are kept with the structure.
