@@ -135,10 +135,14 @@ linters:
           deny:
             - {pkg: github.com/prometheus/client_golang, desc: only for agent/metrics}
         sqlite:
-          files: ["$all", "!${config-path}/agent/ledger/**"]
+          files: ["$all", "!${config-path}/internal/sqlitedriver/**"]
           deny:
-            - {pkg: modernc.org/sqlite, desc: only for agent/ledger}
-            - {pkg: github.com/ncruces/go-sqlite3, desc: only for agent/ledger}
+            - {pkg: modernc.org/sqlite, desc: use internal/sqlitedriver}
+            - {pkg: github.com/ncruces/go-sqlite3, desc: use internal/sqlitedriver}
+        sqlite-users:
+          files: ["$all", "!${config-path}/agent/ledger/**", "!${config-path}/core/sim/zos/*.go"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/internal/sqlitedriver, desc: only for the ledger and the simulated Db2; plugins must not link SQLite}
         postgresql:
           files: ["$all", "!${config-path}/agent/ledger/postgres/**", "!${config-path}/internal/testutil/pgtest/**"]
           deny:
@@ -250,6 +254,8 @@ linters:
       - path: _test\.go
         linters: [revive]
         text: "exported|unused-parameter"
+      - path: core/sim/zos/db2_messages\.go # a simulated put or get cannot be canceled
+        linters: [noctx, contextcheck]
 
 issues:
   max-issues-per-linter: 0

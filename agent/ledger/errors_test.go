@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/internal/sqlitedriver"
 )
 
 // Each database failure has its own error, which tells the user what to do.
@@ -25,7 +26,7 @@ func TestDatabaseErrors(t *testing.T) {
 		return dir
 	}
 	execSQL := func(t *testing.T, dir, query string) {
-		db, err := sql.Open(sqlite.DriverName, filepath.Join(dir, FileName))
+		db, err := sql.Open(sqlitedriver.Name, filepath.Join(dir, FileName))
 		must(t, err)
 		defer db.Close()
 		_, err = db.Exec(query)

@@ -34,6 +34,8 @@ func zosFaults() []FaultKind {
 			onZOS("Db2 is unavailable to %s", func(g *zos.Group, name string) error { return g.SetDB2(name, false) })},
 		{"start-db2", nil, "Db2 is available again",
 			onZOS("Db2 is available to %s", func(g *zos.Group, name string) error { return g.SetDB2(name, true) })},
+		{"delete-db2-row", []string{"MROWID"}, "Db2 loses a segment of a large message; a get then fails the structure (reason 2373)",
+			onZOS("Row %s is deleted from CSQ.ADMIN_B_MESSAGES", (*zos.Group).DeleteDB2Row)},
 		{"delete-queue-row", []string{"QUEUE"}, "Db2 loses the definition of a shared queue; CSQ5PQSG VERIFY QSG reports it (CSQU578E)",
 			onZOS("The definition of %s is deleted from CSQ.OBJ_B_QUEUE", (*zos.Group).DeleteQueueRow)},
 		{"hang-backups", nil, "backups are accepted but do not finish until the member is restarted",
@@ -136,7 +138,10 @@ func repeatInUnit(ctx context.Context, qm workload.QueueManager, limit uint64, s
 		err = u.Commit(ctx)
 	}
 	if err != nil {
-		return 0, errors.Join(err, u.Backout(ctx))
+		if backoutErr := u.Backout(ctx); !errors.Is(backoutErr, engine.ErrUnitEnded) { // a structure failure ends the unit
+			err = errors.Join(err, backoutErr)
+		}
+		return 0, err
 	}
 	return n, nil
 }

@@ -93,3 +93,20 @@ func (f subFS) Remove(name string) error            { return f.fs.Remove(f.resol
 func (f subFS) List(dir string) ([]string, error)   { return f.fs.List(f.resolve(dir)) }
 func (f subFS) MkdirAll(dir string) error           { return f.fs.MkdirAll(f.resolve(dir)) }
 func (f subFS) SyncDir(dir string) error            { return f.fs.SyncDir(f.resolve(dir)) }
+
+// Path returns the operating system's path of a file, for a library that opens files
+// itself. ok is false if d is not based on [Dir]. The caller must respect [ReadOnly].
+func Path(d FS, name string) (osPath string, ok bool) {
+	switch d := d.(type) {
+	case dirFS:
+		osPath, err := d.path(name)
+		return osPath, err == nil
+	case subFS:
+		return Path(d.fs, d.resolve(name))
+	case noSync:
+		return Path(d.FS, name)
+	case readOnly:
+		return Path(d.FS, name)
+	}
+	return "", false
+}

@@ -65,7 +65,7 @@ func (pl planner) evaluateMember(name string) candidate {
 	c.checks = []precondition{
 		{"state", stateIs(string(m.Status), string(zos.MemberActive), string(zos.MemberUnknown)), string(m.Status)},
 		checkCommandServer(m),
-		{"Db2", stateIs(m.DB2Connection, db2Active, ""), orNotKnown(m.DB2Connection)},
+		checkDB2Connection(m),
 		pl.checkActiveLog(m, c.space),
 	}
 	for i := range pl.group.DataSets {
@@ -75,6 +75,15 @@ func (pl planner) evaluateMember(name string) candidate {
 		}
 	}
 	return c
+}
+
+// checkDB2Connection checks that the member can record a backup in Db2.
+func checkDB2Connection(m *zos.Member) precondition {
+	detail := orNotKnown(m.DB2Connection)
+	if m.DB2Connection == "PENDING" {
+		detail += " (Db2 is stopped, or SUSPEND QMGR FACILITY(DB2) is in effect)"
+	}
+	return precondition{"Db2", stateIs(m.DB2Connection, db2Active, ""), detail}
 }
 
 // stateIs returns yes if state equals want, notKnown if state is empty or equals

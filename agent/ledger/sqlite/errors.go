@@ -3,6 +3,8 @@ package sqlite
 import (
 	"errors"
 	"fmt"
+
+	"github.com/mqhk/mqhk/internal/sqlitedriver"
 )
 
 // Database errors, for use with errors.Is. Their messages tell the user what to do.
@@ -56,7 +58,7 @@ var errorsByCode = map[int]error{
 
 // Classify wraps a driver error with the matching error of this package, if any.
 func Classify(err error) error {
-	code := resultCode(err)
+	code := sqlitedriver.ResultCode(err)
 	if code == sqliteShmOpen || code == sqliteShmSize {
 		code = sqliteFull
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/internal/sqlitedriver"
 )
 
 // FileName is the name of the database file in the state directory. SQLite
@@ -124,7 +125,7 @@ func populate(ctx context.Context, path string, options Options, initialize func
 		return err
 	}
 	defer func() { err = errors.Join(err, Classify(db.Close())) }()
-	for _, pragma := range []string{"journal_mode = " + journalMode, fmt.Sprintf("application_id = %d", applicationID)} {
+	for _, pragma := range []string{"journal_mode = " + sqlitedriver.JournalMode, fmt.Sprintf("application_id = %d", applicationID)} {
 		if _, err := db.ExecContext(ctx, "PRAGMA "+pragma); err != nil {
 			return Classify(err)
 		}
@@ -191,7 +192,7 @@ func connectReadOnly(ctx context.Context, path string, options Options) (ReadOnl
 }
 
 func connect(path string, options Options) (*sql.DB, error) {
-	db, err := sql.Open(DriverName, dataSourceName(path, options))
+	db, err := sql.Open(sqlitedriver.Name, dataSourceName(path, options))
 	if err != nil {
 		return nil, err
 	}
@@ -200,8 +201,8 @@ func connect(path string, options Options) (*sql.DB, error) {
 	return db, nil
 }
 
-// dataSourceName returns the URI of the database, in a form that the drivers in both
-// driver.go and driver_aix.go accept.
+// dataSourceName returns the URI of the database, in a form that both drivers of
+// package sqlitedriver accept.
 //
 // synchronous=FULL makes commits durable. Immediate transactions take the write lock at
 // BEGIN, where SQLite can still wait for it (sqlite.org/isolation.html). Readers also use

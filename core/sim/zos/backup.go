@@ -86,12 +86,12 @@ func (s *structure) continueBackup() error {
 	if m.BackupsHang || m.LogFull || m.LogSuspended || !g.adminComplete() { // the image includes the in-doubt units of work
 		return nil
 	}
-	if m.DB2Down {
+	if m.noDB2() {
 		s.abortBackup(reasonNoDB2)
 		return nil
 	}
 	switch err := s.writeImage(m, running); {
-	case errors.Is(err, ErrLogFull):
+	case errors.Is(err, ErrLogFull), errors.Is(err, ErrStructureFailed): // a failure has ended the backup
 		return nil
 	case errors.Is(err, ErrSMDSUnavailable):
 		s.abortBackup(reasonSMDSMissing)

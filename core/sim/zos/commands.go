@@ -114,7 +114,7 @@ func (c *call) structure() *structure {
 	if s == nil {
 		c.fail(structureNotFound(name))
 	}
-	if c.DB2Down {
+	if c.noDB2() {
 		c.fail(errNoDB2)
 	}
 	return s
@@ -133,7 +133,7 @@ func defineStructure(c *call) error {
 		c.fail(reject("CSQM095I", "CFSTRUCT(%s) ALREADY EXISTS", name))
 	case len(g.Structures) >= maxStructures:
 		c.fail(reject("CSQM090E", "FAILURE REASON CODE X'00D4400A': the group has %d application structures", maxStructures))
-	case c.DB2Down:
+	case c.noDB2():
 		c.fail(errNoDB2)
 	}
 	d := c.applyAttributes(name, newDefinition(c.number("CFLEVEL", recoverableCFLevel, 1, maxCFLevel)))
@@ -247,7 +247,7 @@ func backupStructures(c *call) error {
 	switch {
 	case c.err != nil:
 		return c.err
-	case c.DB2Down:
+	case c.noDB2():
 		return errNoDB2
 	case len(selected) == 0:
 		return structureNotFound(pattern)

@@ -187,11 +187,7 @@ func (g *Group) createMember(name string) error {
 	g.Spec.Members = append(slices.Clone(g.Spec.Members), name)
 	var err error
 	for _, s := range g.sortedStructures() {
-		if s.Offload == "SMDS" || len(s.DataSets) > 0 {
-			d := newSMDS(s, name)
-			s.DataSets = append(s.DataSets, d)
-			err = errors.Join(err, d.format())
-		}
+		err = errors.Join(err, s.allocateDataSets())
 	}
 	return err
 }

@@ -3,6 +3,8 @@ package zos
 import (
 	"fmt"
 	"slices"
+
+	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
 // This file simulates the members' connections to Db2, and the definitions of shared
@@ -49,4 +51,57 @@ func (g *Group) DeleteQueueRow(name string) error {
 		}
 		return fmt.Errorf("%w: %s has no shared queue %s; DISPLAY QLOCAL(*) lists the queues", ErrInvalid, g.Spec.Name, name)
 	})
+}
+
+// noDB2 reports whether the member is without a connection to Db2.
+func (m *member) noDB2() bool { return m.DB2Down || m.DB2Suspended }
+
+// suspendDB2 runs SUSPEND QMGR FACILITY(DB2) and RESUME QMGR FACILITY(DB2).
+func suspendDB2(c *call) error {
+	c.requireNoName()
+	if c.choice("FACILITY", "", "DB2"); c.err != nil {
+		return c.err
+	}
+	c.DB2Suspended = c.cmd.Verb == "SUSPEND"
+	id, text := c.db2Suspension()
+	c.addReply(id, "%s", text)
+	c.writeSyslog(id, text)
+	if c.DB2Suspended {
+		c.issue("CSQ5019I", "CSQ5DISC Disconnected from DB2 %s", DB2Subsystem)
+	}
+	return nil
+}
+
+// db2Suspension returns the message that says whether the connection is suspended. Real
+// output has the two names in this order, although the text suggests the opposite.
+func (m *member) db2Suspension() (id, text string) {
+	text = DB2DataSharingGroup + " Connection to DB2 in data-sharing group " + DB2Subsystem
+	if m.DB2Suspended {
+		return "CSQ5032I", text + " is suspended"
+	}
+	return "CSQ5033I", text + " is resumed"
+}
+
+// db2Report returns the lines about Db2 that end the reply to a valid DISPLAY command: a
+// suspended connection, or the orphaned messages, which IBM calls obsolete.
+func (m *member) db2Report(cmd mqsc.Command) ([]string, error) {
+	if cmd.Object() == "SYSTEM" && m.DB2Suspended {
+		id, text := m.db2Suspension()
+		return []string{id + " " + m.prefix() + " " + text}, nil
+	}
+	if wanted, _ := cmd.Get("OBSMSGS"); !slices.Contains(wanted, "YES") {
+		return nil, nil
+	}
+	rows, err := m.group.db2Rows()
+	var lines []string
+	for _, row := range rows {
+		if row.Queue == "" {
+			lines = append(lines, "LEID "+row.LEID)
+		}
+	}
+	if len(lines) == 0 {
+		return nil, err
+	}
+	title := fmt.Sprintf("CSQ5103I %s Obsolete messages in DB2 for group %s", m.prefix(), m.group.Spec.Name)
+	return slices.Concat([]string{title}, slices.Compact(lines), []string{"End of messages report"}), err
 }

@@ -30,7 +30,7 @@ func (m *member) display(snapshot *observezos.Group, cmd mqsc.Command) output.Re
 		return m.reply(output.Objects(m.prefix(), cmd, m.queueObjects(object)))
 	case object == "QMGR":
 		return m.reply(output.QueueManager(m.prefix(), cmd, m.attributes()))
-	case m.DB2Down && slices.Contains([]string{"GROUP", "CFSTRUCT", "CFSTATUS", "SMDS"}, object):
+	case m.noDB2() && slices.Contains([]string{"GROUP", "CFSTRUCT", "CFSTATUS", "SMDS"}, object):
 		return m.rejectionReply(cmd, "CSQMDRTC", reject("CSQM294I", "CSQMDRTC CANNOT GET INFORMATION FROM DB2"))
 	}
 	return m.reply(output.Display(snapshot, &snapshot.Members[slices.Index(m.group.Members, m)], cmd))
@@ -95,7 +95,7 @@ func (m *member) snapshot() observezos.Member {
 	case !m.active():
 		observed.DB2Connection = "INACTIVE"
 		return observed
-	case m.DB2Down:
+	case m.noDB2():
 		observed.DB2Connection = "PENDING"
 	}
 	observed.Archive = observezos.Parameters{

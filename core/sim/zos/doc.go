@@ -23,6 +23,7 @@
 //
 //	config.json   Db2 repository, SMDS allocations and injected faults
 //	memory        coupling facility and queue manager memory between two commands
+//	db2.sqlite    message bodies in Db2; created by the first one
 //	dasd/         one file per data set, with the data set's name; serves as the catalog
 //	migrated/     archive logs that were migrated to cheaper storage (DFSMShsm)
 //
@@ -65,9 +66,10 @@
 //   - RECOVER reads the logs of all members, forwards. IBM MQ may need fewer.
 //   - When the active logs are full or suspended, a put fails. IBM MQ makes it wait.
 //   - Defining a structure activates it and allocates its SMDS.
-//   - Db2 holds only definitions and CSQ.ADMIN_B_STRBACKUP. Messages with
-//     OFFLOAD(DB2) need Db2 to be available, but are kept with the structure.
 //   - SMDS I/O and buffer waits are counted, but take no time.
+//   - Only the message tables of Db2 are SQL tables. Orphaned messages stay in them.
+//   - A put or get that needs a suspended Db2 connection fails. IBM MQ makes it wait.
+//   - CSQ5PQSG allocates and deletes a member's data sets, and has no FORCE or MIGRATE.
 //   - Each member has one page set. There are no message priorities, channels,
 //     RACF, JES or tapes.
 //   - There is one coupling facility, so a structure never moves to another.

@@ -2,6 +2,7 @@ package zos
 
 import (
 	"cmp"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -49,6 +50,7 @@ type Group struct {
 	now  func() time.Time
 
 	nameInUse func(string) bool // see Options
+	db2       *db2Session       // nil until a message in Db2 is needed
 
 	resumed        bool                // the group is open for changes; see Resume
 	powerFailed    bool                // Open found no valid memory file, and Resume has not run yet
@@ -159,8 +161,8 @@ func (g *Group) restorePointers() {
 		m.group, m.log, m.Number = g, &memberLog{member: m}, cmp.Or(m.Number, i+1)
 		m.Queues = g.restoreQueuePointers(m.Queues, nil)
 	}
-	for _, s := range g.Structures {
-		s.group = g
+	for i, s := range g.sortedStructures() {
+		s.group, s.Number = g, cmp.Or(s.Number, i+1)
 		for _, d := range s.DataSets {
 			d.structure, d.refCounts = s, make([]int32, d.Tracks*trackSize/s.DSBlock)
 		}
@@ -234,8 +236,8 @@ func (g *Group) Suspend() error {
 	if !g.resumed {
 		return nil
 	}
+	err := errors.Join(g.forceAll(), g.closeDB2((*sql.Tx).Commit))
 	g.resumed = false
-	err := g.forceAll()
 	for _, m := range g.Members {
 		err = errors.Join(err, m.log.close())
 	}
@@ -259,6 +261,7 @@ func (g *Group) Abandon() {
 
 func (g *Group) abandon() {
 	g.resumed = false
+	_ = g.closeDB2((*sql.Tx).Rollback) // a crash reports no errors
 	for _, m := range g.Members {
 		m.log.abandon()
 	}
@@ -326,7 +329,7 @@ func (g *Group) member(name string) *member {
 func (g *Group) anyMember() *member {
 	var found *member
 	for _, m := range g.Members {
-		if m.active() && (found == nil || found.DB2Down && !m.DB2Down) {
+		if m.active() && (found == nil || found.noDB2() && !m.noDB2()) {
 			found = m
 		}
 	}

@@ -37,6 +37,8 @@ type member struct {
 	// NoXCFEntry means that the XCF group lacks the member, as at an alternative site. The
 	// member cannot start, and its log cannot be read by others, until CSQ5PQSG ADD QMGR.
 	NoXCFEntry bool
+	// DB2Suspended is set from SUSPEND QMGR FACILITY(DB2) until RESUME or the member's end.
+	DB2Suspended bool `json:"-"`
 
 	// DB2Down, OffloadStopped and BackupsHang are injected faults. Offload is the
 	// archiving of full logs.
@@ -326,6 +328,7 @@ func (m *member) abend(reason string) {
 // memory: private messages, its running backups, and its data set buffers.
 func (m *member) disconnect(status observezos.MemberStatus) {
 	m.Status, m.BackupsHang, m.LogSuspended = status, false, false
+	m.DB2Suspended = false
 	m.group.discard(m.Queues)
 	for _, s := range m.group.Structures {
 		if s.Task != nil && s.Task.Member == m.Name {

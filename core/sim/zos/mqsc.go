@@ -53,6 +53,9 @@ var commands = map[string]command{
 	"STOP SMDSCONN":    {csect: "CSQMSSMD", run: setSMDSConnection, groupOnly: true, scopeAll: true, keywords: []string{"CFSTRUCT"}},
 }
 
+// facilityCommand replaces SUSPEND QMGR and RESUME QMGR if FACILITY is given instead of LOG.
+var facilityCommand = command{csect: "CSQMCCLU", run: suspendDB2, groupOnly: true, keywords: []string{"FACILITY"}}
+
 // Commands returns the verb and object type of each supported command other than
 // DISPLAY, sorted.
 func Commands() []string { return slices.Sorted(maps.Keys(commands)) }
@@ -126,7 +129,13 @@ func (m *member) route(cmd mqsc.Command, console bool) (Result, error) {
 	if cmd.Verb == "DISPLAY" {
 		snapshot := m.group.snapshot()
 		run = func(target *member, cmd mqsc.Command) (output.Reply, error) {
-			return target.display(snapshot, cmd), nil
+			reply := target.display(snapshot, cmd)
+			if !reply.OK {
+				return reply, nil
+			}
+			report, err := target.db2Report(cmd)
+			reply.Lines = slices.Insert(reply.Lines, len(reply.Lines)-1, report...) // before the completion message
+			return reply, err
 		}
 	}
 	result := Result{OK: true}
@@ -180,6 +189,9 @@ const parserCsect = "CSQ9SCND"
 // execute runs a command that is not a DISPLAY.
 func (m *member) execute(cmd mqsc.Command) (output.Reply, error) {
 	spec, known := commands[cmd.Verb+" "+cmd.Object()]
+	if _, hasFacility := cmd.Get("FACILITY"); hasFacility && (cmd.Verb == "SUSPEND" || cmd.Verb == "RESUME") {
+		spec = facilityCommand
+	}
 	switch {
 	case !known:
 		rejected := reject("CSQ9001E", "'%s' is invalid: the simulator does not support this command", strings.TrimSpace(cmd.Verb+" "+cmd.Object()))

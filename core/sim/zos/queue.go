@@ -31,7 +31,7 @@ type message struct {
 	ID         uint64 // the log record sequence number (LRSN) of the put
 	Persistent bool
 	Length     int
-	Body       []byte // nil if the body is in an SMDS
+	Body       []byte // nil if the body is in an SMDS or in Db2
 	PutBy      uint64 // ID of the unit of work that put the message; 0 once its commit is on disk
 	// GotBy is the ID of the unit of work that got the message but has not committed yet,
 	// or 0.
@@ -152,6 +152,9 @@ func (g *Group) discard(queues map[string]*queue) {
 // body returns the content of the message as read by the given member. If the content is
 // in an SMDS, that member must have access to the data set.
 func (m *message) body(reader *member) ([]byte, error) {
+	if m.inDB2Tables() {
+		return reader.readFromDB2(m)
+	}
 	if m.Offload != offloadSMDS {
 		return m.Body, nil
 	}

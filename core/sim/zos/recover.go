@@ -100,6 +100,11 @@ func (r *replay) install(g *Group, queuesOf func(structure string) map[string]*q
 			}
 			msg.Body = nil
 		}
+		if msg.Offload == offloadDB2 {
+			if err := g.moveToDB2(q, msg.message); err != nil {
+				return err
+			}
+		}
 		g.enqueue(q, msg.message)
 	}
 	return nil
@@ -121,7 +126,7 @@ func (m *member) recoverStructures(structures []*structure, purge bool) error {
 		return errRecovery
 	}
 	switch {
-	case m.DB2Down:
+	case m.noDB2():
 		return failAll(reasonNoDB2)
 	case slices.ContainsFunc(structures, func(s *structure) bool { return !m.canUse(s) }):
 		return failAll(reasonFailed)
@@ -271,7 +276,7 @@ func (s *structure) hasDisabledDataSet() bool {
 // autoRecover makes one attempt to recover the failed structures with RECAUTO(YES).
 func (g *Group) autoRecover() error {
 	m := g.anyMember()
-	if m == nil || m.DB2Down {
+	if m == nil || m.noDB2() {
 		return nil
 	}
 	var due []*structure

@@ -243,6 +243,13 @@ func (g *Group) RestoreDB2() error {
 		if err != nil {
 			return err
 		}
+		for _, s := range tables.Structures {
+			for _, d := range s.DataSets {
+				if g.member(d.Owner) == nil {
+					return fmt.Errorf("%w: the copy of Db2 still has the removed member %s; copy Db2 again at the primary site", ErrInvalid, d.Owner)
+				}
+			}
+		}
 		g.Structures = tables.Structures
 		g.restorePointers()
 		for _, m := range g.Members {
@@ -251,6 +258,9 @@ func (g *Group) RestoreDB2() error {
 		}
 		g.deallocateStructures()
 		for _, s := range g.sortedStructures() {
+			if err := s.allocateDataSets(); err != nil { // for members that were added since the copy
+				return err
+			}
 			if !tables.Coordinated {
 				s.Since, s.Backup = 0, nil
 			}

@@ -84,7 +84,8 @@ func (d *Definition) dataSetName(owner string) string {
 
 // structure is an application structure in the coupling facility.
 type structure struct {
-	Name string
+	Name   string
+	Number int // identifies the structure in Db2
 	Definition
 	Queues   map[string]*queue
 	DataSets []*smds // one per member; allocated when OFFLOAD(SMDS) is first set
@@ -109,7 +110,7 @@ type structure struct {
 }
 
 func (g *Group) defineStructure(name string, d Definition) error {
-	s := &structure{Name: name, Queues: map[string]*queue{}, group: g}
+	s := &structure{Name: name, Number: len(g.Structures) + 1, Queues: map[string]*queue{}, group: g}
 	g.Structures[name] = s
 	return s.alter(d)
 }
@@ -121,10 +122,19 @@ func (s *structure) alter(d Definition) error {
 		s.Since, s.Backup = s.group.nextLRSN(), nil
 	}
 	s.Definition = d
-	if d.Offload != "SMDS" || len(s.DataSets) > 0 {
+	return s.allocateDataSets()
+}
+
+// allocateDataSets allocates an SMDS for each member that lacks one, if the structure uses
+// or has used them.
+func (s *structure) allocateDataSets() error {
+	if s.Offload != "SMDS" && len(s.DataSets) == 0 {
 		return nil
 	}
 	for _, m := range s.group.Members {
+		if s.dataSet(m.Name) != nil {
+			continue
+		}
 		ds := newSMDS(s, m.Name)
 		s.DataSets = append(s.DataSets, ds)
 		if err := ds.format(); err != nil {
@@ -219,7 +229,7 @@ func (s *structure) offloadRuleApplies(length int) bool {
 // member m. It fails if that storage is unavailable or full.
 func (s *structure) chooseOffload(m *member, q *queue, msg *message) error {
 	if s.Offload != "SMDS" {
-		if m.DB2Down {
+		if m.noDB2() {
 			return ErrDB2Unavailable
 		}
 		msg.Offload = offloadDB2

@@ -116,11 +116,16 @@ func (m *member) put(u *unit, queueName string, in engine.Message) error {
 		msg.ID = g.nextLRSN()
 	}
 	// The body of a message that is offloaded to a shared message data set (SMDS) is
-	// written there. Any other body is kept in memory.
+	// written there. Any other body is kept in memory, or moved on to Db2.
 	if msg.Offload != offloadSMDS {
 		msg.Body = bytes.Clone(in.Body)
 	} else if err := q.structure.dataSet(m.Name).write(q, msg, in.Body); err != nil {
 		return err
+	}
+	if msg.Offload == offloadDB2 {
+		if err := g.moveToDB2(q, msg); err != nil {
+			return err
+		}
 	}
 	g.enqueue(q, msg)
 	u.Changes = append(u.Changes, change{Message: msg.ID})
@@ -165,7 +170,7 @@ func (m *member) remove(u *unit, msg *message) error {
 // toEngineMessage returns the message as an application receives it. reader is the member
 // to which the application is connected.
 func (m *message) toEngineMessage(reader *member) (engine.Message, error) {
-	if m.Offload == offloadDB2 && reader.DB2Down {
+	if m.Offload == offloadDB2 && reader.noDB2() {
 		return engine.Message{}, ErrDB2Unavailable
 	}
 	body, err := m.body(reader)
@@ -250,6 +255,7 @@ func (g *Group) finish(u *unit, committed bool) {
 		// A committed get or a backed-out put removes the message.
 		case c.Get == committed:
 			g.dequeue(msg)
+			g.deleteFromDB2(u, msg)
 		case c.Get:
 			msg.GotBy = 0 // a backed-out get makes the message available again
 		default:

@@ -34,6 +34,7 @@ one is missing. Only these commands advance the clock. See docs/simulator.md.`
 	cmd.AddCommand(s.submitCommand(), s.consoleCommand())
 	cmd.AddCommand(s.putCommand(), s.getCommand())
 	cmd.AddCommand(s.smfCommand())
+	cmd.AddCommand(s.db2Command())
 	return cmd
 }
 

@@ -31,7 +31,8 @@ func row(format string, args ...any) string {
 	return strings.TrimRight(fmt.Sprintf(format, args...), " ")
 }
 
-// groupReport formats DISPLAY GROUP. The keyword OBSMSGS is validated but has no effect.
+// groupReport formats DISPLAY GROUP. The keyword OBSMSGS is only validated; the caller adds
+// its report.
 func (r request) groupReport() ([]string, *rejection) {
 	_, err := choice(r.cmd, "OBSMSGS", "NO", "YES")
 	if err := cmp.Or(r.checkSyntax("OBSMSGS"), err); err != nil {

@@ -1,6 +1,6 @@
 //go:build !sqlite3_dotlk
 
-package sqlite
+package sqlitedriver
 
 // Without the sqlite3_dotlk tag, the AIX driver does not lock files, and two processes
 // could write the ledger at once. This undefined name makes such a build fail.

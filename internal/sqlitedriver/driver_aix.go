@@ -1,4 +1,4 @@
-package sqlite
+package sqlitedriver
 
 import (
 	"errors"
@@ -7,20 +7,20 @@ import (
 	_ "github.com/ncruces/go-sqlite3/driver" // registers itself with database/sql
 )
 
-// DriverName is the database/sql driver used on this platform. modernc.org/sqlite does
+// Name is the database/sql driver used on this platform. modernc.org/sqlite does
 // not build on AIX.
-const DriverName = "sqlite3"
+const Name = "sqlite3"
 
-// journalMode selects SQLite's rollback journal instead of its write-ahead log (WAL).
+// JournalMode selects SQLite's rollback journal instead of its write-ahead log (WAL).
 // This driver has no shared memory on AIX, so only one process at a time could use WAL
 // mode. With a rollback journal, readers and the writer block each other. The lock is a
 // file next to the database (build tag sqlite3_dotlk); the next process removes a stale
 // lock file.
-const journalMode = "DELETE"
+const JournalMode = "DELETE"
 
-// resultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or
+// ResultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or
 // 0.
-func resultCode(err error) int {
+func ResultCode(err error) int {
 	var sqliteErr *sqlite3.Error
 	if errors.As(err, &sqliteErr) {
 		return int(sqliteErr.ExtendedCode())

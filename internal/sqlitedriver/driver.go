@@ -1,0 +1,26 @@
+//go:build !aix
+
+package sqlitedriver
+
+import (
+	"errors"
+
+	"modernc.org/sqlite"
+)
+
+// Name is the database/sql driver used on this platform.
+const Name = "sqlite"
+
+// JournalMode selects SQLite's write-ahead log (WAL), which allows reads while one
+// process writes.
+const JournalMode = "WAL"
+
+// ResultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or
+// 0.
+func ResultCode(err error) int {
+	var sqliteErr *sqlite.Error
+	if errors.As(err, &sqliteErr) {
+		return sqliteErr.Code()
+	}
+	return 0
+}
