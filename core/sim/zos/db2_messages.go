@@ -23,6 +23,7 @@ import (
 
 const (
 	db2File        = "db2.sqlite"
+	db2Journal     = db2File + "-journal" // exists while a transaction has changes
 	db2SegmentSize = 511 << 10
 )
 
@@ -75,7 +76,7 @@ func (g *Group) openDB2() (*db2Session, error) {
 				return nil, err
 			}
 		}
-	} else if g.powerFailed && g.fileExists(db2File+"-journal") {
+	} else if g.fileExists(db2Journal) {
 		return nil, errors.New("the Db2 tables need recovery after a power failure; start a member first")
 	}
 	location := url.URL{Scheme: "file", OmitHost: true, Path: filepath.ToSlash(path), RawQuery: options}
@@ -118,6 +119,19 @@ func (g *Group) withDB2(fn func(*sql.Tx) error) (err error) {
 		return fmt.Errorf("%s of %s: %w", db2File, g.Spec.Name, err)
 	}
 	return nil
+}
+
+// restartDB2 makes SQLite roll back a transaction that a power failure interrupted, which
+// a read-only query cannot do.
+func (g *Group) restartDB2() error {
+	if !g.fileExists(db2Journal) {
+		return nil
+	}
+	err := g.withDB2(func(*sql.Tx) error { return nil })
+	if err = errors.Join(err, g.closeDB2((*sql.Tx).Commit)); err != nil {
+		return err
+	}
+	return removeIfExists(g.disk, db2Journal) // SQLite ignores and leaves a journal that it never synced
 }
 
 // closeDB2 ends the transaction with end and closes the database, if it is open.

@@ -87,10 +87,17 @@ func TestDB2AfterPowerFailure(t *testing.T) {
 			fx.reopenAfter(func() {})
 			fx.wantRows(2)
 		}
+		// Copy the files in the middle of a transaction, as a killed process leaves them.
+		fx.check(fx.Connect("QM01").Put(t.Context(), "Q", engine.Message{Body: make([]byte, 3<<20)}))
+		killed := t.TempDir()
+		fx.check(os.CopyFS(killed, os.DirFS(fx.dir)))
 		fx.Abandon()
+		fx.dir = killed
 		var err error
 		fx.Group, err = Open(fx.options())
-		fx.check(errors.Join(err, fx.Resume()))
+		fx.check(errors.Join(err, fx.Resume(), fx.Suspend()))
+		fx.wantRows(map[bool]int{true: 2}[committed])
+		fx.check(fx.Resume())
 		for _, name := range fx.Spec.QueueManagers() {
 			fx.mustRun(name, "START QMGR")
 		}

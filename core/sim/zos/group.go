@@ -226,7 +226,7 @@ func (g *Group) Resume() error {
 		}
 	}
 	g.powerFailed = false
-	return nil
+	return g.restartDB2()
 }
 
 // Suspend saves the group's memory and closes its files. No checkpoint is taken.
