@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-const newSet = "at the primary site, take the backups, then issue ARCHIVE LOG on every queue manager and ship the result"
+const newSet = "create a new recovery set at the primary site: backups first, then ARCHIVE LOG"
 
 // checkMembers fills b.members, and checks that the prints belong together.
 func (b *builder) checkMembers() {
@@ -20,7 +20,9 @@ func (b *builder) checkMembers() {
 		m := &member{Member: given}
 		report := &m.Print
 		m.Name = cmp.Or(m.Name, report.Member)
-		b.checkName(m.Source, "queue manager name", m.Name, subsystemRule)
+		if !subsystemRule.pattern.MatchString(m.Name) {
+			b.refusePrint(m, report.NameLine, "specify it as "+subsystemRule.form, "queue manager name %q is not valid", m.Name)
+		}
 		shared := slices.IndexFunc(report.Active[0], func(l bsds.Log) bool { return owners[l.DataSet] != "" })
 		switch {
 		case b.member(m.Name) != nil:
@@ -240,11 +242,11 @@ func (b *builder) requireLog(m *member, from bsds.RBA, user string) {
 		listed, _ := m.listed.Cover(gap.From, gap.To)
 		switch {
 		case len(listed.Archives) > 0:
-			b.refuse(m.Name, "restore or ship the missing data sets; otherwise, "+newSet, "%s needs archive logs that are missing: %s", user, strings.Join(dataSetNames(listed.Archives), ", "))
+			b.refuse(m.Name, "restore or ship the missing data sets, or "+newSet, "%s needs archive logs that are missing: %s", user, strings.Join(dataSetNames(listed.Archives), ", "))
 		case m.listed.Find(gap.From) == bsds.Dropped:
-			b.refuse(m.Name, "use a newer backup; if there is none, "+newSet, "%s needs log from before RBA %X, where the oldest archive log in the BSDS starts", user, gap.To.Value()+1)
+			b.refuse(m.Name, "use a newer backup, or "+newSet, "%s needs log from before RBA %X, where the oldest archive log in the BSDS starts", user, gap.To.Value()+1)
 		default:
-			b.refuse(m.Name, "use a backup from after the gap; if there is none, "+newSet, "%s needs RBA %s to %s, which is in no archive log", user, gap.From, gap.To)
+			b.refuse(m.Name, "use a backup from after the gap, or "+newSet, "%s needs RBA %s to %s, which is in no archive log", user, gap.From, gap.To)
 		}
 	}
 	if from.Before(m.from) {

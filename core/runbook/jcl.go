@@ -14,8 +14,8 @@ const (
 	pageSize   = 4096 // of a page set page and of a log control interval
 	maxColumn  = 71   // of a JCL statement
 	maxDataSet = 44   // characters in a data set name
-	// defaultPages is the primary and secondary space of a data set of unknown size.
-	defaultPages = 25600
+	// defaultMegabytes is the space of a data set of unknown size, and the least secondary space.
+	defaultMegabytes = 100
 	// jobParameter matches one parameter of a JOB statement. The keywords exclude RESTART,
 	// which could skip the step that protects existing data sets.
 	jobParameter = `(?:(?:CLASS|MSGCLASS|MSGLEVEL|NOTIFY|PRTY|REGION|SCHENV|SYSAFF|TIME)=)?(?:[A-Z0-9@#$&*.-]{1,40}|'[ -&(-~]{1,40}'|\([A-Z0-9@#$,.'-]{1,40}\))`
@@ -139,15 +139,18 @@ func (b *builder) defineCluster(name, attributes string, components ...string) s
 }
 
 // defineLinear defines a data set that can expand. IDCAMS names its data component.
-func (b *builder) defineLinear(name string, pages int64) string {
-	pages = cmp.Or(max(pages, 0), defaultPages)
-	return b.defineCluster(name, fmt.Sprintf("LINEAR RECORDS(%d %d)", pages, max(pages/10, defaultPages)))
+func (b *builder) defineLinear(name string, bytes int64) string {
+	size := (bytes + 1<<20 - 1) >> 20
+	if size <= 0 {
+		size = defaultMegabytes
+	}
+	return b.defineCluster(name, fmt.Sprintf("LINEAR MEGABYTES(%d %d)", size, max(size/10, defaultMegabytes)))
 }
 
 func (b *builder) pageSetJob(m *member) *Job {
 	var defines, copies string
 	for _, p := range m.PageSets {
-		defines += b.defineLinear(p.DataSet, p.Pages)
+		defines += b.defineLinear(p.DataSet, p.Pages*pageSize)
 		copies += fmt.Sprintf("  REPRO -\n    INDATASET(%s) -\n    OUTDATASET(%s)\n", p.copyName(), p.DataSet)
 	}
 	return b.job(m.Name+"PAGE", defineStep(defines), reproStep("", copies))
@@ -192,7 +195,7 @@ func (b *builder) bsdsJob(m *member) *Job {
 		dds += inputDD(fmt.Sprintf("SYSUT%d", i+1), name)
 	}
 	var location []string
-	if from := m.archivedBSDS; from.Catalogued == bsds.No {
+	if from := m.archivedBSDS; from.Catalogued != bsds.Yes {
 		location = []string{"UNIT=" + from.Unit, "VOL=SER=" + from.Volume, "LABEL=(1,SL)"}
 	}
 	printStep := func(name string) string {
@@ -213,7 +216,7 @@ func (b *builder) changeStatements(m *member) string {
 			if b.Group != "" {
 				parameters = append(parameters, "STRTLRSN="+log.StartLRSN.String(), "ENDLRSN="+log.EndLRSN.String())
 			}
-			text += wrap("NEWLOG ", "  ", append(parameters, "CATALOG="+cmp.Or(log.Catalogued, bsds.Yes).String())...)
+			text += wrap("NEWLOG ", "  ", append(parameters, "CATALOG="+cmp.Or(log.Catalogued, bsds.No).String())...)
 		}
 		for _, name := range m.activeLogs(c) {
 			deletes += "DELETE DSNAME=" + name + "\n"

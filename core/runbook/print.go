@@ -41,6 +41,10 @@ func (b *builder) readPrint(m *member) {
 		b.refusePrint(m, 0, reprint, "there is no print that lists its active logs")
 		return
 	}
+	if m.Print.OpenEndLine > 0 {
+		b.refusePrint(m, m.Print.OpenEndLine, reprint, "the print is cut off: it ends before the tables of log copy 2")
+		return
+	}
 	for _, log := range slices.Concat(m.Print.Active[:]...) {
 		b.checkDataSet(m.Name, "active log", log.DataSet)
 	}
@@ -156,7 +160,8 @@ func (b *builder) nameNewest(m *member, active bsds.Log) bool {
 		}
 		log := active
 		log.DataSet, log.Volume, log.Unit = given.DataSet, given.Volume, cmp.Or(given.Unit, previous.Unit)
-		if log.Catalogued = previous.Catalogued; log.Catalogued != bsds.No {
+		if log.Catalogued = previous.Catalogued; len(logs) == 0 || log.Catalogued == bsds.Yes {
+			log.Catalogued = bsds.Yes
 			log.Volume = cmp.Or(log.Volume, previous.Volume) // required, but the catalog takes precedence
 		}
 		next := nextNumber(previous, active)
@@ -178,10 +183,10 @@ func (b *builder) nameNewest(m *member, active bsds.Log) bool {
 			b.refusePrint(m, active.Line, "specify it as message CSQJ003I, the catalog or the tape library shows it",
 				"the %s of the newest archive log (RBA %s to %s) cannot be derived from the print", needed, active.Start, active.End).Field = "NewestArchive"
 			return false
-		case len(logs) > 0:
+		case len(logs) > 0 || log.DataSet != "":
 			b.unchecked("%s: copy 2 of the newest archive log is not registered, because its name or volume is unknown.", m.Name)
 		}
-		if log.Catalogued == bsds.No && m.newest[c] != nil {
+		if log.Catalogued != bsds.Yes && m.newest[c] != nil {
 			b.unchecked("%s: %s is assumed to be on one volume. Otherwise write one NEWLOG statement for each volume.", m.Name, log.DataSet)
 		}
 	}
@@ -215,7 +220,11 @@ func (m *member) deriveName(c int, previous bsds.Log, number string) string {
 // tape it is the first file of the first volume (IBM topic "Archive log data sets and BSDS
 // copies").
 func (b *builder) findArchivedBSDS(m *member) {
-	for _, volumes := range m.newest {
+	copies := m.newest
+	if len(m.NewestArchive) > 0 && len(copies[1]) > 0 && copies[1][0].DataSet == m.NewestArchive[0].DataSet {
+		slices.Reverse(copies[:]) // some sites ship only copy 2
+	}
+	for _, volumes := range copies {
 		if len(volumes) == 0 {
 			continue
 		}

@@ -26,6 +26,7 @@ func (b *builder) addNotes() {
 	}
 	if b.Method == Logs {
 		book.Warnings = append(book.Warnings, "Work after the recovery point is lost: later puts disappear, and messages that were got later are delivered again.",
+			"A job fails, without overwriting anything, if one of its new data sets already exists. Check that you are at the alternative site, delete what an earlier test or attempt left, and submit the job again.",
 			"The CSQJU003 functions HIGHRBA and CHECKPT can make the data inconsistent. This runbook does not need them; use them only as directed by IBM service.")
 		for _, m := range b.members {
 			book.Window.Timelines = append(book.Window.Timelines, m.timeline)
@@ -140,7 +141,7 @@ func (b *builder) addGroupEnvironment() {
 	for _, s := range b.Structures {
 		names = append(names, s.Name)
 		for _, name := range b.smdsNames(s) {
-			smds += b.defineLinear(name, (s.SMDSBytes+pageSize-1)/pageSize)
+			smds += b.defineLinear(name, s.SMDSBytes)
 		}
 	}
 	var connections, structures []string
@@ -183,11 +184,10 @@ func (b *builder) addGroupEnvironment() {
 }
 
 func (b *builder) addDataSets(m *member) {
-	const exists = " If a data set exists from an earlier test, the job fails without overwriting it; check that this is the alternative site, delete the job's data sets and submit it again."
 	pageSets := Step{ID: "restore-page-sets", Member: m.Name, Title: "Define and load the page sets of " + m.Name,
-		Text: "Define each page set that the started task or CSQINP1 names, and load it from its copy. Do not format it. Above 4 GB, it needs a data class with extended addressability."}
+		Text: "Every page set that the started task or DEFINE PSID names must be defined and loaded from its copy. Do not format it. Above 4 GB, it needs a data class with extended addressability."}
 	if len(m.PageSets) > 0 {
-		pageSets.Job, pageSets.Text = b.pageSetJob(m), pageSets.Text+exists
+		pageSets.Job = b.pageSetJob(m)
 	}
 	point := fmt.Sprintf("the end of that log (RBA %s) plus 1", m.last.End)
 	newest := fmt.Sprintf("RBA %s to %s", m.last.Start, m.last.End)

@@ -56,6 +56,7 @@ type parser struct {
 	sawLRSNs     bool          // the table has an entry with LRSNs
 	entry        *pendingEntry // the table entry that is being read, which may span several lines; nil between entries
 	proseLine    int           // line number of a sentence of plain text that interrupted the table, or 0; a repeated table heading resumes the table
+	tablesEnded  bool          // another section or a message of the utility follows the last table
 	lastNonBlank int           // number of the last line that was not blank
 
 	entryBuf pendingEntry // reused storage for entry
@@ -169,6 +170,7 @@ func (p *parser) parseLine(text string) error {
 		return nil
 	}
 	if next, ok := sectionStartedBy(text); ok {
+		p.tablesEnded = true
 		return p.startSection(next)
 	}
 	switch {
@@ -199,7 +201,7 @@ func (p *parser) openTable(heading string, archived, isCopy2 bool) error {
 		return err
 	}
 	p.table, p.seenTables[heading] = heading, true
-	p.mayHaveLRSNs, p.sawShifted, p.sawLRSNs = true, false, false
+	p.mayHaveLRSNs, p.sawShifted, p.sawLRSNs, p.tablesEnded = true, false, false, false
 	copies := &p.report.Active
 	if archived {
 		copies = &p.report.Archive
@@ -225,6 +227,7 @@ func (p *parser) startSection(to section) error {
 // BSDS that has never had a conditional restart. CSQJ200I reports success and ends the
 // current section.
 func (p *parser) handleMessage(id string) error {
+	p.tablesEnded = true
 	if id == "CSQJ401E" && p.section != sectionHeader {
 		if p.section == sectionLogs || p.proseLine > 0 {
 			return p.startSection(sectionOther)
@@ -254,6 +257,9 @@ func (p *parser) finish() error {
 		if !p.seenTables[heading] && !p.seenTables[strings.TrimSuffix(heading, "S")] {
 			return p.errorAtLine("missing table " + heading)
 		}
+	}
+	if !p.tablesEnded && len(p.seenTables) < 2*Copies {
+		p.report.OpenEndLine = p.lastNonBlank
 	}
 	return p.checkWidths()
 }

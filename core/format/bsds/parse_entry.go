@@ -108,7 +108,11 @@ func (p *parser) parseLogLine(text string) error {
 	if !hasEquals && !digits.matchesAny(text) && !slices.ContainsFunc(words, isKeyword) {
 		switch {
 		case emptyTableLine.MatchString(text):
-			return p.startSection(sectionOther)
+			err := p.startSection(sectionOther)
+			if len(*p.logs) > 0 { // the table is not empty, so this may be part of "EMPTY DATA SET"
+				p.proseLine = p.lineNumber
+			}
+			return err
 		case prosePattern.MatchString(text):
 			err := p.startSection(sectionOther)
 			p.proseLine = p.lineNumber
