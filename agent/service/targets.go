@@ -257,3 +257,19 @@ func (t targetSet) now(ctx context.Context, target mq.Target) (time.Time, error)
 	}
 	return now, nil
 }
+
+// FindEstate returns the target that name selects, and the directory of its estate. The
+// directory is empty unless the target is simulated.
+func (s *Service) FindEstate(ctx context.Context, source Source, name string) (mq.Target, string, error) {
+	config, err := s.LoadConfig()
+	if err != nil {
+		return mq.Target{}, "", err
+	}
+	source.deferRemoteErrors = true
+	targets, err := s.resolveTargets(ctx, config, source, []string{name})
+	if err != nil {
+		return mq.Target{}, "", err
+	}
+	target, err := targets.single(name)
+	return target, targets.connections[target.Name].estateDir, err
+}

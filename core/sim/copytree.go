@@ -5,8 +5,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // copyTree copies a directory tree to a path that must not exist. It preserves empty
@@ -77,4 +82,22 @@ func replaceTree(from, to string) error {
 		return err
 	}
 	return copyTree(from, to)
+}
+
+// CopySystem creates an estate in dir that has a copy of the named queue manager's system
+// and of its workloads. The copy is for temporary use: it skips all syncs. e must be open
+// read-only, so that its files are complete.
+func (e *Estate) CopySystem(name, dir string) error {
+	s, _, err := e.find(name)
+	if err != nil {
+		return err
+	}
+	copied := &Estate{disk: fsys.Dir(dir), state: e.state, workloads: maps.Clone(e.workloads)}
+	copied.state.NoSync = true
+	copied.state.Systems = slices.DeleteFunc(slices.Clone(e.state.Systems), func(other systemState) bool { return other.Name != s.name })
+	maps.DeleteFunc(copied.workloads, func(manager string, _ *workload.State) bool { return s.manager(manager) == nil })
+	if err := copyTree(e.systemDir(s.name), filepath.Join(dir, systemsDir, s.name)); err != nil {
+		return err
+	}
+	return errors.Join(copied.saveWorkloads(), copied.saveState())
 }

@@ -17,7 +17,7 @@ var (
 	setPattern     = regexp.MustCompile(`^SET (LASTCC|MAXCC) ?= ?(\d{1,5})$`)
 	modalPattern   = regexp.MustCompile(`^(IF|THEN|ELSE|DO|END|SET)\b`)
 	// sectionPattern matches the lines of IDCAMS that follow an empty line.
-	sectionPattern = regexp.MustCompile(`^(NONVSAM -|CLUSTER -|   DATA -| +THE NUMBER OF|IDC(0001|0550|3012|3211)I)`)
+	sectionPattern = regexp.MustCompile(`^(NONVSAM -|CLUSTER -|   DATA -| +THE NUMBER OF|IDC(0001|0508|0550|3003|3012|3013|3211)I)`)
 )
 
 // Condition codes of IDCAMS.

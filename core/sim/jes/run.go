@@ -50,7 +50,7 @@ var errAllocation, errNoProgram = errors.New("NOT FOUND"), errors.New("no such p
 
 // Run runs the job, and returns its result, such as "CC 0000", and its output. All groups
 // of the estate share one catalog. Each command opens the estate by itself, for writing
-// only if it is DELETE or HMIGRATE. Canceling ctx ends the job before its next command.
+// only if it can change something. Canceling ctx ends the job before its next command.
 func (s Submission) Run(ctx context.Context, withEstate EstateFunc) (string, []SpoolFile) {
 	x := &execution{Submission: s, withEstate: withEstate}
 	_ = x.use(ctx, false, func(*sim.Estate) error { return nil }) // reads the clock; the first command reports an error
@@ -155,56 +155,47 @@ func (x *execution) runSteps(ctx context.Context) string {
 	return cmp.Or(abend, fmt.Sprintf("CC %04d", slices.Max(append(codes, 0))))
 }
 
-// runStep runs a step's program and saves its report. The only data sets that a DD
-// statement can allocate are bootstrap data sets (BSDS).
+// requiredDDs lists the DD statements that each program needs. The last is for its report.
+var requiredDDs = map[string][]string{
+	"IDCAMS":   {"SYSIN", "SYSPRINT"},
+	"CSQJU003": {"SYSUT1", "SYSIN", "SYSPRINT"},
+	"CSQJU004": {"SYSUT1", "SYSPRINT"},
+	"CSQ5PQSG": {"SYSPRINT"},
+	"IKJEFT01": {"SYSTSIN", "SYSTSPRT"},
+	"IKJEFT1A": {"SYSTSIN", "SYSTSPRT"},
+	"IKJEFT1B": {"SYSTSIN", "SYSTSPRT"},
+}
+
+// runStep runs a step's program and saves its report.
 func (x *execution) runStep(ctx context.Context, s Step) (code int, err error) {
-	owners := map[string]string{} // the member by DD name
-	for _, dd := range s.DDs {
-		if name := cmp.Or(dd.Params["DSN"], dd.Params["DSNAME"]); name != "" && err == nil {
-			err = x.use(ctx, false, func(e *sim.Estate) error {
-				for _, g := range e.Groups() {
-					if owners[dd.Name] = g.BSDSOwner(name); owners[dd.Name] != "" {
-						return nil
-					}
-				}
-				return fmt.Errorf("%s - DATA SET %s %w", dd.Name, name, errAllocation)
-			})
-		}
-	}
-	if err != nil || s.Program == "IEFBR14" {
+	if err := x.allocate(ctx, s); err != nil || s.Program == "IEFBR14" {
 		return 0, err
 	}
-	inputDD, outputDD := "SYSIN", "SYSPRINT"
-	switch s.Program {
-	case "IDCAMS":
-	case "CSQ5PQSG":
-		inputDD = outputDD
-	case "CSQJU004":
-		inputDD = "SYSUT1"
-	case "IKJEFT01", "IKJEFT1A", "IKJEFT1B":
-		inputDD, outputDD = "SYSTSIN", "SYSTSPRT"
-	default:
+	required := requiredDDs[s.Program]
+	if required == nil {
 		return 0, errNoProgram
 	}
-	for _, name := range []string{inputDD, outputDD} {
-		if _, ok := s.DD(name); !ok || name == "SYSUT1" && owners[name] == "" {
+	for _, name := range required {
+		if _, ok := s.DD(name); !ok || name == "SYSUT1" && s.dataSet(name) == "" {
 			x.logf("IEC130I %-8s DD STATEMENT MISSING", name)
 			return codeSevere, nil
 		}
 	}
 	var report []string
-	switch input, _ := s.DD(inputDD); s.Program {
+	switch input, _ := s.DD(required[0]); s.Program {
 	case "IDCAMS":
-		report, code, err = IDCAMS(input.Records, x.now, func(text string) ([]string, int, error) { return x.idcamsCommand(ctx, text) })
+		report, code, err = IDCAMS(input.Records, x.now, func(text string) ([]string, int, error) { return x.idcamsCommand(ctx, s, text) })
+	case "CSQJU003":
+		report, code, err = x.changeLogInventory(ctx, s)
+	case "CSQJU004":
+		report, code, err = x.printLogMap(ctx, s.dataSet("SYSUT1"))
 	case "CSQ5PQSG":
 		report, code, err = x.groupUtility(ctx, s)
-	case "CSQJU004":
-		report, code, err = x.printLogMap(ctx, owners[inputDD])
 	default:
 		report, code, err = x.tso(ctx, input.Records, s.Program != "IKJEFT01")
 	}
-	if out, _ := s.DD(outputDD); out.Params["SYSOUT"] != "" {
-		x.files = append(x.files, newFile(s.Name, outputDD, report))
+	if out, _ := s.DD(required[len(required)-1]); out.Params["SYSOUT"] != "" {
+		x.files = append(x.files, newFile(s.Name, out.Name, report))
 	}
 	return code, err
 }
@@ -240,7 +231,7 @@ func splitLines(body []byte) []string {
 	return strings.Split(strings.TrimSuffix(string(body), "\n"), "\n")
 }
 
-func (x *execution) idcamsCommand(ctx context.Context, text string) (lines []string, code int, err error) {
+func (x *execution) idcamsCommand(ctx context.Context, s Step, text string) (lines []string, code int, err error) {
 	switch verb, _, _ := strings.Cut(text, " "); verb {
 	case "LISTCAT", "LISTC":
 		var catalog idcams.Listing
@@ -256,7 +247,14 @@ func (x *execution) idcamsCommand(ctx context.Context, text string) (lines []str
 			lines = summarize(lines)
 		}
 		return lines, code, err
+	case "DEFINE", "DEF":
+		return x.defineCluster(ctx, text)
+	case "REPRO":
+		return x.repro(ctx, s, text)
 	case "DELETE", "DEL":
+		if match := deletePattern.FindStringSubmatch(text); match != nil && !archivePattern.MatchString(text) {
+			return x.deleteCluster(ctx, match[1])
+		}
 		if lines, err = x.submit(ctx, mq.Query{Language: mq.IDCAMS, Text: text}); err != nil {
 			return nil, 0, err
 		}
@@ -265,22 +263,8 @@ func (x *execution) idcamsCommand(ctx context.Context, text string) (lines []str
 		code, err = strconv.Atoi(number)
 		return lines[1 : len(lines)-2], code, err
 	default:
-		return []string{"IDC3219I VERB NAME '" + verb + "' UNKNOWN", "IDC3202I ABOVE TEXT BYPASSED UNTIL NEXT COMMAND. CONDITION CODE IS 12"}, codeRejected, nil
+		return []string{"IDC3219I VERB NAME '" + verb + "' UNKNOWN", bypassed}, codeRejected, nil
 	}
-}
-
-// printLogMap runs CSQJU004, which prints a member's BSDS.
-func (x *execution) printLogMap(ctx context.Context, member string) ([]string, int, error) {
-	q := mq.Query{Language: mq.Job, QueueManager: member, Text: "CSQJU004"}
-	var response mq.Response
-	err := x.use(ctx, false, func(e *sim.Estate) (err error) {
-		response, err = e.Query(ctx, q)
-		return err
-	})
-	if failure, ok := errors.AsType[*mq.QueryError](err); ok {
-		return []string{"1" + string(failure.Body)}, 8, nil
-	}
-	return splitLines(response.Body), 0, err
 }
 
 // tso runs TSO commands. The condition code is that of the last command that ran.
