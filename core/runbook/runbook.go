@@ -163,6 +163,21 @@ func Build(in Input) (Runbook, error) {
 	return b.book, nil
 }
 
+// Preparation returns the steps for the primary site. They need only the method and the
+// names in the input, so no recovery set has to exist yet.
+func Preparation(in Input) ([]Step, error) {
+	b := &builder{Input: in}
+	b.checkSettings()
+	if b.checkMembers(); len(b.problems) > 0 {
+		return nil, &UnusableError{b.problems}
+	}
+	b.addPreparation()
+	for i := range b.book.Steps {
+		b.book.Steps[i].Primary = true
+	}
+	return b.book.Steps, nil
+}
+
 func (b *builder) refuse(member, fix, format string, args ...any) {
 	b.problems = append(b.problems, Problem{Member: member, Reason: fmt.Sprintf(format, args...), Fix: fix})
 }

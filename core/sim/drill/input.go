@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/runbook"
@@ -20,6 +21,9 @@ const printJob = `//PRINT    JOB (ACCOUNT),'MQHK',CLASS=A
 //SYSUT1   DD DISP=SHR,
 //             DSN=%s
 `
+
+// NEWLOG needs a volume and a unit, although the catalog locates a cataloged archive log.
+const archiveVolume, archiveUnit = "MQA001", "SYSDA"
 
 // archivedBSDS captures the member, the time stamp and the number of an archived BSDS.
 var archivedBSDS = regexp.MustCompile(`^MQ\.(\w+)\.ARC[12]\.(.+)\.B(\d{7})$`)
@@ -39,7 +43,7 @@ func (d *drill) buildRunbook(ctx context.Context) (runbook.Runbook, error) {
 		}
 		in.TableCopied = db2.At
 		for _, s := range db2.Structures {
-			in.Structures = append(in.Structures, describeStructure(s))
+			in.Structures = append(in.Structures, describeStructure(s, d.site.Now().Location()))
 		}
 	}
 	book, err := runbook.Build(in)
@@ -54,11 +58,12 @@ func (d *drill) buildRunbook(ctx context.Context) (runbook.Runbook, error) {
 	return book, err
 }
 
-func describeStructure(s zos.CopiedStructure) runbook.Structure {
+func describeStructure(s zos.CopiedStructure, zone *time.Location) runbook.Structure {
 	described := runbook.Structure{Name: s.Name, Recoverable: s.Recoverable, NeverBackedUp: s.Backup == nil, DSGroup: s.DSGroup}
 	if row := s.Backup; row != nil {
 		start, _ := bsds.NewLRSN(s.RecoveryLRSN, bsds.Width6) // the simulator's LRSNs have six bytes
-		described.Backup = runbook.Backup{Member: row.QueueManager, Start: row.Start, End: row.End, StartLRSN: start, At: s.BackedUp}
+		at, _ := row.At.Bounds(zone)
+		described.Backup = runbook.Backup{Member: row.QueueManager, Start: row.Start, End: row.End, StartLRSN: start, At: at}
 	}
 	return described
 }
@@ -91,7 +96,7 @@ func (d *drill) describeMember(ctx context.Context, g *zos.Group, m *runbook.Mem
 	var wanted []string
 	for c, logs := range m.Print.Archive {
 		prefix := fmt.Sprintf("MQ.%s.ARC%d.%s.", m.Name, c+1, newest[2])
-		m.NewestArchive = append(m.NewestArchive, runbook.Archive{DataSet: prefix + "A" + newest[3], Volume: zos.ArchiveVolume, Unit: zos.ArchiveUnit})
+		m.NewestArchive = append(m.NewestArchive, runbook.Archive{DataSet: prefix + "A" + newest[3], Volume: archiveVolume, Unit: archiveUnit})
 		wanted = append(wanted, prefix+"A"+newest[3], prefix+"B"+newest[3])
 		for _, log := range logs {
 			wanted = append(wanted, log.DataSet)

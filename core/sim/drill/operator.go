@@ -32,7 +32,7 @@ type StepResult struct {
 	Primary bool   `json:"primary,omitempty"`
 	Title   string `json:"title"`
 	Status  Status `json:"status"`
-	Result  string `json:"result,omitempty"` // of the job, such as "CC 0004"
+	Result  string `json:"result,omitempty"` // of the job, such as "CC 0004", or "manual"
 	Output  string `json:"output,omitempty"` // of the job or the commands
 }
 
@@ -49,7 +49,7 @@ func (o operator) run(ctx context.Context, steps []runbook.Step) (results []Step
 	for _, step := range steps {
 		r := StepResult{ID: step.ID, Member: step.Member, Primary: step.Primary, Title: step.Title, Status: Done}
 		if step.Job == nil && step.Commands == nil && o.manual[step.ID] == nil {
-			r.Status = Skipped
+			r.Status, r.Result = Skipped, "manual"
 		} else if err := o.runStep(ctx, step, &r); err != nil {
 			r.Status = Failed
 			return append(results, r), fmt.Errorf("step %q failed: %w", step.Title, err)

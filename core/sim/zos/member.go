@@ -136,7 +136,7 @@ func (m *member) activate() error {
 	m.connectStructures()
 	m.rebuildPeers()
 	m.group.retryAutoRecovery()
-	return m.checkpoint()
+	return errors.Join(m.group.formatNewDataSets(), m.checkpoint())
 }
 
 // oldestUnitRBA returns the RBA of the first log record of the oldest unit of work. found

@@ -270,7 +270,7 @@ func (s *structure) needsRecovery() bool {
 }
 
 func (s *structure) hasDisabledDataSet() bool {
-	return slices.ContainsFunc(s.DataSets, func(d *smds) bool { return d.Disabled })
+	return slices.ContainsFunc(s.DataSets, func(d *smds) bool { return d.Disabled || d.undefined() })
 }
 
 // autoRecover makes one attempt to recover the failed structures with RECAUTO(YES).

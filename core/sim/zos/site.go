@@ -23,7 +23,7 @@ const parametersFile = "parameters.json"
 type Method string
 
 // Every method ships the archive logs, the archived BSDS data sets and a copy of Db2. None
-// ships the coupling facility or the shared message data sets.
+// ships the coupling facility, and only ShipMirror ships the shared message data sets.
 const (
 	// ShipLogs adds the page set copies. The copy of Db2 is that of [Group.CopyDB2].
 	ShipLogs Method = "logs"
@@ -40,6 +40,7 @@ type Shipment struct {
 	At      time.Time
 	Spec    Spec      // stands for the system parameter modules, which must match at both sites
 	Created time.Time // when the group was created; identifies its logs
+	LRSN    uint64    // the group's newest LRSN
 	Members []ShippedMember
 }
 
@@ -136,6 +137,7 @@ type CopiedStructure struct {
 	Backup      *observezos.BackupRow // the row in CSQ.ADMIN_B_STRBACKUP; nil without a backup
 	// RecoveryLRSN is where a recovery starts to read the logs of all members.
 	RecoveryLRSN uint64
+	DSGroup      string // empty without shared message data sets
 }
 
 // DB2Copy describes the copy of the Db2 tables at this site, without restoring it. The
@@ -146,7 +148,11 @@ func (g *Group) DB2Copy() (DB2Copy, error) {
 	tables, err := g.readDB2Copy()
 	described := DB2Copy{At: tables.At}
 	for _, s := range sortedValues(tables.Structures) {
-		described.Structures = append(described.Structures, CopiedStructure{s.Name, s.Recover, g.backupRow(s), s.recoveryLRSN()})
+		copied := CopiedStructure{Name: s.Name, Recoverable: s.Recover, Backup: g.backupRow(s), RecoveryLRSN: s.recoveryLRSN()}
+		if len(s.DataSets) > 0 {
+			copied.DSGroup = s.DSGroup
+		}
+		described.Structures = append(described.Structures, copied)
 	}
 	return described, err
 }
@@ -156,7 +162,7 @@ func (g *Group) Ship(to fsys.FS, method Method) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var wanted []string
-	shipment := Shipment{Method: method, At: g.now(), Spec: g.Spec, Created: g.Created}
+	shipment := Shipment{Method: method, At: g.now(), Spec: g.Spec, Created: g.Created, LRSN: g.LRSN}
 	for _, m := range g.Members {
 		shipment.Members = append(shipment.Members, ShippedMember{m.Name, m.Number, m.ManagerAttributes})
 		switch {
@@ -168,6 +174,11 @@ func (g *Group) Ship(to fsys.FS, method Method) error {
 			return fmt.Errorf("%w: %s is writing its log, so copies of its data sets would not match; issue SUSPEND QMGR LOG first", ErrInvalid, m.Name)
 		default:
 			wanted = append(wanted, m.log.ownDataSets()...)
+		}
+		for _, s := range g.Structures {
+			if d := s.dataSet(m.Name); d != nil && method == ShipMirror {
+				wanted = append(wanted, d.name())
+			}
 		}
 	}
 	if err := to.MkdirAll(dasdDir); err != nil {
@@ -266,12 +277,34 @@ func (g *Group) RestoreDB2() error {
 			}
 			if s.Recover {
 				s.FailedAt = g.now()
-			} else if err := s.formatDataSets(); err != nil {
-				return err
+			}
+			for _, d := range s.DataSets {
+				d.Unformatted = true
 			}
 		}
 		return nil
 	})
+}
+
+// undefined reports whether the data set has yet to be defined at an alternative site.
+func (s *smds) undefined() bool {
+	if !s.Unformatted {
+		return false
+	}
+	_, err := locate(s.structure.group.disk, s.name())
+	return err != nil
+}
+
+// formatNewDataSets formats the shared message data sets that no recovery will format.
+func (g *Group) formatNewDataSets() (err error) {
+	for _, s := range g.sortedStructures() {
+		for _, d := range s.DataSets {
+			if !s.Recover && d.Unformatted && !d.undefined() {
+				err = errors.Join(err, d.format())
+			}
+		}
+	}
+	return err
 }
 
 // RestoreBackupTable restores CSQ.ADMIN_B_STRBACKUP from the copy of the Db2 tables.

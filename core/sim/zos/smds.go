@@ -31,6 +31,8 @@ type smds struct {
 	DSBufs   int    // number of buffers; 0 selects the structure's value
 	DSExpand string // whether to expand automatically, YES or NO; empty selects the structure's value
 	Disabled bool   // ACCESS(DISABLED)
+	// Unformatted is set at an alternative site until the data set is first used.
+	Unformatted bool `json:",omitempty"`
 
 	FailedAt time.Time       `json:"-"`
 	Stopped  map[string]bool `json:"-"` // the members that closed their connection with STOP SMDSCONN
@@ -95,7 +97,7 @@ func (s *smds) format() error {
 		return err
 	}
 	g := s.structure.group
-	s.Stamp, s.FailedAt = g.nextLRSN(), time.Time{}
+	s.Stamp, s.FailedAt, s.Unformatted = g.nextLRSN(), time.Time{}, false
 	return errors.Join(allocateDataSet(g.disk, s.name(), s.header(), s.Tracks*trackSize), g.disk.SyncDir(dasdDir))
 }
 
@@ -126,7 +128,7 @@ func (s *smds) close() error {
 // verify marks the data set as failed if the file's header is not the expected one, for
 // example because the file was restored from an older copy.
 func (s *smds) verify() {
-	if s.failed() || s.Disabled || s.structure.failed() {
+	if s.failed() || s.Disabled || s.Unformatted || s.structure.failed() {
 		return
 	}
 	header := make([]byte, len(s.header()))

@@ -9,7 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/drill"
 	"github.com/mqhk/mqhk/core/sim/jes"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
@@ -97,4 +99,50 @@ supported too. The exit status is 1 if the command fails.`,
 	}
 	cmd.Flags().StringVar(&target, "target", "", "`NAME` of the group or queue manager (default that of the command prefix, or the only one on z/OS)")
 	return cmd
+}
+
+func (a *app) shipCommand() *cobra.Command {
+	var method string
+	cmd := &cobra.Command{
+		Use:   "ship TARGET DIR",
+		Short: "Write the recovery set of a z/OS group or queue manager to a directory",
+		Long: `Run the steps of "mqhk recover runbook" for the primary site, such as BACKUP
+CFSTRUCT and ARCHIVE LOG. Then write the files that an alternative site would
+receive to DIR, which must be new or empty. "mqhk recover drill --set DIR"
+recovers from them.`,
+		Example: `  mqhk sim ship QSG1 offsite`,
+		Args:    cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
+				steps, err := drill.Ship(cmd.Context(), e, args[0], runbook.Method(method), args[1])
+				if steps == nil {
+					return err
+				}
+				return cmp.Or(a.PrintText(steps, func(out *cliutil.Text) {
+					if WriteSteps(out, steps); err == nil {
+						out.Printf("\nThe recovery set of %s is in %s.\n", args[0], args[1])
+					}
+				}), err)
+			})
+		},
+	}
+	cmd.Flags().StringVar(&method, "method", string(runbook.Logs), "recovery `METHOD`: logs, fast-copy or mirror")
+	return cmd
+}
+
+// WriteSteps lists the steps of a drill by site, and the output of a step that failed.
+func WriteSteps(out *cliutil.Text, steps []drill.StepResult) {
+	table := cliutil.Table{Indent: "  "}
+	for i, step := range steps {
+		status := map[drill.Status]func(string) cliutil.Status{drill.Done: cliutil.Good, drill.Skipped: cliutil.Neutral, drill.Failed: cliutil.Bad}[step.Status]
+		table.Row(status(string(step.Status)), step.Title, step.Result)
+		if i+1 == len(steps) || steps[i+1].Primary != step.Primary {
+			out.Printf("%s\n", map[bool]string{true: "Primary site", false: "Alternative site"}[step.Primary])
+			out.Table(&table)
+			table = cliutil.Table{Indent: "  "}
+		}
+		if step.Status == drill.Failed && step.Output != "" {
+			out.Printf("\n%s", step.Output)
+		}
+	}
 }
