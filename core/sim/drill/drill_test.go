@@ -51,10 +51,27 @@ func TestRandomHistories(t *testing.T) {
 func fixedHistory(t *testing.T, members int) *history {
 	t.Helper()
 	h := newHistory(t, rand.New(rand.NewPCG(1, 1)), members)
-	h.run(60)
+	for _, m := range h.members {
+		h.command(m, "ARCHIVE LOG")
+	}
+	h.advance(time.Hour)
 	h.ship(runbook.Logs)
+	// As after a prune, the logs no longer reach back to the creation of the structures.
+	h.unship("*.A0000001")
 	h.mustRecover()
 	return h
+}
+
+// unship removes data sets from the recovery set.
+func (h *history) unship(pattern string) {
+	h.t.Helper()
+	names, _ := filepath.Glob(filepath.Join(h.set, "dasd", pattern))
+	if names == nil {
+		h.t.Fatalf("the set has no data set %s", pattern)
+	}
+	for _, name := range names {
+		h.check(os.Remove(name))
+	}
 }
 
 func TestEveryStepIsRequired(t *testing.T) {
@@ -153,11 +170,7 @@ func TestIncompleteSet(t *testing.T) {
 		"MQ.*.ARC1.*":         "", // copy 2 is enough
 	} {
 		h := fixedHistory(t, 2)
-		names, _ := filepath.Glob(filepath.Join(h.set, "dasd", pattern))
-		for _, name := range names {
-			h.check(os.Remove(name))
-		}
-		if want == "" && names != nil {
+		if h.unship(pattern); want == "" {
 			h.mustRecover()
 		} else if _, err := h.recover(unchanged); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("without %s: got %v, want %q", pattern, err, want)

@@ -144,10 +144,14 @@ func (m *member) connectStructures() {
 
 // The operands of the supported commands. z/OS accepts several abbreviations.
 var (
-	displayOperands         = regexp.MustCompile(`^XCF,STR(?:UCTURE)?,STRN(?:AME|M)=([A-Z0-9_]+\*?|\*)$`)
-	forceStructureOperands  = regexp.MustCompile(`^FORCE,STR(?:UCTURE)?,STRN(?:AME|M)=([A-Z0-9_]+)$`)
-	forceConnectionOperands = regexp.MustCompile(`^FORCE,CON(?:NECTION)?,STRN(?:AME|M)=([A-Z0-9_]+),CONN(?:AME|M)=([A-Z0-9]+)$`)
+	displayOperands         = regexp.MustCompile(`^XCF,STR(?:UCTURE)?,STRN(?:AME|M)=([A-Z0-9_@]+\*?|\*)$`)
+	forceStructureOperands  = regexp.MustCompile(`^FORCE,STR(?:UCTURE)?,STRN(?:AME|M)=([A-Z0-9_@]+)$`)
+	forceConnectionOperands = regexp.MustCompile(`^FORCE,CON(?:NECTION)?,STRN(?:AME|M)=([A-Z0-9_@]+),CONN(?:AME|M)=([A-Z0-9]+)$`)
 )
+
+// structurePrefix returns the group's name, padded to four characters with "@" (IBM topic
+// "The queue sharing group utility (CSQ5PQSG) on z/OS").
+func (g *Group) structurePrefix() string { return (g.Spec.Name + "@@@")[:4] }
 
 // displayXCF runs D XCF,STRUCTURE,STRNAME=. The name may end in "*" or be ALL.
 func (g *Group) displayXCF(operands string) error {
@@ -158,7 +162,7 @@ func (g *Group) displayXCF(operands string) error {
 	g.print("IXC360I  %s  DISPLAY XCF", g.now().Format("15.04.05"))
 	found := false
 	for _, name := range g.structureNames() {
-		if ok, _ := path.Match(match[1], g.Spec.Name+name); ok || match[1] == "ALL" {
+		if ok, _ := path.Match(match[1], g.structurePrefix()+name); ok || match[1] == "ALL" {
 			found = true
 			g.displayStructure(name)
 		}
@@ -170,7 +174,7 @@ func (g *Group) displayXCF(operands string) error {
 }
 
 func (g *Group) displayStructure(name string) {
-	g.print("STRNAME: %s%s", g.Spec.Name, name)
+	g.print("STRNAME: %s%s", g.structurePrefix(), name)
 	if g.Allocations[name].Deleted {
 		g.print(" STATUS: NOT ALLOCATED")
 		return
@@ -213,7 +217,7 @@ func (g *Group) setXCF(operands string) error {
 // force calls run with the MQ name of an allocated structure. request is the start of the
 // message that reports the result.
 func (g *Group) force(request, external string, run func(request, name string) error) error {
-	name, ok := strings.CutPrefix(external, g.Spec.Name)
+	name, ok := strings.CutPrefix(external, g.structurePrefix())
 	switch {
 	case !ok || !slices.Contains(g.structureNames(), name):
 		return g.rejectCommand("%s WAS REJECTED: STRUCTURE NOT DEFINED IN THE CFRM ACTIVE POLICY", request)
@@ -235,7 +239,7 @@ func (g *Group) forceConnections(request, name, connection string) error {
 	}
 	for _, m := range failed {
 		g.updateAllocation(name, func(a *allocation) { a.Forced = mark(a.Forced, m.Name) })
-		g.print("IXC354I THE SETXCF FORCE REQUEST FOR CONNECTION %s IN STRUCTURE %s%s WAS COMPLETED: CONNECTION WAS DELETED", m.connectionName(), g.Spec.Name, name)
+		g.print("IXC354I THE SETXCF FORCE REQUEST FOR CONNECTION %s IN STRUCTURE %s%s WAS COMPLETED: CONNECTION WAS DELETED", m.connectionName(), g.structurePrefix(), name)
 	}
 	return nil
 }
