@@ -92,11 +92,11 @@ var (
 	// commandInCode matches an mqhk command in inline code or at the start of a line. For
 	// "mqhk hold add --reason x", group 1 is "hold add" (one or two words) and group 2 is
 	// " --reason x".
-	commandInCode = regexp.MustCompile("(?:^|`|\\$ |\\./)mqhk ((?:[a-z][a-z-]*)(?: [a-z][a-z-]*)?)((?: +(?:[^`|]+))?)")
+	commandInCode = regexp.MustCompile("(?:^|`|\\$ |\\./)mqhk ((?:[a-z][a-z-]*)(?: [a-z][a-z0-9-]*)?)((?: +(?:[^`|]+))?)")
 	// commandInProse matches an mqhk command that is mentioned in a sentence, as in "use
 	// mqhk hold add to". Group 1 is "hold add". The first word must be a known command,
 	// so that ordinary sentences such as "mqhk deletes logs" do not match.
-	commandInProse = regexp.MustCompile(`\bmqhk ((?:hold|note|archive|history|status|apply|run|agent|next|demo|recover|rehearse|size|sim)\b(?: [a-z][a-z-]*)?)`)
+	commandInProse = regexp.MustCompile(`\bmqhk ((?:hold|note|archive|history|status|apply|run|agent|next|demo|recover|rehearse|size|sim)\b(?: [a-z][a-z0-9-]*)?)`)
 	// flagPattern matches a long flag. For "--policy", group 1 is "policy".
 	flagPattern = regexp.MustCompile(`(?:^| )--([a-z][a-z-]*)`)
 )
