@@ -143,27 +143,26 @@ func (b *builder) checkPageSets() {
 	for _, m := range b.usable() {
 		b.requireLog(m, m.from, "restart")
 		b.requireLog(m, m.rbaAt(b.book.Point.LRSN), "restart")
-		if len(m.PageSets) == 0 {
-			b.checkPageSet(m, "each page set", Backup{})
-		}
 		for _, p := range m.PageSets {
-			b.checkPageSet(m, p.DataSet, p.Backup)
+			if p.Backup != (Backup{}) {
+				b.checkEnd(m, "the copy of "+p.DataSet, p.Backup, "use an older copy, or ship newer archive logs of every queue manager")
+			}
+			b.requireLog(m, p.Backup.Start, "the copy of "+p.DataSet)
 			b.addEvent(&m.timeline.PageSetBackups, p.DataSet, p.Backup.At)
+		}
+		if len(m.PageSets) == 0 || slices.ContainsFunc(m.PageSets, func(p PageSet) bool { return !p.Backup.Start.Known() }) {
+			b.unchecked("%s: the page set copies must have ended before the recovery point, and all archive logs since their restart RBA are needed. The available archive logs start at RBA %s.", m.Name, m.oldestUsable())
 		}
 	}
 }
 
-func (b *builder) checkPageSet(m *member, name string, backup Backup) {
-	b.checkEnd(m, "the copy of "+name, backup, "use an older copy, or ship newer archive logs of every queue manager")
-	if backup.Start.Known() {
-		b.requireLog(m, backup.Start, "the copy of "+name)
-		return
-	}
+// oldestUsable returns the RBA from which the available log has no gap.
+func (m *member) oldestUsable() bsds.RBA {
 	oldest := slices.MinFunc(slices.Concat(m.listed.Archive[:]...), byStart).Start
 	if cover, _ := m.available.Cover(oldest, m.last.End); len(cover.Gaps) > 0 {
 		oldest, _ = cover.Gaps[len(cover.Gaps)-1].To.Add(1) // overflows only in a set that is refused
 	}
-	b.unchecked("%s: the restart RBA of the copy of %s is unknown. It must be %s or higher, and all archive logs from it on are needed.", m.Name, name, oldest)
+	return oldest
 }
 
 func (p PageSet) copyName() string { return cmp.Or(p.Copy, p.DataSet+".COPY") }
@@ -289,8 +288,10 @@ func (b *builder) checkStructures() {
 
 func (b *builder) checkStructureBackup(s Structure) {
 	what, owner := "the backup of structure "+s.Name, b.member(s.Backup.Member)
-	if owner == nil || !owner.last.End.Known() || !s.Backup.Start.Known() {
+	if owner == nil || !s.Backup.Start.Known() {
 		b.unchecked("Structure %s needs a backup from before the recovery point, and the logs of all members since then.", s.Name)
+	}
+	if owner == nil || !owner.last.End.Known() {
 		return
 	}
 	b.checkEnd(owner, what, s.Backup, "issue ARCHIVE LOG on every member at the primary site, and ship the new archive logs and BSDSs")

@@ -227,7 +227,7 @@ func TestPrintsAlone(t *testing.T) {
 		in.Members = append(in.Members, runbook.Member{Print: m.Print})
 	}
 	wantText(t, format(build(t, in)), "STRNAME=QS1@CSQ_ADMIN", "PARM='ADD QMGR,QM01,QS1,dsg,ssid'", "one RECOVER CFSTRUCT command", "OUTDATASET(QM02.BSDS02)",
-		"It must be 000000010000 or higher", "The structures are unknown", "no members other than QM01 and QM02", "QM02 is member number 3 in a set of 2")
+		"archive logs start at RBA 000000010000", "The structures are unknown", "no members other than QM01 and QM02", "QM02 is member number 3 in a set of 2")
 }
 
 func TestTruncatedPrints(t *testing.T) {

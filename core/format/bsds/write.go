@@ -3,7 +3,6 @@ package bsds
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -22,21 +21,14 @@ const (
 	createdTimeLayout = "15:04"
 )
 
-// String returns the text that [Report.WriteTo] writes.
-func (r Report) String() string {
-	var b bytes.Buffer
-	_, _ = r.WriteTo(&b) // writing to a Buffer cannot fail
-	return b.String()
-}
-
-// WriteTo writes the report as CSQJU004 would: the header, the tables of active and
+// String formats the report as CSQJU004 would: the header, the tables of active and
 // archive logs, the conditional restart records and the checkpoint queue. MQ can write
 // each log twice, so there are tables for copy 1 and for copy 2. Each log in a table
 // takes up to three lines: for its RBAs, its times and its LRSNs.
 //
 // [Parse] reads the report back unchanged, except for fractions of a second that are not
 // printed.
-func (r Report) WriteTo(w io.Writer) (int64, error) {
+func (r Report) String() string {
 	var b bytes.Buffer
 	r.writeHeader(&b)
 	for i := range Copies {
@@ -44,7 +36,7 @@ func (r Report) WriteTo(w io.Writer) (int64, error) {
 		writeLogs(&b, fmt.Sprintf("ARCHIVE LOG COPY %d DATA SETS", i+1), r.Archive[i], true /* archived */)
 	}
 	r.writeRestartsAndCheckpoints(&b)
-	return b.WriteTo(w)
+	return b.String()
 }
 
 func (r Report) writeHeader(b *bytes.Buffer) {
