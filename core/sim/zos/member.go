@@ -199,7 +199,6 @@ func (m *member) restart(resumeLogging func() error) error {
 	// LRSN are already in the page set, so replay skips them.
 	replayed.from[""] = pages.LRSN
 	for _, q := range pages.Queues {
-		m.defineQueue(q.Name)
 		for _, msg := range q.Messages {
 			msg.GotBy = 0 // no unit of work has this message until the replay finds its get
 			replayed.messages[msg.ID] = recoveredMessage{message: msg, queue: q.Name}
@@ -253,9 +252,6 @@ func (m *member) replayLog(pages *pageSet, r *replay) error {
 	reader := &logReader{log: m.log, ranges: ranges, rba: pages.RestartRBA}
 	err = mergeLogs([]*logReader{reader}, func(_ *member, rec *record) {
 		found = found || rec.kind == checkpointRecord && rec.lrsn == pages.LRSN
-		if rec.kind == putRecord && rec.structure == "" {
-			m.defineQueue(rec.queue) // definitions are not logged, and the page set may be older
-		}
 		r.apply(rec)
 	})
 	m.group.recoveryBytes += reader.bytes
@@ -263,13 +259,6 @@ func (m *member) replayLog(pages *pageSet, r *replay) error {
 		return errBeyondLog
 	}
 	return err
-}
-
-// defineQueue creates a private queue unless it exists.
-func (m *member) defineQueue(name string) {
-	if m.Queues[name] == nil {
-		m.Queues[name] = &queue{Name: name}
-	}
 }
 
 // stop ends the member normally. Open units of work are backed out unless they are in

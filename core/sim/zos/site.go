@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"time"
 
@@ -44,10 +45,12 @@ type Shipment struct {
 	Members []ShippedMember
 }
 
-// ShippedMember holds the settings of a member in a [Shipment].
+// ShippedMember holds the definitions of a member in a [Shipment]. The simulator does not
+// log definitions, so they are shipped like the initialization input data set CSQINP2.
 type ShippedMember struct {
 	Name   string
 	Number int
+	Queues []string // the names of the private queues
 	ManagerAttributes
 }
 
@@ -164,7 +167,7 @@ func (g *Group) Ship(to fsys.FS, method Method) error {
 	var wanted []string
 	shipment := Shipment{Method: method, At: g.now(), Spec: g.Spec, Created: g.Created, LRSN: g.LRSN}
 	for _, m := range g.Members {
-		shipment.Members = append(shipment.Members, ShippedMember{m.Name, m.Number, m.ManagerAttributes})
+		shipment.Members = append(shipment.Members, ShippedMember{m.Name, m.Number, slices.Sorted(maps.Keys(m.Queues)), m.ManagerAttributes})
 		switch {
 		case method == ShipLogs:
 			wanted = append(wanted, m.pageSetCopyName(), g.db2CopyName())
@@ -227,8 +230,12 @@ func CreateSite(opts Options, from fsys.FS) (*Group, error) {
 	}
 	site := state{Spec: shipment.Spec, Created: shipment.Created}
 	for _, m := range shipment.Members {
+		queues := map[string]*queue{}
+		for _, name := range m.Queues {
+			queues[name] = &queue{Name: name}
+		}
 		site.Members = append(site.Members, &member{
-			Name: m.Name, Number: m.Number, ManagerAttributes: m.ManagerAttributes,
+			Name: m.Name, Number: m.Number, Queues: queues, ManagerAttributes: m.ManagerAttributes,
 			DB2Down: site.Spec.IsGroup(), NoXCFEntry: site.Spec.IsGroup() && shipment.Method != ShipMirror,
 		})
 	}

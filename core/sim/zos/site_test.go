@@ -228,6 +228,7 @@ func TestSingleQueueManagerRecoversToEndOfShippedLog(t *testing.T) {
 	fx.archiveLogs() // its checkpoint writes the uncommitted put to the page set
 	fx.check(fx.CopyPageSets("QM01"))
 	fx.mustRun("QM01", "DEFINE QLOCAL(NEW)")
+	fx.mustRun("QM01", "DEFINE QLOCAL(UNUSED)")
 	fx.putText("QM01", "NEW", large("spans"))
 	_, err := fx.Connect("QM01").Get(t.Context(), "Q")
 	fx.check(err)
@@ -264,6 +265,7 @@ func TestSingleQueueManagerRecoversToEndOfShippedLog(t *testing.T) {
 	s.mustStart("QM01")
 	s.wantTexts("QM01", "Q", "kept")
 	s.wantTexts("QM01", "NEW", "spans")
+	s.wantTexts("QM01", "UNUSED", "")
 	inDoubt, err := s.Connect("QM01").Unit(prepared.Number())
 	s.check(err)
 	s.check(inDoubt.Commit(t.Context()))
