@@ -415,17 +415,21 @@ func TestPeersMustHaveTheSameEndLRSN(t *testing.T) {
 
 func TestBackupsAfterTheRecoveryPointAreRefused(t *testing.T) {
 	t.Parallel()
-	fx, _ := newPrimary(t)
-	fx.backUp()
-	fx.check(errors.Join(fx.CopyDB2(), fx.CopyPageSets("QM02")))
+	fx := newFixture(t, smallSpec())
+	fx.advanceMinutes(1)
+	fx.check(fx.CopyPageSets("QSG1"))
+	fx.beginPut("QM02", "Q", "open") // keeps the restart RBA before the recovery point
+	fx.mustRun("QMBK", "BACKUP CFSTRUCT(APP1)")
+	fx.mustRun("QM01", "ARCHIVE LOG") // the recovery point is within the backup
+	fx.advanceMinutes(1)
+	fx.mustRun("QM02", "ARCHIVE LOG")
 	fx.mustRun("QMBK", "ARCHIVE LOG")
+	fx.check(errors.Join(fx.CopyDB2(), fx.CopyPageSets("QM02")))
 	s := fx.ship(ShipLogs)
 	s.prepareGroup()
 	s.wantNoStart("QM02", "CSQI053E")
-	s.mustStart("QM01", "QMBK")
-	s.advanceMinutes(5)
-	s.mustRun("QM01", "ARCHIVE LOG") // the new log reaches past the time of the backup
-	s.expectFailure("QM01", "RECOVER CFSTRUCT(APP1)", "beyond the end of the log")
+	s.mustStart("QM01")
+	s.expectFailure("QM01", "RECOVER CFSTRUCT(APP1)", "the backup of APP1", "beyond the end of the log")
 }
 
 func TestFastCopyAndMirrorLoseNoCommit(t *testing.T) {
