@@ -69,6 +69,7 @@
 //   - SMDS I/O and buffer waits are counted, but take no time.
 //   - Only the message tables of Db2 are SQL tables. Orphaned messages stay in them.
 //   - A put or get that needs a suspended Db2 connection fails. IBM MQ makes it wait.
+//   - CSQJU003 has no CHECKPT, HIGHRBA or ARCHIVE, and does not store times or volumes.
 //   - CSQ5PQSG allocates and deletes a member's data sets, and has no FORCE or MIGRATE.
 //   - Each member has one page set. There are no message priorities, channels,
 //     RACF, JES or tapes.

@@ -40,7 +40,7 @@ var commands = map[string]command{
 	"STOP QMGR":        {csect: "CSQYSCMD", run: stopQueueManager, keywords: []string{"MODE"}},
 	"ALTER QMGR":       {csect: "CSQMAMMS", run: alterQueueManager, scopeAll: true, keywords: []string{"IGQ", "SQQMNAME", "CFCONLOS"}},
 	"SUSPEND QMGR":     {csect: "CSQJC00A", run: suspendLog, keywords: []string{"LOG"}},
-	"RESUME QMGR":      {csect: "CSQJC00A", run: resumeLog, keywords: []string{"LOG"}},
+	"RESUME QMGR":      {csect: "CSQJC00A", run: suspendLog, keywords: []string{"LOG"}},
 	"DEFINE QLOCAL":    {csect: "CSQMAQLC", run: defineLocalQueue, keywords: []string{"QSGDISP", "CFSTRUCT"}},
 	"DEFINE CFSTRUCT":  {csect: "CSQMACFS", run: defineStructure, groupOnly: true, keywords: structureKeywords},
 	"ALTER CFSTRUCT":   {csect: "CSQMACFS", run: alterStructure, groupOnly: true, keywords: structureKeywords},

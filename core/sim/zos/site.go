@@ -354,25 +354,23 @@ func (g *Group) LastLogged(name string) (last LogPosition) {
 }
 
 // suspendLog runs SUSPEND QMGR LOG, which freezes the member's data sets so that they can
-// be copied.
+// be copied, and RESUME QMGR LOG.
 func suspendLog(c *call) error {
+	if !c.has("LOG") {
+		c.fail(reject("CSQ9009E", "'LOG' or 'FACILITY' not specified"))
+	}
 	if c.requireNoName(); c.err != nil {
 		return c.err
+	}
+	if c.cmd.Verb == "RESUME" {
+		c.LogSuspended = false
+		c.issue("CSQJ373I", "UPDATE ACTIVITY RESUMED FOR %s", c.Name)
+		return nil
 	}
 	if err := errors.Join(c.force(), c.checkpoint()); err != nil {
 		return err
 	}
 	c.LogSuspended = true
 	c.issue("CSQJ372I", "UPDATE ACTIVITY SUSPENDED FOR %s AT RBA %016X", c.Name, c.EndRBA)
-	return nil
-}
-
-// resumeLog runs RESUME QMGR LOG.
-func resumeLog(c *call) error {
-	if c.requireNoName(); c.err != nil {
-		return c.err
-	}
-	c.LogSuspended = false
-	c.issue("CSQJ373I", "UPDATE ACTIVITY RESUMED FOR %s", c.Name)
 	return nil
 }

@@ -321,7 +321,9 @@ func newPrimary(t *testing.T) (_ *fixture, inDoubt uint64) {
 	t.Helper()
 	fx := newFixture(t, smallSpec())
 	fx.mustRun("QM02", "DEFINE QLOCAL(PRIVATE)")
+	fx.mustRun("QM01", "DEFINE QLOCAL(IN.DB2) QSGDISP(SHARED) CFSTRUCT(CSQSYSAPPL)")
 	fx.putText("QM01", "Q", large("backed-up"))
+	fx.putText("QM01", "IN.DB2", large("offloaded"))
 	fx.check(fx.CopyPageSets("QSG1"))
 	fx.backUp()
 	fx.check(fx.CopyDB2())
@@ -348,6 +350,7 @@ func TestGroupRecoversToLowestEndLRSN(t *testing.T) {
 	s.mustStart("QM01") // it rebuilds the administration structure for its peers
 	s.mustRun("QM01", "RECOVER CFSTRUCT(APP1,CSQSYSAPPL)")
 	s.wantTexts("QM01", "Q", "backed-up logged")
+	s.wantTexts("QM01", "IN.DB2", "offloaded")
 	s.mustRun("QM01", "STOP QMGR")
 	s.wantNoStart("QM01", "QMGR QM02: its CRESTART LRSN is") // the peers must restart first
 	s.mustStart("QM02", "QMBK", "QM01")
@@ -442,6 +445,7 @@ func TestFastCopyAndMirrorLoseNoCommit(t *testing.T) {
 			if err := fx.Ship(fsys.Dir(t.TempDir()), method); !errors.Is(err, ErrInvalid) {
 				t.Fatalf("fast copy of a running log: %v", err)
 			}
+			fx.expectFailure("QM01", "SUSPEND QMGR", "CSQ9009E")
 			for _, member := range fx.Spec.QueueManagers() {
 				fx.mustRun(member, "SUSPEND QMGR LOG", "CSQJ372I")
 			}
