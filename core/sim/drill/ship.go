@@ -55,7 +55,7 @@ func Ship(ctx context.Context, e *sim.Estate, target string, method runbook.Meth
 		if err := errors.Join(os.MkdirAll(dir, 0o700), g.Connect(target).Force(ctx)); err != nil {
 			return err
 		}
-		return g.Ship(fsys.Dir(dir), zos.Method(method))
+		return g.Ship(fsys.NoSync(fsys.Dir(dir)), zos.Method(method))
 	}
 	o := operator{estate: e, group: g, manual: map[string]func() error{
 		"copy-page-sets": func() error { return g.CopyPageSets(target) },

@@ -105,6 +105,26 @@ func TestIDCAMSCommands(t *testing.T) {
 	}
 }
 
+func TestReadOnlyJobs(t *testing.T) {
+	const decoy = "\n//SYSTSIN DD *\n LISTCAT\n//SYSIN DD *\n LISTCAT"
+	for step, want := range map[string]bool{
+		"CSQJU004\n//SYSUT1 DD DSN=A":                 true,
+		"IDCAMS" + decoy:                              true,
+		"IDCAMS\n//SYSIN DD *\n REPRO IDS(A) ODS(B)":  false,
+		"IDCAMS\n//SYSIN DD *\n DEFINE CLUSTER":       false,
+		"CSQJU003\n//SYSUT1 DD DSN=A" + decoy:         false,
+		"CSQ5PQSG,PARM='REMOVE QSG,QSG1,D,D'" + decoy: false,
+	} {
+		jobs, err := Parse("//J JOB\n//S EXEC PGM="+step, "OPER")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if commands, got := jobs[0].Commands(); got != want {
+			t.Errorf("%q: read-only is %v, want %v", commands, got, want)
+		}
+	}
+}
+
 // FuzzParse checks that no input causes a panic, and that Commands, which the server
 // logs, lists every command that IDCAMS runs.
 func FuzzParse(f *testing.F) {

@@ -144,6 +144,14 @@ func TestResults(t *testing.T) {
 		{idcamsStep + " DELETE A.B\n//S2 EXEC PGM=NOSUCH,COND=(0,NE)", "CC 0008", "JESYSMSG", "IEF142I TEST S1 - STEP WAS EXECUTED - COND CODE 0008"},
 		{idcamsStep + " DELETE " + f.archives[0] + " -", "CC 0012", "SYSPRINT", "IDC3202I"},
 		{tsoStep + " HMIGRATE '" + f.archives[0] + "' -\n WAIT", "CC 0000", "SYSTSPRT", " MIGRATE PROCESSING ENDED\n READY\n END\n"},
+		{idcamsStep + " DEFINE CLUSTER(NAME(A.B) LINEAR)", "CC 0012", "SYSPRINT", "IDC3202I"},
+		{idcamsStep + " REPRO IDS(MQ.QM01.BSDS01) ODS(A.B)", "CC 0012", "SYSPRINT", "IDC3300I"},
+		{idcamsStep + " DEFINE CLUSTER(NAME(A.B) CYL(1))", "CC 0000", "SYSPRINT", "IDC0508I"},
+		{mapStep + "A.B", "CC 0008", "SYSPRINT", "CSQJ201I"},
+		{idcamsStep + " REPRO IDS(MQ.QM01.BSDS01) ODS(A.B)\n" + mapStep + "A.B", "CC 0000", "SYSPRINT", "MQ.QM01.LOGCOPY1.DS01"},
+		{idcamsStep + " REPRO IDS(A.B) ODS(MQ.QM01.BSDS01)", "CC 0012", "SYSPRINT", "in use"},
+		{idcamsStep + " DELETE MQ.QM01.BSDS01 CLUSTER", "CC 0008", "SYSPRINT", "ALREADY IN USE"},
+		{idcamsStep + " DELETE A.B CLUSTER", "CC 0000", "SYSPRINT", "IDC0550I ENTRY (C) A.B DELETED"},
 		{tsoStep + " HMIGRATE 'A.B' WAIT", "CC 0012", "SYSTSPRT", "\n ARC1001I A.B MIGRATE FAILED"},
 	} {
 		if result, files := f.output(f.submitJob(card + c.steps)); result != c.result || !strings.Contains(files[c.dd], c.text) {
