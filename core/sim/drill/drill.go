@@ -41,12 +41,12 @@ type Options struct {
 type Report struct {
 	Target string         `json:"target"`
 	Method runbook.Method `json:"method"`
-	Steps  []StepResult   `json:"steps"`
+	Steps  []StepResult   `json:"steps,omitempty"`
 
 	Point  runbook.Point `json:"recovery_point,omitzero"`
 	LostAt time.Time     `json:"primary_lost_at,omitzero"`
 
-	Queues       []Queue `json:"queues"`
+	Queues       []Queue `json:"queues,omitempty"`
 	UnitsInDoubt int     `json:"units_in_doubt"`
 	// NotCompared says why the two sites could not be compared. Queues then has only the
 	// counts Recovered and InDoubt.

@@ -82,25 +82,25 @@ func (r drillResult) write(out *cliutil.Text, keep string) {
 		out.Printf(" (ENDRBA=%s)", r.Point.RBA)
 	}
 	out.Printf("\nPrimary site lost:  %s, %d seconds later\n\n", r.LostAt.Format(layout), r.LostAt.Sub(r.Point.At).Round(time.Second)/time.Second)
+	columns := 7
+	if r.NotCompared != "" {
+		columns = 4
+	}
 	var table cliutil.Table
-	table.Row("QUEUE", "OWNER", "RECOVERED", "REDELIVERED", "IN DOUBT", "LOST: LATER", "LOST: NONPERSISTENT")
+	table.Row([]any{"QUEUE", "OWNER", "RECOVERED", "IN DOUBT", "REDELIVERED", "LOST LATER", "LOST NONPERSISTENT"}[:columns]...)
 	for _, q := range r.Queues {
-		table.Row(q.Name, cmp.Or(q.Member, "shared"), q.Recovered, q.Redelivered, q.InDoubt, q.LostLater, q.LostNonPersistent)
+		table.Row([]any{q.Name, cmp.Or(q.Member, "shared"), q.Recovered, q.InDoubt, q.Redelivered, q.LostLater, q.LostNonPersistent}[:columns]...)
 		if q.Wrong > 0 {
 			table.Detailf("wrongly missing, present or changed: %s", humanize.Count(q.Wrong, "message"))
 		}
 	}
-	switch {
+	switch out.Table(&table); {
+	case r.NotCompared != "":
+		out.Printf("\nLosses are not counted, because the primary site cannot be compared: %s.\n", r.NotCompared)
 	case r.Queues == nil:
-		out.Printf("The queues are empty.\n")
-	case r.NotCompared == "":
-		out.Table(&table)
-		out.Printf("\nRedelivered: got after the recovery point, so applications get them again.\nLost: later: put, but not committed by the recovery point.\n")
+		out.Printf("(The queues are empty at both sites. See mqhk sim workload.)\n")
 	default:
-		out.Table(&table)
-	}
-	if r.NotCompared != "" {
-		out.Statusf(cliutil.Warning("Losses are not counted"), ", because the primary site cannot be compared: %s.\n", r.NotCompared)
+		out.Printf("\nRedelivered: got after the recovery point, so applications get them again.\nLost later: on the queue at the primary site, but not committed by the recovery point.\n")
 	}
 	if r.UnitsInDoubt > 0 {
 		out.Printf("Units of work in doubt, which their coordinators must resolve: %d.\n", r.UnitsInDoubt)
