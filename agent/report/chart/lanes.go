@@ -50,11 +50,12 @@ func (l Lanes) HasPoints() bool {
 
 // Lane is one row of [Lanes].
 type Lane struct {
-	Name, Note string
-	Bars       []Bar   // in drawing order
-	Dividers   string  // SVG path of the lines between segments, in a box of 1000 by 1
-	Cutoff     Percent // 0 if there is none
-	IsPoint    bool    // the only bar leads from a recovery point to the end of the log
+	Name, Note  string
+	Bars        []Bar   // in drawing order
+	Dividers    string  // SVG path of the lines between segments, in a box of 1000 by 1
+	Cutoff      Percent // 0 if there is none
+	CutoffLabel string  // default "cutoff"
+	IsPoint     bool    // the only bar leads from a recovery point to the end of the log
 }
 
 // Bar is an interval in a [Lane].

@@ -103,6 +103,10 @@ const (
 	Applications                         // for planning backups: DISPLAY CONN of the backup member, and estimates for a BSDS that cannot be read
 
 	Everything DataKinds = 1<<iota - 1
+
+	// PageSets selects DISPLAY USAGE TYPE(PAGESET). No plan needs it, so it is not part of
+	// Everything.
+	PageSets = Everything + 1
 )
 
 // Has reports whether k includes any of the kinds.

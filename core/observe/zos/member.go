@@ -44,6 +44,8 @@ type Member struct {
 	// EstimatedLogs is set instead of BSDS if the connection cannot read that; see [Applications].
 	EstimatedLogs ActiveLogEstimate
 
+	PageSets []PageSet // empty if unknown
+
 	// Archives holds the catalog entries of the member's archive data sets: all entries
 	// under the prefixes in Searched, and any others that the BSDS names.
 	Archives    idcams.Listing
@@ -59,6 +61,12 @@ type Member struct {
 	// member that is configured to take the structure backups is queried.
 	Applications    []Application
 	HasApplications bool
+}
+
+// PageSet is a row of DISPLAY USAGE TYPE(PAGESET), which shows no data set names.
+type PageSet struct {
+	ID    int64
+	Pages Number // size in 4 KB pages
 }
 
 // ActiveLogEstimate is an estimate of one copy of a member's active logs. The zero value

@@ -32,7 +32,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 	if !target.Group {
 		readMembers = r.readStandalone
 		// the other kinds are not read outside a group
-		wanted &= Logs | Archives | Usage | BSDS | ArchiveCatalog | Messages | Notes | Holds | History
+		wanted &= Logs | Archives | Usage | BSDS | ArchiveCatalog | Messages | Notes | Holds | History | PageSets
 	}
 	steps := []struct {
 		kinds DataKinds // the step runs if any of these kinds is wanted
@@ -50,6 +50,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 		{Archives, r.readArchives},
 		{Systems, r.readSystems},
 		{Usage, r.readUsage},
+		{PageSets, r.readPageSets},
 		{BSDS, r.readBSDS},
 		{Catalog, r.readCatalog},
 		{ArchiveCatalog, r.readArchiveCatalog},

@@ -25,6 +25,27 @@ func (r *reader) readUsage() {
 	}
 }
 
+// readPageSets reads the page sets of every member. An incomplete report is rejected,
+// because a recovery would then leave out page sets.
+func (r *reader) readPageSets() {
+	const query = "DISPLAY USAGE TYPE(PAGESET)"
+	for name, reply := range r.queryEach("page sets", query) {
+		report, _ := reply.Message("CSQI010")
+		table, ok := report.ReadTable()
+		var pageSets []PageSet
+		for _, row := range table.Rows {
+			id := parseNumber(table.Get(row, "PAGE", "SET"))
+			ok = ok && id.Known
+			pageSets = append(pageSets, PageSet{id.Value, parseNumber(table.Get(row, "TOTAL", "PAGES"))})
+		}
+		if !ok || !report.Ended() {
+			r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: report CSQI010I is missing or incomplete", name, query)
+			continue
+		}
+		r.members[name].PageSets = pageSets
+	}
+}
+
 // parseUsage parses one member's reply to DISPLAY USAGE TYPE(DATASET). If a message is
 // repeated, it must have the same values.
 func parseUsage(reply mqsc.Reply) (LogUsage, error) {

@@ -105,8 +105,10 @@ func (m *member) snapshot() observezos.Member {
 	}
 	observed.System = observezos.Parameters{"LOGLOAD": strconv.Itoa(logLoad), "STATIME": strconv.Itoa(int(statisticsInterval.Minutes()))}
 	if g.Spec.IsGroup() {
-		observed.System["QSGNAME"] = g.Spec.Name
+		observed.System["QSGNAME"], observed.System["DSGNAME"], observed.System["DB2NAME"] = g.Spec.Name, DB2DataSharingGroup, DB2Subsystem
 	}
+	const pageSetPages = 25600 // nominal: a simulated page set never fills
+	observed.PageSets = []observezos.PageSet{{ID: 0, Pages: numberOf(pageSetPages)}}
 	if n := len(m.units()); n > 0 {
 		observed.Applications = []observezos.Application{{Type: "BATCH", Name: "MQHKSIM", Count: n}}
 	}

@@ -92,15 +92,18 @@ func (r request) logReport() ([]string, *rejection) {
 		fmt.Sprintf("Full logs to offload - %s of %s", number(log.ToOffload), number(log.Total))), nil
 }
 
-// usageReport formats DISPLAY USAGE. Page sets and buffer pools are not listed.
+// usageReport formats DISPLAY USAGE. Buffer pools are not listed.
 func (r request) usageReport() ([]string, *rejection) {
 	usageType, err := choice(r.cmd, "TYPE", "PAGESET", "DATASET", "SMDS", "ALL")
 	if err := cmp.Or(r.checkSyntax("TYPE", "PSID"), err, r.checkPageSetID(usageType)); err != nil {
 		return nil, err
 	}
 	var lines []string
+	if usageType != "DATASET" && usageType != "SMDS" {
+		lines = r.pageSetUsage()
+	}
 	if usageType == "DATASET" || usageType == "ALL" {
-		lines = r.dataSetUsage()
+		lines = append(lines, r.dataSetUsage()...)
 	}
 	if usageType == "SMDS" || usageType == "ALL" && r.group.Name != "" {
 		lines = append(lines, r.smdsUsage()...)
@@ -132,6 +135,19 @@ func (r request) checkPageSetID(usageType string) *rejection {
 		return invalidValue("PSID", value)
 	}
 	return rejected
+}
+
+// pageSetUsage formats the table CSQI010I. Used pages are not counted.
+func (r request) pageSetUsage() []string {
+	lines := []string{
+		fmt.Sprintf("CSQI010I %s Page set usage ...", r.member.Prefix),
+		"Page Buffer   Total   Unused  Persistent NonPersist Expansion",
+		" set  pool    pages    pages  data pages data pages        count",
+	}
+	for _, p := range r.member.PageSets {
+		lines = append(lines, row("_%3d     0 %8s %8[2]s           0          0 USER       0", p.ID, number(p.Pages)))
+	}
+	return append(lines, "End of page set report")
 }
 
 // dataSetUsage formats the table CSQI070I, which names the oldest log data set that each
