@@ -143,14 +143,20 @@ func (b *builder) checkPageSets() {
 	for _, m := range b.usable() {
 		b.requireLog(m, m.from, "restart")
 		b.requireLog(m, m.rbaAt(b.book.Point.LRSN), "restart")
-		for _, p := range m.PageSets {
+		pageSets := slices.Clone(m.PageSets)
+		if len(pageSets) == 0 {
+			pageSets = []PageSet{{DataSet: "each page set"}}
+		}
+		for i := range pageSets {
+			p := &pageSets[i]
+			p.Backup = cmp.Or(p.Backup, m.PageSetBackup)
 			if p.Backup != (Backup{}) {
 				b.checkEnd(m, "the copy of "+p.DataSet, p.Backup, "use an older copy, or ship newer archive logs of every queue manager")
 			}
 			b.requireLog(m, p.Backup.Start, "the copy of "+p.DataSet)
 			b.addEvent(&m.timeline.PageSetBackups, p.DataSet, p.Backup.At)
 		}
-		if len(m.PageSets) == 0 || slices.ContainsFunc(m.PageSets, func(p PageSet) bool { return !p.Backup.Start.Known() }) {
+		if slices.ContainsFunc(pageSets, func(p PageSet) bool { return !p.Backup.Start.Known() }) {
 			b.unchecked("%s: the page set copies must have ended before the recovery point, and all archive logs since their restart RBA are needed. The available archive logs start at RBA %s.", m.Name, m.oldestUsable())
 		}
 	}

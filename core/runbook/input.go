@@ -52,6 +52,8 @@ type Member struct {
 	NewestArchive []Archive
 	Missing       []string // archive logs and archived BSDSs known to be unavailable
 	PageSets      []PageSet
+	// PageSetBackup applies to the page sets that have no Backup, or that are unknown.
+	PageSetBackup Backup
 }
 
 // Archive is an archive log data set. Unit, and Volume if archive logs are cataloged,

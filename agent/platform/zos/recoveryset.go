@@ -167,6 +167,12 @@ func (b *setBuilder) pageSetBackup(ctx context.Context, member string) runbook.B
 
 func (b *setBuilder) addStructures(ctx context.Context) {
 	var superseded []string // structures that were backed up again after the shipment
+	var oldest bsds.LRSN    // of the current backups
+	for _, m := range b.group.Members {
+		if lrsn := m.Usage.Structures.From; lrsn.Known() && !lrsn.Zero() && !oldest.Before(lrsn) {
+			oldest = lrsn
+		}
+	}
 	for _, s := range b.group.Structures {
 		recoverable, known := s.Recoverable()
 		structure := runbook.Structure{Name: s.Name, Recoverable: recoverable || !known, NeverBackedUp: s.Backup.Known && s.Backup.Status == zos.None}
@@ -179,7 +185,7 @@ func (b *setBuilder) addStructures(ctx context.Context) {
 		switch at := b.group.Time(s.Backup.EndedAt); {
 		case !s.Backup.Taken() || !structure.Recoverable:
 		case b.shipped.At.IsZero() || !at.After(b.shipped.At):
-			structure.Backup = runbook.Backup{Member: s.Backup.QueueManager, Start: s.Backup.Start, End: s.Backup.End, At: at}
+			structure.Backup = runbook.Backup{Member: s.Backup.QueueManager, Start: s.Backup.Start, End: s.Backup.End, StartLRSN: oldest, At: at}
 		default:
 			structure.Backup, superseded = b.shippedBackup(s.Backup.QueueManager), append(superseded, s.Name)
 		}

@@ -174,7 +174,10 @@ func (o *runbookOptions) applyFlags(set *platform.RecoverySet) (err error) {
 			return fmt.Errorf("%s: %s is not a queue manager of the recovery set; correct the name or add its print", arg, name)
 		}
 	}
-	for i := range set.Members {
+	for i, m := range set.Members {
+		if n := len(valuesFor(m.Name, o.pageSets)); n > 0 && n < len(m.PageSets) {
+			return fmt.Errorf("--page-set names %d of the %d page sets of %s; name all of them", n, len(m.PageSets), m.Name)
+		}
 		o.applyMemberFlags(&set.Members[i])
 	}
 	return nil
