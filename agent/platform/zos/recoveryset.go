@@ -200,7 +200,7 @@ func (b *setBuilder) addStructures(ctx context.Context) {
 		b.Contents = append(b.Contents, "The structure backups and the copy of "+zos.BackupTable+" of "+describeNote(b.shipped)+".")
 	}
 	if len(superseded) > 0 {
-		b.Unchecked = append(b.Unchecked, "Newer backups of "+strings.Join(superseded, ", ")+" have not been shipped. MQ no longer shows the shipped ones, so they are assumed to be at the oldest LRSN in the note.")
+		b.Unchecked = append(b.Unchecked, "Newer backups of "+strings.Join(superseded, ", ")+" have not been shipped. MQ no longer shows the shipped ones, so their log is checked from the oldest LRSN in the note, and they are not drawn.")
 		b.addPrune(ctx)
 	}
 }
@@ -212,7 +212,6 @@ func (b *setBuilder) shippedBackup(owner string) runbook.Backup {
 		return runbook.Backup{}
 	}
 	backup := runbook.Backup{Member: owner, StartLRSN: b.shippedLRSN}
-	backup.At, _ = b.shippedLRSN.Time()
 	var err error
 	if backup.Start, err = m.FirstRBA(b.shippedLRSN); err != nil { // older than the BSDS, which StartLRSN reveals
 		backup.Start, _ = bsds.NewRBA(0, m.BSDS.HighestWritten.Width())
@@ -228,6 +227,7 @@ func (b *setBuilder) addPrune(ctx context.Context) {
 		remaining := m.Filter(func(state logmap.State, log *bsds.Log) bool {
 			return state == logmap.Readable || state == logmap.Unknown && deleted[log.DataSet].IsZero()
 		})
+		remaining.Active = [bsds.Copies][]bsds.Log{} // they are lost with the primary site
 		for _, log := range slices.Concat(m.BSDS.Archive[:]...) {
 			at := deleted[log.DataSet]
 			needed := b.shippedLRSN.Known() && !log.EndLRSN.Before(b.shippedLRSN)

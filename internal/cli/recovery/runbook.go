@@ -87,7 +87,7 @@ func (o *runbookOptions) run(ctx context.Context, a *cliutil.App, target string)
 	}
 	book, err := o.build(ctx, a, target)
 	if unusable, ok := errors.AsType[*runbook.UnusableError](err); ok {
-		return refuse(a, format, target, unusable.Problems)
+		return refuse(a, format, target, book.RecoverySet, unusable.Problems)
 	}
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (o *runbookOptions) build(ctx context.Context, a *cliutil.App, target strin
 		return book, cliutil.Usage(err)
 	}
 	if book.Runbook, err = runbook.Build(set.Input); err != nil {
-		return book, err
+		return report.Runbook{RecoverySet: set.Contents}, err
 	}
 	book.Target = cmp.Or(book.Group, book.Members[0])
 	for _, t := range book.Window.Timelines {
@@ -235,8 +235,8 @@ func (o *runbookOptions) assumptions(set platform.RecoverySet) (lines []string) 
 	return lines
 }
 
-// refuse reports why the recovery set is unusable.
-func refuse(a *cliutil.App, format report.Format, target string, problems []runbook.Problem) error {
+// refuse reports why the recovery set with the given contents is unusable.
+func refuse(a *cliutil.App, format report.Format, target string, contents []string, problems []runbook.Problem) error {
 	flagFor := map[string]string{"NewestArchive": "--newest-archive %s=NAME[,VOLUME[,UNIT]]", "BSDS": "--bsds %s=NAME"}
 	text := "the recovery set of " + target + " is unusable:"
 	for i := range problems {
@@ -245,6 +245,9 @@ func refuse(a *cliutil.App, format report.Format, target string, problems []runb
 			p.Fix += ", with " + fmt.Sprintf(flag, p.Member)
 		}
 		text += "\n  " + p.String()
+	}
+	if len(contents) > 0 {
+		text += "\nChecked the newest archive logs and these backups; record others with mqhk note pageset-backup and mqhk note shipped:\n  " + strings.Join(contents, "\n  ")
 	}
 	if format == report.JSON {
 		if err := a.PrintJSON(map[string]any{"target": target, "problems": problems}); err != nil {
