@@ -77,7 +77,7 @@ func RecoveryLanes(w runbook.Window) Lanes {
 	}
 	point, opens := position(mark{w.To, endOfLog}), Percent(0)
 	for _, t := range w.Timelines {
-		lane, marks := Lane{Name: t.Member}, marksOf(t)
+		lane, marks := Lane{Name: t.Member, Note: "end of log " + t.End.UTC().Format(time.DateTime)}, marksOf(t)
 		add(&lane, 0, point, archivedLog)
 		if end := position(marks[len(marks)-1]); end > point {
 			add(&lane, point, end, discardedLog)

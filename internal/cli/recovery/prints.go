@@ -68,7 +68,8 @@ func (o *runbookOptions) readPrints(target string) (set platform.RecoverySet, er
 	set.Method = runbook.Method(o.method)
 	// A print does not always name its queue manager and group.
 	first := &set.Members[0]
-	if len(set.Members) == 1 && (first.Name == target || first.Print.Group == "" && o.db2 == "" && len(o.structures) == 0) {
+	inGroup := first.Name != first.Print.Member || first.Print.Group != "" || o.db2 != "" || len(o.structures) > 0
+	if len(set.Members) == 1 && (first.Name == target || !inGroup) {
 		first.Name = target
 		return set, nil
 	}
