@@ -98,7 +98,7 @@ var (
 	// so that ordinary sentences such as "mqhk deletes logs" do not match.
 	commandInProse = regexp.MustCompile(`\bmqhk ((?:hold|note|archive|history|status|apply|run|agent|next|demo|recover|rehearse|size|sim)\b(?: [a-z][a-z0-9-]*)?)`)
 	// flagPattern matches a long flag. For "--policy", group 1 is "policy".
-	flagPattern = regexp.MustCompile(`(?:^| )--([a-z][a-z-]*)`)
+	flagPattern = regexp.MustCompile(`(?:^| )--([a-z][a-z0-9-]*)`)
 )
 
 // Every command and flag in the documentation exists.

@@ -58,7 +58,7 @@ func (Driver) RecoverySet(ctx context.Context, querier mq.Querier, target mq.Tar
 
 func missingPrintError(group *zos.Group, m *zos.Member) error {
 	reason, fix := cmp.Or(m.LogsError, "there is no CSQJU004 output"), "for a transcript, generate the collector job with --bsds"
-	invalid := slices.IndexFunc(group.Findings, func(f finding.Finding) bool { return strings.HasPrefix(f.Text, "JOB "+m.Name+":") })
+	invalid := slices.IndexFunc(group.Findings, func(f finding.Finding) bool { return strings.Contains(f.Text, "JOB "+m.Name+":") })
 	switch {
 	case !group.CanQuery(mq.Job):
 		reason, fix = "the connection cannot run CSQJU004", `add connection "zosmf" to the target`
