@@ -14,13 +14,14 @@ import (
 	simcli "github.com/mqhk/mqhk/internal/cli/sim"
 )
 
-// The simulated target, its members on z/OS, and the workload's queue that is never empty.
+// The simulated target, its members on z/OS, and two queues of the workload.
 const (
 	targetName   = "SIM"
 	member1      = "QM01"
 	member2      = "QM02"
 	backupMember = "QMBK"
-	deepQueue    = "ARCHIVE"
+	deepQueue    = "ARCHIVE" // never empty
+	busyQueue    = "ORDERS.IN"
 )
 
 // model describes the simulated system of one platform.
@@ -35,9 +36,10 @@ type model struct {
 	logFiles *regexp.Regexp
 	failures []simcli.Failure
 	create   func(ctx context.Context, e *sim.Estate, segmentBytes int64) error
-	// weeklyJob does what a site does outside mqhk so that old log becomes unnecessary.
-	weeklyJob  func(context.Context, *trial) error
-	weeklyText string
+	// job is the site's own work that moves the recovery points. It runs at 01:00.
+	job       func(context.Context, *trial) error
+	jobNights int // interval
+	jobText   string
 }
 
 var models = map[mq.Platform]model{
@@ -46,14 +48,14 @@ var models = map[mq.Platform]model{
 		block:    fmt.Sprintf("queue_manager %q {\nplatform = %q", targetName, mq.IBMi),
 		logFiles: regexp.MustCompile(`\.JRNRCV$`),
 		failures: []simcli.Failure{simcli.Damage(mq.IBMi, targetName, deepQueue), simcli.Crash(mq.IBMi, targetName, "")},
-		create:   createIBMi, weeklyJob: backUpIBMi, weeklyText: "records media images and saves the receivers",
+		create:   createIBMi, job: backUpIBMi, jobNights: 7, jobText: "A weekly job outside mqhk records media images and saves the receivers.",
 	},
 	mq.Multiplatforms: {
 		title: "queue manager on Linux", segmentBytes: 1 << 20, segmentsPerDay: 4, logPerMessage: 1700, backlogDays: 0.1,
 		block:    fmt.Sprintf("queue_manager %q {\nplatform = %q", targetName, mq.Multiplatforms),
 		logFiles: regexp.MustCompile(`/[SR]\d{7}\.LOG$`),
 		failures: []simcli.Failure{simcli.Damage(mq.Multiplatforms, targetName, deepQueue), simcli.Crash(mq.Multiplatforms, targetName, "")},
-		create:   createLinux, weeklyJob: recordImages, weeklyText: "records media images",
+		create:   createLinux, job: recordImages, jobNights: 7, jobText: "A weekly job outside mqhk records media images.",
 	},
 	mq.ZOS: {
 		title: "queue-sharing group on z/OS", segmentBytes: 256 << 10, segmentsPerDay: 4, logPerMessage: 515, backlogDays: 0.02,
@@ -61,7 +63,7 @@ var models = map[mq.Platform]model{
 		// The active logs are left out: their size is fixed.
 		logFiles: regexp.MustCompile(`/dasd/MQ\.\w+\.ARC[12]\.`),
 		failures: []simcli.Failure{simcli.FailStructure(targetName, backupMember, simzos.DefaultStructure), simcli.Crash(mq.ZOS, targetName, member1)},
-		create:   createGroup, weeklyJob: notePageSetBackup, weeklyText: "notes a page set backup and ends the earlier ones",
+		create:   createGroup, job: notePageSetBackup, jobNights: 1, jobText: "A nightly job outside mqhk notes a page set backup and ends the earlier notes.",
 	},
 }
 

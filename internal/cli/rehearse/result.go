@@ -66,8 +66,8 @@ func (r *result) Setup() []string {
 	model, noun := models[r.Platform], r.Platform.SegmentNoun()
 	lines := []string{
 		fmt.Sprintf("The workload writes about %s of log per day, in %ss of %s.", humanize.Bytes(r.BytesPerDay), noun, humanize.Bytes(r.SegmentBytes)),
-		fmt.Sprintf("A weekly job outside mqhk %s.", model.weeklyText),
-		fmt.Sprintf("There are %d failures: a %s and a %s in turn.", len(r.failures()), model.failures[0].Name, model.failures[1].Name),
+		model.jobText,
+		fmt.Sprintf("There are %d failures, in turn a %s and a crash with a unit of work open for a day.", len(r.failures()), model.failures[0].Name),
 	}
 	if l := r.Like; l != nil {
 		lines = append(lines,
@@ -141,6 +141,11 @@ func (r *result) Comparison() []string {
 		if len(p.Findings) > 0 {
 			lines = append(lines, fmt.Sprintf("Runs of %s had critical findings: %s.", p.Policy, strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Findings), " ", ", "), "[]")))
 		}
+	}
+	if slices.ContainsFunc(good, func(p policyResult) bool {
+		return p.Restores > 0 && slices.Contains(p.Findings, finding.RecoveryFailed)
+	}) {
+		lines = append(lines, "After a restore on IBM i, such findings block deletion until the queue manager's next checkpoint.")
 	}
 	return lines
 }

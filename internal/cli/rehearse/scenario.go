@@ -90,8 +90,6 @@ func (s *scenario) createEstate(ctx context.Context, e *sim.Estate) error {
 	profile.Messages, profile.Weekend, profile.CatchUp = workload.Messages{Persistent: messages}, 1, true
 	profile.Sizes = workload.Distribution{Min: 60, Typical: 200, Max: 2000}
 	profile.Queues[0].MinDepth = 1 + int(messages*model.backlogDays)
-	// Long units of work make a restart need more than the current segment.
-	profile.Long = workload.LongUnits{PerDay: 1, MeanDuration: workload.Duration(4 * time.Hour), InDoubt: 0.5, MeanInDoubt: workload.Duration(16 * time.Hour)}
 	return e.SetWorkload(targetName, profile, s.Seed)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	simcli "github.com/mqhk/mqhk/internal/cli/sim"
@@ -75,16 +76,14 @@ func (t *trial) create(ctx context.Context) error {
 	return os.WriteFile(t.app.ConfigPath, []byte(config), 0o600)
 }
 
-// jobs returns the site's weekly jobs, the measurements and the failures.
+// jobs returns the site's own jobs, the measurements and the failures.
 func (t *trial) jobs() []simcli.ExternalJob {
 	var jobs []simcli.ExternalJob
 	t.disk = []int64{0}
 	for n := range t.Nights {
 		begin := start.Add(time.Duration(n) * day)
-		if n%7 == 0 {
-			jobs = append(jobs, simcli.ExternalJob{At: begin.Add(19 * time.Hour), Run: func(ctx context.Context) error {
-				return models[t.Platform].weeklyJob(ctx, t)
-			}})
+		if model := models[t.Platform]; n%model.jobNights == 0 {
+			jobs = append(jobs, simcli.ExternalJob{At: begin.Add(19 * time.Hour), Run: func(ctx context.Context) error { return model.job(ctx, t) }})
 		}
 		jobs = append(jobs, simcli.ExternalJob{At: begin.Add(day), KeepOpen: true, Run: func(context.Context) error {
 			t.meter.Add(int64(day))
@@ -97,9 +96,24 @@ func (t *trial) jobs() []simcli.ExternalJob {
 	}
 	for _, f := range t.failures() {
 		jobs = append(jobs, simcli.ExternalJob{At: f.at, Run: func(ctx context.Context) error { return t.fail(ctx, f) }})
+		if f.Name == simcli.CrashName {
+			jobs = append(jobs, simcli.ExternalJob{At: f.at.Add(-day), Run: t.openUnit})
+		}
 	}
 	slices.SortStableFunc(jobs, func(a, b simcli.ExternalJob) int { return a.At.Compare(b.At) })
 	return jobs
+}
+
+// openUnit leaves a unit of work open, so that the next restart needs older log.
+func (t *trial) openUnit(ctx context.Context) error {
+	return t.update(ctx, func(e *sim.Estate) error {
+		manager := targetName
+		if t.Platform == mq.ZOS {
+			manager = member1
+		}
+		_, err := e.InjectFault(ctx, manager, "open-unit", busyQueue)
+		return err
+	})
 }
 
 // measureDisk updates the peak of the current night. The log only grows between deletions, so

@@ -24,10 +24,13 @@ type Failure struct {
 	restoreFor string // argument of mqhk archive restore --for; empty on z/OS, which has no store
 }
 
+// CrashName is the name of the failures that [Crash] returns.
+const CrashName = "crash"
+
 // Crash returns the crash and restart of a queue manager. On z/OS, member crashes and the
 // rest of the group keeps running; on the other platforms, member is ignored.
 func Crash(platform mq.Platform, target, member string) Failure {
-	f := Failure{Name: "crash", target: target, fault: []string{target, "crash"}, restoreFor: "restart"}
+	f := Failure{Name: CrashName, target: target, fault: []string{target, "crash"}, restoreFor: "restart"}
 	switch platform {
 	case mq.IBMi:
 		f.recover = clCommand(target, "STRMQM MQMNAME("+target+")")
