@@ -112,7 +112,11 @@ func recordImages(ctx context.Context, t *trial) error {
 }
 
 func createGroup(ctx context.Context, e *sim.Estate, segmentBytes int64) error {
-	return e.Add(ctx, sim.ZOS{Spec: simzos.Spec{Name: targetName, Members: []string{member1, member2}, BackupMember: backupMember, LogSize: segmentBytes, MaxArchives: 1000}})
+	spec := simzos.Spec{Name: targetName, Members: []string{member1, member2}, BackupMember: backupMember, LogSize: segmentBytes, MaxArchives: 1000}
+	if err := e.Add(ctx, sim.ZOS{Spec: spec}); err != nil {
+		return err
+	}
+	return simcli.CheckCommand(e.Console(ctx, backupMember, []byte("BACKUP CFSTRUCT(*)")))
 }
 
 func notePageSetBackup(ctx context.Context, t *trial) error {

@@ -98,10 +98,10 @@ func TestGroup(t *testing.T) {
 }
 `
 	s := newSmallSite(t, fmt.Sprintf(policy, "delete", "0 1,13 * * *", "delete-archive-logs")+fmt.Sprintf(policy, "keep", "0 1 * * 2", "command"))
-	r := s.rehearse(0, "--platform", "zos", "--nights", "4", "--policy", "delete", "--policy", "keep")
+	r := s.rehearse(0, "--platform", "zos", "--nights", "8", "--policy", "delete", "--policy", "keep")
 	checkSameWorkload(t, r)
 	often, rarely := r.Policies[0], r.Policies[1]
-	if often.Deleted == 0 || rarely.Deleted > 0 || often.PeakDisk >= rarely.PeakDisk {
+	if often.Deleted == 0 || rarely.Deleted > 0 || often.Disk[7] >= rarely.Disk[7] {
 		t.Errorf("only the first policy must delete archive logs: %+v", r.Policies)
 	}
 	if a, b := often.Recoveries[0], rarely.Recoveries[0]; a.Failure != "failed structure" || a.LogRead == 0 || a.LogRead >= b.LogRead {

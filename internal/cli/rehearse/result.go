@@ -134,13 +134,17 @@ func (r *result) Comparison() []string {
 			}
 		}
 	}
+	var idle []string
 	for _, p := range r.Policies {
-		if p.Deleted == 0 && p.Archive == 0 {
-			lines = append(lines, fmt.Sprintf("%s deleted no log here; see mqhk policy show %[1]s.", p.Policy))
+		if p.Deleted == 0 && p.Archive == 0 && !p.Stopped {
+			idle = append(idle, p.Policy)
 		}
 		if len(p.Findings) > 0 {
 			lines = append(lines, fmt.Sprintf("Runs of %s had critical findings: %s.", p.Policy, strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Findings), " ", ", "), "[]")))
 		}
+	}
+	if len(idle) > 0 {
+		lines = append(lines, humanize.List(idle)+" deleted no log on this platform; mqhk policy show describes what a policy may delete.")
 	}
 	if slices.ContainsFunc(good, func(p policyResult) bool {
 		return p.Restores > 0 && slices.Contains(p.Findings, finding.RecoveryFailed)

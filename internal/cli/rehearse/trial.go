@@ -120,6 +120,11 @@ func (t *trial) openUnit(ctx context.Context) error {
 // a peak is either at the end of the night or just before a run that freed space.
 func (t *trial) measureDisk(justFreed int64) error {
 	size, err := t.sizeOf(models[t.Platform].logFiles)
+	if err == nil && t.Platform == mq.ZOS { // a run does not report migrated logs as freed
+		before := t.result.Archive
+		t.result.Archive, err = t.sizeOf(migratedFiles)
+		justFreed += max(t.result.Archive-before, 0)
+	}
 	last := len(t.disk) - 1
 	t.disk[last] = max(t.disk[last], size+justFreed)
 	return err
@@ -156,7 +161,7 @@ func (t *trial) onRun(_ agent.ScheduledRun, rec record.Record) error {
 	}
 	summary := agent.Summarize(rec)
 	r.Deleted += summary.CompletedDeletes
-	if summary.BytesFreed > 0 {
+	if summary.BytesFreed > 0 || summary.Archived > 0 {
 		return t.measureDisk(summary.BytesFreed)
 	}
 	return nil
@@ -191,9 +196,6 @@ func (t *trial) finish(ctx context.Context) error {
 	r.Disk, r.PeakDisk, r.TypicalDisk = t.disk, slices.Max(sorted), sorted[len(sorted)/2]
 	list, err := t.app.Service().ListCopies(ctx, service.CopyFilter{})
 	if err != nil {
-		return err
-	}
-	if r.Archive, err = t.sizeOf(migratedFiles); err != nil {
 		return err
 	}
 	for _, c := range list.Copies {

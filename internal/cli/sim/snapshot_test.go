@@ -1,10 +1,13 @@
 package sim
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -60,4 +63,35 @@ func cloneSnapshot(snap Snapshot) Snapshot {
 		c.queues[name] = append([]message{}, list...)
 	}
 	return c
+}
+
+// The workload's count must equal the content of the queues, whatever kind of work it does.
+func TestLost(t *testing.T) {
+	ctx := t.Context()
+	profile, profileErr := workload.BundledProfile("deep")
+	e, err := sim.Create(ctx, t.TempDir(), sim.Settings{Zone: "UTC", Start: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), NoSync: true})
+	if err := errors.Join(profileErr, err); err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close(ctx)
+	profile.Queues[0].MinDepth, profile.NoSyncpoint, profile.Backouts, profile.Long.PerDay = 50, 0.2, 0.2, 40
+	var spec sim.IBMi
+	spec.Name = "QM1"
+	if err := errors.Join(e.Add(ctx, spec), e.SetWorkload("QM1", profile, 1)); err != nil {
+		t.Fatal(err)
+	}
+	var before Snapshot
+	for range 12 {
+		_, advanceErr := e.Advance(ctx, time.Hour, nil)
+		before, err = TakeSnapshot(e, "QM1")
+		if err := errors.Join(advanceErr, err); err != nil || before.Queued != before.MessageCount() {
+			t.Fatalf("the workload counts %d messages, the queues hold %d; error %v", before.Queued, before.MessageCount(), err)
+		}
+	}
+	after := cloneSnapshot(before)
+	after.queues["ARCHIVE"] = after.queues["ARCHIVE"][2:]
+	after.queues["ARCHIVE"][0].body[0]++
+	if same, changed := Lost(before, before), Lost(before, after); same != 0 || changed != 3 {
+		t.Errorf("lost %d and %d messages, want 0 and 3", same, changed)
+	}
 }
