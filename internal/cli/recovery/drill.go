@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-func drillCommand(a *cliutil.App) *cobra.Command {
+func newDrillCommand(a *cliutil.App) *cobra.Command {
 	var opts drill.Options
 	var source service.Source
 	var method string

@@ -11,6 +11,6 @@ import (
 // NewCommand returns the command "mqhk recover".
 func NewCommand(a *cliutil.App) *cobra.Command {
 	cmd := cliutil.Group("recover", "Prepare a recovery of z/OS queue managers at an alternative site")
-	cmd.AddCommand(newRunbookCommand(a), drillCommand(a))
+	cmd.AddCommand(newRunbookCommand(a), newDrillCommand(a))
 	return cmd
 }
