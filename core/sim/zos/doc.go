@@ -65,7 +65,7 @@
 //     simulated time, so STATUS(INRECOVER) is never shown.
 //   - RECOVER reads the logs of all members, forwards. IBM MQ may need fewer.
 //   - When the active logs are full or suspended, a put fails. IBM MQ makes it wait.
-//   - Defining a structure activates it and allocates its SMDS.
+//   - Defining a structure activates it and allocates its SMDS; restoring Db2 does not.
 //   - SMDS I/O and buffer waits are counted, but take no time.
 //   - Only the message tables of Db2 are SQL tables. Orphaned messages stay in them.
 //   - A put or get that needs a suspended Db2 connection fails. IBM MQ makes it wait.

@@ -166,6 +166,7 @@ func (s *site) prepareGroup() uint64 {
 	point := uint64(maxLRSN)
 	for _, member := range s.Spec.QueueManagers() {
 		s.addToXCF(member)
+		s.check(s.DefineDataSet("MQ." + member + ".APP1.SMDS"))
 		point = min(point, s.restore(member).EndLRSN.Value()-1)
 	}
 	for _, member := range s.Spec.QueueManagers() {
@@ -463,9 +464,10 @@ func TestFastCopyAndMirrorLoseNoCommit(t *testing.T) {
 		s.check(s.LeaveOldStructures("APP1"))
 		s.check(s.RestoreDB2())
 		if method == ShipFastCopy {
-			s.addToXCF("QM01")
-			s.addToXCF("QM02")
-			s.addToXCF("QMBK")
+			for _, member := range s.Spec.QueueManagers() {
+				s.addToXCF(member)
+				s.check(s.DefineDataSet("MQ." + member + ".APP1.SMDS"))
+			}
 		}
 		s.wantNoStart("QM01", "CSQE029E")
 		for _, name := range []string{"QSG1APP1", "QSG1CSQ_ADMIN"} {
