@@ -44,14 +44,14 @@ type model struct {
 
 var models = map[mq.Platform]model{
 	mq.IBMi: {
-		title: "queue manager on IBM i", segmentBytes: 1 << 20, segmentsPerDay: 4, logPerMessage: 400, backlogDays: 0.1,
+		title: "queue manager on IBM i", segmentBytes: 2 << 20, segmentsPerDay: 2, logPerMessage: 400, backlogDays: 0.1,
 		block:    fmt.Sprintf("queue_manager %q {\nplatform = %q", targetName, mq.IBMi),
 		logFiles: regexp.MustCompile(`\.JRNRCV$`),
 		failures: []simcli.Failure{simcli.Damage(mq.IBMi, targetName, deepQueue), simcli.Crash(mq.IBMi, targetName, "")},
 		create:   createIBMi, job: backUpIBMi, jobNights: 7, jobText: "A weekly job outside mqhk records media images and saves the receivers.",
 	},
 	mq.Multiplatforms: {
-		title: "queue manager on Linux", segmentBytes: 1 << 20, segmentsPerDay: 4, logPerMessage: 1700, backlogDays: 0.1,
+		title: "queue manager on Linux", segmentBytes: 2 << 20, segmentsPerDay: 2, logPerMessage: 1700, backlogDays: 0.1,
 		block:    fmt.Sprintf("queue_manager %q {\nplatform = %q", targetName, mq.Multiplatforms),
 		logFiles: regexp.MustCompile(`/[SR]\d{7}\.LOG$`),
 		failures: []simcli.Failure{simcli.Damage(mq.Multiplatforms, targetName, deepQueue), simcli.Crash(mq.Multiplatforms, targetName, "")},

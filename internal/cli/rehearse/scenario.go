@@ -65,9 +65,9 @@ func newScenario(ctx context.Context, user *service.Service, opts options) (*sce
 
 // scaleDown makes the scenario fill as many segments per day as a real target, within limits.
 func (s *scenario) scaleDown(rate service.LogRate) {
-	const page, minSegment = 4 << 10, 256 << 10 // the smallest extent that IBM MQ allows
+	const page, minSegment, maxSegment = 4 << 10, 256 << 10, 1 << 20 // IBM MQ allows no smaller extent
 	s.Platform = rate.Target.Platform
-	s.SegmentBytes = min(models[s.Platform].segmentBytes, max(rate.SegmentBytes/page*page, minSegment))
+	s.SegmentBytes = min(models[s.Platform].segmentBytes, maxSegment, max(rate.SegmentBytes/page*page, minSegment))
 	segmentsPerDay := min(float64(rate.BytesPerDay)/float64(rate.SegmentBytes), maxSegmentsPerDay)
 	s.BytesPerDay = max(int64(segmentsPerDay*float64(s.SegmentBytes)), 1)
 	s.Like = &scale{
