@@ -1,6 +1,7 @@
 package zos
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -194,35 +195,43 @@ func (r *reader) parseEventText(e *Event) {
 		e.Member = r.prefixes[first]
 	}
 	e.Values = map[string]string{}
-	for _, match := range nameEqualsValue.FindAllStringSubmatch(e.Text, -1) {
+	// The patterns are slow, so each runs only on a text that contains its keyword.
+	upper := strings.ToUpper(e.Text)
+	findAll := func(keyword string, pattern *regexp.Regexp, limit int) [][]string {
+		if !strings.Contains(upper, keyword) {
+			return nil
+		}
+		return pattern.FindAllStringSubmatch(e.Text, limit)
+	}
+	find := func(keyword string, pattern *regexp.Regexp) (value string) {
+		for _, match := range findAll(keyword, pattern, 1) {
+			value = strings.Join(match[1:], "") // only one group matches; the others are empty
+		}
+		return value
+	}
+	for _, match := range findAll("=", nameEqualsValue, -1) {
 		e.Values[strings.ToUpper(match[1])] = strings.TrimRight(match[2], ".")
 	}
-	for _, match := range nameParenValue.FindAllStringSubmatch(e.Text, -1) {
+	for _, match := range findAll("(", nameParenValue, -1) {
 		e.Values[match[1]] = strings.TrimSpace(match[2])
 	}
 	e.Structure, e.Owner = e.Values["CFSTRUCT"], e.Values["SMDS"]
 	if e.Owner == "" {
 		e.Owner = e.Values["SMDSCONN"]
 	}
-	if match := eventStructure.FindStringSubmatch(e.Text); match != nil && e.Structure == "" && !slices.Contains(idsWithoutStructureName, e.ID[:len("CSQE132")]) {
-		e.Structure = strings.ToUpper(match[1])
+	if e.Structure == "" && !slices.Contains(idsWithoutStructureName, e.ID[:len("CSQE132")]) {
+		e.Structure = strings.ToUpper(find("STRUCTURE ", eventStructure))
 	}
-	if match := eventDataSet.FindStringSubmatch(e.Text); match != nil {
-		e.DataSet = strings.ToUpper(match[1])
-	} else {
-		e.DataSet = strings.ToUpper(e.Values["DSNAME"])
-	}
-	for name, patterns := range map[string][]*regexp.Regexp{
-		"PERCENT": {eventPercent}, "SIZE": {eventSize}, "PAGES": {labelThenCount, countThenLabel}, "TOTAL": {pagesTotal},
-	} {
-		for _, pattern := range patterns {
-			if match := pattern.FindStringSubmatch(e.Text); match != nil {
-				// only one group of a pattern matches; the others are empty
-				e.Values[name] = strings.Join(match[1:], "")
-				break
-			}
+	e.DataSet = strings.ToUpper(cmp.Or(find("DATA SET", eventDataSet), e.Values["DSNAME"]))
+	set := func(name, value string) {
+		if value != "" {
+			e.Values[name] = value
 		}
 	}
+	set("PERCENT", cmp.Or(find("%", eventPercent), find("CENT", eventPercent)))
+	set("SIZE", find("SIZE ", eventSize))
+	set("PAGES", cmp.Or(find("PAGES ADDED", labelThenCount), find("PAGES ADDED", countThenLabel)))
+	set("TOTAL", find("TOTAL", pagesTotal))
 }
 
 // parseLogTime parses the timestamp of a log line: "26148 02:00:01.10" (year 26, day
