@@ -132,3 +132,26 @@ func TestDocumentedPagesExist(t *testing.T) {
 		t.Errorf("found only %d mentions of pages; check the pattern", count)
 	}
 }
+
+// Every script and test that docs/coverage.md names exists.
+func TestDocumentedCoverageNamesTests(t *testing.T) {
+	existing := map[string]bool{}
+	for _, name := range repositoryFiles(t, ".txtar") {
+		existing[path.Base(name)] = true
+	}
+	testFunction := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+	for _, name := range repositoryFiles(t, ".go") {
+		for _, match := range testFunction.FindAllStringSubmatch(readRepositoryFile(t, name), -1) {
+			existing[path.Dir(name)+"."+match[1]] = true
+		}
+	}
+	mentions := regexp.MustCompile(`[\w/]+\.(?:txtar|Test\w+)`).FindAllString(readRepositoryFile(t, "docs/coverage.md"), -1)
+	for _, mention := range mentions {
+		if !existing[mention] {
+			t.Errorf("docs/coverage.md names %s, which does not exist", mention)
+		}
+	}
+	if len(mentions) < 40 {
+		t.Errorf("found only %d tests; check the pattern", len(mentions))
+	}
+}
