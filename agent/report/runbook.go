@@ -74,10 +74,11 @@ func (d *document) addSection(title string, items []string) {
 }
 
 func (r Runbook) addNotes(d *document) {
+	// Warnings come first, because one of them can say not to use the runbook.
+	d.addSection("Warnings", r.Warnings)
 	d.addSection("Assumed or not checked", r.Unchecked)
 	d.addSection("Recovery set", r.RecoverySet)
 	d.addSection("Must be the same at both sites", r.MustMatch)
-	d.addSection("Warnings", r.Warnings)
 }
 
 // eventTable lists the events of the recovery window with their times.

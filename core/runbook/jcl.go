@@ -18,7 +18,7 @@ const (
 	defaultMegabytes = 100
 	// jobParameter matches one parameter of a JOB statement. The keywords exclude RESTART,
 	// which could skip the step that protects existing data sets.
-	jobParameter = `(?:(?:CLASS|MSGCLASS|MSGLEVEL|NOTIFY|PRTY|REGION|SCHENV|SYSAFF|TIME)=)?(?:[A-Z0-9@#$&*.-]{1,40}|'[ -&(-~]{1,40}'|\([A-Z0-9@#$,.'-]{1,40}\))`
+	jobParameter = `(?:(?:CLASS|LINES|MEMLIMIT|MSGCLASS|MSGLEVEL|NOTIFY|PRTY|REGION|SCHENV|SYSAFF|SYSTEM|TIME|TYPRUN|USER)=)?(?:[A-Z0-9@#$&*.-]{1,40}|'[ -&(-~]{1,40}'|\([A-Z0-9@#$,.'-]{1,40}\))`
 )
 
 // nameRule is the syntax of a name that goes into a job or command.
@@ -39,7 +39,7 @@ var (
 	unitRule      = rule(`[A-Z0-9@#$/-]{1,8}`, "1 to 8 capital letters or digits")
 	prefixRule    = rule(`[^\s\pC]{1,8}`, "1 to 8 characters without blanks")
 	dataSetRule   = rule(`[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*`, "at most 44 characters, in qualifiers of 1 to 8 capital letters or digits")
-	jobCardRule   = rule(`,?`+jobParameter+`(,`+jobParameter+`)*`, "the form (ACCOUNT),'NAME',CLASS=A; the keywords are CLASS, MSGCLASS, MSGLEVEL, NOTIFY, PRTY, REGION, SCHENV, SYSAFF and TIME")
+	jobCardRule   = rule(`,?`+jobParameter+`(,`+jobParameter+`)*`, "the form (ACCOUNT),'NAME',CLASS=A; the keywords are CLASS, LINES, MEMLIMIT, MSGCLASS, MSGLEVEL, NOTIFY, PRTY, REGION, SCHENV, SYSAFF, SYSTEM, TIME, TYPRUN and USER")
 	jobParameters = regexp.MustCompile(`^,?` + jobParameter + `|` + jobParameter)
 )
 
