@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-const newSet = "create a new recovery set at the primary site: backups first, then ARCHIVE LOG"
+const fixNewSet = "create a new recovery set at the primary site: backups first, then ARCHIVE LOG"
 
 // checkMembers fills b.members, and checks that the prints belong together.
 func (b *builder) checkMembers() {
@@ -86,14 +86,14 @@ func (b *builder) member(name string) *member {
 	return nil
 }
 
-// usable returns the members whose newest archive log is known.
-func (b *builder) usable() []*member {
+// membersWithLog returns the members whose newest archive log is known.
+func (b *builder) membersWithLog() []*member {
 	return slices.DeleteFunc(slices.Clone(b.members), func(m *member) bool { return !m.last.End.Known() })
 }
 
 // findPoint sets the recovery point and the data-loss window.
 func (b *builder) findPoint() {
-	members := b.usable()
+	members := b.membersWithLog()
 	if len(members) == 0 {
 		return
 	}
@@ -140,7 +140,7 @@ func (b *builder) checkPageSets() {
 			b.checkDataSet(m.Name, "page set copy", p.copyName())
 		}
 	}
-	for _, m := range b.usable() {
+	for _, m := range b.membersWithLog() {
 		b.requireLog(m, m.from, "restart")
 		b.requireLog(m, m.rbaAt(b.book.Point.LRSN), "restart")
 		pageSets := slices.Clone(m.PageSets)
@@ -235,8 +235,8 @@ func (m *member) rbaAt(lrsn bsds.LRSN) bsds.RBA {
 }
 
 // requireLog checks that the log of m is available from an RBA to its end. It reports a
-// gap only for the first user that needs it.
-func (b *builder) requireLog(m *member, from bsds.RBA, user string) {
+// gap only once, for the first purpose that needs it.
+func (b *builder) requireLog(m *member, from bsds.RBA, purpose string) {
 	from = m.sameWidth(from)
 	cover, _ := m.available.Cover(from, m.last.End) // checkEnd reports an RBA beyond the end
 	for _, gap := range cover.Gaps {
@@ -247,11 +247,11 @@ func (b *builder) requireLog(m *member, from bsds.RBA, user string) {
 		listed, _ := m.listed.Cover(gap.From, gap.To)
 		switch {
 		case len(listed.Archives) > 0:
-			b.refuse(m.Name, "restore or ship the missing data sets, or "+newSet, "%s needs archive logs that are missing: %s", user, strings.Join(dataSetNames(listed.Archives), ", "))
+			b.refuse(m.Name, "restore or ship the missing data sets, or "+fixNewSet, "%s needs archive logs that are missing: %s", purpose, strings.Join(dataSetNames(listed.Archives), ", "))
 		case m.listed.Find(gap.From) == bsds.Dropped:
-			b.refuse(m.Name, "use a newer backup, or "+newSet, "%s needs log from before RBA %X, where the oldest archive log in the BSDS starts", user, gap.To.Value()+1)
+			b.refuse(m.Name, "use a newer backup, or "+fixNewSet, "%s needs log from before RBA %X, where the oldest archive log in the BSDS starts", purpose, gap.To.Value()+1)
 		default:
-			b.refuse(m.Name, "use a backup from after the gap, or "+newSet, "%s needs RBA %s to %s, which is in no archive log", user, gap.From, gap.To)
+			b.refuse(m.Name, "use a backup from after the gap, or "+fixNewSet, "%s needs RBA %s to %s, which is in no archive log", purpose, gap.From, gap.To)
 		}
 	}
 	if from.Before(m.from) {
@@ -312,7 +312,7 @@ func (b *builder) checkStructureBackup(s Structure) {
 			latest = at
 		}
 	}
-	for _, m := range b.usable() {
+	for _, m := range b.membersWithLog() {
 		b.requireLog(m, m.rbaAt(latest), what)
 		from := m.rbaAt(earliest)
 		if cover, _ := m.available.Cover(from, m.last.End); len(cover.Gaps) > 0 {
@@ -336,7 +336,7 @@ func (b *builder) checkTableCopy() {
 			b.refuse(s.Backup.Member, fix, "the copy of CSQ.ADMIN_B_STRBACKUP (%s) is older than the backup of structure %s (%s)", formatTime(b.TableCopied), s.Name, formatTime(s.Backup.At))
 		}
 	}
-	if i := slices.IndexFunc(b.Prunes, func(p Prune) bool { return cmp.Or(p.Backup, p.At).After(b.TableCopied) }); i >= 0 {
-		b.refuse("", fix, "the copy of CSQ.ADMIN_B_STRBACKUP (%s) names backups whose logs may have been deleted by the prune of %s", formatTime(b.TableCopied), formatTime(b.Prunes[i].At))
+	if b.Pruned.After(b.TableCopied) {
+		b.refuse("", fix, "the copy of CSQ.ADMIN_B_STRBACKUP (%s) names backups whose logs may have been deleted by the prune of %s", formatTime(b.TableCopied), formatTime(b.Pruned))
 	}
 }

@@ -96,9 +96,8 @@ func TestRefusesUnusableBackups(t *testing.T) {
 			in.Structures[0].Backup.StartLRSN = lrsn(29)
 			dropArchives(one, 0, 2)
 		},
-		"is older than the backup of structure APP1":  func(in *runbook.Input, _, _ *runbook.Member) { in.TableCopied, in.Prunes = minute(44), nil },
-		"deleted by the prune of 2026-01-28 08:58:00": func(in *runbook.Input, _, _ *runbook.Member) { in.Prunes[0].Backup = minute(56) },
-		"deleted by the prune of 2026-01-29":          func(in *runbook.Input, _, _ *runbook.Member) { in.Prunes = []runbook.Prune{{At: minute(24 * 60)}} },
+		"is older than the backup of structure APP1": func(in *runbook.Input, _, _ *runbook.Member) { in.TableCopied = minute(44) },
+		"deleted by the prune of 2026-01-29":         func(in *runbook.Input, _, _ *runbook.Member) { in.Pruned = minute(24 * 60) },
 	})
 }
 

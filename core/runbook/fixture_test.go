@@ -67,7 +67,7 @@ func group() runbook.Input {
 			{Name: "APP2", Recoverable: true, Backup: runbook.Backup{Member: "QM01", Start: rba(0x40100), End: rba(0x40200), At: minute(44)}},
 			{Name: "TEMP"}},
 		Db2Group: "DSG1", Db2Subsystem: "DB01", TableCopied: minute(55), Disaster: minute(60),
-		Prunes: []runbook.Prune{{At: minute(58), Backup: minute(45)}},
+		Pruned: minute(40),
 		Site:   runbook.Site{Library: "MQ.V940", Db2Library: "DB2.V13"},
 	}
 }

@@ -29,7 +29,7 @@ type Input struct {
 	Db2Group, Db2Subsystem string
 
 	TableCopied time.Time // when the copy of CSQ.ADMIN_B_STRBACKUP was taken
-	Prunes      []Prune
+	Pruned      time.Time // when archive logs that this copy may need were deleted
 	Disaster    time.Time // when the primary site was lost; the current time if it still runs
 	Site        Site
 }
@@ -90,12 +90,6 @@ type Backup struct {
 	StartLRSN  bsds.LRSN // structures only: the oldest LRSN needed, from DISPLAY USAGE
 	EndLRSN    bsds.LRSN
 	At         time.Time // when the backup ended
-}
-
-// Prune is a deletion of archive logs.
-type Prune struct {
-	At     time.Time
-	Backup time.Time // time of the newest structure backup on which it relied
 }
 
 // Site holds the settings of the alternative site that go into jobs.

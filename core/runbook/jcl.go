@@ -24,22 +24,22 @@ const (
 // nameRule is the syntax of a name that goes into a job or command.
 type nameRule struct {
 	pattern *regexp.Regexp
-	form    string
+	form    string // the syntax in words, for an error message
 }
 
-func rule(pattern, form string) nameRule {
+func newNameRule(pattern, form string) nameRule {
 	return nameRule{regexp.MustCompile(`^` + pattern + `$`), form}
 }
 
 var (
-	subsystemRule = rule(`[A-Z@#$][A-Z0-9@#$]{0,3}`, "1 to 4 capital letters or digits, starting with a letter")
-	db2GroupRule  = rule(`[A-Z@#$][A-Z0-9@#$]{0,7}`, "1 to 8 capital letters or digits, starting with a letter")
-	structureRule = rule(`[A-Z][A-Z0-9]{0,11}`, "1 to 12 capital letters or digits, starting with a letter")
-	volumeRule    = rule(`[A-Z0-9@#$]{1,6}`, "1 to 6 capital letters or digits")
-	unitRule      = rule(`[A-Z0-9@#$/-]{1,8}`, "1 to 8 capital letters or digits")
-	prefixRule    = rule(`[^\s\pC]{1,8}`, "1 to 8 characters without blanks")
-	dataSetRule   = rule(`[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*`, "at most 44 characters, in qualifiers of 1 to 8 capital letters or digits")
-	jobCardRule   = rule(`,?`+jobParameter+`(,`+jobParameter+`)*`, "the form (ACCOUNT),'NAME',CLASS=A; the keywords are CLASS, LINES, MEMLIMIT, MSGCLASS, MSGLEVEL, NOTIFY, PRTY, REGION, SCHENV, SYSAFF, SYSTEM, TIME, TYPRUN and USER")
+	subsystemRule = newNameRule(`[A-Z@#$][A-Z0-9@#$]{0,3}`, "1 to 4 capital letters or digits, starting with a letter")
+	db2GroupRule  = newNameRule(`[A-Z@#$][A-Z0-9@#$]{0,7}`, "1 to 8 capital letters or digits, starting with a letter")
+	structureRule = newNameRule(`[A-Z][A-Z0-9]{0,11}`, "1 to 12 capital letters or digits, starting with a letter")
+	volumeRule    = newNameRule(`[A-Z0-9@#$]{1,6}`, "1 to 6 capital letters or digits")
+	unitRule      = newNameRule(`[A-Z0-9@#$/-]{1,8}`, "1 to 8 capital letters or digits")
+	prefixRule    = newNameRule(`[^\s\pC]{1,8}`, "1 to 8 characters without blanks")
+	dataSetRule   = newNameRule(`[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*`, "at most 44 characters, in qualifiers of 1 to 8 capital letters or digits")
+	jobCardRule   = newNameRule(`,?`+jobParameter+`(,`+jobParameter+`)*`, "the form (ACCOUNT),'NAME',CLASS=A; the keywords are CLASS, LINES, MEMLIMIT, MSGCLASS, MSGLEVEL, NOTIFY, PRTY, REGION, SCHENV, SYSAFF, SYSTEM, TIME, TYPRUN and USER")
 	jobParameters = regexp.MustCompile(`^,?` + jobParameter + `|` + jobParameter)
 )
 

@@ -33,16 +33,16 @@ var (
 	bsdsName    = regexp.MustCompile(`^(.+\.BSDS0?)[12]$`)
 )
 
-const reprint = "print the most recent archived BSDS again with CSQJU004, and do not edit the output"
+const fixReprint = "print the most recent archived BSDS again with CSQJU004, and do not edit the output"
 
 // readPrint finds the newest archive log of m and the data sets that the jobs define.
 func (b *builder) readPrint(m *member) {
 	if len(m.Print.Active[0]) == 0 {
-		b.refusePrint(m, 0, reprint, "there is no print that lists its active logs")
+		b.refusePrint(m, 0, fixReprint, "there is no print that lists its active logs")
 		return
 	}
-	if m.Print.OpenEndLine > 0 {
-		b.refusePrint(m, m.Print.OpenEndLine, reprint, "the print is cut off: it ends before the tables of log copy 2")
+	if m.Print.CutOffLine > 0 {
+		b.refusePrint(m, m.Print.CutOffLine, fixReprint, "the print is cut off: it ends before the tables of log copy 2")
 		return
 	}
 	for _, log := range slices.Concat(m.Print.Active[:]...) {
@@ -56,7 +56,7 @@ func (b *builder) readPrint(m *member) {
 		return
 	}
 	if last.Start.Value()%pageSize != 0 || last.End.Value()%pageSize != pageSize-1 {
-		b.refusePrint(m, last.Line, reprint, "the range %s to %s does not start with 000 and end with FFF, as CSQJU003 requires", last.Start, last.End)
+		b.refusePrint(m, last.Line, fixReprint, "the range %s to %s does not start with 000 and end with FFF, as CSQJU003 requires", last.Start, last.End)
 		return
 	}
 	for c, logs := range m.Print.Archive {
@@ -107,7 +107,7 @@ func (b *builder) compareCopies(m *member, copies [bsds.Copies][]bsds.Log) {
 		one, ok := first[two.Start]
 		current := two.Status == bsds.NotReusable && !m.Print.IsClosed(2, two) && !m.Print.IsClosed(1, one)
 		if ok && !current && one.End.Value() != 0 && two.End.Value() != 0 && (one.End != two.End || one.EndLRSN != two.EndLRSN) {
-			b.refusePrint(m, two.Line, reprint, "copy 1 and copy 2 disagree: %s ends at %s, but %s ends at %s", one.DataSet, endOf(one), two.DataSet, endOf(two))
+			b.refusePrint(m, two.Line, fixReprint, "copy 1 and copy 2 disagree: %s ends at %s, but %s ends at %s", one.DataSet, endOf(one), two.DataSet, endOf(two))
 		}
 	}
 }

@@ -141,13 +141,19 @@ type builder struct {
 	problems []Problem
 }
 
-// Build checks a recovery set and returns its runbook. The error is an [*UnusableError].
-func Build(in Input) (Runbook, error) {
+// newBuilder checks the settings and the members, and fills in their defaults.
+func newBuilder(in Input) *builder {
 	in.Method = cmp.Or(in.Method, Logs)
 	b := &builder{Input: in, book: Runbook{Group: in.Group, Method: in.Method}}
 	b.checkSettings()
 	b.checkMembers()
-	if in.Method == Logs {
+	return b
+}
+
+// Build checks a recovery set and returns its runbook. The error is an [*UnusableError].
+func Build(in Input) (Runbook, error) {
+	b := newBuilder(in)
+	if b.Method == Logs {
 		for _, m := range b.members {
 			b.readPrint(m)
 		}
@@ -166,15 +172,11 @@ func Build(in Input) (Runbook, error) {
 // Preparation returns the steps for the primary site. They need only the method and the
 // names in the input, so no recovery set has to exist yet.
 func Preparation(in Input) ([]Step, error) {
-	b := &builder{Input: in}
-	b.checkSettings()
-	if b.checkMembers(); len(b.problems) > 0 {
+	b := newBuilder(in)
+	if len(b.problems) > 0 {
 		return nil, &UnusableError{b.problems}
 	}
-	b.addPreparation()
-	for i := range b.book.Steps {
-		b.book.Steps[i].Primary = true
-	}
+	b.addPrimarySteps()
 	return b.book.Steps, nil
 }
 

@@ -39,8 +39,8 @@ func (b *builder) addNotes() {
 
 func (b *builder) add(steps ...Step) { b.book.Steps = append(b.book.Steps, steps...) }
 
-// onAll returns a command for each member.
-func (b *builder) onAll(command string) []string {
+// commandForAll returns a command for each member.
+func (b *builder) commandForAll(command string) []string {
 	var commands []string
 	for _, m := range b.members {
 		commands = append(commands, m.Prefix+" "+command)
@@ -48,11 +48,16 @@ func (b *builder) onAll(command string) []string {
 	return commands
 }
 
-func (b *builder) addSteps() {
+// addPrimarySteps adds the steps for the primary site, which must be the first steps.
+func (b *builder) addPrimarySteps() {
 	b.addPreparation()
 	for i := range b.book.Steps {
 		b.book.Steps[i].Primary = true
 	}
+}
+
+func (b *builder) addSteps() {
+	b.addPrimarySteps()
 	b.add(Step{ID: "prepare-site", Title: "Prepare the alternative site",
 		Text: "Make sure that the queue managers are not running at the primary site. Restore the IBM MQ product libraries, system parameter modules, started task procedures and security profiles, and check the items that must match."})
 	switch b.Method {
@@ -89,7 +94,7 @@ func (b *builder) addSteps() {
 
 func (b *builder) addPreparation() {
 	if b.Method == Logs {
-		b.add(Step{ID: "copy-page-sets", Title: "Copy the page sets", Commands: b.onAll("DISPLAY USAGE TYPE(DATASET)"),
+		b.add(Step{ID: "copy-page-sets", Title: "Copy the page sets", Commands: b.commandForAll("DISPLAY USAGE TYPE(DATASET)"),
 			Text: "Record the restart RBA that the command shows, then copy every page set, starting with page set 0. The queue manager can keep running."})
 	}
 	if b.Group != "" {
@@ -100,15 +105,15 @@ func (b *builder) addPreparation() {
 	ship := "Send the page set copies, the archive logs and the archived BSDSs to the alternative site."
 	switch b.Method {
 	case Logs:
-		b.add(Step{ID: "archive-logs", Title: "Archive the logs", Commands: b.onAll("ARCHIVE LOG"),
+		b.add(Step{ID: "archive-logs", Title: "Archive the logs", Commands: b.commandForAll("ARCHIVE LOG"),
 			Text: "Do this after all backups have ended, and wait for the offload. The earliest end of log becomes the recovery point."})
 	case FastCopy:
 		ship = "Send the copies and the archive logs to the alternative site."
-		b.add(Step{ID: "suspend-logging", Title: "Suspend logging", Commands: b.onAll("SUSPEND QMGR LOG"),
+		b.add(Step{ID: "suspend-logging", Title: "Suspend logging", Commands: b.commandForAll("SUSPEND QMGR LOG"),
 			Text: "The queue manager writes its buffers to the page sets, takes a checkpoint and stops writing to the log. All updates wait until logging is resumed."},
 			Step{ID: "copy-volumes", Title: "Copy the page sets, active logs and BSDSs",
 				Text: "Use FlashCopy, SnapShot or a similar tool, to keep the suspension short. Start only when every queue manager is suspended."},
-			Step{ID: "resume-logging", Title: "Resume logging", Commands: b.onAll("RESUME QMGR LOG"),
+			Step{ID: "resume-logging", Title: "Resume logging", Commands: b.commandForAll("RESUME QMGR LOG"),
 				Text: "Issue the command from a console, even if the copy failed."})
 	case Mirror:
 		b.add(Step{ID: "mirror-volumes", Title: "Mirror the volumes",

@@ -201,7 +201,7 @@ func (b *setBuilder) addStructures(ctx context.Context) {
 	}
 	if len(superseded) > 0 {
 		b.Unchecked = append(b.Unchecked, "Newer backups of "+strings.Join(superseded, ", ")+" have not been shipped. MQ no longer shows the shipped ones, so their log is checked from the oldest LRSN in the note, and they are not drawn.")
-		b.addPrune(ctx)
+		b.findPrune(ctx)
 	}
 }
 
@@ -219,9 +219,9 @@ func (b *setBuilder) shippedBackup(owner string) runbook.Backup {
 	return backup
 }
 
-// addPrune reports the first recorded deletion that removed the last copy of a log that the
+// findPrune sets b.Pruned to the first recorded deletion of the last copy of a log that the
 // shipped structure backups need.
-func (b *setBuilder) addPrune(ctx context.Context) {
+func (b *setBuilder) findPrune(ctx context.Context) {
 	deleted := b.history.Deletions(ctx, b.shipped.At)
 	for _, m := range b.maps {
 		remaining := m.Filter(func(state logmap.State, log *bsds.Log) bool {
@@ -231,8 +231,8 @@ func (b *setBuilder) addPrune(ctx context.Context) {
 		for _, log := range slices.Concat(m.BSDS.Archive[:]...) {
 			at := deleted[log.DataSet]
 			needed := b.shippedLRSN.Known() && !log.EndLRSN.Before(b.shippedLRSN)
-			if needed && !at.IsZero() && len(remaining.Containing(log.Start)) == 0 && (b.Prunes == nil || at.Before(b.Prunes[0].At)) {
-				b.Prunes = []runbook.Prune{{At: at}}
+			if needed && !at.IsZero() && len(remaining.Containing(log.Start)) == 0 && (b.Pruned.IsZero() || at.Before(b.Pruned)) {
+				b.Pruned = at
 			}
 		}
 	}

@@ -259,7 +259,7 @@ func (p *parser) finish() error {
 		}
 	}
 	if !p.tablesEnded && len(p.seenTables) < 2*Copies {
-		p.report.OpenEndLine = p.lastNonBlank
+		p.report.CutOffLine = p.lastNonBlank
 	}
 	return p.checkWidths()
 }

@@ -25,9 +25,9 @@ type Report struct {
 	Number  int    // member number within the group; 0 if not printed
 
 	NameLine int // first line that names the group or the queue manager, from 1; 0 if none
-	// OpenEndLine is the last line if the report may be cut off between two log tables: it
+	// CutOffLine is the last line if the report may be cut off between two log tables: it
 	// has fewer than four tables and no section after them. Otherwise it is 0.
-	OpenEndLine int
+	CutOffLine int
 
 	System  time.Time // last update of the BSDS, in local time
 	Utility time.Time // last change by the change log inventory utility (CSQJU003), in local time

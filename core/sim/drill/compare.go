@@ -30,7 +30,7 @@ type Queue struct {
 	Wrong int `json:"wrong"`
 }
 
-// primaryState is what the primary site knew when it was lost.
+// primaryState holds the messages of the primary site at the time of its loss.
 type primaryState struct {
 	messages map[uint64]zos.Message
 	// putLater and gotLater hold the messages whose put or get was committed after the

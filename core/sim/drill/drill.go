@@ -23,8 +23,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// runOn is how long the workload runs between the shipment and the loss of the site.
-const runOn = 10 * time.Minute
+// workloadDuration is how long the workload runs between the shipment and the loss of the site.
+const workloadDuration = 10 * time.Minute
 
 // Options describe a drill.
 type Options struct {
@@ -91,7 +91,7 @@ func (d *drill) run(ctx context.Context, temp string) error {
 	}
 	if d.Set == "" {
 		d.Set = filepath.Join(dir, "set")
-		if err := d.shipAndRunOn(ctx); err != nil {
+		if err := d.shipAndRunWorkload(ctx); err != nil {
 			return err
 		}
 	}
@@ -115,7 +115,7 @@ func (d *drill) run(ctx context.Context, temp string) error {
 	if err != nil {
 		return err
 	}
-	return d.recover(ctx, book)
+	return d.runRecovery(ctx, book)
 }
 
 func requireEmpty(dir string) error {
@@ -140,8 +140,8 @@ func (d *drill) copyPrimary(ctx context.Context, dir string) error {
 	return err
 }
 
-func (d *drill) shipAndRunOn(ctx context.Context) (err error) {
-	before, after := time.Duration(0), runOn
+func (d *drill) shipAndRunWorkload(ctx context.Context) (err error) {
+	before, after := time.Duration(0), workloadDuration
 	if d.Method == runbook.Mirror { // a mirror is current until the site is lost
 		before, after = after, before
 	}
@@ -196,8 +196,8 @@ func (d *drill) createSite(ctx context.Context, dir string) (*sim.Estate, error)
 	return e, nil
 }
 
-// recover runs the steps for the alternative site, and compares the two sites.
-func (d *drill) recover(ctx context.Context, book runbook.Runbook) error {
+// runRecovery runs the steps for the alternative site, and compares the two sites.
+func (d *drill) runRecovery(ctx context.Context, book runbook.Runbook) error {
 	if d.report.Point = book.Point; book.Method != runbook.Logs {
 		d.report.Point.At = d.shipment.At
 	}
@@ -213,8 +213,8 @@ func (d *drill) recover(ctx context.Context, book runbook.Runbook) error {
 	return d.compare()
 }
 
-// keep writes a file to a subdirectory of d.Keep, if that is set.
-func (d *drill) keep(subdir, name, content string) error {
+// keepFile writes a file to a subdirectory of d.Keep, if that is set.
+func (d *drill) keepFile(subdir, name, content string) error {
 	if d.Keep == "" {
 		return nil
 	}

@@ -242,7 +242,7 @@ func (h *history) recover(edit func(*runbook.Runbook)) (*drill, error) {
 		return d, err
 	}
 	edit(&book)
-	return d, d.recover(h.t.Context(), book)
+	return d, d.runRecovery(h.t.Context(), book)
 }
 
 // survives reports whether an event of a unit of work precedes the recovery point.

@@ -52,7 +52,7 @@ func (d *drill) buildRunbook(ctx context.Context) (runbook.Runbook, error) {
 	}
 	for _, step := range book.Steps {
 		if step.Job != nil && err == nil {
-			err = d.keep("jobs", step.Job.Name+".jcl", step.Job.JCL)
+			err = d.keepFile("jobs", step.Job.Name+".jcl", step.Job.JCL)
 		}
 	}
 	return book, err
@@ -113,5 +113,5 @@ func (d *drill) describeMember(ctx context.Context, g *zos.Group, m *runbook.Mem
 	if m.PageSets == nil {
 		return errors.New("there is no readable page set copy; copy the page sets at the primary site and ship again")
 	}
-	return d.keep("prints", m.Name+".txt", report)
+	return d.keepFile("prints", m.Name+".txt", report)
 }

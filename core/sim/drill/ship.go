@@ -67,7 +67,8 @@ func Ship(ctx context.Context, e *sim.Estate, target string, method runbook.Meth
 		},
 		"copy-strbackup": g.CopyDB2,
 	}}
-	o.manual[map[runbook.Method]string{runbook.Logs: "ship", runbook.FastCopy: "copy-volumes", runbook.Mirror: "mirror-volumes"}[method]] = ship
+	shipStep := map[runbook.Method]string{runbook.Logs: "ship", runbook.FastCopy: "copy-volumes", runbook.Mirror: "mirror-volumes"}[method]
+	o.manual[shipStep] = ship
 	results, err := o.run(ctx, steps)
 	if err != nil && slices.ContainsFunc(results, func(r StepResult) bool { return r.ID == "suspend-logging" }) {
 		for _, member := range g.Spec.QueueManagers() {

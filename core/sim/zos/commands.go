@@ -67,7 +67,7 @@ func startQueueManager(c *call) error {
 	}
 	if c.NoXCFEntry {
 		c.issue("CSQ5011E", "XCF group CSQG%s has no entry for %s; run CSQ5PQSG ADD QMGR", c.group.Spec.Name, c.Name)
-		return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=00F50013")
+		return startFailure(reasonNoXCFEntry)
 	}
 	return c.start(false /* confirmed */)
 }

@@ -51,7 +51,7 @@ func (m *member) start(confirmed bool) error {
 		return err
 	}
 	m.log.loadBSDS() // forgets a truncation that was not saved
-	return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=00D1032A")
+	return startFailure(reasonLogUnusable)
 }
 
 // checkPeers verifies that all members truncate their logs at the same LRSN. Otherwise a

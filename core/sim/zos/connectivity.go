@@ -23,7 +23,7 @@ func (g *Group) SetConnectivity(name, structure string, connected bool) error {
 			return nil
 		}
 		g.updateAllocation(structure, func(a *allocation) {
-			if a.Unreachable = mark(a.Unreachable, m.Name); connected {
+			if a.Unreachable = addToSet(a.Unreachable, m.Name); connected {
 				delete(a.Unreachable, m.Name)
 			}
 		})

@@ -32,7 +32,7 @@ var inventoryOperations = map[string]struct {
 	"NEWLOG": {"DSNAME= COPY1 COPY2 COPY1VOL= COPY2VOL= STARTRBA= ENDRBA= STARTIME= ENDTIME= STRTLRSN= ENDLRSN= UNIT= CATALOG= PASSWORD=",
 		(*memberLog).newLog},
 	"DELETE":   {"DSNAME= COPY1VOL= COPY2VOL=", (*memberLog).deleteLog},
-	"CRESTART": {"CREATE CANCEL ENDRBA= ENDLRSN=", (*memberLog).conditionalRestartRecord},
+	"CRESTART": {"CREATE CANCEL ENDRBA= ENDLRSN=", (*memberLog).changeRestartRecords},
 }
 
 // RunCSQJU003 runs the statements of SYSIN against the BSDS data sets of SYSUT1 and,
@@ -216,9 +216,9 @@ func (s *statement) hex(keyword, suffix string) uint64 {
 	return n
 }
 
-// find returns the place where the BSDS lists a log data set, or nil. It gives every
+// findLogName returns the place where the BSDS lists a log data set, or nil. It gives every
 // archive log its names, so that each copy can be changed by itself.
-func (l *memberLog) find(dataSet string) *string {
+func (l *memberLog) findLogName(dataSet string) *string {
 	var entries []*logNames
 	for i := range l.bsds.Active {
 		entries = append(entries, &l.bsds.Active[i].Names)
@@ -242,7 +242,7 @@ func (l *memberLog) deleteLog(s *statement) error {
 	if s.require(s.count("DSNAME") == 1 && s.count("COPY1VOL", "COPY2VOL") < 2, "specify DSNAME and at most one volume"); s.err != nil {
 		return s.err
 	}
-	name := l.find(s.parameters["DSNAME"])
+	name := l.findLogName(s.parameters["DSNAME"])
 	if name == nil {
 		return reject("CSQJ217E", "SPECIFIED DSNAME DOES NOT EXIST IN BSDS, DDNAME=SYSUT1")
 	}
@@ -270,7 +270,7 @@ func (l *memberLog) newLog(s *statement) error {
 	switch {
 	case s.err != nil:
 		return s.err
-	case l.find(name) != nil:
+	case l.findLogName(name) != nil:
 		return reject("CSQJ214E", "SPECIFIED DSNAME ALREADY EXISTS IN BSDS, DDNAME=SYSUT1")
 	case archived:
 		l.bsds.addArchive(name, c, r)
@@ -308,8 +308,8 @@ func (b *bsdsContent) addArchive(name string, c int, r logRange) {
 	}
 }
 
-// conditionalRestartRecord runs CRESTART CREATE and CRESTART CANCEL.
-func (l *memberLog) conditionalRestartRecord(s *statement) error {
+// changeRestartRecords runs CRESTART CREATE and CRESTART CANCEL.
+func (l *memberLog) changeRestartRecords(s *statement) error {
 	s.require(s.count("CREATE", "CANCEL") == 1 && s.count("CANCEL", "ENDRBA", "ENDLRSN") < 2, "specify CANCEL alone, or CREATE with ENDRBA or ENDLRSN")
 	created := restartRecord{Active: true, EndRBA: s.hex("ENDRBA", "000"), EndLRSN: s.hex("ENDLRSN", "")}
 	s.require(s.count("ENDRBA") == 0 || created.EndRBA > 0, "ENDRBA must be above 0")

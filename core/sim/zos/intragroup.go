@@ -28,7 +28,7 @@ const (
 )
 
 // ManagerAttributes holds the attributes of ALTER QMGR. An empty value is the default. It
-// is exported for encoding/gob only.
+// is exported for encoding only.
 type ManagerAttributes struct {
 	IGQ             string // ENABLED allows puts through the transmission queue
 	SharedQueueName string // SQQMNAME: IGNORE puts to a shared queue directly, whichever member is named

@@ -62,8 +62,8 @@ func (s *structure) accountEntry(msg *message, delta int64) {
 	*elements += delta * elementsOf(msg)
 }
 
-// move moves a message to SCM or back to the structure.
-func (s *structure) move(msg *message, toSCM bool) {
+// moveMessage moves a message to SCM or back to the structure.
+func (s *structure) moveMessage(msg *message, toSCM bool) {
 	s.accountEntry(msg, -1)
 	msg.InSCM = toSCM
 	s.accountEntry(msg, 1)
@@ -84,7 +84,7 @@ func (s *structure) prestage(current *message) {
 			if s.scm.Bytes+scmBytes(msg) > s.group.Spec.SCMSize {
 				return
 			}
-			if s.move(msg, true); s.percentUsed() <= scmHighThreshold {
+			if s.moveMessage(msg, true); s.percentUsed() <= scmHighThreshold {
 				return
 			}
 		}
@@ -102,7 +102,7 @@ func (s *structure) prefetch(q *queue) {
 			if !msg.InSCM {
 				continue
 			}
-			if s.move(msg, false); s.percentUsed() >= scmPrefetchLimit {
+			if s.moveMessage(msg, false); s.percentUsed() >= scmPrefetchLimit {
 				return
 			}
 		}
@@ -112,7 +112,7 @@ func (s *structure) prefetch(q *queue) {
 // fetch moves back a message that a get needs before a prefetch has reached it. Other
 // messages may move to SCM in exchange.
 func (s *structure) fetch(msg *message) {
-	s.move(msg, false)
+	s.moveMessage(msg, false)
 	s.prestage(msg)
 }
 

@@ -1,7 +1,6 @@
 package zos
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -96,7 +95,7 @@ type db2Tables struct {
 	Structures  map[string]*structure // definitions, shared queues and backups
 }
 
-func (g *Group) db2CopyName() string { return "DB2P." + g.Spec.Name + ".COPY" }
+func (g *Group) db2CopyName() string { return DB2Subsystem + "." + g.Spec.Name + ".COPY" }
 
 // CopyDB2 copies the group's Db2 tables, including CSQ.ADMIN_B_STRBACKUP, to the data set
 // DB2P.<group>.COPY. It replaces an earlier copy. A stand-alone queue manager has no
@@ -110,14 +109,6 @@ func (g *Group) copyDB2(to fsys.FS, coordinated bool) error {
 		return nil
 	}
 	return writeJSON(to, dataSetPath(g.db2CopyName()), db2Tables{g.now(), coordinated, g.Structures})
-}
-
-func writeJSON(d fsys.FS, name string, value any) error {
-	content, err := json.Marshal(value)
-	if err != nil {
-		return err
-	}
-	return fsys.Replace(d, name, content)
 }
 
 func (g *Group) readDB2Copy() (tables db2Tables, err error) {
@@ -328,29 +319,6 @@ func (g *Group) RestoreBackupTable() error {
 		g.retryAutoRecovery()
 		return err
 	})
-}
-
-// LogPosition is the position of a log record.
-type LogPosition struct {
-	Member string
-	LRSN   uint64
-	EndRBA uint64 // the RBA after the record
-}
-
-// LastLogged returns the position of the last record that the named member wrote or, for
-// the name of the group, that any member wrote. Right after a commit, a prepare, or a put
-// or get of a persistent message outside a unit of work, that is the commit or prepare
-// record. The record survives a conditional restart if LRSN <= ENDLRSN, or if EndRBA <=
-// ENDRBA.
-func (g *Group) LastLogged(name string) (last LogPosition) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, m := range g.Members {
-		if (name == m.Name || name == g.Spec.Name) && m.LastLRSN >= last.LRSN {
-			last = LogPosition{m.Name, m.LastLRSN, m.EndRBA}
-		}
-	}
-	return last
 }
 
 // suspendLog runs SUSPEND QMGR LOG, which freezes the member's data sets so that they can

@@ -286,7 +286,7 @@ func TestEndRBAWithinALogKeepsTheCommitsBeforeIt(t *testing.T) {
 	var want []string
 	for i := range 50 {
 		fx.putText("QM01", "Q", fmt.Sprint(i, strings.Repeat(".", 3000)))
-		if fx.LastLogged("QM01").EndRBA <= endRBA {
+		if fx.member("QM01").EndRBA <= endRBA {
 			want = append(want, fmt.Sprint(i))
 		}
 	}
@@ -450,10 +450,10 @@ func TestFastCopyAndMirrorLoseNoCommit(t *testing.T) {
 			for _, member := range fx.Spec.QueueManagers() {
 				fx.mustRun(member, "SUSPEND QMGR LOG", "CSQJ372I")
 			}
-			frozen := fx.LastLogged("QSG1")
+			frozen := logEnds(fx.Group)
 			fx.expectFailure("QM01", "ARCHIVE LOG", "CSQJ372I")
 			fx.expectFailure("QMBK", "BACKUP CFSTRUCT(APP1)", "CSQJ372I")
-			if err := fx.tryPut("QM01", "Q", 1); !errors.Is(err, ErrLogSuspended) || fx.LastLogged("QSG1") != frozen {
+			if err := fx.tryPut("QM01", "Q", 1); !errors.Is(err, ErrLogSuspended) || logEnds(fx.Group) != frozen {
 				t.Fatalf("put while the log is suspended: %v", err)
 			}
 		}
@@ -545,4 +545,12 @@ func TestActiveLogsCanHaveAnyName(t *testing.T) {
 	}
 	fx.mustRun("QM01", "START QMGR")
 	fx.wantTexts("QM01", "Q", "kept")
+}
+
+// logEnds returns the end of every member's log, for comparison.
+func logEnds(g *Group) (ends [maxMembers]uint64) {
+	for i, m := range g.Members {
+		ends[i] = m.EndRBA
+	}
+	return ends
 }

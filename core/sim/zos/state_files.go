@@ -38,6 +38,14 @@ func readGob(d fsys.FS, name string, value any) error {
 	return gob.NewDecoder(bytes.NewReader(content[:n])).Decode(value)
 }
 
+func writeJSON(d fsys.FS, name string, value any) error {
+	content, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return fsys.Replace(d, name, content)
+}
+
 func readJSON(d fsys.FS, name string, value any) error {
 	content, err := fsys.ReadAll(d, name)
 	if err != nil {

@@ -35,7 +35,14 @@ const (
 const (
 	reasonStructureUnusable = "00C51027"
 	reasonConnectivity      = "00C510AB" // connectivity was lost, or the structure failed
+	reasonLogUnusable       = "00D1032A"
+	reasonNoXCFEntry        = "00F50013"
 )
+
+// startFailure returns the message with which START QMGR fails.
+func startFailure(reason string) *rejection {
+	return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=%s", reason)
+}
 
 // updateAllocation calls fn to change the allocation of the named structure.
 func (g *Group) updateAllocation(name string, fn func(*allocation)) {
@@ -47,8 +54,8 @@ func (g *Group) updateAllocation(name string, fn func(*allocation)) {
 	g.Allocations[name] = a
 }
 
-// mark returns set with name added. set may be nil.
-func mark(set map[string]bool, name string) map[string]bool {
+// addToSet returns set with name added. set may be nil.
+func addToSet(set map[string]bool, name string) map[string]bool {
 	if set == nil {
 		set = map[string]bool{}
 	}
@@ -116,12 +123,12 @@ func (m *member) checkStructures() error {
 	for _, name := range g.structureNames() {
 		if g.Allocations[name].Old {
 			m.issue("CSQE029E", "Unable to use structure %s, version differs from group version", name)
-			return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=%s", reasonStructureUnusable)
+			return startFailure(reasonStructureUnusable)
 		}
 	}
 	if !m.reaches(observezos.AdminStructure) { // CFCONLOS does not apply to a start
 		m.issue("CSQE020E", "Structure %s connection as %s failed", observezos.AdminStructure, m.connectionName())
-		return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=%s", reasonStructureUnusable)
+		return startFailure(reasonStructureUnusable)
 	}
 	return nil
 }
@@ -133,7 +140,7 @@ func (m *member) connectStructures() {
 	for name, a := range g.Allocations {
 		if a.Deleted { // the new instance has no connections of stopped members
 			for _, peer := range g.Members {
-				a.Forced = mark(a.Forced, peer.Name)
+				a.Forced = addToSet(a.Forced, peer.Name)
 			}
 		}
 		a.Deleted = false
@@ -200,7 +207,7 @@ func (g *Group) displayStructure(name string) {
 // setXCF runs SETXCF FORCE,STRUCTURE and SETXCF FORCE,CONNECTION.
 func (g *Group) setXCF(operands string) error {
 	if match := forceStructureOperands.FindStringSubmatch(operands); match != nil {
-		return g.force("IXC353I THE SETXCF FORCE REQUEST FOR STRUCTURE "+match[1], match[1], g.forceStructure)
+		return g.runForce("IXC353I THE SETXCF FORCE REQUEST FOR STRUCTURE "+match[1], match[1], g.forceStructure)
 	}
 	match := forceConnectionOperands.FindStringSubmatch(operands)
 	if match == nil {
@@ -211,12 +218,12 @@ func (g *Group) setXCF(operands string) error {
 	if connection == "ALL" {
 		request = "IXC363I THE SETXCF FORCE FOR ALL CONNECTIONS FOR STRUCTURE " + external
 	}
-	return g.force(request, external, func(request, name string) error { return g.forceConnections(request, name, connection) })
+	return g.runForce(request, external, func(request, name string) error { return g.forceConnections(request, name, connection) })
 }
 
-// force calls run with the MQ name of an allocated structure. request is the start of the
+// runForce calls run with the MQ name of an allocated structure. request is the start of the
 // message that reports the result.
-func (g *Group) force(request, external string, run func(request, name string) error) error {
+func (g *Group) runForce(request, external string, run func(request, name string) error) error {
 	name, ok := strings.CutPrefix(external, g.structurePrefix())
 	switch {
 	case !ok || !slices.Contains(g.structureNames(), name):
@@ -238,7 +245,7 @@ func (g *Group) forceConnections(request, name, connection string) error {
 		return g.rejectCommand("%s WAS REJECTED: ACTIVE CONNECTION CANNOT BE FORCED", request)
 	}
 	for _, m := range failed {
-		g.updateAllocation(name, func(a *allocation) { a.Forced = mark(a.Forced, m.Name) })
+		g.updateAllocation(name, func(a *allocation) { a.Forced = addToSet(a.Forced, m.Name) })
 		g.print("IXC354I THE SETXCF FORCE REQUEST FOR CONNECTION %s IN STRUCTURE %s%s WAS COMPLETED: CONNECTION WAS DELETED", m.connectionName(), g.structurePrefix(), name)
 	}
 	return nil

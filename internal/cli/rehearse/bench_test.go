@@ -60,7 +60,7 @@ func timeAdvance(b *testing.B, s site, platform string, nights int) float64 {
 		b.Fatal(err)
 	}
 	began := time.Now()
-	e, err := sim.Create(ctx, dir, sim.Settings{Zone: "UTC", Start: start, NoSync: true})
+	e, err := sim.Create(ctx, dir, sim.Settings{Zone: "UTC", Start: startTime, NoSync: true})
 	if err == nil {
 		err = errors.Join(plan.createEstate(ctx, e), e.Close(ctx))
 	}

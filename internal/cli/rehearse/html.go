@@ -79,7 +79,7 @@ func (r *result) writeHTML(a *cliutil.App) error {
 func (p *page) layOutDiskUse() {
 	const mib = 1 << 20
 	nights := p.scenario.Nights
-	at := func(night int) string { return start.Add(time.Duration(night) * day).Format(time.RFC3339) }
+	at := func(night int) string { return startTime.Add(time.Duration(night) * day).Format(time.RFC3339) }
 	x := func(night int) chart.Percent { return chart.PercentOf(float64(night-1), float64(nights-1)) }
 	var peak int64
 	for _, policy := range p.Policies {

@@ -120,15 +120,15 @@ func (r *result) Problems() []string {
 
 // Comparison explains the trade-off between the policies that had no problems.
 func (r *result) Comparison() []string {
-	good := slices.DeleteFunc(slices.Clone(r.Policies), func(p policyResult) bool { return !p.succeeded() })
+	successful := slices.DeleteFunc(slices.Clone(r.Policies), func(p policyResult) bool { return !p.succeeded() })
 	var lines []string
-	if len(good) > 0 {
+	if len(successful) > 0 {
 		// The reference is the policy that recovers most easily, with the least disk.
-		base := slices.MinFunc(good, func(a, b policyResult) int {
+		base := slices.MinFunc(successful, func(a, b policyResult) int {
 			return cmp.Or(cmp.Compare(a.Restores, b.Restores), cmp.Compare(a.TypicalDisk, b.TypicalDisk))
 		})
 		lines = append(lines, fmt.Sprintf("%s typically uses %s of disk and %s.", base.Policy, humanize.Bytes(base.TypicalDisk), base.describeRestores()))
-		for _, p := range good {
+		for _, p := range successful {
 			if p.Policy != base.Policy {
 				lines = append(lines, p.compareWith(base))
 			}
@@ -146,7 +146,7 @@ func (r *result) Comparison() []string {
 	if len(idle) > 0 {
 		lines = append(lines, humanize.List(idle)+" deleted no log on this platform; mqhk policy show describes what a policy may delete.")
 	}
-	if slices.ContainsFunc(good, func(p policyResult) bool {
+	if slices.ContainsFunc(successful, func(p policyResult) bool {
 		return p.Restores > 0 && slices.Contains(p.Findings, finding.RecoveryFailed)
 	}) {
 		lines = append(lines, "After a restore on IBM i, such findings block deletion until the queue manager's next checkpoint.")

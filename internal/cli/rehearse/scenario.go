@@ -22,9 +22,9 @@ const (
 	failureInterval = 5
 )
 
-// start is the Monday on which every rehearsal starts. Night n is the nth period of 24 hours
+// startTime is the Monday on which every rehearsal starts. Night n is the nth period of 24 hours
 // from this time.
-var start = time.Date(2026, time.January, 5, 6, 0, 0, 0, time.UTC)
+var startTime = time.Date(2026, time.January, 5, 6, 0, 0, 0, time.UTC)
 
 // scenario is what all trials of a rehearsal have in common.
 type scenario struct {
@@ -108,7 +108,7 @@ func (s *scenario) failures() []scheduledFailure {
 	interval := min((s.Nights-2)/len(kinds), failureInterval)
 	var all []scheduledFailure
 	for night := 2 + interval; night <= s.Nights; night += interval {
-		at := start.Add(time.Duration(night-1)*day + time.Duration(random.IntN(24*60))*time.Minute + 30*time.Second)
+		at := startTime.Add(time.Duration(night-1)*day + time.Duration(random.IntN(24*60))*time.Minute + 30*time.Second)
 		all = append(all, scheduledFailure{kinds[len(all)%len(kinds)], night, at})
 	}
 	return all

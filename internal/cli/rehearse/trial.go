@@ -38,10 +38,10 @@ type trial struct {
 // errRecoveryFailed ends a trial early, because its system is no longer usable.
 var errRecoveryFailed = errors.New("a recovery failed")
 
-func (t *trial) estate() string { return filepath.Join(t.dir, "estate") }
+func (t *trial) estateDir() string { return filepath.Join(t.dir, "estate") }
 
 func (t *trial) update(ctx context.Context, update func(*sim.Estate) error) error {
-	return simcli.Update(ctx, t.app, t.estate(), update)
+	return simcli.Update(ctx, t.app, t.estateDir(), update)
 }
 
 func (t *trial) run(ctx context.Context) error {
@@ -49,7 +49,7 @@ func (t *trial) run(ctx context.Context) error {
 	if err := t.create(ctx); err != nil {
 		return err
 	}
-	simulation := simcli.AgentSimulation{App: t.app, Estate: t.estate(), Until: start.Add(time.Duration(t.Nights) * day), Jobs: t.jobs(), OnRun: t.onRun}
+	simulation := simcli.AgentSimulation{App: t.app, Estate: t.estateDir(), Until: startTime.Add(time.Duration(t.Nights) * day), Jobs: t.jobs(), OnRun: t.onRun}
 	if err := simulation.Run(ctx); err != nil && !errors.Is(err, errRecoveryFailed) {
 		return err
 	}
@@ -58,7 +58,7 @@ func (t *trial) run(ctx context.Context) error {
 
 // create creates the estate and a configuration with its target and the policy's stores.
 func (t *trial) create(ctx context.Context) error {
-	e, err := sim.Create(ctx, t.estate(), sim.Settings{Zone: "UTC", Start: start, NoSync: true})
+	e, err := sim.Create(ctx, t.estateDir(), sim.Settings{Zone: "UTC", Start: startTime, NoSync: true})
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (t *trial) jobs() []simcli.ExternalJob {
 	var jobs []simcli.ExternalJob
 	t.disk = []int64{0}
 	for n := range t.Nights {
-		begin := start.Add(time.Duration(n) * day)
+		begin := startTime.Add(time.Duration(n) * day)
 		if model := models[t.Platform]; n%model.jobNights == 0 {
 			jobs = append(jobs, simcli.ExternalJob{At: begin.Add(19 * time.Hour), Run: func(ctx context.Context) error { return model.job(ctx, t) }})
 		}
@@ -95,7 +95,7 @@ func (t *trial) jobs() []simcli.ExternalJob {
 		}})
 	}
 	for _, f := range t.failures() {
-		jobs = append(jobs, simcli.ExternalJob{At: f.at, Run: func(ctx context.Context) error { return t.fail(ctx, f) }})
+		jobs = append(jobs, simcli.ExternalJob{At: f.at, Run: func(ctx context.Context) error { return t.injectFailure(ctx, f) }})
 		if f.Name == simcli.CrashName {
 			jobs = append(jobs, simcli.ExternalJob{At: f.at.Add(-day), Run: t.openUnit})
 		}
@@ -132,7 +132,7 @@ func (t *trial) measureDisk(justFreed int64) error {
 
 // sizeOf returns the size of the estate's files whose paths within the estate match.
 func (t *trial) sizeOf(pattern *regexp.Regexp) (size int64, err error) {
-	err = fs.WalkDir(os.DirFS(t.estate()), ".", func(name string, entry fs.DirEntry, err error) error {
+	err = fs.WalkDir(os.DirFS(t.estateDir()), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || !pattern.MatchString(name) {
 			return err
 		}
@@ -167,9 +167,9 @@ func (t *trial) onRun(_ agent.ScheduledRun, rec record.Record) error {
 	return nil
 }
 
-// fail injects a failure and records its recovery.
-func (t *trial) fail(ctx context.Context, f scheduledFailure) error {
-	outcome, err := f.Run(ctx, t.app, t.estate())
+// injectFailure injects a failure and records its recovery.
+func (t *trial) injectFailure(ctx context.Context, f scheduledFailure) error {
+	outcome, err := f.Run(ctx, t.app, t.estateDir())
 	if err != nil {
 		return fmt.Errorf("%s in night %d: %w", f.Name, f.night, err)
 	}
