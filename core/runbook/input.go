@@ -25,8 +25,8 @@ type Input struct {
 	GroupMembers []string // names of all members, to detect a missing one
 	Structures   []Structure
 
-	// Db2Group and Db2Subsystem are the data-sharing group and subsystem in QSGDATA.
-	Db2Group, Db2Subsystem string
+	// DB2Group and Db2Subsystem are the data-sharing group and subsystem in QSGDATA.
+	DB2Group, Db2Subsystem string
 
 	TableCopied time.Time // when the copy of CSQ.ADMIN_B_STRBACKUP was taken
 	Pruned      time.Time // when archive logs that this copy may need were deleted
@@ -95,7 +95,7 @@ type Backup struct {
 // Site holds the settings of the alternative site that go into jobs.
 type Site struct {
 	Library    string // qualifiers before SCSQAUTH; default MQM
-	Db2Library string // qualifiers before SDSNLOAD; default DSN
+	DB2Library string // qualifiers before SDSNLOAD; default DSN
 	JobCard    string // parameters of the JOB statement
 	Volume     string // for new data sets; empty if SMS chooses
 }

@@ -18,7 +18,7 @@ const (
 	defaultMegabytes = 100
 	// jobParameter matches one parameter of a JOB statement. The keywords exclude RESTART,
 	// which could skip the step that protects existing data sets.
-	jobParameter = `(?:(?:CLASS|LINES|MEMLIMIT|MSGCLASS|MSGLEVEL|NOTIFY|PRTY|REGION|SCHENV|SYSAFF|SYSTEM|TIME|TYPRUN|USER)=)?(?:[A-Z0-9@#$&*.-]{1,40}|'[ -&(-~]{1,40}'|\([A-Z0-9@#$,.'-]{1,40}\))`
+	jobParameter = `(?:(?:CLASS|LINES|MEMLIMIT|MSGCLASS|MSGLEVEL|NOTIFY|PRTY|REGION|SCHENV|SYSAFF|SYSTEM|TIME|TYPRUN|USER)=)?(?:[A-Z0-9@#$&*.-]{1,40}|'[\x20-\x26\x28-\x7E]{1,40}'|\([A-Z0-9@#$,.'-]{1,40}\))`
 )
 
 // nameRule is the syntax of a name that goes into a job or command.
@@ -58,16 +58,16 @@ func (b *builder) checkSettings() {
 	if !slices.Contains([]Method{Logs, FastCopy, Mirror}, b.Method) {
 		b.refuse("", "use logs, fast-copy or mirror", "method %q is unknown", b.Method)
 	}
-	if b.Site.Library == "" && (b.Method == Logs || b.Db2Group != "") {
+	if b.Site.Library == "" && (b.Method == Logs || b.DB2Group != "") {
 		b.unchecked("The IBM MQ libraries are assumed to be MQM.SCSQANLE and MQM.SCSQAUTH.")
 	}
-	if b.Site.Db2Library == "" && b.Db2Group != "" {
+	if b.Site.DB2Library == "" && b.DB2Group != "" {
 		b.unchecked("The Db2 library is assumed to be DSN.SDSNLOAD.")
 	}
-	b.Site.Library, b.Site.Db2Library = cmp.Or(b.Site.Library, "MQM"), cmp.Or(b.Site.Db2Library, "DSN")
+	b.Site.Library, b.Site.DB2Library = cmp.Or(b.Site.Library, "MQM"), cmp.Or(b.Site.DB2Library, "DSN")
 	b.Site.JobCard = cmp.Or(b.Site.JobCard, "(ACCOUNT),'MQHK',CLASS=A,MSGCLASS=X")
 	b.checkDataSet("", "IBM MQ library", b.Site.Library+".SCSQAUTH")
-	b.checkDataSet("", "Db2 library", b.Site.Db2Library+".SDSNLOAD")
+	b.checkDataSet("", "Db2 library", b.Site.DB2Library+".SDSNLOAD")
 	b.checkName("", "job card", b.Site.JobCard, jobCardRule)
 	if b.Site.Volume != "" {
 		b.checkName("", "volume", b.Site.Volume, volumeRule)
@@ -75,8 +75,8 @@ func (b *builder) checkSettings() {
 	if b.Group != "" {
 		b.checkName("", "queue-sharing group name", b.Group, subsystemRule)
 	}
-	if b.Db2Group != "" || b.Db2Subsystem != "" {
-		b.checkName("", "Db2 data-sharing group", b.Db2Group, db2GroupRule)
+	if b.DB2Group != "" || b.Db2Subsystem != "" {
+		b.checkName("", "Db2 data-sharing group", b.DB2Group, db2GroupRule)
 		b.checkName("", "Db2 subsystem", b.Db2Subsystem, subsystemRule)
 	}
 }
@@ -255,8 +255,8 @@ func (b *builder) smdsNames(s Structure) []string {
 }
 
 func (b *builder) addQueueManagerJob(m *member) *Job {
-	parm := fmt.Sprintf("PARM='ADD QMGR,%s,%s,%s,%s'", m.Name, b.Group, b.Db2Group, b.Db2Subsystem)
-	job := b.job(m.Name+"AQM", statement("ADDQMGR", "EXEC", "PGM=CSQ5PQSG", "REGION=4M", parm), b.steplib(), inputDD("", b.Site.Db2Library+".SDSNLOAD"), sysprint)
+	parm := fmt.Sprintf("PARM='ADD QMGR,%s,%s,%s,%s'", m.Name, b.Group, b.DB2Group, b.Db2Subsystem)
+	job := b.job(m.Name+"AQM", statement("ADDQMGR", "EXEC", "PGM=CSQ5PQSG", "REGION=4M", parm), b.steplib(), inputDD("", b.Site.DB2Library+".SDSNLOAD"), sysprint)
 	job.MaxReturnCode = 4
 	return job
 }

@@ -208,7 +208,7 @@ func nextNumber(previous, active bsds.Log) string {
 func (m *member) deriveName(c int, previous bsds.Log, number string) string {
 	before, printed := archiveName.FindStringSubmatch(previous.DataSet), archiveName.FindStringSubmatch(m.Print.DataSet)
 	switch {
-	case printed != nil && printed[3] == "B" && (before == nil && c == 0 || before != nil && before[1] == printed[1]):
+	case len(printed) > 0 && printed[3] == "B" && (before == nil && c == 0 || before != nil && before[1] == printed[1]):
 		return printed[1] + printed[2] + ".A" + printed[4]
 	case number != "" && before[2] == "":
 		return before[1] + ".A" + number
@@ -230,7 +230,7 @@ func (b *builder) findArchivedBSDS(m *member) {
 		}
 		log := volumes[0]
 		name := archiveName.FindStringSubmatch(log.DataSet)
-		if name == nil || name[3] != "A" {
+		if len(name) == 0 || name[3] != "A" {
 			b.refuse(m.Name, "specify the name that the queue manager gave it", "the name of archive log %q does not end with A and seven digits", log.DataSet)
 			return
 		}

@@ -149,9 +149,9 @@ func TestNewestArchive(t *testing.T) {
 func TestJobsAreValidAndSafe(t *testing.T) {
 	const long = "A2345678.B2345678.C2345678.D2345678."
 	in := group()
-	in.Site = runbook.Site{Library: long[:35], Db2Library: long[:35], Volume: "VOL001",
+	in.Site = runbook.Site{Library: long[:35], DB2Library: long[:35], Volume: "VOL001",
 		JobCard: "(D123,456),'RECOVERY, SITE B',CLASS=A,MSGCLASS=X,MSGLEVEL=(1,1),NOTIFY=&SYSUID,REGION=0M,USER=MQADM,TYPRUN=HOLD"}
-	in.Db2Group, in.Structures[0].DSGroup, in.Structures[0].SMDSBytes = "DSG45678", long+"SMDS*", 1<<43
+	in.DB2Group, in.Structures[0].DSGroup, in.Structures[0].SMDSBytes = "DSG45678", long+"SMDS*", 1<<43
 	m := &in.Members[0]
 	m.BSDS, m.PageSets[0].DataSet, m.PageSets[0].Copy = []string{long + "BSDS0001", long + "BSDS0002"}, long+"PSID0000", long+"COPY0000"
 	for log := range m.Print.Logs {

@@ -170,7 +170,7 @@ func (b *builder) addGroupEnvironment() {
 			Expect: []string{"CSQU566I Unable to get attributes for admin structure, CF not found or not allocated",
 				"CSQU546E Unable to add QMGR " + m.Name + " entry, already exists in DB2 table CSQ.ADMIN_B_QMGR", "CSQU148I CSQ5PQSG Utility completed, return code=4"},
 			StopOn: []string{"CSQU527E No eligible Db2 is active, so the entry was not restored. Start Db2 and repeat this step before you start any queue manager."}}
-		if b.Db2Group != "" {
+		if b.DB2Group != "" {
 			step.Job = b.addQueueManagerJob(m)
 		} else {
 			step.Text = fmt.Sprintf("Run CSQ5PQSG (sample CSQ45AQM) with PARM='ADD QMGR,%s,%s,dsg,ssid', where dsg and ssid are the Db2 names in QSGDATA. %s", m.Name, b.Group, step.Text)

@@ -32,7 +32,7 @@ func (o Outcome) Output() string {
 			if f.DD == "JESJCL" {
 				break
 			}
-			if strings.Contains("01 ", line[:1]) {
+			if line[0] == '0' || line[0] == '1' || line[0] == ' ' {
 				line = line[1:]
 			}
 			b.WriteString(line)

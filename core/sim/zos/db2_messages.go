@@ -128,7 +128,7 @@ func (g *Group) restartDB2() error {
 		return nil
 	}
 	err := g.withDB2(func(*sql.Tx) error { return nil })
-	if err = errors.Join(err, g.closeDB2((*sql.Tx).Commit)); err != nil {
+	if err := errors.Join(err, g.closeDB2((*sql.Tx).Commit)); err != nil {
 		return err
 	}
 	return removeIfExists(g.disk, db2Journal) // SQLite ignores and leaves a journal that it never synced

@@ -101,7 +101,7 @@ func (m *member) resolve(manager, queue string) (string, error) {
 func (m *member) runIGQAgent() error {
 	q := m.group.sharedQueue(TransmissionQueue)
 	if q == nil || !m.active() || m.checkAccess(q.structure) != nil {
-		return nil
+		return nil //nolint:nilerr // the messages wait until the member can reach the structure
 	}
 	for _, msg := range slices.Clone(q.Messages) {
 		if !msg.available() {

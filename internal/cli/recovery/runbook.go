@@ -70,7 +70,7 @@ func newRunbookCommand(a *cliutil.App) *cobra.Command {
 	flags.StringArrayVar(&o.structures, "structure", nil, "recoverable CF structure, as `NAME[,DSGROUP]`; repeatable")
 	flags.StringVar(&o.db2, "db2", "", "Db2 data-sharing group and subsystem in QSGDATA, as `GROUP,SUBSYSTEM`")
 	flags.StringVar(&o.site.Library, "hlq", "", "`PREFIX` of the SCSQANLE and SCSQAUTH libraries (default MQM)")
-	flags.StringVar(&o.site.Db2Library, "db2-hlq", "", "`PREFIX` of the SDSNLOAD library (default DSN)")
+	flags.StringVar(&o.site.DB2Library, "db2-hlq", "", "`PREFIX` of the SDSNLOAD library (default DSN)")
 	flags.StringVar(&o.site.JobCard, "job-card", "", "`PARAMETERS` of the JOB statements, such as \"(ACCT),'DR',CLASS=A\"")
 	flags.StringVar(&o.site.Volume, "volume", "", "`VOLUME` for new data sets (default chosen by SMS)")
 	cmd.MarkFlagsMutuallyExclusive("print", "transcript", "estate")
@@ -156,7 +156,7 @@ func (o *runbookOptions) applyFlags(set *platform.RecoverySet) (err error) {
 		return errors.New("--db2 and --structure are only for a queue-sharing group; give its name as the target")
 	}
 	if o.db2 != "" {
-		if set.Db2Group, set.Db2Subsystem, _ = strings.Cut(strings.ToUpper(o.db2), ","); set.Db2Subsystem == "" {
+		if set.DB2Group, set.Db2Subsystem, _ = strings.Cut(strings.ToUpper(o.db2), ","); set.Db2Subsystem == "" {
 			return fmt.Errorf("--db2 %q: give the data-sharing group and the subsystem, such as DSGP,DB2P", o.db2)
 		}
 	}
@@ -229,8 +229,8 @@ func (o *runbookOptions) assumptions(set platform.RecoverySet) (lines []string) 
 			"The page sets are assumed to be named like the BSDS, with PSIDnn as the last qualifier, and their copies to end with .COPY. Otherwise use --page-set.")
 	}
 	add(set.Group != "" && len(set.Structures) == 0, "No command recovers the structures. Name them with --structure.")
-	add(set.Group != "" && set.Db2Group == "", "The Db2 names are unknown, so there is no job for CSQ5PQSG. Give them with --db2.")
-	add(o.site.JobCard == "" && (logs || set.Db2Group != ""), "The JOB statements have sample parameters. Give yours with --job-card.")
+	add(set.Group != "" && set.DB2Group == "", "The Db2 names are unknown, so there is no job for CSQ5PQSG. Give them with --db2.")
+	add(o.site.JobCard == "" && (logs || set.DB2Group != ""), "The JOB statements have sample parameters. Give yours with --job-card.")
 	add(logs && len(o.prints) > 0, "A print does not show whether the archive logs that it lists still exist.")
 	return lines
 }

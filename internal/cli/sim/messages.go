@@ -92,7 +92,7 @@ func (a *app) transfer(ctx context.Context, args []string, count int, format str
 		err := e.RunApplication(ctx, args[0], func(member string, c zos.Connection) error {
 			for result.Member = member; result.Messages < count; result.Messages++ {
 				queue, bytes, err := call(c)
-				if err = errors.Join(err, ctx.Err()); err != nil {
+				if err := errors.Join(err, ctx.Err()); err != nil {
 					return err
 				}
 				result.Queue, result.Bytes = queue, result.Bytes+bytes
