@@ -78,6 +78,22 @@ func TestSeed(t *testing.T) {
 	}
 }
 
+// min_age expires only if the extents' modification times follow the simulated clock.
+func TestMinAgeOnLinux(t *testing.T) {
+	s := newSmallSite(t, `policy "aged" {
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "conservative"
+    min_age  = "12h"
+    unsaved  = "delete"
+  }
+}
+`)
+	if p := s.rehearse(0, "--nights", "4", "--policy", "aged").Policies[0]; p.Deleted == 0 {
+		t.Errorf("no extent was deleted: %+v", p)
+	}
+}
+
 func TestGroup(t *testing.T) {
 	const policy = `policy %q {
   task "cfbackup" "structures" {

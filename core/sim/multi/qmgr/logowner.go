@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -88,7 +89,18 @@ func (owner *logOwner) NextSegment(ctx context.Context) (wal.Layout, error) {
 func (owner *logOwner) SegmentStarted(s wal.Segment, _ uint64) error {
 	owner.extentStarted.Store(true)
 	owner.eventPending.Store(true)
+	owner.setCompletionTime()
 	return owner.log.RecordStart(s)
+}
+
+// setCompletionTime sets the modification time of the extent that was just completed to the
+// simulated time, because mqhk compares it with other times of the system, as for min_age.
+func (owner *logOwner) setCompletionTime() {
+	site, list := owner.manager.site, owner.log.Segments()
+	if n := len(list); site.Root != "" && n > 1 && list[n-1].Start == 0 {
+		// The queue manager continues even if the file was deleted or has another owner.
+		_ = os.Chtimes(site.Path(list[n-2].Name), time.Time{}, owner.Now())
+	}
 }
 
 // CheckpointCompleted releases the extents that recovery no longer needs, then publishes
