@@ -71,6 +71,7 @@ func sharedCodes(t *testing.T) map[finding.Code]bool {
 var notOnMultiplatforms = map[finding.Code]bool{
 	finding.SQLServiceMissing: true, finding.RemoteJournalBehind: true, finding.ObjectDamaged: true,
 	finding.ReceiverLost: true, finding.ReceiverArchived: true, finding.ReceiverUnreadable: true,
+	finding.RecoveryFailed: true, // AMQ7432; mqhk rehearse only looks for it in reports
 }
 
 var (
