@@ -147,7 +147,7 @@ func TestRefusesInvalidNames(t *testing.T) {
 		"volume of":      func(_ *runbook.Input, one, _ *runbook.Member) { one.Print.Archive[1][3].Volume = "A,B" },
 		"unit of":        func(_ *runbook.Input, one, _ *runbook.Member) { one.Print.Archive[1][3].Unit = "" },
 		"structure name": func(in *runbook.Input, _, _ *runbook.Member) { in.Structures[2].Name = "*" },
-		"Db2 subsystem":  func(in *runbook.Input, _, _ *runbook.Member) { in.Db2Subsystem = "DB'" },
+		"Db2 subsystem":  func(in *runbook.Input, _, _ *runbook.Member) { in.DB2Subsystem = "DB'" },
 		"IBM MQ library": func(in *runbook.Input, _, _ *runbook.Member) { in.Site.Library = "mqm" },
 		"job card":       func(in *runbook.Input, _, _ *runbook.Member) { in.Site.JobCard = "CLASS=A,RESTART=CHANGE" },
 		`volume "A B"`:   func(in *runbook.Input, _, _ *runbook.Member) { in.Site.Volume = "A B" },

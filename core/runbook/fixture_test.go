@@ -66,7 +66,7 @@ func group() runbook.Input {
 			{Name: "APP1", Recoverable: true, DSGroup: "QSG1.*.APP1.SMDS", SMDSBytes: 2 << 30, Backup: runbook.Backup{Member: "QM02", Start: rba(0x40100), End: rba(0x40900), At: minute(45)}},
 			{Name: "APP2", Recoverable: true, Backup: runbook.Backup{Member: "QM01", Start: rba(0x40100), End: rba(0x40200), At: minute(44)}},
 			{Name: "TEMP"}},
-		DB2Group: "DSG1", Db2Subsystem: "DB01", TableCopied: minute(55), Disaster: minute(60),
+		DB2Group: "DSG1", DB2Subsystem: "DB01", TableCopied: minute(55), Disaster: minute(60),
 		Pruned: minute(40),
 		Site:   runbook.Site{Library: "MQ.V940", DB2Library: "DB2.V13"},
 	}

@@ -25,8 +25,8 @@ type Input struct {
 	GroupMembers []string // names of all members, to detect a missing one
 	Structures   []Structure
 
-	// DB2Group and Db2Subsystem are the data-sharing group and subsystem in QSGDATA.
-	DB2Group, Db2Subsystem string
+	// DB2Group and DB2Subsystem are the data-sharing group and subsystem in QSGDATA.
+	DB2Group, DB2Subsystem string
 
 	TableCopied time.Time // when the copy of CSQ.ADMIN_B_STRBACKUP was taken
 	Pruned      time.Time // when archive logs that this copy may need were deleted

@@ -75,9 +75,9 @@ func (b *builder) checkSettings() {
 	if b.Group != "" {
 		b.checkName("", "queue-sharing group name", b.Group, subsystemRule)
 	}
-	if b.DB2Group != "" || b.Db2Subsystem != "" {
+	if b.DB2Group != "" || b.DB2Subsystem != "" {
 		b.checkName("", "Db2 data-sharing group", b.DB2Group, db2GroupRule)
-		b.checkName("", "Db2 subsystem", b.Db2Subsystem, subsystemRule)
+		b.checkName("", "Db2 subsystem", b.DB2Subsystem, subsystemRule)
 	}
 }
 
@@ -255,7 +255,7 @@ func (b *builder) smdsNames(s Structure) []string {
 }
 
 func (b *builder) addQueueManagerJob(m *member) *Job {
-	parm := fmt.Sprintf("PARM='ADD QMGR,%s,%s,%s,%s'", m.Name, b.Group, b.DB2Group, b.Db2Subsystem)
+	parm := fmt.Sprintf("PARM='ADD QMGR,%s,%s,%s,%s'", m.Name, b.Group, b.DB2Group, b.DB2Subsystem)
 	job := b.job(m.Name+"AQM", statement("ADDQMGR", "EXEC", "PGM=CSQ5PQSG", "REGION=4M", parm), b.steplib(), inputDD("", b.Site.DB2Library+".SDSNLOAD"), sysprint)
 	job.MaxReturnCode = 4
 	return job

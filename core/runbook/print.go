@@ -208,7 +208,7 @@ func nextNumber(previous, active bsds.Log) string {
 func (m *member) deriveName(c int, previous bsds.Log, number string) string {
 	before, printed := archiveName.FindStringSubmatch(previous.DataSet), archiveName.FindStringSubmatch(m.Print.DataSet)
 	switch {
-	case len(printed) > 0 && printed[3] == "B" && (before == nil && c == 0 || before != nil && before[1] == printed[1]):
+	case len(printed) > 0 && printed[3] == "B" && (len(before) == 0 && c == 0 || len(before) > 0 && before[1] == printed[1]):
 		return printed[1] + printed[2] + ".A" + printed[4]
 	case number != "" && before[2] == "":
 		return before[1] + ".A" + number

@@ -93,7 +93,7 @@ func (b *setBuilder) addMember(ctx context.Context, m *zos.Member) {
 		b.GroupMembers = append(b.GroupMembers, m.Name)
 	}
 	if name := m.System["DSGNAME"]; name != "" && b.Group != "" && b.DB2Group == "" {
-		b.DB2Group, b.Db2Subsystem = name, cmp.Or(m.System["DB2NAME"], m.DB2)
+		b.DB2Group, b.DB2Subsystem = name, cmp.Or(m.System["DB2NAME"], m.DB2)
 	}
 	if m.BSDS != nil {
 		member.Print, member.Source, member.Missing = *m.BSDS, "CSQJU004 of "+m.Name, missingDataSets(b.maps[m.Name])

@@ -77,7 +77,7 @@ func (d *drill) describeMember(ctx context.Context, g *zos.Group, m *runbook.Mem
 	}
 	var newest []string
 	for _, name := range names {
-		if match := archivedBSDS.FindStringSubmatch(name); len(match) > 0 && match[1] == m.Name && (newest == nil || match[3] > newest[3]) {
+		if match := archivedBSDS.FindStringSubmatch(name); len(match) > 0 && match[1] == m.Name && (len(newest) == 0 || match[3] > newest[3]) {
 			newest = match
 		}
 	}

@@ -34,7 +34,7 @@ func newInput(spec zos.Spec, method runbook.Method) runbook.Input {
 	}
 	if spec.IsGroup() {
 		in.Group, in.GroupMembers = spec.Name, spec.QueueManagers()
-		in.DB2Group, in.Db2Subsystem = zos.DB2DataSharingGroup, zos.DB2Subsystem
+		in.DB2Group, in.DB2Subsystem = zos.DB2DataSharingGroup, zos.DB2Subsystem
 	}
 	return in
 }

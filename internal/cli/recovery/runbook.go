@@ -156,7 +156,7 @@ func (o *runbookOptions) applyFlags(set *platform.RecoverySet) (err error) {
 		return errors.New("--db2 and --structure are only for a queue-sharing group; give its name as the target")
 	}
 	if o.db2 != "" {
-		if set.DB2Group, set.Db2Subsystem, _ = strings.Cut(strings.ToUpper(o.db2), ","); set.Db2Subsystem == "" {
+		if set.DB2Group, set.DB2Subsystem, _ = strings.Cut(strings.ToUpper(o.db2), ","); set.DB2Subsystem == "" {
 			return fmt.Errorf("--db2 %q: give the data-sharing group and the subsystem, such as DSGP,DB2P", o.db2)
 		}
 	}
