@@ -61,7 +61,7 @@ func NewObservation(inv recovery.Inventory) Observation {
 			obs.Current = segment.ID.Name
 		}
 	}
-	if worst, ok := finding.MaxSeverity(inv.Findings); len(inv.Required) == 0 || ok && worst == finding.Critical {
+	if len(inv.Required) == 0 || slices.ContainsFunc(inv.Findings, finding.Finding.Blocks) {
 		return obs
 	}
 	oldest := inv.Required[0].From

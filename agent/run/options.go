@@ -1,6 +1,7 @@
 package run
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"time"
@@ -34,6 +35,8 @@ type Options struct {
 	Log         *slog.Logger
 	Progress    func(target, message string) // optional
 	Now         func() time.Time
+	// Clock is optional; see [operation.Env.AgentTime].
+	Clock func(context.Context, mq.Target) (time.Time, error)
 	// ShowProgress, if set, receives a meter when a task starts to archive segments.
 	ShowProgress progress.Func
 	// After is used to wait. The default is time.After.
@@ -84,7 +87,7 @@ func (o Options) Env() operation.Env {
 	return operation.Env{
 		ID: o.ID, Host: o.Host, By: o.By, Gate: o.Gate, Simulated: o.Simulated,
 		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Backends,
-		Log: o.Log, Now: o.Now, ShowProgress: o.ShowProgress,
+		Log: o.Log, Now: o.Now, Clock: o.Clock, ShowProgress: o.ShowProgress,
 	}
 }
 

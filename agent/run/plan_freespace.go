@@ -44,7 +44,7 @@ func (r *runner) reportFreeSpace(j job, planned *jobPlan) {
 // delete limit is not such a reason, because raising the limit is one of the steps.
 func blockingReason(j job, planned *jobPlan) string {
 	for _, f := range planned.record.Findings {
-		if f.Severity == finding.Critical && f.Code != finding.PercentLimitExceeded {
+		if f.Blocks() && f.Code != finding.PercentLimitExceeded {
 			return f.Text
 		}
 	}

@@ -63,7 +63,8 @@ type connection struct {
 	remote []*policies.Connection     // the blocks, if the target is reached over a network
 	reopen func() (connection, error) // set if the transcript is not kept in memory
 
-	checkSFTP func(context.Context) error // set if segments are copied with SFTP
+	clock     func(context.Context) (time.Time, error) // set if the target is simulated
+	checkSFTP func(context.Context) error              // set if segments are copied with SFTP
 }
 
 // reopeningDialer reads a transcript again for each reader.
@@ -152,11 +153,12 @@ func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) 
 	if user != "" && !drivers.For(target).Info().UserProfiles {
 		return connection{}, fmt.Errorf("%s: user applies only to IBM i; other platforms use the user who runs mqhk", target)
 	}
-	dialer, err := drivers.Dial(target, estates.Transport(dir, target.Name))
+	transport := estates.Transport(dir, target.Name)
+	dialer, err := drivers.Dial(target, transport)
 	if err != nil {
 		return connection{}, err
 	}
-	return connection{dialer: connect.WithUser(dialer, user), estateDir: dir}, nil
+	return connection{dialer: connect.WithUser(dialer, user), estateDir: dir, clock: transport.Now}, nil
 }
 
 // classifyEstateError gives an error from the simulator its [ErrorKind].

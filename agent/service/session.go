@@ -122,6 +122,7 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		Log:         s.Log,
 		Progress:    func(target, step string) { s.Log.Debug("planning", "target", target, "doing", step) },
 		Now:         time.Now,
+		Clock:       s.targets.now,
 		Ledger:      s.state.Ledger,
 		Backends:    stores,
 		Constraints: retentionConstraints(s.config),

@@ -245,13 +245,13 @@ func (t targetSet) withAgentState(state mq.Querier) targetSet {
 	return t
 }
 
-// now returns the time on a target: the simulated time in an estate, and otherwise
-// the time on this machine.
+// now returns the agent's time for a target: the estate's time if the target is
+// simulated, and otherwise the time on this machine.
 func (t targetSet) now(ctx context.Context, target mq.Target) (time.Time, error) {
 	if !t.isSimulated(target) {
 		return time.Now(), nil
 	}
-	now, err := sim.Now(ctx, t.connections[target.Name].estateDir, target.Name)
+	now, err := t.connections[target.Name].clock(ctx)
 	if err != nil {
 		return time.Time{}, classifyEstateError(err)
 	}

@@ -14,8 +14,8 @@ import (
 // Severity is the urgency of a finding. Higher values are more urgent.
 type Severity uint8
 
-// Severities. A [Critical] finding makes a run exit with status 3. If it is found while a
-// target's log is observed, it also blocks all deletion on that target.
+// Severities. A [Critical] finding makes a run exit with status 3. See also
+// [Finding.Blocks].
 const (
 	Info Severity = iota
 	Warning
@@ -64,6 +64,16 @@ type Finding struct {
 	Severity Severity `json:"severity"` // info, warning or critical
 	Code     Code     `json:"code"`     // see docs/reference/findings.md
 	Text     string   `json:"text"`     // the message
+}
+
+// nonBlocking lists the critical findings that say nothing against the observed data.
+// Blocking deletion for them would only add a full disk to the problem.
+var nonBlocking = []Code{}
+
+// Blocks reports whether the finding blocks all deletion on its target, if it is found
+// while the log is observed.
+func (f Finding) Blocks() bool {
+	return f.Severity == Critical && !slices.Contains(nonBlocking, f.Code)
 }
 
 // New returns a finding with the catalog's severity for code. An unknown code is

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
@@ -16,21 +15,6 @@ func Targets(ctx context.Context, dir string) ([]mq.Target, error) {
 		return nil, err
 	}
 	return estate.Targets(), estate.Close(ctx)
-}
-
-// Now returns the simulated time of a target in the estate in dir.
-func Now(ctx context.Context, dir, target string) (time.Time, error) {
-	estate, err := sim.OpenReadOnly(ctx, dir)
-	if err != nil {
-		return time.Time{}, err
-	}
-	now := estate.Now()
-	for _, m := range estate.Status().Managers {
-		if m.Name == target {
-			now = m.Clock
-		}
-	}
-	return now, estate.Close(ctx)
 }
 
 // IsUsageError reports whether err was caused by an invalid request to the

@@ -43,6 +43,15 @@ func (t Transport) WithUser(profile string) connect.CLTransport {
 // LocalDir returns the directory of the estate, which holds all its logs.
 func (t Transport) LocalDir() string { return t.shared.dir }
 
+// Now returns the estate's time. A fault that sets a system's clock does not change it.
+func (t Transport) Now(ctx context.Context) (time.Time, error) {
+	s, err := t.shared.openRead(ctx)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return submitter{session: s}.Now(), s.Close() //nolint:contextcheck // Close must release the estate after cancellation too
+}
+
 // Reader opens the estate for queries.
 func (t Transport) Reader(ctx context.Context) (connect.Reader, error) {
 	s, err := t.shared.openRead(ctx)

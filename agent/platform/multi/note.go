@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -54,7 +53,7 @@ func backupStart(inventory recovery.Inventory) (extent, position string, err err
 	if restart == "" || media == "" {
 		reasons := []string{unknown}
 		for _, f := range inventory.Findings {
-			if f.Severity == finding.Critical {
+			if f.Blocks() {
 				reasons = append(reasons, f.Text)
 			}
 		}

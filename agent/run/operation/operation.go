@@ -42,7 +42,18 @@ type Env struct {
 
 	Log          *slog.Logger
 	Now          func() time.Time
-	ShowProgress progress.Func // may be nil
+	Clock        func(context.Context, mq.Target) (time.Time, error) // see AgentTime; may be nil
+	ShowProgress progress.Func                                       // may be nil
+}
+
+// AgentTime returns the time by which holds expire, grace periods end and verifications
+// age. It is the time on this machine or, for a simulated target, the estate's. It is
+// never the target's own clock, which can jump.
+func (e Env) AgentTime(ctx context.Context, target mq.Target) (time.Time, error) {
+	if e.Clock == nil {
+		return e.Now(), nil
+	}
+	return e.Clock(ctx, target)
 }
 
 // Owner returns the name under which the operation takes leases and changes holds.

@@ -34,7 +34,7 @@ func (o Observation) Result(check func() (plugins.State, string)) plugins.Result
 		switch {
 		case f.Code == o.Stopped:
 			stoppedText = f.Text
-		case f.Severity == finding.Critical && !slices.Contains(o.Ignorable, f.Code):
+		case f.Blocks() && !slices.Contains(o.Ignorable, f.Code):
 			return plugins.Result{State: plugins.Unknown, Evidence: f.Text}
 		}
 	}

@@ -84,7 +84,7 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision, request plugins.Request, host plugins.Host) string {
 	inventory := decision.Managers[0].Inventory
 	for _, f := range slices.Concat(inventory.Findings, decision.Findings) {
-		if f.Severity == finding.Critical || slices.Contains(p.Blockers, f.Code) {
+		if f.Blocks() || slices.Contains(p.Blockers, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Text)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -59,12 +58,12 @@ func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Querier, tar
 	}
 }
 
-// IncompleteReason returns the text of the first critical finding, which means that the
+// IncompleteReason returns the text of the first blocking finding, which means that the
 // list of segments is unreliable. It returns "" if there is none.
 func (snap Snapshot) IncompleteReason() string {
 	for _, inv := range snap.Inventories {
 		for _, f := range inv.Findings {
-			if f.Severity == finding.Critical {
+			if f.Blocks() {
 				return f.Text
 			}
 		}
