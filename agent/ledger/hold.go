@@ -1,9 +1,11 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -17,17 +19,29 @@ var ErrNoHold = errors.New("no such active hold")
 type Hold struct {
 	ID      int64     `json:"-"`
 	Target  string    `json:"-"`
-	Since   time.Time `json:"since"`          // by the target's clock
-	Until   time.Time `json:"until,omitzero"` // by the target's clock; zero means until lifted
+	Since   time.Time `json:"since"`          // by the agent's clock
+	Until   time.Time `json:"until,omitzero"` // by the agent's clock; zero means until lifted
 	Library string    `json:"library,omitempty"`
 	Segment string    `json:"segment,omitempty"` // empty means the whole target
 	Reason  string    `json:"reason"`
 	By      string    `json:"by,omitempty"` // who added the hold
-	// UntilStart ends the hold at the queue manager's next clean start after Since,
+	// UntilStart ends the hold at the queue manager's next clean start,
 	// unless Until comes first. It protects restored segments during a recovery. Such a
 	// hold stays active until a run confirms the start and calls
 	// [Ledger.LiftHoldsAfterStart].
 	UntilStart bool `json:"until_start,omitempty"`
+	// TargetTime is Since by the target's clock, and defaults to it. StartID identifies the
+	// start that was current then, if any. Both tell a later start from an earlier one.
+	TargetTime time.Time `json:"target_time,omitzero"`
+	StartID    string    `json:"start_id,omitempty"`
+}
+
+// Expired reports whether the hold has ended at now, by the agent's clock.
+func (h Hold) Expired(now time.Time) bool { return !h.Until.IsZero() && !now.Before(h.Until) }
+
+// Unexpired returns the holds that have not ended at now, by the agent's clock.
+func Unexpired(holds []Hold, now time.Time) []Hold {
+	return slices.DeleteFunc(slices.Clone(holds), func(h Hold) bool { return h.Expired(now) })
 }
 
 // AddHold validates and records a hold and returns it with its ID. Since defaults to the
@@ -37,7 +51,7 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 	if h.Since.IsZero() {
 		h.Since = l.clock()
 	}
-	h.Since, h.Until = normalizeTime(h.Since), normalizeTime(h.Until)
+	h.Since, h.Until, h.TargetTime = normalizeTime(h.Since), normalizeTime(h.Until), normalizeTime(h.TargetTime)
 	h.Reason = strings.TrimSpace(h.Reason)
 	h.Library, h.Segment = splitSegmentName(h.Library, h.Segment)
 	if err := h.validate(); err != nil {
@@ -91,12 +105,12 @@ func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
 }
 
 // LiftHoldsAfterStart lifts the target's UntilStart holds that were added before the
-// queue manager started. started is that start time, by the target's clock. It returns
-// the lifted holds, oldest first.
+// queue manager started. started is that start time, by the target's clock, and startID
+// identifies the start. It returns the lifted holds, oldest first.
 //
 // The caller must be sure that startup has completed: lifting a hold too early allows the
 // deletion of segments that recovery is still reading.
-func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started time.Time, by string) ([]Hold, error) {
+func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started time.Time, startID, by string) ([]Hold, error) {
 	op := "lifting the holds on " + target + " after its start"
 	if err := validateField("by", by, optionalField); err != nil {
 		return nil, fmt.Errorf("%s: %w", op, err)
@@ -109,7 +123,9 @@ func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started
 			return err
 		}
 		for _, h := range holds {
-			if !h.UntilStart || !h.Since.Before(started) {
+			// If the target's clock was set back, the start before the hold looks later.
+			sameStart := h.StartID != "" && h.StartID == startID
+			if !h.UntilStart || sameStart || !cmp.Or(h.TargetTime, h.Since).Before(started) {
 				continue
 			}
 			if err := w.lift(target, h.ID, liftBody{By: by, Started: normalizeTime(started)}); err != nil {
@@ -143,8 +159,8 @@ func (w *writeTx) lift(target string, id int64, body liftBody) error {
 const activeHoldSQL = "kind = '" + kindHold + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
 
 // Holds returns the target's holds that have not been lifted, oldest first. It includes
-// expired holds, because expiry is measured by the target's clock, which the ledger does
-// not know.
+// expired holds, because the ledger does not know the time of a simulated target; see
+// [Unexpired].
 func (l *Ledger) Holds(ctx context.Context, target string) ([]Hold, error) {
 	holds, err := activeHolds(ctx, l.db, target)
 	if err != nil {

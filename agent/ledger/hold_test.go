@@ -8,9 +8,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-
-	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 )
 
 // AddHold rejects invalid holds. A valid hold is listed for its own target until it is
@@ -82,7 +79,7 @@ func TestLiftHoldsAfterStart(t *testing.T) {
 		{start.Add(time.Minute), nil, []Hold{untilLifted, later}},
 		{start.Add(2 * time.Hour), []Hold{later}, []Hold{untilLifted}},
 	} {
-		lifted, err := l.LiftHoldsAfterStart(ctx, "ORDERS", test.started, "run-1")
+		lifted, err := l.LiftHoldsAfterStart(ctx, "ORDERS", test.started, "", "run-1")
 		must(t, err)
 		if diff := cmp.Diff(test.wantLifted, lifted); diff != "" {
 			t.Errorf("start at %s: lifted holds (-want +got):\n%s", test.started, diff)
@@ -101,30 +98,5 @@ func TestLiftHoldsAfterStart(t *testing.T) {
 	}
 	if _, err := l.Verify(ctx); err != nil {
 		t.Error(err)
-	}
-}
-
-// A hold written by an earlier version has no UntilStart field, so a queue manager start
-// does not lift it. The response to a query for holds lists old and new holds in the same
-// format.
-func TestHoldsOfEarlierVersions(t *testing.T) {
-	ctx := context.Background()
-	l := mustOpen(t, stateDir(t), Options{})
-	must(t, l.update(ctx, "adding a version 1 hold", func(w *writeTx) error {
-		_, err := w.appendRow(row{Kind: kindHold, Target: "ORDERS", Body: []byte(`{"since":"2026-05-28T02:00:00Z","reason":"case 4711","by":"operator"}`)})
-		return err
-	}))
-	_, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "restored", Since: firstNight, UntilStart: true})
-	must(t, err)
-	response, err := l.Query(ctx, mq.Query{Language: mq.Hold, QueueManager: "ORDERS", Text: observe.HoldsQuery})
-	must(t, err)
-	want := "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n2,2026-05-28T02:00:00Z,,,,case 4711\n3," + formatTime(firstNight) + ",,,,restored\n"
-	if diff := cmp.Diff(want, string(response.Body)); diff != "" {
-		t.Error(diff)
-	}
-	lifted, err := l.LiftHoldsAfterStart(ctx, "ORDERS", time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), "run-1")
-	must(t, err)
-	if len(lifted) != 1 || lifted[0].ID != 3 {
-		t.Errorf("lifted %+v, want only the new hold (ID 3)", lifted)
 	}
 }

@@ -29,7 +29,7 @@ var (
 const maxPositions = 500
 
 // Query implements mq.Querier. Plugins read the ledger through the same interface as a
-// queue manager, using three query languages of mqhk's own: HOLD lists holds, NOTE lists
+// queue manager, using query languages of mqhk's own (for HOLD, see [HoldsResponse]): NOTE lists
 // notes, and HISTORY lists earlier observations. A HISTORY query asks either for all of
 // them, or only for selected samples (measured values; see [mq.Query.Selections]). The
 // response is CSV with a header row. Any other query returns an *mq.NoResponseError.
@@ -38,9 +38,6 @@ func (l *Ledger) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	var lines [][]string
 	var err error
 	switch text, selections := classify.Fold(q.Text), q.Selections(); {
-	case q.Language == mq.Hold && text == classify.Fold(observe.HoldsQuery):
-		columns = holdColumns
-		lines, err = l.holdLines(ctx, q.QueueManager)
 	case q.Language == mq.Note && text == classify.Fold(observe.NotesQuery):
 		columns = noteColumns
 		lines, err = l.noteLines(ctx, q.QueueManager)
@@ -60,21 +57,23 @@ func (l *Ledger) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err != nil {
 		return mq.Response{}, fmt.Errorf("answering %s: %w", q, err)
 	}
-	var body bytes.Buffer
-	w := csv.NewWriter(&body)
-	if err := w.WriteAll(append([][]string{columns}, lines...)); err != nil {
-		return mq.Response{}, fmt.Errorf("answering %s: %w", q, err)
-	}
-	return mq.Response{Body: body.Bytes()}, nil
+	return csvResponse(columns, lines)
 }
 
-func (l *Ledger) holdLines(ctx context.Context, target string) ([][]string, error) {
-	holds, err := l.Holds(ctx, target)
+func csvResponse(columns []string, lines [][]string) (mq.Response, error) {
+	var body bytes.Buffer
+	err := csv.NewWriter(&body).WriteAll(append([][]string{columns}, lines...))
+	return mq.Response{Body: body.Bytes()}, err
+}
+
+// HoldsResponse returns the response to a HOLD query. The holds must be [Unexpired]. The
+// column UNTIL is empty, because a reader would compare it with the target's clock.
+func HoldsResponse(holds []Hold) (mq.Response, error) {
 	lines := make([][]string, len(holds))
 	for i, h := range holds {
-		lines[i] = []string{strconv.FormatInt(h.ID, 10), formatTime(h.Since), formatTime(h.Until), h.Library, h.Segment, h.Reason}
+		lines[i] = []string{strconv.FormatInt(h.ID, 10), formatTime(h.Since), "", h.Library, h.Segment, h.Reason}
 	}
-	return lines, err
+	return csvResponse(holdColumns, lines)
 }
 
 // noteLines returns a CSV row for each active note.

@@ -61,8 +61,6 @@ func TestQueryResponses(t *testing.T) {
 		language   mq.Language
 		text, want string
 	}{
-		{mq.Hold, "holds", "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" +
-			"2,2026-05-01T02:00:00Z,,,,\"case 4711, \"\"urgent\"\"\"\n3,2026-05-01T02:00:00Z,2026-05-01T03:00:00Z,QMORDERS,AMQA000006,restored\n"},
 		{mq.Note, "notes", "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n4,2026-05-01T02:00:00Z,saved,QMORDERS,AMQA000008,,BRMS nightly\n"},
 		{mq.History, "segments", "AT,KIND,LIBRARY,SEGMENT,POSITION\n" +
 			"2026-05-01T02:00:00Z,unneeded,QMORDERS,AMQA000006,\n2026-05-01T02:00:00Z,restart,QMORDERS,AMQA000010,2026-05-27 17.20.11\n"},
@@ -258,7 +256,9 @@ func TestHoldReasonRoundTrip(t *testing.T) {
 		if err != nil {
 			return
 		}
-		table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.Hold, observe.HoldsQuery)))
+		response, err := HoldsResponse([]Hold{h})
+		must(t, err)
+		table, err := mq.ReadTable(response.Body)
 		must(t, err)
 		rows := table.Rows()
 		last := rows[len(rows)-1]

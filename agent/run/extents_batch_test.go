@@ -62,7 +62,7 @@ func (s *extentFixture) applyInBatches(ctx context.Context, onDelete func(runDel
 	s.run(connect.Plan, "conservative")
 	opts := s.options(connect.Apply, "conservative")
 	dialer := multi.Dial(shellHost{fakeCommands{s.host}, shellfs.New(interceptingShell{local.New(local.Settings{}), onDelete})})
-	opts.Gate = connect.NewGate(connect.Apply, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dialer, AgentState{s.ledger, nil})})
+	opts.Gate = connect.NewGate(connect.Apply, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dialer, AgentState{Ledger: s.ledger, Stores: nil})})
 	rec, err := Run(ctx, opts)
 	if ctx.Err() == nil {
 		s.must(err)

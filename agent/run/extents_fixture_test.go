@@ -155,7 +155,7 @@ func (s *extentFixture) options(mode connect.Mode, policy string) Options {
 	}
 	backends := map[string]store.Store{"vault": s.store}
 	opts.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
-	opts.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(&s.hook, AgentState{s.ledger, backends})})
+	opts.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(&s.hook, AgentState{Ledger: s.ledger, Stores: backends})})
 	opts.Simulated = nil
 	s.hook.Dialer = dialer
 	return opts

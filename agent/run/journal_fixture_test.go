@@ -211,12 +211,13 @@ func (s *journalFixture) options(mode connect.Mode, policy string) Options {
 	if s.wrapDialer != nil {
 		dialer = s.wrapDialer(dialer)
 	}
+	clock := func(context.Context) (time.Time, error) { return s.now(), nil }
 	s.runs++
 	return Options{
 		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: selected, Targets: []mq.Target{s.target},
 		Stores:   map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}},
 		Backends: backends, Ledger: s.ledger,
-		Gate:      connect.NewGate(mode, map[string]connect.Dialer{"ORDERS": connect.WithAgentState(dialer, AgentState{s.ledger, backends})}),
+		Gate:      connect.NewGate(mode, map[string]connect.Dialer{"ORDERS": connect.WithAgentState(dialer, AgentState{Ledger: s.ledger, Stores: backends, Clock: clock})}),
 		Simulated: []string{"ORDERS"}, Plugins: inProcessStarter{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Constraints: constraintsOrNone(s.constraints),
 	}
 }

@@ -34,6 +34,8 @@ import (
 type AgentState struct {
 	Ledger *ledger.Ledger // may be nil
 	Stores map[string]store.Store
+	// Clock returns the time by which holds expire. The default is this machine's.
+	Clock func(context.Context) (time.Time, error)
 }
 
 // Query answers a query about the agent's state. For any other query it returns
@@ -56,9 +58,27 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 		return mq.Response{}, &mq.NoResponseError{Query: q}
 	case s.Ledger == nil:
 		return mq.Response{}, nil
+	case q.Language == mq.Hold:
+		holds, err := s.Ledger.Holds(ctx, q.QueueManager)
+		if err != nil {
+			return mq.Response{}, err
+		}
+		return s.holdsResponse(ctx, holds)
 	default:
 		return s.Ledger.Query(ctx, q)
 	}
+}
+
+// holdsResponse answers a HOLD query with those of the holds that have not expired.
+func (s AgentState) holdsResponse(ctx context.Context, holds []ledger.Hold) (mq.Response, error) {
+	now := time.Now()
+	if s.Clock != nil && len(holds) > 0 {
+		var err error
+		if now, err = s.Clock(ctx); err != nil {
+			return mq.Response{}, err
+		}
+	}
+	return ledger.HoldsResponse(ledger.Unexpired(holds, now))
 }
 
 // CheckStore returns an error if the ledger shows that segments of the queue manager were

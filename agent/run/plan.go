@@ -138,7 +138,7 @@ func (r *runner) liftRestoreHolds(ctx context.Context, target mq.Target, cache *
 	if !ok {
 		return ctx.Err()
 	}
-	lifted, err := r.Ledger.LiftHoldsAfterStart(ctx, target.Name, started, r.Env().Owner())
+	lifted, err := r.Ledger.LiftHoldsAfterStart(ctx, target.Name, started, observe.ReadStartID(ctx, cache.View(), target), r.Env().Owner())
 	for _, h := range lifted {
 		r.Log.Info("hold lifted: the queue manager was started after the restore", "target", target.Name,
 			"segment", h.Segment, "reason", h.Reason, "since", h.Since, "started", started)

@@ -8,7 +8,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
-	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/sim"
 )
 
@@ -53,7 +52,7 @@ func TestLiftRestoreHolds(t *testing.T) {
 			fixture.run(connect.Plan, "unsaved")
 			var now time.Time
 			fixture.withOpenEstate(func(e *sim.Estate) { now = e.Now() })
-			_, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Since: now, Until: now.Add(restore.DefaultHoldDuration),
+			_, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Since: now,
 				UntilStart: test.untilStart, Segment: fixture.receivers()[0], Reason: "restored", By: "a test"})
 			fixture.must(err)
 			if len(test.commands) > 0 {

@@ -29,7 +29,7 @@ func (s *extentFixture) runWithStrictStore(mode connect.Mode, prefix []string) r
 	opts := s.options(mode, "saved")
 	opts.Backends = map[string]store.Store{"vault": strict}
 	dialer := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute, Prefix: prefix}))
-	opts.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dialer, AgentState{s.ledger, opts.Backends})})
+	opts.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dialer, AgentState{Ledger: s.ledger, Stores: opts.Backends})})
 	rec, err := Run(s.t.Context(), opts)
 	s.must(err)
 	return rec

@@ -22,7 +22,7 @@ type HoldRequest struct {
 }
 
 // Hold describes a hold: an operator's entry in the ledger that blocks the deletion of
-// segments until it expires or is lifted. Its times are in the time zone of the target's
+// segments until it expires or is lifted. Its times are in the time zone of the agent's
 // clock.
 type Hold struct {
 	ID         int64     `json:"id"`
@@ -40,7 +40,7 @@ type Hold struct {
 func newHold(h ledger.Hold, now time.Time) Hold {
 	hold := Hold{
 		ID: h.ID, Target: h.Target, Library: h.Library, Segment: h.Segment, Reason: h.Reason, By: h.By,
-		Since: h.Since.In(now.Location()), UntilStart: h.UntilStart, Active: h.Until.IsZero() || now.Before(h.Until),
+		Since: h.Since.In(now.Location()), UntilStart: h.UntilStart, Active: !h.Expired(now),
 	}
 	if !h.Until.IsZero() {
 		hold.Until = h.Until.In(now.Location())
@@ -128,7 +128,7 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 		return until, invalidErrorf("--until %q: write it as 7d, 36h or 2026-06-04T12:00:00+02:00", text)
 	}
 	if !until.After(now) {
-		return until, invalidErrorf("--until %s is not after %s, the time on the target's clock", text, now.Format(time.RFC3339))
+		return until, invalidErrorf("--until %s is not after the current time, %s", text, now.Format(time.RFC3339))
 	}
 	return until, nil
 }

@@ -29,7 +29,7 @@ const entryQueryTimeout = 20 * time.Second
 // entryTarget is the target of an operator's entry in the ledger: a hold or a note.
 type entryTarget struct {
 	mq.Target
-	now     time.Time       // on the target's clock
+	now     time.Time       // by the agent's clock
 	driver  platform.Driver // nil if only the target's name is known
 	targets targetSet
 	stores  map[string]store.Store

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/policies"
@@ -189,7 +190,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 }
 
 // only returns the set of one target of t, whose connections use state.
-func (t targetSet) only(target mq.Target, state mq.Querier) targetSet {
+func (t targetSet) only(target mq.Target, state run.AgentState) targetSet {
 	conn := t.connections[target.Name]
 	set := targetSet{list: []mq.Target{target}, connections: map[string]connection{target.Name: conn}}
 	if conn.reopen != nil {
@@ -232,9 +233,10 @@ func (t targetSet) dialers() map[string]connect.Dialer {
 // notes and history to state instead of the target. A transcript can have its own
 // responses to these queries (connection.hasAgentState). Those are then used, with the
 // holds and notes from state added.
-func (t targetSet) withAgentState(state mq.Querier) targetSet {
+func (t targetSet) withAgentState(state run.AgentState) targetSet {
 	t.connections = maps.Clone(t.connections)
 	for name, conn := range t.connections {
+		state.Clock = conn.clock
 		if conn.hasAgentState {
 			conn.dialer = connect.MergeAgentState(conn.dialer, state)
 		} else {

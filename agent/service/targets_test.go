@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect/replay"
+	"github.com/mqhk/mqhk/agent/run"
 )
 
 // An agent reads a transcript for each run. If the file has gone, the connection fails.
@@ -38,7 +39,7 @@ func TestTranscriptIsReopened(t *testing.T) {
 	}
 	checkConnection := func(want error) {
 		t.Helper()
-		if _, err := targets.only(targets.list[0], nil).dialers()["ORDERS"].Reader(t.Context()); !errors.Is(err, want) {
+		if _, err := targets.only(targets.list[0], run.AgentState{}).dialers()["ORDERS"].Reader(t.Context()); !errors.Is(err, want) {
 			t.Errorf("error %v, want %v", err, want)
 		}
 	}

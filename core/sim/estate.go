@@ -150,6 +150,19 @@ func OpenReadOnly(ctx context.Context, dir string) (*Estate, error) {
 	return open(ctx, dir, true)
 }
 
+// ReadTime returns the last saved time of the estate in dir, without waiting for its lock.
+func ReadTime(dir string) (time.Time, error) {
+	saved, err := loadState(fsys.ReadOnly(fsys.Dir(dir)))
+	if err != nil {
+		return time.Time{}, fmt.Errorf("%w in %s: %w", ErrNoEstate, dir, err)
+	}
+	zone, err := time.LoadLocation(saved.Zone)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return saved.Now.In(zone), nil
+}
+
 func open(ctx context.Context, dir string, readOnly bool) (*Estate, error) {
 	if _, err := os.Stat(path.Join(dir, stateFile)); err != nil {
 		return nil, fmt.Errorf("%w in %s: %w", ErrNoEstate, dir, err)

@@ -24,7 +24,7 @@ func (a *app) holdCommand() *cobra.Command {
 		Long: `Keep all segments of a target, regardless of policy, until the hold is lifted or
 expires. Use it during a support case, a migration or a recovery. With --segment,
 keep that segment and all later ones; if the target does not list that segment,
-all are kept. Times refer to the target's clock.
+all are kept. The hold expires by this machine's clock, or a simulated estate's.
 
 The hold is recorded in the ledger, so it applies only to runs that use the same
 state directory.`,

@@ -45,6 +45,9 @@ func (t Transport) LocalDir() string { return t.shared.dir }
 
 // Now returns the estate's time. A fault that sets a system's clock does not change it.
 func (t Transport) Now(ctx context.Context) (time.Time, error) {
+	if t.shared.writableSessions.Load() == 0 {
+		return sim.ReadTime(t.shared.dir) // a hold must not wait for an apply that has the estate open
+	}
 	s, err := t.shared.openRead(ctx)
 	if err != nil {
 		return time.Time{}, err

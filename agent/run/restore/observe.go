@@ -34,6 +34,7 @@ func (r *restorer) observe(ctx context.Context) (snap snapshot.Snapshot, err err
 		if err == nil && !r.hasRecoveryPoints(snap) {
 			snap, err = snapshot.Take(ctx, restoreQuerier{cache.View(), r.manifestHistory(ctx)}, r.Target, platform.Retention{})
 		}
+		snap.ReadStartTime(ctx, cache.View(), r.Target)
 	})
 	return snap, errors.Join(connectErr, err)
 }

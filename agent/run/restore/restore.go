@@ -29,7 +29,7 @@ import (
 )
 
 // DefaultHoldDuration is the default time after which the hold on restored segments
-// expires. It is measured by the target's clock.
+// expires. It is measured by the agent's clock.
 const DefaultHoldDuration = 7 * 24 * time.Hour
 
 // Options configures a restore. If Env.Gate is in plan mode, the restore is a dry run.
@@ -52,8 +52,7 @@ type Options struct {
 	// OmittedStore, if set, says why Backends may lack a configured store.
 	OmittedStore error
 	// Until is when the hold on the restored segments expires. A successful start of the
-	// queue manager lifts the hold earlier. The default is DefaultHoldDuration from now,
-	// by the target's clock.
+	// queue manager lifts the hold earlier. The default is DefaultHoldDuration from now.
 	Until time.Time
 }
 
@@ -429,21 +428,15 @@ func (r *errorRecordingReader) Read(b []byte) (n int, err error) {
 }
 
 // replaceHold places a hold on the log from segment id onwards, or on the whole log if id
-// has no name. It then lifts the hold that this restore placed before, if any. Times are
-// taken from the target's clock if it is known.
+// has no name. It then lifts the hold that this restore placed before, if any.
 func (r *restorer) replaceHold(ctx context.Context, snap snapshot.Snapshot, id recovery.SegmentID) error {
-	now := r.Now()
-	for _, inv := range snap.Inventories {
-		if inv.QueueManager == id.QueueManager && !inv.Observed.IsZero() {
-			now = inv.Observed
-		}
-	}
-	until := r.Until
-	if until.IsZero() {
-		until = now.Add(DefaultHoldDuration)
+	now, err := r.AgentTime(ctx, r.Target)
+	if err != nil {
+		return err
 	}
 	hold, err := r.Ledger.AddHold(ctx, ledger.Hold{
-		Target: r.Target.Name, Since: now, Until: until, UntilStart: true,
+		Target: r.Target.Name, Since: now, Until: cmp.Or(r.Until, now.Add(DefaultHoldDuration)),
+		UntilStart: true, TargetTime: snap.Inventories[0].Observed, StartID: snap.StartTime,
 		Library: id.Library, Segment: id.Name, Reason: "restored", By: r.Owner(),
 	})
 	if err != nil {
