@@ -113,6 +113,10 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 			return nil, err
 		}
 	}
+	if err := sess.requireChosenPolicies(selection.Policies); err != nil {
+		// The schedules of the bundled policies are all in mode plan.
+		sess.Log.Warn("the agent makes only dry runs and frees no space", "reason", err)
+	}
 	sess.warnUnmatchedTargets()
 	tasks, err := agent.Tasks(sess.policies, sess.targets.list)
 	if err != nil {

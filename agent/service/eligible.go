@@ -31,6 +31,9 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 		return run.Eligibility{}, err
 	}
 	defer sess.close()
+	if err := sess.requireChosenPolicies(request.Policies); err != nil {
+		return run.Eligibility{}, err
+	}
 	if err := sess.attachLedgerReadOnly(ctx); err != nil {
 		return run.Eligibility{}, err
 	}
@@ -48,9 +51,6 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 	}
 	constraints, unmatched := matchingConstraints(sess.policies, target)
 	if len(request.Policies) == 0 {
-		if constraints, err = defaultConstraints(sess.config, target); err != nil {
-			return run.Eligibility{}, err
-		}
 		unmatched = nil // policies for other targets do not count
 	}
 	result, err := run.Eligible(ctx, connect.NewGate(connect.Plan, sess.targets.dialers()), target, constraints, request.Segment)
@@ -90,21 +90,6 @@ func checkAge(observed time.Time, maxAge time.Duration, now time.Time) error {
 		return fmt.Errorf("the responses are dated in the future: %s", observed.Format(time.RFC3339))
 	}
 	return nil
-}
-
-// defaultConstraints returns the retention constraints of the user's own policies or, if
-// there are none, of the bundled policy named "conservative". If no policy matches the
-// target, the result is empty and no segment is eligible.
-func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run.Constraint, error) {
-	selected := SitePolicies(config)
-	if len(selected) == 0 {
-		var err error
-		if selected, err = SelectPolicies(config, []string{"conservative"}); err != nil {
-			return nil, err
-		}
-	}
-	constraints, _ := matchingConstraints(selected, target)
-	return constraints, nil
 }
 
 // matchingConstraints returns the retention constraints of the tasks that match the

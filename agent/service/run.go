@@ -30,6 +30,11 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 		return record.Record{}, err
 	}
 	defer sess.close()
+	if request.SaveTo != "" { // applying the plan will select the policies that it names
+		if err := sess.requireChosenPolicies(request.Policies); err != nil {
+			return record.Record{}, err
+		}
+	}
 	if err := sess.attachLedgerReadOnly(ctx); err != nil {
 		return record.Record{}, err
 	}
@@ -91,6 +96,9 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	defer sess.close()
 	mode := connect.Plan
 	if request.Apply {
+		if err := sess.requireChosenPolicies(request.Policies); err != nil {
+			return record.Record{}, err
+		}
 		mode = connect.Apply
 		callHook(s.Hooks.BeforeApply)
 		// If a target is a recorded transcript, no task may be applied to it.

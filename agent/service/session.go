@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -56,6 +57,20 @@ func (s *Service) newSession(ctx context.Context, selection Selection) (*session
 		return nil
 	}
 	return sess, nil
+}
+
+// requireChosenPolicies returns an error if the bundled policies were selected only because
+// the configuration has none. That is also what a lost policy file looks like, so they must
+// not decide what is deleted. names are the values of --policy.
+func (s *session) requireChosenPolicies(names []string) error {
+	if len(names) > 0 || len(SitePolicies(s.config)) > 0 {
+		return nil
+	}
+	problem := "no configuration directory was found; name it with --config"
+	if path, ok := s.FindConfig(); ok {
+		problem = fmt.Sprintf("%s defines no policy (only *.hcl files are read); restore or write the policy file", path)
+	}
+	return invalidErrorf("no policy was chosen: %s, or name a bundled policy, as in --policy conservative", problem)
 }
 
 // newTargetSession resolves the selected targets and the stores, but no policies.

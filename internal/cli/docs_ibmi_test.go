@@ -43,7 +43,7 @@ func TestIBMiPage(t *testing.T) {
 		t.Errorf("delete.cl does not delete the 5 saved receivers: %s, %v", script, err)
 	}
 	// The page's last command placed a hold.
-	runner.run("mqhk eligible ORDERS AMQA000031 --transcript orders.mqt # exit 1: held")
+	runner.run("mqhk eligible ORDERS AMQA000031 --policy conservative --transcript orders.mqt # exit 1: held")
 }
 
 func TestEligiblePage(t *testing.T) {

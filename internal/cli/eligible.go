@@ -24,8 +24,8 @@ deleted now, with the reason. The exit status is 0 for yes, and 1 for no or
 unknown.
 
 Every policy named with --policy must allow the deletion. The default is the
-configuration's policies that have a task for the target, or the bundled policy
-"conservative" if the configuration defines none.
+configuration's policies that have a task for the target. If it defines no
+policy, --policy is required.
 
 This command is meant for a delete journal receiver exit program, and for
 scripts that delete log extents themselves. See docs/eligible.md.`,
@@ -42,7 +42,7 @@ scripts that delete log extents themselves. See docs/eligible.md.`,
 		help(cmd, args)
 	})
 	cmd.Flags().StringArrayVar(&request.Policies, "policy", nil, "policy `NAME|FILE` that must allow the deletion; repeatable "+
-		"(default the configuration's policies, else conservative)")
+		"(default the configuration's policies)")
 	addSourceFlags(cmd, &request.Source, "read the target's state from the transcript `FILE`")
 	cmd.Flags().DurationVar(&request.MaxAge, "max-age", 0, "answer no if the observed state is older than `DURATION` or its age is unknown (default no limit)")
 	return cmd

@@ -23,7 +23,7 @@ func addSourceFlags(cmd *cobra.Command, source *service.Source, transcriptUsage 
 
 // addPolicyFlag adds --policy, with completion of policy names.
 func (a *app) addPolicyFlag(cmd *cobra.Command, names *[]string) {
-	cmd.Flags().StringArrayVar(names, "policy", nil, "policy `NAME|FILE`; repeatable (default the configuration's policies, else the bundled ones)")
+	cmd.Flags().StringArrayVar(names, "policy", nil, "policy `NAME|FILE`; repeatable (default the configuration's policies, else for a dry run the bundled ones)")
 	_ = cmd.RegisterFlagCompletionFunc("policy", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return a.policyNames(), cobra.ShellCompDirectiveDefault
 	}) // fails only for an unknown flag
