@@ -164,11 +164,13 @@ var language = []BlockType{{
 	Name: "config", Parent: "`task`",
 	Doc: "The block holds the settings of the task's plugin. For a third-party plugin, see `mqhk plugin describe NAME`.",
 }, {
-	Name: "queue_manager", Labels: `"NAME"`,
-	Doc: "A queue manager is a target and needs one [connection](#connection). All targets must have different names. " +
+	Name: "queue_manager", Labels: `"LABEL"`,
+	Doc: "A queue manager is a target and needs one [connection](#connection). All targets must have different labels. " +
+		"Commands, target patterns, reports and the ledger use the label; stores use the queue manager's name. " +
 		"A name has up to 48 letters, digits, `.`, `_` and `%`; on z/OS, up to four of `A-Z 0-9 $ # @`. " +
 		"A queue manager with a slash in its name can be planned only with `--transcript`.",
 	Fields: []schema.Field{
+		{Name: "name", Kind: schema.String, Doc: "Name of the queue manager (default the label). With it, the label may also contain `-`. Not on z/OS."},
 		{Name: "platform", Kind: schema.String, Required: true, OneOf: platformNames, Doc: "`multiplatforms` is Linux, AIX or Windows."},
 		{Name: "library", Kind: schema.String, Doc: "IBM i: the queue manager library, if mqhk cannot determine it."},
 		zoneField,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
@@ -129,6 +130,7 @@ func readAll(checks Checks, paths []string) *reader {
 		allFilesRead = r.readFile(s) && allFilesRead
 	}
 	r.checkDuplicates()
+	r.checkLabels()
 	r.checkHosts()
 	r.config.sort()
 	for _, p := range r.config.Policies {
@@ -210,25 +212,29 @@ func (r *reader) readFile(s *source) bool {
 // targets share one namespace, because runs and holds identify them by name alone.
 func (r *reader) checkDuplicates() {
 	seen := map[string]Position{}
-	check := func(kind, name string, at Position) {
+	check := func(kind, name string, at Position, advice string) {
 		key := kind + " " + name
 		if first, duplicate := seen[key]; duplicate {
-			r.diags.add(at, kind+" defined twice", "the first %s %q is at %s", kind, name, first)
+			r.diags.add(at, kind+" defined twice", "the first %s %q is at %s%s", kind, name, first, advice)
 			return
 		}
 		seen[key] = at
 	}
 	for _, p := range r.config.Policies {
-		check("policy", p.Name, p.At)
+		check("policy", p.Name, p.At, "")
 	}
 	for _, t := range r.config.Targets {
-		check("target", t.Name, t.At)
+		var advice string
+		if t.Platform != mq.ZOS {
+			advice = fmt.Sprintf(`; if this is another queue manager, give it another label: queue_manager "%s-2" { name = %q ... }`, t.Name, t.ManagerName())
+		}
+		check("target", t.Name, t.At, advice)
 	}
 	for _, s := range r.config.Stores {
-		check("store", s.Name, s.At)
+		check("store", s.Name, s.At, "")
 	}
 	for _, c := range r.config.Channels {
-		check("notify", c.Name, c.At)
+		check("notify", c.Name, c.At, "")
 	}
 }
 

@@ -18,6 +18,8 @@ var (
 	// managerName matches a queue manager name. It follows MQ's naming rules, except that
 	// it excludes the slash, which would make "platform/name" ambiguous.
 	managerName = regexp.MustCompile(`^[A-Za-z0-9_%][A-Za-z0-9._%]*$`)
+	// targetLabel matches a label that differs from the queue manager's name.
+	targetLabel = regexp.MustCompile(`^[A-Za-z0-9_%][A-Za-z0-9._%-]{0,63}$`)
 	// zosName matches the name of a z/OS subsystem or queue-sharing group.
 	zosName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
 	// libraryName matches the name of an IBM i library. Dots are allowed, because MQ

@@ -1,6 +1,8 @@
 package policies
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -38,6 +40,61 @@ type Connection struct {
 	At       Position
 }
 
+// SameSystem reports whether two connections have the same address. The user and the
+// credentials may differ. c may be nil.
+func (c *Connection) SameSystem(other *Connection) bool {
+	return c != nil && other != nil && c.address() == other.address()
+}
+
+// address returns the settings that select a system and its queue managers.
+func (c *Connection) address() string {
+	port, _ := c.Settings.Get("port").(int64)
+	prefix, _ := c.Settings.Get("prefix").([]string)
+	return fmt.Sprintln(c.Kind, c.path("estate"), c.path("path"), strings.ToLower(c.text("host")), cmp.Or(port, 22), c.text("jump_host"),
+		prefix, filepath.Clean(cmp.Or(c.text("data"), "/var/mqm")))
+}
+
+// IsEstate reports whether c is a connection to the simulated estate in dir.
+func (c *Connection) IsEstate(dir string) bool {
+	dir, err := filepath.Abs(dir)
+	return err == nil && c.path("estate") == dir
+}
+
+func (c *Connection) text(setting string) string {
+	value, _ := c.Settings.Get(setting).(string)
+	return value
+}
+
+// path returns a setting as an absolute path, or "" if it is absent.
+func (c *Connection) path(setting string) string {
+	path := c.text(setting)
+	if path == "" {
+		return ""
+	}
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(c.Settings.Dir(), path)
+	}
+	path, _ = filepath.Abs(path) // fails only without a working directory
+	return path
+}
+
+// checkLabels reports a queue manager that has two labels. Holds and retention rules belong
+// to a label, so a task on one would delete what the other must keep.
+func (r *reader) checkLabels() {
+	first := make(map[[2]string]Target)
+	for _, t := range r.config.Targets {
+		if t.Connection == nil {
+			continue
+		}
+		key := [2]string{t.ManagerName(), t.Connection.address()}
+		if other, ok := first[key]; !ok {
+			first[key] = t
+		} else if other.Name != t.Name {
+			r.diags.add(t.At, "queue manager defined twice", "%q at %s is also %s over this connection, and the two would not share holds and retention rules; remove one, or correct its connection", other.Name, other.At, t.ManagerName())
+		}
+	}
+}
+
 // readManager reads a queue_manager block.
 func (r *reader) readManager(raw *hclsyntax.Block) {
 	b := openBlock(r.source, raw, r.diags, "NAME")
@@ -48,9 +105,7 @@ func (r *reader) readManager(raw *hclsyntax.Block) {
 	t.Name = b.labels[0]
 	b.require("platform", `write platform = "ibmi", "multiplatforms" or "zos"`)
 	t.Platform = mq.Platform(b.enum("platform"))
-	if problem := checkManagerName(t.Name, t.Platform); problem != "" && (b.hasKind("platform", stringValue) || t.Name == "") {
-		r.diags.add(t.At, "invalid queue manager name", "%s", problem)
-	}
+	r.readManagerName(b, &t)
 	t.Library = b.text("library")
 	switch {
 	case !b.hasKind("library", stringValue):
@@ -66,6 +121,28 @@ func (r *reader) readManager(raw *hclsyntax.Block) {
 	}
 	b.finish()
 	r.config.Targets = append(r.config.Targets, t)
+}
+
+// readManagerName checks the label of a queue_manager block, and reads the queue manager's
+// name if the block has one.
+func (r *reader) readManagerName(b *block, t *Target) {
+	name, at := b.text("name"), b.pos("name")
+	switch {
+	case !b.has("name"):
+		name, at = t.Name, t.At
+	case !b.hasKind("name", stringValue):
+		return
+	case name == t.Name:
+	case t.Platform == mq.ZOS:
+		r.diags.add(at, "label not supported", "on z/OS the label must be the queue manager's name; write queue_manager %q, or use another configuration directory", name)
+	case !targetLabel.MatchString(t.Name):
+		r.diags.add(t.At, "invalid label", "%q: a label must have 1 to 64 letters, digits, dots, hyphens, underscores and percent signs and not begin with a dot or hyphen", t.Name)
+	default:
+		t.Manager = name
+	}
+	if problem := checkManagerName(name, t.Platform); problem != "" && (b.hasKind("platform", stringValue) || name == "") {
+		r.diags.add(at, "invalid queue manager name", "%s", problem)
+	}
 }
 
 // readGroup reads a sharing_group block.

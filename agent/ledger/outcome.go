@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -220,16 +222,33 @@ func ArchiveEvidence(cp recovery.Copy) string {
 
 func archivePrefix(store string) string { return "in store " + store + ", " }
 
-// ArchivedTargets returns the targets that have had a segment archived to the
-// store. A non-empty target limits the search to that target.
-func (l *Ledger) ArchivedTargets(ctx context.Context, store, target string) ([]string, error) {
-	query := "SELECT DISTINCT target FROM trail WHERE kind = '" + kindOutcome + "' AND instr(body, ?) > 0"
+// ArchivedTargets returns the labels and queue manager names of the targets that have had a
+// segment archived to the store. A non-empty label limits the search to that target.
+func (l *Ledger) ArchivedTargets(ctx context.Context, store, label string) ([]mq.Target, error) {
+	const from = " FROM trail WHERE kind = '" + kindOutcome + "' AND instr(body, ?) > 0"
+	selected := "SELECT max(seq)" + from + " GROUP BY target"
 	args := []any{[]byte(`"evidence":"` + archivePrefix(store))}
-	if target != "" {
-		query, args = query+" AND target = ? LIMIT 1", append(args, target)
+	if label != "" {
+		selected, args = "SELECT seq"+from+" AND target = ? LIMIT 1", append(args, label)
 	}
-	return queryAll(ctx, l.db, func(rows *sql.Rows) (name string, err error) {
-		err = rows.Scan(&name)
-		return name, err
-	}, query, args...)
+	rows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq IN ("+selected+")", args...)
+	if err != nil {
+		return nil, err
+	}
+	targets := make([]mq.Target, len(rows))
+	for i, r := range rows {
+		var body outcomeBody
+		if json.Unmarshal(r.Body, &body) != nil || len(body.Outcomes) == 0 {
+			return nil, &IntegrityError{Row: r.Seq, Detail: "it has no valid outcome"}
+		}
+		_, intent, err := l.readIntent(ctx, intentSeq(body.Outcomes[0].Intent))
+		if err != nil {
+			return nil, err
+		}
+		targets[i].Name = r.Target
+		for _, a := range intent.Actions {
+			targets[i].Manager = cmp.Or(a.Segment.QueueManager, a.QueueManager)
+		}
+	}
+	return targets, nil
 }

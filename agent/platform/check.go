@@ -81,7 +81,7 @@ type CheckResult struct {
 // It sends only read-only queries. A failed check is a result, not an error; Check
 // returns an error only if ctx ends.
 func Check(ctx context.Context, driver Driver, target mq.Target, querier mq.Querier, needs Needs) ([]CheckResult, error) {
-	results := driver.Preflight(ctx, querier, target, needs)
+	results := driver.Preflight(ctx, querier, target.Unlabelled(), needs)
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("checking %s: %w", target, err)
 	}

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -36,18 +37,22 @@ type AgentState struct {
 	Stores map[string]store.Store
 	// Clock returns the time by which holds expire. The default is this machine's.
 	Clock func(context.Context) (time.Time, error)
+	// Label replaces the queue manager's name of a query as the key of the ledger. It is
+	// set only for a target whose label differs from that name.
+	Label string
 }
 
 // Query answers a query about the agent's state. For any other query it returns
 // [mq.NoResponseError].
 func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	target := mq.Target{Name: cmp.Or(s.Label, q.QueueManager), Manager: q.QueueManager}
 	switch {
 	case q.Language == mq.Store:
 		stores := make([]store.Store, 0, len(s.Stores))
 		var missingStoreErr error
 		for _, name := range slices.Sorted(maps.Keys(s.Stores)) {
 			stores = append(stores, s.Stores[name])
-			missingStoreErr = errors.Join(missingStoreErr, s.CheckStore(ctx, name, q.QueueManager))
+			missingStoreErr = errors.Join(missingStoreErr, s.CheckStore(ctx, name, target))
 		}
 		body, err := store.ManifestsCSV(ctx, stores, q.QueueManager)
 		if err := errors.Join(missingStoreErr, err); err != nil {
@@ -59,12 +64,13 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 	case s.Ledger == nil:
 		return mq.Response{}, nil
 	case q.Language == mq.Hold:
-		holds, err := s.Ledger.Holds(ctx, q.QueueManager)
+		holds, err := s.Ledger.Holds(ctx, target.Name)
 		if err != nil {
 			return mq.Response{}, err
 		}
 		return s.holdsResponse(ctx, holds)
 	default:
+		q.QueueManager = target.Name
 		return s.Ledger.Query(ctx, q)
 	}
 }
@@ -81,10 +87,10 @@ func (s AgentState) holdsResponse(ctx context.Context, holds []ledger.Hold) (mq.
 	return ledger.HoldsResponse(ledger.Unexpired(holds, now))
 }
 
-// CheckStore returns an error if the ledger shows that segments of the queue manager were
+// CheckStore returns an error if the ledger shows that segments of the target were
 // archived to the named store, but their directory is gone.
-func (s AgentState) CheckStore(ctx context.Context, name, queueManager string) error {
-	return operation.CheckStore(ctx, s.Ledger, s.Stores, name, queueManager)
+func (s AgentState) CheckStore(ctx context.Context, name string, target mq.Target) error {
+	return operation.CheckStore(ctx, s.Ledger, s.Stores, name, target)
 }
 
 // targetState is the state that the tasks of one apply share on one target. It needs no
@@ -152,7 +158,7 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 			continue
 		}
 		observation, save := ledger.NewObservation(inv), r.Ledger.RecordObservation
-		observation.Reverted = snap.Reverted
+		observation.Target, observation.Reverted = j.target.Name, snap.Reverted
 		if snap.Reverted && r.Gate.Mode() != connect.Apply {
 			save = r.Ledger.RecordPendingReversion
 		}
@@ -203,7 +209,7 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 	if len(differing) < operation.MinDifferingExtents {
 		return nil
 	}
-	newestCopy, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.Name, Name: differing[0]})
+	newestCopy, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.ManagerName(), Name: differing[0]})
 	// SameStart reports that the queue manager has not restarted between the copy and
 	// this snapshot.
 	if snap.Identity.SameStart(newestCopy.Incarnation, snap.Inventories[0].Incarnation) {

@@ -261,7 +261,7 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 		return nil, err
 	}
 	j.request = plugins.Request{
-		Run: r.ID, Task: j.name(), Round: 1, Target: j.target,
+		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),
 		Config: config, Retention: j.task.RetentionRule(), Store: j.task.Store,
 	}
 	var diagnostics []plugins.Diagnostic

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -290,6 +291,10 @@ func (r *runner) planFindings(j job, plan plugins.Plan) []finding.Finding {
 	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
 	unique := []finding.Finding{}
 	for _, f := range findings {
+		// Observers and plugins do not know the label; see [finding.ForTarget].
+		if text, ok := strings.CutPrefix(f.Text, j.target.ManagerName()+": "); ok {
+			f.Text = j.target.Name + ": " + text
+		}
 		if !slices.Contains(unique, f) {
 			unique = append(unique, f)
 		}

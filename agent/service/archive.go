@@ -107,7 +107,7 @@ func (s *Service) verifyContents(ctx context.Context, contents *storeContents) (
 			list.Incomplete = true
 		}
 		list.Copies = append(list.Copies, e.toCopy(err))
-		contents.addProblem(e.catalog.Name(), e.Manifest.QueueManager, err)
+		contents.addProblem(e.catalog.Name(), e.target, err)
 	}
 	return list, nil
 }
@@ -125,10 +125,10 @@ func (c *storeContents) verificationAlarms(storeFilter string) alarmUpdate {
 			raised = append(raised, p)
 		}
 	}
-	allTargets := c.targets[0] == anyTarget
+	allTargets := c.targets[0].Name == ""
 	wasVerified := func(old ledger.Alarm) bool {
 		return old.Command == verifyCommand && (storeFilter == "" || old.Store == storeFilter) &&
-			(allTargets || slices.Contains(c.targets, old.Target))
+			(allTargets || slices.ContainsFunc(c.targets, func(t mq.Target) bool { return t.Name == old.Target }))
 	}
 	return alarmUpdate{wasVerified, raised}
 }
@@ -137,6 +137,7 @@ func (c *storeContents) verificationAlarms(storeFilter string) alarmUpdate {
 type storeEntry struct {
 	store.Entry
 	catalog store.Catalog
+	target  string // the label that selected the copy, or else the name of its queue manager
 }
 
 // toCopy converts the entry to a Copy. problem is the result of verifying the copy, nil
@@ -155,12 +156,9 @@ func (e storeEntry) toCopy(problem error) Copy {
 	return c
 }
 
-// anyTarget is the target name that selects the copies of all targets in a store.
-const anyTarget = ""
-
 // storeContents is the content of the selected stores for the selected targets.
 type storeContents struct {
-	targets  []string       // names of the selected targets, or only anyTarget
+	targets  []mq.Target    // the selected targets; the zero target selects all copies
 	entries  []storeEntry   // oldest first
 	problems []ledger.Alarm // missing stores and unreadable manifests
 }
@@ -191,7 +189,7 @@ func (c *storeContents) newCopyList() CopyList {
 // the first copy creates the directory, so a new installation has none. With mustExist, a
 // needed copy that no store has is a problem too.
 func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist bool) (storeContents, error) {
-	contents := storeContents{targets: []string{anyTarget}}
+	contents := storeContents{targets: []mq.Target{{}}}
 	config, err := s.LoadConfig()
 	if err != nil {
 		return contents, err
@@ -215,10 +213,7 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 		if err != nil {
 			return contents, err
 		}
-		contents.targets = nil
-		for _, t := range targets.list {
-			contents.targets = append(contents.targets, t.Name)
-		}
+		contents.targets = targets.list
 	}
 	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
 	defer s.closeLedger(state.Ledger)
@@ -230,7 +225,7 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 		if absentErr == nil || state.Ledger == nil || filter.Store != "" {
 			return absentErr
 		}
-		if state.CheckStore(ctx, catalog.Name(), anyTarget) == nil {
+		if state.CheckStore(ctx, catalog.Name(), mq.Target{}) == nil {
 			s.Log.Warn("store not verified: the ledger records no copy in it", "store", catalog.Name(), "err", absentErr)
 		}
 		return nil
@@ -256,12 +251,17 @@ func (s *Service) listCopies(ctx context.Context, contents *storeContents, state
 		if checkExists != nil {
 			absentErr = checkExists(catalog)
 		}
+		listed := make(map[string]bool) // targets of the same name have one list of copies
 		for _, target := range contents.targets {
-			contents.addProblem(name, target, cmp.Or(state.CheckStore(ctx, name, target), absentErr))
-			for e, err := range catalog.Entries(ctx, target) {
-				contents.addProblem(name, target, err)
+			contents.addProblem(name, target.Name, cmp.Or(state.CheckStore(ctx, name, target), absentErr))
+			if listed[target.ManagerName()] {
+				continue
+			}
+			listed[target.ManagerName()] = true
+			for e, err := range catalog.Entries(ctx, target.ManagerName()) {
+				contents.addProblem(name, target.Name, err)
 				if err == nil {
-					contents.entries = append(contents.entries, storeEntry{e, catalog})
+					contents.entries = append(contents.entries, storeEntry{e, catalog, cmp.Or(target.Name, e.Manifest.QueueManager)})
 				}
 			}
 		}

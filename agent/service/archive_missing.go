@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -33,12 +34,12 @@ func (c *storeContents) addMissingCopies(ctx context.Context, state run.AgentSta
 			continue // its contents are unknown
 		}
 		for _, selected := range c.targets {
-			targets, err := state.Ledger.ArchivedTargets(ctx, name, selected)
-			c.addProblem(name, selected, err)
+			targets, err := state.Ledger.ArchivedTargets(ctx, name, selected.Name)
+			c.addProblem(name, selected.Name, err)
 			for _, target := range targets {
-				if !checked[target] {
-					checked[target] = true
-					c.addProblem(name, target, c.checkNeededCopies(ctx, state, target))
+				if !checked[target.Name] {
+					checked[target.Name] = true
+					c.addProblem(name, target.Name, c.checkNeededCopies(ctx, state, target))
 				}
 			}
 		}
@@ -46,10 +47,10 @@ func (c *storeContents) addMissingCopies(ctx context.Context, state run.AgentSta
 }
 
 // checkNeededCopies returns an error if no store has a copy that the target needs.
-func (c *storeContents) checkNeededCopies(ctx context.Context, state run.AgentState, target string) error {
-	missing, err := neededCopies(ctx, state.Ledger, target)
+func (c *storeContents) checkNeededCopies(ctx context.Context, state run.AgentState, target mq.Target) error {
+	missing, err := neededCopies(ctx, state.Ledger, target.Name)
 	for _, e := range c.entries {
-		if e.Manifest.QueueManager == target {
+		if e.Manifest.QueueManager == target.ManagerName() {
 			delete(missing, e.Copy.Segment.String())
 		}
 	}
@@ -65,14 +66,14 @@ func (c *storeContents) checkNeededCopies(ctx context.Context, state run.AgentSt
 		if state.CheckStore(ctx, catalog.Name(), target) != nil {
 			return nil // reported when that store is verified
 		}
-		for e, err := range catalog.Entries(ctx, target) {
+		for e, err := range catalog.Entries(ctx, target.ManagerName()) {
 			if err != nil {
 				return nil // as above
 			}
 			delete(missing, e.Copy.Segment.String())
 		}
 	}
-	stillNeeded, err := neededCopies(ctx, state.Ledger, target)
+	stillNeeded, err := neededCopies(ctx, state.Ledger, target.Name)
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(missing)), func(name string) bool { return !stillNeeded[name] })
 	if err != nil || len(names) == 0 {
 		return err
@@ -81,7 +82,7 @@ func (c *storeContents) checkNeededCopies(ctx context.Context, state run.AgentSt
 		names = append(names[:3], fmt.Sprintf("and %d more", len(names)-3))
 	}
 	return fmt.Errorf("%s: no store has a copy of %s, which a recovery needs according to the last run; "+
-		"restore the content and manifest files from a backup of the store, or record new media images and run again", target, strings.Join(names, ", "))
+		"restore the content and manifest files from a backup of the store, or record new media images and run again", target.Name, strings.Join(names, ", "))
 }
 
 // recentRuns is how many runs are searched for the last one that observed the log.

@@ -107,7 +107,7 @@ func TestCopyDisappearsDuringVerification(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, contents := &Service{Log: slog.New(slog.DiscardHandler)}, storeContents{targets: []string{"QM1"}}
+	s, contents := &Service{Log: slog.New(slog.DiscardHandler)}, storeContents{targets: []mq.Target{{Name: "QM1"}}}
 	state := run.AgentState{Stores: map[string]store.Store{"vault": vault}}
 	if err := s.listCopies(t.Context(), &contents, state, []string{"vault"}, nil); err != nil {
 		t.Fatal(err)

@@ -223,8 +223,8 @@ func checkStoreContents(ctx context.Context, state run.AgentState, block policie
 		if err != nil {
 			break
 		}
-		err = state.CheckStore(ctx, block.Name, t.Name)
-		for _, listErr := range backend.List(ctx, t.Name) {
+		err = state.CheckStore(ctx, block.Name, t)
+		for _, listErr := range backend.List(ctx, t.ManagerName()) {
 			if errors.Is(listErr, store.ErrNoKey) {
 				err = listErr
 			}

@@ -64,7 +64,7 @@ func checkTarget(ctx context.Context, conn connection, target mq.Target, needs p
 // probeQuery returns a query that needs what most queries over a kind of connection need,
 // and advice for a failure that gives none.
 func probeQuery(kind string, target mq.Target) (q mq.Query, advice string) {
-	q = mq.Query{Language: mq.MQSC, QueueManager: target.Name}
+	q = mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName()}
 	switch {
 	case kind == zosmfKind: // the job succeeds even if the data set does not exist
 		q.Language, q.Text = mq.IDCAMS, "LISTCAT ENTRIES('SYS1.PARMLIB')"

@@ -56,6 +56,7 @@ func connectionSchemas() map[string]schema.Schema {
 type connection struct {
 	dialer        connect.Dialer
 	estateDir     string // empty unless the target is simulated
+	label         string // see [run.AgentState.Label]
 	isTranscript  bool
 	otherHost     error // not nil if the target is local to another host
 	hasAgentState bool  // the transcript answers queries about stores and history itself
@@ -65,6 +66,14 @@ type connection struct {
 
 	clock     func(context.Context) (time.Time, error) // set if the target is simulated
 	checkSFTP func(context.Context) error              // set if segments are copied with SFTP
+}
+
+// labelled returns c with the target's label, if that differs from its name.
+func (c connection) labelled(target mq.Target) connection {
+	if target.Manager != "" {
+		c.label = target.Name
+	}
+	return c
 }
 
 // reopeningDialer reads a transcript again for each reader.
@@ -123,7 +132,7 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 		}
 		conn := replayConnection(target, recorded)
 		if maxAge := settings.Duration("max_age"); maxAge > 0 {
-			recordedAt, _ := recorded.Clock(target.Name)
+			recordedAt, _ := recorded.Clock(target.ManagerName())
 			conn.dialer = replay.WithMaxAge(conn.dialer, recordedAt, maxAge)
 		}
 		return conn, nil
@@ -153,7 +162,7 @@ func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) 
 	if user != "" && !drivers.For(target).Info().UserProfiles {
 		return connection{}, fmt.Errorf("%s: user applies only to IBM i; other platforms use the user who runs mqhk", target)
 	}
-	transport := estates.Transport(dir, target.Name)
+	transport := estates.Transport(dir, target.ManagerName())
 	dialer, err := drivers.Dial(target, transport)
 	if err != nil {
 		return connection{}, err

@@ -28,9 +28,9 @@ type DiscoverRequest struct {
 // Discovery is the result of [Service.Discover].
 type Discovery struct {
 	QueueManagers []platform.QueueManager
-	Connections   []*policies.Connection       // the blocks through which they are reached
-	Host          string                       // this machine's name, if a local connection must specify it
-	Configured    map[string]policies.Position // the targets and group members in the configuration
+	Connections   []*policies.Connection // the blocks through which they are reached
+	Host          string                 // this machine's name, if a local connection must specify it
+	Configured    []policies.Target      // the targets in the configuration
 }
 
 // Discover returns the queue managers and queue-sharing groups behind a connection. It
@@ -50,12 +50,7 @@ func (s *Service) Discover(ctx context.Context, request DiscoverRequest) (Discov
 		}
 		via = config.Targets[i]
 	}
-	result := Discovery{Connections: via.Connections(), Configured: map[string]policies.Position{}}
-	for _, t := range config.Targets {
-		for _, name := range append([]string{t.Name}, t.Members...) {
-			result.Configured[name] = t.At
-		}
-	}
+	result := Discovery{Connections: via.Connections(), Configured: config.Targets}
 	if config.Ledger.At.Line > 0 && via.Connection.Kind == localKind {
 		result.Host, _ = os.Hostname() // if it is unknown, validation asks for it
 	}

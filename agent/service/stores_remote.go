@@ -31,9 +31,14 @@ func (s *session) limitRemoteStores() (targetSet, map[string]store.Store) {
 			continue
 		}
 		allPolicies := slices.Concat(s.policies, SitePolicies(s.config))
-		otherTargets := make(map[string]bool)
+		otherTargets := make(map[string][]string)
 		for _, target := range s.targets.list {
-			otherTargets[target.Name] = !hasTaskWithStore(allPolicies, target, name)
+			otherTargets[target.ManagerName()] = append(otherTargets[target.ManagerName()], target.Name)
+		}
+		for _, target := range s.targets.list {
+			if hasTaskWithStore(allPolicies, target, name) {
+				delete(otherTargets, target.ManagerName())
+			}
 		}
 		stores[name], hasRemote = limitedStore{remote, s.state.Ledger, otherTargets}, true
 	}
@@ -59,17 +64,17 @@ func hasTaskWithStore(list []policies.Policy, target mq.Target, storeName string
 type limitedStore struct {
 	store.Catalog
 	ledger       *ledger.Ledger
-	otherTargets map[string]bool // true for the targets whose tasks do not name the store
+	otherTargets map[string][]string // by queue manager name, the labels of targets whose tasks do not name the store
 }
 
 // isUnusedBy reports whether no task of the queue manager names the store, and the ledger
 // shows that none of its segments was ever archived there.
 func (s limitedStore) isUnusedBy(ctx context.Context, queueManager string) bool {
-	if !s.otherTargets[queueManager] {
-		return false
-	}
-	archived, err := s.ledger.ArchivedTargets(ctx, s.Name(), queueManager)
-	return err == nil && len(archived) == 0
+	labels, ok := s.otherTargets[queueManager]
+	return ok && !slices.ContainsFunc(labels, func(label string) bool {
+		archived, err := s.ledger.ArchivedTargets(ctx, s.Name(), label)
+		return err != nil || len(archived) > 0
+	})
 }
 
 func (s limitedStore) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {

@@ -112,7 +112,7 @@ func (r *storeRun) record(ctx context.Context, failure error) error {
 func (r *storeRun) verify(ctx context.Context) error {
 	only := r.task.StoreTask.Store
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r.state.Stores)), func(name string) bool { return only != "" && name != only })
-	contents := storeContents{targets: []string{r.target.Name}}
+	contents := storeContents{targets: []mq.Target{r.target}}
 	if err := r.listCopies(ctx, &contents, r.state, names, nil); err != nil {
 		return err
 	}

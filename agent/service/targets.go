@@ -64,9 +64,9 @@ func (s *Service) resolveTargets(ctx context.Context, config *policies.Configura
 	var err error
 	switch {
 	case source.Transcript != "":
-		err = s.addTranscriptTargets(&targets, config, source.Transcript)
+		err = s.addTranscriptTargets(&targets, config, source.Transcript, patterns)
 	case source.Estate != "":
-		err = addEstateTargets(ctx, &targets, source.Estate)
+		err = addEstateTargets(ctx, &targets, config, source.Estate)
 	default:
 		err = s.addConfiguredTargets(&targets, config, patterns, source)
 	}
@@ -105,9 +105,9 @@ func matchTargets(targets []mq.Target, pattern string) []mq.Target {
 	return slices.DeleteFunc(slices.Clone(targets), func(t mq.Target) bool { return !t.Matches([]string{pattern}) })
 }
 
-// addTranscriptTargets adds the targets of a transcript. Properties that the
-// transcript omits are taken from the configured target of the same name.
-func (s *Service) addTranscriptTargets(targets *targetSet, config *policies.Configuration, file string) error {
+// addTranscriptTargets adds the targets of a transcript. The label, and properties that the
+// transcript omits, are taken from the configured target of the same queue manager name.
+func (s *Service) addTranscriptTargets(targets *targetSet, config *policies.Configuration, file string, patterns []string) error {
 	recorded, err := transcript.Open(file)
 	if err != nil {
 		return invalidError(err)
@@ -121,18 +121,47 @@ func (s *Service) addTranscriptTargets(targets *targetSet, config *policies.Conf
 	}
 	for i := range targets.list {
 		t := &targets.list[i]
-		targets.connections[t.Name] = replayConnection(*t, recorded)
-		if configured, ok := config.Target(t.Name); ok && configured.Platform == t.Platform {
+		candidates := findConfigured(config, *t, patterns)
+		if len(candidates) > 1 { // a guess would ignore the holds and notes of the right one
+			return invalidErrorf("transcript %s may be from any of %s, whose queue managers are all called %s; select one with --target", file, mq.JoinTargets(candidates), t.Name)
+		}
+		for _, configured := range candidates {
+			t.Name, t.Manager = configured.Name, configured.Manager
 			t.Library = cmp.Or(t.Library, configured.Library)
 			t.Zone = cmp.Or(t.Zone, configured.Zone)
 			// The backup member is the site's choice, which may have changed since the recording.
 			t.Backup = cmp.Or(configured.Backup, t.Backup)
 		}
+		targets.connections[t.Name] = replayConnection(*t, recorded).labelled(*t)
 	}
 	return nil
 }
 
-func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err error) {
+// findConfigured returns the configured targets that a recorded one may be. If there are
+// several, the patterns choose among them.
+func findConfigured(config *policies.Configuration, recorded mq.Target, patterns []string) []mq.Target {
+	var all, selected []mq.Target
+	for _, t := range config.Targets {
+		if t.ManagerName() != recorded.Name || t.Platform != recorded.Platform {
+			continue
+		}
+		if all = append(all, t.Target); isSelected(t.Target, patterns) {
+			selected = append(selected, t.Target)
+		}
+	}
+	if len(selected) > 0 {
+		return selected
+	}
+	return all
+}
+
+// isSelected reports whether one of the patterns matches the target, or there are none.
+func isSelected(target mq.Target, patterns []string) bool {
+	selects := func(pattern string) bool { return len(matchTargets([]mq.Target{target}, pattern)) > 0 }
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, selects)
+}
+
+func addEstateTargets(ctx context.Context, targets *targetSet, config *policies.Configuration, dir string) (err error) {
 	if targets.list, err = sim.Targets(ctx, dir); err != nil {
 		return classifyEstateError(err)
 	}
@@ -140,10 +169,18 @@ func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err 
 		return invalidErrorf("the estate in %s has no queue manager: mqhk sim init adds one", dir)
 	}
 	estates := sim.NewEstates() // shared, so that the estate is opened once
-	for _, t := range targets.list {
-		if targets.connections[t.Name], err = estateConnection(estates, t, dir, ""); err != nil {
+	for i := range targets.list {
+		t := &targets.list[i]
+		for _, configured := range config.Targets { // its holds are recorded under the configured label
+			if configured.Manager == t.ManagerName() && configured.Connection.IsEstate(dir) {
+				t.Name, t.Manager = configured.Name, configured.Manager
+			}
+		}
+		conn, err := estateConnection(estates, *t, dir, "")
+		if err != nil {
 			return err
 		}
+		targets.connections[t.Name] = conn.labelled(*t)
 	}
 	return nil
 }
@@ -159,8 +196,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 			continue // a group whose members have their own connections
 		}
 		targets.list = append(targets.list, t.Target)
-		selects := func(pattern string) bool { return len(matchTargets([]mq.Target{t.Target}, pattern)) > 0 }
-		if len(patterns) > 0 && !slices.ContainsFunc(patterns, selects) {
+		if !isSelected(t.Target, patterns) {
 			continue
 		}
 		// The holds and notes of a real target are in another ledger and would be ignored.
@@ -168,7 +204,10 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 			return invalidErrorf("%s: %s is not simulated, but this configuration uses the simulator's ledger in %s; "+
 				"move the target to another configuration directory (mqhk init --config DIR), or name the real state directory with --state", t.At, t.Name, simulatorState)
 		}
-		open := func() (connection, error) { return s.newConnection(t, shared) }
+		open := func() (connection, error) {
+			conn, err := s.newConnection(t, shared)
+			return conn.labelled(t.Target), err
+		}
 		conn, err := open()
 		if t.Connection.Kind == sshKind || t.Connection.Kind == mqwebKind {
 			if conn.remote = t.Connections(); err != nil && source.deferRemoteErrors {
@@ -236,7 +275,7 @@ func (t targetSet) dialers() map[string]connect.Dialer {
 func (t targetSet) withAgentState(state run.AgentState) targetSet {
 	t.connections = maps.Clone(t.connections)
 	for name, conn := range t.connections {
-		state.Clock = conn.clock
+		state.Clock, state.Label = conn.clock, conn.label
 		if conn.hasAgentState {
 			conn.dialer = connect.MergeAgentState(conn.dialer, state)
 		} else {

@@ -67,7 +67,7 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 			return Recording{}, failedError(fmt.Errorf("anonymising: %w", err))
 		}
 	case sess.targets.isSimulated(target):
-		result.Comment = "# " + target.Name + " is a queue manager of a simulated estate.\n"
+		result.Comment = "# " + target.ManagerName() + " is a queue manager of a simulated estate.\n"
 	}
 	return result, nil
 }
@@ -92,8 +92,8 @@ func connectionNames(target policies.Target) (names []string) {
 // response.
 func (s *session) recordPlan(ctx context.Context, target mq.Target) (*transcript.Transcript, error) {
 	conn := s.targets.connections[target.Name]
-	recorder := replay.Record(conn.dialer, target)
-	conn.dialer = notesRecorder{recorder, target}
+	recorder := replay.Record(conn.dialer, target.Unlabelled())
+	conn.dialer = notesRecorder{recorder, target.Unlabelled()}
 	s.targets.connections[target.Name] = conn
 
 	options, err := s.planOptions()

@@ -1,6 +1,7 @@
 package mq
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -30,8 +31,13 @@ func ParsePlatform(word string) (Platform, error) {
 }
 
 // Target is the queue manager or queue-sharing group that a task works on.
+//
+// Name is the target's label. Users type and see it, and it is the key of the ledger. IBM MQ
+// and the stores know only [Target.ManagerName]. Observers and plugins are given
+// [Target.Unlabelled], in which the two are the same.
 type Target struct {
 	Name     string
+	Manager  string // the queue manager's name; may be empty if it equals Name
 	Platform Platform
 	Group    bool     // a queue-sharing group
 	Members  []string // queue managers of a group
@@ -43,9 +49,18 @@ type Target struct {
 // String returns platform/name, the form that [Target.Matches] compares with patterns.
 func (t Target) String() string { return string(t.Platform) + "/" + t.Name }
 
+// ManagerName returns the name of the queue manager or group in IBM MQ.
+func (t Target) ManagerName() string { return cmp.Or(t.Manager, t.Name) }
+
+// Unlabelled returns the target under its name in IBM MQ.
+func (t Target) Unlabelled() Target {
+	t.Name, t.Manager = t.ManagerName(), ""
+	return t
+}
+
 // Owns reports whether the queue manager is the target or one of its members.
 func (t Target) Owns(queueManager string) bool {
-	return queueManager == t.Name || t.Group && slices.Contains(t.Members, queueManager)
+	return queueManager == t.ManagerName() || t.Group && slices.Contains(t.Members, queueManager)
 }
 
 // DisplayName returns the platform's name for use in a sentence, such as "z/OS".

@@ -25,7 +25,7 @@ func ReadStartTime(ctx context.Context, querier mq.Querier, target mq.Target) (t
 // ReadCreationTime returns the creation time of a queue manager, taken from its unique
 // identifier, the QMID. Time zones are handled as in [ReadStartTime].
 func ReadCreationTime(ctx context.Context, querier mq.Querier, target mq.Target) (time.Time, bool) {
-	q := mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: QMIDQuery}
+	q := mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: QMIDQuery}
 	return queryTime(ctx, querier, target, q, func(body []byte, name string) mq.Timestamp { return CreationTime(ParseQMID(body, name)) })
 }
 
@@ -40,7 +40,7 @@ func queryTime(ctx context.Context, querier mq.Querier, target mq.Target, q mq.Q
 	if err != nil {
 		return time.Time{}, false
 	}
-	localTime := parse(response.Body, target.Name)
+	localTime := parse(response.Body, target.ManagerName())
 	if localTime.IsZero() || target.Zone == "" && response.At.IsZero() {
 		return time.Time{}, false
 	}
@@ -64,7 +64,7 @@ func ReadStartID(ctx context.Context, querier mq.Querier, target mq.Target) stri
 	if err != nil {
 		return ""
 	}
-	localTime := parseStartTime(response.Body, target.Name)
+	localTime := parseStartTime(response.Body, target.ManagerName())
 	if localTime.IsZero() {
 		return ""
 	}
@@ -72,7 +72,7 @@ func ReadStartID(ctx context.Context, querier mq.Querier, target mq.Target) stri
 }
 
 func statusQuery(target mq.Target) mq.Query {
-	return mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY QMSTATUS ALL"}
+	return mq.Query{Language: mq.MQSC, QueueManager: target.ManagerName(), Text: "DISPLAY QMSTATUS ALL"}
 }
 
 // parseStartTime returns the start time of a running queue manager, or zero if the

@@ -38,12 +38,12 @@ func (Driver) Info() platform.Info {
 
 // LogSpace implements [platform.SpaceReader].
 func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
-	return ibmi.ReadJournalSpace(ctx, querier, target)
+	return ibmi.ReadJournalSpace(ctx, querier, target.Unlabelled())
 }
 
 // Observe reads the queue manager's journal.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
-	state, err := ibmi.ReadJournal(ctx, querier, target)
+	state, err := ibmi.ReadJournal(ctx, querier, target.Unlabelled())
 	if err != nil {
 		return platform.Snapshot{}, err
 	}

@@ -19,8 +19,8 @@ import (
 // it are rejected.
 func (Driver) CheckScope(target mq.Target, library string, c plugins.Command) error {
 	switch {
-	case c.QueueManager != target.Name:
-		return fmt.Errorf("the command is for queue manager %q, not %s", c.QueueManager, target.Name)
+	case c.QueueManager != target.ManagerName():
+		return fmt.Errorf("the command is for queue manager %q, not %s", c.QueueManager, target.ManagerName())
 	case c.Language != mq.CL:
 		return errors.New("only CL commands can be sent to IBM i")
 	}
@@ -28,7 +28,7 @@ func (Driver) CheckScope(target mq.Target, library string, c plugins.Command) er
 	if err != nil {
 		return err
 	}
-	check := scopeCheck{command, target.Name, library}
+	check := scopeCheck{command, target.ManagerName(), library}
 	switch command.Name {
 	case "RCDMQMIMG": // record media images
 		return check.checkQueueManager("MQMNAME")
@@ -161,7 +161,7 @@ var _ connect.LibraryFinder = Driver{}
 
 // FindLibrary returns the library of the queue manager's journal.
 func (Driver) FindLibrary(ctx context.Context, querier mq.Querier, target mq.Target) (string, error) {
-	state, err := ibmi.ReadJournal(ctx, querier, target)
+	state, err := ibmi.ReadJournal(ctx, querier, target.Unlabelled())
 	if err != nil {
 		return "", err
 	}

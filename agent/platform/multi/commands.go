@@ -106,7 +106,7 @@ func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 	if c.Language != mq.CTL {
 		return nil
 	}
-	return checkControlScope(target.Name, c.Text)
+	return checkControlScope(target.ManagerName(), c.Text)
 }
 
 // checkControlScope requires a control command, such as rcdmqimg, to have exactly one -m

@@ -38,12 +38,12 @@ func (Driver) Info() platform.Info {
 
 // LogSpace implements [platform.SpaceReader].
 func (Driver) LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error) {
-	return multi.ReadLogSpace(ctx, querier, target)
+	return multi.ReadLogSpace(ctx, querier, target.Unlabelled())
 }
 
 // Observe reads the queue manager's status and log directory.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
-	state, err := multi.ReadExtents(ctx, querier, target)
+	state, err := multi.ReadExtents(ctx, querier, target.Unlabelled())
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
@@ -75,7 +75,7 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 			// copy's, so that a new copy replaces it.
 			info.Metadata.Incarnation = incarnation
 		}
-		snapshot.Segments[recovery.SegmentID{QueueManager: target.Name, Name: e.Name}] = info
+		snapshot.Segments[recovery.SegmentID{QueueManager: target.ManagerName(), Name: e.Name}] = info
 	}
 	return snapshot, nil
 }

@@ -47,7 +47,7 @@ func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]
 			return nil, err
 		}
 	}
-	unknown, err := UnknownRuns(ctx, e.Ledger, e.Backends, target.Name)
+	unknown, err := UnknownRuns(ctx, e.Ledger, e.Backends, target.ManagerName())
 	if err != nil || len(unknown) == 0 {
 		return nil, err
 	}
@@ -139,18 +139,18 @@ func archivingRuns(ctx context.Context, backends map[string]store.Store, queueMa
 }
 
 // CheckStore returns an error wrapping store.ErrMissing if the ledger shows that segments
-// were archived to the named store and their directory is gone. An empty queueManager
-// selects all queue managers. A store that was never used need not exist.
-func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, name, queueManager string) error {
+// were archived to the named store and their directory is gone. The zero target
+// selects all targets. A store that was never used need not exist.
+func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, name string, target mq.Target) error {
 	catalog, ok := backends[name].(store.Catalog)
 	// There is nothing to check if the store cannot be inspected, there is no ledger, or
 	// the queue manager's directory exists.
-	if !ok || l == nil || queueManager != "" && catalog.CheckExists(ctx, queueManager) == nil {
+	if !ok || l == nil || target.Name != "" && catalog.CheckExists(ctx, target.ManagerName()) == nil {
 		return nil
 	}
-	targets, err := l.ArchivedTargets(ctx, name, queueManager)
-	for _, target := range targets {
-		err = cmp.Or(err, catalog.CheckExists(ctx, target))
+	targets, err := l.ArchivedTargets(ctx, name, target.Name)
+	for _, archived := range targets {
+		err = cmp.Or(err, catalog.CheckExists(ctx, archived.ManagerName()))
 	}
 	return err
 }

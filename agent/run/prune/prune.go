@@ -150,7 +150,7 @@ func (p *pruner) decide(ctx context.Context, locate store.EndFunc, ranges []reco
 	var all []store.PruneDecision
 	for _, backend := range p.prunableStores() {
 		var entries []store.Entry
-		for entry, err := range backend.Entries(ctx, p.Target.Name) {
+		for entry, err := range backend.Entries(ctx, p.Target.ManagerName()) {
 			if err != nil {
 				return all, err
 			}
@@ -197,7 +197,7 @@ func (p *pruner) prune(ctx context.Context, lease *operation.Lease) ([]store.Pru
 	}
 	var all []store.PruneDecision
 	for _, backend := range p.prunableStores() {
-		decisions, pruneErr := backend.Prune(ctx, p.Target.Name, locate, lease.CheckQuickly, ranges...)
+		decisions, pruneErr := backend.Prune(ctx, p.Target.ManagerName(), locate, lease.CheckQuickly, ranges...)
 		all = append(all, decisions...)
 		if pruneErr != nil {
 			err = errors.Join(err, pruneErr)
@@ -213,7 +213,7 @@ func (p *pruner) addActions(decisions []store.PruneDecision) {
 		if decision.Eligible {
 			t.Actions = append(t.Actions, record.Action{
 				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(plugins.KindDelete), Object: copyName(decision.Entry.Copy),
-				QueueManager: p.Target.Name, After: []string{}, Reason: decision.Reason, Outcome: string(plugins.Planned),
+				QueueManager: p.Target.ManagerName(), After: []string{}, Reason: decision.Reason, Outcome: string(plugins.Planned),
 			})
 		}
 	}

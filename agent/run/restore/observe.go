@@ -61,7 +61,7 @@ func (r *restorer) manifestHistory(ctx context.Context) []byte {
 		if !ok {
 			continue
 		}
-		for e, err := range catalog.Entries(ctx, r.Target.Name) {
+		for e, err := range catalog.Entries(ctx, r.Target.ManagerName()) {
 			if err == nil && e.Manifest.Created.After(newest.Created) {
 				newest = e.Manifest
 			}
@@ -103,7 +103,7 @@ func (r *restorer) checkStoresExist(ctx context.Context) error {
 		if !ok || r.Store != "" && r.Store != name {
 			continue
 		}
-		err := operation.CheckStore(ctx, r.Ledger, r.Backends, name, r.Target.Name)
+		err := operation.CheckStore(ctx, r.Ledger, r.Backends, name, r.Target)
 		if r.Ledger == nil {
 			err = catalog.CheckExists(ctx, "") // for any queue manager
 		}

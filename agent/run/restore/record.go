@@ -115,7 +115,7 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 			if o.Kind != copyObjectKind || !configured {
 				continue
 			}
-			id := recovery.SegmentID{QueueManager: t.Name, Library: library, Name: name}
+			id := recovery.SegmentID{QueueManager: r.Target.ManagerName(), Library: library, Name: name}
 			if err := writer.Discard(ctx, id, settings); err != nil {
 				r.warnings.Add("cannot delete a temporary file of an interrupted restore", err, "run", rec.Run.ID, "segment", o.Name)
 			}

@@ -158,7 +158,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	}
 	// A store may also hold segments of other logs with the same names, for example from
 	// before the queue manager was re-created.
-	stored, listErr := listStored(ctx, r.Backends, r.Store, r.Target.Name, &r.warnings)
+	stored, listErr := listStored(ctx, r.Backends, r.Store, r.Target.ManagerName(), &r.warnings)
 	storedOfAllLogs := sortStored(stored, snap)
 	restorable, err := restorableExtents(storedOfAllLogs, snap, r.Segments)
 	if err != nil {
@@ -255,7 +255,9 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	rec := r.newRecord(wanted, results)
 	r.tryLedger(func() error { return r.Ledger.BeginRun(ctx, rec) })
 	// Hold the whole log first, in case this process dies halfway.
-	r.tryLedger(func() error { return r.replaceHold(ctx, snap, recovery.SegmentID{QueueManager: r.Target.Name}) })
+	r.tryLedger(func() error {
+		return r.replaceHold(ctx, snap, recovery.SegmentID{QueueManager: r.Target.ManagerName()})
+	})
 	// The last len(wanted) results correspond to wanted.
 	err = r.restoreInOrder(ctx, writer, wanted, results[len(results)-len(wanted):])
 	ctx = context.WithoutCancel(ctx)

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -83,7 +84,10 @@ func (a *app) block(t target, found service.Discovery) string {
 			fmt.Fprintf(&text, "# Choose the member that runs BACKUP CFSTRUCT:\n# backup_queue_manager = %s\n", quote(t.Members[0]))
 		}
 	} else {
-		fmt.Fprintf(&text, "queue_manager %s {\n", quote(t.Name))
+		fmt.Fprintf(&text, "queue_manager %s {\n", quote(cmp.Or(t.Label, t.Name)))
+		if t.Label != "" {
+			set("name", quote(t.Name))
+		}
 		set("platform", quote(string(t.Platform)))
 		set("library", quote(t.Library))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // connectionFlags are the flags of mqhk target discover. Each sets one argument of the
@@ -46,7 +47,7 @@ output as a .hcl file in the configuration directory. Only display commands are 
 
 With the name of a configured target, its connection is used. Queue managers that
 are already configured get only a comment. The blocks of those that cannot be
-queried are commented out.
+queried, or that have the name of another target, are commented out.
 
 Each flag sets the corresponding argument of the block. Passwords
 are printed only as references to their files.`,
@@ -135,16 +136,33 @@ func (a *app) discover(ctx context.Context, request service.DiscoverRequest) ([]
 	targets := []target{}
 	for _, manager := range found.QueueManagers {
 		t := target{QueueManager: manager, Enabled: manager.Problem == "" || a.all}
-		switch at, isConfigured := found.Configured[t.Name]; {
-		case isConfigured:
-			t.Enabled, t.Configured, t.Problem = false, true, "already configured at "+at.String()
+		hasName := func(c policies.Target) bool { return c.Name == t.Name || c.Owns(t.Name) }
+		isSame := func(c policies.Target) bool {
+			return c.Owns(t.Name) && (t.Platform == mq.ZOS || c.Connection.SameSystem(found.Connections[0]))
+		}
+		switch same, namesake := slices.IndexFunc(found.Configured, isSame), slices.IndexFunc(found.Configured, hasName); {
+		case same >= 0:
+			t.Enabled, t.Configured, t.Problem = false, true, "already configured at "+found.Configured[same].At.String()
 		case !t.hasValidNames():
 			t.Enabled, t.Problem = false, "a configuration cannot contain this name; use mqhk collector and plan from its transcript"
+		case namesake >= 0: // it may be the same queue manager at another address
+			t.Enabled, t.Label = false, unusedLabel(t.Name, found.Configured)
+			t.Problem = "the target at " + found.Configured[namesake].At.String() + " has this name; include it only if it is a different queue manager"
 		}
 		t.HCL = a.block(t, found)
 		targets = append(targets, t)
 	}
 	return targets, err
+}
+
+// unusedLabel returns a label such as QM1-2. No queue manager's name has a hyphen.
+func unusedLabel(name string, configured []policies.Target) string {
+	for n := 2; ; n++ {
+		label := fmt.Sprintf("%s-%d", name, n)
+		if !slices.ContainsFunc(configured, func(c policies.Target) bool { return c.Name == label }) {
+			return label
+		}
+	}
 }
 
 func (a *app) printDiscovered(ctx context.Context, request service.DiscoverRequest) error {

@@ -55,7 +55,8 @@ type result struct {
 type target struct {
 	platform.QueueManager
 	Enabled    bool   `json:"enabled"`              // if false, its block is commented out or omitted
-	Configured bool   `json:"configured,omitempty"` // the configuration already has this name
+	Configured bool   `json:"configured,omitempty"` // the configuration already has this queue manager
+	Label      string `json:"label,omitempty"`      // set if another target has its name
 	HCL        string `json:"hcl,omitempty"`
 }
 
