@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
 // ErrAlreadyRun reports that a scheduled run with the same key has completed.
@@ -111,20 +113,42 @@ func (w *writeTx) startAttempt(run ScheduledRun) error {
 // from earlier leases. It returns a *LeaseHeldError if the lease is still held.
 func (w *writeTx) acquireLease(lease *Lease) error {
 	run := lease.run
-	var holder string
-	var epoch, until int64
-	err := w.tx.QueryRowContext(w.ctx, "SELECT epoch, holder, until FROM lease WHERE target = ? AND task = ?", run.Target, run.Task).Scan(&epoch, &holder, &until)
-	switch {
-	case err != nil && !errors.Is(err, sql.ErrNoRows):
+	epoch, holder, err := readFreeLease(w.ctx, w.tx, run.Target, run.Task, w.now, w.leaseNow)
+	if err != nil {
 		return err
-	case holder != "" && until > w.leaseNow.UnixNano():
-		return &LeaseHeldError{By: holder, Until: normalizeTime(w.now.Add(fromNanos(until).Sub(w.leaseNow)))}
 	}
 	lease.epoch, lease.until, lease.TakenFrom = epoch+1, w.now.Add(run.TTL), holder
 	_, err = w.exec(`INSERT INTO lease (target, task, epoch, holder, until) VALUES (?, ?, ?, ?, ?)
 		ON CONFLICT (target, task) DO UPDATE SET epoch = excluded.epoch, holder = excluded.holder, until = excluded.until`,
 		run.Target, run.Task, lease.epoch, run.Holder, toNanos(w.leaseNow.Add(run.TTL)))
 	return err
+}
+
+// readFreeLease returns the last epoch of a lease and, if it expired, its holder. It returns
+// a *LeaseHeldError if the lease is still held. For the two times, see [writeTx].
+func readFreeLease(ctx context.Context, q querier, target, task string, now, leaseNow time.Time) (epoch int64, holder string, err error) {
+	var until int64
+	err = q.QueryRowContext(ctx, "SELECT epoch, holder, until FROM lease WHERE target = ? AND task = ?", target, task).Scan(&epoch, &holder, &until)
+	switch {
+	case err != nil && !errors.Is(err, sql.ErrNoRows):
+		return 0, "", err
+	case holder != "" && until > leaseNow.UnixNano():
+		return 0, "", &LeaseHeldError{By: holder, Until: normalizeTime(now.Add(fromNanos(until).Sub(leaseNow)))}
+	}
+	return epoch, holder, nil
+}
+
+// CheckUnclaimed returns a *LeaseHeldError if a process holds the lease of a task on a target.
+func (l *Ledger) CheckUnclaimed(ctx context.Context, target, task string) error {
+	now := l.clock()
+	leaseNow, err := l.leaseTime(ctx, l.db, now)
+	if err == nil {
+		_, _, err = readFreeLease(ctx, l.db, target, task, now, leaseNow)
+	}
+	if err != nil {
+		return fmt.Errorf("%s on %s: %w", task, target, sqlite.Classify(err))
+	}
+	return nil
 }
 
 // States of a scheduled run.

@@ -279,8 +279,11 @@ func (t Target) ActionsComplete(dryRun bool) bool {
 }
 
 // Withheld reports whether the action was not performed because the task's allow list
-// does not include it. A withheld action does not fail the run.
+// does not include it, or because the run stopped for a hold, a note or a restore. A
+// withheld action does not fail the run.
 func (t Target) Withheld(a Action) bool {
-	return a.Outcome == string(plugins.Planned) &&
-		slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.OptInRequired })
+	isPlanned := a.Outcome == string(plugins.Planned)
+	return (isPlanned || a.Outcome == string(plugins.Skipped)) && slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
+		return f.Code == finding.StoppedOnRequest || isPlanned && f.Code == finding.OptInRequired
+	})
 }

@@ -68,7 +68,8 @@ func (p problem) label() string {
 
 // noteCodes are the informational findings that a summary shows, because they explain why
 // mqhk deletes nothing or what it does not check.
-var noteCodes = []finding.Code{finding.CheckSkipped, finding.OptInRequired, finding.OnHold, finding.CircularLog, finding.QueueManagerRemoves, finding.ReportOnly}
+var noteCodes = []finding.Code{finding.CheckSkipped, finding.OptInRequired, finding.OnHold, finding.StoppedOnRequest, finding.CircularLog,
+	finding.QueueManagerRemoves, finding.ReportOnly}
 
 // planProblems returns the problems of one plan.
 func planProblems(plan record.Target, isDryRun bool) []problem {

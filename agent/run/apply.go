@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -34,6 +34,7 @@ type applier struct {
 	job        job
 	pluginInfo *runningPlugin   // the plugin as first started; used only for its description, which a restart does not change
 	lease      *operation.Lease // the lease that gives this job the sole right to change the target
+	watch      *operation.Watch // nil until the lease is taken
 	writer     connect.Writer
 	clock      connect.Clock // the clock of a simulated target while its writer is open; otherwise nil
 	shared     *targetState  // shared by all tasks of this run on the target
@@ -115,7 +116,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if !known {
 		return a.planFirstRun(ctx)
 	}
-	a.lease, err = a.Env().AcquireLease(ctx, ledger.ScheduledRun{Target: a.job.target.Name, Task: operation.ApplyTask, Policy: a.job.policy.Name})
+	a.lease, err = a.Env().LockTarget(ctx, a.job.target.Name, a.job.policy.Name)
 	if err != nil {
 		return record.Target{}, err
 	}
@@ -130,7 +131,17 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if a.pluginInfo, err = a.runner.plugin(a.job.task.Plugin); err != nil {
 		return record.Target{}, err
 	}
-	defer func() { err = errors.Join(err, a.closeWriter()) }()
+	if ctx, a.watch, err = a.Env().Watch(ctx, a.job.target, slices.ContainsFunc(a.pluginInfo.Describe().Actions, isSegmentAction)); err != nil {
+		return record.Target{}, err
+	}
+	defer a.watch.Stop()
+	defer func() {
+		// A request that arrived after the last action stopped nothing.
+		if request := operation.StopRequested(ctx); request != nil && (err != nil || !rec.ActionsComplete(false)) {
+			rec, err = a.stoppedRecord(rec, request, err)
+		}
+		err = errors.Join(err, a.closeWriter())
+	}()
 	// Determine the outcome of actions that earlier runs left unfinished.
 	if err := a.reconcile(ctx); err != nil {
 		return record.Target{}, err
@@ -146,6 +157,19 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 		a.blockPlan(&firstPlan, []finding.Finding{finding.New(finding.ConfigChanged, "%v", err)})
 	}
 	return a.runRounds(ctx, firstPlan)
+}
+
+// stoppedRecord adds a request to stop to the record. It returns err unless the request
+// caused it.
+func (a *applier) stoppedRecord(rec record.Target, request *operation.StopRequest, err error) (record.Target, error) {
+	if rec.Name == "" { // planning was canceled
+		rec, err = a.newTargetRecord(a.job), nil
+	}
+	rec.Findings = append(rec.Findings, finding.ForTarget(rec.Name, finding.StoppedOnRequest, "the run %v", request))
+	if errors.Is(err, request) || errors.Is(err, context.Canceled) {
+		err = nil
+	}
+	return rec, err
 }
 
 // openWriter opens the target for changes unless it is open already.
@@ -208,6 +232,7 @@ func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target
 			break
 		}
 		if planned, err = a.replan(ctx); err != nil {
+			err = cmp.Or(context.Cause(ctx), err)
 			break
 		}
 	}

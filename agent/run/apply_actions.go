@@ -230,6 +230,9 @@ func (a *applier) recordIntent(ctx context.Context, actions []plugins.Action) er
 	if err := cmp.Or(a.recheckAllowList(actions), a.checkConfig(), a.connectionFailures.check()); err != nil {
 		return err
 	}
+	if request := operation.StopRequested(ctx); request != nil {
+		return request
+	}
 	err := a.Ledger.RecordIntent(ctx, a.lease.Lease, actions)
 	if errors.Is(err, ledger.ErrLeaseLost) {
 		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
@@ -272,9 +275,12 @@ func (f *connectionFailures) check() error {
 }
 
 // checkLease returns an error unless the ledger confirms that this run still holds the
-// lease on the target. It is the last check before each destructive step.
+// lease on the target, and no stop was requested. It is the last check before each destructive step.
 func (a *applier) checkLease(ctx context.Context) error {
 	err := a.lease.CheckQuickly(ctx)
+	if request := operation.StopRequested(ctx); request != nil {
+		return request
+	}
 	if errors.Is(err, ledger.ErrLeaseLost) {
 		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
 	}

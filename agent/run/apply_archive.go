@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -27,6 +29,9 @@ import (
 // verified, and has a manifest (the file that describes the copy).
 func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Result {
 	failedResult := func(format string, args ...any) plugins.Result {
+		if request := operation.StopRequested(ctx); request != nil {
+			return plugins.Result{State: plugins.Skipped, Evidence: "not copied: " + request.Error()}
+		}
 		return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf(format, args...)}
 	}
 	item := a.archiveMeter.Item(a.segmentBytes(action))
@@ -60,11 +65,28 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if content.SaveFile {
 		metadata.Form = store.SaveFile
 	}
-	stored, err := backend.Put(actionCtx, segment, metadata, item.Reader(content))
+	copyCtx, cancelCopy := copyContext(ctx, cmp.Or(action.Timeout, archiveTimeout))
+	defer cancelCopy()
+	stored, err := backend.Put(copyCtx, segment, metadata, item.Reader(content))
 	if err = errors.Join(err, content.Close()); err != nil {
 		return failedResult("%v", err)
 	}
 	return plugins.Result{State: plugins.Done, Evidence: ledger.ArchiveEvidence(stored)}
+}
+
+// copyContext returns the context for writing or reading a copy. An interrupt lets that
+// finish. A request to stop abandons it, which changes nothing on the target.
+func copyContext(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	copyCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	unregister := context.AfterFunc(ctx, func() {
+		if operation.StopRequested(ctx) != nil {
+			cancel()
+		}
+	})
+	return copyCtx, func() {
+		unregister()
+		cancel()
+	}
 }
 
 // segmentBytes returns the size of an action's segment, or 0 if it is unknown.
@@ -226,13 +248,13 @@ func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
 	if !known {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy, but store %s is not available", a.job.target.Name, id, storedCopy.Store)
 	}
-	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveTimeout)
+	actionCtx, cancel := copyContext(ctx, archiveTimeout)
 	defer cancel()
 	err := backend.Verify(actionCtx, storedCopy)
 	if err == nil && a.guard.snapshot.Directory != "" {
 		err = a.Env().CompareWithCopy(actionCtx, a.writer, storedCopy)
 	}
-	if err != nil {
+	if err != nil && operation.StopRequested(ctx) == nil {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy: %v", a.job.target.Name, id, err)
 	}
 	if ctx.Err() != nil {

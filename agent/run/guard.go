@@ -176,7 +176,7 @@ func (g *deletionGuard) refresh(ctx context.Context) error {
 	}
 	fresh, err := g.observe(ctx)
 	if ctx.Err() != nil {
-		return ctx.Err()
+		return context.Cause(ctx)
 	}
 	if err != nil {
 		return stopErrorf(finding.RunStopped, "cannot observe %s any longer: %v", g.target.Name, err)

@@ -66,11 +66,11 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 		{"a data backup is noted", func(fixture *extentFixture) {
 			_, err := fixture.ledger.AddNote(fixture.t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(101)})
 			fixture.must(err)
-		}, "cannot delete"},
+		}, "was added (data-backup)"},
 		{"a hold is added", func(fixture *extentFixture) {
 			_, err := fixture.ledger.AddHold(fixture.t.Context(), ledger.Hold{Target: "QM1", Reason: "a migration", By: "ann"})
 			fixture.must(err)
-		}, "held"},
+		}, "was added (a migration)"},
 	}
 	for _, test := range tests {
 		for _, when := range []string{"before the deletes", "during the deletes"} {
@@ -106,7 +106,8 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 				if len(deleted) > maxDeleted || len(deleted) < maxDeleted-1 {
 					t.Errorf("deleted %v, want no delete after the change was observed", deleted)
 				}
-				if applyOutcome(target) == Applied || test.want != "" && !strings.Contains(allMessages(target), test.want) {
+				isRequest := strings.HasPrefix(test.want, "was added") // stopping for it is no failure
+				if (applyOutcome(target) == Applied) != isRequest || test.want != "" && !strings.Contains(allMessages(target), test.want) {
 					t.Errorf("messages %s do not contain %q", allMessages(target), test.want)
 				}
 				for _, a := range target.Actions[len(deleted):] {

@@ -232,7 +232,7 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 		code    finding.Code
 		trigger func(fixture *journalFixture, d *faultyDialer) // called when the writer is opened
 	}{
-		{"a hold is added", finding.GuardRefused, func(fixture *journalFixture, _ *faultyDialer) {
+		{"a hold is added", finding.StoppedOnRequest, func(fixture *journalFixture, _ *faultyDialer) {
 			_, err := fixture.ledger.AddHold(fixture.t.Context(), ledger.Hold{Target: "ORDERS", Reason: "a migration", By: "ann"})
 			fixture.must(err)
 		}},

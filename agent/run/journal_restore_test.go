@@ -196,13 +196,13 @@ func corruptCopies(t *testing.T, dir string, names ...string) {
 	}
 }
 
-// A restore needs the target's lease, unless it is a dry run.
+// Two restores exclude each other, unless one is a dry run.
 func TestRestoreRequiresLease(t *testing.T) {
 	fixture, deleted, _ := newStoreOnlyFixture(t)
-	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "an apply", TTL: time.Minute})
+	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.RestoreTask, Holder: "another restore", TTL: time.Minute})
 	fixture.must(err)
 	var held *ledger.LeaseHeldError
-	if _, err := fixture.restoreRequired(connect.Apply); !errors.As(err, &held) || held.By != "an apply" {
+	if _, err := fixture.restoreRequired(connect.Apply); !errors.As(err, &held) || held.By != "another restore" {
 		t.Errorf("error %v, want *ledger.LeaseHeldError", err)
 	}
 	if results, err := fixture.restoreNamed(connect.Plan, deleted[0]); err != nil || results[0].State != plugins.Planned {

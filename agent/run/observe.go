@@ -140,6 +140,9 @@ func (a *applier) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 			snap.ReadStartTime(ctx, view, a.job.target)
 		}
 	})
+	if a.watch != nil { // if the snapshot shows a new hold, the run stops for that and not for a refusal by the guard
+		a.watch.Check(ctx)
+	}
 	return snap, errors.Join(err, observeErr)
 }
 

@@ -121,9 +121,11 @@ func (j job) constraint() Constraint {
 // these actions. That is always so, except on a platform whose log is expensive to read
 // (ObserveOnDemand: z/OS). There, only actions on segments need a snapshot.
 func (j job) needsSnapshot(actions ...plugins.Action) bool {
-	return !j.info().ObserveOnDemand || slices.ContainsFunc(actions, func(a plugins.Action) bool {
-		return a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
-	})
+	return !j.info().ObserveOnDemand || slices.ContainsFunc(actions, func(a plugins.Action) bool { return isSegmentAction(a.Kind) })
+}
+
+func isSegmentAction(kind plugins.Kind) bool {
+	return kind == plugins.KindDelete || kind == plugins.KindArchive || kind == plugins.KindMarkArchived
 }
 
 // jobs returns the run's jobs, ordered by target and then by policy.

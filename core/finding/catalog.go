@@ -81,6 +81,7 @@ const (
 	ActionRefused           Code = "action-refused"
 	QueryRefused            Code = "query-refused"
 	RunStopped              Code = "run-stopped"
+	StoppedOnRequest        Code = "stopped-on-request"
 	FirstRun                Code = "first-run"
 	LedgerEmpty             Code = "ledger-empty"
 	LedgerBroken            Code = "ledger-broken"
@@ -297,6 +298,8 @@ var generalCatalog = []Entry{
 			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedPages},
 	{OnHold, Info, "An operator hold prevents receivers or extents from being deleted.",
 		"Lift the hold when it is no longer needed.", goingLivePage},
+	{StoppedOnRequest, Info, "An apply stopped early because an operator added a hold or a note, or started a restore.",
+		"Nothing is wrong. The next run plans again, and keeps what the hold or note needs.", goingLivePage},
 	{LimitReached, Warning, "More segments are eligible for deletion than max_deletes allows in one run. The oldest are deleted first.",
 		"No action needed. Later runs delete the rest.", policiesPage},
 	{PercentLimitExceeded, Critical, "The plan would delete more segments than max_percent allows, so deletion is blocked.",

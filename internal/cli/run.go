@@ -107,7 +107,7 @@ func runExitError(record record.Record, failOn string) error {
 			case plugins.Planned: // not performed, which is expected in a dry run or if the task's allow list omits the action
 				incomplete = incomplete || !record.DryRun && !target.Withheld(action)
 			default:
-				incomplete = true
+				incomplete = incomplete || !target.Withheld(action)
 			}
 		}
 		for _, f := range target.Findings {

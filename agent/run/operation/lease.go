@@ -15,6 +15,10 @@ import (
 // only one operation changes the target at a time.
 const ApplyTask = "apply"
 
+// RestoreTask is the task name of the lease that a restore takes before that of
+// [ApplyTask]. While it is held, a running apply or prune stops (see [Watch]) and none starts.
+const RestoreTask = "restore"
+
 // DefaultLeaseDuration is how long a lease lasts without renewal. A lease is renewed four
 // times in that period.
 const DefaultLeaseDuration = 2 * time.Minute
@@ -44,6 +48,14 @@ func (e Env) AcquireLease(ctx context.Context, claim ledger.ScheduledRun) (*Leas
 		wg.Wait()
 	})
 	return lease, nil
+}
+
+// LockTarget takes the lease of [ApplyTask], unless a restore is waiting for it.
+func (e Env) LockTarget(ctx context.Context, target, policy string) (*Lease, error) {
+	if err := e.Ledger.CheckUnclaimed(ctx, target, RestoreTask); err != nil {
+		return nil, err
+	}
+	return e.AcquireLease(ctx, ledger.ScheduledRun{Target: target, Task: ApplyTask, Policy: policy})
 }
 
 // Context returns a context that is also canceled when the lease is lost.

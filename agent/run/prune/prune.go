@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
@@ -77,13 +76,21 @@ func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
 		return nil, operation.ErrNoLedger
 	}
 	// Take the same lease as an apply, so that nothing else changes the target meanwhile.
-	lease, err := p.AcquireLease(ctx, ledger.ScheduledRun{Target: opts.Target.Name, Task: operation.ApplyTask, Policy: Task})
+	lease, err := p.LockTarget(ctx, opts.Target.Name, Task)
 	if err != nil {
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, err)
 	}
 	leaseCtx, stop := lease.Context(ctx)
 	defer stop()
-	decisions, err := p.prune(leaseCtx, lease)
+	var decisions []store.PruneDecision
+	watched, watch, err := p.Watch(leaseCtx, opts.Target, true /* removesLog */)
+	if err == nil {
+		decisions, err = p.prune(watched, lease)
+		if request := operation.StopRequested(watched); request != nil && err != nil {
+			err = fmt.Errorf("pruning the copies of %s: %w", opts.Target, request)
+		}
+		watch.Stop()
+	}
 	outcome := operation.Applied
 	if err != nil {
 		outcome = operation.Failed

@@ -16,7 +16,7 @@ import (
 )
 
 // Task is stored in the ledger as both the task name and the mode of a restore.
-const Task = "restore"
+const Task = operation.RestoreTask
 
 // copyObjectKind is the Kind of the objects in a restore's record. Each object is a
 // stored copy that may be restored, and its Owner is the name of the store.

@@ -86,27 +86,48 @@ func Run(ctx context.Context, opts Options) ([]Result, error) {
 	if opts.Gate.Mode() != connect.Apply {
 		return r.dryRun(ctx)
 	}
-	var lease *operation.Lease // keeps other operations from changing the target meanwhile
-	var leaseHeld *ledger.LeaseHeldError
-	r.tryLedger(func() (err error) {
-		lease, err = r.AcquireLease(ctx, ledger.ScheduledRun{Target: opts.Target.Name, Task: operation.ApplyTask, Policy: Task})
-		if errors.As(err, &leaseHeld) {
-			return nil
+	outcome := operation.Failed
+	for _, task := range []string{operation.RestoreTask, operation.ApplyTask} {
+		lease, err := r.waitForLease(ctx, task)
+		if errors.As(err, new(*ledger.LeaseHeldError)) || err != nil && ctx.Err() != nil {
+			return nil, fmt.Errorf("restoring on %s: %w", opts.Target, err)
 		}
-		return err
-	})
-	if leaseHeld != nil {
-		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, leaseHeld)
+		r.tryLedger(func() error { return err })
+		if err != nil {
+			break
+		}
+		defer func() { r.ReleaseLease(ctx, lease, outcome) }()
 	}
 	results, err := r.restoreAll(ctx)
-	outcome := restoreOutcome(results)
-	if err != nil {
-		outcome = operation.Failed
-	}
-	if lease != nil {
-		r.ReleaseLease(ctx, lease, outcome)
+	if err == nil {
+		outcome = restoreOutcome(results)
 	}
 	return results, err
+}
+
+// waitForLease takes the lease of a task. It waits only for that of [operation.ApplyTask],
+// whose holder stops for this restore. If the holder was killed, its lease must expire
+// first, because it cannot be told from a slow process that is still deleting.
+func (r *restorer) waitForLease(ctx context.Context, task string) (*operation.Lease, error) {
+	if r.Ledger == nil {
+		return nil, operation.ErrNoLedger
+	}
+	for first := true; ; first = false {
+		lease, err := r.AcquireLease(ctx, ledger.ScheduledRun{Target: r.Target.Name, Task: task, Policy: Task})
+		held, isHeld := errors.AsType[*ledger.LeaseHeldError](err)
+		if !isHeld || task != operation.ApplyTask {
+			return lease, err
+		}
+		if first {
+			r.Log.Warn("waiting for an apply or prune to stop after its current action or, if it was killed, for its lock to expire",
+				"target", r.Target.Name, "by", held.By, "expires", held.Until.Format(time.RFC3339))
+		}
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(250 * time.Millisecond):
+		}
+	}
 }
 
 // tryLedger runs a ledger update and warns about the first one that fails. Later
