@@ -161,7 +161,9 @@ func (m *Manager) Crash(context.Context) error {
 	case !m.state().Suspended:
 		return fmt.Errorf("crashing queue manager %s: %w", m.Name(), ErrNotRunning)
 	}
-	if err := errors.Join(err, m.recordStop(Crashed)); err != nil {
+	// A full ASP cannot prevent a crash.
+	recordErr := m.sys.WithoutStorageLimit(func() error { return m.recordStop(Crashed) })
+	if err := errors.Join(err, recordErr); err != nil {
 		return fmt.Errorf("crashing queue manager %s: %w", m.Name(), err)
 	}
 	return nil
