@@ -15,8 +15,8 @@ import (
 // docs/will-not-start.md; see pageRunner in docs_commands_test.go.
 
 // stepBlock matches an HCL code block whose first line names its file, or a code block of
-// shell commands, which may be indented as part of a numbered step.
-var stepBlock = regexp.MustCompile(fileBlock.String() + "|^ *```sh\n(.*?)^ *```$")
+// shell, CL or z/OS console commands, which may be indented as part of a numbered step.
+var stepBlock = regexp.MustCompile(fileBlock.String() + "|^ *```(sh|cl|mqsc)\n(.*?)^ *```$")
 
 // runSteps is like runAll, but writes each file only when the page reaches it, and also
 // runs MQ commands and the commands in numbered steps. It fails if a command in
@@ -25,14 +25,24 @@ func (r *pageRunner) runSteps() {
 	r.t.Helper()
 	ran := map[string]bool{}
 	for _, block := range stepBlock.FindAllStringSubmatch(r.page, -1) {
-		name, content, commands := block[1], block[2], block[3]
+		name, content, language, commands := block[1], block[2], block[3], block[4]
 		if name != "" {
 			r.writeStepFile(name, r.rewrite(content))
 		}
 		for line := range strings.Lines(commands) {
 			line = strings.TrimSpace(line)
 			ran[line] = true
-			r.run(line)
+			if hook := r.beforeCommand[line]; hook != nil && language != "sh" { // run calls it for a shell command
+				hook()
+			}
+			switch language {
+			case "cl":
+				r.runCL(line)
+			case "mqsc":
+				r.run("mqhk sim console '" + line + "'")
+			default:
+				r.run(line)
+			}
 		}
 	}
 	for line := range r.beforeCommand {
@@ -136,6 +146,7 @@ policy "nightly" {
 func newEmergencyRunner(t *testing.T, page, initFlags string) *pageRunner {
 	t.Helper()
 	r := newPageRunner(t, page)
+	r.page = strings.NewReplacer(r.section("## IBM i"), "", r.section("## z/OS"), "").Replace(r.page) // see docs_emergency_test.go
 	r.run("mqhk sim init QM1 --platform multiplatforms --pages 64 --primaries 10 --no-sync --configure " + initFlags)
 	r.run("mqhk sim workload QM1 office --seed 7")
 	r.run("mqhk sim commands '" + r.binDir + "' --program '" + filepath.Join(r.binDir, "mqhk") + "'")
