@@ -18,6 +18,10 @@ type Snapshot struct {
 	// refuses to delete anything, so that the operator notices.
 	Reverted bool
 
+	// A restore leaves a tenth of the disk free for further logging, but at least MinReserve
+	// and at most MaxReserve segments.
+	MinReserve, MaxReserve int
+
 	// These fields are set on platforms whose segments are files in a directory
 	// (Multiplatforms).
 	Directory string

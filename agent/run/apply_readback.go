@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -62,6 +63,7 @@ func (a *applier) readBack(ctx context.Context) error {
 	if violation := guaranteeViolation(a.record.Recovery.Guarantee, result.Outlook); violation != "" {
 		a.record.Findings = append([]finding.Finding{finding.New(finding.GuaranteeViolated, "%s: %s", a.job.target.Name, violation)}, a.record.Findings...)
 	}
+	reportRoom(a.record, &result.Outlook, snap, nil, func() (observe.PoolSpace, error) { return a.Env().LogSpace(ctx, a.job.target) })
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -81,10 +82,21 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 	if err := r.liftRestoreHolds(ctx, j.target, cache); err != nil {
 		return jobPlan{}, err
 	}
+	plan := r.planWithPlugin
 	if j.saved != nil {
-		return r.planFromSaved(ctx, j, cache)
+		plan = r.planFromSaved
 	}
-	return r.planWithPlugin(ctx, j, cache)
+	planned, err := plan(ctx, j, cache)
+	if driver, ok := j.driver().(platform.SpaceReader); ok && err == nil && !planned.record.NoLog {
+		actions := planned.plan.Actions
+		if planned.blocked || planned.record.Totals.Waiting > 0 {
+			actions = nil
+		}
+		reportRoom(&planned.record, &planned.record.Recovery.Outlook, planned.snapshot, actions, func() (observe.PoolSpace, error) {
+			return driver.LogSpace(ctx, cache.View(), j.target)
+		})
+	}
+	return planned, err
 }
 
 // planWithPlugin has the plugin make a plan, and checks it.
@@ -101,12 +113,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 	if err != nil {
 		return jobPlan{}, err
 	}
-	// An external store is the operator's own backup. mqhk cannot archive to it, so
-	// segments must wait for that backup. A platform that migrates segments (z/OS) uses
-	// no stores.
-	if r.Stores[j.task.Store].Kind == externalStore && !j.info().Migrates {
-		retainForExternalStore(j, &plan)
-	}
+	r.retainUncopied(j, &plan)
 	planned := jobPlan{plan: plan, record: r.planRecord(j, plan, view.Unanswered())}
 	// The observation time normally comes from reading the log. On a platform that reads
 	// the log only on demand, the task may not have read it, so use the time of the

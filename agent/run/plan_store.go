@@ -113,13 +113,24 @@ func deletesAwaitingArchive(plan plugins.Plan) (segments int, bytes int64) {
 // saved.
 const externalStore = "external"
 
-// retainForExternalStore changes a plan so that the segments that it would archive are
-// retained until the operator's backup has saved them. It removes the actions on those
-// segments, and all actions that depend on a removed action.
-func retainForExternalStore(j job, plan *plugins.Plan) {
+// retainUncopied changes a plan so that it retains segments instead of archiving them: all
+// of them if the store is external, and those that a note needs if there is no store. It
+// removes the actions on those segments, and all actions that depend on a removed action.
+func (r *runner) retainUncopied(j job, plan *plugins.Plan) {
+	settings, hasStore := r.Stores[j.task.Store]
+	if j.info().Migrates || hasStore && settings.Kind != externalStore {
+		return
+	}
 	retained := make(map[recovery.SegmentID]bool)
 	for m := range plan.Decision.Managers {
-		retainUnsavedSegments(j.task.Store, &plan.Decision.Managers[m], retained)
+		manager := &plan.Decision.Managers[m]
+		retainSegments(manager, retained, func(s recovery.Segment) (recovery.Verdict, bool) {
+			if hasStore {
+				why := fmt.Sprintf("store %s is external: waiting for the site to save it", j.task.Store)
+				return recovery.Verdict{Kind: recovery.HoldBack, Reason: string(finding.NotSaved), Why: why}, true
+			}
+			return noteVerdict(manager.Inventory, s)
+		})
 	}
 	if len(retained) == 0 {
 		return
@@ -132,26 +143,41 @@ func retainForExternalStore(j job, plan *plugins.Plan) {
 		}
 		return false
 	})
-	plan.Findings = append(plan.Findings, finding.New(finding.NotSaved, "%s: %s are retained until the site has saved them and all older ones, because store %s is external",
-		j.target.Name, j.target.Platform.CountSegments(len(retained)), j.task.Store))
+	if hasStore {
+		plan.Findings = append(plan.Findings, finding.New(finding.NotSaved, "%s: %s are retained until the site has saved them and all older ones, because store %s is external",
+			j.target.Name, j.target.Platform.CountSegments(len(retained)), j.task.Store))
+	}
 }
 
-// retainUnsavedSegments changes the verdict ArchiveDelete to HoldBack, which keeps a
-// segment for now. If segments must be deleted oldest first, it also holds back the
-// deletes of all newer segments. It adds all these segments to retained.
-func retainUnsavedSegments(store string, manager *recovery.ManagerDecision, retained map[recovery.SegmentID]bool) {
+// noteVerdict returns a verdict that keeps a segment, if a note needs it.
+func noteVerdict(inv recovery.Inventory, s recovery.Segment) (recovery.Verdict, bool) {
+	for _, required := range inv.Required {
+		if (required.Kind == recovery.DataBackup || required.Kind == recovery.Replay) && required.From <= s.To {
+			return recovery.Verdict{Kind: recovery.Keep, Reason: "needed-" + required.Kind.String(), Why: "needed by " + required.Source + ", and there is no store for a copy"}, true
+		}
+	}
+	return recovery.Verdict{}, false
+}
+
+// retainSegments replaces the verdict ArchiveDelete with the one that retain returns, if
+// any. If segments must be deleted oldest first, it also holds back the deletes of all
+// newer segments. It adds all these segments to retained.
+func retainSegments(manager *recovery.ManagerDecision, retained map[recovery.SegmentID]bool, retain func(recovery.Segment) (recovery.Verdict, bool)) {
 	var firstRetained recovery.SegmentID
 	manager.Verdicts = slices.Clone(manager.Verdicts)
 	for i := range manager.Verdicts {
 		v, id := &manager.Verdicts[i], manager.Inventory.Segments[i].ID
-		switch {
-		case v.Kind == recovery.ArchiveDelete:
-			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: string(finding.NotSaved), Why: fmt.Sprintf("store %s is external: waiting for the site to save it", store)}
+		if !v.Kind.Deletes() {
+			continue
+		}
+		switch verdict, ok := retain(manager.Inventory.Segments[i]); {
+		case v.Kind == recovery.ArchiveDelete && ok:
+			*v = verdict
 			retained[id] = true
 			if firstRetained.Name == "" {
 				firstRetained = id
 			}
-		case v.Kind.Deletes() && manager.Inventory.Ordered && firstRetained.Name != "":
+		case manager.Inventory.Ordered && firstRetained.Name != "":
 			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: "behind", Why: "waiting for " + firstRetained.String() + ": segments are deleted oldest first"}
 			retained[id] = true
 		}

@@ -54,6 +54,7 @@ const (
 	ReceiverLost            Code = "receiver-lost"
 	ReceiverArchived        Code = "receiver-archived"
 	RestoreRequired         Code = "restore-required"
+	NoRoomToRestore         Code = "no-room-to-restore"
 	ReceiverUnreadable      Code = "receiver-unreadable"
 	NotSaved                Code = "not-saved"
 	RemoteJournalBehind     Code = "remote-journal-behind"
@@ -247,6 +248,9 @@ var generalCatalog = []Entry{
 		missingSegmentRemedy + " On IBM i, it fails with AMQ7432.", ibmiRestorePages},
 	{ReceiverArchived, Info, "Receivers that media recovery or restart needs are only in a store, as the strategy allows.",
 		"Restore them before such a recovery: mqhk archive restore QM --needed.", ibmiRestorePages},
+	{NoRoomToRestore, Critical, "A recovery needs more copies from a store than fit on the log file system or ASP, " +
+		"so mqhk archive restore would refuse. Deletion is not blocked.",
+		"Record media images and end the notes of old backups, so that recovery needs less log, or enlarge the file system or ASP.", restorePage},
 	{RestoreRequired, Critical, "The strategy guarantees recovery without a restore, but a receiver or extent that the recovery needs is only in a store.",
 		"Restore it from the store. On IBM i: mqhk archive restore QM --needed. " +
 			"On Multiplatforms: mqhk archive restore QM --for restart (or --for media). Do so before you stop the queue manager, or it may not start (AMQ7017).", restorePage},

@@ -135,7 +135,8 @@ func (o *Observer) readManifests(rules CopyRules) {
 func (o *Observer) readHolds() {
 	t := o.AgentTable(mq.Hold, HoldsQuery, "ID", "UNTIL", "SEGMENT", "REASON")
 	for _, row := range t.Rows() {
-		h := parseHold(row)
+		h := HoldRow{id: row.Text("ID"), reason: row.Text("REASON")}
+		h.Library, h.Name = parseSegmentName(row)
 		if text, ok := row.Get("UNTIL"); ok {
 			until, err := ParseTime(text)
 			if err != nil {
@@ -149,14 +150,14 @@ func (o *Observer) readHolds() {
 	}
 }
 
-// parseHold parses a row of the holds query, except for its expiry. The column SEGMENT is
+// parseSegmentName returns the segment in a row of holds or notes. The column SEGMENT is
 // NAME or LIBRARY/NAME, in upper or lower case, or empty for a hold on the whole target.
-func parseHold(row mq.Row) HoldRow {
-	library, name := strings.ToUpper(row.Text("LIBRARY")), strings.ToUpper(row.Text("SEGMENT"))
+func parseSegmentName(row mq.Row) (library, name string) {
+	library, name = strings.ToUpper(row.Text("LIBRARY")), strings.ToUpper(row.Text("SEGMENT"))
 	if before, after, qualified := strings.Cut(name, "/"); qualified {
-		library, name = before, after
+		return before, after
 	}
-	return HoldRow{id: row.Text("ID"), reason: row.Text("REASON"), Library: library, Name: name}
+	return library, name
 }
 
 // AddHolds adds a required range to the inventory for each hold. A hold on a segment

@@ -79,7 +79,7 @@ const (
 	ReadinessUnknown Readiness = iota
 	Immediate                  // all segments are on the system
 	RestoreFirst               // some must be restored from a store first
-	Impossible                 // some are missing
+	Impossible                 // some are missing, or there is no room to restore them
 )
 
 var readinessNames = [...]string{"unknown", "at once", "restore first", "impossible"}

@@ -49,10 +49,10 @@ The backup must be made while the queue manager is stopped, or as an atomic
 snapshot of both data and log. A copy of the files of a running queue manager is
 not a usable backup.
 
-On Multiplatforms the default position is the older of the current RECLOG and
-MEDIALOG. In that case, add the note before taking the snapshot, or while the
-queue manager is still stopped: these points only move forward, so an earlier
-position is safe and a later one is not.`
+On Multiplatforms and IBM i the default position is the older of the current
+restart and media recovery points. In that case, add the note before taking the
+snapshot, or while the queue manager is still stopped: these points only move
+forward, so an earlier position is safe and a later one is not.`
 
 	savedHelp = `Record that your own backup saved a segment. IBM MQ does not show whether an
 extent was saved, so with unsaved = "hold" or an external store, an extent is kept

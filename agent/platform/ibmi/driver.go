@@ -51,6 +51,8 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		Inventories: []recovery.Inventory{state.Inventory},
 		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(state.Receivers)),
 		Reverted:    state.Reverted,
+		MinReserve:  2,
+		MaxReserve:  10,
 	}
 	for _, r := range state.Receivers {
 		snapshot.Segments[r.ID] = platform.SegmentInfo{

@@ -2,12 +2,16 @@ package ibmi
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // This file validates the names and notes that an operator enters on the command line.
@@ -29,18 +33,45 @@ func (Driver) ParseSegment(name string) (string, error) {
 // receivers with the same name.
 func (Driver) ParseRange(text string) (string, error) { return strings.ToUpper(text), nil }
 
-// ResolveNote validates a note, in which an operator records a backup or that a receiver
-// was sent to another site ("shipped"). It never reads from the queue manager.
-func (d Driver) ResolveNote(_ context.Context, _ platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
+// ResolveNote validates a note, which must name a receiver. A data backup with neither
+// receiver nor position is taken to start now, and gets the oldest recovery point.
+func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
 	if err := request.RejectPageSets(target); err != nil {
 		return platform.NoteSet{}, err
 	}
 	note, err := request.SingleNote(d, target)
-	if err != nil {
+	switch {
+	case err != nil:
 		return platform.NoteSet{}, err
-	}
-	if note.Kind == platform.NoteShipped && note.Segment == "" {
+	case note.Segment != "":
+		return platform.NoteSet{Notes: []platform.Note{note}}, nil
+	case note.Kind != platform.NoteDataBackup || note.Position != "":
 		return platform.NoteSet{}, platform.InvalidNotef("%s note for %s names no receiver: add --segment NAME", note.Kind, target)
 	}
+	inventory, err := source.Inventory(ctx)
+	if err == nil {
+		note.Segment, err = d.backupStart(inventory)
+	}
+	if err != nil {
+		return platform.NoteSet{}, fmt.Errorf("no note recorded for %s: %w; name the oldest receiver that the backup needs with --segment", target.Name, err)
+	}
 	return platform.NoteSet{Notes: []platform.Note{note}}, nil
+}
+
+// backupStart returns the receiver with the older of the startup and media recovery points.
+func (d Driver) backupStart(inventory recovery.Inventory) (string, error) {
+	known := make(map[recovery.RangeKind]bool)
+	oldest := recovery.Position(math.MaxUint64)
+	for _, required := range inventory.Required {
+		if kind := required.Kind; kind == recovery.Restart || kind == recovery.Media || kind == recovery.Published {
+			known[kind], oldest = true, min(oldest, required.From)
+		}
+	}
+	i := slices.IndexFunc(inventory.Segments, func(s recovery.Segment) bool { return s.From == oldest })
+	if i >= 0 && (known[recovery.Published] || known[recovery.Restart] && known[recovery.Media]) {
+		if name, err := d.ParseSegment(inventory.Segments[i].ID.String()); err == nil { // a lost receiver may have no name
+			return name, nil
+		}
+	}
+	return "", errors.New("the receivers of the startup and media recovery points are not both known (mqhk plan says why)")
 }

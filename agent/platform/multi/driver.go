@@ -56,6 +56,12 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		Directory:   state.Log.Directory,
 		Foreign:     make(map[string]bool, len(state.Foreign)),
 	}
+	// A running queue manager may allocate its secondary extents at any time.
+	snapshot.MinReserve, snapshot.MaxReserve = 2, 2
+	if state.Log.Host != multi.HostEnded {
+		snapshot.MinReserve += state.Log.Secondary
+		snapshot.MaxReserve = max(snapshot.MinReserve, state.Log.Primary+state.Log.Secondary)
+	}
 	// Unless the queue manager is running or has ended on this host, another host may be
 	// writing this log.
 	if state.Log.Host != multi.HostRunning && state.Log.Host != multi.HostEnded {

@@ -12,11 +12,14 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
 )
@@ -93,6 +96,16 @@ func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.
 	}()
 	do(querycache.New(reader))
 	return nil
+}
+
+// LogSpace returns the size and free space of the file system or ASP of a target's log.
+func (e Env) LogSpace(ctx context.Context, target mq.Target) (space observe.PoolSpace, err error) {
+	driver, ok := drivers.For(target).(platform.SpaceReader)
+	if !ok {
+		return space, errors.ErrUnsupported
+	}
+	connectErr := e.Observe(ctx, target, func(cache *querycache.Cache) { space, err = driver.LogSpace(ctx, cache.View(), target) })
+	return space, errors.Join(connectErr, err)
 }
 
 // ManualPolicy is the policy name in the record of a command such as restore.

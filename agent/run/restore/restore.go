@@ -161,6 +161,9 @@ func (r *restorer) dryRun(ctx context.Context) ([]Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.checkRoom(ctx, snap, wanted); err != nil {
+		return results, err
+	}
 	for _, seg := range wanted {
 		results = append(results, r.plannedResult(snap, seg))
 	}
@@ -262,8 +265,8 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 		r.tryLedger(func() error { return r.cleanUpInterrupted(ctx, writer) })
 	}
 	results = append(results, r.damagedOnSystem(ctx, writer, snap)...)
-	if len(wanted) == 0 {
-		return results, nil
+	if err := r.checkRoom(ctx, snap, wanted); err != nil || len(wanted) == 0 {
+		return results, err
 	}
 	for _, seg := range wanted {
 		result := r.plannedResult(snap, seg)

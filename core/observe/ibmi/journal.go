@@ -68,6 +68,7 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 		if jr.listReceivers() {
 			jr.recheckUserSpace()
 			jr.ReadAgentState(receiverCopyRules)
+			jr.notes = jr.ReadNotes()
 			jr.state.PastPoints = jr.PastPoints
 			jr.buildInventory()
 			jr.readOperatorMessages()
@@ -90,6 +91,7 @@ type journalReader struct {
 	clock        wallClock // compares the system's local times
 	state        JournalState
 	points       []recoveryPoint
+	notes        []observe.Note
 	firstReading recoveryPoint                   // AMQJRNINF before the listing
 	pointsSentAt mq.Timestamp                    // when the newest recovery point message was sent; zero if unknown
 	chain        receiverChain                   // the receivers on the system, in attach order

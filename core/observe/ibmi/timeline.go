@@ -37,16 +37,21 @@ type slot struct {
 
 // buildInventory builds the timeline from listed receivers, archived receivers and gaps,
 // and locates each recovery point on it. Leading slots that are not on the system and
-// are older than all recovery points are dropped.
+// are older than all recovery points and notes are dropped.
 func (jr *journalReader) buildInventory() {
 	jr.indexArchive()
 	timeline := jr.fillBreaks(jr.presentSlots())
 	timeline = append(jr.olderSlots(timeline), timeline...)
 	inv := &jr.state.Inventory
 	pointSlots, timeline := jr.locatePoints(timeline)
-	inv.Copies = jr.usableCopies(timeline, oldestIndex(pointSlots))
+	noted, noteHolds := jr.noteRanges(timeline)
+	oldestNeeded, neededSlots := oldestIndex(pointSlots), slices.Clone(pointSlots)
+	for _, required := range noted {
+		oldestNeeded, neededSlots = min(oldestNeeded, int(required.From)-1), append(neededSlots, int(required.From)-1)
+	}
+	inv.Copies = jr.usableCopies(timeline, oldestNeeded)
 	dropped := 0
-	for dropped < len(timeline) && !timeline[dropped].present && !slices.Contains(pointSlots, dropped) {
+	for dropped < len(timeline) && !timeline[dropped].present && !slices.Contains(neededSlots, dropped) {
 		dropped++
 	}
 	for i, s := range timeline[dropped:] {
@@ -62,6 +67,11 @@ func (jr *journalReader) buildInventory() {
 		})
 	}
 	jr.compareWithEarlierRuns()
+	for _, required := range noted {
+		required.From -= recovery.Position(dropped)
+		inv.Required = append(inv.Required, required)
+	}
+	inv.Required = append(inv.Required, noteHolds...)
 	jr.AddHolds()
 	jr.addEmptyReceivers()
 	jr.setUnneededSince()

@@ -134,7 +134,7 @@ func (r *logReader) readLinearLog() {
 	r.recheckPoints()
 	r.ReadAgentState(extentCopyRules)
 	r.facts.PastPoints = r.PastPoints
-	r.readNotes()
+	r.notes = r.ReadNotes()
 	r.buildInventory()
 	_ = r.readFileSystem() // the free space is optional
 	r.reportUnchecked()
@@ -164,7 +164,7 @@ type logReader struct {
 	stored          []storedExtent    // copies that can replace an extent of this log, sorted by offset
 	otherLogCopies  []int             // offsets of copies of another log with the same name
 	preRevertCopies []int             // offsets of copies made before this log was reverted
-	notes           []note            // operators' records of backups, replays and saved extents
+	notes           []observe.Note    // operators' records of backups, replays and saved extents
 	required        []requiredExtents // required ranges, excluding operator holds
 	gaps            []extentRange     // missing extents that no recovery needs
 	unchecked       []string          // checks that could not be made

@@ -1,0 +1,65 @@
+package run
+
+import (
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// reportRoom adds a finding to rec if, after the actions, a restore of the needed copies
+// would be refused for lack of space. In outlook, it marks the recoveries that this prevents.
+// It calls readSpace only if copies are needed.
+func reportRoom(rec *record.Target, outlook *record.Outlook, snap snapshot.Snapshot, actions []plugins.Action, readSpace func() (observe.PoolSpace, error)) {
+	rec.Findings = slices.DeleteFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NoRoomToRestore })
+	if len(snap.Inventories) != 1 {
+		return
+	}
+	inv := snap.Inventories[0]
+	sizes := make(map[recovery.SegmentID]int64) // of the segments that will be only in a store
+	for _, c := range inv.Copies {
+		if s, _ := snap.Segment(c.Segment); c.Verified && !s.State.Readable() {
+			sizes[c.Segment] = c.Bytes
+		}
+	}
+	var freed int64
+	for _, a := range actions {
+		if s, ok := snap.Segment(a.Segment); ok && a.Kind == plugins.KindDelete {
+			sizes[s.ID], freed = max(sizes[s.ID], s.Bytes), freed+s.Bytes
+		}
+	}
+	// sizesFrom returns the sizes of the copies that a recovery from the first match needs.
+	sizesFrom := func(isFirst func(recovery.Segment) bool) (needed []int64) {
+		started := false
+		for _, s := range inv.Segments {
+			if started = started || isFirst(s); started && sizes[s.ID] > 0 {
+				needed = append(needed, sizes[s.ID])
+			}
+		}
+		return needed
+	}
+	all := sizesFrom(func(s recovery.Segment) bool {
+		return slices.ContainsFunc(inv.Required, func(r recovery.RequiredRange) bool { return r.Kind != recovery.Hold && r.From <= s.To })
+	})
+	if len(all) == 0 {
+		return
+	}
+	space, err := readSpace()
+	if err != nil {
+		return // a restore goes ahead if the space is unknown
+	}
+	space.Free += freed
+	if err = snap.CheckRoom(space, all); err == nil {
+		return
+	}
+	rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.NoRoomToRestore, "not recoverable: the needed log cannot be restored from the store, because %v", err))
+	for _, r := range []*record.Readiness{&outlook.Restart, &outlook.MediaRecovery, &outlook.StartUpDamage} {
+		if r.InStore > 0 && snap.CheckRoom(space, sizesFrom(func(s recovery.Segment) bool { return s.ID.Name == r.First })) != nil {
+			r.Ready = recovery.Impossible.String()
+		}
+	}
+}

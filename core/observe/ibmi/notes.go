@@ -1,0 +1,41 @@
+package ibmi
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// noteRanges returns the ranges that notes require, with the timeline's index plus one as
+// the position. holds has a hold on the whole log for each note that cannot be located.
+func (jr *journalReader) noteRanges(timeline []slot) (ranges, holds []recovery.RequiredRange) {
+	for _, n := range observe.KeepingNotes(jr.notes) {
+		switch i := jr.locateNote(timeline, n); {
+		case n.RangeKind() == recovery.RangeUnknown:
+			holds = append(holds, jr.HoldForNote(n, "has an unknown kind"))
+		case i < 0:
+			holds = append(holds, jr.HoldForNote(n, fmt.Sprintf("names %q, which is neither on the system nor in a store", n.Segment)))
+		default:
+			ranges = append(ranges, recovery.RequiredRange{Kind: n.RangeKind(), From: recovery.Position(i + 1), Name: timeline[i].segment.ID.Name, Source: n.String()})
+		}
+	}
+	return ranges, holds
+}
+
+// locateNote returns the index of the first slot that a note requires, or -1.
+func (jr *journalReader) locateNote(timeline []slot, n observe.Note) int {
+	i := findSlot(timeline, recoveryPoint{library: n.Library, name: n.Segment})
+	switch {
+	case n.RangeKind() != recovery.Replay:
+		return i
+	case i >= 0:
+		return min(i+1, len(timeline)-1) // the attached receiver has not been replayed completely
+	}
+	// A replayed receiver may have been deleted, so look for its successor.
+	return slices.IndexFunc(timeline, func(s slot) bool {
+		id := s.segment.ID
+		return (n.Library == "" || n.Library == id.Library) && (isNeighbour(n.Segment, id.Name, 1) || s.present && n.Segment != "" && jr.listed[id].Previous.Name == n.Segment)
+	})
+}
