@@ -90,7 +90,7 @@ func TestResolveNoteValidation(t *testing.T) {
 		{qm1, "saved", "AMQHLCTL.LFH", "", "is not a log extent name"},
 		{qm1, "saved", "R0000123.LOG", "", "kept for reuse"},
 		{orders, "saved", "QMORDERS/AMQA000001", "", ""},
-		{orders, platform.NoteDataBackup, "", "", ""}, // rejected later, by the ledger
+		{orders, platform.NoteDataBackup, "", "4711", "--segment"},
 		{qm01, platform.NotePageSetBackup, "MQP.QM01.ARC1.A0000001", "", "names no RBA"},
 		{qm01, platform.NotePageSetBackup, "", "yesterday", "--position"},
 		{qm01, platform.NotePageSetBackup, "", "2FC0007000", "--position"},

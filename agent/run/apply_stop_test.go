@@ -1,0 +1,59 @@
+package run
+
+import (
+	"context"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/restore"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// stalledStore is a store whose copies end only when they are abandoned.
+type stalledStore struct {
+	store.Store
+	copying func()
+}
+
+func (s stalledStore) Put(ctx context.Context, _ recovery.Segment, _ store.Metadata, _ io.Reader) (recovery.Copy, error) {
+	s.copying()
+	<-ctx.Done()
+	return recovery.Copy{}, ctx.Err()
+}
+
+// A hold or a restore stops an apply in the middle of a copy, which is not a failure. The
+// restore waits for the apply, and then proceeds.
+func TestApplyStopsOnRequest(t *testing.T) {
+	for _, request := range []string{"hold", "restore"} {
+		t.Run(request, func(t *testing.T) {
+			t.Parallel()
+			fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+			fixture.run(connect.Plan, "fast-startup")
+			restoreOptions := restore.Options{Env: fixture.options(connect.Apply, "fast-startup").Env(), Target: fixture.target, Needed: true}
+			requested := make(chan error, 1)
+			send := func() {
+				var err error
+				if request == "hold" {
+					_, err = fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "a migration"})
+				} else {
+					_, err = restore.Run(t.Context(), restoreOptions)
+				}
+				requested <- err
+			}
+			opts := fixture.options(connect.Apply, "fast-startup")
+			opts.Backends = map[string]store.Store{"vault": stalledStore{fixture.store, sync.OnceFunc(func() { go send() })}}
+			rec, err := Run(t.Context(), opts)
+			fixture.must(err)
+			fixture.must(<-requested)
+			if messages := allMessages(rec.Targets[0]); rec.Run.Outcome != Applied || !strings.Contains(messages, "stopped-on-request") || !strings.Contains(messages, request) {
+				t.Errorf("outcome %s with messages %s; want a stop for the %s", rec.Run.Outcome, messages, request)
+			}
+			fixture.checkExtents(100, 120)
+		})
+	}
+}
