@@ -16,9 +16,15 @@ import (
 // copies in stores, holds, notes and earlier runs. Plugins request it with the same kind
 // of query as they send to a target. The dialers in this file route those queries.
 
+// AgentState answers the queries about agent state.
+type AgentState interface {
+	// With returns a querier that also uses the sidecar file, which it reads from target.
+	With(target mq.Querier) mq.Querier
+}
+
 // WithAgentState returns a dialer whose readers send queries about agent state to state,
 // and all other queries to the target.
-func WithAgentState(dialer Dialer, state mq.Querier) Dialer {
+func WithAgentState(dialer Dialer, state AgentState) Dialer {
 	return agentStateDialer{dialer, state}
 }
 
@@ -42,7 +48,7 @@ func (g Gate) HasAgentState(target mq.Target) bool {
 
 type agentStateDialer struct {
 	Dialer
-	state mq.Querier
+	state AgentState
 }
 
 func (d agentStateDialer) Reader(ctx context.Context) (Reader, error) {
@@ -50,7 +56,7 @@ func (d agentStateDialer) Reader(ctx context.Context) (Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return agentStateReader{reader, d.state}, nil
+	return agentStateReader{reader, d.state.With(reader)}, nil
 }
 
 type agentStateReader struct {
@@ -59,7 +65,7 @@ type agentStateReader struct {
 }
 
 func (r agentStateReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	if q.Language.ServedByAgent() {
+	if q.Language.ServedByAgent() || q.Language == mq.Sidecar {
 		return r.state.Query(ctx, q)
 	}
 	return r.Reader.Query(ctx, q)

@@ -67,8 +67,15 @@ type Writer interface {
 	Discard(ctx context.Context, id recovery.SegmentID, store Store) error
 	// Restore recreates a segment in its original location from a copy.
 	Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Response, error)
+	// WriteSidecar atomically replaces the file [SidecarName] beside the log of a queue
+	// manager. A query in the language [mq.Sidecar] reads it.
+	WriteSidecar(ctx context.Context, queueManager string, content []byte) error
+
 	io.Closer
 }
+
+// SidecarName is the name of mqhk's own file beside a log; see ledger.Sidecar.
+const SidecarName = "mqhk.json"
 
 // BatchRemover is implemented by a [Writer] for which one command per segment is too
 // slow. Obtain it from [BatchRemoverOf].

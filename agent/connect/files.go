@@ -19,6 +19,8 @@ type FileSystem interface {
 	List(ctx context.Context, path string) ([]byte, error)
 	// Space returns a SPACE response for the file system of path; see [FormatSpace].
 	Space(ctx context.Context, path string) ([]byte, error)
+	// WriteFile atomically and durably replaces a file, which every user may read.
+	WriteFile(ctx context.Context, path string, content []byte) error
 	// OpenDir opens a log directory for changes.
 	OpenDir(ctx context.Context, path string) (Dir, error)
 }

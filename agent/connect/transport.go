@@ -33,10 +33,18 @@ type QueryTransport interface {
 // CLTransport runs commands in CL, the control language of IBM i.
 type CLTransport interface {
 	QueryTransport
+	StreamFiles
 	OpenCLJob(context.Context) (CLJob, error)
 	// WithUser returns a transport that acts as the given user profile. A
 	// transport that cannot switch profiles returns itself.
 	WithUser(profile string) CLTransport
+}
+
+// StreamFiles reads the integrated file system of an IBM i system.
+type StreamFiles interface {
+	// ReadFile returns the bytes of a file on the system of a queue manager. The error
+	// wraps fs.ErrNotExist if the file does not exist.
+	ReadFile(ctx context.Context, queueManager, path string) ([]byte, error)
 }
 
 // CLJob is one job (the IBM i equivalent of a process) on a system, which several queue
@@ -54,6 +62,8 @@ type CLJob interface {
 	ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)
 	// WriteSaveFile replaces the content of an existing save file.
 	WriteSaveFile(ctx context.Context, queueManager string, file cl.Qualified, content io.Reader) error
+	// WriteFile atomically replaces a file in the integrated file system.
+	WriteFile(ctx context.Context, queueManager, path string, content []byte) error
 	// AssociateReceiver adds a restored receiver to the receiver chain of the queue
 	// manager's journal, as option 9 of WRKJRN and QSYS2.ASSOCIATE_JOURNAL_RECEIVER do.
 	AssociateReceiver(ctx context.Context, queueManager string, receiver cl.Qualified) error

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -205,13 +204,4 @@ func (l *Ledger) Accept(ctx context.Context, acceptedBy, reason string) error {
 	return l.withWriteLock(ctx, func(tip chainTip, _ querier) error {
 		return fsys.Replace(l.head.files, l.head.name, tip.head().encode())
 	})
-}
-
-// LastAccepted returns the time of the last [Ledger.Accept], or the zero time.
-func (l *Ledger) LastAccepted(ctx context.Context) (time.Time, error) {
-	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE kind = '"+kindAccepted+"' AND target = '' ORDER BY seq DESC LIMIT 1")
-	if err != nil || len(found) == 0 {
-		return time.Time{}, err
-	}
-	return time.Parse(time.RFC3339Nano, found[0].At)
 }

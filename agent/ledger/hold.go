@@ -19,6 +19,7 @@ var ErrNoHold = errors.New("no such active hold")
 type Hold struct {
 	ID      int64     `json:"-"`
 	Target  string    `json:"-"`
+	Key     string    `json:"key"`            // set by AddHold; see [Sidecar]
 	Since   time.Time `json:"since"`          // by the agent's clock
 	Until   time.Time `json:"until,omitzero"` // by the agent's clock; zero means until lifted
 	Library string    `json:"library,omitempty"`
@@ -52,7 +53,7 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 		h.Since = l.clock()
 	}
 	h.Since, h.Until, h.TargetTime = normalizeTime(h.Since), normalizeTime(h.Until), normalizeTime(h.TargetTime)
-	h.Reason = strings.TrimSpace(h.Reason)
+	h.Key, h.Reason = newKey(), strings.TrimSpace(h.Reason)
 	h.Library, h.Segment = splitSegmentName(h.Library, h.Segment)
 	if err := h.validate(); err != nil {
 		return Hold{}, fmt.Errorf("%s: %w", op, err)
@@ -79,6 +80,12 @@ func (h Hold) validate() error {
 		return fmt.Errorf("the end time %s is not after the start time %s", h.Until.Format(time.RFC3339), h.Since.Format(time.RFC3339))
 	}
 	return validateSegmentName(h.Library, h.Segment)
+}
+
+// HoldTarget returns the target of a hold, whether it is active or not.
+func (l *Ledger) HoldTarget(ctx context.Context, id int64) (target string, err error) {
+	err = l.db.QueryRowContext(ctx, "SELECT target FROM trail WHERE seq = ?", id).Scan(&target)
+	return target, err
 }
 
 // LiftHold ends a hold. It returns ErrNoHold if the hold does not exist or was already

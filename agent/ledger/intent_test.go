@@ -222,7 +222,7 @@ func TestStoredFormat(t *testing.T) {
 	hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Segment: "QMORDERS/AMQA000007", Reason: "case 4711", By: "operator", Until: clock.Now().Add(time.Hour)})
 	must(t, err)
 	must(t, l.LiftHold(ctx, hold.ID, "operator"))
-	_, err = l.AddNote(ctx, Note{Target: "ORDERS", Kind: Saved, Library: "QMORDERS", Segment: "AMQA000007", Text: "BRMS nightly", By: "job"})
+	note, err := l.AddNote(ctx, Note{Target: "ORDERS", Kind: Saved, Library: "QMORDERS", Segment: "AMQA000007", Text: "BRMS nightly", By: "job"})
 	must(t, err)
 	must(t, l.Accept(ctx, "operator", "moved"))
 	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq > 1 ORDER BY seq")
@@ -234,7 +234,7 @@ func TestStoredFormat(t *testing.T) {
 		body, _, _ := strings.Cut(string(r.Body), `,"was"`)
 		fmt.Fprintf(&text, "%d %s %s target=%s task=%s run=%s about=%d %s\n", r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, body)
 	}
-	assertGolden(t, "stored.txt", text.String())
+	assertGolden(t, "stored.txt", strings.NewReplacer(hold.Key, "RANDOM", note.Key, "RANDOM").Replace(text.String()))
 }
 
 func BenchmarkIntents(b *testing.B) {

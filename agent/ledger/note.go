@@ -39,7 +39,8 @@ var ErrNoNote = errors.New("no such active note")
 type Note struct {
 	ID       int64     `json:"-"`
 	Target   string    `json:"-"`
-	At       time.Time `json:"at"` // by the target's clock
+	Key      string    `json:"key"` // set by AddNote; see [Sidecar]
+	At       time.Time `json:"at"`  // by the target's clock
 	Kind     NoteKind  `json:"kind"`
 	Library  string    `json:"library,omitempty"`
 	Segment  string    `json:"segment,omitempty"`
@@ -68,7 +69,7 @@ func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
 	if n.At.IsZero() {
 		n.At = l.clock()
 	}
-	n.At = normalizeTime(n.At)
+	n.Key, n.At = newKey(), normalizeTime(n.At)
 	n.Library, n.Segment = splitSegmentName(n.Library, n.Segment)
 	n.Position, n.Text = strings.TrimSpace(n.Position), strings.TrimSpace(n.Text)
 	if err := n.validate(); err != nil {
@@ -163,8 +164,14 @@ func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
 	return notes, nil
 }
 
+func activeNotes(ctx context.Context, q querier, target string) ([]Note, error) {
+	return readBodies(ctx, q, target, activeNoteSQL, copyNoteColumns)
+}
+
+func copyNoteColumns(n *Note, r row) { n.ID, n.Target = r.Seq, r.Target }
+
 func (l *Ledger) readNotes(ctx context.Context, target, condition string) ([]Note, error) {
-	notes, err := readBodies(ctx, l.db, target, condition, func(n *Note, r row) { n.ID, n.Target = r.Seq, r.Target })
+	notes, err := readBodies(ctx, l.db, target, condition, copyNoteColumns)
 	if err != nil {
 		return nil, fmt.Errorf("reading the notes of %s: %w", target, err)
 	}

@@ -20,7 +20,7 @@ import (
 var (
 	holdColumns    = []string{"ID", "SINCE", "UNTIL", "LIBRARY", "SEGMENT", "REASON"}
 	noteColumns    = []string{"ID", "AT", "KIND", "LIBRARY", "SEGMENT", "POSITION", "TEXT"}
-	historyColumns = []string{"AT", "KIND", "LIBRARY", "SEGMENT", "POSITION"}
+	historyColumns = []string{"AT", "KIND", "LIBRARY", "SEGMENT", "POSITION", "LINEAGE"}
 )
 
 // maxPositions is how many past positions of each recovery point (the place in the log at
@@ -71,7 +71,7 @@ func csvResponse(columns []string, lines [][]string) (mq.Response, error) {
 func HoldsResponse(holds []Hold) (mq.Response, error) {
 	lines := make([][]string, len(holds))
 	for i, h := range holds {
-		lines[i] = []string{strconv.FormatInt(h.ID, 10), formatTime(h.Since), "", h.Library, h.Segment, h.Reason}
+		lines[i] = []string{formatID(h.ID, h.By), formatTime(h.Since), "", h.Library, h.Segment, h.Reason}
 	}
 	return csvResponse(holdColumns, lines)
 }
@@ -95,11 +95,37 @@ func (l *Ledger) noteLines(ctx context.Context, target string) ([][]string, erro
 			}
 		}
 	}
+	return formatNotes(notes), err
+}
+
+// NotesResponse returns the response to a NOTE query.
+func NotesResponse(notes []Note) (mq.Response, error) {
+	return csvResponse(noteColumns, formatNotes(notes))
+}
+
+func formatNotes(notes []Note) [][]string {
 	lines := make([][]string, len(notes))
 	for i, n := range notes {
-		lines[i] = []string{strconv.FormatInt(n.ID, 10), formatTime(n.At), string(n.Kind), n.Library, n.Segment, n.Position, n.Text}
+		lines[i] = []string{formatID(n.ID, n.By), formatTime(n.At), string(n.Kind), n.Library, n.Segment, n.Position, n.Text}
 	}
-	return lines, err
+	return lines
+}
+
+// formatID names an entry that is only in another ledger by its author.
+func formatID(id int64, by string) string {
+	if id == 0 {
+		return "by " + by
+	}
+	return strconv.FormatInt(id, 10)
+}
+
+// WithLineage adds the lineage from a [Sidecar] to the body of a HISTORY response, which
+// may be empty.
+func WithLineage(body []byte, lineage string) (mq.Response, error) {
+	response, err := csvResponse(historyColumns, [][]string{{"", observe.LineageKind, "", "", "", lineage}})
+	_, rows, _ := bytes.Cut(body, []byte("\n"))
+	response.Body = append(response.Body, rows...)
+	return response, err
 }
 
 // historyLines returns CSV rows, oldest first, with two kinds of earlier observation: the
@@ -109,14 +135,14 @@ func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, e
 	scan := func(rows *sql.Rows) ([]string, error) {
 		var at int64
 		line := make([]string, len(historyColumns))
-		err := rows.Scan(&at, &line[1], &line[2], &line[3], &line[4])
+		err := rows.Scan(&at, &line[1], &line[2], &line[3], &line[4], &line[5])
 		line[0] = formatTime(fromNanos(at))
 		return line, err
 	}
-	return queryAll(ctx, l.db, scan, `SELECT at, kind, library, segment, position FROM (
-			SELECT at, 'unneeded' AS kind, library, segment, '' AS position, 0 AS id FROM unneeded WHERE target = ?1
+	return queryAll(ctx, l.db, scan, `SELECT at, kind, library, segment, position, lineage FROM (
+			SELECT at, 'unneeded' AS kind, library, segment, '' AS position, '' AS lineage, 0 AS id FROM unneeded WHERE target = ?1
 			UNION ALL
-			SELECT at, kind, library, segment, position, id FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY id DESC) AS newest FROM point WHERE target = ?1) AS points
+			SELECT at, kind, library, segment, position, lineage, id FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY id DESC) AS newest FROM point WHERE target = ?1) AS points
 			WHERE newest <= ?2
 		) AS history ORDER BY at, id, library, segment`, target, maxPositions)
 }

@@ -236,7 +236,7 @@ func (l *Ledger) sampleLines(ctx context.Context, query string, args ...any) ([]
 		var at, value int64
 		var kind, library, segment string
 		err := rows.Scan(&at, &kind, &library, &segment, &value)
-		return []string{formatTime(fromNanos(at)), kind, library, segment, strconv.FormatInt(value, 10)}, err
+		return []string{formatTime(fromNanos(at)), kind, library, segment, strconv.FormatInt(value, 10), ""}, err
 	}
 	return queryAll(ctx, l.db, scan, query, args...)
 }

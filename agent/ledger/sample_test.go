@@ -37,7 +37,7 @@ func historyLines(t *testing.T, l *Ledger, target string) []string {
 	t.Helper()
 	response, err := l.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuery})
 	must(t, err)
-	lines := strings.Split(strings.TrimSpace(string(response.Body)), "\n")
+	lines := strings.Split(strings.TrimSpace(strings.ReplaceAll(string(response.Body), ",\n", "\n")), "\n") // samples have no lineage
 	return lines[1:]
 }
 

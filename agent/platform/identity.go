@@ -8,9 +8,9 @@ import "github.com/mqhk/mqhk/core/recovery"
 // plans. Each platform defines its format; on Multiplatforms it is like
 // "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1".
 type LogIdentity interface {
-	// SameLog reports whether two incarnations describe the same log. If there is no
-	// evidence either way, same is true and known is false.
-	SameLog(a, b string) (same, known bool)
+	// SameLog reports whether the logs of two incarnations share the named segment. If
+	// there is no evidence either way, same is true and known is false.
+	SameLog(a, b, segment string) (same, known bool)
 	// ContinuesLog reports whether a later incarnation is known to describe the same log
 	// as an earlier one.
 	ContinuesLog(earlier, later string) bool
@@ -27,7 +27,7 @@ type LogIdentity interface {
 type OpaqueIdentity struct{}
 
 // SameLog reports that there is no evidence either way.
-func (OpaqueIdentity) SameLog(_, _ string) (same, known bool) { return true, false }
+func (OpaqueIdentity) SameLog(_, _, _ string) (same, known bool) { return true, false }
 
 // ContinuesLog reports whether the incarnations are equal.
 func (OpaqueIdentity) ContinuesLog(earlier, later string) bool { return earlier == later }

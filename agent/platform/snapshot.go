@@ -24,6 +24,8 @@ type Snapshot struct {
 
 	// These fields are set on platforms whose segments are files in a directory
 	// (Multiplatforms).
+	Lineage   string // identifies the log for the ledger and the sidecar file; empty if unknown
+	Forked    string // the lineage to adopt if the content of the extents shows a revert
 	Directory string
 	Foreign   map[string]bool // names in Directory that are not segments
 	Reusable  []File          // empty extents that the queue manager keeps for reuse

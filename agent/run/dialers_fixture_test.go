@@ -226,3 +226,18 @@ func (w hookedWriter) Sync(ctx context.Context) error {
 	w.hook.callAfter(opSync, recovery.SegmentID{}, err == nil)
 	return err
 }
+
+// Reader hides the sidecar file, so that writers are opened only for actions.
+func (d *hookDialer) Reader(ctx context.Context) (connect.Reader, error) {
+	reader, err := d.Dialer.Reader(ctx)
+	return withoutSidecar{reader}, err
+}
+
+type withoutSidecar struct{ connect.Reader }
+
+func (r withoutSidecar) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language == mq.Sidecar {
+		return mq.Response{}, &mq.NoResponseError{Query: q}
+	}
+	return r.Reader.Query(ctx, q)
+}

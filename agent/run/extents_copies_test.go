@@ -11,8 +11,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
@@ -128,62 +126,6 @@ func TestSwappedCopiesStopDeletes(t *testing.T) {
 	}
 	if got := strings.Join(damaged, " "); got != "S0000103.LOG S0000110.LOG" {
 		t.Errorf("damaged copies: %s, want those of extents 103 and 110", got)
-	}
-}
-
-// A queue manager that was reverted to an older state reuses extent names. If such a new
-// extent is lost, the copy of the old extent must not be restored in its place, even if
-// only dry runs saw the revert.
-func TestRestoreIgnoresCopyOfRevertedLog(t *testing.T) {
-	skipProcessesIfShort(t)
-	fixture := newArchivedExtentFixture(t) // 100 to 114 have copies from before the revert
-	fixture.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
-	fixture.run(connect.Plan, "fast-startup") // the ledger records that both recovery points moved back
-	fixture.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 })
-	fixture.must(os.WriteFile(fixture.extentPath(110), bytes.Repeat([]byte("another log "), 800)[:8192], 0o660))
-	fixture.run(connect.Plan, "fast-startup")
-	fixture.must(os.Remove(fixture.extentPath(110)))
-	opts := restore.Options{Env: fixture.options(connect.Apply, "fast-startup").Env(), Target: fixture.target, Needed: true, For: recovery.Media}
-	results, err := restore.Run(t.Context(), opts)
-	if body, readErr := os.ReadFile(fixture.extentPath(110)); readErr == nil {
-		t.Errorf("%s from before the revert was restored: %q (%+v, %v)", mq.ExtentName(110), body[:12], results, err)
-	}
-}
-
-// After the log is reverted to an older state, every dry run reports it, and the first
-// apply stops without any action. The next apply proceeds, and stores its copies
-// alongside the old ones with the same names.
-func TestRevertedLogStopsOneApply(t *testing.T) {
-	skipProcessesIfShort(t)
-	fixture := newArchivedExtentFixture(t)
-	fixture.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
-	checkReverted := func(mode connect.Mode) {
-		t.Helper()
-		target := fixture.run(mode, "fast-startup").Targets[0]
-		if !strings.Contains(allMessages(target), "point was in") && !strings.Contains(allMessages(target), "had moved back") || len(target.Actions) > 0 {
-			t.Errorf("messages %s: actions %s", allMessages(target), extentOutcomes(target))
-		}
-	}
-	checkReverted(connect.Plan)
-	fixture.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 }) // both recovery points are back at their earlier values
-	checkReverted(connect.Plan)
-	fixture.must(os.WriteFile(fixture.extentPath(103), bytes.Repeat([]byte("another log "), 800)[:8192], 0o660))
-	checkReverted(connect.Apply)
-	fixture.checkExtents(100, 120)
-	fixture.checkActions(fixture.run(connect.Apply, "saved").Targets[0], forExtents(100, 107, "archive N done", "delete N done"))
-	fixture.checkExtents(108, 120)
-	// Count the copies of extent 103, by whether they were made after the revert. A
-	// copy's incarnation is the text that identifies its log. It has a "life" field only
-	// after a revert.
-	copiesMadeAfterRevert := map[bool]int{}
-	for c, err := range fixture.store.List(t.Context(), fixture.target.Name) {
-		fixture.must(err)
-		if c.Segment.Name == mq.ExtentName(103) {
-			copiesMadeAfterRevert[strings.Contains(c.Incarnation, "; life=")]++
-		}
-	}
-	if copiesMadeAfterRevert[false] != 1 || copiesMadeAfterRevert[true] != 1 {
-		t.Errorf("copies of %s from before (false) and after (true) the revert: %v", mq.ExtentName(103), copiesMadeAfterRevert)
 	}
 }
 

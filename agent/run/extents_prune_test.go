@@ -172,27 +172,6 @@ func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
 	}
 }
 
-// Pruning is refused if the ledger has no record of the runs that made the copies,
-// because such a ledger may also lack the holds and notes that protect them.
-func TestPruneRefusedWithAnotherLedger(t *testing.T) {
-	fixture := newArchivedExtentFixture(t)
-	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
-	fixture.addNote(ledger.DataBackup, 100)
-	other, err := ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{})
-	fixture.must(err)
-	defer func() { fixture.must(other.Close()) }()
-	fixture.ledger = other
-	before := hashTree(t, fixture.storeDir)
-	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-		if decisions, err := fixture.prune(mode); !errors.Is(err, prune.ErrRangesUnknown) || len(decisions) > 0 {
-			t.Errorf("mode %d: decisions %s, error %v; want ErrRangesUnknown", mode, formatDecisions(decisions), err)
-		}
-	}
-	if hashTree(t, fixture.storeDir) != before {
-		t.Error("the store has changed")
-	}
-}
-
 // reportPointsOnlyInErrorLog makes the queue manager's error log (AMQERR01.LOG) the only
 // source of the recovery points. The arguments are extent names.
 func (s *extentFixture) reportPointsOnlyInErrorLog(restart, media string) {

@@ -29,36 +29,6 @@ func TestHoldBlocksDeletion(t *testing.T) {
 	}
 }
 
-// If a store has copies from runs that the ledger does not know, the ledger may be new or
-// the wrong one, and may lack holds. Deletion is blocked until an operator accepts the
-// ledger.
-func TestUnknownRunsBlockDeletion(t *testing.T) {
-	fixture := newDeletableFixture(t)
-	fixture.run(connect.Plan, "conservative")
-	fixture.run(connect.Apply, "conservative")
-	fixture.advanceHours(12)
-	fixture.runCommands(changeReceiver, recordImages)
-	empty, err := ledger.Open(t.Context(), t.TempDir()+"/new", ledger.Options{})
-	fixture.must(err)
-	t.Cleanup(func() { _ = empty.Close() })
-	fixture.ledger = empty
-	before := len(fixture.receivers())
-	for i, mode := range []connect.Mode{connect.Plan, connect.Apply, connect.Apply} { // blocked every time, until an operator accepts the ledger
-		rec, err := Run(t.Context(), fixture.options(mode, "conservative"))
-		fixture.must(err)
-		if !hasFinding(rec.Targets[0], finding.LedgerEmpty) || rec.Totals.Delete != 0 || len(fixture.receivers()) != before {
-			t.Errorf("run %d: findings %v, totals %+v; want LedgerEmpty and no deletes", i, rec.Targets[0].Findings, rec.Totals)
-		}
-	}
-	if dryRun, err := Plan(t.Context(), fixture.options(connect.Plan, "conservative")); err != nil || !hasFinding(dryRun.Targets[0], finding.LedgerEmpty) {
-		t.Errorf("Plan did not report LedgerEmpty (error %v)", err)
-	}
-	fixture.must(empty.Accept(t.Context(), "ann", "the disk of the ledger is gone, holds are given anew"))
-	if rec := fixture.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("after the ledger was accepted: outcome %s, findings %v; want applied with deletes", rec.Run.Outcome, rec.Targets[0].Findings)
-	}
-}
-
 // A ledger that was restored from an older backup may lack a hold, so deletion is blocked
 // until an operator accepts the ledger.
 func TestRevertedLedgerBlocksDeletion(t *testing.T) {

@@ -25,8 +25,8 @@ import (
 //
 // It also handles reverted logs. A log is reverted if it has gone back to an older state,
 // for example because the queue manager was restored from a backup. The first apply that
-// finds this stops, and records the new state in the ledger so that the next run can
-// proceed.
+// finds this stops, and records the new state so that the next run can proceed. A dry run
+// only reports it, because it may have reached a replica by mistake.
 
 // AgentState answers the queries that plugins make about the agent's own state rather
 // than about a target. Queries for stored copies (mq.Store) are answered from the stores'
@@ -40,6 +40,15 @@ type AgentState struct {
 	// Label replaces the queue manager's name of a query as the key of the ledger. It is
 	// set only for a target whose label differs from that name.
 	Label string
+
+	target mq.Querier // reads the sidecar file; may be nil
+}
+
+// With implements [connect.AgentState]. It reads the sidecar file once, for all the
+// queries of one observation.
+func (s AgentState) With(target mq.Querier) mq.Querier {
+	s.target = querycache.Once(target)
+	return s
 }
 
 // Query answers a query about the agent's state. For any other query it returns
@@ -59,20 +68,40 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 			return mq.Response{Body: body}, &mq.QueryError{Query: q, Body: []byte(err.Error())}
 		}
 		return mq.Response{Body: body}, nil
+	case q.Language == mq.Sidecar && s.target != nil:
+		return s.target.Query(ctx, q)
 	case !q.Language.ServedByAgent():
 		return mq.Response{}, &mq.NoResponseError{Query: q}
-	case s.Ledger == nil:
-		return mq.Response{}, nil
-	case q.Language == mq.Hold:
-		holds, err := s.Ledger.Holds(ctx, target.Name)
+	}
+
+	sidecar, err := operation.ReadSidecar(ctx, s, q.QueueManager)
+	switch {
+	case q.Language == mq.Hold: // this query alone reports an unreadable file, which blocks deletion
+		if err == nil {
+			sidecar, err = s.Ledger.Merge(ctx, target.Name, sidecar)
+		}
 		if err != nil {
 			return mq.Response{}, err
 		}
-		return s.holdsResponse(ctx, holds)
-	default:
-		q.QueueManager = target.Name
-		return s.Ledger.Query(ctx, q)
+		return s.holdsResponse(ctx, sidecar.Holds)
+	case q.Language == mq.Note && len(sidecar.Notes)+len(sidecar.Ended) > 0:
+		if sidecar, err = s.Ledger.Merge(ctx, target.Name, sidecar); err != nil {
+			return mq.Response{}, err
+		}
+		return ledger.NotesResponse(sidecar.Notes)
 	}
+
+	var response mq.Response
+	var ledgerErr error
+	if s.Ledger != nil {
+		q.QueueManager = target.Name
+		response, ledgerErr = s.Ledger.Query(ctx, q)
+	}
+	if q.Language == mq.History && sidecar.Lineage != "" { // a restore uses it even if the ledger fails
+		response, err = ledger.WithLineage(response.Body, sidecar.Lineage)
+		return response, errors.Join(ledgerErr, err)
+	}
+	return response, ledgerErr
 }
 
 // holdsResponse answers a HOLD query with those of the holds that have not expired.
@@ -120,7 +149,7 @@ func (t *targetState) invalidate() { t.responses = nil }
 type cachedQuerier struct{ cached, direct mq.Querier }
 
 func (c cachedQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	if q.Language.ServedByAgent() {
+	if q.Language.ServedByAgent() || q.Language == mq.Sidecar {
 		return c.direct.Query(ctx, q)
 	}
 	return c.cached.Query(ctx, q)
@@ -148,24 +177,18 @@ func (a *applier) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 
 // recordSnapshot stores a snapshot in the ledger for later runs, unless this run records
 // nothing or the platform keeps no history of its log (ObserveOnDemand).
-//
-// If the log was reverted, a dry run records only that fact and not the new state. The
-// next apply therefore detects the reversion too and stops, even if the operator missed
-// the dry run's report.
+// A dry run does not record a reverted log, so the next apply detects it too.
 func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
-	if !r.isRecorded || j.info().ObserveOnDemand {
+	if !r.isRecorded || j.info().ObserveOnDemand || snap.Reverted && r.Gate.Mode() != connect.Apply {
 		return nil
 	}
 	for _, inv := range snap.Inventories {
 		if inv.Observed.IsZero() {
 			continue
 		}
-		observation, save := ledger.NewObservation(inv), r.Ledger.RecordObservation
-		observation.Target, observation.Reverted = j.target.Name, snap.Reverted
-		if snap.Reverted && r.Gate.Mode() != connect.Apply {
-			save = r.Ledger.RecordPendingReversion
-		}
-		if err := save(context.WithoutCancel(ctx), observation); err != nil {
+		observation := ledger.NewObservation(inv)
+		observation.Target, observation.Lineage, observation.Reverted = j.target.Name, snap.Lineage, snap.Reverted
+		if err := r.Ledger.RecordObservation(context.WithoutCancel(ctx), observation); err != nil {
 			return err
 		}
 	}
@@ -202,28 +225,42 @@ func (r *runner) isKnownTarget(ctx context.Context, j job) (bool, error) {
 	return known, err
 }
 
+// writeSidecar brings the file beside the log up to date. A failure does not block the
+// plan, because deleting may free the space that the file needs.
+func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot) {
+	if snap.NotLocal != "" || len(snap.Present) == 0 {
+		return
+	}
+	if err := a.Env().WriteSidecar(ctx, a.job.target, snap.Lineage); err != nil {
+		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.SidecarNotWritten, "%s", operation.NotShared(err)))
+	}
+}
+
 // checkLogContent compares extents on disk with their archived copies, and stops the run
-// if several differ. If the queue manager may have restarted since the copies were made,
-// the log counts as reverted, and the next run archives the extents again. Otherwise the
-// extents are probably damaged.
+// if they differ. If the copies are a clone's, or the queue manager may have restarted
+// since they were made, the log starts a new timeline, and the next run archives the
+// extents again. Otherwise the extents are probably damaged.
 func (a *applier) checkLogContent(ctx context.Context) error {
 	snap := a.guard.snapshot
 	differing := a.Env().RewrittenExtents(ctx, a.writer, snap)
-	if len(differing) < operation.MinDifferingExtents {
+	if len(differing) == 0 {
 		return nil
 	}
 	newestCopy, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.ManagerName(), Name: differing[0]})
-	// SameStart reports that the queue manager has not restarted between the copy and
-	// this snapshot.
-	if snap.Identity.SameStart(newestCopy.Incarnation, snap.Inventories[0].Incarnation) {
+	switch {
+	case a.Env().MadeElsewhere(ctx, newestCopy):
+	case len(differing) < operation.MinDifferingExtents:
+		return nil
+	case snap.Identity.SameStart(newestCopy.Incarnation, snap.Inventories[0].Incarnation):
 		return stopErrorf(finding.RunStopped, "%s: %s differ from their archived copies, and the queue manager has not restarted since; if they are damaged, move them out of the log directory and run mqhk archive restore",
 			a.job.target.Name, strings.Join(differing, " and "))
 	}
-	snap.Reverted = true
+	snap.Reverted, snap.Lineage = true, snap.Forked
 	a.rememberReverted(a.job.target.Name, true)
 	if err := a.recordSnapshot(ctx, a.job, snap); err != nil {
 		return err
 	}
-	return stopErrorf(finding.RecoveryPointWentBack, "%s: %s differ from their archived copies: the queue manager was cold-started or restored from a backup; the next run ignores the old copies",
+	a.writeSidecar(ctx, snap)
+	return stopErrorf(finding.RecoveryPointWentBack, "%s: the archived content of %s differs from the log: the queue manager was cold-started or restored from a backup, or a clone of it uses the store; the next run archives the extents again",
 		a.job.target.Name, strings.Join(differing, " and "))
 }

@@ -79,6 +79,9 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 	if j.pluginErr != nil {
 		return jobPlan{}, j.pluginErr
 	}
+	if r.isRecorded && r.Gate.Mode() != connect.Apply { // in an apply, the watch does this
+		r.Env().AdoptSidecar(ctx, cache.Source(), j.target)
+	}
 	if err := r.liftRestoreHolds(ctx, j.target, cache); err != nil {
 		return jobPlan{}, err
 	}

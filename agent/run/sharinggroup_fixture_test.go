@@ -278,7 +278,9 @@ type countingReader struct {
 
 func (r countingReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	r.fixture.mu.Lock()
-	r.fixture.queries[q]++
+	if q.Language != mq.Sidecar { // refused without being sent
+		r.fixture.queries[q]++
+	}
 	r.fixture.mu.Unlock()
 	return r.Reader.Query(ctx, q)
 }

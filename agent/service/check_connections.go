@@ -45,10 +45,8 @@ func checkTarget(ctx context.Context, conn connection, target mq.Target, needs p
 			querier = mqscOnly{reader}
 		}
 	}
-	if uses := needs.Filter(platform.ForSave, platform.ForRestore); conn.checkSFTP != nil && len(uses) > 0 && len(needs.Stores) > 0 {
-		check := connectionResult("SFTP, which copies save files", conn.checkSFTP(ctx))
-		check.Uses = uses
-		checks = append(checks, check)
+	if conn.checkSFTP != nil {
+		checks = append(checks, connectionResult("SFTP, which copies save files and "+connect.SidecarName, conn.checkSFTP(ctx)))
 	}
 	results, err := platform.Check(ctx, drivers.For(target), target, querier, needs)
 	_, isMQSCOnly := querier.(mqscOnly)

@@ -191,6 +191,13 @@ func (s *Service) LiftHold(ctx context.Context, id int64) (result LiftedHold, er
 			return fmt.Errorf("in the ledger in %s: %w", dir, err)
 		}
 		result = LiftedHold{dir, id}
+		name, err := l.HoldTarget(ctx, id)
+		if err != nil {
+			return err
+		}
+		if target, err := s.resolveEntryTarget(ctx, Source{}, name); err == nil { // otherwise the next apply shares it
+			s.shareEnd(ctx, l, target)
+		}
 		return nil
 	})
 	return result, err

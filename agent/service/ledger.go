@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -253,37 +251,15 @@ func (s *Service) AcceptLedger(ctx context.Context, reason string) (result Accep
 	if err := s.requireLedger(ctx); err != nil {
 		return result, err
 	}
-	config, err := s.LoadConfig()
-	if err != nil {
-		return result, err
-	}
-	stores, err := newStores(config, false /* noRateLimit */)
-	if err != nil {
-		return result, err
-	}
-	err = s.updateLedger(ctx, func(l *ledger.Ledger, location string) (err error) {
+	err = s.updateLedger(ctx, func(l *ledger.Ledger, location string) error {
 		result.Ledger = location
-		if result.Accepted, err = needsAcceptance(ctx, l, stores); err != nil || !result.Accepted {
+		_, err := l.Verify(ctx)
+		if result.Accepted = errors.As(err, new(*ledger.IntegrityError)); !result.Accepted {
 			return err
 		}
 		return classifyEntryError(l.Accept(ctx, currentUser(), reason))
 	})
 	return result, err
-}
-
-// needsAcceptance reports whether the ledger fails verification, or the stores hold
-// copies made by runs that the ledger does not contain. Runs report these cases as the
-// findings ledger-broken and ledger-empty.
-func needsAcceptance(ctx context.Context, l *ledger.Ledger, stores map[string]store.Store) (bool, error) {
-	_, err := l.Verify(ctx)
-	if errors.As(err, new(*ledger.IntegrityError)) {
-		return true, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	unknownRuns, err := operation.UnknownRuns(ctx, l, stores, "")
-	return len(unknownRuns) > 0, err
 }
 
 func noLedgerError(dir string) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -89,6 +91,26 @@ func (t entryTarget) readInventory(ctx context.Context, l *ledger.Ledger) (recov
 	return merged, err
 }
 
+// share writes the ledger's holds and notes to the file beside the target's log, where
+// other ledgers find them.
+func (t entryTarget) share(ctx context.Context, l *ledger.Ledger) error {
+	if t.driver == nil {
+		return errors.New("the target is not configured")
+	}
+	ctx, cancel := context.WithTimeout(ctx, entryQueryTimeout)
+	defer cancel()
+	env := operation.Env{Gate: connect.NewGate(connect.Apply, t.targets.dialers()), Ledger: l, Log: slog.New(slog.DiscardHandler), Clock: t.targets.now}
+	return env.WriteSidecar(ctx, t.Target, "")
+}
+
+// shareEnd is like [entryTarget.share], for an entry that was just ended. If that fails,
+// other ledgers only keep more log until the next apply.
+func (s *Service) shareEnd(ctx context.Context, l *ledger.Ledger, target entryTarget) {
+	if err := target.share(ctx, l); err != nil {
+		s.Log.Warn("hosts with another ledger keep honouring the entry until the next apply here", "target", target.Name, "err", err)
+	}
+}
+
 // Receipt tells the operator in which ledger a hold or note was recorded, and warns if
 // the entry may not have the intended effect.
 type Receipt struct {
@@ -117,6 +139,9 @@ func (t entryTarget) checkEntry(ctx context.Context, l *ledger.Ledger, ledgerDir
 		warnf("deletion is blocked until you have added all missing holds and notes and run mqhk history accept: %v", errors.Unwrap(headErr))
 	} else if headErr != nil {
 		warnf("%v", headErr)
+	}
+	if err := t.share(ctx, l); err != nil {
+		warnf("%s", operation.NotShared(err))
 	}
 	switch known, err := l.HasObserved(ctx, t.Name); {
 	case err != nil:

@@ -266,6 +266,7 @@ func (s *Service) EndNote(ctx context.Context, request EndNoteRequest) (result E
 				return classifyEntryError(err)
 			}
 		}
+		s.shareEnd(ctx, l, target)
 		return nil
 	})
 	return result, err

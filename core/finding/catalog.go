@@ -84,7 +84,7 @@ const (
 	RunStopped              Code = "run-stopped"
 	StoppedOnRequest        Code = "stopped-on-request"
 	FirstRun                Code = "first-run"
-	LedgerEmpty             Code = "ledger-empty"
+	SidecarNotWritten       Code = "sidecar-not-written"
 	LedgerBroken            Code = "ledger-broken"
 	ConfigChanged           Code = "config-changed"
 	OtherPolicyKeeps        Code = "other-policy-keeps"
@@ -190,7 +190,7 @@ var generalCatalog = []Entry{
 		"No action needed.", sharedPages},
 	{RecoveryPointWentBack, Critical, "A recovery point moved backwards, either while the receivers or extents were being " +
 		"listed or since an earlier run. This is also reported if the queue manager restarted " +
-		"during the listing, or if the stores hold extents that it has not written yet.",
+		"during the listing, or if the stores hold extents that it has not written, such as those of a clone.",
 		"Find out whether the queue manager failed over, was restored to an older state " +
 			"or was re-created, then plan again. If the point moved back since an earlier " +
 			"run, the next run with --apply records the new state and changes nothing; " +
@@ -340,11 +340,9 @@ var generalCatalog = []Entry{
 		"The finding gives the reason. After a failover, restart or restore, plan again.", conceptsPage},
 	{FirstRun, Warning, "The ledger has no record of this target. The first run on a target only records a plan and changes nothing.",
 		"Review the plan, then run again.", conceptsPage},
-	{LedgerEmpty, Critical, "A store holds segments of this queue manager that were saved by runs " +
-		"missing from the ledger. The ledger was lost, is an older copy, or is the " +
-		"wrong one, so holds and notes may be missing. Deletion is blocked.",
-		"Correct --state or the ledger block, or restore the ledger. If it is lost, enter its holds and notes again, " +
-			"each note with its original --segment or --position. Then run mqhk history accept --reason TEXT.", operatingPage},
+	{SidecarNotWritten, Warning, "The file mqhk.json beside the log could not be written. After a failover to a host with another ledger, " +
+		"or the loss of this ledger, recent holds and notes would be ignored.",
+		"Correct the cause in the message, such as a full disk or a missing permission. The next apply writes the file.", operatingPage},
 	{LedgerBroken, Critical, "The ledger fails verification: rows were changed or deleted, or it is an older copy. A hold may be missing, so deletion is blocked.",
 		"Follow the steps in the message; mqhk history verify repeats the check. A note that is added again " +
 			"without its original --segment or --position keeps too little log.", operatingPage},

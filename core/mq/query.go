@@ -41,6 +41,10 @@ const (
 // sends it only for such a migration.
 const TSO Language = "TSO"
 
+// Sidecar is the language in which the agent reads its own file beside a queue manager's
+// log. It is not one of [Languages] either. The body is nil if the file does not exist.
+const Sidecar Language = "SIDECAR"
+
 // Languages lists every language that plugins can use.
 func Languages() []Language {
 	return []Language{MQSC, CL, SQL, DB2, CTL, IDCAMS, MVS, Job, Syslog, LogDir, File, UsrSpc, Space, Store, Note, Hold, History}

@@ -34,8 +34,7 @@ type HoldRow struct {
 
 // HistoryRow is one observation that an earlier run recorded about the segment with the
 // given Library and Name. Kind says what was observed: that the segment was "unneeded",
-// that it held the "restart" or "media" recovery point, or that the log was reverted (see
-// [RevertHandledKind]).
+// or that it held the "restart" or "media" recovery point.
 type HistoryRow struct {
 	At       time.Time
 	Kind     string
@@ -183,12 +182,16 @@ func (o *Observer) AddHolds() {
 	}
 }
 
-// readHistory fills o.History, and derives o.lastRevert and o.PastPoints from it.
+// readHistory fills o.History, and derives o.Lineage and o.PastPoints from it.
 func (o *Observer) readHistory() {
 	t := o.AgentTable(mq.History, SegmentsQuery, "AT", "KIND", "SEGMENT")
 	rows := t.Rows()
 	o.History = slices.Grow(o.History, len(rows))
 	for _, row := range rows {
+		if strings.EqualFold(row.Text("KIND"), LineageKind) {
+			o.Lineage = row.Text("LINEAGE")
+			continue
+		}
 		at, err := ParseTime(row.Text("AT"))
 		if err != nil {
 			o.AddFinding(finding.ResponseInvalid, "history in line %d: %v", row.Line, err)
@@ -196,11 +199,8 @@ func (o *Observer) readHistory() {
 		}
 		h := HistoryRow{At: at, Kind: strings.ToLower(row.Text("KIND")), Library: row.Text("LIBRARY"), Name: row.Text("SEGMENT"), position: row.Text("POSITION")}
 		o.History = append(o.History, h)
-		if (h.Kind == RevertHandledKind || h.Kind == RevertPendingKind) && h.At.After(o.lastRevert.At) {
-			o.lastRevert = h
-		}
 		if kind := recovery.ParseRangeKind(h.Kind); kind != recovery.RangeUnknown {
-			o.PastPoints = append(o.PastPoints, PastPoint{at, kind, h.Name, h.position})
+			o.PastPoints = append(o.PastPoints, PastPoint{at, kind, h.Name, h.position, row.Text("LINEAGE")})
 		}
 	}
 	slices.SortStableFunc(o.PastPoints, func(a, b PastPoint) int { return a.At.Compare(b.At) })
@@ -223,43 +223,12 @@ type PastPoint struct {
 	Kind     recovery.RangeKind
 	Segment  string
 	Position string
+	Lineage  string // of the log in which it was observed; empty if unknown
 }
 
-// These are the kinds of history row that record a revert: the log has returned to an
-// older state, for example because a backup was restored (docs/transcript.md). The first
-// run with --apply after a revert refuses to delete anything, so that the operator
-// notices. Later runs continue with the reverted log.
-const (
-	RevertHandledKind = "put-back"      // a run with --apply has refused to delete
-	RevertPendingKind = "put-back-seen" // only a dry run has detected the revert; the next --apply must refuse
-)
-
-// LastRevert returns the newest history row that reports a reverted log; ok is false if
-// there is none. pending is true if only a dry run has detected the revert; see
-// [RevertPendingKind].
-func (o *Observer) LastRevert() (last HistoryRow, pending, ok bool) {
-	return o.lastRevert, o.lastRevert.Kind == RevertPendingKind, !o.lastRevert.At.IsZero()
-}
-
-// BeforeRevert reports whether at is before the last detected revert. Observations from
-// that time do not apply to the present log.
-func (o *Observer) BeforeRevert(at time.Time) bool {
-	last, _, ok := o.LastRevert()
-	return ok && at.Before(last.At)
-}
-
-// ReportPendingRevert adds a finding and returns true if so far only a dry run has seen
-// that the log was reverted. The finding blocks the next run with --apply, so that an
-// unattended dry run cannot hide the revert from the operator.
-func (o *Observer) ReportPendingRevert() bool {
-	last, pending, _ := o.LastRevert()
-	if pending {
-		o.AddFinding(finding.RecoveryPointWentBack, "a dry run at %s found that a recovery point had moved back, with the log in %s; the next "+
-			"run with --apply stops here once, and later runs continue with the log as it is",
-			last.At.Format(time.RFC3339), last.Name)
-	}
-	return pending
-}
+// LineageKind is the kind of the history row that holds the lineage stored beside the log.
+// A lineage identifies a Multiplatforms log by its QMID and its timelines.
+const LineageKind = "lineage"
 
 // CopyKey identifies a segment in a store. The name alone is not enough, because names
 // are reused. After a queue manager is restored to an older state, two different

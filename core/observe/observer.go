@@ -30,10 +30,8 @@ type Observer struct {
 	// operators' holds, which block deletion
 	Holds []HoldRow
 	// what earlier runs recorded about the target
-	History []HistoryRow
-	// lastRevert is the newest History row which reports that the log went back to an
-	// older state, for example after a backup was restored. Its At is zero if there is none.
-	lastRevert HistoryRow
+	History    []HistoryRow
+	Lineage    string         // see [LineageKind]; empty if unknown
 	PastPoints []PastPoint    // recovery points that earlier runs observed, oldest first
 	Failures   []QueryFailure // optional queries that failed
 }

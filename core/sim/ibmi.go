@@ -320,6 +320,24 @@ func (e *Estate) WriteSaveFile(ctx context.Context, queueManager, library, name 
 	return e.finishCommand(ctx)
 }
 
+// ReadStreamFile returns a file in the integrated file system of a queue manager's system.
+func (e *Estate) ReadStreamFile(queueManager, path string) ([]byte, error) {
+	b, err := e.findIBMiBackend(queueManager)
+	if err != nil {
+		return nil, err
+	}
+	return b.operatingSystem.ReadFile(path)
+}
+
+// WriteStreamFile replaces such a file.
+func (e *Estate) WriteStreamFile(queueManager, path string, content []byte) error {
+	b, err := e.findIBMiBackend(queueManager)
+	if err != nil {
+		return err
+	}
+	return b.operatingSystem.WriteFile(path, content)
+}
+
 // contextReader is a reader that fails once its context is canceled.
 type contextReader struct {
 	ctx context.Context

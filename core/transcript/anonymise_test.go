@@ -303,7 +303,7 @@ func FuzzAnonymise(f *testing.F) {
 // the ID in that column must still equal the one in DISPLAY QMGR, and the times must be
 // unchanged.
 func TestAnonymiseKeepsLogIdentity(t *testing.T) {
-	const times = "; begun=2026-05-02 09:10:11 <0:0:40:100>; since=2026-05-01T09:10:11; life=2026-04-01T00:00:00.5Z"
+	const times = "; begun=2026-05-02 09:10:11 <0:0:40:100>; timelines=2026-04-01T00:00:00.5Z@S0000030.LOG"
 	original, err := Parse("test", strings.NewReader(`>>> QMGR PAYROLL multiplatforms
 >>> MQSC PAYROLL: DISPLAY QMGR QMID
 QMNAME(PAYROLL) QMID(PAYROLL_2024-01-01_12.00.00)

@@ -274,8 +274,7 @@ func (a *app) historyAcceptCommand() *cobra.Command {
 		Use:   "accept",
 		Short: "Accept the current ledger after it was lost, moved or restored",
 		Long: `Confirm that the current ledger is the valid one from now on, even if it does
-not end at the last recorded head (finding ledger-broken) or has no record of the
-copies in the stores (finding ledger-empty).
+not end at the last recorded head (finding ledger-broken).
 
 Check the holds and notes first: recent ones may be missing. Add each missing
 note with its original --segment or --position. If there is nothing to accept,

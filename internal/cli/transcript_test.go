@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -71,11 +70,6 @@ func TestTranscriptIncludesAgentState(t *testing.T) {
 	direct := planJSONWith(t, globalFlags, planArgs...)
 	noLedger := []string{"--config", dirs["config"], "--state", filepath.Join(t.TempDir(), "none")}
 	planArgs = append(planArgs, "--transcript", file)
-	// The store has copies but this ledger is empty, so the state directory is probably
-	// the wrong one and holds may be missing. The plan must warn about that.
-	if !strings.Contains(fmt.Sprint(planJSONWith(t, noLedger, planArgs...)), "ledger-empty") {
-		t.Error("no ledger-empty finding with the wrong state directory")
-	}
 	// Remove the store too, as on another machine that has only the transcript.
 	if err := os.RemoveAll(filepath.Join(dirs["config"], "..", "vault")); err != nil {
 		t.Fatal(err)

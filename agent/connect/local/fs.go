@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -62,6 +63,14 @@ func readRegular(path string) (_ []byte, err error) {
 		err = fmt.Errorf("%s has more than %d MiB", path, connect.MaxOutput>>20)
 	}
 	return body, err
+}
+
+// WriteFile implements [connect.FileSystem].
+func (FS) WriteFile(ctx context.Context, path string, content []byte) error {
+	_, err := runCancelable(ctx, func() ([]byte, error) {
+		return nil, fsys.Replace(fsys.DirWithModes(filepath.Dir(path), fsys.Modes{File: 0o664, Dir: 0o775}), filepath.Base(path), content)
+	})
+	return err
 }
 
 // List implements [connect.FileSystem].

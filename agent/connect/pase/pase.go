@@ -3,7 +3,7 @@
 //
 // It needs only programs that come with IBM i: "system" runs CL commands, among them the
 // db2 utility for SQL and RUNMQSC for MQSC, and "getjobid" finds the job of a command.
-// Save files are copied with SFTP.
+// Save files and mqhk's sidecar file are copied with SFTP.
 package pase
 
 import (

@@ -54,6 +54,44 @@ func (w writer) AssociateReceiver(ctx context.Context, _ string, receiver cl.Qua
 	return err
 }
 
+// ReadFile implements [connect.StreamFiles] with SFTP, which does not convert the content.
+func (t *Transport) ReadFile(ctx context.Context, _, path string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	client, release, err := t.shell.SFTP(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	file, err := client.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("opening %s: %w", path, err)
+	}
+	content, err := io.ReadAll(io.LimitReader(file, connect.MaxOutput))
+	return content, errors.Join(err, file.Close())
+}
+
+// WriteFile uploads a temporary file and renames it.
+func (w writer) WriteFile(ctx context.Context, _, path string, content []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	client, release, err := w.shell.SFTP(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	temp := path + ".new"
+	file, err := client.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(content)
+	if err := errors.Join(err, file.Chmod(0o664), file.Close()); err != nil {
+		return err
+	}
+	return client.PosixRename(temp, path)
+}
+
 // recordLength is the length of the records of a save file, in bytes.
 const recordLength = 528
 

@@ -46,6 +46,20 @@ func (f fileSystem) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	return f.output(ctx, "sh", "-c", `test -f "$1" && exec cat -- "$1" || { test -e "$1" && echo "$1: not a regular file" >&2 || ls -- "$1"; exit 1; }`, "sh", path)
 }
 
+// writeScript replaces the file $1 with standard input. It checks the size, $2, because a
+// lost connection looks like the end of the input.
+const writeScript = `set -C; umask 002; new=$1.$$.new
+cat > "$new" && test "$(wc -c < "$new")" -eq "$2" && sync "$new" && mv -f -- "$new" "$1" && exit 0
+rm -f -- "$new"; exit 1`
+
+func (f fileSystem) WriteFile(ctx context.Context, path string, content []byte) error {
+	result, err := f.shell.Run(ctx, []string{"sh", "-c", writeScript, "sh", path, strconv.Itoa(len(content))}, bytes.NewReader(content))
+	if err == nil && result.ExitCode != 0 {
+		err = connect.NewExitError(result)
+	}
+	return err
+}
+
 func (f fileSystem) List(ctx context.Context, path string) ([]byte, error) {
 	listing, err := f.output(ctx, "ls", "-lAU", "--quoting-style=c", "--time-style=+%s.%N", "--", strings.TrimRight(path, "/")+"/")
 	if err != nil {

@@ -156,3 +156,23 @@ func (j *clJob) AssociateReceiver(ctx context.Context, queueManager string, _ cl
 	_, err := j.Run(ctx, plugins.Command{Language: mq.CL, QueueManager: queueManager, Text: text})
 	return err
 }
+
+// ReadFile implements [connect.StreamFiles]. Authorities are not checked.
+func (t Transport) ReadFile(ctx context.Context, queueManager, path string) ([]byte, error) {
+	s, err := t.shared.openRead(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.lockAlways() //nolint:contextcheck // commands are short
+	content, err := s.estate.ReadStreamFile(queueManager, path)
+	s.unlock()
+	return content, errors.Join(err, s.Close()) //nolint:contextcheck // Close must release the estate after cancellation too
+}
+
+func (j *clJob) WriteFile(ctx context.Context, queueManager, path string, content []byte) error {
+	if err := j.lock(ctx); err != nil {
+		return err
+	}
+	defer j.unlock()
+	return j.estate.WriteStreamFile(queueManager, path, content)
+}

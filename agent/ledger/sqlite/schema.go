@@ -169,6 +169,8 @@ CREATE TABLE agent (
 	seen         INTEGER NOT NULL, -- likewise
 	config_error TEXT    NOT NULL
 ) STRICT, WITHOUT ROWID;
+`, `
+ALTER TABLE point ADD COLUMN lineage TEXT NOT NULL DEFAULT '';
 `}
 
 // migrate upgrades the database to the current schema. If several processes try at once,

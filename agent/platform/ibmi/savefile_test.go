@@ -70,6 +70,7 @@ func TestSaveFileTexts(t *testing.T) {
 
 // flakyJob is a [connect.CLJob] that tracks save files and fails on demand.
 type flakyJob struct {
+	connect.CLJob
 	t *rapid.T
 	// the existing save files, as LIBRARY/NAME
 	files map[string]bool

@@ -16,18 +16,29 @@ import (
 )
 
 // Dial returns a dialer that reaches an IBM i queue manager through t.
-func Dial(t connect.CLTransport) connect.Dialer { return dialer{t} }
+func Dial(t connect.CLTransport) connect.Dialer { return dialer{t, &sidecar{files: t}} }
 
-type dialer struct{ transport connect.CLTransport }
+type dialer struct {
+	transport connect.CLTransport
+	sidecar   *sidecar
+}
 
-func (d dialer) Reader(ctx context.Context) (connect.Reader, error) { return d.transport.Reader(ctx) }
+func (d dialer) Reader(ctx context.Context) (connect.Reader, error) {
+	r, err := d.transport.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return reader{r, d.sidecar}, nil
+}
 
 func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 	job, err := d.transport.OpenCLJob(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return newWriter(job, d.transport.LocalDir()), nil
+	w := newWriter(job, d.transport.LocalDir())
+	w.sidecar = d.sidecar
+	return w, nil
 }
 
 // WithUser supports [connect.WithUser].
@@ -38,13 +49,14 @@ func (d dialer) LocalLogPath(string) string { return d.transport.LocalDir() }
 
 // writer implements [connect.Writer] with CL commands.
 type writer struct {
-	job    connect.CLJob
-	sem    *semaphore.Weighted // serializes use of job
-	logDir string              // for [connect.Content.LocalPath]
+	job     connect.CLJob
+	sidecar *sidecar
+	sem     *semaphore.Weighted // serializes use of job
+	logDir  string              // for [connect.Content.LocalPath]
 }
 
 func newWriter(job connect.CLJob, logDir string) *writer {
-	return &writer{job, semaphore.NewWeighted(1), logDir}
+	return &writer{job: job, sem: semaphore.NewWeighted(1), logDir: logDir}
 }
 
 // Close ends the job.

@@ -53,6 +53,8 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		Inventories: []recovery.Inventory{state.Inventory},
 		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(state.Extents)),
 		Reverted:    state.Reverted,
+		Lineage:     state.Lineage,
+		Forked:      state.Forked,
 		Directory:   state.Log.Directory,
 		Foreign:     make(map[string]bool, len(state.Foreign)),
 	}
@@ -97,14 +99,14 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 		CopiedBy: func(c recovery.Copy) bool {
 			// The incarnations need not be equal: a stopped queue manager reports less
 			// about its log than the copy's manifest records.
-			same, _ := multi.SameLog(incarnation, c.Incarnation)
+			same, _ := multi.SameLog(incarnation, c.Incarnation, e.Name)
 			return c.Segment.Name == e.Name && same && (c.Bytes == 0 || c.Bytes == e.Bytes)
 		},
 	}
 }
 
 // SameLog implements [platform.LogIdentity].
-func (Driver) SameLog(a, b string) (same, known bool) { return multi.SameLog(a, b) }
+func (Driver) SameLog(a, b, segment string) (same, known bool) { return multi.SameLog(a, b, segment) }
 
 // ContinuesLog implements [platform.LogIdentity].
 func (Driver) ContinuesLog(earlier, later string) bool { return multi.ContinuesLog(earlier, later) }

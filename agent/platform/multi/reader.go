@@ -30,6 +30,7 @@ var validQueueManagerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
 func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
+	case q.Language == mq.Sidecar && validQueueManagerName.MatchString(q.QueueManager): // only the agent can send it
 	case err != nil:
 		return mq.Response{}, &mq.RefusedError{Query: q, Reason: err.Error()}
 	case class != classify.Display:
@@ -57,6 +58,8 @@ func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 		return s.runControl(ctx, q.QueueManager, q.Text)
 	case mq.File:
 		return s.host.Files.ReadFile(ctx, s.resolvePath(q.Text))
+	case mq.Sidecar:
+		return s.readSidecar(ctx, q.QueueManager)
 	case mq.LogDir:
 		return s.host.Files.List(ctx, q.Text)
 	case mq.Space:

@@ -170,3 +170,6 @@ func (writer) Save(context.Context, recovery.SegmentID, connect.Store) (connect.
 func (writer) Restore(context.Context, recovery.Copy, connect.Store, io.Reader) (mq.Response, error) {
 	return mq.Response{}, connect.ErrNoStores
 }
+
+// WriteSidecar fails: mqhk keeps no file on z/OS.
+func (writer) WriteSidecar(context.Context, string, []byte) error { return errors.ErrUnsupported }

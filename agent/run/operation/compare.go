@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -47,8 +48,8 @@ const MinDifferingExtents = 2
 
 // RewrittenExtents detects a log that was replaced by a new one with the same extent
 // names. It compares the extents that are both on disk and in a store with their copies,
-// newest first. It returns the names of up to MinDifferingExtents extents that differ, or
-// nil as soon as an extent matches its copy.
+// newest first. It returns the names of up to MinDifferingExtents extents that differ, and
+// stops at the first extent that matches its copy.
 //
 // A cold start (restarting the queue manager with a new, empty log) has this effect. Once
 // the new log has passed the old extent numbers and the queue manager has been restarted
@@ -67,7 +68,7 @@ func (e Env) RewrittenExtents(ctx context.Context, writer connect.Writer, snap s
 		}
 		switch err := e.CompareWithCopy(ctx, writer, c); {
 		case err == nil:
-			return nil
+			return names
 		case errors.Is(err, ErrContentDiffers):
 			names = append(names, s.ID.Name)
 		default: // the queue manager may have removed the extent meanwhile
@@ -78,4 +79,20 @@ func (e Env) RewrittenExtents(ctx context.Context, writer connect.Writer, snap s
 		}
 	}
 	return names
+}
+
+// MadeElsewhere reports whether a run that is not in the ledger made the copy, as a run
+// on a cloned host does.
+func (e Env) MadeElsewhere(ctx context.Context, c recovery.Copy) bool {
+	catalog, ok := e.Backends[c.Store].(store.Catalog)
+	if !ok || e.Ledger == nil {
+		return false
+	}
+	for entry, err := range catalog.Entries(ctx, c.Segment.QueueManager) {
+		if err == nil && entry.Copy.SHA256 == c.SHA256 {
+			known, err := e.Ledger.HasRun(ctx, entry.Manifest.Run)
+			return err == nil && !known
+		}
+	}
+	return false
 }

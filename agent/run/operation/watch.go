@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -45,6 +46,7 @@ type Watch struct {
 // notes stop only an operation for which removesLog is set; a backup goes ahead.
 func (e Env) Watch(ctx context.Context, target mq.Target, removesLog bool) (context.Context, *Watch, error) {
 	w := &Watch{env: e, target: target, removesLog: removesLog}
+	w.adopt(ctx)
 	var err error
 	if w.holds, w.notes, err = w.readEntries(ctx); err != nil {
 		return ctx, nil, err
@@ -55,17 +57,27 @@ func (e Env) Watch(ctx context.Context, target mq.Target, removesLog bool) (cont
 		cancel(nil)
 		wg.Wait()
 	}
-	wg.Go(func() {
+	repeat := func(do func(context.Context)) {
 		for {
 			select {
 			case <-watched.Done():
 				return
 			case <-time.After(watchInterval):
-				w.Check(watched)
+				do(watched)
 			}
 		}
-	})
+	}
+	wg.Go(func() { repeat(w.Check) })
+	wg.Go(func() { repeat(w.adopt) }) // separately, because the target may be slow
 	return watched, w, nil
+}
+
+// adopt copies entries that were added through another ledger into this one.
+func (w *Watch) adopt(ctx context.Context) {
+	if w.removesLog && w.target.Platform != mq.ZOS {
+		// The operation itself reports a target that it cannot reach.
+		_ = w.env.Observe(ctx, w.target, func(cache *querycache.Cache) { w.env.AdoptSidecar(ctx, cache.Source(), w.target) })
+	}
 }
 
 // Check cancels the watched context now if there is a reason. An error does not cancel it:

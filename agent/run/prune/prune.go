@@ -281,7 +281,7 @@ func copyLocator(inv recovery.Inventory, identity platform.LogIdentity) store.En
 		isExtent := err == nil
 		// An incarnation identifies one log of a queue manager; re-creating the log
 		// starts a new one.
-		if same, known := identity.SameLog(c.Incarnation, inv.Incarnation); isExtent && (!same || !known) {
+		if same, known := identity.SameLog(c.Incarnation, inv.Incarnation, c.Segment.Name); isExtent && (!same || !known) {
 			return 0, false // extent names repeat in every log
 		}
 		if s, ok := segments[c.Segment]; ok && inInventory[observe.KeyOf(c)] {

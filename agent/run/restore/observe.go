@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,9 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -31,12 +32,18 @@ var ErrPointsUnknown = errors.New("the recovery points are not available from th
 func (r *restorer) observe(ctx context.Context) (snap snapshot.Snapshot, err error) {
 	connectErr := r.Observe(ctx, r.Target, func(cache *querycache.Cache) {
 		snap, err = snapshot.Take(ctx, restoreQuerier{Querier: cache.View()}, r.Target, platform.Retention{})
-		if err == nil && !r.hasRecoveryPoints(snap) {
-			snap, err = snapshot.Take(ctx, restoreQuerier{cache.View(), r.manifestHistory(ctx)}, r.Target, platform.Retention{})
+		if err == nil && !r.hasRecoveryPoints(snap) && !wentBack(snap) {
+			snap, err = snapshot.Take(ctx, restoreQuerier{cache.View(), r.manifestHistory(ctx, snap)}, r.Target, platform.Retention{})
 		}
 		snap.ReadStartTime(ctx, cache.View(), r.Target)
 	})
 	return snap, errors.Join(connectErr, err)
+}
+
+// wentBack reports whether the log is older than the recovery points that the ledger has.
+// Those in the manifests do not apply to it either.
+func wentBack(snap snapshot.Snapshot) bool {
+	return slices.ContainsFunc(snap.Inventories[0].Findings, func(f finding.Finding) bool { return f.Code == finding.RecoveryPointWentBack })
 }
 
 // hasRecoveryPoints reports whether it is known where the requested recoveries start.
@@ -51,10 +58,10 @@ func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 	return known[recovery.Published] || known[r.For] || known[recovery.Restart] && known[recovery.Media]
 }
 
-// manifestHistory returns the recovery points in the target's newest manifest, formatted
+// manifestHistory returns the recovery points in the newest manifest of this log, formatted
 // as the response to a HISTORY query (see docs/transcript.md). The ledger normally
 // answers that query.
-func (r *restorer) manifestHistory(ctx context.Context) []byte {
+func (r *restorer) manifestHistory(ctx context.Context, snap snapshot.Snapshot) []byte {
 	var newest store.Manifest
 	for _, s := range r.Backends {
 		catalog, ok := s.(store.Catalog)
@@ -62,14 +69,15 @@ func (r *restorer) manifestHistory(ctx context.Context) []byte {
 			continue
 		}
 		for e, err := range catalog.Entries(ctx, r.Target.ManagerName()) {
-			if err == nil && e.Manifest.Created.After(newest.Created) {
+			same, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, e.Copy.Incarnation, e.Copy.Segment.Name)
+			if err == nil && same && e.Manifest.Created.After(newest.Created) {
 				newest = e.Manifest
 			}
 		}
 	}
-	history := []byte("AT,KIND,SEGMENT\n")
+	history := fmt.Appendf(nil, "AT,KIND,SEGMENT,LINEAGE\n,%s,,%q\n", observe.LineageKind, snap.Lineage)
 	for _, point := range newest.RecoveryPoints {
-		history = fmt.Appendf(history, "%s,%s,%s\n", newest.Created.Format(time.RFC3339Nano), point.Kind, point.Segment)
+		history = fmt.Appendf(history, "%s,%s,%s,%q\n", newest.Created.Format(time.RFC3339Nano), point.Kind, point.Segment, snap.Lineage)
 	}
 	return history
 }
@@ -79,7 +87,7 @@ func (r *restorer) manifestHistory(ctx context.Context) []byte {
 // not rely on such a store, but a restore uses whatever copies remain.
 type restoreQuerier struct {
 	mq.Querier
-	history []byte // used if the ledger's history is empty or unreadable
+	history []byte // if set, it replaces the ledger's history
 }
 
 func (r restoreQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
@@ -87,9 +95,10 @@ func (r restoreQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	switch {
 	case q.Language == mq.Store && errors.As(err, new(*mq.QueryError)):
 		return response, nil
-	// A history of at most one line has only the CSV header.
-	case q.Language == mq.History && (err != nil || bytes.Count(response.Body, []byte("\n")) <= 1):
-		return mq.Response{Body: r.history}, nil //nolint:nilerr // a restore does not depend on the ledger
+	case q.Language == mq.History && r.history != nil:
+		return mq.Response{Body: r.history}, nil
+	case q.Language == mq.History: // a restore does not depend on the ledger
+		return response, nil
 	}
 	return response, err
 }

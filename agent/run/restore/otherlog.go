@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -30,24 +31,73 @@ import (
 // belong to an earlier log of the queue manager.
 var ErrOtherLog = errors.New("the copy may belong to a different log")
 
-// checkLogContent returns [ErrOtherLog] if extents that are both on disk and in a store
-// differ from their copies. That means that the log was replaced, even if its incarnation
-// is unchanged. The check is skipped if every wanted extent either is already on disk or
-// was selected by checksum.
-func (r *restorer) checkLogContent(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot, wanted []storedSegment) error {
-	needsCheck := func(seg storedSegment) bool {
-		_, exists := snap.Segment(seg.id())
-		return !exists && !seg.byChecksum
-	}
-	if !slices.ContainsFunc(wanted, needsCheck) {
-		return nil
-	}
+// excludeDiverged compares the extents on disk with their copies. If they differ, the log
+// has diverged from the copies, and only those from before the oldest extent on disk
+// belong to it. excludeDiverged removes the others from wanted, unless they were selected
+// by checksum. It returns [ErrOtherLog] if that leaves a gap in the log. ofClone is set if
+// the differing copies were made elsewhere, so that the difference does not mean damage.
+func (r *restorer) excludeDiverged(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot, wanted []storedSegment) (_ []storedSegment, ofClone bool, err error) {
 	names := r.RewrittenExtents(ctx, writer, snap)
 	if len(names) == 0 {
+		return wanted, false, nil
+	}
+	newestCopy, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: r.Target.ManagerName(), Name: names[0]})
+	ofClone = r.MadeElsewhere(ctx, newestCopy)
+	if !ofClone && len(names) < operation.MinDifferingExtents {
+		return wanted, false, nil
+	}
+	var kept []storedSegment
+	for _, seg := range wanted {
+		_, exists := snap.Segment(seg.id())
+		same, _ := snap.Identity.SameLog(snap.Forked, seg.copies[0].Incarnation, seg.id().Name)
+		switch {
+		case same || exists || seg.byChecksum:
+			kept = append(kept, seg)
+		case !r.Needed || hasNewerExtent(snap, seg.id().Name):
+			return nil, ofClone, fmt.Errorf("restoring %s on %s: %w: the content of %s in %s differs from the archived content, as it does after a cold start or on a clone; "+
+				"if you are sure that the files are only damaged, select the copies by checksum (FIRST@CHECKSUM..LAST; see mqhk archive list --format json)",
+				seg.id(), r.Target, ErrOtherLog, strings.Join(names, " and "), snap.Directory)
+		}
+	}
+	return kept, ofClone, nil
+}
+
+// hasNewerExtent reports whether an extent after the named one is on disk.
+func hasNewerExtent(snap snapshot.Snapshot, name string) bool {
+	_, number, _ := mq.ParseExtent(name)
+	for id := range snap.Present {
+		if _, other, err := mq.ParseExtent(id.Name); err == nil && mq.ExtentDistance(number, other) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// unknownLogError returns an error that lists the logs in the stores, if it is not known
+// which log the target has. stored holds the extents of all logs, oldest first.
+func (r *restorer) unknownLogError(stored []storedSegment, snap snapshot.Snapshot) error {
+	if snap.Directory == "" || snap.Lineage != "" || len(stored) == 0 {
 		return nil
 	}
-	return fmt.Errorf("restoring on %s: %w: the content of %s in %s differs from the archived content, as it does after a cold start or crtmqm; if you are sure that the files are only damaged, select the copies by checksum (FIRST@CHECKSUM..LAST; see mqhk archive list --format json)",
-		r.Target, ErrOtherLog, strings.Join(names, " and "), snap.Directory)
+	var logs [][]recovery.Copy
+	for _, seg := range stored {
+		c := seg.copies[0]
+		i := slices.IndexFunc(logs, func(log []recovery.Copy) bool {
+			same, _ := snap.Identity.SameLog(log[0].Incarnation, c.Incarnation, c.Segment.Name)
+			return same
+		})
+		if i < 0 {
+			i, logs = len(logs), append(logs, nil)
+		}
+		logs[i] = append(logs[i], c)
+	}
+	var choices []string
+	for _, log := range logs {
+		first, last := log[0], log[len(log)-1]
+		choices = append(choices, fmt.Sprintf("%s@%.*s..%s (%s)", first.Segment.Name, minChecksumDigits, first.SHA256, last.Segment.Name, first.Incarnation))
+	}
+	return fmt.Errorf("restoring on %s: %w: the queue manager does not report its QMID, and neither this ledger nor %s beside the log has it; "+
+		"check --state, or name the range of the right log instead: %s", r.Target, ErrOtherLog, connect.SidecarName, strings.Join(choices, " or "))
 }
 
 // minChecksumDigits is the minimum number of SHA-256 digits in NAME@CHECKSUM.
@@ -66,7 +116,7 @@ func (seg storedSegment) isNamedWithChecksum(argument string) bool {
 // rangeStarts maps each such argument to that copy.
 func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[string]recovery.Copy, identity platform.LogIdentity) bool {
 	for argument, start := range rangeStarts {
-		if same, _ := identity.SameLog(start.Incarnation, seg.copies[0].Incarnation); same && coversExtent(argument, seg.id().Name) {
+		if same, _ := identity.SameLog(start.Incarnation, seg.copies[0].Incarnation, seg.id().Name); same && coversExtent(argument, seg.id().Name) {
 			return true
 		}
 	}
@@ -126,7 +176,7 @@ func mergeCopies(candidates []storedSegment, snap snapshot.Snapshot) (storedSegm
 	anyByChecksum := slices.ContainsFunc(candidates, func(seg storedSegment) bool { return seg.byChecksum })
 	var merged storedSegment
 	for _, seg := range candidates {
-		isOfCurrentLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
+		isOfCurrentLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation, seg.id().Name)
 		isChosen := seg.byChecksum || !anyByChecksum && isOfCurrentLog
 		switch {
 		case !isChosen:

@@ -209,7 +209,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, wanted, results, nil
 	}
 	if !r.hasRecoveryPoints(snap) {
-		return snap, nil, nil, cmp.Or(storeErr, withCause(fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown), notSearched))
+		return snap, nil, nil, cmp.Or(storeErr, r.unknownLogError(storedOfAllLogs, snap), withCause(fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown), notSearched))
 	}
 	required, unavailable := selectRequired(restorable, snap, r.For)
 	for _, gap := range unavailable {
@@ -255,8 +255,9 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	}
 	defer func() { err = errors.Join(err, writer.Close()) }()
 	snap, wanted, results, err := r.selectSegments(ctx)
+	var ofClone bool
 	if err == nil {
-		err = r.checkLogContent(ctx, writer, snap, wanted)
+		wanted, ofClone, err = r.excludeDiverged(ctx, writer, snap, wanted)
 	}
 	if err != nil {
 		return results, err
@@ -264,7 +265,9 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	if !r.ledgerFailed { // the cleanup is safe only if the lease was acquired
 		r.tryLedger(func() error { return r.cleanUpInterrupted(ctx, writer) })
 	}
-	results = append(results, r.damagedOnSystem(ctx, writer, snap)...)
+	if !ofClone {
+		results = append(results, r.damagedOnSystem(ctx, writer, snap)...)
+	}
 	if err := r.checkRoom(ctx, snap, wanted); err != nil || len(wanted) == 0 {
 		return results, err
 	}
@@ -287,6 +290,11 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	ctx = context.WithoutCancel(ctx)
 	if err == nil {
 		r.tryLedger(func() error { return r.holdRestored(ctx, snap, results) })
+	}
+	if r.holdID != 0 {
+		if err := r.WriteSidecar(ctx, r.Target, ""); err != nil {
+			r.Log.Warn("the hold is not shared", "target", r.Target.Name, "err", operation.NotShared(err))
+		}
 	}
 	finishRecord(&rec, results, r.Now())
 	r.tryLedger(func() error { return r.Ledger.FinishRun(ctx, rec) })

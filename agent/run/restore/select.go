@@ -104,7 +104,7 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 	var sorted, unplaced []storedSegment
 	for _, seg := range all {
 		// An incarnation identifies a log; it changes when the log is recreated.
-		sameLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
+		sameLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation, seg.id().Name)
 		switch {
 		case seg.position > 0:
 			for len(unplaced) > 0 && unplaced[0].precedes(seg) {

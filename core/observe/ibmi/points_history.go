@@ -21,11 +21,6 @@ import (
 // one has, it marks the log as reverted and adds a finding.
 func (jr *journalReader) compareWithEarlierRuns() {
 	inv := &jr.state.Inventory
-	// A reversion that so far only a dry run has seen is reported again.
-	if jr.ReportPendingRevert() {
-		jr.state.Reverted = true
-		return
-	}
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
 		var previous observe.PastPoint
 		for _, past := range jr.state.PastPoints {

@@ -46,14 +46,14 @@ func (r *logReader) selectCopies() {
 	r.facts.Damaged = make(map[string]string)
 	for _, c := range r.Copies {
 		id := parseIdentity(c.Incarnation)
-		isSameLog, isLogKnown := r.identity.sameLog(id)
+		_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
+		isSameLog, isLogKnown := r.identity.sameLog(id, number)
 		if !c.Verified {
 			if isSameLog && isLogKnown {
 				r.facts.Damaged[c.Segment.Name] = c.Incarnation
 			}
 			continue
 		}
-		_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
 		offset := r.offsetOf(number)
 		if c.From != "" && c.From != strconv.Itoa(number) {
 			r.AddFinding(finding.ResponseInvalid, "the manifest of %s in store %s records a different extent number: %s", c.Segment, c.Store, c.From)
@@ -97,7 +97,7 @@ func (r *logReader) reportUnusableCopies(oldestOffset, newestOffset int) {
 	}
 	if count := countMissing(r.preRevertCopies); count > 0 {
 		r.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have only %s from "+
-			"before the log was reverted to an older state, which cannot be used (this log: %s)",
+			"another timeline (a clone, or this log before it was reverted), which cannot be used (this log: %s)",
 			humanize.Count(count, "copy"), r.identity)
 	}
 	if count := countMissing(r.otherLogCopies); count > 0 {

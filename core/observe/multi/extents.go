@@ -24,6 +24,8 @@ type ExtentFacts struct {
 	Foreign    []Extent            // files that are not part of this log, sorted by name
 	PastPoints []observe.PastPoint // recovery points observed by earlier runs, oldest first
 	Reverted   bool                // the log was reverted to an older state, and no run with --apply has recorded that yet
+	Lineage    string              // the log's QMID and timelines; empty if unknown
+	Forked     string              // the lineage to adopt if the content of the extents shows a revert
 
 	// Damaged lists the extents of this log that have a damaged copy in a store. It maps
 	// the extent name to the copy's incarnation, the string that identifies its log.
@@ -133,6 +135,7 @@ func (r *logReader) readLinearLog() {
 	r.checkManualManagement()
 	r.recheckPoints()
 	r.ReadAgentState(extentCopyRules)
+	r.resolveLineage()
 	r.facts.PastPoints = r.PastPoints
 	r.notes = r.ReadNotes()
 	r.buildInventory()

@@ -1,7 +1,10 @@
 package multi
 
 import (
+	"cmp"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
@@ -9,33 +12,27 @@ import (
 )
 
 // identity distinguishes a queue manager's log from other logs that have the same extent
-// names. Its string form is called the incarnation, for example:
+// names. Its string form, the incarnation, is stored in the manifest of each copy:
 //
 //	qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820
 //
-// The incarnation is stored in the manifest (the metadata) of each archived copy.
+// MQ reports no identifier for a log, so mqhk combines the QMID with timelines, as
+// PostgreSQL does. A new timeline begins where a log diverges from what was seen or
+// archived before: after a cold start, after a backup was restored, or on a cloned host.
+// The extents before that point still belong to the earlier timeline, so their copies
+// stay valid. A restart, failover, upgrade or moved log directory changes nothing.
 //
-// MQ reports no identifier for a log, so the identity combines the queue manager's ID
-// with the time of the last revert. A revert returns the log to an older state, after
-// which extent names are used again. It is caused by a restored backup or by a cold
-// start, that is, a start with a new, empty log. A restart, failover, upgrade or moved log
-// directory does not invalidate copies. See revert.go.
+// The QMID and the timelines together are the log's lineage. The agent stores it beside
+// the log, and in the ledger with each recovery point.
 type identity struct {
-	// qmid is the attribute QMID: the name and creation time of the queue manager.
-	qmid string
-	// directory is the log directory without its subdirectory "active". It changes when
-	// the log is moved.
-	directory string
-	// logStart is the date, time and position of a log record, from the status attributes
-	// LOGSTRDA, LOGSTRTI and LOGSTRL. It moves forward at every restart.
-	logStart string
-	// inferredRevert dates a revert that no run recorded, but that a comparison of the
-	// archived copies reveals. It is the time of the first log start after that revert,
-	// or empty.
-	inferredRevert string
-	// recordedRevert is the time at which a run last detected a revert, or empty.
-	recordedRevert string
+	qmid      string // the name and creation time of the queue manager
+	directory string // the log directory without its subdirectory "active"
+	logStart  string // LOGSTRDA, LOGSTRTI and LOGSTRL, which move forward at every restart
+	timelines string // ID@FIRST-EXTENT, separated by commas, oldest first
 }
+
+// unknown stands for a QMID or a timeline that cannot be determined. It matches no copy.
+const unknown = "unknown"
 
 // identityField is one "key=value" part of an incarnation.
 type identityField struct {
@@ -43,10 +40,8 @@ type identityField struct {
 	value *string
 }
 
-// fields returns the parts with their keys. The keys are stored in manifests and cannot
-// change, so some differ from the field names.
-func (i *identity) fields() [5]identityField {
-	return [...]identityField{{"qmid=", &i.qmid}, {"log=", &i.directory}, {"begun=", &i.logStart}, {"since=", &i.inferredRevert}, {"life=", &i.recordedRevert}}
+func (i *identity) fields() [4]identityField {
+	return [...]identityField{{"qmid=", &i.qmid}, {"log=", &i.directory}, {"begun=", &i.logStart}, {"timelines=", &i.timelines}}
 }
 
 // String formats the known parts as an incarnation.
@@ -72,13 +67,78 @@ func parseIdentity(incarnation string) identity {
 	return i
 }
 
+// lineage returns the parts that a restart or a move does not change, or "" if they are
+// not known.
+func (i identity) lineage() string {
+	if i.qmid == unknown {
+		return ""
+	}
+	return identity{qmid: i.qmid, timelines: i.timelines}.String()
+}
+
+// timeline is one element of identity.timelines.
+type timeline struct {
+	id    string // when the divergence was detected, in timelineLayout
+	first int    // the number of its first extent
+}
+
+const timelineLayout = "2006-01-02T15:04:05.999999999Z"
+
+func (t timeline) String() string { return t.id + "@" + mq.ExtentName(t.first) }
+
+func (i identity) parseTimelines() []timeline {
+	var list []timeline
+	for text := range strings.SplitSeq(i.timelines, ",") {
+		id, extent, _ := strings.Cut(text, "@")
+		if _, first, err := mq.ParseExtent(extent); err == nil {
+			list = append(list, timeline{id, first})
+		}
+	}
+	return list
+}
+
+// timelineOf returns the timeline to which an extent belongs, or the zero timeline if the
+// extent precedes every divergence.
+func (i identity) timelineOf(number int) timeline {
+	for _, t := range slices.Backward(i.parseTimelines()) {
+		if mq.ExtentDistance(t.first, number) >= 0 {
+			return t
+		}
+	}
+	return timeline{}
+}
+
+// fork returns the identity with a new timeline, which replaces those that begin at or
+// after its first extent.
+func (i identity) fork(next timeline) identity {
+	var kept []string
+	for _, t := range i.parseTimelines() {
+		if mq.ExtentDistance(t.first, next.first) > 0 {
+			kept = append(kept, t.String())
+		}
+	}
+	i.timelines = strings.Join(append(kept, next.String()), ",")
+	return i
+}
+
+// divergedAt returns when the newest timeline began, or the zero time.
+func (i identity) divergedAt() time.Time {
+	var at time.Time
+	for _, t := range i.parseTimelines() {
+		at, _ = time.Parse(timelineLayout, t.id)
+	}
+	return at
+}
+
 // LogDirectory returns the log directory recorded in an incarnation, or "".
 func LogDirectory(incarnation string) string { return parseIdentity(incarnation).directory }
 
-// SameLog reports whether two incarnations describe the same Multiplatforms log.
-// A restart, failover, upgrade or moved log directory makes no difference.
-// If there is no evidence either way, same is true and known is false.
-func SameLog(a, b string) (same, known bool) { return parseIdentity(a).sameLog(parseIdentity(b)) }
+// SameLog reports whether the named extent is the same in the logs that two incarnations
+// describe. If there is no evidence either way, same is true and known is false.
+func SameLog(a, b, extent string) (same, known bool) {
+	_, number, _ := mq.ParseExtent(extent)
+	return parseIdentity(a).sameLog(parseIdentity(b), number)
+}
 
 // ContinuesLog reports whether the incarnations from two observations are known to
 // describe the same log, with no sign that it went back in between.
@@ -87,9 +147,9 @@ func ContinuesLog(earlier, later string) bool {
 		return true
 	}
 	before, after := parseIdentity(earlier), parseIdentity(later)
-	same, known := before.sameLog(after)
+	same, known := before.sameManager(after)
 	logStartWentBack := parseLogStart(after.logStart).contradicts(parseLogStart(before.logStart))
-	return same && known && !logStartWentBack
+	return same && known && before.timelines == after.timelines && !logStartWentBack
 }
 
 // SameStart reports whether two incarnations show the same log start, which
@@ -99,10 +159,8 @@ func SameStart(a, b string) bool {
 	return start != "" && start == parseIdentity(b).logStart
 }
 
-// sameLog implements [SameLog]. Two logs are the same if no revert separates them and
-// they belong to the same queue manager.
-func (i identity) sameLog(other identity) (same, known bool) {
-	if i.recordedRevert != other.recordedRevert || i.predates(other.inferredRevert) || other.predates(i.inferredRevert) {
+func (i identity) sameLog(other identity, extentNumber int) (same, known bool) {
+	if i.timelines != other.timelines && i.timelineOf(extentNumber) != other.timelineOf(extentNumber) {
 		return false, true
 	}
 	return i.sameManager(other)
@@ -122,20 +180,6 @@ func (i identity) sameManager(other identity) (same, known bool) {
 	return true, i.logStart != "" && i.logStart == other.logStart
 }
 
-// predates reports whether the identity belongs to the log as it was before the revert at
-// revertTime, which is the inferredRevert of another identity. It returns false if
-// revertTime is empty. An identity without a log start counts as older than the revert.
-func (i identity) predates(revertTime string) bool {
-	if revertTime == "" || i.inferredRevert >= revertTime { // no revert, or i already includes it
-		return false
-	}
-	return parseLogStart(i.logStart).at.Format(inferredRevertLayout) < revertTime
-}
-
-// inferredRevertLayout is the format of identity.inferredRevert. Times in this format can
-// be compared as strings.
-const inferredRevertLayout = "2006-01-02T15:04:05"
-
 // readIdentity reads the QMID and the log start.
 func (r *logReader) readIdentity() {
 	date, _ := r.status.attribute("LOGSTRDA")
@@ -148,4 +192,60 @@ func (r *logReader) readIdentity() {
 	if r.identity.qmid == "" {
 		r.notChecked("whether the queue manager was re-created: %s returned no QMID%s", observe.QMIDQuery, colonSuffix(r.FailureReasons(observe.QMIDQuery)))
 	}
+}
+
+// resolveLineage completes the identity with what the queue manager does not report: its
+// timelines and, while it is stopped, its QMID. They come from the file beside the log or
+// else from the ledger, and never from a store, which other queue managers may share. It
+// then drops the recovery points that were observed in other logs.
+func (r *logReader) resolveLineage() {
+	candidates := []string{r.Lineage}
+	for _, past := range slices.Backward(r.PastPoints) {
+		candidates = append(candidates, past.Lineage)
+	}
+	i := slices.IndexFunc(candidates, func(lineage string) bool {
+		return lineage != "" && (r.identity.qmid == "" || r.identity.qmid == parseIdentity(lineage).qmid)
+	})
+	switch {
+	case i >= 0:
+		found := parseIdentity(candidates[i])
+		r.identity.qmid, r.identity.timelines = found.qmid, found.timelines
+	case !r.isRunning:
+		r.identity.qmid = cmp.Or(r.identity.qmid, unknown)
+	default:
+		r.distrustDivergedCopies()
+	}
+	// A creation time in the future is ignored: it would hide all history.
+	if at := observe.CreationTime(r.identity.qmid); !r.Observed.IsZero() && !r.WallTime(r.Observed).Before(at.Time) {
+		r.created = at
+	}
+	r.PastPoints = slices.DeleteFunc(r.PastPoints, func(past observe.PastPoint) bool {
+		if past.Lineage == "" {
+			return r.predatesLog(past.At)
+		}
+		return past.Lineage != r.identity.lineage()
+	})
+}
+
+// distrustDivergedCopies handles a log whose lineage is lost. If the copies show that it
+// has diverged, it could be on any of their timelines, so only the copies from before the
+// first divergence can be used.
+func (r *logReader) distrustDivergedCopies() {
+	for _, c := range r.Copies {
+		other := parseIdentity(c.Incarnation)
+		if list := other.parseTimelines(); len(list) > 0 && other.qmid == r.identity.qmid && r.identity.timelineOf(list[0].first).id == "" {
+			r.identity = r.identity.fork(timeline{unknown, list[0].first})
+		}
+	}
+}
+
+// predatesLog reports whether a time is before the creation or the last divergence of
+// this log.
+func (r *logReader) predatesLog(at time.Time) bool {
+	return r.beforeCreation(at) || r.identity.timelines != "" && at.Before(r.identity.divergedAt())
+}
+
+// beforeCreation reports whether a time is before the creation of this log.
+func (r *logReader) beforeCreation(at time.Time) bool {
+	return !r.created.IsZero() && r.WallTime(at).Before(r.created.Time)
 }

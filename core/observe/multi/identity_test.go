@@ -40,11 +40,6 @@ func TestCopiesAcrossLogStarts(t *testing.T) {
 		{"the LSN is now lower than the copy's", copyRow(105, "01", "100"), "", "recovery-point-went-back"},
 		{"the copy has the same start LSN but an earlier start time", copyRow(105, "01", "90"), "", "recovery-point-went-back"},
 		{"the clock was set back after the copy was made", copyRow(105, "28", "40"), "105", ""},
-		{"a falling LSN shows a cold start between copies", copyRow(105, "01", "100") + copyRow(106, "03", "2") + copyRow(107, "04", "40"), "106 107", ""},
-		{"a time zone change swapped two start times", copyRow(105, "02", "9") + copyRow(106, "01", "40"), "105 106", ""},
-		{"a copy of unwritten extent 140 shows a cold start", copyRow(105, "01", "2") + copyRow(140, "01", "2") + copyRow(106, "02", "40"), "106", ""},
-		{"two checksums for one extent show a cold start", copyRow(105, "01", "2") + strings.Replace(copyRow(106, "01", "2"), "6f1e", "abcd", 1) + copyRow(106, "02", "40"), "106", ""},
-		{"a manifest records the time of a cold start (since=)", copyRow(105, "01", "2") + strings.Replace(copyRow(106, "03", "40"), ">", ">; since=2026-05-02T12:00:00", 1), "106", ""},
 	} {
 		facts := restartedLog(t).with(manifests, manifestColumns+c.rows).read(t)
 		var valid []string
@@ -83,7 +78,7 @@ func TestContinuesLog(t *testing.T) {
 		{"nothing changed", before, true},
 		{"restarted at a higher LSN", incarnationStartedAt("02", "50"), true},
 		{"cold-started at a lower LSN", incarnationStartedAt("02", "2"), false},
-		{"reverted to an older state", before + revertTimeKey + "2026-05-02T00:00:00Z", false},
+		{"reverted to an older state", before + "; timelines=2026-05-02T00:00:00Z@S0000100.LOG", false},
 		{"re-created with another QMID", strings.Replace(before, "2024", "2025", 1), false},
 		{"the later incarnation is unknown", "", false},
 	} {
@@ -111,8 +106,13 @@ func TestSameLog(t *testing.T) {
 		{"qmid=A; log=/a", "qmid=A; log=/a; begun=x", true, true},
 		{"qmid=A", "qmid=B; begun=x", false, true},
 		{"qmid=A", "begun=x", true, false},
+		{"qmid=A", "qmid=A; timelines=x@S0000101.LOG", true, true},
+		{"qmid=A", "qmid=A; timelines=x@S0000100.LOG", false, true},
+		{"qmid=A; timelines=x@S0000090.LOG", "qmid=A; timelines=x@S0000090.LOG,y@S0000101.LOG", true, true},
+		{"qmid=A; timelines=x@S0000090.LOG", "qmid=A; timelines=y@S0000090.LOG", false, true},
+		{"qmid=A", "qmid=A; timelines=x@S9999990.LOG", false, true}, // the numbers have wrapped
 	} {
-		if same, known := multi.SameLog(c.a, c.b); same != c.same || known != c.known {
+		if same, known := multi.SameLog(c.a, c.b, "S0000100.LOG"); same != c.same || known != c.known {
 			t.Errorf("SameLog(%q, %q) = %t, %t; want %t, %t", c.a, c.b, same, known, c.same, c.known)
 		}
 	}

@@ -28,7 +28,7 @@ import (
 func (r *logReader) buildInventory() {
 	r.findOrigin()
 	extents := r.sortedExtents()
-	r.detectRevert()
+	r.detectRevert(extents)
 	r.selectCopies()
 	r.addPointRanges()
 	r.addNoteRanges()

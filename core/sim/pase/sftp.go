@@ -20,7 +20,7 @@ import (
 // saveFiles serves the save files of /QSYS.LIB over SFTP, in whole records. As on a real
 // system, a save file must exist and cannot be open for both reading and writing (IBM
 // Documentation, "Support for save files in the QSYS.LIB file system"). An open file is
-// held in memory. Authorities are not checked.
+// held in memory. Authorities are not checked. Paths below /QIBM are stream files.
 type saveFiles struct {
 	Process
 	ctx context.Context
@@ -44,8 +44,20 @@ func (stdio) Close() error { return nil }
 
 var saveFilePath = regexp.MustCompile(`^/QSYS\.LIB/([^/]+)\.LIB/([^/]+)\.FILE$`)
 
+func isStreamFile(path string) bool { return strings.HasPrefix(path, "/QIBM/") }
+
 // read returns the name and the content of the save file at path.
 func (s saveFiles) read(path string) (id os400.ID, content []byte, err error) {
+	if isStreamFile(path) {
+		err = s.withHost(s.ctx, sim.OpenReadOnly, func(h host) (err error) {
+			content, err = h.System().ReadFile(path)
+			return err
+		})
+		if errors.Is(err, fs.ErrNotExist) {
+			err = fs.ErrNotExist // the server does not unwrap it
+		}
+		return id, content, err
+	}
 	names := saveFilePath.FindStringSubmatch(strings.ToUpper(path))
 	if names == nil {
 		return id, nil, fs.ErrNotExist
@@ -77,12 +89,23 @@ func (s saveFiles) Filewrite(r *sftp.Request) (io.WriterAt, error) {
 	if r.Pflags().Read {
 		return nil, fs.ErrPermission
 	}
+	if isStreamFile(r.Filepath) {
+		return &upload{files: s, path: r.Filepath}, nil
+	}
 	id, _, err := s.read(r.Filepath)
 	return &upload{files: s, id: id}, err
 }
 
-// Filecmd rejects all other changes.
-func (saveFiles) Filecmd(*sftp.Request) error { return sftp.ErrSSHFxOpUnsupported }
+// Filecmd renames a stream file, and ignores a change of its mode.
+func (s saveFiles) Filecmd(r *sftp.Request) error {
+	switch {
+	case isStreamFile(r.Filepath) && r.Method == "Setstat":
+		return nil
+	case isStreamFile(r.Filepath) && isStreamFile(r.Target) && r.Method == "Rename":
+		return s.withHost(s.ctx, sim.Open, func(h host) error { return h.System().RenameFile(r.Filepath, r.Target) })
+	}
+	return sftp.ErrSSHFxOpUnsupported
+}
 
 // Filelist returns the size of a save file.
 func (s saveFiles) Filelist(r *sftp.Request) (sftp.ListerAt, error) {
@@ -104,10 +127,11 @@ func (f fileSize) ListAt(list []fs.FileInfo, offset int64) (int, error) {
 	return copy(list, []fs.FileInfo{f}[min(offset, 1):]), io.EOF
 }
 
-// upload replaces the content of a save file when it is closed.
+// upload replaces the content of a save file or stream file when it is closed.
 type upload struct {
 	files   saveFiles
 	id      os400.ID
+	path    string // set for a stream file
 	mu      sync.Mutex
 	content []byte
 }
@@ -121,6 +145,9 @@ func (u *upload) WriteAt(data []byte, offset int64) (int, error) {
 
 func (u *upload) Close() error {
 	return u.files.withHost(u.files.ctx, sim.Open, func(h host) error {
+		if u.path != "" {
+			return h.System().WriteFile(u.path, u.content)
+		}
 		return h.estate.WriteSaveFile(u.files.ctx, h.manager, u.id.Library, u.id.Name, bytes.NewReader(u.content))
 	})
 }

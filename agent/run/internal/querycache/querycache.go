@@ -161,3 +161,13 @@ func (v *View) Unanswered() []string {
 	defer v.cache.mu.Unlock()
 	return slices.Clone(v.unanswered)
 }
+
+// Once returns a querier that sends each query only once, whatever its language.
+func Once(source mq.Querier) mq.Querier { return onceQuerier{New(source)} }
+
+type onceQuerier struct{ cache *Cache }
+
+func (o onceQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	first := o.cache.View().next(ctx, q)
+	return first.response, first.err
+}

@@ -50,6 +50,11 @@ func (s *System) WriteFile(name string, content []byte) error {
 	return s.replaceFile(diskPath, content)
 }
 
+// RenameFile renames a stream file, replacing any file with the new name.
+func (s *System) RenameFile(from, to string) error {
+	return s.privilegedDisk().Rename(Path(from), Path(to))
+}
+
 // ReadFile returns the content of a stream file. If the file is missing, the error wraps
 // fs.ErrNotExist.
 func (s *System) ReadFile(name string) ([]byte, error) {

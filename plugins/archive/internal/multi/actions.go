@@ -66,7 +66,7 @@ func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []plugins.A
 func (p planner) verifiedCopies() map[recovery.SegmentID]string {
 	found := make(map[recovery.SegmentID]string)
 	for _, c := range p.manager.Inventory.Copies {
-		if same, known := observemulti.SameLog(p.manager.Inventory.Incarnation, c.Incarnation); c.Verified && same && known {
+		if same, known := observemulti.SameLog(p.manager.Inventory.Incarnation, c.Incarnation, c.Segment.Name); c.Verified && same && known {
 			found[c.Segment] = c.Store
 		}
 	}

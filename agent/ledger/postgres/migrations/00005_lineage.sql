@@ -1,0 +1,2 @@
+-- +goose Up
+ALTER TABLE point ADD COLUMN lineage TEXT COLLATE "C" NOT NULL DEFAULT '';
