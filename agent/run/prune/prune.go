@@ -87,7 +87,8 @@ func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
 	if err == nil {
 		decisions, err = p.prune(watched, lease)
 		if request := operation.StopRequested(watched); request != nil && err != nil {
-			err = fmt.Errorf("pruning the copies of %s: %w", opts.Target, request)
+			p.Log.Warn("the prune stopped early; a later one continues", "target", opts.Target.Name, "why", request.Reason)
+			err = nil // the site did nothing wrong
 		}
 		watch.Stop()
 	}
