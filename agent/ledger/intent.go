@@ -28,6 +28,7 @@ var ErrNoIntent = errors.New("no such intent is open")
 // intentBody is the body of an intent row.
 type intentBody struct {
 	Epoch   int64          `json:"epoch"`
+	Task    string         `json:"task"` // as POLICY/TASK; the row has the task of the lease
 	Actions []storedAction `json:"actions"`
 }
 
@@ -56,7 +57,7 @@ func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []plugi
 	if err := checkBatch(actions); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
-	body := intentBody{Epoch: lease.epoch, Actions: make([]storedAction, len(actions))}
+	body := intentBody{Epoch: lease.epoch, Task: run.Policy, Actions: make([]storedAction, len(actions))}
 	for i, a := range actions {
 		body.Actions[i] = storedAction(a)
 	}

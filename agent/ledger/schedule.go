@@ -20,7 +20,7 @@ var ErrAlreadyRun = errors.New("this scheduled run has already completed")
 type ScheduledRun struct {
 	Target string
 	Task   string        // unique name of the task
-	Policy string        // for display
+	Policy string        // for display; in the lease under which an apply records intents, POLICY/TASK
 	Key    string        // identifies the occurrence in the schedule, such as by its due time; empty for a manual run
 	Run    string        // run ID
 	Holder string        // host and process that claims the lease, for display

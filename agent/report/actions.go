@@ -113,8 +113,8 @@ func commonDir(target record.Target) string {
 }
 
 // addActions adds the table of the target's actions.
-func addActions(d *document, target record.Target, options Options) {
-	d.addHeading(2, "Actions")
+func addActions(d *document, heading string, target record.Target, options Options) {
+	d.addHeading(2, heading)
 	if len(target.Actions) == 0 {
 		d.addParagraph(plain("None."))
 		return

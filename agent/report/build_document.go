@@ -35,7 +35,9 @@ func buildDocument(rec record.Record, options Options) document {
 	o := newOverview(rec)
 	addSummary(&d, rec, o)
 	if options.Detail == Summary {
-		if o.isSingleTarget() {
+		if isUnfinished(rec.Run) {
+			addStartedActions(&d, rec, options)
+		} else if o.isSingleTarget() {
 			addTargetSummary(&d, rec, o)
 		}
 		for _, plan := range rec.Targets {
@@ -50,6 +52,15 @@ func buildDocument(rec record.Record, options Options) document {
 	d.addParagraph(banner(rec))
 	addNextCommands(&d, rec, o, options)
 	return d
+}
+
+// addStartedActions lists the actions of an unfinished run.
+func addStartedActions(d *document, rec record.Record, options Options) {
+	for _, plan := range rec.Targets {
+		if len(plan.Actions) > 0 {
+			addActions(d, fmt.Sprintf("Actions of %s/%s on %s", plan.Policy, plan.Task, plan.Name), plan, options)
+		}
+	}
 }
 
 // addDetails adds a section for each task on each target.
@@ -95,7 +106,7 @@ func sourceNotes(rec record.Record) (notes string) {
 const StaleAge = 24 * time.Hour
 
 // isUnfinished reports whether the run was killed or is still running. The ledger then has
-// only the names of its targets and tasks.
+// only its targets and tasks, and the actions that it has announced.
 func isUnfinished(run record.Run) bool { return run.Outcome == "unfinished" }
 
 // describeChanges returns the mode of the run, and whether it changed anything. If the

@@ -293,6 +293,9 @@ func operationSummary(rec record.Record) (string, []keyFigure) {
 			text = fmt.Sprintf("Dry run: %s eligible for deletion from the store.", humanize.Count(skipped, "archived copy"))
 		}
 	}
+	if isUnfinished(rec.Run) {
+		text = fmt.Sprintf("The run was killed or is still running; the result of %s is unknown.", humanize.Count(failed, "action"))
+	}
 	return text, []keyFigure{
 		{Label: "Done", Value: strconv.Itoa(done)},
 		{Label: "Skipped or not started", Value: strconv.Itoa(skipped)},

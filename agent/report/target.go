@@ -50,7 +50,7 @@ func addTarget(d *document, target record.Target, isDryRun bool, options Options
 		addObjects(d, target)
 		addAttributes(d, target)
 	}
-	addActions(d, target, options)
+	addActions(d, "Actions", target, options)
 	addVerification(d, target)
 	addReclaim(d, target)
 	addFindings(d, target, options)

@@ -116,7 +116,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if !known {
 		return a.planFirstRun(ctx)
 	}
-	a.lease, err = a.Env().LockTarget(ctx, a.job.target.Name, a.job.policy.Name)
+	a.lease, err = a.Env().LockTarget(ctx, a.job.target.Name, a.job.name())
 	if err != nil {
 		return record.Target{}, err
 	}

@@ -101,7 +101,7 @@ func (s *Service) RunRecord(ctx context.Context, id string) (result record.Recor
 		if l == nil {
 			return fmt.Errorf("run %s: %w", id, ledger.ErrNoRun)
 		}
-		result, err = l.Run(ctx, id)
+		result, err = l.RunSoFar(ctx, id)
 		return err
 	})
 	return result, err

@@ -185,7 +185,7 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 
 // run returns the record of a run, or its part about the parameter "target".
 func (h *handler) run(r *http.Request) (record.Record, error) {
-	rec, err := h.daemon.Ledger().Run(r.Context(), r.PathValue("id"))
+	rec, err := h.daemon.Ledger().RunSoFar(r.Context(), r.PathValue("id"))
 	if target := r.FormValue("target"); err == nil && target != "" {
 		if rec = rec.Only(target); len(rec.Targets)+len(rec.Run.Skipped) == 0 {
 			return rec, errorf(http.StatusNotFound, "run %s does not include target %q", rec.Run.ID, target)

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
@@ -80,6 +82,7 @@ func TestExtentApplyKilled(t *testing.T) {
 				}
 			}
 			ect.applyAndCheck()
+			ect.checkHistory("done")
 			t.Logf("kills by phase: %v; an apply takes %s", ect.killsByPhase, ect.applyDuration)
 		})
 	}
@@ -210,6 +213,37 @@ func (ect *extentCrashTest) killApply(n int) {
 	ect.killsByPhase[ect.killPhase(p)]++
 	ect.checkNoOrphans()
 	ect.checkExtents()
+	if n < 3 { // the check reads every run
+		ect.checkHistory("done", "unknown")
+	}
+}
+
+// checkHistory checks that, for each extent that is gone, the history of some run has a
+// delete with one of the outcomes.
+func (ect *extentCrashTest) checkHistory(outcomes ...string) {
+	ect.t.Helper()
+	if ect.manager().Management == "Archive" {
+		return // the queue manager removes the extents
+	}
+	var history service.History
+	ect.must(json.Unmarshal([]byte(ect.mqhk("history", "--limit", "0", "--format", "json")), &history))
+	named := ect.currentDigests()
+	for _, run := range history.Runs {
+		var rec record.Record
+		ect.must(json.Unmarshal([]byte(ect.mqhk("history", run.ID, "--format", "json")), &rec))
+		for _, t := range rec.Targets {
+			for _, a := range t.Actions {
+				if a.Kind == string(plugins.KindDelete) && slices.Contains(outcomes, a.Outcome) {
+					named[filepath.Base(a.Object)] = run.ID
+				}
+			}
+		}
+	}
+	for name := range ect.digests {
+		if named[name] == "" {
+			ect.t.Errorf("%s is gone, but no run has a delete of it with an outcome in %q", name, outcomes)
+		}
+	}
 }
 
 // extentDeletedTrigger returns a trigger that fires when an extent has been deleted.

@@ -206,7 +206,11 @@ func formatPlanCounts(totals record.Totals) string {
 // decisions, so the usual report would show mostly unknown values.
 func writeRestoreRecord(out *cliutil.Text, rec record.Record, verbose bool) {
 	for _, t := range rec.Targets {
-		out.Printf("RESTORE on %s: %s\n", report.Printable(t.Name), formatRestoreCounts(service.CountRestored(t)))
+		result := formatRestoreCounts(service.CountRestored(t))
+		if rec.Run.Outcome == ledger.Unfinished {
+			result = "killed or still running"
+		}
+		out.Printf("RESTORE on %s: %s\n", report.Printable(t.Name), result)
 		rows := make([]restoreRow, len(t.Actions))
 		for i, action := range t.Actions {
 			rows[i] = restoreRow{Outcome: action.Outcome, Evidence: action.Evidence, displayName: action.Object}
