@@ -19,7 +19,7 @@ import (
 
 // posixTools are required by the script; optionalTools are used if present.
 var (
-	posixTools    = []string{"awk", "cat", "date", "df", "find", "id", "ls", "od", "sleep", "sort", "tr", "true", "uname", "wc"}
+	posixTools    = []string{"awk", "cat", "date", "df", "find", "id", "ls", "od", "printf", "sleep", "sort", "tr", "true", "uname", "wc"}
 	optionalTools = []string{"base64", "iconv", "perl", "stat", "timeout"}
 )
 
@@ -137,13 +137,18 @@ func (h *fakeHost) pathWith(extra ...string) string {
 }
 
 // installedShells returns the command line of each supported shell that is installed, by
-// name.
+// name. If MQHK_NO_SKIP is set, as it is in CI, the Korn shells must be among them.
 func installedShells(t *testing.T) map[string][]string {
 	t.Helper()
 	found := map[string][]string{}
-	for _, argv := range [][]string{{"sh"}, {"dash"}, {"bash"}, {"bash", "--posix"}, {"ksh"}, {"ksh93"}, {"mksh"}, {"busybox", "sh"}} {
+	for _, argv := range [][]string{{"sh"}, {"dash"}, {"bash"}, {"bash", "--posix"}, {"ksh"}, {"mksh"}, {"busybox", "sh"}} {
 		if path, err := exec.LookPath(argv[0]); err == nil {
 			found[strings.Join(argv, " ")] = append([]string{path}, argv[1:]...)
+		}
+	}
+	for _, name := range []string{"ksh", "mksh"} {
+		if found[name] == nil && os.Getenv("MQHK_NO_SKIP") != "" {
+			t.Fatalf("%s is not installed, and MQHK_NO_SKIP is set", name)
 		}
 	}
 	// Do not test the same shell twice.

@@ -237,6 +237,7 @@ func TestShellScriptEncodingAndTimeout(t *testing.T) {
 					if host.timeoutSeconds > 20 {
 						t.Fatalf("runmqsc: %q, %v\nlog directory: %v\ndspmq: %q, %v", queues, err, listErr, status, hungErr)
 					}
+					host.must(os.Remove(host.out)) // the script never overwrites it
 				}
 			})
 		}
