@@ -175,19 +175,34 @@ const userPlaceholder = "PROFILE"
 type profile struct {
 	name               string
 	specialAuthorities []string // such as *ALLOBJ
-	hasOtherGroup      bool     // the user has a group profile other than QMQMADM
+	// groups lists the group profile and then the supplemental groups, if groupsKnown.
+	groups      []string
+	groupsKnown bool
 }
 
 // hasSpecial reports whether the profile has the given special authority.
 func (p profile) hasSpecial(name string) bool { return slices.Contains(p.specialAuthorities, name) }
 
-// joinAdminsCommand returns the command that adds the profile to QMQMADM without
-// replacing its group profile.
+// maxGroups is the number of groups that a profile can have: a group profile and 15
+// supplemental groups.
+const maxGroups = 16
+
+// joinAdminsCommand returns the command that adds the profile to QMQMADM, or "" if it is a
+// member. CHGUSRPRF replaces groups, so the command repeats those that the profile has. If
+// it cannot, it only prompts, which shows the current values.
 func (p profile) joinAdminsCommand() string {
-	if p.hasOtherGroup {
-		return "CHGUSRPRF USRPRF(" + p.name + ") SUPGRPPRF(" + mqAdministrators + ")"
+	command := "CHGUSRPRF USRPRF(" + p.name + ")"
+	switch {
+	case !p.groupsKnown:
+		return "? " + command + " /* add the group " + mqAdministrators + ", and keep the other groups */"
+	case slices.Contains(p.groups, mqAdministrators):
+		return ""
+	case len(p.groups) == 0:
+		return command + " GRPPRF(" + mqAdministrators + ")"
+	case len(p.groups) >= maxGroups:
+		return "? " + command + " /* no room for another group: choose one that " + mqAdministrators + " can replace */"
 	}
-	return "CHGUSRPRF USRPRF(" + p.name + ") GRPPRF(" + mqAdministrators + ")"
+	return command + " SUPGRPPRF(" + strings.Join(append(slices.Clone(p.groups[1:]), mqAdministrators), " ") + ")"
 }
 
 var (
@@ -195,14 +210,15 @@ var (
 	fieldValue = regexp.MustCompile(`\. *:\s+(\S+)\s*$`)
 	// specialAuthority matches special authorities, which are never translated.
 	specialAuthority = regexp.MustCompile(`\*(ALLOBJ|AUDIT|IOSYSCFG|JOBCTL|SAVSYS|SECADM|SERVICE|SPLCTL)\b`)
-	// groupLine matches the line that names the group profile, such as
-	// "Group profile . . . : QMQMADM".
-	groupLine = regexp.MustCompile(`(?i)^\s*group profile.*:\s+(\S+)\s*$`)
+	// fieldLine matches the first line of a printed field, and captures its label and values.
+	fieldLine = regexp.MustCompile(`^\s*(\S.*?)[. ]* :(\s.*)?$`)
+	// groupName matches a name in upper case, unlike the words of a page heading.
+	groupName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@_]{0,9}$`)
 )
 
 // parseProfile parses the output of DSPUSRPRF (Display User Profile). The profile's name
-// is the first value, whatever the system's language. The group profile is recognized
-// only in English output.
+// is the first value, whatever the system's language. The groups are recognized only in
+// English output.
 func parseProfile(output string) profile {
 	var p profile
 	for line := range strings.Lines(output) {
@@ -211,11 +227,33 @@ func parseProfile(output string) profile {
 			p.name = value[1]
 		}
 		p.specialAuthorities = append(p.specialAuthorities, specialAuthority.FindAllString(line, -1)...)
-		if group := groupLine.FindStringSubmatch(line); len(group) > 1 && group[1] != "*NONE" && group[1] != mqAdministrators {
-			p.hasOtherGroup = true
+	}
+	group, groupKnown := parseGroups(output, "Group profile")
+	supplemental, supplementalKnown := parseGroups(output, "Supplemental groups")
+	// Only a profile with a group profile can have supplemental groups.
+	p.groups, p.groupsKnown = slices.Concat(group, supplemental), groupKnown && (len(group) == 0 || supplementalKnown)
+	return p
+}
+
+// parseGroups returns the names in the field with the given label, which continues until
+// the next field. It returns false if the field is missing or contains anything else, such
+// as a page heading.
+func parseGroups(output, label string) ([]string, bool) {
+	var names []string
+	inField := false
+	for line := range strings.Lines(output) {
+		values := strings.TrimRight(line, "\r\n")
+		if field := fieldLine.FindStringSubmatch(values); field != nil {
+			inField, values = strings.EqualFold(field[1], label), field[2]
+		}
+		if inField {
+			names = append(names, strings.Fields(values)...)
 		}
 	}
-	return p
+	if slices.Equal(names, []string{"*NONE"}) {
+		return nil, true
+	}
+	return names, len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return !groupName.MatchString(name) })
 }
 
 // checkProfile looks up the user profile and sets c.user. A user name in c.needs takes
@@ -231,6 +269,7 @@ func (c *checker) checkProfile() platform.CheckResult {
 		return result
 	}
 	if c.needs.User != "" {
+		c.user.groupsKnown = c.user.groupsKnown && strings.EqualFold(c.user.name, c.needs.User)
 		c.user.name = c.needs.User
 	}
 	switch {

@@ -157,7 +157,7 @@ func TestEachAuthorityIsNecessary(t *testing.T) {
 			f.grantAll(needs)
 			f.must(f.perform(operation))
 			f.grantAll(needs) // a restored receiver has no private authorities
-			for _, req := range f.objects().requirements(needs.Stores, profile{name: "MQHK"}) {
+			for _, req := range f.objects().requirements(needs.Stores, profile{name: "MQHK", groupsKnown: true}) {
 				authorities, _ := req.authoritiesFor(needs)
 				toRevoke := expandStarUse(req.byOperation[operation])
 				if testing.Short() {

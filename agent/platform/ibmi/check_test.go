@@ -108,6 +108,9 @@ func TestCheckDeleteCommand(t *testing.T) {
 // DSPUSRPRF. The group determines the command that adds the user to the MQ
 // administrators.
 func TestParseProfile(t *testing.T) {
+	const groups = " User profile  . . . :   MQHK\n Group profile . . . :   OPS\n Supplemental groups  . . :   "
+	const prompt = "? CHGUSRPRF USRPRF(MQHK) /* add the group QMQMADM, and keep the other groups */"
+	user := profile{name: "MQHK"}
 	for _, test := range []struct {
 		name, output    string
 		want            profile
@@ -116,16 +119,22 @@ func TestParseProfile(t *testing.T) {
 		{"English", " Display User Profile\n User profile  . . . :   MQHK\n Special authority . :   *NONE\n Group profile . . . :   *NONE\n",
 			profile{name: "MQHK"}, "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"},
 		{"German", " Benutzerprofil . . . . . . :   MQHK\r\n Sonderberechtigung . . . . :   *SAVSYS\r\n                                *JOBCTL\r\n",
-			profile{name: "MQHK", specialAuthorities: []string{"*SAVSYS", "*JOBCTL"}}, "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"},
-		{"another group", " User profile  . . . :   MQHK\n Group profile . . . :   OPERATORS\n",
-			profile{name: "MQHK", hasOtherGroup: true}, "CHGUSRPRF USRPRF(MQHK) SUPGRPPRF(QMQMADM)"},
-		{"empty", "", profile{}, ""},
+			profile{name: "MQHK", specialAuthorities: []string{"*SAVSYS", "*JOBCTL"}}, prompt},
+		{"another group", groups + "*NONE\n", user, "CHGUSRPRF USRPRF(MQHK) SUPGRPPRF(QMQMADM)"},
+		{"supplemental groups", groups + "BACKUP     AUDIT\r\n      WEB\r\n Assistance level . . :   *SYSVAL\r\n",
+			user, "CHGUSRPRF USRPRF(MQHK) SUPGRPPRF(BACKUP AUDIT WEB QMQMADM)"},
+		{"page heading", groups + "BACKUP\n  Display User Profile - Basic   Page 2\n      AUDIT\n", user, prompt},
+		{"no supplemental groups field", " User profile . . :   MQHK\n Group profile . . :   OPS\n", user, prompt},
+		{"full", groups + "A B C D E F G H I J K L M N O\n",
+			user, "? CHGUSRPRF USRPRF(MQHK) /* no room for another group: choose one that QMQMADM can replace */"},
+		{"member", groups + "QMQMADM\n", user, ""},
+		{"empty", "", profile{}, strings.Replace(prompt, "MQHK", "", 1)},
 	} {
 		got := parseProfile(test.output)
-		if got.name != test.want.name || !slices.Equal(got.specialAuthorities, test.want.specialAuthorities) || got.hasOtherGroup != test.want.hasOtherGroup {
+		if got.name != test.want.name || !slices.Equal(got.specialAuthorities, test.want.specialAuthorities) {
 			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)
 		}
-		if test.wantJoinCommand != "" && got.joinAdminsCommand() != test.wantJoinCommand {
+		if got.joinAdminsCommand() != test.wantJoinCommand {
 			t.Errorf("%s: got command %s, want %s", test.name, got.joinAdminsCommand(), test.wantJoinCommand)
 		}
 	}

@@ -267,6 +267,7 @@ func showProfile(_ context.Context, c *call) error {
 		field{"User profile", p.Name},
 		field{"Special authority", ifElse(len(p.Special) == 0, "*NONE", strings.Join(p.Special, " "))},
 		field{"Group profile", ifElse(p.Group == "", "*NONE", p.Group)},
+		field{"Supplemental groups", "*NONE"},
 	)
 	return nil
 }
