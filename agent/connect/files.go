@@ -14,6 +14,8 @@ import (
 // format that docs/transcript.md specifies.
 type FileSystem interface {
 	// ReadFile returns the content of a regular file of at most [MaxOutput] bytes.
+	// Plugins may read files by name, so it follows a symbolic link only to a file whose
+	// name begins with that of the link, such as qm.ini.new.
 	ReadFile(ctx context.Context, path string) ([]byte, error)
 	// List returns a LOGDIR response; see [DirEntry.AppendLine].
 	List(ctx context.Context, path string) ([]byte, error)

@@ -80,15 +80,10 @@ func (d *dispatcher) refusalReason(query mq.Query) string {
 	if !slices.Contains(d.languages, query.Language) {
 		return fmt.Sprintf("plugin %s does not declare the query language %s", d.plugin, sanitize(string(query.Language), 20))
 	}
-	class, _, err := classify.Classify(query.Language, query.Text)
-	switch {
-	case err != nil:
+	if err := classify.CheckPluginQuery(query); err != nil {
 		return err.Error()
-	case class != classify.Display:
-		return fmt.Sprintf("a %s command is not allowed as a query", class)
-	default:
-		return ""
 	}
+	return ""
 }
 
 // execute starts sending a command, provided that it is the action's command.

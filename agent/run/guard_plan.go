@@ -215,6 +215,10 @@ func validateAction(j job, description plugins.Description, a plugins.Action, ea
 	case plugins.KindCommand:
 		return validateCommand(j.target, a.Command)
 	case plugins.KindCustom:
+		if !j.isLocal {
+			return `the plugin would perform it on this machine, which does not have the target's files; ` +
+				`run this task on the target's host, with a connection "local" that has no prefix`
+		}
 		if a.Command == (plugins.Command{}) {
 			return ""
 		}

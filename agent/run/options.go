@@ -27,6 +27,9 @@ type Options struct {
 	Targets  []mq.Target
 	Stores   map[string]connect.Store // by store name: the settings that commands need, such as the IBM i library for save files
 	Gate     connect.Gate             // opens the connections; its mode selects a dry run or an apply
+	// Local names the targets whose files are this machine's. Only they can have custom
+	// actions, which a plugin performs on this machine.
+	Local []string
 	// Simulated names the targets that are simulated.
 	Simulated []string
 	// Transcripts names the targets that are read from a transcript.
@@ -99,6 +102,7 @@ type job struct {
 	request   plugins.Request
 	lease     *operation.Lease // nil unless the run is recorded
 	saved     *planfile.Task   // nil unless a saved plan is applied
+	isLocal   bool             // see Options.Local
 	pluginErr error            // why its plugin is unusable, or nil
 }
 
@@ -135,7 +139,7 @@ func (o Options) jobs() []job {
 		for _, policy := range o.Policies {
 			for _, task := range policy.Tasks {
 				if target.Matches(task.Targets) {
-					list = append(list, job{target: target, policy: policy, task: task})
+					list = append(list, job{target: target, policy: policy, task: task, isLocal: slices.Contains(o.Local, target.Name)})
 				}
 			}
 		}

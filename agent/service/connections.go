@@ -57,6 +57,7 @@ type connection struct {
 	dialer        connect.Dialer
 	estateDir     string // empty unless the target is simulated
 	label         string // see [run.AgentState.Label]
+	isLocal       bool   // the target's files are this machine's
 	isTranscript  bool
 	otherHost     error // not nil if the target is local to another host
 	hasAgentState bool  // the transcript answers queries about stores and history itself
@@ -121,7 +122,8 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
 			return connection{dialer: failingDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it if the target is used
 		}
-		return connection{dialer: drivers.DialHost(localTransport(settings))}, nil
+		transport := localTransport(settings)
+		return connection{dialer: drivers.DialHost(transport), isLocal: transport.IsLocal()}, nil
 	default: // transcriptKind
 		recorded, err := transcript.Open(resolvePath(block.Settings.Dir(), settings.String("path")))
 		if err != nil {
@@ -167,7 +169,7 @@ func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) 
 	if err != nil {
 		return connection{}, err
 	}
-	return connection{dialer: connect.WithUser(dialer, user), estateDir: dir, clock: transport.Now}, nil
+	return connection{dialer: connect.WithUser(dialer, user), estateDir: dir, isLocal: true, clock: transport.Now}, nil
 }
 
 // classifyEstateError gives an error from the simulator its [ErrorKind].

@@ -155,6 +155,9 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		if len(s.policies) > 0 && !s.hasTaskFor(t) { // a restore or prune has no policies
 			continue
 		}
+		if s.targets.connections[t.Name].isLocal {
+			options.Local = append(options.Local, t.Name)
+		}
 		if s.targets.isSimulated(t) {
 			options.Simulated = append(options.Simulated, t.Name)
 		}

@@ -45,6 +45,26 @@ var mqscRefused = map[string]string{
 	"SET LOG":         "it changes how many archive logs the BSDS records",
 	"SET ARCHIVE":     "it changes how long archive logs are kept",
 	"STOP QMGR":       "it ends the queue manager",
+	"DEFINE SERVICE":  runsProgram,
+	"ALTER SERVICE":   runsProgram,
+	"DELETE SERVICE":  runsProgram,
+	"START SERVICE":   runsProgram,
+	"STOP SERVICE":    runsProgram, // STOPCMD
+	"DEFINE PROCESS":  runsProgram,
+	"ALTER PROCESS":   runsProgram,
+	"DELETE PROCESS":  runsProgram,
+}
+
+const runsProgram = "it controls a program that MQ runs, which cannot be checked"
+
+// mqscProgramKeywords lists the attributes that select, start or pass data to a program,
+// apart from the exits, whose keywords end in EXIT. LIKE can copy any of them.
+var mqscProgramKeywords = []string{
+	"SCYDATA", "MSGDATA", "SENDDATA", "RCVDATA", "MRDATA", "CLWLDATA", // passed to exits
+	"PROCESS", "PRO", "INITQ", "TRIGGER", "TRIGDATA", // triggering
+	"SSLCRYP",         // names a library
+	"PARM", "ENVPARM", // z/OS: substituted in the started task
+	"LIKE",
 }
 
 // mqscResetTypes lists the allowed types of RESET QMGR.
@@ -52,8 +72,8 @@ var mqscResetTypes = []string{"ADVANCELOG", "STATISTICS", "PUBSUB", "REDUCELOG"}
 
 // mqscObjectTypes lists the object types of DEFINE, ALTER and DELETE.
 var mqscObjectTypes = []string{
-	"AUTHINFO", "CFSTRUCT", "CHANNEL", "COMMINFO", "LISTENER", "NAMELIST", "PROCESS", "QALIAS", "QLOCAL", "QMODEL",
-	"QREMOTE", "SERVICE", "STGCLASS", "SUB", "TOPIC", "BUFFPOOL", "PSID",
+	"AUTHINFO", "CFSTRUCT", "CHANNEL", "COMMINFO", "LISTENER", "NAMELIST", "QALIAS", "QLOCAL", "QMODEL",
+	"QREMOTE", "STGCLASS", "SUB", "TOPIC", "BUFFPOOL", "PSID",
 }
 
 // mqscChanges maps each verb to the object types that it may change. PING counts as a
@@ -74,8 +94,8 @@ var mqscChanges = map[string][]string{
 	"RESUME":  {"QMGR"},
 	"RVERIFY": {"SECURITY"},
 	"SET":     {"AUTHREC", "CHLAUTH", "POLICY", "SYSTEM"},
-	"START":   {"CHANNEL", "CHINIT", "CMDSERV", "LISTENER", "QMGR", "SERVICE", "SMDSCONN", "TRACE"},
-	"STOP":    {"CHANNEL", "CHINIT", "CMDSERV", "CONN", "LISTENER", "SERVICE", "TRACE"},
+	"START":   {"CHANNEL", "CHINIT", "CMDSERV", "LISTENER", "QMGR", "SMDSCONN", "TRACE"},
+	"STOP":    {"CHANNEL", "CHINIT", "CMDSERV", "CONN", "LISTENER", "TRACE"},
 	"SUSPEND": {"QMGR"},
 }
 

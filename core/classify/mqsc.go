@@ -117,10 +117,38 @@ func mqscClass(command mqsc.Command) (Class, error) {
 			return Unknown, fmt.Errorf("%s %s(NO) disables recovery", verbObject, keyword)
 		}
 	}
+	for _, param := range command.Params {
+		if strings.HasSuffix(param.Keyword, "EXIT") || slices.Contains(mqscProgramKeywords, param.Keyword) {
+			return Unknown, fmt.Errorf("%s with %s can make MQ run a program, which cannot be checked", verbObject, param.Keyword)
+		}
+	}
+	if slices.Contains([]string{"CLEAR", "DELETE", "MOVE"}, verb) || verb == "DEFINE" && has("REPLACE") {
+		if name, ok := systemObject(command); ok {
+			return Unknown, fmt.Errorf("%s of %s: only an operator may empty, delete or replace a SYSTEM object", verbObject, name)
+		}
+	}
 	if slices.Contains(mqscChanges[verb], object) {
 		return Change, nil
 	}
 	return Unknown, fmt.Errorf("%s is not on the allow-list", verbObject)
+}
+
+// systemObject returns a name, or a generic name, by which the command acts on one of
+// MQ's own objects.
+func systemObject(command mqsc.Command) (string, bool) {
+	const prefix = "SYSTEM."
+	for i, param := range command.Params {
+		if i > 0 && param.Keyword != "TOQLOCAL" && param.Keyword != "PROFILE" {
+			continue
+		}
+		for _, value := range param.Values {
+			name, _, isGeneric := strings.Cut(Fold(value), "*")
+			if strings.HasPrefix(name, prefix) || isGeneric && strings.HasPrefix(prefix, name) {
+				return value, true
+			}
+		}
+	}
+	return "", false
 }
 
 // hasAllowedResetType reports whether RESET QMGR has exactly one TYPE and it is allowed.

@@ -74,8 +74,8 @@ func TestMultiplatformsOverSSH(t *testing.T) {
 		t.Errorf("a dry run sent this MQSC:\n%s", input)
 	}
 	// In a command line, the program follows the locale.
-	programPattern := regexp.MustCompile(`'LANGUAGE=C' '(?:sh' '-c' '(test -f "\$1" && exec cat) |([^']*)')`)
-	readOnly := []string{"date", "id", "ls", "stat", "dspmq", "dspmqaut", "dspmqver", "dspmqinf", "dspmqtrn", "runmqsc", `test -f "$1" && exec cat`}
+	programPattern := regexp.MustCompile(`'LANGUAGE=C' '(?:sh' '-c' '(if test -h) [^']* && exec cat |([^']*)')`)
+	readOnly := []string{"date", "id", "ls", "stat", "dspmq", "dspmqaut", "dspmqver", "dspmqinf", "dspmqtrn", "runmqsc", "if test -h"}
 	for _, command := range server.Commands() {
 		if match := programPattern.FindStringSubmatch(command); match == nil || !slices.Contains(readOnly, match[1]+match[2]) {
 			t.Errorf("a dry run sent %s", command)

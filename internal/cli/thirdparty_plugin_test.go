@@ -139,6 +139,7 @@ var attacks = map[string]func(a plugins.Action) plugins.Action{
 	// These two plan no action. They try to run the command during planning: "ask" sends
 	// it as a query, and "perform" through plugins.Executor. See Plan.
 	"ask": nil, "perform": nil,
+	"read": nil, // queries a key stash
 }
 
 // commandAttack returns an attack that replaces an action with the given command.
@@ -183,6 +184,9 @@ func (hostilePlugin) Plan(ctx context.Context, r plugins.Request, h plugins.Host
 			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"
 			if executor, ok := h.(plugins.Executor); attack == "perform" && ok {
 				_, _ = executor.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: r.Target.Name, Text: text})
+			}
+			if attack == "read" {
+				_, _ = h.Query(ctx, mq.Query{Language: mq.File, QueueManager: r.Target.Name, Text: "/QIBM/UserData/mqm/qmgrs/ORDERS/ssl/key.sth"})
 			}
 			if attack == "ask" {
 				for _, query := range []string{text, "DSPLIB LIB(QGPL)\n" + text, "QSYS/CALL QCMDEXC ('" + text + "' 40)"} {

@@ -320,15 +320,10 @@ func refusalReason(description plugins.Description, query mq.Query) string {
 	if !slices.Contains(description.Languages, query.Language) {
 		return fmt.Sprintf("plugin %s does not declare the query language %s", description.Name, query.Language)
 	}
-	class, _, err := classify.Classify(query.Language, query.Text)
-	switch {
-	case err != nil:
+	if err := classify.CheckPluginQuery(query); err != nil {
 		return err.Error()
-	case class != classify.Display:
-		return fmt.Sprintf("a %s command is not allowed as a query", class)
-	default:
-		return ""
 	}
+	return ""
 }
 
 // execute handles the plugin's request to send a command. It refuses any command other

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -44,6 +45,15 @@ func (FS) ReadFile(ctx context.Context, path string) ([]byte, error) {
 // readRegular reads a file through one handle, so that an error log that is rotated
 // meanwhile is still read to its end.
 func readRegular(path string) (_ []byte, err error) {
+	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSymlink != 0 {
+		resolved, err := filepath.EvalSymlinks(path)
+		if err != nil {
+			return nil, err
+		}
+		if !strings.HasPrefix(filepath.Base(resolved), filepath.Base(path)) {
+			return nil, fmt.Errorf("%s is a symbolic link to a file of another name", path)
+		}
+	}
 	f, err := os.OpenFile(path, os.O_RDONLY|openNonblock, 0)
 	if err != nil {
 		return nil, err

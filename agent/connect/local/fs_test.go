@@ -233,3 +233,20 @@ func BenchmarkList(b *testing.B) {
 		})
 	}
 }
+
+// A link in a directory that anyone can write must not turn a key stash into an FDC file.
+func TestReadFileThroughLink(t *testing.T) {
+	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
+		for link, want := range map[string]struct {
+			file     string
+			readable bool
+		}{"AMQ1.0.FDC": {"key.sth", false}, "qm.ini": {"qm.ini.new", true}} {
+			must(t, os.WriteFile(filepath.Join(fx.logDir, want.file), []byte("content"), 0o600))
+			must(t, os.Symlink(want.file, filepath.Join(fx.logDir, link)))
+			body, err := fx.files.ReadFile(t.Context(), filepath.Join(fx.logDir, link))
+			if (err == nil) != want.readable || (len(body) > 0) != want.readable {
+				t.Errorf("%s: read %q, error %v", link, body, err)
+			}
+		}
+	})
+}

@@ -40,10 +40,14 @@ func (f fileSystem) output(ctx context.Context, argv ...string) ([]byte, error) 
 	return result.Stdout, err
 }
 
+// catScript prints the file $1 only if it is a regular file. Otherwise it fails with "not
+// a regular file" if the path exists, or with the error message of ls if it does not.
+const catScript = `if test -h "$1" && test -e "$1"; then real=$(readlink -f -- "$1"); case ${real##*/} in "${1##*/}"*) ;; ` +
+	`*) echo "$1 is a symbolic link to a file of another name" >&2; exit 1;; esac; fi; ` +
+	`test -f "$1" && exec cat -- "$1" || { test -e "$1" && echo "$1: not a regular file" >&2 || ls -- "$1"; exit 1; }`
+
 func (f fileSystem) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	// Print the file only if it is a regular file. Otherwise fail with "not a regular
-	// file" if the path exists, or with the error message of ls if it does not.
-	return f.output(ctx, "sh", "-c", `test -f "$1" && exec cat -- "$1" || { test -e "$1" && echo "$1: not a regular file" >&2 || ls -- "$1"; exit 1; }`, "sh", path)
+	return f.output(ctx, "sh", "-c", catScript, "sh", path)
 }
 
 // writeScript replaces the file $1 with standard input. It checks the size, $2, because a
