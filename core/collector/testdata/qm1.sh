@@ -176,7 +176,7 @@ END
 write_result() {
 	case $2 in
 	0) block "$1" "$3" ;;
-	124 | 137 | 143)
+	124 | 137 | 143 | 265 | 271) # ksh93 adds 256 to the number of a signal, not 128
 		block "ERROR $1" "mqhk collector: no answer within $SECONDS_EACH seconds$NEWLINE$3"
 		;;
 	127) block "ERROR $1" "mqhk collector: no such command$NEWLINE$3" ;;
