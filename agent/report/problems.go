@@ -130,6 +130,12 @@ func hasCustomAction(plan record.Target) bool {
 	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return plugins.Kind(a.Kind) == plugins.KindCustom })
 }
 
+func hasStartedCustomAction(plan record.Target) bool {
+	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
+		return plugins.Kind(a.Kind) == plugins.KindCustom && summary.Outcome(a) != plugins.Skipped
+	})
+}
+
 // actionProblems returns one problem for each set of actions that did not succeed for
 // the same reason, with the evidence of the first.
 func actionProblems(plan record.Target) []problem {

@@ -109,7 +109,7 @@ func describeTotal(rec record.Record, c changes) string {
 	}
 	switch {
 	case len(parts) > 0:
-	case !rec.DryRun && slices.ContainsFunc(rec.Targets, hasCustomAction):
+	case !rec.DryRun && slices.ContainsFunc(rec.Targets, hasStartedCustomAction):
 		return "no action succeeded, but a failed custom action may have made changes"
 	case c.waiting > 0:
 		return humanize.Count(c.waiting, commonNoun(rec.Targets)) + " cannot be deleted yet"

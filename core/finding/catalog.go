@@ -329,11 +329,11 @@ var generalCatalog = []Entry{
 			"If another policy also applies to the target, compare the two with mqhk policy diff.", conceptsPage},
 	{ActionRefused, Critical, "The plan contains a forbidden action: a command that is read-only or unrecognized, a " +
 		"command that releases log segments indirectly, an action kind that the plugin did not " +
-		"declare, or something that the task does not allow. Nothing was changed.",
+		"declare, a custom action for another machine, or something that the task does not allow. Nothing was changed.",
 		"The finding names the action and the reason. If it shows a line that would permit the action, and " +
-			"you want the plugin to do this, add the line to the task. Otherwise no task can allow the action " +
+			"you want the plugin to do this, add the line to the task. If it offers no other way, no task can allow the action " +
 			"and the plugin is faulty or malicious: stop using it and send the finding to its author.", conceptsPage},
-	{QueryRefused, Critical, "The plugin issued a query that is not read-only. The query was not sent and nothing was changed.",
+	{QueryRefused, Critical, "The plugin issued a query that is not read-only, or for a file that it may not read. The query was not sent and nothing was changed.",
 		"The plugin is faulty or malicious. Stop using it.", conceptsPage},
 	{RunStopped, Critical, "The run stopped early because the target changed after planning or the " +
 		"run lost its lease. The remaining actions were not attempted.",
