@@ -114,7 +114,7 @@ func (t StoreTask) describe() string {
 	}
 	action := "reads each copy in " + stores + " and compares it with its manifest"
 	if t.Operation == PruneStore {
-		action = "finds the copies in " + stores + " that no recovery needs; in mode apply it DELETES them"
+		action = "finds the copies in " + stores + " that no recovery needs; in mode apply it marks them, and DELETES them after the grace period"
 	}
 	return fmt.Sprintf("Task %q %s. It covers the targets of this policy, except on z/OS.\n%s\n", t.Name(), action, t.Schedule.describe())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,6 +20,8 @@ type FileSystem interface {
 	ReadFile(ctx context.Context, path string) ([]byte, error)
 	// List returns a LOGDIR response; see [DirEntry.AppendLine].
 	List(ctx context.Context, path string) ([]byte, error)
+	// Zeroed returns a ZEROED response for a directory. It omits files that it cannot open.
+	Zeroed(ctx context.Context, path string) ([]byte, error)
 	// Space returns a SPACE response for the file system of path; see [FormatSpace].
 	Space(ctx context.Context, path string) ([]byte, error)
 	// WriteFile atomically and durably replaces a file, which every user may read.
@@ -100,6 +103,11 @@ func IsPlainName(name string) bool {
 
 // FormatSpace returns a SPACE response. size and free are in bytes.
 func FormatSpace(size, free uint64) []byte { return fmt.Appendf(nil, "size %d\nfree %d\n", size, free) }
+
+// IsZeroed reports whether the first bytes of a file show that it was overwritten with zeros.
+func IsZeroed(head []byte) bool {
+	return len(head) > 0 && !slices.ContainsFunc(head, func(b byte) bool { return b != 0 })
+}
 
 // ContextReader returns a reader that fails once ctx has ended.
 func ContextReader(ctx context.Context, r io.Reader) io.Reader { return contextReader{ctx, r} }

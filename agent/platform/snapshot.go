@@ -31,6 +31,10 @@ type Snapshot struct {
 	Reusable  []File          // empty extents that the queue manager keeps for reuse
 	NotLocal  string          // why this host must not write to Directory; empty if it may
 
+	// Locate returns the place of a stored copy in the log, or false if the copy belongs to
+	// another log or cannot be placed. It is nil on a platform without stores.
+	Locate func(recovery.Copy) (recovery.Place, bool)
+
 	// Decider replaces [recovery.Decide] on a platform with additional rules. It is
 	// not safe for concurrent use.
 	Decider func(Retention) recovery.Decision

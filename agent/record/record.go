@@ -186,6 +186,7 @@ type Readiness struct {
 //   - saved: complete, and saved outside mqhk or reported as archived
 //   - freed: saved with its storage freed (IBM i)
 //   - partial: incomplete
+//   - zeroed: complete, but begins with only zeros
 //   - empty: never written
 //   - reuse: kept by the queue manager for reuse, without log data
 //   - absent: not on the system

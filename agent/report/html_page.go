@@ -269,8 +269,9 @@ func operationSummary(rec record.Record) (string, []keyFigure) {
 	if rec.Run.Mode == "verify" {
 		return verificationSummary(rec), nil
 	}
-	var done, skipped, failed int
+	var done, skipped, failed, toMark int
 	for _, target := range rec.Targets {
+		toMark += len(target.Objects)
 		for _, action := range target.Actions {
 			switch summary.Outcome(action) {
 			case plugins.Done:
@@ -291,6 +292,9 @@ func operationSummary(rec record.Record) (string, []keyFigure) {
 		text = fmt.Sprintf("Deleted %d of %s from the store.", done, humanize.Count(done+skipped+failed, "archived copy"))
 		if rec.DryRun {
 			text = fmt.Sprintf("Dry run: %s eligible for deletion from the store.", humanize.Count(skipped, "archived copy"))
+		}
+		if toMark > 0 {
+			text += fmt.Sprintf(" Selected %s to be marked for later deletion.", humanize.Count(toMark, "copy"))
 		}
 	}
 	if isUnfinished(rec.Run) {

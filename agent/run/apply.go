@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
@@ -76,6 +77,35 @@ func (r *runner) newApplier(j job) *applier {
 		verifiedAt:          map[recovery.SegmentID]time.Time{},
 		deletedBytes:        map[recovery.SegmentID]int64{},
 		deletedFingerprints: map[recovery.SegmentID]string{},
+	}
+}
+
+// applyTarget applies the jobs of one target, one after another, and looks after its copies.
+func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Target) {
+	target, shared := jobs[0].target, &targetState{}
+	var copies []store.Entry
+	if !jobs[0].info().Migrates {
+		var err error
+		if shared.started, err = r.Env().AgentTime(ctx, target); err != nil { // all copies then count as due
+			r.Log.Warn("cannot read the clock", "target", target.Name, "err", err)
+		}
+		copies = r.Env().StoredCopies(ctx, target)
+		r.recheckDamagedCopies(ctx, copies)
+	}
+	for i, j := range jobs {
+		leaseCtx, stop := j.lease.Context(ctx)
+		out[i] = r.applyJob(leaseCtx, j, shared)
+		stop()
+	}
+	if shared.planned.Locate == nil { // the log was not observed
+		return
+	}
+	findings := r.verifyNeededCopies(ctx, target, copies, shared)
+	hasLog := slices.ContainsFunc(out, func(t record.Target) bool { return !t.NoLog })
+	for i, j := range jobs {
+		if len(findings) > 0 && (!out[i].NoLog || !hasLog) {
+			r.reportFailedVerification(ctx, j, &out[i], slices.Clone(findings))
+		}
 	}
 }
 
@@ -221,6 +251,9 @@ func (a *applier) plan(ctx context.Context) (jobPlan, error) {
 	err := a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) {
 		planned, planErr = a.planJob(ctx, a.job, a.shared.queryCache(cache.Source()))
 	})
+	if planned.snapshot.Locate != nil {
+		a.shared.planned = planned.snapshot
+	}
 	return planned, errors.Join(err, planErr)
 }
 

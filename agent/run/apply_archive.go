@@ -1,6 +1,7 @@
 package run
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -9,10 +10,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -60,6 +63,14 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if content.Fingerprint != "" && content.Fingerprint != action.Fingerprint {
 		return failedResult("%s is not the segment that was planned: its fingerprint is now %s%s", action.Segment, content.Fingerprint, closeErrorSuffix(content))
 	}
+	// The plan may be old, or its check for zeros may have failed.
+	buffered := bufio.NewReader(content)
+	switch head, err := buffered.Peek(mq.ZeroedBytes); {
+	case err != nil && !errors.Is(err, io.EOF):
+		return failedResult("reading %s: %v%s", action.Segment, err, closeErrorSuffix(content))
+	case !content.SaveFile && connect.IsZeroed(head):
+		return failedResult("%s begins with only zeros, so it is not archived%s", action.Segment, closeErrorSuffix(content))
+	}
 	metadata := a.manifestMetadata(action.Segment)
 	metadata.Bytes, metadata.Origin, metadata.LogPath = content.Bytes, content.Origin, content.LocalPath
 	if content.SaveFile {
@@ -67,7 +78,7 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	}
 	copyCtx, cancelCopy := copyContext(ctx, cmp.Or(action.Timeout, archiveTimeout))
 	defer cancelCopy()
-	stored, err := backend.Put(copyCtx, segment, metadata, item.Reader(content))
+	stored, err := backend.Put(copyCtx, segment, metadata, item.Reader(buffered))
 	if err = errors.Join(err, content.Close()); err != nil {
 		return failedResult("%v", err)
 	}
@@ -163,7 +174,7 @@ func (a *applier) recordArchives(ctx context.Context, actions []plugins.Action, 
 // manifestMetadata returns the observed metadata of a segment for its manifest.
 func (a *applier) manifestMetadata(id recovery.SegmentID) store.Metadata {
 	metadata := a.guard.snapshot.Segments[id].Metadata
-	metadata.Run = a.ID
+	metadata.Run, metadata.Time = a.ID, a.shared.started
 	for _, inv := range a.guard.snapshot.Inventories {
 		metadata.RecoveryPoints = append(metadata.RecoveryPoints, store.RecoveryPoints(inv.Required)...)
 	}
@@ -253,6 +264,9 @@ func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
 	err := backend.Verify(actionCtx, storedCopy)
 	if err == nil && a.guard.snapshot.Directory != "" {
 		err = a.Env().CompareWithCopy(actionCtx, a.writer, storedCopy)
+	}
+	if err == nil {
+		err = a.Env().Unmark(actionCtx, storedCopy)
 	}
 	if err != nil && operation.StopRequested(ctx) == nil {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy: %v", a.job.target.Name, id, err)

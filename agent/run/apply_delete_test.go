@@ -360,7 +360,7 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 	if left := len(fixture.receivers()); left != before-2 {
 		t.Errorf("%d of %d receivers remain, want 2 deleted", left, before)
 	}
-	if !hasFinding(rec.Targets[0], finding.GuardRefused) || rec.Run.Outcome != Partial {
+	if !hasFinding(rec.Targets[0], finding.RunStopped) || rec.Run.Outcome != Partial {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }

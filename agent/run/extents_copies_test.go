@@ -199,7 +199,8 @@ func TestDamagedExtentsAreNotALogReset(t *testing.T) {
 		body, err := os.ReadFile(fixture.extentPath(n))
 		fixture.must(err)
 		fixture.storeCopy(snap, runID, n, body)
-		fixture.must(os.WriteFile(fixture.extentPath(n), make([]byte, len(body)), 0o600))
+		body[0]++
+		fixture.must(os.WriteFile(fixture.extentPath(n), body, 0o600))
 	}
 	fixture.checkRetained(fixture.apply("fast-startup"), 100, "has not restarted")
 	fixture.must(errors.Join(os.Remove(fixture.extentPath(110)), os.Remove(fixture.extentPath(111))))

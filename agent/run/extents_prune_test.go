@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/prune"
-	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
@@ -32,25 +31,25 @@ import (
 // recovery point is 108 and the restart point is 115.
 
 // prune deletes from the store the copies that are no longer needed, as "mqhk archive
-// prune" does.
-func (s *extentFixture) prune(mode connect.Mode) ([]store.PruneDecision, error) {
+// prune" does. The fixture's store has no grace period.
+func (s *extentFixture) prune(mode connect.Mode) ([]prune.Decision, error) {
 	s.t.Helper()
 	return prune.Run(s.t.Context(), prune.Options{Env: s.options(mode, "saved").Env(), Target: s.target})
 }
 
 // formatDecisions formats prune decisions as "100 deleted, 101 kept", where the numbers
 // are extent numbers. A copy that a dry run would delete is shown as "eligible".
-func formatDecisions(decisions []store.PruneDecision) string {
+func formatDecisions(decisions []prune.Decision) string {
 	var parts []string
 	for _, decision := range decisions {
 		status := " kept"
 		switch {
-		case decision.Removed:
+		case decision.Step == prune.Delete && decision.Done:
 			status = " deleted"
-		case decision.Eligible:
+		case decision.Step == prune.Delete:
 			status = " eligible"
 		}
-		number := decision.Entry.Manifest.Segment[1:8] // "0000100" of "S0000100.LOG"
+		number := decision.Copy.Segment.Name[1:8] // "0000100" of "S0000100.LOG"
 		parts = append(parts, strings.TrimLeft(number, "0")+status)
 	}
 	return strings.Join(parts, ", ")

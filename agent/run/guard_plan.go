@@ -41,6 +41,7 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 	if planned.snapshot, err = snapshot.Take(ctx, view, j.target, j.constraint().retention()); err != nil {
 		return err
 	}
+	planned.record.Findings = slices.Insert(planned.record.Findings, 0, r.checkMarks(ctx, j, planned.snapshot)...)
 	planned.setObservedTime()
 	planned.record.Windows = mq.IsWindowsPath(planned.snapshot.Directory)
 	if r.Gate.Mode() == connect.Apply { // the start time reveals a queue manager restart between planning and the first delete
@@ -252,7 +253,7 @@ func validateAction(j job, description plugins.Description, a plugins.Action, ea
 func checkScope(j job, planned *jobPlan) []finding.Finding {
 	findings := checkObjectPaths(j, planned)
 	for _, inv := range planned.snapshot.Inventories {
-		// On IBM i, the incarnation (the identity of the log) is LIBRARY/JOURNAL.
+		// On IBM i, the incarnation (the identity of the log) begins with LIBRARY/JOURNAL.
 		library, _, _ := strings.Cut(inv.Incarnation, "/")
 		for _, a := range planned.plan.Actions {
 			if a.Command == (plugins.Command{}) || a.QueueManager != inv.QueueManager && a.Command.QueueManager != inv.QueueManager {

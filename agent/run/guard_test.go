@@ -236,7 +236,7 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 			_, err := fixture.ledger.AddHold(fixture.t.Context(), ledger.Hold{Target: "ORDERS", Reason: "a migration", By: "ann"})
 			fixture.must(err)
 		}},
-		{"the queue manager ended", finding.GuardRefused, func(_ *journalFixture, d *faultyDialer) {
+		{"the queue manager ended", finding.RunStopped, func(_ *journalFixture, d *faultyDialer) {
 			d.beforeQuery = func(_ int, q mq.Query) error {
 				if q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
 					return &mq.QueryError{Query: q, Body: []byte("AMQ8146: queue manager not available")}

@@ -126,6 +126,8 @@ func (s AgentState) CheckStore(ctx context.Context, name string, target mq.Targe
 // lock, because those tasks run sequentially.
 type targetState struct {
 	responses *querycache.Cache // nil if none are cached
+	started   time.Time         // the agent's time; see [operation.Env.AgentTime]
+	planned   snapshot.Snapshot // of the latest plan, on a platform with stores
 	logCopy   int               // on z/OS, the copy (1 or 2) of the dual archive logs from which this run deletes; 0 until the first deletion
 }
 

@@ -273,12 +273,7 @@ func (r *runner) runTarget(ctx context.Context, jobs []job, out []record.Target)
 		r.planTarget(ctx, jobs, out)
 		return
 	}
-	shared := &targetState{}
-	for i, j := range jobs {
-		leaseCtx, stop := j.lease.Context(ctx)
-		out[i] = r.applyJob(leaseCtx, j, shared)
-		stop()
-	}
+	r.applyTarget(ctx, jobs, out)
 	r.recordLogSpace(ctx, jobs, nil, out)
 }
 

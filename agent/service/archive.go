@@ -37,21 +37,23 @@ type CopyList struct {
 
 // Copy describes the copy of a segment in a store.
 type Copy struct {
-	Store        string   `json:"store"`
-	QueueManager string   `json:"queue_manager"`
-	Library      string   `json:"library,omitempty"`
-	Segment      string   `json:"segment"`
-	Opened       string   `json:"opened,omitempty"`      // attach time of a journal receiver, on the target's clock
-	Closed       string   `json:"closed,omitempty"`      // detach time of a journal receiver
-	Incarnation  string   `json:"incarnation,omitempty"` // distinguishes the logs of a queue manager that was re-created
-	Made         string   `json:"made"`                  // when the copy was made, on the clock of the machine that made it
-	First        string   `json:"first,omitempty"`       // first log entry in the segment
-	Last         string   `json:"last,omitempty"`        // last log entry in the segment
-	Bytes        int64    `json:"bytes"`
-	SHA256       string   `json:"sha256"`
-	Verified     bool     `json:"verified"`
-	Problem      string   `json:"problem,omitempty"`
-	Recipients   []string `json:"recipients,omitempty"` // public keys to which the copy is encrypted
+	Store        string    `json:"store"`
+	QueueManager string    `json:"queue_manager"`
+	Library      string    `json:"library,omitempty"`
+	Segment      string    `json:"segment"`
+	Opened       string    `json:"opened,omitempty"`      // attach time of a journal receiver, on the target's clock
+	Closed       string    `json:"closed,omitempty"`      // detach time of a journal receiver
+	Incarnation  string    `json:"incarnation,omitempty"` // distinguishes the logs of a queue manager that was re-created
+	Made         string    `json:"made"`                  // when the copy was made, on the clock of the machine that made it
+	First        string    `json:"first,omitempty"`       // first log entry in the segment
+	Last         string    `json:"last,omitempty"`        // last log entry in the segment
+	Bytes        int64     `json:"bytes"`
+	SHA256       string    `json:"sha256"`
+	Verified     bool      `json:"verified"`
+	Problem      string    `json:"problem,omitempty"`
+	DeleteAfter  time.Time `json:"delete_after,omitzero"`  // if a prune has marked the copy, the end of its grace period
+	LastVerified time.Time `json:"last_verified,omitzero"` // when an apply last read the copy
+	Recipients   []string  `json:"recipients,omitempty"`   // public keys to which the copy is encrypted
 }
 
 // ListCopies lists copies with the result of their last verification.
@@ -148,7 +150,7 @@ func (e storeEntry) toCopy(problem error) Copy {
 		Store: e.catalog.Name(), QueueManager: manifest.QueueManager, Library: manifest.Library, Segment: manifest.Segment,
 		Opened: manifest.Opened, Closed: manifest.Closed, Incarnation: manifest.Incarnation, Made: manifest.Created.Format(time.RFC3339),
 		First: manifest.First, Last: manifest.Last, Bytes: manifest.Bytes, SHA256: manifest.SHA256, Verified: problem == nil,
-		Recipients: manifest.Recipients,
+		DeleteAfter: e.DeleteAfter, LastVerified: manifest.Verified, Recipients: manifest.Recipients,
 	}
 	if problem != nil {
 		c.Problem = problem.Error()

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -14,30 +15,25 @@ type PruneRequest struct {
 	Source
 	Target string
 	Store  string // the store to prune; empty means all stores
-	Apply  bool   // without it, nothing is removed
+	Apply  bool   // without it, no store is changed
 }
 
 // pruneCommand is the command name under which failures are recorded in the ledger.
 const pruneCommand = "archive prune"
 
-// The values of PruneDecision.Outcome. They are part of the published JSON format.
-const (
-	PruneKept     = "stays"
-	PruneEligible = "would go"
-	PruneRemoved  = "removed"
-)
-
-// PruneDecision says whether a copy is kept or removed, and why.
+// PruneDecision says what a prune does with a copy, and why.
 type PruneDecision struct {
-	Store   string `json:"store"`
-	Segment string `json:"segment"`
-	Bytes   int64  `json:"bytes"`
-	Outcome string `json:"outcome"`
-	Why     string `json:"why"`
+	Store       string     `json:"store"`
+	Segment     string     `json:"segment"`
+	Bytes       int64      `json:"bytes"`
+	Step        prune.Step `json:"step"`
+	Done        bool       `json:"done"`                  // the store was changed
+	DeleteAfter time.Time  `json:"delete_after,omitzero"` // end of the grace period
+	Why         string     `json:"why"`
 }
 
 // Prune finds the archived copies in the stores that no recovery requires. If
-// request.Apply is set, it removes them. If Prune refuses to start, the result is nil.
+// request.Apply is set, it marks or removes them. If Prune refuses to start, the result is nil.
 // Otherwise the result lists the decisions made so far, even together with an error.
 func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecision, error) {
 	sess, err := s.newSession(ctx, Selection{Source: request.Source, Targets: []string{request.Target}})
@@ -77,14 +73,9 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 	}
 	decisions := []PruneDecision{}
 	for _, r := range results {
-		d := PruneDecision{Store: r.Entry.Copy.Store, Segment: r.Entry.Copy.Segment.String(), Bytes: r.Entry.Copy.Bytes, Outcome: PruneKept, Why: r.Reason}
-		switch {
-		case r.Removed:
-			d.Outcome = PruneRemoved
-		case r.Eligible:
-			d.Outcome = PruneEligible
-		}
-		decisions = append(decisions, d)
+		decisions = append(decisions, PruneDecision{
+			Store: r.Copy.Store, Segment: r.Copy.Segment.String(), Bytes: r.Copy.Bytes, Step: r.Step, Done: r.Done, DeleteAfter: r.DeleteAfter, Why: r.Reason,
+		})
 	}
 	return decisions, classifyLedgerError(err)
 }

@@ -45,6 +45,9 @@ func storeSchemas() map[string]schema.Schema {
 		Doc: "Encrypt copies with age: secret keys from `age-keygen`, one per line. New copies are encrypted to the first; the others decrypt older copies."}
 	recipients := schema.Field{Name: "recipients", Kind: schema.Strings,
 		Doc: "Further age public keys that can decrypt new copies, such as an offline recovery key. Requires `identity`."}
+	grace := schema.Field{Name: "grace_period", Kind: schema.Duration, Default: store.DefaultGracePeriod, Max: int64(10 * 365 * 24 * time.Hour),
+		Doc: "Time between the prune that marks a copy and the prune that may delete it. With `0s`, a prune deletes at once, " +
+			"even a copy that another host needs."}
 	return map[string]schema.Schema{
 		s3Kind: {Doc: "Copies in a bucket of Amazon S3 or a compatible server; see docs/stores.md.", Fields: []schema.Field{
 			{Name: "endpoint", Kind: schema.String, Required: true, Doc: "URL of the server, such as `https://s3.eu-west-1.amazonaws.com`."},
@@ -57,10 +60,10 @@ func storeSchemas() map[string]schema.Schema {
 			{Name: "allow_http", Kind: schema.Bool, Doc: "Allow an `http://` endpoint, whose traffic others can read and modify."},
 			{Name: "timeout", Kind: schema.Duration, Default: s3store.DefaultTimeout, Min: int64(time.Second), Max: int64(time.Hour),
 				Doc: "Time without progress after which a request fails. A request is tried up to three times, but a server that does not respond to a read is not contacted for 30 seconds."},
-			compressByDefault, localRate, library, identity, recipients,
+			compressByDefault, localRate, library, identity, recipients, grace,
 		}},
-		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compressByDefault, localRate, library, identity, recipients}},
-		saveFileKind:  {Doc: "IBM i: a save file for each receiver, downloaded to a directory.", Fields: []schema.Field{requiredLibrary, compress, localRate, identity, recipients}},
+		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compressByDefault, localRate, library, identity, recipients, grace}},
+		saveFileKind:  {Doc: "IBM i: a save file for each receiver, downloaded to a directory.", Fields: []schema.Field{requiredLibrary, compress, localRate, identity, recipients, grace}},
 		externalKind: {Doc: "Your own backups save the segments. A receiver is kept until the system shows that it was saved " +
 			"after it was detached, an extent until `mqhk note saved` names it."},
 		commandKind: {Doc: commandStoreDoc, Fields: []schema.Field{
@@ -125,7 +128,7 @@ func newStore(block policies.Store, noRateLimit bool) (store.Store, error) {
 			return nil, err
 		}
 		return s3store.New(s3Config(block, settings), store.Config{
-			Name: block.Name, Compress: settings.Bool("compress"), Keys: keys, Rate: rate, FullSpeed: noRateLimit,
+			Name: block.Name, Compress: settings.Bool("compress"), Keys: keys, Rate: rate, FullSpeed: noRateLimit, GracePeriod: settings.Duration("grace_period"),
 		})
 	case directoryKind, saveFileKind:
 		keys, err := storeKeys(block, settings)
@@ -138,7 +141,7 @@ func newStore(block policies.Store, noRateLimit bool) (store.Store, error) {
 		}
 		return dirstore.New(dirstore.Config{
 			Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Form: form,
-			Compress: settings.Bool("compress"), Keys: keys, Rate: rate, FullSpeed: noRateLimit,
+			Compress: settings.Bool("compress"), Keys: keys, Rate: rate, FullSpeed: noRateLimit, GracePeriod: settings.Duration("grace_period"),
 		})
 	default:
 		return nil, fmt.Errorf("store %s: unknown kind %q", block.Name, block.Kind)

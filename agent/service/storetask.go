@@ -57,7 +57,7 @@ func (s *session) runStoreTask(ctx context.Context, task agent.Task, options run
 	if errors.As(failure, new(*ledger.LeaseHeldError)) { // a prune also needs the lease of an apply
 		return r.notClaimed(failure)
 	}
-	if r.rec.Run.Finished == "" { // a prune that deleted copies has recorded itself
+	if r.rec.Run.Finished == "" { // a prune that marked or deleted copies has recorded itself
 		if err := r.record(leaseCtx, failure); err != nil {
 			return r.rec, err
 		}

@@ -34,8 +34,7 @@ func RunConformance(t *testing.T, option func(*testing.T, *Config)) {
 	t.Run("NewerManifestIsNotOverwritten", TestNewerManifestIsNotOverwritten)
 	t.Run("CopyNotFound", TestCopyNotFound)
 	t.Run("RemoveDamagedCopy", TestRemoveDamagedCopy)
-	t.Run("Prune", TestPrune)
-	t.Run("PruneBlockedByDamagedManifest", TestPruneBlockedByDamagedManifest)
+	t.Run("Prune", TestPruneWaitsForGracePeriod)
 	t.Run("ManifestsCSV", TestManifestsCSV)
 }
 

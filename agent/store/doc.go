@@ -19,7 +19,7 @@
 // the process, in parallel and in bounded memory. A log on the same machine as mqhk is
 // read at low CPU and I/O priority.
 //
-// Only [Repository.Remove] removes a copy, and [PlanPrune] selects the copies that are
-// older than every log range that a recovery needs. The only other files ever removed are
-// leftovers of an interrupted Put or Remove, and damaged content that has been replaced.
+// A copy is pruned in two phases: [Repository.Mark] notes the time in its manifest, and
+// [Repository.Prune] removes it after a grace period. The only other files ever removed are
+// leftovers of an interrupted Put or Prune, and damaged content that has been replaced.
 package store

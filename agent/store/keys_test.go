@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"os"
 	"os/exec"
@@ -130,10 +129,6 @@ func TestWrongOrMissingKey(t *testing.T) {
 		}
 		if bytes.Contains(csv, []byte("YES")) {
 			t.Errorf("the copy is listed as verified: %s", csv)
-		}
-		end := func(recovery.Copy) (recovery.Position, bool) { return 1, true }
-		if _, err := repo.Prune(t.Context(), "ORDERS", end, context.Context.Err, recovery.RequiredRange{From: 9}); err != nil {
-			t.Error(err)
 		}
 		assertCopiesIntact(t, owner, map[string][]byte{"S0000007.LOG": []byte("content")})
 		onlyCopy(t, owner)

@@ -40,9 +40,9 @@ func isStem(name string) bool { return strings.Count(name, ".") == 3 }
 // Receivers are distinguished by the times at which they were attached to and detached
 // from the journal (opened and closed). These are truncated to seconds, the precision of
 // attach times. Extents have no times, so they are distinguished by their first and last
-// log entry and by the incarnation, a string that identifies one lifetime of the log:
-// re-creating a queue manager or its log produces new extents with the old names and
-// numbers.
+// log entry. Both are also distinguished by the incarnation, a string that identifies one
+// lifetime of the log: another queue manager of the same name, or a re-created one, has
+// segments with the same names and numbers.
 type identity struct {
 	segment                  recovery.SegmentID
 	opened, closed           mq.Timestamp
@@ -65,9 +65,9 @@ func identityOf(c recovery.Copy) identity {
 func newIdentity(id recovery.SegmentID, opened, closed, first, last, incarnation string) identity {
 	openedAt, _ := mq.ParseTimestamp(opened)
 	closedAt, _ := mq.ParseTimestamp(closed)
-	segmentIdentity := identity{segment: id, opened: openedAt.WholeSeconds(), closed: closedAt.WholeSeconds()}
+	segmentIdentity := identity{segment: id, opened: openedAt.WholeSeconds(), closed: closedAt.WholeSeconds(), incarnation: incarnation}
 	if openedAt.IsZero() {
-		segmentIdentity.first, segmentIdentity.last, segmentIdentity.incarnation = first, last, incarnation
+		segmentIdentity.first, segmentIdentity.last = first, last
 	}
 	return segmentIdentity
 }

@@ -68,8 +68,10 @@ type Manifest struct {
 	Origin         string          `json:"origin,omitempty"`
 	RecoveryPoints []RecoveryPoint `json:"marks,omitempty"`
 	Run            string          `json:"run,omitempty"`
-	Created        time.Time       `json:"made"`             // by the agent's clock
-	Damage         *Damage         `json:"damage,omitempty"` // nil unless the last verification failed
+	Created        time.Time       `json:"made"`              // by the agent's clock
+	Verified       time.Time       `json:"verified,omitzero"` // when an apply last read the content; see [Repository.SetVerified]
+	Marked         time.Time       `json:"marked,omitzero"`   // when a prune marked the copy for deletion; zero if it is not marked
+	Damage         *Damage         `json:"damage,omitempty"`  // nil unless the last verification failed
 }
 
 // Damage records that a copy failed verification.
@@ -111,6 +113,7 @@ func newManifest(segment recovery.Segment, meta Metadata, now time.Time) (Manife
 		Opened: meta.Opened, Closed: meta.Closed, First: meta.First, Last: meta.Last,
 		Incarnation: meta.Incarnation, Mode: meta.Mode, Owner: meta.Owner, Group: meta.Group,
 		Form: meta.Form, Origin: meta.Origin, RecoveryPoints: meta.RecoveryPoints, Run: meta.Run, Created: now.UTC().Round(0),
+		Verified: meta.Time.UTC(),
 	}
 	switch {
 	case segment.State == recovery.Current:

@@ -347,7 +347,6 @@ func TestExtentsOfTwoIncarnations(t *testing.T) {
 
 // File names must not change, or existing copies would not be found. Copies without an
 // incarnation (see Metadata.Incarnation) keep the names that earlier versions gave them.
-// The incarnation affects the file name of an extent, but not that of a receiver.
 func TestFileNamesAreStable(t *testing.T) {
 	// The old manifests have no incarnation; the new ones have one.
 	oldExtent := Manifest{QueueManager: "ORDERS", Segment: "S0000007.LOG", First: "7", Last: "7"}
@@ -356,7 +355,7 @@ func TestFileNamesAreStable(t *testing.T) {
 	newExtent.Incarnation, newReceiver.Incarnation = "ORDERS_1", "ORDERS_1"
 	const extentPath = "ORDERS.qm/=.S0000007=2ELOG.=.5860F667E744383F.json"
 	const receiverPath = "ORDERS.qm/QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7.json"
-	if oldExtent.identity().manifestPath() != extentPath || oldReceiver.identity().manifestPath() != receiverPath || newReceiver.identity().manifestPath() != receiverPath {
+	if oldExtent.identity().manifestPath() != extentPath || oldReceiver.identity().manifestPath() != receiverPath || newReceiver.identity().manifestPath() == receiverPath {
 		t.Errorf("manifest paths changed: %s, %s, %s", oldExtent.identity().manifestPath(), oldReceiver.identity().manifestPath(), newReceiver.identity().manifestPath())
 	}
 	if newExtent.identity().stem() == oldExtent.identity().stem() {

@@ -50,6 +50,8 @@ type Config struct {
 	// CheckLog, if not nil, is called by Put with the local path of the log
 	// (Metadata.LogPath). If it returns an error, Put fails.
 	CheckLog func(logPath string) error
+	// GracePeriod is how long a copy must stay marked before Prune removes it.
+	GracePeriod time.Duration
 	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
 }
@@ -67,6 +69,7 @@ type Repository struct {
 	remoteLimiter *rate.Limiter // for remote logs; nil means no limit
 	localLimiter  *rate.Limiter // for local logs
 	fullSpeed     bool
+	gracePeriod   time.Duration
 	checkLog      func(logPath string) error
 	now           func() time.Time
 }
@@ -93,7 +96,7 @@ func newRepository(config Config, storage storage) *Repository {
 	r := &Repository{
 		name: config.Name, path: config.Path, storage: storage, backend: config.Backend,
 		writeSlots: sharedPool.puts, defaultForm: cmp.Or(config.Form, Plain), remoteLimiter: newLimiter(config.Rate),
-		fullSpeed: config.FullSpeed, checkLog: config.CheckLog, now: config.Now,
+		fullSpeed: config.FullSpeed, gracePeriod: config.GracePeriod, checkLog: config.CheckLog, now: config.Now,
 	}
 	r.localLimiter = r.remoteLimiter
 	if r.remoteLimiter == nil && !config.FullSpeed {
@@ -133,6 +136,8 @@ type Entry struct {
 	Copy     recovery.Copy
 	// Problem is the reason the copy is unusable, or nil if it is verified.
 	Problem error
+	// DeleteAfter is the end of the grace period of a marked copy, and otherwise zero.
+	DeleteAfter time.Time
 }
 
 // Name implements [Store].
@@ -239,7 +244,7 @@ func (r *Repository) readEntry(ctx context.Context, files index, name string) (E
 		reason := strings.Replace(m.Damage.Reason, ErrDamaged.Error()+": ", "", 1)
 		problem = fmt.Errorf("%w: detected %s: %s", ErrDamaged, m.Damage.Detected.Format(time.RFC3339), reason)
 	}
-	return Entry{m, m.toCopy(r.name, problem == nil), problem}, nil
+	return Entry{m, m.toCopy(r.name, problem == nil), problem, r.deleteAfter(m)}, nil
 }
 
 // find returns the manifest of a segment, or ErrNotFound.
@@ -275,19 +280,40 @@ func (r *Repository) recordVerification(ctx context.Context, m Manifest, result 
 	if !damaged && result != nil || damaged == (m.Damage != nil) {
 		return result
 	}
-	segment, err := r.storage.lock(ctx, m.identity())
-	if err != nil {
-		return errors.Join(result, fmt.Errorf("recording the verification result: %w", err))
-	}
-	current, err := r.find(ctx, m.identity())
-	if err == nil && current.SHA256 == m.SHA256 && current.Created.Equal(m.Created) { // otherwise the copy was replaced meanwhile
+	err := r.updateManifest(ctx, m, func(current *Manifest) {
 		current.Damage = nil
 		if damaged {
 			current.Damage = &Damage{Detected: r.now().UTC().Round(0), Reason: result.Error()}
 		}
+	})
+	return errors.Join(result, err)
+}
+
+// updateManifest changes the manifest of the copy that m describes, unless that copy was
+// replaced since m was read.
+func (r *Repository) updateManifest(ctx context.Context, m Manifest, change func(*Manifest)) error {
+	segment, err := r.storage.lock(ctx, m.identity())
+	if err != nil {
+		return fmt.Errorf("updating the manifest: %w", err)
+	}
+	current, err := r.find(ctx, m.identity())
+	if err == nil && current.SHA256 == m.SHA256 && current.Created.Equal(m.Created) {
+		change(&current)
 		err = segment.writeManifest(ctx, current)
 	}
-	return errors.Join(result, segment.unlock(err))
+	return segment.unlock(err)
+}
+
+// SetVerified implements [Catalog].
+func (r *Repository) SetVerified(ctx context.Context, cp recovery.Copy, at time.Time) error {
+	m, err := r.manifestOf(ctx, cp)
+	if err == nil {
+		err = r.updateManifest(ctx, m, func(m *Manifest) { m.Verified = at.UTC() })
+	}
+	if err != nil {
+		return fmt.Errorf("store %s: recording the verification of %s: %w", r.name, cp.Segment, err)
+	}
+	return nil
 }
 
 // Put archives a segment. Once it returns nil, the copy survives a power failure.
@@ -379,8 +405,8 @@ func (r *Repository) findIntact(ctx context.Context, segment lockedSegment, id i
 	case err != nil:
 		return nil, err
 	}
-	if m.Damage != nil { // The copy was marked as damaged, but has just passed verification.
-		m.Damage = nil
+	if m.Damage != nil || !m.Marked.IsZero() { // it has just passed verification, and is wanted again
+		m.Damage, m.Marked = nil, time.Time{}
 		err = segment.writeManifest(ctx, m)
 	}
 	return &m, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -35,14 +36,18 @@ type Store interface {
 	Pruner() (Pruner, bool)
 }
 
-// Pruner removes copies that no recovery needs.
+// Pruner removes copies that no recovery needs; see [Repository.Prune].
 type Pruner interface {
 	// Entries is the same method as [Catalog.Entries].
 	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
-	// Prune removes the copies that [PlanPrune] selects and returns its decision on every
-	// copy. See PlanPrune for the arguments end and required. check is called before each
-	// removal, and its error ends the prune.
-	Prune(ctx context.Context, queueManager string, end EndFunc, check func(context.Context) error, required ...recovery.RequiredRange) ([]PruneDecision, error)
+	// Mark marks a copy for deletion, unless it is marked already.
+	Mark(ctx context.Context, c recovery.Copy, now time.Time) error
+	// Unmark removes the mark from a copy, if it has one.
+	Unmark(ctx context.Context, c recovery.Copy) error
+	// Prune removes a copy whose grace period has ended.
+	Prune(ctx context.Context, c recovery.Copy, now time.Time) error
+	// GracePeriod returns how long a copy must stay marked before Prune removes it.
+	GracePeriod() time.Duration
 }
 
 // Local is a store whose content is on a file system of this machine.
@@ -67,6 +72,8 @@ type Catalog interface {
 	// enough. The first Put creates such a directory and mqhk never removes it, so its
 	// absence suggests that the store is not mounted.
 	CheckExists(ctx context.Context, queueManager string) error
+	// SetVerified records when a copy passed Verify.
+	SetVerified(ctx context.Context, c recovery.Copy, at time.Time) error
 }
 
 // Remote is a store that is reached over the network.
@@ -119,6 +126,8 @@ type Metadata struct {
 	RecoveryPoints []RecoveryPoint
 	// Run is the ID of the run that makes the copy.
 	Run string
+	// Time is recorded as Manifest.Verified.
+	Time time.Time
 }
 
 // RecoveryPoint is the place in the log at which one kind of recovery would start, as
@@ -201,6 +210,8 @@ var (
 	// ErrRemoveUnsupported reports that the user's archive product, not mqhk, decides
 	// when copies are removed.
 	ErrRemoveUnsupported = errors.New("copies in this store are removed by the site's archive product, not by mqhk")
+	// ErrNotDue reports that a copy is not marked, or that its grace period has not ended.
+	ErrNotDue = errors.New("the copy has not been marked for the whole grace period")
 	// ErrBusy reports a timeout waiting for the lock on a queue manager's directory, or
 	// that another process changed a manifest in a [Bucket] first.
 	ErrBusy = errors.New("another process is archiving segments of this queue manager")

@@ -89,6 +89,7 @@ const (
 	ConfigChanged           Code = "config-changed"
 	OtherPolicyKeeps        Code = "other-policy-keeps"
 	CopyDamaged             Code = "copy-damaged"
+	CopyMarked              Code = "copy-marked"
 	CopyAmbiguous           Code = "copy-ambiguous"
 	GuaranteeViolated       Code = "guarantee-violated"
 	PreviousRunUnfinished   Code = "previous-run-unfinished"
@@ -354,10 +355,13 @@ var generalCatalog = []Entry{
 	{OtherPolicyKeeps, Warning, "Another policy that deletes automatically on this target keeps segments that this policy " +
 		"would delete. In a dry run this is only a comparison; an apply would do nothing.",
 		"Compare the two with mqhk policy diff and decide which one should apply to the target.", conceptsPage},
-	{CopyDamaged, Warning, "A copy in a store is damaged or its content is missing, so it is ignored.",
+	{CopyDamaged, Warning, "A copy in a store is damaged or its content is missing, so it is ignored. It is critical in the apply that finds a needed copy damaged.",
 		"mqhk archive verify checks all copies. If the segment is still on the system, the " +
 			"next run saves it again. If the copy verifies but differs from the extent, the " +
 			"extent may be damaged: move it out of the log directory and restore it.", conceptsPage},
+	{CopyMarked, Critical, "A prune has marked needed copies for deletion. It ran on another host that shares the store, such as a clone, or before " +
+		"a hold, a note or the restore of a backup. The severity is lower if only a hold needs them, and after an apply has removed the marks. Deletion is not blocked.",
+		"Run mqhk run --apply before the grace period ends. If a clone ran the prune, give it a store of its own.", operatingPage},
 	{CopyAmbiguous, Warning, "A receiver that a recovery needs has a copy in a store, but the copy could not " +
 		"be identified reliably once the receiver is deleted: it does not link to the " +
 		"chain, or copies from another incarnation of the queue manager do too. The " +

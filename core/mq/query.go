@@ -26,6 +26,7 @@ const (
 	Syslog Language = "SYSLOG" // messages in the z/OS system log
 
 	LogDir Language = "LOGDIR" // a listing of a directory of log extents, with lines of the form: name size [mtime owner mode]
+	Zeroed Language = "ZEROED" // the names of the extents in a directory whose first [ZeroedBytes] bytes are zero, one on each line
 	File   Language = "FILE"   // the content of a file
 	UsrSpc Language = "USRSPC" // the content of an IBM i user space (a binary object), given as LIBRARY/NAME
 	Space  Language = "SPACE"  // size and free bytes of a file system or an IBM i auxiliary storage pool (ASP)
@@ -35,6 +36,9 @@ const (
 	Hold    Language = "HOLD"    // holds, with which an operator prevents deletion
 	History Language = "HISTORY" // observations of earlier runs
 )
+
+// ZeroedBytes is how much of an extent a [Zeroed] query examines: the first sector of its header.
+const ZeroedBytes = 512
 
 // TSO is the language of z/OS commands such as HMIGRATE, which moves a data set to
 // cheaper storage. It is not one of [Languages]: plugins cannot use it, and the agent
@@ -47,7 +51,7 @@ const Sidecar Language = "SIDECAR"
 
 // Languages lists every language that plugins can use.
 func Languages() []Language {
-	return []Language{MQSC, CL, SQL, DB2, CTL, IDCAMS, MVS, Job, Syslog, LogDir, File, UsrSpc, Space, Store, Note, Hold, History}
+	return []Language{MQSC, CL, SQL, DB2, CTL, IDCAMS, MVS, Job, Syslog, LogDir, Zeroed, File, UsrSpc, Space, Store, Note, Hold, History}
 }
 
 // Known reports whether l is one of [Languages].

@@ -37,9 +37,10 @@ const (
 	Empty              // never written
 	Reuse              // kept by the queue manager for reuse, without log data
 	Absent             // not on the system: a gap, or older than all listed segments
+	Zeroed             // a complete extent that begins with only zeros, so that no recovery can read it
 )
 
-var stateNames = [...]string{"unknown", "current", "online", "saved", "freed", "partial", "empty", "reuse", "absent"}
+var stateNames = [...]string{"unknown", "current", "online", "saved", "freed", "partial", "empty", "reuse", "absent", "zeroed"}
 
 // String returns the state's lower-case name.
 func (s State) String() string {
@@ -137,6 +138,12 @@ type Copy struct {
 	SHA256         string
 	Incarnation    string // Inventory.Incarnation when the segment was copied; empty if unknown
 	Verified       bool   // read back and compared; unverified copies are ignored
+}
+
+// Place is where a stored copy lies in a log.
+type Place struct {
+	End     Position // of its last entry; 0 if it is older than all segments of the inventory
+	Certain bool     // it is known not to come from another log whose segments have the same names
 }
 
 // Remover says who removes the segments of a log.

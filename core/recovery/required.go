@@ -35,7 +35,8 @@ func (d *decider) checkNeededReadable() {
 	)
 	for i := max(d.firstNeeded, 0); i < len(d.Segments); i++ {
 		s := d.Segments[i]
-		if !s.hasEntries() || s.State.Readable() || d.isUnchecked(&s) {
+		// The observer reports a zeroed extent. Keeping older extents would not repair it.
+		if !s.hasEntries() || s.State.Readable() || s.State == Zeroed || d.isUnchecked(&s) {
 			continue
 		}
 		if _, hasDuplicate := d.findDuplicate(i); hasDuplicate {

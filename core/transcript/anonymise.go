@@ -106,7 +106,7 @@ func (s *anonymiser) rewriteBlock(b *block) (*block, error) {
 		out.body, err = s.rewriteTable(b.body)
 	case b.language == mq.UsrSpc:
 		out.body, err = s.rewriteUserSpace(b.body)
-	case b.language == mq.LogDir:
+	case b.language == mq.LogDir, b.language == mq.Zeroed:
 		out.body, err = s.rewriteLines(b.body, s.rewriteDirectoryLine)
 	case b.language == mq.CTL && classify.Fold(b.text) == "ID":
 		out.body, err = s.rewriteLines(b.body, s.rewriteIDLine)

@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
@@ -161,7 +163,8 @@ func copyRanges(copies []service.Copy, verbose bool) [][]service.Copy {
 	var ranges [][]service.Copy
 	for _, group := range groupUnless(verbose, copies, func(c service.Copy) [3]string { return [3]string{c.Store, c.QueueManager, c.Incarnation} }) {
 		ranges = append(ranges, repeat.Split(group, func(previous, c service.Copy) bool {
-			return repeat.Follows(copyName(previous), copyName(c)) && previous.Verified == c.Verified && repeat.Pattern(previous.Problem) == repeat.Pattern(c.Problem)
+			return repeat.Follows(copyName(previous), copyName(c)) && previous.Verified == c.Verified && previous.DeleteAfter.Equal(c.DeleteAfter) &&
+				repeat.Pattern(previous.Problem) == repeat.Pattern(c.Problem)
 		})...)
 	}
 	return ranges
@@ -185,7 +188,10 @@ func copyTable(ranges [][]service.Copy, verbose bool) *cliutil.Table {
 	row("STORE", "QUEUE MANAGER", "SEGMENT", "COPIES", "OPENED (TARGET TIME)", "CLOSED (TARGET TIME)", "CREATED (UTC)", "SIZE", "STATE")
 	for _, copies := range ranges {
 		c, state, created := copies[0], cliutil.Bad("NOT VERIFIED"), ""
-		if c.Verified {
+		switch {
+		case c.Verified && !c.DeleteAfter.IsZero():
+			state = cliutil.Warning("marked; " + deletableFrom(c.DeleteAfter))
+		case c.Verified:
 			state = cliutil.Good("verified")
 		}
 		for _, c := range copies {
@@ -201,9 +207,9 @@ func (a *app) archivePruneCommand() *cobra.Command {
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "prune TARGET",
-		Short: "Show copies that are no longer needed; delete them with --apply",
+		Short: "Show copies that are no longer needed; mark and later delete them with --apply",
 		Long: `Query the target and find the copies in the stores that no recovery needs. A
-copy is eligible for deletion if it is older than all of the following:
+copy is not needed if it is older than all of the following:
 
   - the restart and media recovery points
   - every data backup with an active note
@@ -211,7 +217,12 @@ copy is eligible for deletion if it is older than all of the following:
   - every hold
 
 Retention is counted from the oldest of these, not from today. If any of them
-is unknown, no copy is deleted.
+is unknown, no copy is marked or deleted.
+
+A prune first marks such a copy. A later prune deletes it, if it is still not
+needed and the store's grace_period (default 14 days) has passed. Until then it
+can be restored, and an apply, prune or restore on any host that needs it removes
+the mark. Copies of another queue manager with the same name are left alone.
 
 Without --apply this is a dry run. Copies are deleted from stores of kind
 directory, savf and s3; any other archive must expire its own copies.`,
@@ -225,7 +236,7 @@ directory, savf and s3; any other archive must expire its own copies.`,
 	addPerSegmentFlag(cmd, &verbose)
 	addEstateFlag(cmd, &request.Source)
 	cmd.Flags().StringVar(&request.Store, "store", "", "prune only the store `NAME`")
-	cmd.Flags().BoolVar(&request.Apply, "apply", false, "delete the copies (default is a dry run)")
+	cmd.Flags().BoolVar(&request.Apply, "apply", false, "mark and delete copies (default is a dry run)")
 	return cmd
 }
 
@@ -238,45 +249,62 @@ func (a *app) archivePrune(ctx context.Context, request service.PruneRequest, ta
 	return cmp.Or(a.PrintText(decisions, func(out *cliutil.Text) { writePruneDecisions(out, decisions, request.Apply, verbose) }), err)
 }
 
-// pruneLabels maps the JSON values of PruneDecision.Outcome to their text labels.
-var pruneLabels = map[string]cliutil.Status{
-	service.PruneKept:     cliutil.Neutral("keep"),
-	service.PruneEligible: cliutil.Warning("eligible"),
-	service.PruneRemoved:  cliutil.Good("deleted"),
+func deletableFrom(t time.Time) string {
+	return "can be deleted from " + t.UTC().Format("2006-01-02 15:04 UTC")
 }
 
-// writePruneDecisions writes one line for each range of copies with the same outcome and
+// pruneLabel names the step for a copy, in the past tense if it was carried out.
+func pruneLabel(row service.PruneDecision, applied bool) cliutil.Status {
+	past := map[prune.Step]string{prune.Mark: "marked", prune.Delete: "deleted", prune.Unmark: "unmarked"}[row.Step]
+	switch {
+	case past == "":
+		return cliutil.Neutral(string(row.Step))
+	case row.Done:
+		return cliutil.Good(past)
+	case applied:
+		return cliutil.Bad("not " + past)
+	}
+	return cliutil.Warning("would " + string(row.Step))
+}
+
+// writePruneDecisions writes one line for each range of copies with the same step and
 // reason or, if verbose is set, for each copy.
 func writePruneDecisions(out *cliutil.Text, rows []service.PruneDecision, applied, verbose bool) {
 	if !applied {
 		out.Printf("dry run: nothing was changed\n")
 	}
-	freedBytes, kept := int64(0), 0
+	var freedBytes int64
+	var marked, deleted int
 	for _, row := range rows {
-		if row.Outcome == service.PruneKept {
-			kept++
-		} else {
+		switch happens := row.Done || !applied; {
+		case row.Step == prune.Delete && happens:
+			deleted++
 			freedBytes += row.Bytes
+		case row.Step == prune.Mark && happens, row.Step == prune.Wait, row.Step == prune.Delete:
+			marked++
 		}
 	}
 	var table cliutil.Table
 	for _, group := range repeat.Split(rows, func(previous, row service.PruneDecision) bool {
-		return !verbose && row.Outcome == previous.Outcome && row.Store == previous.Store &&
-			(row.Why == previous.Why || repeat.Pattern(row.Why) == repeat.Pattern(previous.Why))
+		return !verbose && row.Step == previous.Step && row.Done == previous.Done && row.Store == previous.Store &&
+			row.DeleteAfter.Equal(previous.DeleteAfter) && (row.Why == previous.Why || repeat.Pattern(row.Why) == repeat.Pattern(previous.Why))
 	}) {
 		label := repeat.Range(group, func(row service.PruneDecision) string { return row.Segment })
 		if len(group) > 1 {
 			label = fmt.Sprintf("%d copies, %s,", len(group), label)
 		}
 		why := groupMessage(group, func(row service.PruneDecision) string { return row.Why })
-		table.Row(pruneLabels[group[0].Outcome], fmt.Sprintf("%s in store %s: %s", label, group[0].Store, why))
+		if row := group[0]; row.Step != prune.Delete && !row.DeleteAfter.IsZero() {
+			why += "; " + deletableFrom(row.DeleteAfter)
+		}
+		table.Row(pruneLabel(group[0], applied), fmt.Sprintf("%s in store %s: %s", label, group[0].Store, why))
 	}
 	out.Table(&table)
-	verdict := "eligible for deletion"
-	if applied {
-		verdict = "deleted"
+	format := "%s kept, %d marked, %d deleted (%s)\n"
+	if !applied {
+		format = "%s would be kept, %d marked and %d deleted (%s)\n"
 	}
-	out.Printf("%s kept, %s %s (%s)\n", humanize.Count(kept, "copy"), humanize.Count(len(rows)-kept, "copy"), verdict, humanize.Bytes(freedBytes))
+	out.Printf(format, humanize.Count(len(rows)-marked-deleted, "copy"), marked, deleted, humanize.Bytes(freedBytes))
 }
 
 func (a *app) archiveRestoreCommand() *cobra.Command {

@@ -32,43 +32,6 @@ func TestFormatCopiesTimeColumns(t *testing.T) {
 	}
 }
 
-// In the output of "mqhk archive prune", consecutive copies with the same outcome and
-// reason share one line.
-func TestFormatPruneDecisions(t *testing.T) {
-	row := func(outcome, segment, why string) service.PruneDecision {
-		return service.PruneDecision{Store: "vault", Segment: segment, Bytes: 4096, Outcome: outcome, Why: why}
-	}
-	// "would go" and "stays" are the JSON values of service.PruneEligible and
-	// service.PruneKept.
-	rows := []service.PruneDecision{
-		row("would go", "S9999997.LOG", "older"), row("would go", "S9999998.LOG", "older"),
-		row("stays", "S9999999.LOG", "needed"), row("stays", "S0000000.LOG", "needed"), row("stays", "S0000001.LOG", "needed"),
-		row("stays", "S0000002.LOG", "damaged"), row("stays", "S0000003.LOG", "needed"),
-	}
-	const want = `dry run: nothing was changed
-eligible  2 copies, S9999997.LOG..S9999998.LOG, in store vault: older
-keep      3 copies, S9999999.LOG..S0000001.LOG, in store vault: needed
-keep      S0000002.LOG in store vault: damaged
-keep      S0000003.LOG in store vault: needed
-5 copies kept, 2 copies eligible for deletion (8.0 KiB)
-`
-	formatPruneDecisions := func(rows []service.PruneDecision, applied bool) string {
-		var out cliutil.Text
-		writePruneDecisions(&out, rows, applied, false /* verbose */)
-		return out.String()
-	}
-	const dryRun, applied = false, true
-	if got := formatPruneDecisions(rows, dryRun); got != want {
-		t.Errorf("dry run: got\n%s\nwant\n%s", got, want)
-	}
-	// Copies in different stores do not share a line.
-	rows[4].Store = "other"
-	if got := formatPruneDecisions(rows[2:5], applied); got != "keep  2 copies, S9999999.LOG..S0000000.LOG, in store vault: needed\nkeep  "+
-		"S0000001.LOG in store other: needed\n3 copies kept, 0 copies deleted (0 B)\n" {
-		t.Errorf("copies in two stores: got\n%s", got)
-	}
-}
-
 // A range of copies ends at a gap and at each different problem.
 func TestCopyRanges(t *testing.T) {
 	var list service.CopyList

@@ -42,6 +42,7 @@ store "vault" {
   kind            = "directory"
   path            = "../vault"
   same_filesystem = true
+  grace_period    = "0s"
 }
 `
 

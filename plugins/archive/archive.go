@@ -37,7 +37,7 @@ func (p Plugin) Describe() plugins.Description {
 			"z/OS queue-sharing groups, that are no longer needed for recovery.",
 		Platforms: []mq.Platform{mq.Multiplatforms, mq.ZOS},
 		Languages: []mq.Language{
-			mq.MQSC, mq.CTL, mq.File, mq.LogDir, mq.Space, mq.Store, mq.Hold, mq.Note, mq.History,
+			mq.MQSC, mq.CTL, mq.File, mq.LogDir, mq.Zeroed, mq.Space, mq.Store, mq.Hold, mq.Note, mq.History,
 			mq.Job, mq.IDCAMS, mq.DB2, mq.Syslog, // z/OS
 		},
 		Actions: []plugins.Kind{plugins.KindCommand, plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete},

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -127,6 +129,30 @@ func readDirNames(root *os.Root) (_ []string, err error) {
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 	return dir.Readdirnames(-1)
+}
+
+// Zeroed implements [connect.FileSystem].
+func (FS) Zeroed(ctx context.Context, path string) ([]byte, error) {
+	return runCancelable(ctx, func() ([]byte, error) {
+		entries, err := os.ReadDir(path)
+		var out []byte
+		for _, entry := range entries {
+			kind, _, nameErr := mq.ParseExtent(entry.Name())
+			if nameErr == nil && kind == mq.LogExtent && entry.Type().IsRegular() && ctx.Err() == nil && isZeroed(filepath.Join(path, entry.Name())) {
+				out = append(out, entry.Name()+"\n"...)
+			}
+		}
+		return out, cmp.Or(err, ctx.Err())
+	})
+}
+
+func isZeroed(path string) bool {
+	f, err := os.OpenFile(path, os.O_RDONLY|openNonblock, 0)
+	if err != nil {
+		return false
+	}
+	head, err := io.ReadAll(io.LimitReader(f, mq.ZeroedBytes))
+	return errors.Join(err, f.Close()) == nil && connect.IsZeroed(head)
 }
 
 // Space implements [connect.FileSystem].

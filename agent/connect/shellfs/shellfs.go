@@ -8,11 +8,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -129,6 +131,38 @@ func parseTimestamp(text string) (time.Time, error) {
 	}
 	nano, err := strconv.ParseUint(fraction, 10, 32)
 	return time.Unix(seconds, int64(nano)), err
+}
+
+// zeroedScript prints, for each extent in the directory $1, the line "==> NAME <==", the
+// first $2 bytes without their zeros, and a line break. One head reads 500 files, because a
+// process for each would be too slow. The pattern matches no name that needs quoting.
+const zeroedScript = `cd -- "$1" || exit 1
+{ n=0 names=
+for f in S[0-9][0-9][0-9][0-9][0-9][0-9][0-9].LOG; do
+test -f "$f" && test -s "$f" && n=$((n+1)) names="$names $f"
+test $n -lt 500 || { head -v -c "$2" $names; echo; n=0 names=; }
+done
+test $n -eq 0 || { head -v -c "$2" $names; echo; }
+} | tr -d '\000'`
+
+var headLabel = regexp.MustCompile(`(?m)^==> (S[0-9]{7}\.LOG) <==\n`)
+
+func (f fileSystem) Zeroed(ctx context.Context, path string) ([]byte, error) {
+	output, err := f.output(ctx, "sh", "-c", zeroedScript, "sh", path, strconv.Itoa(mq.ZeroedBytes))
+	if err != nil {
+		return nil, err
+	}
+	labels, heads := headLabel.FindAllSubmatch(output, -1), headLabel.Split(string(output), -1)
+	if len(labels) == 0 && len(output) > 0 {
+		return nil, fmt.Errorf("head cannot read the extents in %s (GNU coreutils is required)", path)
+	}
+	var out []byte
+	for i, label := range labels {
+		if heads[i+1] == "\n" {
+			out = append(append(out, label[1]...), '\n')
+		}
+	}
+	return out, nil
 }
 
 func (f fileSystem) Space(ctx context.Context, path string) ([]byte, error) {

@@ -53,14 +53,35 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		Reverted:    state.Reverted,
 		MinReserve:  2,
 		MaxReserve:  10,
+		Locate:      state.Locate,
 	}
 	for _, r := range state.Receivers {
 		snapshot.Segments[r.ID] = platform.SegmentInfo{
-			Metadata: store.Metadata{Opened: formatTimestamp(r.Attach), Closed: formatTimestamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last)},
+			Metadata: store.Metadata{
+				Opened: formatTimestamp(r.Attach), Closed: formatTimestamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last),
+				Incarnation: state.Inventory.Incarnation,
+			},
 			CopiedBy: r.MatchesCopy,
 		}
 	}
 	return snapshot, nil
+}
+
+// SameLog implements [platform.LogIdentity].
+func (Driver) SameLog(a, b, _ string) (same, known bool) { return ibmi.SameManager(a, b) }
+
+// ContinuesLog implements [platform.LogIdentity]. A transcript may lack the QMID.
+func (Driver) ContinuesLog(earlier, later string) bool {
+	before, _ := ibmi.ParseIncarnation(earlier)
+	after, _ := ibmi.ParseIncarnation(later)
+	same, _ := ibmi.SameManager(earlier, later)
+	return same && before == after
+}
+
+// LogTitle returns the journal.
+func (Driver) LogTitle(inv recovery.Inventory) string {
+	journal, _ := ibmi.ParseIncarnation(inv.Incarnation)
+	return journal
 }
 
 func formatTimestamp(s mq.Timestamp) string {

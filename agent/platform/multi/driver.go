@@ -57,6 +57,7 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		Forked:      state.Forked,
 		Directory:   state.Log.Directory,
 		Foreign:     make(map[string]bool, len(state.Foreign)),
+		Locate:      func(c recovery.Copy) (recovery.Place, bool) { return locateCopy(state.Inventory, c) },
 	}
 	// A running queue manager may allocate its secondary extents at any time.
 	snapshot.MinReserve, snapshot.MaxReserve = 2, 2
@@ -86,6 +87,20 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		snapshot.Segments[recovery.SegmentID{QueueManager: target.ManagerName(), Name: e.Name}] = info
 	}
 	return snapshot, nil
+}
+
+// locateCopy places a copy by its number, because each extent counts as one position:
+// S0000100.LOG is 15 positions before S0000115.LOG.
+func locateCopy(inv recovery.Inventory, c recovery.Copy) (recovery.Place, bool) {
+	same, known := multi.SameLog(c.Incarnation, inv.Incarnation, c.Segment.Name)
+	_, number, err := mq.ParseExtent(c.Segment.Name)
+	if !same || err != nil || len(inv.Segments) == 0 {
+		return recovery.Place{}, false
+	}
+	newest := inv.Segments[len(inv.Segments)-1]
+	_, newestNumber, err := mq.ParseExtent(newest.ID.Name)
+	position := int64(newest.From) + int64(mq.ExtentDistance(newestNumber, number))
+	return recovery.Place{End: recovery.Position(max(position, 0)), Certain: known}, err == nil && position > 0
 }
 
 // extentInfo returns the metadata of an extent. incarnation identifies its log; see

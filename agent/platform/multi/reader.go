@@ -62,6 +62,8 @@ func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 		return s.readSidecar(ctx, q.QueueManager)
 	case mq.LogDir:
 		return s.host.Files.List(ctx, q.Text)
+	case mq.Zeroed:
+		return s.host.Files.Zeroed(ctx, q.Text)
 	case mq.Space:
 		return s.host.Files.Space(ctx, q.Text)
 	case mq.Store, mq.Note, mq.Hold, mq.History:

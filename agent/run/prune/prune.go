@@ -3,6 +3,7 @@
 package prune
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +21,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -36,10 +36,10 @@ type Options struct {
 	// Store limits the prune to one store. If it is empty, all stores are pruned.
 	Store string
 	// Record, if set, is the initial record of a scheduled prune. Run adds an action for
-	// each eligible copy. It finishes the record and stores it in the ledger only if it
-	// starts to delete.
+	// each copy to delete. It finishes the record and stores it in the ledger only if it
+	// starts to mark or delete.
 	Record *record.Record
-	// CheckConfig, if set, is called before the first deletion. An error prevents all.
+	// CheckConfig, if set, is called before the first mark or deletion. An error prevents all.
 	CheckConfig func() error
 }
 
@@ -47,8 +47,32 @@ type Options struct {
 // of the log a recovery requires.
 var ErrRangesUnknown = errors.New("cannot prune: the log ranges required for recovery are unknown")
 
-// Run deletes from the stores, oldest first, the copies that precede every required range
-// of the log. A range is required by:
+// Step is what a prune does with a copy.
+type Step string
+
+// The steps.
+const (
+	Keep   Step = "keep"
+	Mark   Step = "mark"
+	Wait   Step = "wait" // it is marked, and its grace period has not ended
+	Delete Step = "delete"
+	Unmark Step = "unmark"
+)
+
+// Decision is the step for one copy.
+type Decision struct {
+	Copy        recovery.Copy
+	Step        Step
+	Reason      string
+	DeleteAfter time.Time // end of the grace period; zero for a copy that neither has nor gets a mark
+	Done        bool      // the store was changed
+
+	end   recovery.Position
+	store store.Pruner
+}
+
+// Run marks the copies that precede every required range of the log, and deletes those of
+// them that an earlier prune marked at least a grace period ago. A range is required by:
 //   - restart and media recovery;
 //   - a data backup that an operator has noted;
 //   - a backup queue manager that has not yet replayed it;
@@ -57,7 +81,7 @@ var ErrRangesUnknown = errors.New("cannot prune: the log ranges required for rec
 // Run returns the decision for each copy. The error wraps [ErrRangesUnknown],
 // [*ledger.LeaseHeldError] or [operation.ErrNoLedger], or comes from the connection, a
 // store, the ledger or the context.
-func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
+func Run(ctx context.Context, opts Options) ([]Decision, error) {
 	if drivers.For(opts.Target).Info().Migrates { // z/OS migrates its logs instead of using stores
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
 	}
@@ -65,12 +89,12 @@ func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
 	if p.Record == nil {
 		p.Record = new(p.NewRecord(p.Target, Task))
 	}
+	now, err := p.AgentTime(ctx, p.Target)
+	if err != nil {
+		return nil, err
+	}
 	if opts.Gate.Mode() != connect.Apply {
-		ranges, locate, err := p.requiredRanges(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return p.decide(ctx, locate, ranges)
+		return p.decide(ctx, now)
 	}
 	if opts.Ledger == nil {
 		return nil, operation.ErrNoLedger
@@ -82,10 +106,10 @@ func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
 	}
 	leaseCtx, stop := lease.Context(ctx)
 	defer stop()
-	var decisions []store.PruneDecision
+	var decisions []Decision
 	watched, watch, err := p.Watch(leaseCtx, opts.Target, true /* removesLog */)
 	if err == nil {
-		decisions, err = p.prune(watched, lease)
+		decisions, err = p.prune(watched, lease, now)
 		if request := operation.StopRequested(watched); request != nil && err != nil {
 			p.Log.Warn("the prune stopped early; a later one continues", "target", opts.Target.Name, "why", request.Reason)
 			err = nil // the site did nothing wrong
@@ -105,95 +129,95 @@ type pruner struct {
 	Options
 }
 
-// requiredRanges observes the target and returns its required ranges and a function that
-// locates copies in its log. It fails if the ledger does not know the runs that made the
-// copies, because that ledger may lack their holds and notes.
-func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.RequiredRange, store.EndFunc, error) {
-	problems, err := new(operation.LedgerCheck).Findings(ctx, p.Env, p.Target)
-	if err != nil {
-		return nil, nil, err
-	}
-	if len(problems) > 0 {
-		return nil, nil, fmt.Errorf("%w: %s", ErrRangesUnknown, problems[0].Text)
-	}
-	var snap snapshot.Snapshot
+// observe returns a snapshot that is reliable enough to prune. In an apply, it first removes
+// the marks from the copies that are needed, which is safe on any evidence.
+func (p *pruner) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked []store.Entry, err error) {
 	var observeErr error
 	err = p.Observe(ctx, p.Target, func(cache *querycache.Cache) {
 		snap, observeErr = snapshot.Take(ctx, cache.View(), p.Target, platform.Retention{})
 	})
 	if err := errors.Join(err, observeErr); err != nil {
-		return nil, nil, err
+		return snap, nil, err
 	}
-	if why := snap.IncompleteReason(); why != "" {
-		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrRangesUnknown, why)
-	}
-	inv := snap.Inventories[0]
-	if why := unreliablePointsReason(inv); why != "" {
-		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrRangesUnknown, why)
-	}
-	return inv.Required, copyLocator(inv, snap.Identity), nil
-}
-
-// unreliablePointsReason returns why the recovery points are not reliable enough to
-// prune, or "" if they are reliable. Points read from the queue manager's error log are
-// used only if a policy explicitly permits it, and a prune runs without a policy.
-func unreliablePointsReason(inv recovery.Inventory) string {
-	known := make(map[recovery.RangeKind]bool)
-	for _, required := range inv.Required {
-		if required.FromErrorLog {
-			return fmt.Sprintf("the %s point, %s, is known only from the error log (%s)", required.Kind, required.Name, required.Source)
+	if p.Gate.Mode() == connect.Apply {
+		unmarked = p.MarkedButNeeded(ctx, p.Target, snap)
+		if err := p.UnmarkAll(ctx, unmarked); err != nil {
+			return snap, nil, err
 		}
-		known[required.Kind] = true
 	}
-	// On IBM i, MQ may report only the older of the restart and media recovery points
-	// (recovery.Published). That covers both, so it is sufficient on its own.
-	if !known[recovery.Published] && (!known[recovery.Restart] || !known[recovery.Media]) {
-		return "the restart or media recovery point is unknown"
+	problems, err := new(operation.LedgerCheck).Findings(ctx, p.Env, p.Target)
+	if err != nil {
+		return snap, nil, err
 	}
-	return ""
+	if len(problems) > 0 {
+		return snap, nil, fmt.Errorf("%w: %s", ErrRangesUnknown, problems[0].Text)
+	}
+	if why := snap.UnreliableRangesReason(); why != "" {
+		return snap, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrRangesUnknown, why)
+	}
+	return snap, unmarked, nil
 }
 
-// decide returns the decision for each copy, and adds the planned deletions to p.Record.
-func (p *pruner) decide(ctx context.Context, locate store.EndFunc, ranges []recovery.RequiredRange) ([]store.PruneDecision, error) {
-	var all []store.PruneDecision
-	for _, backend := range p.prunableStores() {
-		var entries []store.Entry
+// decide returns the decision for each copy, and adds the planned deletions to p.Record. It
+// fails if a manifest is unreadable, because that manifest could describe any segment.
+func (p *pruner) decide(ctx context.Context, now time.Time) ([]Decision, error) {
+	snap, unmarked, err := p.observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	wasUnmarked := make(map[recovery.Copy]bool)
+	for _, entry := range unmarked {
+		wasUnmarked[entry.Copy] = true
+	}
+	var all []Decision
+	for _, name := range slices.Sorted(maps.Keys(p.Backends)) {
+		backend, ok := p.Backends[name].Pruner()
+		if !ok || p.Store != "" && p.Store != name {
+			continue
+		}
 		for entry, err := range backend.Entries(ctx, p.Target.ManagerName()) {
 			if err != nil {
-				return all, err
+				return nil, err
 			}
-			entries = append(entries, entry)
+			d := decideCopy(backend, entry, snap.NeedOf(entry.Copy), now)
+			if wasUnmarked[entry.Copy] {
+				d.Step, d.Done = Unmark, true
+			}
+			all = append(all, d)
 		}
-		all = append(all, store.PlanPrune(entries, locate, ranges...)...)
 	}
+	slices.SortStableFunc(all, func(a, b Decision) int {
+		return cmp.Or(strings.Compare(a.Copy.Store, b.Copy.Store), cmp.Compare(a.end, b.end), strings.Compare(a.Copy.Opened, b.Copy.Opened))
+	})
 	p.addActions(all)
 	return all, nil
 }
 
-// prunableStores returns the selected stores that support pruning.
-func (p *pruner) prunableStores() []store.Pruner {
-	var list []store.Pruner
-	for _, name := range slices.Sorted(maps.Keys(p.Backends)) {
-		if backend, ok := p.Backends[name].Pruner(); ok && (p.Store == "" || p.Store == name) {
-			list = append(list, backend)
-		}
+func decideCopy(backend store.Pruner, entry store.Entry, need snapshot.Need, now time.Time) Decision {
+	d := Decision{Copy: entry.Copy, Step: Keep, Reason: need.Reason, DeleteAfter: entry.DeleteAfter, end: need.End, store: backend}
+	isMarked := !entry.DeleteAfter.IsZero()
+	switch {
+	case need.Required && isMarked:
+		d.Step = Unmark
+	case entry.Problem != nil:
+		d.Reason = fmt.Sprintf("it is not verified and is kept for inspection: %v", entry.Problem)
+	case !need.Obsolete:
+	case entry.Manifest.IsDue(backend.GracePeriod(), now):
+		d.Step = Delete
+	case isMarked:
+		d.Step = Wait
+	default:
+		d.Step, d.DeleteAfter = Mark, entry.Manifest.MarkTime(now).Add(backend.GracePeriod())
 	}
-	return list
+	return d
 }
 
-// prune deletes the copies that are not required. It records the planned deletions in the
-// ledger first, and their results afterwards.
-func (p *pruner) prune(ctx context.Context, lease *operation.Lease) ([]store.PruneDecision, error) {
-	ranges, locate, err := p.requiredRanges(ctx)
-	if err != nil {
-		return nil, err
-	}
-	planned, err := p.decide(ctx, locate, ranges)
-	if err != nil {
-		return nil, err
-	}
-	if !slices.ContainsFunc(planned, func(decision store.PruneDecision) bool { return decision.Eligible }) {
-		return planned, nil
+// prune marks and deletes copies. It records the planned deletions in the ledger first, and
+// their results afterwards.
+func (p *pruner) prune(ctx context.Context, lease *operation.Lease, now time.Time) ([]Decision, error) {
+	decisions, err := p.decide(ctx, now)
+	if !slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step == Mark || d.Step == Delete }) {
+		return decisions, err
 	}
 	if p.CheckConfig != nil {
 		if err := p.CheckConfig(); err != nil {
@@ -203,26 +227,50 @@ func (p *pruner) prune(ctx context.Context, lease *operation.Lease) ([]store.Pru
 	if err := p.Ledger.BeginRun(ctx, *p.Record); err != nil {
 		return nil, err
 	}
-	var all []store.PruneDecision
-	for _, backend := range p.prunableStores() {
-		decisions, pruneErr := backend.Prune(ctx, p.Target.ManagerName(), locate, lease.CheckQuickly, ranges...)
-		all = append(all, decisions...)
-		if pruneErr != nil {
-			err = errors.Join(err, pruneErr)
-		}
-	}
-	p.finishRecord(p.Record, all, err)
-	return all, errors.Join(err, p.Ledger.FinishRun(context.WithoutCancel(ctx), *p.Record))
+	// Delete first, because a mark needs space in the store.
+	err = errors.Join(perform(ctx, lease, decisions, Delete, now), perform(ctx, lease, decisions, Mark, now))
+	p.finishRecord(p.Record, decisions, err)
+	return decisions, errors.Join(err, p.Ledger.FinishRun(context.WithoutCancel(ctx), *p.Record))
 }
 
-func (p *pruner) addActions(decisions []store.PruneDecision) {
+// perform carries out one kind of step, oldest copy first. In each store it stops at the
+// first failure, so that the remaining copies have no gap.
+func perform(ctx context.Context, lease *operation.Lease, decisions []Decision, step Step, now time.Time) error {
+	var errs []error
+	stopped := make(map[string]bool) // by store
+	for i := range decisions {
+		d := &decisions[i]
+		if d.Step != step || stopped[d.Copy.Store] {
+			continue
+		}
+		if err := lease.CheckQuickly(ctx); err != nil {
+			return errors.Join(append(errs, err)...)
+		}
+		do := d.store.Mark
+		if step == Delete {
+			do = d.store.Prune
+		}
+		err := do(ctx, d.Copy, now)
+		d.Done, stopped[d.Copy.Store], errs = err == nil, err != nil, append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+func (p *pruner) addActions(decisions []Decision) {
 	t := &p.Record.Targets[0]
-	for _, decision := range decisions {
-		if decision.Eligible {
+	for _, d := range decisions {
+		switch d.Step {
+		case Delete:
 			t.Actions = append(t.Actions, record.Action{
-				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(plugins.KindDelete), Object: copyName(decision.Entry.Copy),
-				QueueManager: p.Target.ManagerName(), After: []string{}, Reason: decision.Reason, Outcome: string(plugins.Planned),
+				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(plugins.KindDelete), Object: copyName(d.Copy),
+				QueueManager: p.Target.ManagerName(), After: []string{}, Reason: d.Reason, Outcome: string(plugins.Planned),
 			})
+		case Mark:
+			t.Objects = append(t.Objects, record.Object{
+				Kind: "copy", Name: copyName(d.Copy), Owner: p.Target.Name, Verdict: string(Mark), Reason: d.Reason,
+				Attributes: map[string]string{"delete_after": d.DeleteAfter.Format(time.RFC3339)},
+			})
+		case Keep, Wait, Unmark:
 		}
 	}
 }
@@ -239,10 +287,10 @@ func SegmentOf(action record.Action) string {
 }
 
 // finishRecord stores the outcome of each deletion, and of the whole prune, in rec.
-func (p *pruner) finishRecord(rec *record.Record, decisions []store.PruneDecision, err error) {
+func (p *pruner) finishRecord(rec *record.Record, decisions []Decision, err error) {
 	deleted := make(map[string]bool)
 	for _, decision := range decisions {
-		deleted[copyName(decision.Entry.Copy)] = decision.Removed
+		deleted[copyName(decision.Copy)] = decision.Done
 	}
 	actions := rec.Targets[0].Actions
 	for i := range actions {
@@ -256,46 +304,4 @@ func (p *pruner) finishRecord(rec *record.Record, decisions []store.PruneDecisio
 		rec.Run.Outcome, rec.Targets[0].Error = operation.Failed, err.Error()
 	}
 	rec.Run.Finished = p.Now().Format(time.RFC3339)
-}
-
-// copyLocator returns a function that finds the log position at which a copy ends. If the
-// inventory lists both the copy and its segment, that is the end of the segment. Any
-// other extent of the same log is located by its number, because each extent counts as
-// one position: S0000100.LOG is 15 positions before a current extent S0000115.LOG. The
-// function returns false for all other copies, including an extent that may belong to
-// another log.
-func copyLocator(inv recovery.Inventory, identity platform.LogIdentity) store.EndFunc {
-	segments := make(map[recovery.SegmentID]recovery.Segment, len(inv.Segments))
-	var current *recovery.Segment
-	for i, s := range inv.Segments {
-		segments[s.ID] = s
-		if s.State == recovery.Current {
-			current = &inv.Segments[i]
-		}
-	}
-	inInventory := make(map[observe.CopyKey]bool, len(inv.Copies))
-	for _, c := range inv.Copies {
-		inInventory[observe.KeyOf(c)] = true
-	}
-	return func(c recovery.Copy) (recovery.Position, bool) {
-		_, number, err := mq.ParseExtent(c.Segment.Name)
-		isExtent := err == nil
-		// An incarnation identifies one log of a queue manager; re-creating the log
-		// starts a new one.
-		if same, known := identity.SameLog(c.Incarnation, inv.Incarnation, c.Segment.Name); isExtent && (!same || !known) {
-			return 0, false // extent names repeat in every log
-		}
-		if s, ok := segments[c.Segment]; ok && inInventory[observe.KeyOf(c)] {
-			return s.To, true
-		}
-		if current == nil || !isExtent {
-			return 0, false
-		}
-		_, currentNumber, err := mq.ParseExtent(current.ID.Name)
-		if err != nil {
-			return 0, false
-		}
-		position := int64(current.From) + int64(mq.ExtentDistance(currentNumber, number))
-		return recovery.Position(max(position, 1)), position > 0
-	}
 }

@@ -129,7 +129,10 @@ func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[
 // such copies exist, or for which they differ in content.
 func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []string) ([]storedSegment, error) {
 	if snap.Directory == "" { // the segments are not extents, which are files in a log directory
-		return all, nil
+		return slices.DeleteFunc(slices.Clone(all), func(seg storedSegment) bool {
+			same, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation, seg.id().Name)
+			return !same
+		}), nil
 	}
 	rangeStarts := make(map[string]recovery.Copy) // by argument FIRST@CHECKSUM..LAST
 	for _, argument := range arguments {

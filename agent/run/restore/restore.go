@@ -255,6 +255,9 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	}
 	defer func() { err = errors.Join(err, writer.Close()) }()
 	snap, wanted, results, err := r.selectSegments(ctx)
+	if snap.Locate != nil { // even if the restore is refused
+		r.unmark(ctx, snap, wanted)
+	}
 	var ofClone bool
 	if err == nil {
 		wanted, ofClone, err = r.excludeDiverged(ctx, writer, snap, wanted)
@@ -299,6 +302,20 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	finishRecord(&rec, results, r.Now())
 	r.tryLedger(func() error { return r.Ledger.FinishRun(ctx, rec) })
 	return results, err
+}
+
+// unmark removes the marks of a prune from the copies that are needed or restored. A restore
+// goes on if that fails, because it must work with a read-only store.
+func (r *restorer) unmark(ctx context.Context, snap snapshot.Snapshot, wanted []storedSegment) {
+	entries := r.MarkedButNeeded(ctx, r.Target, snap)
+	for _, seg := range wanted {
+		for _, c := range seg.copies {
+			entries = append(entries, store.Entry{Copy: c})
+		}
+	}
+	if err := r.UnmarkAll(ctx, entries); err != nil {
+		r.Log.Warn("a prune may delete a needed copy", "target", r.Target.Name, "err", err)
+	}
 }
 
 // compareExtent decides the outcome for an extent that is already in the log

@@ -31,6 +31,8 @@ type Config struct {
 	// Rate and FullSpeed control throttling; see [store.Config].
 	Rate      int64
 	FullSpeed bool
+	// GracePeriod is how long a copy stays marked before it can be pruned.
+	GracePeriod time.Duration
 	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
 }
@@ -49,7 +51,7 @@ func New(config Config) (*Store, error) {
 	var err error
 	s.Repository, err = store.NewRepository(store.Config{
 		Name: config.Name, Path: config.Path, Form: config.Form, Compress: config.Compress, Keys: config.Keys,
-		Rate: config.Rate, FullSpeed: config.FullSpeed, Now: config.Now, CheckLog: s.CheckLog,
+		Rate: config.Rate, FullSpeed: config.FullSpeed, GracePeriod: config.GracePeriod, Now: config.Now, CheckLog: s.CheckLog,
 	})
 	if err != nil {
 		return nil, err

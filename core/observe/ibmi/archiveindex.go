@@ -72,7 +72,7 @@ func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bo
 	}
 	known := make(map[observe.CopyKey]*archivedReceiver)
 	for _, c := range copies {
-		key := observe.KeyOf(c)
+		key := receiverKey(c)
 		if key.Opened == 0 || key.Closed == 0 || !include(c.Segment) {
 			continue
 		}

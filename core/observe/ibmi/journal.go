@@ -25,6 +25,8 @@ type JournalState struct {
 	PastPoints []observe.PastPoint // recovery points that earlier runs observed, oldest first
 	Reverted   bool                // a recovery point moved back, and no run with --apply has recorded that yet
 	Messages   Notices
+
+	places map[observe.CopyKey]recovery.Place // by receiverKey; see Locate
 }
 
 // Journal describes the local journal of a queue manager.
@@ -98,6 +100,7 @@ type journalReader struct {
 	listed       map[recovery.SegmentID]Receiver // the receivers in the system's listing
 	archive      *archiveIndex                   // the receivers that have a copy in a store
 
+	isStopped     bool // DISPLAY QMSTATUS found the queue manager unavailable
 	statusMissing bool // DISPLAY QMSTATUS returned no STATUS
 	remotesSeen   bool // REMOTE_JOURNAL_INFO was read
 }

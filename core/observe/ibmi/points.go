@@ -136,6 +136,7 @@ func (jr *journalReader) readStatus() {
 	}
 	if mq.UnavailablePattern.Match(body) {
 		jr.AddFinding(finding.QueueManagerNotRunning, "DISPLAY QMSTATUS: %s", mq.UnavailableMessage(body))
+		jr.isStopped = true
 		return
 	}
 	if jr.RecordFailure(q, err); err != nil {
@@ -162,6 +163,8 @@ func (jr *journalReader) readStatus() {
 			jr.statusMissing = true
 		case status != "RUNNING":
 			jr.AddFinding(finding.QueueManagerNotRunning, "DISPLAY QMSTATUS reports STATUS(%s)", status)
+		default:
+			jr.readQMID()
 		}
 		jr.addStatusPoint(object, "RECLOG", recovery.Restart)
 		jr.addStatusPoint(object, "MEDIALOG", recovery.Media)

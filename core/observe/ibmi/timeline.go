@@ -39,6 +39,7 @@ type slot struct {
 // and locates each recovery point on it. Leading slots that are not on the system and
 // are older than all recovery points and notes are dropped.
 func (jr *journalReader) buildInventory() {
+	jr.dropForeignCopies()
 	jr.indexArchive()
 	timeline := jr.fillBreaks(jr.presentSlots())
 	timeline = append(jr.olderSlots(timeline), timeline...)
@@ -54,6 +55,7 @@ func (jr *journalReader) buildInventory() {
 	for dropped < len(timeline) && !timeline[dropped].present && !slices.Contains(neededSlots, dropped) {
 		dropped++
 	}
+	jr.placeCopies(timeline, dropped)
 	for i, s := range timeline[dropped:] {
 		s.segment.From, s.segment.To = recovery.Position(i+1), recovery.Position(i+1)
 		inv.Segments = append(inv.Segments, s.segment)

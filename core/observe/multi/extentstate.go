@@ -17,6 +17,7 @@ type extentStates struct {
 	isCurrentKnown   bool              // offset 0 is known to be the extent being written
 	isArchiveManaged bool              // LogManagement=Archive
 	oldestUnarchived int               // offset of the oldest extent waiting to be archived (ARCHLOG); 1 if none is reported
+	zeroed           map[int]bool      // by offset; see findZeroed
 	savedAt          map[int]time.Time // by extent number, when an operator last recorded a save with "mqhk note saved"
 }
 
@@ -57,6 +58,8 @@ func (s extentStates) stateOf(extent extentAtOffset) recovery.State {
 		return recovery.StateUnknown
 	case extent.Bytes == 0 || s.current != nil && extent.Bytes != s.current.Bytes:
 		return recovery.Partial
+	case s.zeroed[extent.offset]:
+		return recovery.Zeroed
 	case s.isArchiveManaged && extent.offset < s.oldestUnarchived || s.isNotedSaved(extent):
 		return recovery.Saved
 	}

@@ -35,6 +35,7 @@ func (r *logReader) buildInventory() {
 	oldest, newest := r.requiredBounds()
 	states := r.newExtentStates(extents)
 	extents = r.excludeForeign(extents, states, oldest)
+	states.zeroed = r.findZeroed(extents, states, oldest)
 	firstPreformatted := len(extents)
 	if r.isCurrentKnown {
 		// Preformatted extents start at offset 1.

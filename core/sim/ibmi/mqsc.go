@@ -267,6 +267,7 @@ func displayManager() displayCommand {
 		attribute[*qmgr.Manager]{"VERSION", constant("09030000")},
 		attribute[*qmgr.Manager]{"CCSID", constant("37")},
 		attribute[*qmgr.Manager]{"DESCR", constant("")},
+		attribute[*qmgr.Manager]{"QMID", (*qmgr.Manager).QMID},
 		attribute[*qmgr.Manager]{"SYNCPT", constant("")},
 	)
 }

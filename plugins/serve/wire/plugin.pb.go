@@ -431,6 +431,7 @@ const (
 	Segment_STATE_EMPTY   Segment_State = 6 // never written
 	Segment_STATE_REUSE   Segment_State = 7 // kept by the queue manager for reuse, without log data
 	Segment_STATE_ABSENT  Segment_State = 8 // not on the system
+	Segment_STATE_ZEROED  Segment_State = 9 // Multiplatforms: complete, but overwritten with zeros
 )
 
 // Enum value maps for Segment_State.
@@ -445,6 +446,7 @@ var (
 		6: "STATE_EMPTY",
 		7: "STATE_REUSE",
 		8: "STATE_ABSENT",
+		9: "STATE_ZEROED",
 	}
 	Segment_State_value = map[string]int32{
 		"STATE_UNKNOWN": 0,
@@ -456,6 +458,7 @@ var (
 		"STATE_EMPTY":   6,
 		"STATE_REUSE":   7,
 		"STATE_ABSENT":  8,
+		"STATE_ZEROED":  9,
 	}
 )
 
@@ -4820,7 +4823,7 @@ const file_mqhk_plugin_v1_plugin_proto_rawDesc = "" +
 	"\x11READINESS_UNKNOWN\x10\x00\x12\x15\n" +
 	"\x11READINESS_AT_ONCE\x10\x01\x12\x1b\n" +
 	"\x17READINESS_RESTORE_FIRST\x10\x02\x12\x18\n" +
-	"\x14READINESS_IMPOSSIBLE\x10\x03\"\xf4\x03\n" +
+	"\x14READINESS_IMPOSSIBLE\x10\x03\"\x86\x04\n" +
 	"\aSegment\x12#\n" +
 	"\rqueue_manager\x18\x01 \x01(\rR\fqueueManager\x12\x18\n" +
 	"\alibrary\x18\x02 \x01(\rR\alibrary\x12\x12\n" +
@@ -4833,7 +4836,7 @@ const file_mqhk_plugin_v1_plugin_proto_rawDesc = "" +
 	"\vfingerprint\x18\t \x01(\rR\vfingerprint\x12\x10\n" +
 	"\x03pin\x18\n" +
 	" \x01(\rR\x03pin\x120\n" +
-	"\bunneeded\x18\v \x01(\v2\x14.mqhk.plugin.v1.TimeR\bunneeded\"\xa8\x01\n" +
+	"\bunneeded\x18\v \x01(\v2\x14.mqhk.plugin.v1.TimeR\bunneeded\"\xba\x01\n" +
 	"\x05State\x12\x11\n" +
 	"\rSTATE_UNKNOWN\x10\x00\x12\x11\n" +
 	"\rSTATE_CURRENT\x10\x01\x12\x10\n" +
@@ -4843,7 +4846,8 @@ const file_mqhk_plugin_v1_plugin_proto_rawDesc = "" +
 	"\rSTATE_PARTIAL\x10\x05\x12\x0f\n" +
 	"\vSTATE_EMPTY\x10\x06\x12\x0f\n" +
 	"\vSTATE_REUSE\x10\a\x12\x10\n" +
-	"\fSTATE_ABSENT\x10\b\"\xfa\x01\n" +
+	"\fSTATE_ABSENT\x10\b\x12\x10\n" +
+	"\fSTATE_ZEROED\x10\t\"\xfa\x01\n" +
 	"\aVerdict\x120\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1c.mqhk.plugin.v1.Verdict.KindR\x04kind\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\rR\x06reason\x12 \n" +

@@ -89,7 +89,8 @@ func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 		v.newest = cached.response.At
 	}
 	// A query that needs another connection is reported as finding.CheckSkipped instead.
-	if e, ok := errors.AsType[*mq.NoResponseError](cached.err); ok && e.Needs == "" && !slices.Contains(v.unanswered, q.String()) {
+	// ZEROED is optional in a transcript.
+	if e, ok := errors.AsType[*mq.NoResponseError](cached.err); ok && e.Needs == "" && q.Language != mq.Zeroed && !slices.Contains(v.unanswered, q.String()) {
 		v.unanswered = append(v.unanswered, q.String())
 	}
 	return cached.response, cached.err

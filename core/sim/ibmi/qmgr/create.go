@@ -65,7 +65,7 @@ func create(ctx context.Context, sys *os400.System, spec Spec) (*Manager, error)
 	}
 	// Write the state file sim.json first, so that the directory of an interrupted create
 	// is not reused.
-	m.saved = savedState{Format: stateVersion, Spec: m.spec, Directory: m.directory, State: Ended}
+	m.saved = savedState{Format: stateVersion, Spec: m.spec, Directory: m.directory, State: Ended, Created: sys.Now()}
 	if err := m.updateState(func(*savedState) {}); err != nil { // saves the state unchanged
 		return nil, err
 	}

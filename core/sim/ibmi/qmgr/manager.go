@@ -91,6 +91,9 @@ func (m *Manager) MessageQueue() os400.ID {
 // start.
 func (m *Manager) Space() os400.ID { return os400.ID{Library: m.spec.Library, Name: "AMQJRNINF"} }
 
+// QMID returns the identifier that MQ derives from the name and the time of creation.
+func (m *Manager) QMID() string { return m.spec.Name + m.saved.Created.Format("_2006-01-02_15.04.05") }
+
 // Engine returns the running engine, or nil. It is for tests: operations that bypass the
 // Manager do not trigger checkpoints.
 func (m *Manager) Engine() *engine.Engine {

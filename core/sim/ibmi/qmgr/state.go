@@ -30,6 +30,7 @@ type savedState struct {
 	Directory string
 	State     State
 	Suspended bool
+	Created   time.Time
 	Started   time.Time // time of the last start
 	Points    Points    // the recovery points as last reported in the messages AMQ7460 and AMQ7462
 	// ChangeDue is set if the checkpoint that follows an automatic receiver change has

@@ -1,0 +1,158 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/progress"
+)
+
+// checkMarks reports the needed copies that a prune has marked for deletion. An apply
+// removes the marks, even if its plan is blocked.
+func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot) []finding.Finding {
+	if snap.Locate == nil || !r.Gate.HasAgentState(j.target) {
+		return nil
+	}
+	marked := r.Env().MarkedButNeeded(ctx, j.target, snap)
+	if len(marked) == 0 {
+		return nil
+	}
+	first := slices.MinFunc(marked, func(a, b store.Entry) int { return a.DeleteAfter.Compare(b.DeleteAfter) })
+	f := finding.ForTarget(j.target.Name, finding.CopyMarked, "a prune has marked %s for deletion, such as %s in store %s (%s)",
+		humanize.Count(len(marked), "needed copy"), first.Copy.Segment, first.Copy.Store, snap.NeedOf(first.Copy).Reason)
+	// A hold that is placed after a prune is no sign of a mistake.
+	if !slices.ContainsFunc(marked, func(e store.Entry) bool { return !snap.NeedOf(e.Copy).HeldOnly }) {
+		f.Severity = finding.Warning
+	}
+	deadline := first.DeleteAfter.Format(time.RFC3339)
+	if !r.isRecorded || r.Gate.Mode() != connect.Apply {
+		f.Text += "; run mqhk run --apply before " + deadline + " to remove the marks"
+	} else if err := r.Env().UnmarkAll(ctx, marked); err != nil {
+		f.Text += "; correct this before " + deadline + ": " + err.Error()
+	} else {
+		f.Severity, f.Text = f.Severity-1, f.Text+"; this run removed the marks"
+	}
+	return []finding.Finding{f}
+}
+
+// recheckDamagedCopies reads again the copies that failed verification, so that the plan
+// counts those that were repaired. The plan reports the others.
+func (r *runner) recheckDamagedCopies(ctx context.Context, copies []store.Entry) {
+	for _, entry := range copies {
+		if entry.Manifest.Damage != nil && ctx.Err() == nil {
+			err := r.verifyStored(ctx, entry)
+			r.Log.Debug("verified a damaged copy again", "store", entry.Copy.Store, "segment", entry.Copy.Segment.String(), "err", err)
+		}
+	}
+}
+
+func (r *runner) verifyStored(ctx context.Context, entry store.Entry) error {
+	ctx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
+	defer cancel()
+	return r.Backends[entry.Copy.Store].Verify(ctx, entry.Copy)
+}
+
+// Each needed copy is read within maxUnverified. Applies aim to read all of them in
+// verificationCycle, which leaves time for a weekend without runs.
+const (
+	maxUnverified     = 7 * 24 * time.Hour
+	verificationCycle = 4 * 24 * time.Hour
+	minUnverified     = 20 * time.Hour // keeps frequent applies from reading a copy twice a day
+)
+
+// dueForVerification returns the copies to read now, least recently verified first: the
+// share of a cycle that has passed since the last verification, and all that would be
+// overdue at the next apply, assuming that it follows after the same interval.
+func dueForVerification(copies []store.Entry, now time.Time) []store.Entry {
+	age := func(e store.Entry) time.Duration {
+		if e.Manifest.Verified.After(now) { // a clock was wrong, so the age is unknown
+			return maxUnverified
+		}
+		return min(now.Sub(e.Manifest.Verified), maxUnverified)
+	}
+	slices.SortStableFunc(copies, func(a, b store.Entry) int {
+		return cmp.Or(cmp.Compare(age(b), age(a)), a.Manifest.Verified.Compare(b.Manifest.Verified))
+	})
+	for i, entry := range copies {
+		interval := age(copies[len(copies)-1])
+		isInShare := float64(i)/float64(len(copies)) < float64(interval)/float64(verificationCycle) && age(entry) >= minUnverified
+		if !isInShare && age(entry) < min(verificationCycle, maxUnverified-interval) {
+			return copies[:i]
+		}
+	}
+	return copies
+}
+
+// verifyNeededCopies reads the needed copies that are due, and returns the findings. It
+// runs after the actions and without the target's lease, so that it delays neither the
+// freeing of space nor a restore.
+func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, copies []store.Entry, shared *targetState) []finding.Finding {
+	due := dueForVerification(slices.DeleteFunc(copies, func(e store.Entry) bool {
+		return e.Problem != nil || !shared.planned.NeedOf(e.Copy).Required
+	}), shared.started)
+	if len(due) == 0 {
+		return nil
+	}
+	var total int64
+	for _, entry := range due {
+		total += entry.Copy.Bytes
+	}
+	meter := r.ShowProgress.Start("verifying "+target.Name, total, progress.Bytes)
+	defer meter.Finish()
+	var failures []error
+	for _, entry := range due {
+		if errors.As(r.Ledger.CheckUnclaimed(ctx, target.Name, operation.RestoreTask), new(*ledger.LeaseHeldError)) {
+			break // leave the store's bandwidth to the restore
+		}
+		err := r.verifyStored(ctx, entry)
+		if catalog, ok := r.Backends[entry.Copy.Store].(store.Catalog); ok && err == nil {
+			err = catalog.SetVerified(ctx, entry.Copy, shared.started)
+		}
+		meter.Add(entry.Copy.Bytes)
+		if ctx.Err() != nil {
+			break
+		}
+		if err != nil && !errors.Is(err, store.ErrBusy) { // another host is changing the manifest
+			failures = append(failures, err)
+		}
+	}
+	if len(failures) == 0 {
+		return nil
+	}
+	f := finding.ForTarget(target.Name, finding.StoreUnreadable, "%s could not be verified: %v", humanize.Count(len(failures), "needed copy"), failures[0])
+	if errors.Is(failures[0], store.ErrDamaged) {
+		f.Code = finding.CopyDamaged
+	}
+	return []finding.Finding{f}
+}
+
+// reportFailedVerification adds the findings to the record of a task that manages the log,
+// with the outlook and the critical findings that follow from the loss of the copies.
+func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *record.Target, findings []finding.Finding) {
+	snap, err := r.newApplier(j).takeSnapshot(ctx)
+	if err != nil {
+		r.Log.Warn("cannot observe the effect of the failed verification", "target", j.target.Name, "err", err)
+	}
+	for _, f := range snap.Decide(j.constraint().retention()).Findings {
+		if f.Severity == finding.Critical && !slices.Contains(rec.Findings, f) {
+			findings = append(findings, f)
+		}
+	}
+	rec.Findings = slices.Concat(findings, rec.Findings)
+	rec.Recovery.Outlook = outlookRecord(worstOutlook(currentOutlooks(snap.Inventories)))
+	if rec.ReadBack != nil {
+		rec.ReadBack.Outlook = rec.Recovery.Outlook
+	}
+}
