@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"path/filepath"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
@@ -64,6 +65,8 @@ func ibmiFaults() []FaultKind {
 		{"name-clash", nil, "the name of the next receiver is taken (CPI70E3 at the next change)", onIBMi(takeNextReceiverName)},
 		{"sequence", []string{"NUMBER"}, "sets the next sequence number; journaling stops at the maximum (CPA7090)", onIBMi(setSequence)},
 		{"asp", []string{"FREE"}, "limits free space in the ASP to FREE KB (CPA7090 when full); none removes the limit", onIBMi(limitASP)},
+		{"backup", []string{"DIR"}, "the IFS directory of the stopped queue manager is copied to a new directory", onIBMi(backUpIFS)},
+		{"restore", []string{"DIR", "data"}, "the IFS directory is replaced with such a backup; the journal stays", onIBMi(restoreIFS)},
 		{"clock-back", []string{"DURATION"}, "the system's clock is set back", setClockBack},
 		{"clock-forward", []string{"DURATION"}, "the system's clock is set forward", setClockForward},
 		{"open-unit", []string{"QUEUE", "[prepared]"}, "an application puts a message and leaves its unit of work open or in doubt", openUnit},
@@ -78,6 +81,37 @@ func restartSystem(ctx context.Context, target *ibmiFaultTarget, _ []string) (st
 
 func damageIBMiObject(ctx context.Context, target *ibmiFaultTarget, args []string) (string, error) {
 	return args[0] + " is damaged", target.manager.Damage(ctx, args[0])
+}
+
+// stoppedDataDir returns the real path of the queue manager's IFS directory. It fails if
+// the queue manager is running, because its files would then change.
+func (t *ibmiFaultTarget) stoppedDataDir() (string, error) {
+	if t.manager.Status().State == string(qmgr.Running) {
+		return "", fmt.Errorf("%s is running: end it first (ENDMQM)", t.manager.Name())
+	}
+	return filepath.Join(t.estate.systemDir(t.systemName), os400.Path(t.manager.DataDir())), nil
+}
+
+func backUpIFS(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
+	dir, err := target.stoppedDataDir()
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("data of %s is copied to %s", target.manager.Name(), args[0]), copyTree(dir, filepath.Join(args[0], "data"))
+}
+
+func restoreIFS(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
+	if args[1] != "data" {
+		return "", fmt.Errorf("%w: only data can be restored, not %q; restore receivers with RSTOBJ", ErrUsage, args[1])
+	}
+	dir, err := target.stoppedDataDir()
+	if err != nil {
+		return "", err
+	}
+	if err := replaceTree(filepath.Join(args[0], "data"), dir); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("data of %s restored from %s", target.manager.Name(), args[0]), target.machine.Reopen(target.manager.Name())
 }
 
 func loseReceiver(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {

@@ -1,9 +1,13 @@
 package sim
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -34,6 +38,45 @@ func (e *Estate) StopWorkload(queueManager string) error {
 	}
 	delete(e.workloads, queueManager)
 	return e.saveWorkloads()
+}
+
+// QueueContent summarizes the committed persistent messages on a queue.
+type QueueContent struct {
+	Queue    string `json:"queue"`
+	Messages int    `json:"messages"`
+	SHA256   string `json:"sha256"` // of their sequence numbers and bodies, in delivery order
+}
+
+// Messages returns the content of each local queue that has committed persistent messages,
+// sorted by name. It fails if a queue is damaged.
+func (e *Estate) Messages(queueManager string) ([]QueueContent, error) {
+	_, m, err := e.find(queueManager)
+	if err != nil {
+		return nil, err
+	}
+	eng := m.Engine()
+	if eng == nil {
+		return nil, fmt.Errorf("%s is not a running queue manager on IBM i or Multiplatforms", queueManager)
+	}
+	all := []QueueContent{}
+	for _, o := range eng.Objects() {
+		if o.Ref.Kind != engine.Queue {
+			continue
+		}
+		messages, err := eng.Committed(o.Ref.Name)
+		if err != nil {
+			return nil, err
+		}
+		sum := sha256.New()
+		for _, msg := range messages {
+			fmt.Fprintf(sum, "%d %d %s", msg.Sequence, len(msg.Body), msg.Body)
+		}
+		if len(messages) > 0 {
+			all = append(all, QueueContent{o.Ref.Name, len(messages), hex.EncodeToString(sum.Sum(nil))})
+		}
+	}
+	slices.SortFunc(all, func(a, b QueueContent) int { return cmp.Compare(a.Queue, b.Queue) })
+	return all, nil
 }
 
 // messagingAPI is the application interface that IBM i and Multiplatforms queue managers

@@ -96,8 +96,7 @@ func (a *app) noteCommand() *cobra.Command {
 	cmd := cliutil.Group("note", "Record backups and other external events that affect log retention")
 	cmd.Long = `Record in the ledger what your backups and other jobs did with a target's log,
 together with the log position at that time. Call it from such a job; the help of
-each kind of note says when. On IBM i, notes are recorded but do not affect
-retention.`
+each kind of note says when.`
 	for _, entry := range noteKindHelps() {
 		cmd.AddCommand(a.noteKindCommand(entry))
 	}

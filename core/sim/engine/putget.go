@@ -63,6 +63,27 @@ func (e *Engine) Browse(queue string, yield func(Message) bool) error {
 	return nil
 }
 
+// Committed returns the messages that a restart must leave on a queue, in delivery order:
+// the persistent ones whose put is committed and whose get, if any, is not.
+func (e *Engine) Committed(queue string) ([]Message, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.checkRunning(); err != nil {
+		return nil, err
+	}
+	o, err := e.lookupQueue(queue)
+	if err != nil {
+		return nil, err
+	}
+	var committed []Message
+	for m := range o.all {
+		if m.Persistent && !m.removed && m.putBy == nil {
+			committed = append(committed, m.Message)
+		}
+	}
+	return committed, nil
+}
+
 // lookupQueue returns the local queue with this name, or an error if it is missing or
 // damaged.
 func (e *Engine) lookupQueue(name string) (*object, error) {

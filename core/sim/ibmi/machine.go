@@ -62,6 +62,18 @@ func (m *Machine) Manager(name string) (*qmgr.Manager, error) {
 	return nil, newCommandError("AMQ8118", os400.ID{Name: name}, name, "")
 }
 
+// Reopen reads the files of a stopped queue manager again, after they were restored.
+func (m *Machine) Reopen(name string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	reopened, err := qmgr.Open(m.sys, name)
+	if err != nil {
+		return err
+	}
+	m.managers[slices.IndexFunc(m.managers, func(other *qmgr.Manager) bool { return other.Name() == name })] = reopened
+	return nil
+}
+
 // Default returns the queue manager created with DFTQMGR(*YES). If there is none it fails
 // with AMQ8118, even if the system has only one queue manager.
 func (m *Machine) Default() (*qmgr.Manager, error) {

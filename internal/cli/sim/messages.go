@@ -81,6 +81,33 @@ func (a *app) getCommand() *cobra.Command {
 	return cmd
 }
 
+func (a *app) messagesCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "messages QUEUE-MANAGER",
+		Short: "Count and hash the committed messages on IBM i or Multiplatforms",
+		Long: `Print the number and a checksum of the committed persistent messages on each
+queue. Stop the workload, and compare the output before a failure and after the
+recovery. The command fails if a queue is damaged.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
+				queues, err := e.Messages(args[0])
+				if err != nil {
+					return err
+				}
+				return a.PrintText(queues, func(out *cliutil.Text) {
+					var table cliutil.Table
+					table.Row("QUEUE", "MESSAGES", "SHA-256")
+					for _, q := range queues {
+						table.Row(q.Queue, q.Messages, q.SHA256)
+					}
+					out.Table(&table)
+				})
+			})
+		},
+	}
+}
+
 // transfer connects to args[0], repeats call until it fails or has run count times, and
 // prints the result with format.
 func (a *app) transfer(ctx context.Context, args []string, count int, format string, call func(zos.Connection) (queue string, bytes int, err error)) error {

@@ -32,7 +32,7 @@ one is missing. Only these commands advance the clock. See docs/simulator.md.`
 	cmd.AddCommand(s.initCommand(), s.statusCommand(), s.advanceCommand(), s.workloadCommand(), s.faultCommand(), s.clCommand(),
 		s.mqscCommand(), s.controlCommand(), s.paseCommand(), s.generateScriptsCommand(), s.serveCommand())
 	cmd.AddCommand(s.submitCommand(), s.consoleCommand(), s.shipCommand())
-	cmd.AddCommand(s.putCommand(), s.getCommand())
+	cmd.AddCommand(s.putCommand(), s.getCommand(), s.messagesCommand())
 	cmd.AddCommand(s.smfCommand())
 	cmd.AddCommand(s.db2Command())
 	return cmd

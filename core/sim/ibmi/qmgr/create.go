@@ -183,8 +183,11 @@ func (m *Manager) engineOptions(writer *journalWriter) engine.Options {
 	}
 }
 
+// DataDir returns the queue manager's directory in the IFS.
+func (m *Manager) DataDir() string { return managersDir + "/" + m.directory }
+
 // path returns the path of a file in the queue manager's directory.
-func (m *Manager) path(name string) string { return managersDir + "/" + m.directory + "/" + name }
+func (m *Manager) path(name string) string { return m.DataDir() + "/" + name }
 
 // qmIni returns qm.ini as CRTMQM writes it. Start does not read it: the journal stores
 // the receiver settings, and new receivers inherit them.
