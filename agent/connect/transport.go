@@ -32,8 +32,7 @@ type QueryTransport interface {
 
 // CLTransport runs commands in CL, the control language of IBM i.
 type CLTransport interface {
-	QueryTransport
-	StreamFiles
+	QueryTransport // its Reader is also a StreamFiles
 	OpenCLJob(context.Context) (CLJob, error)
 	// WithUser returns a transport that acts as the given user profile. A
 	// transport that cannot switch profiles returns itself.
@@ -62,6 +61,7 @@ type CLJob interface {
 	ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)
 	// WriteSaveFile replaces the content of an existing save file.
 	WriteSaveFile(ctx context.Context, queueManager string, file cl.Qualified, content io.Reader) error
+	StreamFiles
 	// WriteFile atomically replaces a file in the integrated file system.
 	WriteFile(ctx context.Context, queueManager, path string, content []byte) error
 	// AssociateReceiver adds a restored receiver to the receiver chain of the queue

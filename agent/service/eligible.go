@@ -53,6 +53,9 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 	if len(request.Policies) == 0 {
 		unmatched = nil // policies for other targets do not count
 	}
+	if len(constraints) > 0 {
+		constraints = append(constraints, retentionConstraints(sess.config)(target)...)
+	}
 	result, err := run.Eligible(ctx, connect.NewGate(connect.Plan, sess.targets.dialers()), target, constraints, request.Segment)
 	if err != nil {
 		return result, failedError(err)

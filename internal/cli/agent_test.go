@@ -43,8 +43,8 @@ policy "nightly" {
 			wantDeletes, wantArchives int
 		}{
 			{"empty ledger", []string{"hold", "list"}, 5, 0},
-			// The backup needs three of the five extents, so they must be archived first.
-			{"note", []string{"note", "data-backup", "QM1", "--segment", "S9999994.LOG"}, 5, 3},
+			// The backup needs three of the five extents, and there is no store for them.
+			{"note", []string{"note", "data-backup", "QM1", "--segment", "S9999994.LOG"}, 2, 0},
 			{"hold", []string{"hold", "QM1", "--reason", "case 4711"}, 0, 0},
 		} {
 			mqhk(t, append(step.command, "--config", config, "--state", state)...)

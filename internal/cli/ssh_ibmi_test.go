@@ -107,7 +107,7 @@ func TestIBMiDryRunOverSSH(t *testing.T) {
 	}
 	readOnly := regexp.MustCompile(`' 'sh' 'system' '(CALL PGM\(QSYS/QZDFMDB2\) PARM\([^;()]*\)|QMQM/RUNMQSC MQMNAME\(ORDERS\))'$`)
 	for _, command := range r.Commands() {
-		if !readOnly.MatchString(command) {
+		if !readOnly.MatchString(command) && command != "sftp-server" {
 			t.Errorf("sent %s", command)
 		}
 	}
@@ -139,11 +139,11 @@ func TestIBMiCheckOverSSH(t *testing.T) {
 	r.expect(`(?s)user profile MQHK.*no +required +plan +AMQJRNINF can be read.*AMQ8135E.*GRTOBJAUT OBJ\(QSYS/QM\$A#@\.1\) OBJTYPE\(\*LIB\) USER\(MQHK\)`, "target", "check", "ORDERS")
 	r.expect(`(?s)journal-unknown.*no\s+authority.*mqhk\s+target\s+check`, "plan", "--policy", "aggressive")
 
-	r.expect(`yes +required +save restore +SFTP`, "target", "check", "ORDERS")
+	r.expect(`yes +required +plan +SFTP`, "target", "check", "ORDERS")
 	if err := os.WriteFile(filepath.Join(r.bin, "sftp-server"), []byte("#!/bin/sh\necho Welcome\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	r.expect(`no +required +save restore +SFTP.*\n.*login scripts must print nothing`, "target", "check", "ORDERS")
+	r.expect(`no +required +plan +SFTP.*\n.*login scripts must print nothing`, "target", "check", "ORDERS")
 }
 
 // The deletion of an unsaved receiver waits for a reply, without a deadline. The transport

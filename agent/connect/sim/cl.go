@@ -158,15 +158,12 @@ func (j *clJob) AssociateReceiver(ctx context.Context, queueManager string, _ cl
 }
 
 // ReadFile implements [connect.StreamFiles]. Authorities are not checked.
-func (t Transport) ReadFile(ctx context.Context, queueManager, path string) ([]byte, error) {
-	s, err := t.shared.openRead(ctx)
-	if err != nil {
+func (s *session) ReadFile(ctx context.Context, queueManager, path string) ([]byte, error) {
+	if err := s.lock(ctx); err != nil {
 		return nil, err
 	}
-	s.lockAlways() //nolint:contextcheck // commands are short
-	content, err := s.estate.ReadStreamFile(queueManager, path)
-	s.unlock()
-	return content, errors.Join(err, s.Close()) //nolint:contextcheck // Close must release the estate after cancellation too
+	defer s.unlock()
+	return s.estate.ReadStreamFile(queueManager, path)
 }
 
 func (j *clJob) WriteFile(ctx context.Context, queueManager, path string, content []byte) error {

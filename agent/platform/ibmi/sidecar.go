@@ -15,17 +15,14 @@ import (
 
 // sidecar locates the sidecar file of one queue manager. A running apply reads the file
 // often, so its path is looked up only once.
-type sidecar struct {
-	files connect.StreamFiles
-	found atomic.Pointer[string]
-}
+type sidecar struct{ found atomic.Pointer[string] }
 
 // path returns the file's path in the queue manager's data directory.
-func (s *sidecar) path(ctx context.Context, queueManager string) (string, error) {
+func (s *sidecar) path(ctx context.Context, files connect.StreamFiles, queueManager string) (string, error) {
 	if found := s.found.Load(); found != nil {
 		return *found, nil
 	}
-	body, err := s.files.ReadFile(ctx, queueManager, mqsIni)
+	body, err := files.ReadFile(ctx, queueManager, mqsIni)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 		return "", err
 	}
@@ -42,6 +39,7 @@ func (s *sidecar) path(ctx context.Context, queueManager string) (string, error)
 // reader adds the sidecar file to the queries that a transport answers.
 type reader struct {
 	connect.Reader
+	files   connect.StreamFiles
 	sidecar *sidecar
 }
 
@@ -49,11 +47,11 @@ func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.Sidecar {
 		return r.Reader.Query(ctx, q)
 	}
-	name, err := r.sidecar.path(ctx, q.QueueManager)
+	name, err := r.sidecar.path(ctx, r.files, q.QueueManager)
 	if err != nil {
 		return mq.Response{}, err
 	}
-	content, err := r.sidecar.files.ReadFile(ctx, q.QueueManager, name)
+	content, err := r.files.ReadFile(ctx, q.QueueManager, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return mq.Response{}, nil
 	}
@@ -62,7 +60,7 @@ func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 
 // WriteSidecar implements [connect.Writer].
 func (w *writer) WriteSidecar(ctx context.Context, queueManager string, content []byte) error {
-	name, err := w.sidecar.path(ctx, queueManager)
+	name, err := w.sidecar.path(ctx, w.job, queueManager)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // Dial returns a dialer that reaches an IBM i queue manager through t.
-func Dial(t connect.CLTransport) connect.Dialer { return dialer{t, &sidecar{files: t}} }
+func Dial(t connect.CLTransport) connect.Dialer { return dialer{t, new(sidecar)} }
 
 type dialer struct {
 	transport connect.CLTransport
@@ -28,7 +28,11 @@ func (d dialer) Reader(ctx context.Context) (connect.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return reader{r, d.sidecar}, nil
+	files, ok := r.(connect.StreamFiles)
+	if !ok {
+		return nil, errors.Join(errors.New("the connection cannot read files"), r.Close())
+	}
+	return reader{r, files, d.sidecar}, nil
 }
 
 func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
