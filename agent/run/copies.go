@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/progress"
 )
@@ -151,6 +152,15 @@ func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *recor
 		}
 	}
 	rec.Findings = slices.Concat(findings, rec.Findings)
+	for i := range rec.Segments {
+		s := &rec.Segments[i]
+		id := recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}
+		if err == nil && s.Verdict == recovery.Archived.String() && !snap.HasCopy(id) {
+			s.Verdict, s.Reason, s.Explanation = recovery.Lost.String(), string(finding.CopyDamaged), "needed, but its copy failed verification"
+			rec.Totals.Archived--
+			rec.Totals.Lost++
+		}
+	}
 	rec.Recovery.Outlook = outlookRecord(worstOutlook(currentOutlooks(snap.Inventories)))
 	if rec.ReadBack != nil {
 		rec.ReadBack.Outlook = rec.Recovery.Outlook

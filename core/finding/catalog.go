@@ -357,7 +357,7 @@ var generalCatalog = []Entry{
 		"Compare the two with mqhk policy diff and decide which one should apply to the target.", conceptsPage},
 	{CopyDamaged, Warning, "A copy in a store is damaged or its content is missing, so it is ignored. It is critical in the apply that finds a needed copy damaged.",
 		"mqhk archive verify checks all copies. If the segment is still on the system, the " +
-			"next run saves it again. If the copy verifies but differs from the extent, the " +
+			"next run saves it again; otherwise replace the copy from a backup of the store. If the copy verifies but differs from the extent, the " +
 			"extent may be damaged: move it out of the log directory and restore it.", conceptsPage},
 	{CopyMarked, Critical, "A prune has marked needed copies for deletion. It ran on another host that shares the store, such as a clone, or before " +
 		"a hold, a note or the restore of a backup. The severity is lower if only a hold needs them, and after an apply has removed the marks. Deletion is not blocked.",

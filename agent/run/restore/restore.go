@@ -233,6 +233,10 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 		}
 		return result
 	}
+	if s, _ := snap.Segment(seg.id()); s.State == recovery.Zeroed {
+		result.State, result.Evidence = plugins.Failed, "the file exists and begins with only zeros; move it out of the log directory and restore again"
+		return result
+	}
 	commands, err := drivers.For(r.Target).RestoreCommands(seg.id(), r.Stores[result.Copy.Store])
 	if err != nil {
 		result.State, result.Evidence = plugins.Failed, err.Error()
