@@ -141,7 +141,7 @@ func (s *anonymiser) rewriteLogIdentity(cell string) string {
 		switch key, value, _ := strings.Cut(part, "="); key {
 		case "qmid", "log": // the queue manager's ID and its log directory
 			parts[i] = key + "=" + s.rewriteValue(key, value)
-		case "begun", "since", "life": // when the log was last started, or reverted to an older state
+		case "begun", "timelines": // when the log was last started, and when it diverged
 			parts[i] = key + "=" + s.rewriteFreeText(value, strict)
 		default:
 			parts[i] = s.rewritePlainCell(part)

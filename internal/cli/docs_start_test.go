@@ -142,8 +142,7 @@ func TestOperatingPage(t *testing.T) {
 			runner.writeStepFile("var/lib/mqhk/ledger/ledger.db", "not a database")
 			runner.run("mqhk history verify # exit 1: ledger")
 		},
-		"mqhk history accept --reason 'restored from backup'": func() { runner.run("mqhk run --apply # exit 3: ledger-") },
-		"mqhk archive restore QM1 --needed":                   func() { runner.run("test ! -e '" + needed + "'") },
+		"mqhk archive restore QM1 --needed": func() { runner.run("test ! -e '" + needed + "'") },
 	}
 	runner.runSteps()
 	runner.match("mqhk plan --policy conservative", `(?m)^QM1 .* yes$`)

@@ -210,7 +210,7 @@ func TestRequestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		config := anyConfiguredSchema().Draw(t, "config")
 		want := anyValue[plugins.Request]().Draw(t, "request")
-		want.Config = config.value
+		want.Config, want.Target.Manager = config.value, "" // a plugin is not told the label
 		message, err := EncodeRequest(want)
 		if err != nil {
 			t.Fatal(err)
