@@ -45,11 +45,16 @@ func readSidecar(ctx context.Context, target mq.Querier, queueManager string) (s
 // be listed and ended here. An observation honours them either way, and reports an
 // unreadable file or a damaged ledger, so errors are only logged.
 func (e Env) AdoptSidecar(ctx context.Context, querier mq.Querier, target mq.Target) {
-	sidecar, err := ReadSidecar(ctx, querier, target.ManagerName())
-	if err == nil && len(sidecar.Holds)+len(sidecar.Notes)+len(sidecar.Ended) > 0 {
-		err = e.Ledger.Adopt(context.WithoutCancel(ctx), target.Name, sidecar)
+	if sidecar, err := ReadSidecar(ctx, querier, target.ManagerName()); err == nil {
+		e.adopt(ctx, target, sidecar)
 	}
-	if err != nil {
+}
+
+func (e Env) adopt(ctx context.Context, target mq.Target, sidecar ledger.Sidecar) {
+	if e.Ledger == nil || len(sidecar.Holds)+len(sidecar.Notes)+len(sidecar.Ended) == 0 {
+		return
+	}
+	if err := e.Ledger.Adopt(context.WithoutCancel(ctx), target.Name, sidecar); err != nil {
 		e.Log.Debug("cannot adopt the holds and notes of other ledgers", "target", target.Name, "err", err)
 	}
 }
@@ -72,6 +77,9 @@ func (e Env) WriteSidecar(ctx context.Context, target mq.Target, lineage string)
 	} else if err != nil {
 		return err
 	}
+	// On IBM i, restoring the data brings back an older file. The hold that precedes such
+	// a recovery saves the entries here, and lifting it writes them again.
+	e.adopt(ctx, target, sidecar)
 	sidecar.Lineage = cmp.Or(lineage, sidecar.Lineage)
 	if sidecar, err = e.Ledger.Merge(ctx, target.Name, sidecar); err != nil {
 		return err
