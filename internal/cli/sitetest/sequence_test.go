@@ -26,11 +26,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// incidents are sequences that once lost data. Single random steps rarely form them, so
-// the generator also uses their parts.
+// incidents are sequences that have lost data, or easily could. Single random steps rarely
+// form them, so the generator starts from them.
 var incidents = map[string]string{
 	"failover":     "backup work failover images apply:no-store",
 	"lost ledger":  "hold:all work lose-ledger images apply:conservative",
+	"data restore": "backup hold:all failover restore-data failover lose-ledger images apply",
 	"same name":    "apply:fast-startup namesake other-runs disaster:stopped",
 	"replica":      "replicate work apply:fast-startup work use-replica:plan apply",
 	"revert":       "apply:fast-startup backup work apply revert work apply apply",
@@ -43,8 +44,9 @@ var incidents = map[string]string{
 }
 
 func TestIncidents(t *testing.T) {
+	names := testrun.Pick([]string{"failover", "data restore", "same name", "revert", "clone prunes", "no policy"}, slices.Sorted(maps.Keys(incidents)))
 	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
-		for _, name := range slices.Sorted(maps.Keys(incidents)) {
+		for _, name := range names {
 			t.Run(name, func(t *testing.T) { play(t, t, p, root, strings.Fields(incidents[name])) })
 		}
 	})

@@ -259,20 +259,7 @@ func (s *site) rename(from, to string) {
 func (s *site) copyDir(from, to string) {
 	s.remove(to)
 	s.trace = append(s.trace, "cp -a "+from+" "+to)
-	s.check(filepath.Walk(s.path(from), func(name string, info os.FileInfo, err error) error {
-		if err != nil {
-			return err
-		}
-		target := s.path(to, strings.TrimPrefix(name, s.path(from)))
-		if info.IsDir() {
-			return os.MkdirAll(target, info.Mode())
-		}
-		content, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(target, content, info.Mode())
-	}))
+	s.check(os.CopyFS(s.path(to), os.DirFS(s.path(from))))
 }
 
 func (s *site) must(r result) result {

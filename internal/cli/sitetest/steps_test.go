@@ -184,8 +184,19 @@ func (s *site) hold(kind string) {
 		h.expires, args = true, append(args, "--until", kind)
 	}
 	h.copies = slices.DeleteFunc(s.existing(s.copied), func(file string) bool { return segmentNumbers(filepath.Base(file))[0] < h.from })
-	s.operate(s.mqhk, args...)
 	s.holds = append(s.holds, h)
+	s.enter(args...)
+}
+
+// enter adds a hold or a note. On a full disk, mqhk may warn that it cannot tell the other
+// host. The operator then does what the warning says.
+func (s *site) enter(args ...string) {
+	var receipt struct{ Warnings []string }
+	s.decode(s.operate(s.mqhk, append(args, "--format", "json")...), &receipt)
+	if s.diskLimited && len(receipt.Warnings) > 0 {
+		s.freeDisk("")
+		s.apply("")
+	}
 }
 
 func (s *site) lift(string) {
@@ -220,7 +231,7 @@ func (s *site) findIDs(command, text string) (ids []string) {
 func (s *site) backup(string) {
 	st := s.status(s.active)
 	points := segmentNumbers(st.Log.Restart, st.Log.Media, st.Startup.Receiver, st.Media.Receiver, st.Attached)
-	s.operate(s.mqhk, "note", "data-backup", "QM1", label(s.step))
+	s.enter("note", "data-backup", "QM1", label(s.step))
 	s.backups = append(s.backups, backup{s.step, points[0], s.messages()})
 	s.operate(s.sim, s.stop...)
 	s.must(s.sim(s.active, "fault", "QM1", "backup", s.path(label(s.step)+".data")))
@@ -245,6 +256,8 @@ func (s *site) restoreData(string) {
 	}
 	b, want := s.backups[0], s.messages()
 	s.freeDisk("")
+	s.must(s.mqhk(s.active, "hold", "QM1", "--reason", "data restore"))
+	defer s.liftHold("data restore")
 	s.must(s.sim(s.active, s.stop...))
 	s.must(s.sim(s.active, "fault", "QM1", "restore", s.path(label(b.step)+".data"), "data"))
 	if s.restoreNotedLog(b); !s.lost {
@@ -362,12 +375,12 @@ func (s *site) freeDisk(string) {
 
 // clone copies the active host, as a disaster test does.
 func (s *site) clone(variant string) {
+	s.freeDisk("") // the simulator needs space to adjust its paths
 	s.copyDir("prod", "other")
 	s.other = host{"other", s.active.state}
 	if variant == "without-ledger" {
 		s.other.state = "new"
 	}
-	s.must(s.sim(s.other, "fault", "QM1", s.diskFault, "none"))
 	s.must(s.sim(s.other, s.stop...))
 	s.must(s.sim(s.other, s.platform.start...))
 }
