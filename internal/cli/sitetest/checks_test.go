@@ -37,25 +37,24 @@ type backup struct {
 }
 
 // report is what the operator learns from a run.
-type report struct{ dryRun, recoverable, critical bool }
+type report struct{ firstRun, recoverable, critical bool }
 
 // parseReport reads the JSON report of a run, if the run got far enough to print one.
 func parseReport(r result) (report, bool) {
 	type outlook map[string]struct{ Ready string }
 	var record struct {
-		DryRun  bool `json:"dry_run"`
 		Targets []struct {
 			Error    string
 			Recovery struct{ Outlook outlook }
 			ReadBack *struct{ Outlook outlook } `json:"read_back"`
-			Findings []struct{ Severity string }
+			Findings []struct{ Code, Severity string }
 		}
 	}
 	if json.Unmarshal([]byte(r.stdout), &record) != nil || len(record.Targets) == 0 {
 		return report{}, false
 	}
 	target := record.Targets[0]
-	parsed := report{dryRun: record.DryRun, recoverable: target.Error == ""}
+	parsed := report{recoverable: target.Error == ""}
 	if target.ReadBack != nil {
 		parsed.recoverable, target.Recovery.Outlook = true, target.ReadBack.Outlook
 	}
@@ -65,6 +64,7 @@ func parseReport(r result) (report, bool) {
 	}
 	for _, f := range target.Findings {
 		parsed.critical = parsed.critical || f.Severity == "critical"
+		parsed.firstRun = parsed.firstRun || f.Code == "first-run"
 	}
 	return parsed, true
 }

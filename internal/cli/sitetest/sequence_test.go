@@ -32,7 +32,7 @@ var incidents = map[string]string{
 	"failover":     "backup work failover images apply:no-store",
 	"lost ledger":  "hold:all work lose-ledger images apply:conservative",
 	"data restore": "backup hold:all failover restore-data failover lose-ledger images apply",
-	"same name":    "apply:fast-startup namesake other-runs disaster:stopped",
+	"same name":    "work work work apply:fast-startup namesake other-runs disaster:stopped",
 	"replica":      "replicate work apply:fast-startup work use-replica:plan apply",
 	"revert":       "apply:fast-startup backup work apply revert work apply apply",
 	"clone prunes": "apply:fast-startup clone:with-ledger other-runs wait other-prunes",

@@ -102,7 +102,7 @@ func (s *site) apply(policy string) {
 		s.writePolicy(s.active, policy)
 	}
 	s.housekeep(func() {
-		if s.runPolicy("--apply"); s.report.dryRun { // a ledger's first run
+		if s.runPolicy("--apply"); s.report.firstRun { // which is a dry run
 			s.runPolicy("--apply")
 		}
 	})
