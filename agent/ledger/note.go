@@ -40,7 +40,7 @@ type Note struct {
 	ID       int64     `json:"-"`
 	Target   string    `json:"-"`
 	Key      string    `json:"key"` // set by AddNote; see [Sidecar]
-	At       time.Time `json:"at"`  // by the target's clock
+	At       time.Time `json:"at"`  // by the agent's clock
 	Kind     NoteKind  `json:"kind"`
 	Library  string    `json:"library,omitempty"`
 	Segment  string    `json:"segment,omitempty"`

@@ -17,15 +17,21 @@ import (
 // side has ended it, so the order of merges does not matter.
 type Sidecar struct {
 	// Lineage identifies a Multiplatforms log by its QMID and timelines.
-	Lineage string   `json:"lineage,omitempty"`
-	Holds   []Hold   `json:"holds,omitempty"`
-	Notes   []Note   `json:"notes,omitempty"`
-	Ended   []string `json:"ended,omitempty"` // keys of lifted holds and ended notes, oldest first
+	Lineage string `json:"lineage,omitempty"`
+	// Runs lists the latest runs that archived from this log, oldest first. They tell a
+	// failover partner's copies from a clone's.
+	Runs  []string `json:"runs,omitempty"`
+	Holds []Hold   `json:"holds,omitempty"`
+	Notes []Note   `json:"notes,omitempty"`
+	Ended []string `json:"ended,omitempty"` // keys of lifted holds and ended notes, oldest first
 }
 
 // maxEnded limits [Sidecar.Ended]. An entry whose key was dropped can become active again
 // through a ledger that has not run since. That only keeps more log.
 const maxEnded = 1000
+
+// maxRuns limits [Sidecar.Runs].
+const maxRuns = 50
 
 // newKey returns the key of a hold or note. Unlike its ID, it is the same in every ledger.
 func newKey() string { return rand.Text()[:16] }
@@ -51,7 +57,7 @@ func (s Sidecar) Encode(now time.Time) ([]byte, error) {
 		}
 	}
 	s.Notes = slices.DeleteFunc(slices.Clone(s.Notes), func(n Note) bool { return n.Kind != DataBackup && n.Key != lastReplay[n.Text].Key })
-	s.Ended = s.Ended[max(0, len(s.Ended)-maxEnded):]
+	s.Ended, s.Runs = s.Ended[max(0, len(s.Ended)-maxEnded):], s.Runs[max(0, len(s.Runs)-maxRuns):]
 	content, err := json.MarshalIndent(s, "", " ")
 	return append(content, '\n'), err
 }
@@ -98,7 +104,7 @@ type change struct {
 
 // merge returns the result of [Ledger.Merge], and the changes that [Ledger.Adopt] makes.
 func merge(ctx context.Context, q querier, target string, s Sidecar) (merged Sidecar, changes []change, err error) {
-	merged = Sidecar{Lineage: s.Lineage, Ended: slices.Clone(s.Ended)}
+	merged = Sidecar{Lineage: s.Lineage, Runs: s.Runs, Ended: slices.Clone(s.Ended)}
 	if merged.Holds, err = activeHolds(ctx, q, target); err != nil {
 		return merged, nil, err
 	}

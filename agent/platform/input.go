@@ -45,7 +45,7 @@ type Note struct {
 	ID           int64 // zero until the note is recorded
 	QueueManager string
 	Kind         string
-	At           time.Time // on the target's clock
+	At           time.Time // on the agent's clock
 	// name of the segment that the note refers to, if any
 	Segment string
 	// position in the log, if any, such as an RBA (byte address) on z/OS

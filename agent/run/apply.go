@@ -183,7 +183,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	a.record = &firstPlan.record
 	a.record.Findings = append(a.reconcileFindings, a.record.Findings...)
 	a.indexActions()
-	a.writeSidecar(ctx, firstPlan.snapshot)
+	a.writeSidecar(ctx, firstPlan.snapshot, firstPlan.plan.Actions)
 	if err := a.checkConfig(); err != nil { // reported even if there is nothing to do
 		a.blockPlan(&firstPlan, []finding.Finding{finding.New(finding.ConfigChanged, "%v", err)})
 	}

@@ -119,21 +119,24 @@ func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, copie
 		}
 		err := r.verifyStored(ctx, entry)
 		if catalog, ok := r.Backends[entry.Copy.Store].(store.Catalog); ok && err == nil {
-			err = catalog.SetVerified(ctx, entry.Copy, shared.started)
+			if err = catalog.SetVerified(ctx, entry.Copy, shared.started); errors.Is(err, store.ErrBusy) {
+				err = nil // another host is changing the manifest
+			}
 		}
 		meter.Add(entry.Copy.Bytes)
 		if ctx.Err() != nil {
 			break
 		}
-		if err != nil && !errors.Is(err, store.ErrBusy) { // another host is changing the manifest
+		if err != nil {
 			failures = append(failures, err)
 		}
 	}
 	if len(failures) == 0 {
 		return nil
 	}
-	f := finding.ForTarget(target.Name, finding.StoreUnreadable, "%s could not be verified: %v", humanize.Count(len(failures), "needed copy"), failures[0])
-	if errors.Is(failures[0], store.ErrDamaged) {
+	damaged := slices.IndexFunc(failures, func(err error) bool { return errors.Is(err, store.ErrDamaged) })
+	f := finding.ForTarget(target.Name, finding.StoreUnreadable, "%s could not be verified: %v", humanize.Count(len(failures), "needed copy"), failures[max(damaged, 0)])
+	if damaged >= 0 {
 		f.Code = finding.CopyDamaged
 	}
 	return []finding.Finding{f}

@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
 )
 
 // This file holds the observe stage: the queries about the agent's own state, the cache
@@ -229,11 +230,17 @@ func (r *runner) isKnownTarget(ctx context.Context, j job) (bool, error) {
 
 // writeSidecar brings the file beside the log up to date. A failure does not block the
 // plan, because deleting may free the space that the file needs.
-func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot) {
+func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot, actions []plugins.Action) {
 	if snap.NotLocal != "" || len(snap.Present) == 0 {
 		return
 	}
-	if err := a.Env().WriteSidecar(ctx, a.job.target, snap.Lineage); err != nil {
+	update := func(s *ledger.Sidecar) {
+		s.Lineage = cmp.Or(snap.Lineage, s.Lineage)
+		if s.Lineage != "" && slices.ContainsFunc(actions, func(a plugins.Action) bool { return a.Kind == plugins.KindArchive }) {
+			s.Runs = append(s.Runs, a.ID)
+		}
+	}
+	if err := a.Env().WriteSidecar(ctx, a.job.target, update); err != nil && ctx.Err() == nil {
 		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.SidecarNotWritten, "%s", operation.NotShared(err)))
 	}
 }
@@ -250,7 +257,7 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 	}
 	newestCopy, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.ManagerName(), Name: differing[0]})
 	switch {
-	case a.Env().MadeElsewhere(ctx, newestCopy):
+	case a.Env().MadeElsewhere(ctx, a.job.target, newestCopy):
 	case len(differing) < operation.MinDifferingExtents:
 		return nil
 	case snap.Identity.SameStart(newestCopy.Incarnation, snap.Inventories[0].Incarnation):
@@ -262,7 +269,7 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 	if err := a.recordSnapshot(ctx, a.job, snap); err != nil {
 		return err
 	}
-	a.writeSidecar(ctx, snap)
+	a.writeSidecar(ctx, snap, nil)
 	return stopErrorf(finding.RecoveryPointWentBack, "%s: the archived content of %s differs from the log: the queue manager was cold-started or restored from a backup, or a clone of it uses the store; the next run archives the extents again",
 		a.job.target.Name, strings.Join(differing, " and "))
 }

@@ -113,7 +113,7 @@ func TestCopyDisappearsDuringVerification(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if err := vault.Remove(t.Context(), stored); err != nil {
+	if err := vault.Prune(t.Context(), stored, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	if list, err := s.verifyContents(t.Context(), &contents); err != nil || len(list.Copies)+len(contents.problems) != 0 {

@@ -100,7 +100,7 @@ func (t entryTarget) share(ctx context.Context, l *ledger.Ledger) error {
 	ctx, cancel := context.WithTimeout(ctx, entryQueryTimeout)
 	defer cancel()
 	env := operation.Env{Gate: connect.NewGate(connect.Apply, t.targets.dialers()), Ledger: l, Log: slog.New(slog.DiscardHandler), Clock: t.targets.now}
-	return env.WriteSidecar(ctx, t.Target, "")
+	return env.WriteSidecar(ctx, t.Target, nil)
 }
 
 // shareEnd is like [entryTarget.share], for an entry that was just ended. If that fails,

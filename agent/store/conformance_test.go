@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
@@ -67,7 +68,7 @@ func TestCostDoesNotGrowWithDirectory(t *testing.T) {
 		repo := newStoreOn(files)
 		c, err := repo.Put(t.Context(), extent("S9000000.LOG"), Metadata{}, strings.NewReader("content"))
 		if err == nil {
-			err = repo.Remove(t.Context(), c)
+			err = repo.Prune(t.Context(), c, time.Now())
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -43,11 +43,6 @@ func (e External) List(context.Context, string) iter.Seq2[recovery.Copy, error] 
 	return func(func(recovery.Copy, error) bool) {}
 }
 
-// Remove returns ErrExternal.
-func (e External) Remove(_ context.Context, c recovery.Copy) error {
-	return e.unsupportedError("removing", c.Segment)
-}
-
 // Pruner implements [Store]. An external store cannot be pruned.
 func (External) Pruner() (Pruner, bool) { return nil, false }
 

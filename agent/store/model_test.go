@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -97,7 +98,7 @@ func (m *model) remove(t *rapid.T) {
 		t.Skip("the store is empty")
 	}
 	key := rapid.SampledFrom(slices.Sorted(maps.Keys(m.copies))).Draw(t, "which")
-	if err := m.store.Remove(t.Context(), m.copies[key].copy); err != nil {
+	if err := m.store.Prune(t.Context(), m.copies[key].copy, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	delete(m.copies, key)

@@ -64,28 +64,19 @@ func (r *Repository) Unmark(ctx context.Context, cp recovery.Copy) error {
 // returns ErrNotDue. The caller must also have found that no recovery needs the copy. That
 // alone is not enough, because another host that shares the store, such as the original of
 // a clone, may need it; the grace period gives that host time to remove the mark.
-func (r *Repository) Prune(ctx context.Context, cp recovery.Copy, now time.Time) error {
-	return r.removeIf(ctx, cp, func(m Manifest) bool { return m.IsDue(r.gracePeriod, now) })
-}
-
-// Remove durably removes a copy, whether or not it is marked.
 //
 // The manifest is removed first. If the removal is then interrupted, the copy is no longer
-// listed, and the next process that writes to the directory completes the removal. Remove
+// listed, and the next process that writes to the directory completes the removal. Prune
 // returns ErrNotFound if the copy is gone or has different content. If the manifest is
 // unreadable, nothing is removed.
-func (r *Repository) Remove(ctx context.Context, cp recovery.Copy) error {
-	return r.removeIf(ctx, cp, func(Manifest) bool { return true })
-}
-
-func (r *Repository) removeIf(ctx context.Context, cp recovery.Copy, isDue func(Manifest) bool) error {
-	if err := r.remove(ctx, cp, isDue); err != nil {
+func (r *Repository) Prune(ctx context.Context, cp recovery.Copy, now time.Time) error {
+	if err := r.prune(ctx, cp, now); err != nil {
 		return fmt.Errorf("store %s: removing %s: %w", r.name, cp.Segment, err)
 	}
 	return nil
 }
 
-func (r *Repository) remove(ctx context.Context, cp recovery.Copy, isDue func(Manifest) bool) error {
+func (r *Repository) prune(ctx context.Context, cp recovery.Copy, now time.Time) error {
 	if _, ok := r.Pruner(); !ok {
 		return ErrRemoveUnsupported
 	}
@@ -97,7 +88,7 @@ func (r *Repository) remove(ctx context.Context, cp recovery.Copy, isDue func(Ma
 		return err
 	}
 	m, err := r.manifestOf(ctx, cp) // the copy may have been replaced or unmarked meanwhile
-	if err == nil && !isDue(m) {
+	if err == nil && !m.IsDue(r.gracePeriod, now) {
 		err = ErrNotDue
 	}
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
@@ -21,7 +22,7 @@ func TestRemove(t *testing.T) {
 			repo := newStore(t, func(config *Config) { config.Compress = encoding.compress })
 			removed := encoding.put(t, repo, extent("S0000007.LOG"), Metadata{First: "7"}, []byte("content"))
 			kept := encoding.put(t, repo, extent("S0000008.LOG"), Metadata{First: "8"}, []byte("content"))
-			if err := repo.Remove(t.Context(), removed); err != nil {
+			if err := repo.Prune(t.Context(), removed, time.Now()); err != nil {
 				t.Fatal(err)
 			}
 			if got := onlyCopy(t, repo); got != kept || repo.Verify(t.Context(), kept) != nil {
@@ -30,9 +31,9 @@ func TestRemove(t *testing.T) {
 			if leftovers := globStore(t, repo, "*S0000007*"); len(leftovers) != 0 {
 				t.Errorf("got files %v of the removed copy, want none", leftovers)
 			}
-			assertErrorIs(t, repo.Remove(t.Context(), removed), ErrNotFound)
+			assertErrorIs(t, repo.Prune(t.Context(), removed, time.Now()), ErrNotFound)
 			put(t, repo, extent("S0000007.LOG"), Metadata{First: "7"}, []byte("another content"))
-			assertErrorIs(t, repo.Remove(t.Context(), removed), ErrNotFound) // the new copy has a different digest
+			assertErrorIs(t, repo.Prune(t.Context(), removed, time.Now()), ErrNotFound) // the new copy has a different digest
 			if copies, errs := listAll(repo, "ORDERS"); len(copies) != 2 || len(errs) != 0 {
 				t.Errorf("List returned %+v, errors %v", copies, errs)
 			}
@@ -47,10 +48,10 @@ func TestRemoveDamagedCopy(t *testing.T) {
 	badManifest := put(t, repo, extent("S0000008.LOG"), Metadata{}, []byte("content"))
 	removeFile(t, globStore(t, repo, "*S0000007*.segment*")[0])
 	editFile(t, globStore(t, repo, "*S0000008*.json")[0], flipBit)
-	if err := repo.Remove(t.Context(), missingContent); err != nil {
+	if err := repo.Prune(t.Context(), missingContent, time.Now()); err != nil {
 		t.Error(err)
 	}
-	assertErrorIs(t, repo.Remove(t.Context(), badManifest), ErrBadManifest)
+	assertErrorIs(t, repo.Prune(t.Context(), badManifest, time.Now()), ErrBadManifest)
 	if len(globStore(t, repo, "*S0000007*")) != 0 || len(globStore(t, repo, "*S0000008*")) != 2 {
 		t.Errorf("got files %v, want none for extent 7 and two for extent 8", globStore(t, repo, "*"))
 	}
@@ -62,11 +63,10 @@ func TestRemoveCreatesNothing(t *testing.T) {
 	repo := newStore(t)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
 	other := newStore(t)
-	assertErrorIs(t, other.Remove(t.Context(), c), ErrNotFound)
+	assertErrorIs(t, other.Prune(t.Context(), c, time.Now()), ErrNotFound)
 	if _, err := os.Stat(other.path); !errors.Is(err, os.ErrNotExist) {
 		t.Error("the store directory was created")
 	}
-	assertErrorIs(t, NewExternal("brms").Remove(t.Context(), c), ErrExternal)
 }
 
 // After a power failure at any file system operation of Remove, the copy is either intact
@@ -85,7 +85,7 @@ func TestPowerLostWhileRemoving(t *testing.T) {
 					put(t, repo, receiver("AMQA000006"), testMetadata(), content)
 					c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 					failPowerAfter(files, opsBeforeFailure)
-					err := newStoreOn(files, withCompressionIf(compress)).Remove(t.Context(), c)
+					err := newStoreOn(files, withCompressionIf(compress)).Prune(t.Context(), c, time.Now())
 					finished = err == nil
 					crashDisk(files, seed)
 					repo = newStoreOn(files, withCompressionIf(compress))
@@ -121,7 +121,7 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 				}
 				return nil
 			})
-			assertErrorIs(t, repo.Remove(t.Context(), c), errInjected) // fails after removing the manifest
+			assertErrorIs(t, repo.Prune(t.Context(), c, time.Now()), errInjected) // fails after removing the manifest
 			if n := assertCopiesIntact(t, repo, contents); n != 0 {
 				t.Fatalf("got %d copies after the failed Remove, want 0", n)
 			}
@@ -151,7 +151,7 @@ func TestRemoveOnFullDisk(t *testing.T) {
 		repo := newStoreOn(files)
 		c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
 		injectFault(files, crashtest.Create, full)
-		if err := repo.Remove(t.Context(), c); err != nil {
+		if err := repo.Prune(t.Context(), c, time.Now()); err != nil {
 			t.Fatal(err)
 		}
 		assertNoLeftovers(t, files, 0)

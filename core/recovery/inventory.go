@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -257,4 +258,15 @@ func ParseUnsaved(name string) (Unsaved, error) {
 		}
 	}
 	return HoldUnsaved, fmt.Errorf("invalid value %q for unsaved; use hold, save or delete", name)
+}
+
+// HasRecoveryPoints reports whether the restart and media recovery points are known. On
+// IBM i, MQ may report only the older of the two, which covers both.
+func (inv Inventory) HasRecoveryPoints() bool {
+	return inv.Requires(Published) || inv.Requires(Restart) && inv.Requires(Media)
+}
+
+// Requires reports whether the inventory has a required range of the kind.
+func (inv Inventory) Requires(kind RangeKind) bool {
+	return slices.ContainsFunc(inv.Required, func(r RequiredRange) bool { return r.Kind == kind })
 }

@@ -31,7 +31,7 @@ const (
 var columnKinds = map[string]columnKind{
 	"JOURNAL_RECEIVER_NAME": segmentColumn, "ATTACHED_JOURNAL_RECEIVER_NAME": segmentColumn,
 	"PREVIOUS_JOURNAL_RECEIVER": segmentColumn, "NEXT_JOURNAL_RECEIVER": segmentColumn, "SEGMENT": segmentColumn,
-	"LIBRARY": nameColumn, "QUEUE_MANAGER": nameColumn, "STORE": nameColumn, "INCARNATION": identityColumn,
+	"LIBRARY": nameColumn, "QUEUE_MANAGER": nameColumn, "STORE": nameColumn, "INCARNATION": identityColumn, "LINEAGE": identityColumn,
 	"JOURNAL_NAME": nameColumn, "SOURCE_JOURNAL": nameColumn, "REMOTE_JOURNAL": nameColumn,
 	"REMOTE_DATABASE_NAME": nameColumn, "RDB_NAME": nameColumn, "DEVICE_DESCRIPTION_NAME": nameColumn,
 	"MESSAGE_QUEUE": nameColumn, "MESSAGE_QUEUE_NAME": nameColumn,
@@ -132,7 +132,7 @@ func (s *anonymiser) rewriteCell(kind columnKind, cell string) string {
 	return s.rewritePlainCell(cell)
 }
 
-// rewriteLogIdentity rewrites an INCARNATION cell: the key=value pairs, separated by ";
+// rewriteLogIdentity rewrites an INCARNATION or LINEAGE cell: the key=value pairs, separated by ";
 // ", that distinguish a log from an earlier log of the same name. The result still
 // matches the anonymised QMID and LOGPATH attributes. Keys and times are kept.
 func (s *anonymiser) rewriteLogIdentity(cell string) string {
@@ -141,8 +141,9 @@ func (s *anonymiser) rewriteLogIdentity(cell string) string {
 		switch key, value, _ := strings.Cut(part, "="); key {
 		case "qmid", "log": // the queue manager's ID and its log directory
 			parts[i] = key + "=" + s.rewriteValue(key, value)
-		case "begun", "timelines": // when the log was last started, and when it diverged
+		case "begun": // when the log was last started
 			parts[i] = key + "=" + s.rewriteFreeText(value, strict)
+		case "timelines": // times and extent names
 		default:
 			parts[i] = s.rewritePlainCell(part)
 		}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -80,14 +81,14 @@ func (w writer) WriteFile(ctx context.Context, _, path string, content []byte) e
 		return err
 	}
 	defer release()
-	temp := path + ".new"
+	temp := path + "." + rand.Text()[:8] // another host may be writing too
 	file, err := client.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return err
 	}
 	_, err = file.Write(content)
 	if err := errors.Join(err, file.Chmod(0o664), file.Close()); err != nil {
-		return err
+		return errors.Join(err, client.Remove(temp))
 	}
 	return client.PosixRename(temp, path)
 }

@@ -60,15 +60,14 @@ func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, tar
 
 // backupStart returns the receiver with the older of the startup and media recovery points.
 func (d Driver) backupStart(inventory recovery.Inventory) (string, error) {
-	known := make(map[recovery.RangeKind]bool)
 	oldest := recovery.Position(math.MaxUint64)
 	for _, required := range inventory.Required {
 		if kind := required.Kind; kind == recovery.Restart || kind == recovery.Media || kind == recovery.Published {
-			known[kind], oldest = true, min(oldest, required.From)
+			oldest = min(oldest, required.From)
 		}
 	}
 	i := slices.IndexFunc(inventory.Segments, func(s recovery.Segment) bool { return s.From == oldest })
-	if i >= 0 && (known[recovery.Published] || known[recovery.Restart] && known[recovery.Media]) {
+	if i >= 0 && inventory.HasRecoveryPoints() {
 		if name, err := d.ParseSegment(inventory.Segments[i].ID.String()); err == nil { // a lost receiver may have no name
 			return name, nil
 		}

@@ -30,6 +30,9 @@ func (s *sidecar) path(ctx context.Context, files connect.StreamFiles, queueMana
 	dir, ok := manager.DataDir()
 	if !ok {
 		dir = path.Join(path.Dir(mqsIni), "qmgrs", mqini.MangledName(queueManager))
+		if _, err := files.ReadFile(ctx, queueManager, path.Join(dir, "qm.ini")); err != nil {
+			return "", fmt.Errorf("%s does not give the directory of %s, and the default is not readable: %w", mqsIni, queueManager, err)
+		}
 	}
 	name := path.Join(dir, connect.SidecarName)
 	s.found.Store(&name)

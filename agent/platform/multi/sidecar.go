@@ -1,7 +1,9 @@
 package multi
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -16,20 +18,18 @@ func sidecarPath(logPath string) string {
 	return mq.JoinPath(mqini.LogDir(logPath), connect.SidecarName)
 }
 
-// readSidecar returns the content of the sidecar file, or nil if it does not exist. A log
-// that cannot be located has none: nothing can be deleted from it either.
+// readSidecar returns the content of the sidecar file, or nil if it does not exist.
 func (s *session) readSidecar(ctx context.Context, queueManager string) ([]byte, error) {
 	logPath := s.latestStatus(queueManager).path
 	if logPath == "" {
-		settings, _ := s.readLogSettings(ctx, queueManager) // on failure, LOGPATH is used
-		logPath = settings.Path.Value
-	}
-	if logPath == "" {
-		_, _ = s.refreshStatus(ctx, queueManager)
-		logPath = s.latestStatus(queueManager).path
-	}
-	if logPath == "" {
-		return nil, ctx.Err()
+		settings, err := s.readLogSettings(ctx, queueManager)
+		if logPath = settings.Path.Value; logPath == "" {
+			_, _ = s.refreshStatus(ctx, queueManager) // err says more than its error
+			logPath = s.latestStatus(queueManager).path
+		}
+		if logPath == "" {
+			return nil, fmt.Errorf("cannot locate the log: %w", cmp.Or(err, errors.New("neither LOGPATH nor LogPath is set")))
+		}
 	}
 	content, err := s.host.Files.ReadFile(ctx, sidecarPath(logPath))
 	if isNotExist(err) {

@@ -11,8 +11,11 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -81,18 +84,20 @@ func (e Env) RewrittenExtents(ctx context.Context, writer connect.Writer, snap s
 	return names
 }
 
-// MadeElsewhere reports whether a run that is not in the ledger made the copy, as a run
-// on a cloned host does.
-func (e Env) MadeElsewhere(ctx context.Context, c recovery.Copy) bool {
-	catalog, ok := e.Backends[c.Store].(store.Catalog)
-	if !ok || e.Ledger == nil {
+// MadeElsewhere reports whether neither the ledger nor the sidecar file knows the run that
+// made a copy, as when it ran on a cloned host.
+func (e Env) MadeElsewhere(ctx context.Context, target mq.Target, c recovery.Copy) bool {
+	entries := e.StoredCopies(ctx, target)
+	i := slices.IndexFunc(entries, func(entry store.Entry) bool { return entry.Copy.SHA256 == c.SHA256 })
+	if i < 0 || e.Ledger == nil {
 		return false
 	}
-	for entry, err := range catalog.Entries(ctx, c.Segment.QueueManager) {
-		if err == nil && entry.Copy.SHA256 == c.SHA256 {
-			known, err := e.Ledger.HasRun(ctx, entry.Manifest.Run)
-			return err == nil && !known
-		}
-	}
-	return false
+	run := entries[i].Manifest.Run
+	known, err := e.Ledger.HasRun(ctx, run)
+	var sidecar ledger.Sidecar
+	var readErr error
+	connectErr := e.Observe(ctx, target, func(cache *querycache.Cache) {
+		sidecar, readErr = ReadSidecar(ctx, cache.Source(), target.ManagerName())
+	})
+	return errors.Join(err, readErr, connectErr) == nil && !known && !slices.Contains(sidecar.Runs, run)
 }

@@ -2,7 +2,6 @@ package operation
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,10 +58,10 @@ func (e Env) adopt(ctx context.Context, target mq.Target, sidecar ledger.Sidecar
 	}
 }
 
-// WriteSidecar brings the file beside the target's log up to date with the ledger. It
-// keeps the file's lineage if lineage is empty. It needs a gate in apply mode, and does
-// nothing on z/OS or for a transcript.
-func (e Env) WriteSidecar(ctx context.Context, target mq.Target, lineage string) error {
+// WriteSidecar brings the file beside the target's log up to date with the ledger. It also
+// applies update, unless that is nil. It needs a gate in apply mode, and does nothing on
+// z/OS or for a transcript.
+func (e Env) WriteSidecar(ctx context.Context, target mq.Target, update func(*ledger.Sidecar)) error {
 	if target.Platform == mq.ZOS {
 		return nil
 	}
@@ -80,7 +79,9 @@ func (e Env) WriteSidecar(ctx context.Context, target mq.Target, lineage string)
 	// On IBM i, restoring the data brings back an older file. The hold that precedes such
 	// a recovery saves the entries here, and lifting it writes them again.
 	e.adopt(ctx, target, sidecar)
-	sidecar.Lineage = cmp.Or(lineage, sidecar.Lineage)
+	if update != nil {
+		update(&sidecar)
+	}
 	if sidecar, err = e.Ledger.Merge(ctx, target.Name, sidecar); err != nil {
 		return err
 	}

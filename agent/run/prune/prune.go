@@ -85,7 +85,7 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 	if drivers.For(opts.Target).Info().Migrates { // z/OS migrates its logs instead of using stores
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
 	}
-	p := &pruner{opts}
+	p := &opts
 	if p.Record == nil {
 		p.Record = new(p.NewRecord(p.Target, Task))
 	}
@@ -110,9 +110,9 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 	watched, watch, err := p.Watch(leaseCtx, opts.Target, true /* removesLog */)
 	if err == nil {
 		decisions, err = p.prune(watched, lease, now)
-		if request := operation.StopRequested(watched); request != nil && err != nil {
+		if request := operation.StopRequested(watched); request != nil {
 			p.Log.Warn("the prune stopped early; a later one continues", "target", opts.Target.Name, "why", request.Reason)
-			err = nil // the site did nothing wrong
+			err = unlessStopped(watched, err)
 		}
 		watch.Stop()
 	}
@@ -124,14 +124,17 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 	return decisions, err
 }
 
-// pruner holds the state of one prune.
-type pruner struct {
-	Options
+// unlessStopped returns nil for an error that a request to stop caused.
+func unlessStopped(ctx context.Context, err error) error {
+	if request := operation.StopRequested(ctx); request != nil && (errors.Is(err, context.Canceled) || errors.Is(err, request)) {
+		return nil
+	}
+	return err
 }
 
 // observe returns a snapshot that is reliable enough to prune. In an apply, it first removes
 // the marks from the copies that are needed, which is safe on any evidence.
-func (p *pruner) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked []store.Entry, err error) {
+func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked []store.Entry, err error) {
 	var observeErr error
 	err = p.Observe(ctx, p.Target, func(cache *querycache.Cache) {
 		snap, observeErr = snapshot.Take(ctx, cache.View(), p.Target, platform.Retention{})
@@ -160,7 +163,7 @@ func (p *pruner) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked 
 
 // decide returns the decision for each copy, and adds the planned deletions to p.Record. It
 // fails if a manifest is unreadable, because that manifest could describe any segment.
-func (p *pruner) decide(ctx context.Context, now time.Time) ([]Decision, error) {
+func (p *Options) decide(ctx context.Context, now time.Time) ([]Decision, error) {
 	snap, unmarked, err := p.observe(ctx)
 	if err != nil {
 		return nil, err
@@ -214,7 +217,7 @@ func decideCopy(backend store.Pruner, entry store.Entry, need snapshot.Need, now
 
 // prune marks and deletes copies. It records the planned deletions in the ledger first, and
 // their results afterwards.
-func (p *pruner) prune(ctx context.Context, lease *operation.Lease, now time.Time) ([]Decision, error) {
+func (p *Options) prune(ctx context.Context, lease *operation.Lease, now time.Time) ([]Decision, error) {
 	decisions, err := p.decide(ctx, now)
 	if !slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step == Mark || d.Step == Delete }) {
 		return decisions, err
@@ -229,7 +232,7 @@ func (p *pruner) prune(ctx context.Context, lease *operation.Lease, now time.Tim
 	}
 	// Delete first, because a mark needs space in the store.
 	err = errors.Join(perform(ctx, lease, decisions, Delete, now), perform(ctx, lease, decisions, Mark, now))
-	p.finishRecord(p.Record, decisions, err)
+	p.finishRecord(decisions, err)
 	return decisions, errors.Join(err, p.Ledger.FinishRun(context.WithoutCancel(ctx), *p.Record))
 }
 
@@ -243,20 +246,20 @@ func perform(ctx context.Context, lease *operation.Lease, decisions []Decision, 
 		if d.Step != step || stopped[d.Copy.Store] {
 			continue
 		}
-		if err := lease.CheckQuickly(ctx); err != nil {
-			return errors.Join(append(errs, err)...)
+		if err := cmp.Or(ctx.Err(), lease.CheckQuickly(ctx)); err != nil {
+			return errors.Join(append(errs, unlessStopped(ctx, err))...)
 		}
 		do := d.store.Mark
 		if step == Delete {
 			do = d.store.Prune
 		}
 		err := do(ctx, d.Copy, now)
-		d.Done, stopped[d.Copy.Store], errs = err == nil, err != nil, append(errs, err)
+		d.Done, stopped[d.Copy.Store], errs = err == nil, err != nil, append(errs, unlessStopped(ctx, err))
 	}
 	return errors.Join(errs...)
 }
 
-func (p *pruner) addActions(decisions []Decision) {
+func (p *Options) addActions(decisions []Decision) {
 	t := &p.Record.Targets[0]
 	for _, d := range decisions {
 		switch d.Step {
@@ -286,8 +289,9 @@ func SegmentOf(action record.Action) string {
 	return segment
 }
 
-// finishRecord stores the outcome of each deletion, and of the whole prune, in rec.
-func (p *pruner) finishRecord(rec *record.Record, decisions []Decision, err error) {
+// finishRecord stores the outcome of each deletion, and of the whole prune, in p.Record.
+func (p *Options) finishRecord(decisions []Decision, err error) {
+	rec := p.Record
 	deleted := make(map[string]bool)
 	for _, decision := range decisions {
 		deleted[copyName(decision.Copy)] = decision.Done

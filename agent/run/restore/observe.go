@@ -16,7 +16,6 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // ErrPointsUnknown means that a restore cannot select the needed segments, because the
@@ -47,15 +46,8 @@ func wentBack(snap snapshot.Snapshot) bool {
 }
 
 // hasRecoveryPoints reports whether it is known where the requested recoveries start.
-// r.For is the kind of recovery that the user asked for, if any. The Published point,
-// which IBM i reports, is the older of the restart and media recovery points and so
-// covers both.
 func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
-	known := make(map[recovery.RangeKind]bool)
-	for _, required := range snap.Inventories[0].Required {
-		known[required.Kind] = true
-	}
-	return known[recovery.Published] || known[r.For] || known[recovery.Restart] && known[recovery.Media]
+	return snap.Inventories[0].HasRecoveryPoints() || snap.Inventories[0].Requires(r.For)
 }
 
 // manifestHistory returns the recovery points in the newest manifest of this log, formatted
@@ -63,16 +55,10 @@ func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 // answers that query.
 func (r *restorer) manifestHistory(ctx context.Context, snap snapshot.Snapshot) []byte {
 	var newest store.Manifest
-	for _, s := range r.Backends {
-		catalog, ok := s.(store.Catalog)
-		if !ok {
-			continue
-		}
-		for e, err := range catalog.Entries(ctx, r.Target.ManagerName()) {
-			same, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, e.Copy.Incarnation, e.Copy.Segment.Name)
-			if err == nil && same && e.Manifest.Created.After(newest.Created) {
-				newest = e.Manifest
-			}
+	for _, e := range r.StoredCopies(ctx, r.Target) {
+		same, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, e.Copy.Incarnation, e.Copy.Segment.Name)
+		if same && e.Manifest.Created.After(newest.Created) {
+			newest = e.Manifest
 		}
 	}
 	history := fmt.Appendf(nil, "AT,KIND,SEGMENT,LINEAGE\n,%s,,%q\n", observe.LineageKind, snap.Lineage)

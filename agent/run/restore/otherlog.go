@@ -42,7 +42,7 @@ func (r *restorer) excludeDiverged(ctx context.Context, writer connect.Writer, s
 		return wanted, false, nil
 	}
 	newestCopy, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: r.Target.ManagerName(), Name: names[0]})
-	ofClone = r.MadeElsewhere(ctx, newestCopy)
+	ofClone = r.MadeElsewhere(ctx, r.Target, newestCopy)
 	if !ofClone && len(names) < operation.MinDifferingExtents {
 		return wanted, false, nil
 	}

@@ -292,20 +292,27 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	r.tryLedger(func() error {
 		return r.replaceHold(ctx, snap, recovery.SegmentID{QueueManager: r.Target.ManagerName()})
 	})
+	r.shareHold(ctx)
 	// The last len(wanted) results correspond to wanted.
 	err = r.restoreInOrder(ctx, writer, wanted, results[len(results)-len(wanted):])
 	ctx = context.WithoutCancel(ctx)
 	if err == nil {
 		r.tryLedger(func() error { return r.holdRestored(ctx, snap, results) })
 	}
-	if r.holdID != 0 {
-		if err := r.WriteSidecar(ctx, r.Target, ""); err != nil {
-			r.Log.Warn("the hold is not shared", "target", r.Target.Name, "err", operation.NotShared(err))
-		}
-	}
+	r.shareHold(ctx)
 	finishRecord(&rec, results, r.Now())
 	r.tryLedger(func() error { return r.Ledger.FinishRun(ctx, rec) })
 	return results, err
+}
+
+// shareHold tells other ledgers about the hold of this restore, if it has placed one.
+func (r *restorer) shareHold(ctx context.Context) {
+	if r.holdID == 0 {
+		return
+	}
+	if err := r.WriteSidecar(ctx, r.Target, nil); err != nil {
+		r.warnings.Add("a host with another ledger may not see the hold on the restored segments", err, "target", r.Target.Name)
+	}
 }
 
 // unmark removes the marks of a prune from the copies that are needed or restored. A restore

@@ -238,7 +238,7 @@ func TestArguments(t *testing.T) {
 func TestCopiesCannotBeRemoved(t *testing.T) {
 	s, _ := newStore(t, "archive", "verify", "restore")
 	c := put(t, s, []byte("content"))
-	assertErrorIs(t, s.Remove(t.Context(), c), store.ErrRemoveUnsupported)
+	assertErrorIs(t, s.Prune(t.Context(), c, time.Now()), store.ErrRemoveUnsupported)
 	if onlyCopy(t, s) != c {
 		t.Error("the copy is no longer listed")
 	}

@@ -273,7 +273,7 @@ func TestInterruptedRemove(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := failing.Remove(t.Context(), c); (err == nil) != (deletes == 3) {
+		if err := failing.Prune(t.Context(), c, time.Now()); (err == nil) != (deletes == 3) {
 			t.Fatalf("after %d deletes: Remove returned %v", deletes, err)
 		}
 		put(t, s, 2, []byte("kept"))

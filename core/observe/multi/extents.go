@@ -166,7 +166,7 @@ type logReader struct {
 	indexByNumber   map[int]int       // extent number to index in listed
 	stored          []storedExtent    // copies that can replace an extent of this log, sorted by offset
 	otherLogCopies  []int             // offsets of copies of another log with the same name
-	preRevertCopies []int             // offsets of copies made before this log was reverted
+	preRevertCopies []int             // offsets of copies of another timeline
 	notes           []observe.Note    // operators' records of backups, replays and saved extents
 	required        []requiredExtents // required ranges, excluding operator holds
 	gaps            []extentRange     // missing extents that no recovery needs

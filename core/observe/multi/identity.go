@@ -242,7 +242,7 @@ func (r *logReader) distrustDivergedCopies() {
 // predatesLog reports whether a time is before the creation or the last divergence of
 // this log.
 func (r *logReader) predatesLog(at time.Time) bool {
-	return r.beforeCreation(at) || r.identity.timelines != "" && at.Before(r.identity.divergedAt())
+	return r.beforeCreation(at) || at.Before(r.identity.divergedAt())
 }
 
 // beforeCreation reports whether a time is before the creation of this log.

@@ -22,7 +22,8 @@ const maxOffsetAhead = 1_000_000
 //
 // The exact point of divergence is unknown. But mqhk deletes nothing that it has not
 // compared, so every extent since that point is still on disk. The new timeline therefore
-// begins with the oldest extent on disk, and no copy that it disowns is needed.
+// begins with the oldest extent on disk. Only if there is a gap after that extent does it
+// disown a needed copy, which might be of either timeline.
 func (r *logReader) detectRevert(extents []extentAtOffset) {
 	oldest := 0
 	if len(extents) > 0 {

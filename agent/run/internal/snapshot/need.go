@@ -25,7 +25,7 @@ func (snap Snapshot) NeedOf(c recovery.Copy) Need {
 	switch same, _ := snap.Identity.SameLog(c.Incarnation, inv.Incarnation, c.Segment.Name); {
 	case !same && !isPlaced:
 		return Need{Reason: "it belongs to another log or queue manager of this name"}
-	case !hasRecoveryPoints(inv) || len(inv.Segments) == 0:
+	case !inv.HasRecoveryPoints() || len(inv.Segments) == 0:
 		return Need{Required: true, Reason: "the log that a recovery needs is unknown"}
 	case !isPlaced:
 		return Need{Reason: "its position in the log is unknown"}
@@ -80,18 +80,8 @@ func (snap Snapshot) UnreliableRangesReason() string {
 			return fmt.Sprintf("the %s point, %s, is known only from the error log (%s)", required.Kind, required.Name, required.Source)
 		}
 	}
-	if !hasRecoveryPoints(snap.Inventories[0]) {
+	if !snap.Inventories[0].HasRecoveryPoints() {
 		return "the restart or media recovery point is unknown"
 	}
 	return ""
-}
-
-// hasRecoveryPoints reports whether the restart and media recovery points are known. On
-// IBM i, MQ may report only the older of the two, which covers both.
-func hasRecoveryPoints(inv recovery.Inventory) bool {
-	known := make(map[recovery.RangeKind]bool)
-	for _, required := range inv.Required {
-		known[required.Kind] = true
-	}
-	return known[recovery.Published] || known[recovery.Restart] && known[recovery.Media]
 }
