@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"encoding/csv"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -119,10 +120,14 @@ func formatID(id int64, by string) string {
 	return strconv.FormatInt(id, 10)
 }
 
-// WithLineage adds the lineage from a [Sidecar] to the body of a HISTORY response, which
-// may be empty.
-func WithLineage(body []byte, lineage string) (mq.Response, error) {
-	response, err := csvResponse(historyColumns, [][]string{{"", observe.LineageKind, "", "", "", lineage}})
+// AddToHistory adds the lineage and the recovery points to the body of a HISTORY response,
+// which may be empty.
+func (s Sidecar) AddToHistory(body []byte) (mq.Response, error) {
+	lines := [][]string{{"", observe.LineageKind, "", "", "", s.Lineage}}
+	for _, kind := range slices.Sorted(maps.Keys(s.Points)) {
+		lines = append(lines, []string{formatTime(s.PointsAt), kind, "", s.Points[kind], "", s.Lineage})
+	}
+	response, err := csvResponse(historyColumns, lines)
 	_, rows, _ := bytes.Cut(body, []byte("\n"))
 	response.Body = append(response.Body, rows...)
 	return response, err

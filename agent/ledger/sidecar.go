@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -18,6 +19,11 @@ import (
 type Sidecar struct {
 	// Lineage identifies a Multiplatforms log by its QMID and timelines.
 	Lineage string `json:"lineage,omitempty"`
+	// Points has the extent of each kind of recovery point, as last seen before a deletion,
+	// and PointsAt when they last moved. A stopped queue manager does not report them, and
+	// a standby's ledger has only old ones.
+	Points   map[string]string `json:"points,omitempty"`
+	PointsAt time.Time         `json:"points_at,omitzero"`
 	// Runs lists the latest runs that archived from this log, oldest first. They tell a
 	// failover partner's copies from a clone's.
 	Runs  []string `json:"runs,omitempty"`
@@ -62,6 +68,17 @@ func (s Sidecar) Encode(now time.Time) ([]byte, error) {
 	return append(content, '\n'), err
 }
 
+// Observe stores the lineage and the recovery points of an observation of a Multiplatforms log.
+func (s *Sidecar) Observe(obs Observation) {
+	points := make(map[string]string)
+	for _, p := range obs.Points {
+		points[p.Kind.String()] = p.Segment
+	}
+	if obs.Lineage != "" && (obs.Lineage != s.Lineage || len(points) > 0 && !maps.Equal(points, s.Points)) {
+		s.Lineage, s.Points, s.PointsAt = obs.Lineage, points, normalizeTime(obs.At)
+	}
+}
+
 // Merge returns s with the active holds and notes of both s and the ledger. Those that
 // only s has have no ID. It changes nothing, and l may be nil.
 func (l *Ledger) Merge(ctx context.Context, target string, s Sidecar) (Sidecar, error) {
@@ -104,7 +121,8 @@ type change struct {
 
 // merge returns the result of [Ledger.Merge], and the changes that [Ledger.Adopt] makes.
 func merge(ctx context.Context, q querier, target string, s Sidecar) (merged Sidecar, changes []change, err error) {
-	merged = Sidecar{Lineage: s.Lineage, Runs: s.Runs, Ended: slices.Clone(s.Ended)}
+	merged = s
+	merged.Ended = slices.Clone(s.Ended)
 	if merged.Holds, err = activeHolds(ctx, q, target); err != nil {
 		return merged, nil, err
 	}

@@ -120,7 +120,9 @@ func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) recor
 	switch {
 	case err == nil:
 	case errors.As(err, &stop):
-		rec.Findings = append([]finding.Finding{finding.New(stop.Code, "%s", stop.Why)}, rec.Findings...)
+		if f := finding.New(stop.Code, "%s", stop.Why); !slices.Contains(rec.Findings, f) {
+			rec.Findings = slices.Insert(rec.Findings, 0, f)
+		}
 	case ctx.Err() != nil && rec.Name != "": // the run was canceled after planning
 		if operation.IsLeaseLost(ctx) {
 			rec.Findings = append([]finding.Finding{finding.New(finding.RunStopped, "%s: %v", j.target.Name, context.Cause(ctx))}, rec.Findings...)
@@ -269,6 +271,7 @@ func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target
 			err = cmp.Or(context.Cause(ctx), err)
 			break
 		}
+		a.writeSidecar(ctx, planned.snapshot, planned.plan.Actions)
 	}
 	// If the guard has a snapshot of the log, take a final one to verify the result.
 	if a.guard != nil && len(a.guard.snapshot.Inventories) > 0 {

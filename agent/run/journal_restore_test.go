@@ -165,7 +165,7 @@ func copyBetweenStores(t *testing.T, from store.Catalog, to store.Store, name st
 		}
 		m := e.Manifest
 		_, err = to.Put(t.Context(), recovery.Segment{ID: m.ID(), State: recovery.Online},
-			store.Metadata{Opened: m.Opened, Closed: m.Closed, First: m.First, Last: m.Last, Form: m.Form}, content)
+			store.Metadata{Opened: m.Opened, Closed: m.Closed, First: m.First, Last: m.Last, Form: m.Form, Incarnation: m.Incarnation}, content)
 		if err = errors.Join(err, content.Close()); err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,6 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -99,7 +98,7 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 		response, ledgerErr = s.Ledger.Query(ctx, q)
 	}
 	if q.Language == mq.History && sidecar.Lineage != "" { // a restore uses it even if the ledger fails
-		response, err = ledger.WithLineage(response.Body, sidecar.Lineage)
+		response, err = sidecar.AddToHistory(response.Body)
 		return response, errors.Join(ledgerErr, err)
 	}
 	return response, ledgerErr
@@ -235,34 +234,37 @@ func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot, acti
 		return
 	}
 	update := func(s *ledger.Sidecar) {
-		s.Lineage = cmp.Or(snap.Lineage, s.Lineage)
-		if s.Lineage != "" && slices.ContainsFunc(actions, func(a plugins.Action) bool { return a.Kind == plugins.KindArchive }) {
+		observation := ledger.NewObservation(snap.Inventories[0])
+		observation.Lineage = snap.Lineage
+		s.Observe(observation)
+		if s.Lineage != "" && !slices.Contains(s.Runs, a.ID) && slices.ContainsFunc(actions, func(a plugins.Action) bool { return a.Kind == plugins.KindArchive }) {
 			s.Runs = append(s.Runs, a.ID)
 		}
 	}
 	if err := a.Env().WriteSidecar(ctx, a.job.target, update); err != nil && ctx.Err() == nil {
-		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.SidecarNotWritten, "%s", operation.NotShared(err)))
+		a.record.Findings = append(slices.DeleteFunc(a.record.Findings, func(f finding.Finding) bool { return f.Code == finding.SidecarNotWritten }),
+			finding.ForTarget(a.job.target.Name, finding.SidecarNotWritten, "%s", operation.NotShared(err)))
 	}
 }
 
-// checkLogContent compares extents on disk with their archived copies, and stops the run
-// if they differ. If the copies are a clone's, or the queue manager may have restarted
-// since they were made, the log starts a new timeline, and the next run archives the
-// extents again. Otherwise the extents are probably damaged.
+// damageAdvice describes extents that differ from their intact copies.
+func damageAdvice(extents ...string) string {
+	return "the content of " + strings.Join(extents, " and ") + " differs from the archived copy, so it is probably damaged; move it out of the log directory and run mqhk archive restore --needed"
+}
+
+// checkLogContent compares extents on disk with their archived copies. It reports damaged
+// extents. If the log has diverged from the copies, it starts a new timeline and stops the
+// run; the next run archives the extents again.
 func (a *applier) checkLogContent(ctx context.Context) error {
 	snap := a.guard.snapshot
-	differing := a.Env().RewrittenExtents(ctx, a.writer, snap)
+	difference := a.Env().CompareLog(ctx, a.writer, a.job.target, snap)
+	differing := difference.Extents
 	if len(differing) == 0 {
 		return nil
 	}
-	newestCopy, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.ManagerName(), Name: differing[0]})
-	switch {
-	case a.Env().MadeElsewhere(ctx, a.job.target, newestCopy):
-	case len(differing) < operation.MinDifferingExtents:
+	if !difference.Diverged {
+		a.record.Findings = slices.Insert(a.record.Findings, 0, finding.ForTarget(a.job.target.Name, finding.ExtentDamaged, "%s", damageAdvice(differing...)))
 		return nil
-	case snap.Identity.SameStart(newestCopy.Incarnation, snap.Inventories[0].Incarnation):
-		return stopErrorf(finding.RunStopped, "%s: %s differ from their archived copies, and the queue manager has not restarted since; if they are damaged, move them out of the log directory and run mqhk archive restore",
-			a.job.target.Name, strings.Join(differing, " and "))
 	}
 	snap.Reverted, snap.Lineage = true, snap.Forked
 	a.rememberReverted(a.job.target.Name, true)

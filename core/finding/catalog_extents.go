@@ -17,7 +17,7 @@ const (
 	ExtentMissing         Code = "extent-missing"
 	ExtentArchived        Code = "extent-archived"
 	ExtentUnreadable      Code = "extent-unreadable"
-	ExtentZeroed          Code = "extent-zeroed"
+	ExtentDamaged         Code = "extent-damaged"
 	NotRunningOnThisHost  Code = "not-this-host"
 	RestartPointNotMoving Code = "restart-point-not-moving"
 	ActiveSpanLong        Code = "active-span-long"
@@ -87,7 +87,7 @@ var extentCatalog = []Entry{
 	{ExtentUnreadable, Critical, "An extent that a recovery needs is on the system but incomplete: its size differs from that of the current extent.",
 		"Restore a complete copy of it. A start that could not find an extent may have left an empty file with its name (APAR IT24871). " +
 			"Move that file out of the directory first, because mqhk never overwrites a file.", extentRestorePages},
-	{ExtentZeroed, Critical, "A completed extent that a recovery needs begins with only zeros, so it cannot be read. It is not archived. " +
+	{ExtentDamaged, Critical, "A completed extent that a recovery needs begins with only zeros, or an extent differs from its copy. It is not archived. " +
 		"Extents that no recovery needs are still deleted.",
 		"If a store has a copy, move the file out of the log directory and run mqhk archive restore QM --needed. Otherwise record " +
 			"media images (rcdmqimg) before the queue manager is stopped, and take a new backup. Check the disk.", extentRestorePages},

@@ -68,7 +68,7 @@ type Finding struct {
 
 // nonBlocking lists the critical findings that say nothing against the observed data.
 // Blocking deletion for them would only add a full disk to the problem.
-var nonBlocking = []Code{NoRoomToRestore, CopyMarked, ExtentZeroed}
+var nonBlocking = []Code{NoRoomToRestore, CopyMarked, ExtentDamaged}
 
 // Blocks reports whether the finding blocks all deletion on its target, if it is found
 // while the log is observed.

@@ -141,7 +141,7 @@ func (s *anonymiser) rewriteLogIdentity(cell string) string {
 		switch key, value, _ := strings.Cut(part, "="); key {
 		case "qmid", "log": // the queue manager's ID and its log directory
 			parts[i] = key + "=" + s.rewriteValue(key, value)
-		case "begun": // when the log was last started
+		case "begun", "started": // when the log and the queue manager were last started
 			parts[i] = key + "=" + s.rewriteFreeText(value, strict)
 		case "timelines": // times and extent names
 		default:

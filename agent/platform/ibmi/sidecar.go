@@ -17,7 +17,8 @@ import (
 // often, so its path is looked up only once.
 type sidecar struct{ found atomic.Pointer[string] }
 
-// path returns the file's path in the queue manager's data directory.
+// path returns the file's path, such as /QIBM/UserData/mqm/qmgrs/ORDERS.mqhk.json. It is
+// beside the data directory, so that it survives when that is restored from a backup.
 func (s *sidecar) path(ctx context.Context, files connect.StreamFiles, queueManager string) (string, error) {
 	if found := s.found.Load(); found != nil {
 		return *found, nil
@@ -34,7 +35,7 @@ func (s *sidecar) path(ctx context.Context, files connect.StreamFiles, queueMana
 			return "", fmt.Errorf("%s does not give the directory of %s, and the default is not readable: %w", mqsIni, queueManager, err)
 		}
 	}
-	name := path.Join(dir, connect.SidecarName)
+	name := dir + "." + connect.SidecarName
 	s.found.Store(&name)
 	return name, nil
 }

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -45,24 +46,55 @@ func (e Env) CompareWithCopy(ctx context.Context, writer connect.Writer, c recov
 // CopyTimeout is the default timeout for reading or writing one stored copy.
 const CopyTimeout = time.Hour
 
-// MinDifferingExtents is the number of extents that must differ from their copies before
-// the log is considered to have been reset. A single difference may be a damaged extent.
-const MinDifferingExtents = 2
+// Difference is the result of comparing the extents on disk with their copies.
+type Difference struct {
+	Extents []string // those that differ, newest first; at most two
+	// Diverged is set if the copies are of another timeline: they are a clone's, or from
+	// before a cold start or a restored backup. Otherwise the extents are damaged.
+	Diverged bool
+}
 
-// RewrittenExtents detects a log that was replaced by a new one with the same extent
-// names. It compares the extents that are both on disk and in a store with their copies,
-// newest first. It returns the names of up to MinDifferingExtents extents that differ, and
-// stops at the first extent that matches its copy.
+// CompareLog compares the extents that are both on disk and in a store with their copies.
+// Once a reverted log has passed its old recovery points, only this reveals the revert.
 //
-// A cold start (restarting the queue manager with a new, empty log) has this effect. Once
-// the new log has passed the old extent numbers and the queue manager has been restarted
-// again, only the content reveals the cold start.
-func (e Env) RewrittenExtents(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot) []string {
+// A wrong diagnosis of divergence would replace good copies with damaged extents, so it
+// takes all of these: two extents differ, the newer differs from its start, as everything
+// after a divergence does, and the queue manager has restarted since the copy was made.
+func (e Env) CompareLog(ctx context.Context, writer connect.Writer, target mq.Target, snap snapshot.Snapshot) Difference {
+	ctx, cancel := context.WithTimeout(ctx, CopyTimeout)
+	defer cancel()
+	d := Difference{Extents: e.differingExtents(ctx, writer, snap)}
+	if len(d.Extents) == 0 {
+		return d
+	}
+	newest, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: target.ManagerName(), Name: d.Extents[0]})
+	d.Diverged = e.madeElsewhere(ctx, target, newest) ||
+		len(d.Extents) > 1 && !snap.Identity.SameStart(newest.Incarnation, snap.Inventories[0].Incarnation) && e.startDiffers(ctx, writer, newest)
+	return d
+}
+
+// startBytes covers the header of an extent and its first two pages of log records.
+const startBytes = 16 << 10
+
+// startDiffers reports whether an extent is known to begin differently from its copy.
+func (e Env) startDiffers(ctx context.Context, writer connect.Writer, c recovery.Copy) bool {
+	readStart := func(content io.ReadCloser, err error) []byte {
+		if err != nil {
+			return nil
+		}
+		defer content.Close()
+		start, _ := io.ReadAll(io.LimitReader(content, startBytes))
+		return start
+	}
+	onDisk, stored := readStart(writer.Save(ctx, c.Segment, e.Stores[c.Store])), readStart(e.Backends[c.Store].Open(ctx, c))
+	return len(onDisk) == len(stored) && !bytes.Equal(onDisk, stored)
+}
+
+// differingExtents compares newest first, and stops at the first extent that matches.
+func (e Env) differingExtents(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot) []string {
 	if snap.Directory == "" { // segments are not files
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, CopyTimeout)
-	defer cancel()
 	var names []string
 	for _, c := range slices.Backward(snap.Inventories[0].Copies) {
 		s, exists := snap.Segment(c.Segment)
@@ -77,16 +109,16 @@ func (e Env) RewrittenExtents(ctx context.Context, writer connect.Writer, snap s
 		default: // the queue manager may have removed the extent meanwhile
 			e.Log.Debug("cannot compare extent with its copy", "segment", s.ID.Name, "err", err)
 		}
-		if len(names) == MinDifferingExtents || ctx.Err() != nil {
+		if len(names) == 2 || ctx.Err() != nil {
 			break
 		}
 	}
 	return names
 }
 
-// MadeElsewhere reports whether neither the ledger nor the sidecar file knows the run that
+// madeElsewhere reports whether neither the ledger nor the sidecar file knows the run that
 // made a copy, as when it ran on a cloned host.
-func (e Env) MadeElsewhere(ctx context.Context, target mq.Target, c recovery.Copy) bool {
+func (e Env) madeElsewhere(ctx context.Context, target mq.Target, c recovery.Copy) bool {
 	entries := e.StoredCopies(ctx, target)
 	i := slices.IndexFunc(entries, func(entry store.Entry) bool { return entry.Copy.SHA256 == c.SHA256 })
 	if i < 0 || e.Ledger == nil {

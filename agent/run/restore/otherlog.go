@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
-	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -31,19 +30,13 @@ import (
 // belong to an earlier log of the queue manager.
 var ErrOtherLog = errors.New("the copy may belong to a different log")
 
-// excludeDiverged compares the extents on disk with their copies. If they differ, the log
-// has diverged from the copies, and only those from before the oldest extent on disk
+// excludeDiverged compares the extents on disk with their copies. If the log has
+// diverged from the copies, only those from before the oldest extent on disk
 // belong to it. excludeDiverged removes the others from wanted, unless they were selected
-// by checksum. It returns [ErrOtherLog] if that leaves a gap in the log. ofClone is set if
-// the differing copies were made elsewhere, so that the difference does not mean damage.
-func (r *restorer) excludeDiverged(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot, wanted []storedSegment) (_ []storedSegment, ofClone bool, err error) {
-	names := r.RewrittenExtents(ctx, writer, snap)
-	if len(names) == 0 {
-		return wanted, false, nil
-	}
-	newestCopy, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: r.Target.ManagerName(), Name: names[0]})
-	ofClone = r.MadeElsewhere(ctx, r.Target, newestCopy)
-	if !ofClone && len(names) < operation.MinDifferingExtents {
+// by checksum. It returns [ErrOtherLog] if that leaves a gap in the log.
+func (r *restorer) excludeDiverged(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot, wanted []storedSegment) (_ []storedSegment, diverged bool, err error) {
+	difference := r.CompareLog(ctx, writer, r.Target, snap)
+	if !difference.Diverged {
 		return wanted, false, nil
 	}
 	var kept []storedSegment
@@ -54,12 +47,12 @@ func (r *restorer) excludeDiverged(ctx context.Context, writer connect.Writer, s
 		case same || exists || seg.byChecksum:
 			kept = append(kept, seg)
 		case !r.Needed || hasNewerExtent(snap, seg.id().Name):
-			return nil, ofClone, fmt.Errorf("restoring %s on %s: %w: the content of %s in %s differs from the archived content, as it does after a cold start or on a clone; "+
+			return nil, true, fmt.Errorf("restoring %s on %s: %w: the content of %s in %s differs from the archived content, as it does after a cold start or on a clone; "+
 				"if you are sure that the files are only damaged, select the copies by checksum (FIRST@CHECKSUM..LAST; see mqhk archive list --format json)",
-				seg.id(), r.Target, ErrOtherLog, strings.Join(names, " and "), snap.Directory)
+				seg.id(), r.Target, ErrOtherLog, strings.Join(difference.Extents, " and "), snap.Directory)
 		}
 	}
-	return kept, ofClone, nil
+	return kept, true, nil
 }
 
 // hasNewerExtent reports whether an extent after the named one is on disk.

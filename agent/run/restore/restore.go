@@ -212,6 +212,11 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, nil, nil, cmp.Or(storeErr, r.unknownLogError(storedOfAllLogs, snap), withCause(fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown), notSearched))
 	}
 	required, unavailable := selectRequired(restorable, snap, r.For)
+	for _, kind := range []recovery.RangeKind{recovery.DataBackup, recovery.Replay} {
+		if noted, _ := selectRequired(restorable, snap, kind); r.For != recovery.RangeUnknown && snap.Inventories[0].Requires(kind) && len(noted) > len(required) {
+			r.Log.Warn("a note needs more of the log; to roll a restored backup forward, restore with --needed", "target", r.Target.Name, "note", kind.String())
+		}
+	}
 	for _, gap := range unavailable {
 		result := gap.result()
 		result.Evidence += gap.otherLogHint(storedOfAllLogs)
@@ -262,9 +267,9 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	if snap.Locate != nil { // even if the restore is refused
 		r.unmark(ctx, snap, wanted)
 	}
-	var ofClone bool
+	var diverged bool
 	if err == nil {
-		wanted, ofClone, err = r.excludeDiverged(ctx, writer, snap, wanted)
+		wanted, diverged, err = r.excludeDiverged(ctx, writer, snap, wanted)
 	}
 	if err != nil {
 		return results, err
@@ -272,7 +277,7 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	if !r.ledgerFailed { // the cleanup is safe only if the lease was acquired
 		r.tryLedger(func() error { return r.cleanUpInterrupted(ctx, writer) })
 	}
-	if !ofClone {
+	if !diverged {
 		results = append(results, r.damagedOnSystem(ctx, writer, snap)...)
 	}
 	if err := r.checkRoom(ctx, snap, wanted); err != nil || len(wanted) == 0 {

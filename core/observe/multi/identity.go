@@ -28,6 +28,7 @@ type identity struct {
 	qmid      string // the name and creation time of the queue manager
 	directory string // the log directory without its subdirectory "active"
 	logStart  string // LOGSTRDA, LOGSTRTI and LOGSTRL, which move forward at every restart
+	started   string // STARTDA and STARTTI, which differ even for two starts from one backup
 	timelines string // ID@FIRST-EXTENT, separated by commas, oldest first
 }
 
@@ -40,8 +41,8 @@ type identityField struct {
 	value *string
 }
 
-func (i *identity) fields() [4]identityField {
-	return [...]identityField{{"qmid=", &i.qmid}, {"log=", &i.directory}, {"begun=", &i.logStart}, {"timelines=", &i.timelines}}
+func (i *identity) fields() [5]identityField {
+	return [...]identityField{{"qmid=", &i.qmid}, {"log=", &i.directory}, {"begun=", &i.logStart}, {"started=", &i.started}, {"timelines=", &i.timelines}}
 }
 
 // String formats the known parts as an incarnation.
@@ -152,11 +153,11 @@ func ContinuesLog(earlier, later string) bool {
 	return same && known && before.timelines == after.timelines && !logStartWentBack
 }
 
-// SameStart reports whether two incarnations show the same log start, which
-// rules out a cold start between them.
+// SameStart reports whether two incarnations show that the queue manager was not restarted
+// between them.
 func SameStart(a, b string) bool {
-	start := parseIdentity(a).logStart
-	return start != "" && start == parseIdentity(b).logStart
+	x, y := parseIdentity(a), parseIdentity(b)
+	return x.started != "" && x.started == y.started && x.logStart == y.logStart
 }
 
 func (i identity) sameLog(other identity, extentNumber int) (same, known bool) {
@@ -186,6 +187,9 @@ func (r *logReader) readIdentity() {
 	timeOfDay, _ := r.status.attribute("LOGSTRTI")
 	position, _ := r.status.attribute("LOGSTRL")
 	r.identity.logStart = strings.Join(strings.Fields(date+" "+timeOfDay+" "+position), " ")
+	date, _ = r.status.attribute("STARTDA")
+	timeOfDay, _ = r.status.attribute("STARTTI")
+	r.identity.started = strings.TrimSpace(date + " " + timeOfDay)
 	if body, ok := r.Try(mq.MQSC, observe.QMIDQuery); ok {
 		r.identity.qmid = observe.ParseQMID(body, r.Target.Name)
 	}
