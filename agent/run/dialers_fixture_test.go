@@ -228,8 +228,8 @@ func (w hookedWriter) Sync(ctx context.Context) error {
 }
 
 // Reader hides the sidecar file, so that writers are opened only for actions.
-func (d *hookDialer) Reader(ctx context.Context) (connect.Reader, error) {
-	reader, err := d.Dialer.Reader(ctx)
+func (h *hookDialer) Reader(ctx context.Context) (connect.Reader, error) {
+	reader, err := h.Dialer.Reader(ctx)
 	return withoutSidecar{reader}, err
 }
 

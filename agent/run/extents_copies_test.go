@@ -55,9 +55,9 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 			if management == "Archive" { // extents 100 to 104 were marked, and the queue manager removed them
 				firstRetained = 105
 			}
-			fixture.checkRetained(target, firstRetained, "their contents differ")
-			if !hasFinding(target, finding.CopyDamaged) {
-				t.Errorf("findings %v, want CopyDamaged", target.Findings)
+			fixture.checkRetained(target, firstRetained, "differs from the archived copy")
+			if !hasFinding(target, finding.ExtentDamaged) {
+				t.Errorf("findings %v, want ExtentDamaged", target.Findings)
 			}
 			if management == "Archive" && slices.Contains(fixture.manager().Reported, 105) { // Reported lists the marked extents
 				t.Errorf("marked extents %v include 105", fixture.manager().Reported)
@@ -202,7 +202,7 @@ func TestDamagedExtentsAreNotALogReset(t *testing.T) {
 		body[0]++
 		fixture.must(os.WriteFile(fixture.extentPath(n), body, 0o600))
 	}
-	fixture.checkRetained(fixture.apply("fast-startup"), 100, "has not restarted")
+	fixture.checkRetained(fixture.apply("fast-startup"), 100, "probably damaged")
 	fixture.must(errors.Join(os.Remove(fixture.extentPath(110)), os.Remove(fixture.extentPath(111))))
 	results, err := fixture.restoreFor(connect.Apply, anyRecovery, "S0000110.LOG..S0000111.LOG")
 	if got := formatRestored(results); err != nil || got != "111 done, 110 done" {

@@ -9,7 +9,7 @@ import (
 func TestPruneWaitsForGracePeriod(t *testing.T) {
 	repo := newStore(t, func(c *Config) { c.GracePeriod = time.Hour })
 	start := time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
-	at := func(minutes time.Duration) time.Time { return start.Add(minutes * time.Minute) }
+	at := func(minutes int) time.Time { return start.Add(time.Duration(minutes) * time.Minute) }
 	archive := func() { put(t, repo, extent("S0000001.LOG"), Metadata{Time: start}, []byte("1")) }
 	archive()
 	c, ctx := onlyCopy(t, repo), t.Context()

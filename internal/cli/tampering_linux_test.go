@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"errors"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -33,8 +34,8 @@ func TestMissingStoreIsNotLostReceivers(t *testing.T) {
 }
 
 // After the ledger's database has been edited directly, nothing is deleted and the
-// commands advise moving the ledger aside. With a new ledger, deletion resumes after the
-// first run, which is a dry run.
+// commands advise moving the ledger aside. A new ledger finds the hold beside the log,
+// and deletion resumes when it is lifted.
 func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 	skipIfShort(t)
 	for name, statement := range map[string]string{
@@ -66,7 +67,9 @@ func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 			}
 
 			f.must(os.Rename(f.path("state", service.LedgerDirName), f.path("state", "damaged")))
-			f.expect(cliutil.ExitCritical, "first-run", f.applyArgs()...)
+			f.expect(0, "first-run", f.applyArgs()...)
+			f.expect(0, "case 4711", f.applyArgs()...)
+			f.mqhk("hold", "lift", regexp.MustCompile(`(?m)^[0-9]+`).FindString(f.mqhk("hold", "list")))
 			f.mqhk(f.applyArgs()...)
 			if len(f.receivers()) >= before {
 				t.Error("nothing was deleted with the new ledger")

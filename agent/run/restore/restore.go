@@ -96,7 +96,7 @@ func Run(ctx context.Context, opts Options) ([]Result, error) {
 		if err != nil {
 			break
 		}
-		defer func() { r.ReleaseLease(ctx, lease, outcome) }()
+		defer func() { r.ReleaseLease(ctx, lease, outcome) }() //nolint:gocritic // both leases last until the restore ends
 	}
 	results, err := r.restoreAll(ctx)
 	if err == nil {
