@@ -73,7 +73,7 @@ func TestLogAttributes(t *testing.T) {
 	// The incarnation is the text that tells this log from other logs with the same
 	// extent names.
 	incarnation := defaultLog().read(t).Inventory.Incarnation
-	if incarnation != "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820" {
+	if incarnation != "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820; started=2026-05-20 08.00.00" {
 		t.Errorf("incarnation = %q", incarnation)
 	}
 	// Without a SPACE response, the size and free space come from the status: LOGFSSZ is
