@@ -17,6 +17,7 @@ type model struct {
 
 	diskLimited bool
 	diskChanged bool // the disk was limited, or filled further, after the last report
+	hasRestored bool
 	copyDamaged bool
 	unverified  bool // a copy was damaged, and the seven days to find it have not passed
 	lost        bool // a recovery has failed because of the injected damage
@@ -144,6 +145,7 @@ func (s *site) start() {
 func (s *site) recover(queueDamaged bool) {
 	s.mqhk(s.active, "hold", "QM1", "--reason", "recovery")
 	defer s.liftHold("recovery")
+	s.hasRestored = true
 	refused := false
 	restore := func(recovery string) {
 		refused = !s.mqhk(s.active, "archive", "restore", "QM1", "--for", recovery).ok() || refused

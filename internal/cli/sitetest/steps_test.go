@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -231,6 +232,11 @@ func (s *site) findIDs(command, text string) (ids []string) {
 func (s *site) backup(string) {
 	st := s.status(s.active)
 	points := segmentNumbers(st.Log.Restart, st.Log.Media, st.Startup.Receiver, st.Media.Receiver, st.Attached)
+	// After a restore, IBM i may not name the media recovery receiver until the next checkpoint.
+	// mqhk then refuses the note (docs/limits.md), and the backup job stops.
+	if s.hasRestored && strings.HasPrefix(st.Media.Receiver, "*") {
+		return
+	}
 	s.enter("note", "data-backup", "QM1", label(s.step))
 	s.backups = append(s.backups, backup{s.step, points[0], s.messages()})
 	s.operate(s.sim, s.stop...)
@@ -309,7 +315,16 @@ func (s *site) failover(how string) {
 // stopped restores everything before starting it.
 func (s *site) disaster(state string) {
 	want := s.messages()
-	s.operate(s.sim, "fault", "QM1", "damage", damagedQueue)
+	// On a full disk, the simulator reports an error although it has damaged the queue.
+	if r := s.sim(s.active, "fault", "QM1", "damage", damagedQueue); !s.diskLimited {
+		s.must(r)
+	} else if !r.ok() {
+		s.freeDisk("")
+		s.startIfStopped()
+		if r = s.sim(s.active, "fault", "QM1", "damage", damagedQueue); !strings.Contains(r.stderr, "the object is damaged") {
+			s.must(r)
+		}
+	}
 	switch state {
 	case "crashed":
 		s.must(s.sim(s.active, "fault", "QM1", "crash"))
