@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -46,7 +47,8 @@ func checkTarget(ctx context.Context, conn connection, target mq.Target, needs p
 		}
 	}
 	if conn.checkSFTP != nil {
-		checks = append(checks, connectionResult("SFTP, which copies save files and "+connect.SidecarName, conn.checkSFTP(ctx)))
+		_, sidecarErr := operation.ReadSidecar(ctx, reader, target.ManagerName())
+		checks = append(checks, connectionResult("SFTP, which copies save files and "+connect.SidecarName, cmp.Or(conn.checkSFTP(ctx), sidecarErr)))
 	}
 	results, err := platform.Check(ctx, drivers.For(target), target, querier, needs)
 	_, isMQSCOnly := querier.(mqscOnly)

@@ -95,7 +95,7 @@ func (s remoteSite) checkAnonymised(names ...string) {
 // startSSH serves the estate's commands, and returns the command line that discovers them.
 func (s remoteSite) startSSH(commandFlags ...string) (*sshtest.Server, []string) {
 	s.t.Helper()
-	server := sshtest.Start(s.t, sshtest.Options{Path: s.path("bin")})
+	server := sshtest.Start(s.t, sshtest.Options{Path: s.path("bin"), SFTP: "sftp-server"})
 	s.sim(append([]string{"commands", s.path("bin"), "--program", writeMqhkWrapper(s.t, s.dir)}, commandFlags...)...)
 	return server, []string{"target", "discover", "ssh://" + server.User + "@" + server.Addr(), "--key-file", server.KeyFile, "--known-hosts", server.KnownHosts}
 }
