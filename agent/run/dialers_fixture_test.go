@@ -54,6 +54,9 @@ type faultyReader struct {
 }
 
 func (r faultyReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language == mq.Sidecar { // a running apply reads it in the background
+		return r.Reader.Query(ctx, q)
+	}
 	*r.dialer.queries++
 	if r.dialer.beforeQuery != nil {
 		if err := r.dialer.beforeQuery(*r.dialer.queries, q); err != nil {

@@ -86,8 +86,9 @@ func (r *rawServer) handle(s stream) error {
 			}
 		}
 	case "one id twice":
-		_ = s.Send(queryMessage(1, "DISPLAY QMSTATUS"))
-		_ = s.Send(queryMessage(1, "DISPLAY QMSTATUS"))
+		// An ID is free again once its query is answered, so repeat until two overlap.
+		for s.Send(queryMessage(1, "DISPLAY QMSTATUS")) == nil {
+		}
 	case "a command in a plan":
 		command := &wire.Command{Language: "MQSC", QueueManager: "QM1", Text: "DELETE QLOCAL(PAYROLL)"}
 		if err := s.Send(&wire.FromPlugin{Message: &wire.FromPlugin_Execute{Execute: &wire.Execute{Id: 1, Command: command}}}); err != nil {
