@@ -43,7 +43,7 @@ func BenchmarkTenNights(b *testing.B) {
 			b.Fatal(err)
 		}
 		b.ReportMetric(float64(results[0].Report.Persistent), "persistent")
-		b.ReportMetric(float64(results[0].Report.Units.Put+results[0].Report.Units.Get), "units")
+		b.ReportMetric(float64(results[0].Report.Units), "units")
 		if err := e.Close(b.Context()); err != nil {
 			b.Fatal(err)
 		}

@@ -15,15 +15,15 @@
 //
 // # Model
 //
-// Each kind of work starts at random times, called arrivals. They form a Poisson process
+// Each kind of work (stream) starts at random times (arrivals). They form a Poisson process
 // whose rate depends on the queue manager's local time. The process is memoryless, so the
 // time of the next arrival can be drawn again without bias whenever the rate changes:
 // every minute, and at the start and end of a burst. The state therefore needs only one
-// future arrival per kind.
+// future arrival per stream.
 //
 // Each unit of work that puts messages schedules a later unit that gets as many messages.
 // Individual messages are not tracked, so an operator may change a queue freely; a get
-// from an empty queue is counted and is not an error.
+// from an empty queue is not an error.
 //
 // The commits of one simulated minute share a single log force (disk sync), like a group
 // commit, because that minute takes only milliseconds of real time. A run ends on a whole

@@ -54,11 +54,3 @@ type Unit interface {
 	// work in doubt. xid is the transaction manager's identifier for the unit.
 	Prepare(ctx context.Context, xid []byte) error
 }
-
-// Application names, short enough to be IBM i job names.
-const (
-	appPut  = "APPPUT"  // puts messages
-	appGet  = "APPGET"  // gets messages
-	appLoad = "APPLOAD" // fills queues to their minimum depth
-	appLong = "APPLONG" // runs long units of work
-)

@@ -1,180 +1,213 @@
 package workload
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// runner holds the variables of one call to State.Run.
-type runner struct {
-	state    *savedState
-	qm       QueueManager
-	setClock func(time.Time) error
-	rng      *rand.Rand
-	zone     *time.Location
-	rates    *rateModel
-	bodies   *bodyGenerator
-	report   Report
-	now      timestamp
-	// unforced is set while the log has commits that are not yet forced (synced) to disk.
-	unforced bool
-	// uncommitted is the change to savedState.Queued if the current unit of work commits.
-	uncommitted int
+// Report summarizes one call of [State.Run]. Puts and gets count even if they were later
+// backed out, but not if they failed.
+type Report struct {
+	Puts       int   `json:"puts"`
+	Persistent int   `json:"persistent"` // puts of persistent messages
+	Bytes      int64 `json:"bytes"`      // total size of the bodies put
+	Gets       int   `json:"gets"`
+	Units      int   `json:"units"`    // committed units of work
+	Failures   int   `json:"failures"` // failed calls to the queue manager
+	// FirstFailure describes the first call that failed.
+	FirstFailure string `json:"first_failure,omitempty"`
 }
 
-// Run performs the workload up to the time until, rounded down to a whole second. The
-// fraction of a second is left to the next run, so that the events of one second are
-// never split between runs.
+// Add adds the counts of a later run to r.
+func (r *Report) Add(later Report) {
+	r.Puts += later.Puts
+	r.Persistent += later.Persistent
+	r.Bytes += later.Bytes
+	r.Gets += later.Gets
+	r.Units += later.Units
+	r.Failures += later.Failures
+	r.FirstFailure = cmp.Or(r.FirstFailure, later.FirstFailure)
+}
+
+// runner holds the variables of one call to State.Run. A parameter named queue is an
+// index in Profile.Queues.
+type runner struct {
+	*savedState
+	perDay   [numStreams]float64
+	body     []byte
+	qm       QueueManager
+	rng      *rand.Rand
+	zone     *time.Location
+	now      timestamp
+	report   Report
+	unforced bool  // the log has records that must be forced at the end of the minute
+	stopped  error // the first error that wraps engine.ErrStopped
+}
+
+// Run performs the workload up to the time until, rounded down to a whole second.
 //
 // Run calls setClock before each event, with times that never decrease; setClock may also
 // run any periodic work of the simulated system that is due. When Run returns, the clock
 // shows the time of the last event, and the caller must advance it the rest of the way.
 //
-// Failed operations are counted in the report and do not end the run. Run returns an
-// error only for an invalid profile, an error from setClock or ctx, or
-// [engine.ErrStopped]. The report then covers the work done so far, and the state can be
-// run again.
+// Failed calls are counted in the report and do not end the run. Only an error from
+// setClock or ctx, or [engine.ErrStopped], does. The report then covers the work done so
+// far, and the state can be run again.
 func (s *State) Run(ctx context.Context, qm QueueManager, until time.Time, setClock func(time.Time) error) (Report, error) {
-	if err := s.prepare(); err != nil {
-		return Report{}, fmt.Errorf("running workload %q: %w", s.saved.Profile.Name, err)
+	p := &s.saved.Profile
+	if s.body == nil {
+		messagesPerArrival := p.NoSyncpoint + (1-p.NoSyncpoint)*p.UnitSize.mean()
+		s.perDay = [numStreams]float64{p.Messages.Persistent / messagesPerArrival, p.Messages.NonPersistent, p.Long.PerDay, p.Bursts.PerDay}
+		s.body = bytes.Repeat([]byte(filler), p.Sizes.Max/len(filler)+1)
 	}
-	r := &runner{
-		state: &s.saved, qm: qm, setClock: setClock, rng: rand.New(&s.saved.Random.PCG),
-		zone: qm.Now().Location(), rates: s.rates, bodies: &s.bodies, now: timestampOf(s.saved.Until),
+	var random rand.PCG
+	if err := random.UnmarshalBinary(s.saved.Random); err != nil {
+		return Report{}, fmt.Errorf("workload %q: %w; run mqhk sim workload again", p.Name, err)
 	}
-	limit := timestampOf(until) / second * second
-	err := r.initialize(ctx, limit)
-	if err == nil {
-		err = r.runEvents(ctx, limit)
+	r := &runner{savedState: &s.saved, perDay: s.perDay, body: s.body, qm: qm, rng: rand.New(&random), zone: qm.Now().Location(), now: s.saved.Until}
+	end := timestamp(until.UnixMicro()) / second * second
+	err := r.run(ctx, end, setClock)
+	r.force(context.WithoutCancel(ctx))
+	r.Random, _ = random.MarshalBinary() // cannot fail
+	if err = cmp.Or(err, r.stopped); err != nil {
+		r.Until = r.now
+		return r.report, fmt.Errorf("running workload %q at %s: %w", p.Name, r.now.in(r.zone).Format(time.RFC3339), err)
 	}
-	if err != nil {
-		err = errors.Join(err, r.stop(ctx, err))
-		return r.report, fmt.Errorf("running workload %q at %s: %w", s.saved.Profile.Name, r.now.in(r.zone).Format(time.RFC3339), err)
-	}
-	if end := limit.in(r.zone); end.After(s.saved.Until) {
-		s.saved.Until = end
-	}
+	r.Until = max(r.Until, end)
 	return r.report, nil
 }
 
-// prepare validates the profile and computes the rates on first use.
-func (s *State) prepare() error {
-	if s.rates != nil {
-		return nil
+// The events other than an arrival, which is identified by its stream.
+const (
+	eventMinuteEnd = numStreams + iota
+	eventBurstEnd
+	eventStep
+	eventInitialize
+)
+
+// nextEvent returns the next event and its time. Overdue events are due at once.
+func (r *runner) nextEvent() (event int, at timestamp) {
+	if !r.Initialized {
+		return eventInitialize, r.now
 	}
-	if err := s.saved.Profile.Validate(); err != nil {
-		return err
+	event, at = eventMinuteEnd, r.MinuteEnd
+	consider := func(candidate int, t timestamp) {
+		if t != 0 && t < at {
+			event, at = candidate, t
+		}
 	}
-	s.rates = newRateModel(&s.saved.Profile)
-	return nil
+	consider(eventBurstEnd, r.BurstEnd)
+	if len(r.Steps) > 0 {
+		consider(eventStep, r.Steps[len(r.Steps)-1].At)
+	}
+	for stream, t := range r.Arrivals {
+		consider(stream, t)
+	}
+	return event, max(at, r.now)
 }
 
-// stop leaves the state resumable after an error, and forces the log if the queue manager
-// is still running.
-func (r *runner) stop(ctx context.Context, cause error) error {
-	if now := r.now.in(r.zone); now.After(r.state.Until) {
-		r.state.Until = now
-	}
-	if errors.Is(cause, engine.ErrStopped) {
-		return nil
-	}
-	return r.force(context.WithoutCancel(ctx))
-}
-
-// runEvents processes all events before limit (see [eventKind]). It forces the log at the
-// end of each simulated minute and at the end of the run.
-func (r *runner) runEvents(ctx context.Context, limit timestamp) error {
+// run processes the events before end. It can be canceled only between two events, so
+// that it never leaves a unit of work open that the state does not know.
+func (r *runner) run(cancelable context.Context, end timestamp, setClock func(time.Time) error) error {
+	ctx := context.WithoutCancel(cancelable)
 	for {
-		at, kind := r.state.nextEvent()
-		sameMinute := at/minute == r.now/minute
-		if at >= limit || !sameMinute {
-			if err := r.force(ctx); err != nil {
+		event, at := r.nextEvent()
+		if at/minute != r.now/minute {
+			r.force(ctx)
+		}
+		if at >= end || r.stopped != nil {
+			return nil
+		}
+		if err := cancelable.Err(); err != nil {
+			return err
+		}
+		if event != eventMinuteEnd && event != eventBurstEnd { // these two only change the rates
+			if err := setClock(at.in(r.zone)); err != nil {
 				return err
 			}
 		}
-		if at >= limit {
-			return nil
-		}
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		// The kinds up to eventBurstEnd only pick new random start times for future work.
-		// They do not involve the queue manager, so they need no clock change.
-		if kind > eventBurstEnd {
-			if err := r.setClock(at.in(r.zone)); err != nil {
-				return fmt.Errorf("setting the clock to %s: %w", at.in(r.zone).Format(time.RFC3339), err)
-			}
-		}
 		r.now = at
-		if err := r.handleEvent(ctx, kind); err != nil {
-			return err
+		if event < numStreams {
+			r.drawArrival(event)
+		}
+		switch event {
+		case eventInitialize:
+			r.initialize(ctx)
+		case eventStep:
+			r.runStep(ctx, r.takeStep())
+		case streamPersistent:
+			r.putPersistent(ctx)
+		case streamNonPersistent:
+			// The get uses a unit of work, because it removes whichever message is first
+			// on the queue by then, and that message may be persistent.
+			r.putNoSyncpoint(ctx, r.Profile.pickQueue(r.rng), false, getInUnit)
+		case streamLongUnit:
+			r.beginLong(ctx)
+		case streamBurst:
+			r.BurstEnd = r.now.add(r.Profile.Bursts.MeanDuration.jitter(r.rng))
+			r.drawArrivals()
+		case eventBurstEnd:
+			r.BurstEnd = 0
+			r.drawArrivals()
+		case eventMinuteEnd:
+			r.MinuteEnd, r.Weight = (r.now/minute+1)*minute, r.Profile.weightAt(r.now.in(r.zone))
+			r.drawArrivals()
 		}
 	}
 }
 
-// handleEvent processes one event. It advances the state first, so a failed event is not
-// repeated.
-func (r *runner) handleEvent(ctx context.Context, kind eventKind) error {
-	switch kind {
-	case eventRedraw:
-		r.state.NextRedraw = (r.now/minute + 1) * minute
-		r.drawAll(r.now)
-	case eventBurstEnd:
-		r.state.BurstEnd = 0
-		r.drawAll(r.now)
-	case eventGet:
-		return r.runGet(ctx, r.state.Due.pop())
-	case eventLongUnit:
-		return r.advanceLong(ctx)
+// drawArrivals draws the next arrival of each stream, after a change of the rates.
+func (r *runner) drawArrivals() {
+	for stream := range numStreams {
+		r.drawArrival(stream)
+	}
+}
+
+// drawArrival draws the next arrival of a stream, if it has one in the current minute.
+func (r *runner) drawArrival(stream int) {
+	rate := r.perDay[stream] * r.Weight
+	switch inBurst := r.BurstEnd != 0; {
+	case inBurst && stream == streamBurst:
+		rate = 0 // bursts do not overlap
+	case inBurst && stream != streamLongUnit:
+		rate *= r.Profile.Bursts.Factor
+	}
+	r.Arrivals[stream] = 0
+	if rate > 0 && r.now < r.MinuteEnd {
+		if gap := r.rng.ExpFloat64() / rate; gap < float64(r.MinuteEnd-r.now) {
+			r.Arrivals[stream] = r.now + timestamp(math.Round(gap))
+		}
+	}
+}
+
+// force makes the commits durable.
+func (r *runner) force(ctx context.Context) {
+	if r.unforced && r.stopped == nil {
+		r.unforced = false
+		r.succeeded("force", "the log", r.qm.Force(ctx))
+	}
+}
+
+// succeeded reports whether err is nil. Otherwise it counts the failure of a call or, if
+// the queue manager has stopped, ends the run after the current event.
+func (r *runner) succeeded(call, object string, err error) bool {
+	switch {
+	case err == nil:
+		return true
+	case errors.Is(err, engine.ErrStopped):
+		r.stopped = cmp.Or(r.stopped, fmt.Errorf("%s on %s: %w", call, object, err))
 	default:
-		return r.handleArrival(ctx, int(kind-eventArrival))
+		if r.report.Failures++; r.report.Failures == 1 {
+			r.report.FirstFailure = fmt.Sprintf("%s on %s: %v", call, object, err)
+		}
 	}
-	return nil
-}
-
-// handleArrival starts one piece of work and picks the time of the next one of its kind.
-// Each kind of work, such as persistent puts, is a "stream" of randomly timed "arrivals";
-// see rates.go.
-func (r *runner) handleArrival(ctx context.Context, stream int) error {
-	r.drawStream(stream, r.now)
-	switch stream {
-	case streamPersistent:
-		return r.putPersistent(ctx)
-	case streamNonPersistent:
-		return r.putNonPersistent(ctx)
-	case streamLongUnit:
-		return r.beginLong(ctx)
-	}
-	// The remaining stream starts a burst, a period of heavy traffic. That changes the
-	// rates, so all arrival times are picked again.
-	r.report.Bursts++
-	r.state.BurstEnd = r.now.add(r.state.Profile.Bursts.MeanDuration.jitter(r.rng))
-	r.drawAll(r.now)
-	return nil
-}
-
-// force makes pending commits durable.
-func (r *runner) force(ctx context.Context) error {
-	if !r.unforced {
-		return nil
-	}
-	r.unforced = false
-	if err := r.qm.Force(ctx); err != nil {
-		return r.recordFailure(ctx, "force", "", err)
-	}
-	return nil
-}
-
-// recordFailure counts a failed operation. It returns an error only if the run must end.
-func (r *runner) recordFailure(ctx context.Context, operation, queue string, err error) error {
-	if errors.Is(err, engine.ErrStopped) || ctx.Err() != nil {
-		return fmt.Errorf("%s on queue %q: %w", operation, queue, err)
-	}
-	r.report.addFailure(Failure{Operation: operation, Queue: queue, Count: 1, FirstError: err.Error()})
-	return nil
+	return false
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/progress"
 )
@@ -104,7 +103,12 @@ func (a *app) advance(ctx context.Context, e *sim.Estate, duration time.Duration
 		var b strings.Builder
 		fmt.Fprintf(&b, "Simulated time: %s\n", result.Time.Format("2006-01-02 15:04:05 MST"))
 		for _, w := range workloads {
-			fmt.Fprintf(&b, "%s: %s\n", w.QueueManager, formatWorkload(w.Report))
+			r := w.Report
+			fmt.Fprintf(&b, "%s: %d messages put (%d persistent, %.1f MiB), %d retrieved, in %d units of work\n",
+				w.QueueManager, r.Puts, r.Persistent, float64(r.Bytes)/(1<<20), r.Gets, r.Units)
+			if r.Failures > 0 {
+				fmt.Fprintf(&b, "  calls failed %d times, first with %s\n", r.Failures, r.FirstFailure)
+			}
 			if w.Stopped != "" {
 				fmt.Fprintf(&b, "%s: workload paused: %s\n", w.QueueManager, w.Stopped)
 			}
@@ -124,21 +128,4 @@ func (a *app) advanceWithProgress(ctx context.Context, e *sim.Estate, duration t
 		meter.Add(int64(now.Sub(previous)))
 		previous = now
 	})
-}
-
-// formatWorkload returns a summary line, followed by a line for each kind of failure.
-func formatWorkload(r workload.Report) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%d messages put (%d persistent, %.1f MiB), %d retrieved, in %d units of work",
-		r.Puts, r.Persistent, float64(r.Bytes)/(1<<20), r.Gets, r.Units.Put+r.Units.Get+r.Units.Load+r.Units.Long)
-	if r.Backouts > 0 {
-		fmt.Fprintf(&b, "; %d backed out", r.Backouts)
-	}
-	if r.LongBegun+r.LongEnded+r.LongLost > 0 {
-		fmt.Fprintf(&b, "; long-running units: %d started, %d ended, %d lost", r.LongBegun, r.LongEnded, r.LongLost)
-	}
-	for _, f := range r.Failures {
-		fmt.Fprintf(&b, "\n  %s of %s failed %d times, first with %s", f.Operation, f.Queue, f.Count, f.FirstError)
-	}
-	return b.String()
 }
