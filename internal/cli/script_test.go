@@ -28,7 +28,10 @@ func TestScripts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	params.Cmds = map[string]func(*testscript.TestScript, bool, []string){"exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit}
+	params.Cmds = map[string]func(*testscript.TestScript, bool, []string){
+		"exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit,
+		"sim": cmdSim, "capture": cmdCapture, "put": cmdPut,
+	}
 	params.UpdateScripts = os.Getenv("UPDATE_SCRIPTS") != ""
 	thirdParty := thirdPartyPluginFile(t, "tidy")
 	params.Setup = func(env *testscript.Env) error {
@@ -49,17 +52,18 @@ func TestScripts(t *testing.T) {
 }
 
 // cmdExits implements the script command "exits STATUS COMMAND [ARG]...", which runs a
-// command and checks its exit status.
+// command and checks its exit status. COMMAND is a program or the script command "sim".
 func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits STATUS COMMAND [ARG]...")
 	}
 	got := 0
 	var exit *exec.ExitError
-	switch err := ts.Exec(args[1], args[2:]...); {
-	case errors.As(err, &exit):
+	if args[1] == "sim" {
+		got = runSim(ts, args[2:])
+	} else if err := ts.Exec(args[1], args[2:]...); errors.As(err, &exit) {
 		got = exit.ExitCode()
-	case err != nil:
+	} else if err != nil {
 		ts.Fatalf("%v", err)
 	}
 	if want := args[0]; strconv.Itoa(got) != want {
