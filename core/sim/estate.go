@@ -15,6 +15,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
+	legacy "github.com/mqhk/mqhk/core/sim/legacy/engine"
+	"github.com/mqhk/mqhk/core/sim/wal"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
@@ -128,7 +130,8 @@ func (e *Estate) resume(ctx context.Context, m manager) error {
 	if ctx.Err() != nil {
 		return err
 	}
-	isDamaged := errors.As(err, new(*engine.LogError)) || errors.As(err, new(*engine.FileError)) || errors.Is(err, engine.ErrNotSuspended)
+	isDamaged := errors.As(err, new(*legacy.LogError)) || errors.As(err, new(*legacy.FileError)) ||
+		errors.As(err, new(*wal.SegmentError)) || errors.Is(err, engine.ErrNotSuspended)
 	if !isDamaged { // a full disk or too many open files; a later attempt may succeed
 		e.problems = append(e.problems, fmt.Errorf("queue manager could not be resumed this time: %w", err))
 		return nil
@@ -254,8 +257,8 @@ func (e *Estate) Abandon() {
 			b.group.Abandon()
 		}
 		for _, m := range s.managers() {
-			if eng := m.Engine(); eng != nil {
-				_ = eng.Crash() // a crash reports no errors
+			if eng := engineOf(m); eng != nil {
+				eng.Crash()
 			}
 		}
 	}
@@ -281,9 +284,9 @@ func (e *Estate) find(name string) (*system, manager, error) {
 // Engine returns the messaging engine of a queue manager, or nil if the queue manager is
 // unknown or not running. Use the engine only to inspect messages, because changes made
 // through it bypass the queue manager and do not trigger checkpoints.
-func (e *Estate) Engine(name string) *engine.Engine {
+func (e *Estate) Engine(name string) Inspector {
 	if _, m, err := e.find(name); err == nil {
-		return m.Engine()
+		return engineOf(m)
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
@@ -51,9 +50,6 @@ type manager interface {
 	Suspended() bool
 	Resume(context.Context) error
 	Crash(context.Context) error
-	// Engine returns the queue manager's engine (its queues and recovery logic), or nil
-	// if that is not loaded.
-	Engine() *engine.Engine
 	// countNonPersistent returns the number of messages that a crash would lose.
 	countNonPersistent() int
 	// state returns the platform's name for the current state, and whether the queue

@@ -54,7 +54,7 @@ func (e *Estate) Messages(queueManager string) ([]QueueContent, error) {
 	if err != nil {
 		return nil, err
 	}
-	eng := m.Engine()
+	eng := engineOf(m)
 	if eng == nil {
 		return nil, fmt.Errorf("%s is not a running queue manager on IBM i or Multiplatforms", queueManager)
 	}
@@ -79,80 +79,90 @@ func (e *Estate) Messages(queueManager string) ([]QueueContent, error) {
 	return all, nil
 }
 
-// messagingAPI is the application interface that IBM i and Multiplatforms queue managers
-// share.
-type messagingAPI[U unitOfWork] interface {
-	Engine() *engine.Engine
-	Put(ctx context.Context, queue string, m engine.Message) (uint64, error)
-	Get(ctx context.Context, queue string) (engine.Message, error)
-	Begin(application string) (U, error)
-	Unit(number uint64) (U, error)
-	Force(ctx context.Context) error
-}
-
-// unitOfWork is the unit of work returned by a [messagingAPI].
-type unitOfWork interface {
-	Number() uint64
-	Put(ctx context.Context, queue string, m engine.Message) (uint64, error)
-	Get(ctx context.Context, queue string) (engine.Message, error)
-	Commit(ctx context.Context) error
-	CommitAsync(ctx context.Context) error
-	Backout(ctx context.Context) error
-	Prepare(ctx context.Context, xid []byte) error
-}
-
-// workloadAdapter adapts a [messagingAPI] to [workload.QueueManager].
-type workloadAdapter[U unitOfWork] struct {
-	messagingAPI[U]
-	now func() time.Time
+// connection connects applications to the engine of a queue manager on IBM i or
+// Multiplatforms. It implements [workload.QueueManager].
+type connection struct {
+	engine *engine.Engine // nil if the queue manager is not running
+	now    func() time.Time
 	// define creates a local queue with the platform's defaults.
-	define func(ctx context.Context, queue string) error
+	define func(queue string) error
 }
 
-func (a workloadAdapter[U]) Now() time.Time { return a.now() }
+var _ workload.QueueManager = connection{}
+
+func (c connection) Now() time.Time { return c.now() }
 
 // Define creates a local queue unless it already exists, even if it is damaged.
-func (a workloadAdapter[U]) Define(ctx context.Context, queue string) error {
-	if _, err := a.Depth(queue); err == nil || errors.Is(err, engine.ErrDamaged) {
-		return nil
+func (c connection) Define(_ context.Context, queue string) error {
+	if _, err := c.Depth(queue); !errors.Is(err, engine.ErrNoObject) {
+		return err
 	}
-	return a.define(ctx, queue)
+	return c.define(queue)
 }
 
-func (a workloadAdapter[U]) Depth(queue string) (int, error) {
-	eng := a.Engine()
-	if eng == nil {
+func (c connection) Depth(queue string) (int, error) {
+	if c.engine == nil {
 		return 0, engine.ErrStopped
 	}
-	o, err := eng.Object(engine.Ref{Kind: engine.Queue, Name: queue})
-	return o.Depth, err
-}
-
-func (a workloadAdapter[U]) Put(ctx context.Context, queue string, m engine.Message) error {
-	_, err := a.messagingAPI.Put(ctx, queue, m)
-	return err
-}
-
-func (a workloadAdapter[U]) Begin(application string) (workload.Unit, error) {
-	u, err := a.messagingAPI.Begin(application)
+	o, err := c.engine.Object(engine.Ref{Kind: engine.Queue, Name: queue})
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	return unitAdapter{u}, nil
+	return o.Count().Depth, nil
 }
 
-func (a workloadAdapter[U]) Unit(number uint64) (workload.Unit, error) {
-	u, err := a.messagingAPI.Unit(number)
-	if err != nil {
-		return nil, err
+func (c connection) Put(_ context.Context, queue string, m engine.Message) error {
+	if c.engine == nil {
+		return engine.ErrStopped
 	}
-	return unitAdapter{u}, nil
+	return c.engine.Put(nil, queue, m)
 }
 
-// unitAdapter adapts a [unitOfWork] to [workload.Unit].
-type unitAdapter struct{ unitOfWork }
+func (c connection) Get(_ context.Context, queue string) (engine.Message, error) {
+	if c.engine == nil {
+		return engine.Message{}, engine.ErrStopped
+	}
+	return c.engine.Get(nil, queue)
+}
 
-func (a unitAdapter) Put(ctx context.Context, queue string, m engine.Message) error {
-	_, err := a.unitOfWork.Put(ctx, queue, m)
-	return err
+func (c connection) Begin(application string) (workload.Unit, error) {
+	if c.engine == nil {
+		return nil, engine.ErrStopped
+	}
+	return unit{c.engine, c.engine.Begin(application)}, nil
+}
+
+func (c connection) Unit(number uint64) (workload.Unit, error) {
+	if c.engine == nil {
+		return nil, engine.ErrStopped
+	}
+	u, err := c.engine.Unit(number)
+	return unit{c.engine, u}, err
+}
+
+func (c connection) Force(context.Context) error {
+	if c.engine == nil {
+		return engine.ErrStopped
+	}
+	return c.engine.Force()
+}
+
+// unit implements [workload.Unit].
+type unit struct {
+	engine *engine.Engine
+	unit   *engine.Unit
+}
+
+func (u unit) Number() uint64                              { return u.unit.ID }
+func (u unit) CommitAsync(context.Context) error           { return u.unit.Commit() }
+func (u unit) Commit(context.Context) error                { return cmp.Or(u.unit.Commit(), u.engine.Force()) }
+func (u unit) Backout(context.Context) error               { return u.unit.Backout() }
+func (u unit) Prepare(_ context.Context, xid []byte) error { return u.unit.Prepare(string(xid)) }
+
+func (u unit) Put(_ context.Context, queue string, m engine.Message) error {
+	return u.engine.Put(u.unit, queue, m)
+}
+
+func (u unit) Get(_ context.Context, queue string) (engine.Message, error) {
+	return u.engine.Get(u.unit, queue)
 }

@@ -1,207 +1,245 @@
+// Package engine is the queue manager that the IBM i and Multiplatforms simulators share:
+// objects, messages and units of work on a log, with real restart and media recovery. File
+// names, IBM's messages and the timing of checkpoints are left to the [Platform].
+//
+// # Terms
+//
+//	object         a queue or another named resource; each has one object file
+//	unit of work   a transaction; "in doubt" once prepared for a two-phase commit
+//	checkpoint     writes the changed objects to their files, and then the checkpoint file
+//	media image    a copy of an object in the log; its definition is its first image
+//
+// # Recovery
+//
+// Every persistent change is a log record, and one routine applies records, whether they
+// are new or read back. An object file and a media image have the same content: the
+// attributes and the persistent messages, each marked with the units of work that put or
+// got it and have not ended. The log supplies later changes and all outcomes. A restart
+// replays the log over the object files; media recovery replays it over an image. Both
+// fail if a segment from their recovery point on is missing or damaged.
+//
+// # Between two commands
+//
+// [Engine.Suspend] writes the memory file, and [Engine.Resume] removes it. If it is
+// missing, the process was killed, which counts as a power failure. Like a running queue
+// manager, a resumed one does not notice lost segments; the next recovery does.
+//
+// An Engine is not safe for concurrent use, except for methods that only read.
 package engine
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
+	"time"
 
-	"github.com/mqhk/mqhk/core/wal"
+	"github.com/mqhk/mqhk/core/logsize"
+	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Engine is a running queue manager. It is safe for concurrent use; concurrent commits
-// share one force (sync to disk) of the log. The package comment defines the terms.
-//
-// Methods that make persistent changes return once the change is durable. If the context
-// is canceled first, the change remains in memory and becomes durable with the next
-// force, unless a crash comes first.
+// Errors of the engine, with MQ's reason codes.
+var (
+	ErrNoObject       = errors.New("object not found")                           // 2085
+	ErrExists         = errors.New("object already exists")                      // 2100
+	ErrDamaged        = errors.New("the object is damaged")                      // 2101
+	ErrInUse          = errors.New("the queue has uncommitted changes")          // 2042
+	ErrNotEmpty       = errors.New("the queue is not empty")                     // 2055
+	ErrNoMessage      = errors.New("no message is available")                    // 2033
+	ErrUnitEnded      = errors.New("the unit of work is no longer open")         // 2003
+	ErrStopped        = errors.New("the queue manager is not running")           // 2059
+	ErrNotRecoverable = errors.New("the object can't be recovered from the log") // see Platform.Recoverable
+	ErrNotSuspended   = errors.New("the queue manager is not suspended")         // see Load
+	ErrCheckpointFile = errors.New("the checkpoint file is missing or damaged")  // see Start
+)
+
+// Platform is what the engine needs from a simulated system.
+type Platform interface {
+	wal.Files
+	// Now returns the queue manager's time. It may go backwards.
+	Now() time.Time
+	// Admit is called before each put (kind is [Put], and m is the message) and get ([Get],
+	// and m is nil). It may refuse the call, and may use the engine, for example to take a
+	// checkpoint or to back out a unit of work.
+	Admit(kind RecordKind, queue *Object, m *Message) error
+	// Checkpointed is called when a checkpoint is durable, also during Create and Start.
+	Checkpointed(RecoveryPoints)
+}
+
+// Options configure a queue manager.
+type Options struct {
+	Platform Platform
+	// Disk holds all files, including the log.
+	Disk                       fsys.FS
+	CheckpointFile, MemoryFile string
+	// ObjectFile names the file of an object. The engine creates the directories.
+	ObjectFile func(Ref) string
+	// Recoverable reports whether media recovery is enabled for an undamaged object. If it
+	// is not, no log is kept for the object. Nil enables it for all.
+	Recoverable func(*Engine, *Object) bool
+	// Cost returns the number of log bytes to which a record is padded. It may be nil.
+	Cost func(*Record) int64
+}
+
+// Point is the position and time of a log record. The zero Point means none.
+type Point struct {
+	wal.Position
+	Time time.Time // in UTC
+}
+
+// older returns the earlier of two points, ignoring a zero other.
+func (p Point) older(other Point) Point {
+	if other.LSN != 0 && other.LSN < p.LSN {
+		return other
+	}
+	return p
+}
+
+// RecoveryPoints are the positions from which the log is needed.
+type RecoveryPoints struct {
+	// Checkpoint is the last complete checkpoint.
+	Checkpoint Point
+	// Restart is where a restart begins: the checkpoint or, if older, the first record of
+	// the oldest unit of work that was active then.
+	Restart Point
+	// Media is the oldest media image of any object, or the checkpoint if that is older.
+	Media Point
+}
+
+// Status describes the progress of a queue manager.
+type Status struct {
+	LogID wal.ID
+	// RecoveryPoints are those of the last checkpoint; see also [Engine.MediaPoint].
+	RecoveryPoints
+	// End is the end of the log, in the current segment.
+	End wal.Position
+	// Operations is the number of persistent puts and gets since the checkpoint.
+	Operations uint64
+	// RecoveryBytes is the amount of log that the start and later media recoveries read.
+	RecoveryBytes int64
+	// LastUnit and LastSequence are the highest numbers given to a unit of work and to a
+	// message.
+	LastUnit, LastSequence uint64
+}
+
+// Engine is a running queue manager. Changes are durable when their method returns, unless
+// it says otherwise.
 type Engine struct {
-	platform Platform
-	opts     Options
-	store    store
-	logID    wal.ID
-
-	mu          sync.Mutex
-	log         *wal.Writer
-	stopped     error // wraps ErrStopped; nil while running
-	objects     map[Ref]*object
-	objectsByID map[uint64]*object
-	units       map[uint64]*Unit // open or prepared units of work, by ID
-	// backedOut holds units of work that the queue manager backed out and whose
-	// application has not been notified yet.
-	backedOut           map[uint64]*Unit
-	values              map[string][]byte // see SetValue
-	deleted             []Ref             // deleted objects whose files still exist
-	needsCleanup        bool              // a crash may have left temporary files
-	nextUnitID          uint64
-	control             control // log positions of the last checkpoint
-	recordsAtCheckpoint uint64  // the log writer's record count at the last checkpoint
-	recordsBeforeResume uint64  // records written between the last checkpoint and Resume
-	rotationPending     bool    // the newest segment in the platform's list has no header yet; the next record starts it
-	lastLSN             wal.LSN // position of the last record written
-	recoveryBytes       int64   // see Status.RecoveryBytes
-	encodeBuf           []byte  // reused for encoding records
+	opts    Options
+	status  Status
+	objects map[Ref]*Object
+	units   map[uint64]*Unit // open or in doubt, by ID
+	deleted []Ref            // objects whose files the next checkpoint removes
+	log     *wal.Log         // nil if the engine has stopped or was only loaded
+	encoded []byte           // reused buffer
 }
 
-func newEngine(platform Platform, opts Options, id wal.ID) *Engine {
-	return &Engine{
-		platform: platform, opts: opts, logID: id,
-		store:   newStore(opts),
-		objects: map[Ref]*object{}, objectsByID: map[uint64]*object{}, nextUnitID: 1,
-		units: map[uint64]*Unit{}, backedOut: map[uint64]*Unit{}, values: map[string][]byte{},
-	}
+func newEngine(opts Options) *Engine {
+	return &Engine{opts: opts, objects: map[Ref]*Object{}, units: map[uint64]*Unit{}}
 }
 
-// Create creates and starts a queue manager without objects. The platform's segment list
-// must be empty. The log ID must be random and never reused.
-func Create(ctx context.Context, platform Platform, opts Options, id wal.ID) (*Engine, error) {
-	e := newEngine(platform, opts, id)
-	if err := e.store.createDirs(); err != nil {
-		return nil, fmt.Errorf("creating queue manager: %w", err)
+// Create creates and starts a queue manager without objects. id must be unique.
+func Create(opts Options, id wal.ID) (*Engine, error) {
+	e := newEngine(opts)
+	e.status.LogID = id
+	var err error
+	if e.log, err = wal.CreateLog(opts.Disk, opts.Platform, id); err != nil {
+		return nil, fmt.Errorf("creating the log: %w", err)
 	}
-	if err := e.store.checkNoControlFile(); err != nil {
+	if err := e.Checkpoint(); err != nil {
+		e.Crash()
 		return nil, err
-	}
-	first, err := platform.NextSegment(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("creating queue manager: allocating first log segment: %w", err)
-	}
-	e.log, err = wal.Create(opts.Disk, first, id, 0, wal.Options{NoSync: opts.NoSync})
-	if err != nil {
-		return nil, fmt.Errorf("creating queue manager: %w", err)
-	}
-	if err := e.initLog(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("creating queue manager: %w", err), e.log.Abandon())
 	}
 	return e, nil
 }
 
-// initLog reports the first segment to the platform and takes the first checkpoint.
-func (e *Engine) initLog(ctx context.Context) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if err := e.notifySegmentStarted(); err != nil {
-		return err
-	}
-	return e.checkpoint(ctx)
-}
-
-// checkRunning returns an error if the engine has stopped. It requires e.mu.
-func (e *Engine) checkRunning() error {
-	if e.stopped == nil {
-		if err := e.log.Err(); err != nil {
-			e.stopped = fmt.Errorf("%w: %w", ErrStopped, err)
-		}
-	}
-	return e.stopped
-}
-
-// Crash simulates killing the queue manager's processes: buffered log records are lost
-// and files are left as they are.
-func (e *Engine) Crash() error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.stopped == nil {
-		e.stopped = ErrStopped
-	}
-	return e.log.Abandon()
-}
-
-// End shuts down cleanly: it backs out open units of work and writes all committed
-// changes to the object files. Prepared units of work stay in doubt. After an error the
-// state is the same as after a crash.
-func (e *Engine) End(ctx context.Context) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if err := e.checkRunning(); err != nil {
-		return err
-	}
-	err := e.backoutOpenUnits(ctx)
-	if err == nil {
-		err = e.checkpoint(ctx)
-	}
-	e.stopped = ErrStopped
-	if err != nil {
-		return errors.Join(fmt.Errorf("ending the queue manager: %w", err), e.log.Abandon())
-	}
-	return e.log.Close()
-}
-
-// Status describes the log and its recovery points.
-type Status struct {
-	RecoveryPoints RecoveryPoints
-	// Records is the number of records written since the last checkpoint.
-	Records uint64
-	// Segment is the current segment and Used the number of record bytes in it.
-	Segment wal.Segment
-	Used    int64
-	// End is the end of the log; records before Durable have been forced.
-	End, Durable wal.LSN
-	// Log counts the writes since Create, Start or Resume.
-	Log wal.Counts
-	// RecoveryBytes is the amount of log that the start and all later media recoveries
-	// have read. It is zero after Resume.
-	RecoveryBytes int64
-}
-
-// Status returns the current status. It also works on a stopped engine.
+// Status returns the current status. It also works on an engine that is not running.
 func (e *Engine) Status() Status {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	s := Status{RecoveryPoints: e.recoveryPoints(), End: e.log.End(), Durable: e.log.Durable(), Log: e.log.Counts()}
-	s.RecoveryBytes = e.recoveryBytes
-	s.Segment, s.Used = e.log.Current()
-	s.Records = e.recordsBeforeResume + s.Log.Records - e.recordsAtCheckpoint
+	s := e.status
+	if e.log != nil {
+		h := e.log.Current()
+		s.End = wal.Position{Segment: h.Number, LSN: h.End}
+	}
 	return s
 }
 
-// RecordCounts returns the number of records written since the last checkpoint and since
-// the start. It is cheaper than [Engine.Status].
-func (e *Engine) RecordCounts() (sinceCheckpoint, sinceStart uint64) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	records := e.log.Counts().Records
-	return e.recordsBeforeResume + records - e.recordsAtCheckpoint, records
-}
+// Log returns the open log, for changing segments, or nil if the engine is not running.
+func (e *Engine) Log() *wal.Log { return e.log }
 
-// Position returns the end of the log. It is cheaper than [Engine.Status].
-func (e *Engine) Position() wal.LSN {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.log.End()
-}
-
-func (e *Engine) recoveryPoints() RecoveryPoints {
-	points := RecoveryPoints{Checkpoint: e.control.begin, Restart: e.control.restart, Media: e.control.begin}
+// MediaPoint returns the media recovery point, including images that were recorded since
+// the last checkpoint.
+func (e *Engine) MediaPoint() Point {
+	oldest := e.status.Checkpoint
 	for _, o := range e.objects {
-		if e.retainsLog(o) {
-			points.Media = points.Media.older(o.mediaPoint)
-		}
+		oldest = oldest.older(o.Image)
 	}
-	return points
+	return oldest
 }
 
-// orderedObjects returns the objects in definition order, which makes all writes
-// deterministic.
-func (e *Engine) orderedObjects() []*object {
-	all := make([]*object, 0, len(e.objects))
-	for _, o := range e.objects {
-		all = append(all, o)
-	}
-	slices.SortFunc(all, func(a, b *object) int { return cmp.Compare(a.id, b.id) })
-	return all
+// minIntervalOperations is the number of operations below which time alone causes no
+// checkpoint.
+const minIntervalOperations = 100
+
+// CheckpointDue applies MQ's rule: a checkpoint is due after 10,000 operations, or after 30
+// minutes with at least 100.
+func (e *Engine) CheckpointDue() bool {
+	n := e.status.Operations
+	return n >= logsize.CheckpointOperations ||
+		n >= minIntervalOperations && e.opts.Platform.Now().Sub(e.status.Checkpoint.Time).Abs() >= logsize.CheckpointTime
 }
 
-// orderedUnits returns the active units of work sorted by ID.
-func (e *Engine) orderedUnits() []*Unit { return sortedByID(e.units) }
-
-func sortedByID(units map[uint64]*Unit) []*Unit {
-	all := make([]*Unit, 0, len(units))
-	for _, u := range units {
-		all = append(all, u)
+// write logs a record and applies it. It is durable after the next force.
+func (e *Engine) write(r *Record) error {
+	if e.log == nil {
+		return ErrStopped
 	}
-	slices.SortFunc(all, func(a, b *Unit) int { return cmp.Compare(a.id, b.id) })
-	return all
+	r.Time = e.opts.Platform.Now().UTC()
+	var size int64
+	if e.opts.Cost != nil {
+		size = e.opts.Cost(r)
+	}
+	e.encoded = r.encode(e.encoded[:0])
+	var err error
+	if r.Position, err = e.log.Append(e.encoded, size); err != nil {
+		return err
+	}
+	return e.apply(r)
+}
+
+// writeForced is like write, but makes the record durable.
+func (e *Engine) writeForced(r *Record) error {
+	if err := e.write(r); err != nil {
+		return err
+	}
+	return e.Force()
+}
+
+// Force makes all changes durable.
+func (e *Engine) Force() error {
+	if e.log == nil {
+		return ErrStopped
+	}
+	return e.log.Force()
+}
+
+// Note logs a record that has no effect, such as the start of the queue manager, for a log
+// dump to show. It is durable after the next force.
+func (e *Engine) Note(name, text string) error {
+	return e.write(&Record{Kind: Note, Ref: Ref{Name: name}, Body: []byte(text)})
+}
+
+// End shuts down cleanly: it backs out the open units of work and takes a checkpoint. After
+// an error the state is that of a crash.
+func (e *Engine) End() error {
+	defer e.Crash()
+	return cmp.Or(e.backoutOpenUnits(), e.Checkpoint())
+}
+
+// Crash stops the queue manager at once. Records that were not forced are lost.
+func (e *Engine) Crash() {
+	if e.log != nil {
+		e.status = e.Status()
+		e.log.Abandon()
+		e.log = nil
+	}
 }

@@ -9,10 +9,10 @@ import (
 	"sync"
 
 	"github.com/mqhk/mqhk/core/format/cl"
-	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // This file parses and runs CL commands. A command runs in a job (an IBM i process) and

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // Machine is an IBM i system with its queue managers. It is safe for concurrent use.

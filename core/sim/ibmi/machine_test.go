@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // A unit of work that was open at Suspend can be committed after Resume in another

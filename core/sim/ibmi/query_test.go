@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // Queries that could modify the system are refused, queries that the machine cannot serve

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/errlog"
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/internal/fsys"

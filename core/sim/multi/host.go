@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/sim/legacy/quota"
 	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/quota"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/internal/fsys"

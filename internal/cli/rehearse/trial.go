@@ -211,7 +211,7 @@ func (t *trial) finish(ctx context.Context) error {
 				r.LogWritten += int64(m.LogBytes)
 			}
 		} else if qmgr := e.Engine(targetName); qmgr != nil {
-			r.LogWritten = int64(qmgr.Position())
+			r.LogWritten = int64(qmgr.Status().End.LSN)
 		}
 		final, err := simcli.TakeSnapshot(e, targetName)
 		r.Lost = max(r.Lost, simcli.Lost(final, final))

@@ -85,7 +85,7 @@ func TakeSnapshot(e *sim.Estate, target string) (snap Snapshot, err error) {
 		if group != nil {
 			found, readErr = group.Connect(target).Browse(q.Name)
 		} else {
-			readErr = qmgr.Browse(q.Name, func(m engine.Message) bool { snap.add(q.Name, m); return true })
+			found, readErr = qmgr.Browse(q.Name)
 		}
 		if readErr != nil {
 			err = fmt.Errorf("reading the messages of %s: %w", q.Name, readErr)

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/quota"
+	"github.com/mqhk/mqhk/core/sim/legacy/quota"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 

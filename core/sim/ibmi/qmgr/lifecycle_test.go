@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // A controlled (not immediate) end fails while units of work are open.

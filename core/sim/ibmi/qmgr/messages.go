@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // The sender of all messages: MQ's checkpoint program, which runs under the user profile

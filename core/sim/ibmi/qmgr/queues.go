@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // Queue is the status of a local queue.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // These tests check when the queue manager takes a checkpoint and when it publishes its

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // FuzzKeyedRecord checks that a log entry that holds a key and a value (engine.EntryNote

@@ -3,7 +3,7 @@ package dmpmqlog
 import (
 	"encoding/binary"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // printPut prints the fields of a record that puts a message. With Options.Data it adds a

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 

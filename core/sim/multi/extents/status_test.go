@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/sim/quota"
+	"github.com/mqhk/mqhk/core/sim/legacy/quota"
 	"github.com/mqhk/mqhk/core/wal"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )

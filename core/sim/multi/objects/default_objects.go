@@ -3,7 +3,7 @@ package objects
 import (
 	"maps"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 

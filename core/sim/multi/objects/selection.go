@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // The media recovery commands rcdmqimg and rcrmqobj select objects by type (the -t flag)

@@ -2,7 +2,7 @@ package qmgr
 
 import (
 	"github.com/mqhk/mqhk/core/logsize"
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // The cost functions in this file return an upper bound, in bytes, on the log space that

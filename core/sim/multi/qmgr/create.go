@@ -9,7 +9,7 @@ import (
 	"path"
 
 	"github.com/mqhk/mqhk/core/logsize"
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"

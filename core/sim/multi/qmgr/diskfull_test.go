@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/sim/legacy/quota"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/quota"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 

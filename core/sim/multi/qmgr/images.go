@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 

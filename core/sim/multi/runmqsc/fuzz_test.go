@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 )
 
 // For any script, Run does not panic, reports the right number of commands, returns an

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
-	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 

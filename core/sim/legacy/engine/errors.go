@@ -4,20 +4,21 @@ import (
 	"errors"
 	"fmt"
 
+	next "github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/wal"
 )
 
 // Errors returned by engine operations. Platforms map them to MQ reason codes (MQRC).
 var (
 	// ErrNoObject means that no object has this kind and name (MQRC 2085).
-	ErrNoObject = errors.New("object not found")
+	ErrNoObject = next.ErrNoObject
 	// ErrExists means that an object of this kind and name already exists.
-	ErrExists = errors.New("object already exists")
+	ErrExists = next.ErrExists
 	// ErrInvalidName means that the object name or kind is invalid.
 	ErrInvalidName = errors.New("not a valid object name")
 	// ErrDamaged means that the object is damaged (MQRC 2101); see
 	// [Engine.RecoverObject].
-	ErrDamaged = errors.New("the object is damaged")
+	ErrDamaged = next.ErrDamaged
 	// ErrInUse means that the queue has uncommitted changes and cannot be cleared or
 	// deleted (MQRC 2042).
 	ErrInUse = errors.New("the queue has uncommitted changes")
@@ -27,7 +28,7 @@ var (
 	// ErrNotQueue means that the object is not a local queue.
 	ErrNotQueue = errors.New("the object is not a local queue")
 	// ErrNoMessage corresponds to MQRC 2033.
-	ErrNoMessage = errors.New("no message is available")
+	ErrNoMessage = next.ErrNoMessage
 	// ErrPutInhibited corresponds to MQRC 2051.
 	ErrPutInhibited = errors.New("puts are inhibited for the queue")
 	// ErrGetInhibited corresponds to MQRC 2016.
@@ -44,17 +45,17 @@ var (
 	// ErrInvalidPriority means that the priority is out of range (MQRC 2050).
 	ErrInvalidPriority = errors.New("not a valid priority")
 	// ErrUnitEnded means that the unit of work was committed, backed out or prepared.
-	ErrUnitEnded = errors.New("the unit of work is no longer open")
+	ErrUnitEnded = next.ErrUnitEnded
 	// ErrBackedOut corresponds to MQRC 2003; see [Engine.BackoutByManager].
 	ErrBackedOut = errors.New("the queue manager has backed out the unit of work")
 	// ErrNotRecoverable means that media recovery is disabled for the object; see
 	// [Options.Recoverable].
 	ErrNotRecoverable = errors.New("the object can't be recovered from the log")
 	// ErrStopped means that the queue manager ended, crashed or had a log failure.
-	ErrStopped = errors.New("the queue manager is not running")
+	ErrStopped = next.ErrStopped
 	// ErrNotSuspended means that [Resume] found no complete and current state saved by
 	// [Engine.Suspend]. Use [Start] instead.
-	ErrNotSuspended = errors.New("the queue manager is not suspended")
+	ErrNotSuspended = next.ErrNotSuspended
 	// ErrFormat means that a log record or file is malformed.
 	ErrFormat = errors.New("malformed")
 )
