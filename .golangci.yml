@@ -71,6 +71,7 @@ linters:
             - $gostd
             - github.com/mqhk/mqhk/core/format/bsds
             - github.com/mqhk/mqhk/internal/humanize
+            - github.com/mqhk/mqhk/internal/lazyregexp
         formats:
           files: ["${config-path}/core/format/**", "!$test"]
           list-mode: strict
@@ -79,6 +80,7 @@ linters:
             - golang.org/x/text
             - github.com/mqhk/mqhk/core/format
             - github.com/mqhk/mqhk/internal/humanize
+            - github.com/mqhk/mqhk/internal/lazyregexp
         plugins-and-policies:
           files: ["${config-path}/plugins/**", "${config-path}/policies/**"]
           deny:

@@ -25,6 +25,7 @@ import "embed"
 //go:embed core/transcript/*[^t].go core/transcript/transcript.go
 //go:embed core/transcript/anonymise_output.go core/transcript/anonymise_text.go
 //go:embed internal/humanize/*[^t].go
+//go:embed internal/lazyregexp/lazyregexp.go
 //go:embed plugins/*[^t].go plugins/chart.go
 //go:embed plugins/conformance/*[^t].go
 //go:embed plugins/plugintest/plugintest.go

@@ -1,11 +1,12 @@
 package policies
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file finds backslashes that were meant literally, as in a Windows path. HCL rejects
@@ -20,12 +21,12 @@ const backslashHint = `a backslash starts an escape sequence, such as \t for a t
 // These patterns apply to the source text between the quotes.
 var (
 	// escapeSequence matches a backslash and the character or code point after it.
-	escapeSequence = regexp.MustCompile(`\\(?:u[[:xdigit:]]{4}|U[[:xdigit:]]{8}|.|$)`)
-	validEscape    = regexp.MustCompile(`^\\(?:[nrt"\\]|[uU].+)$`)
+	escapeSequence = lazyregexp.New(`\\(?:u[[:xdigit:]]{4}|U[[:xdigit:]]{8}|.|$)`)
+	validEscape    = lazyregexp.New(`^\\(?:[nrt"\\]|[uU].+)$`)
 	// windowsPath matches a string that starts like C:\, .\, ..\ or \\server\.
-	windowsPath = regexp.MustCompile(`^(?:[A-Za-z]:[\\/]|\.\.?\\|\\\\[\w.-]+\\)`)
+	windowsPath = lazyregexp.New(`^(?:[A-Za-z]:[\\/]|\.\.?\\|\\\\[\w.-]+\\)`)
 	// relativePath matches a string such as logs\new, which may also be meant as two lines.
-	relativePath = regexp.MustCompile(`^\S*\w\\[nrt]\w\S*$`)
+	relativePath = lazyregexp.New(`^\S*\w\\[nrt]\w\S*$`)
 )
 
 // checkBackslashes reports the quoted strings with a backslash that should be doubled.

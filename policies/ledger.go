@@ -1,11 +1,12 @@
 package policies
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Ledger is the ledger block. The zero value selects the SQLite ledger in the state
@@ -44,7 +45,7 @@ func (r *reader) checkHosts() {
 }
 
 // ledgerWords matches the words of a ledger block, one of which may be misspelled.
-var ledgerWords = regexp.MustCompile(`(?i)ledger|\burl\b`)
+var ledgerWords = lazyregexp.New(`(?i)ledger|\burl\b`)
 
 // LoadLedger reads only the ledger block of a configuration, so that a hold reaches the
 // right ledger in spite of errors elsewhere. It returns a [Diagnostics] error if the block

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -170,9 +170,9 @@ func readLockedFile(s *source, raw *hclsyntax.Block, diags *Diagnostics) (platfo
 }
 
 var (
-	platformName = regexp.MustCompile(`^[a-z0-9]+/[a-z0-9]+$`)
-	lowerHex     = regexp.MustCompile(`^[0-9a-f]{64}$`)
-	anyCaseHex   = regexp.MustCompile(`^[0-9A-Fa-f]{64}$`)
+	platformName = lazyregexp.New(`^[a-z0-9]+/[a-z0-9]+$`)
+	lowerHex     = lazyregexp.New(`^[0-9a-f]{64}$`)
+	anyCaseHex   = lazyregexp.New(`^[0-9A-Fa-f]{64}$`)
 )
 
 // CheckPlatform returns why platform is not a valid GOOS/GOARCH pair, or "".

@@ -2,10 +2,10 @@ package policies
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // maxNameLength applies to the names of policies, tasks and stores.
@@ -14,17 +14,17 @@ const maxNameLength = 64
 var (
 	// plainName matches the names of policies, tasks and stores. They appear in reports,
 	// command lines and file names, so few characters are allowed.
-	plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+	plainName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 	// managerName matches a queue manager name. It follows MQ's naming rules, except that
 	// it excludes the slash, which would make "platform/name" ambiguous.
-	managerName = regexp.MustCompile(`^[A-Za-z0-9_%][A-Za-z0-9._%]*$`)
+	managerName = lazyregexp.New(`^[A-Za-z0-9_%][A-Za-z0-9._%]*$`)
 	// targetLabel matches a label that differs from the queue manager's name.
-	targetLabel = regexp.MustCompile(`^[A-Za-z0-9_%][A-Za-z0-9._%-]{0,63}$`)
+	targetLabel = lazyregexp.New(`^[A-Za-z0-9_%][A-Za-z0-9._%-]{0,63}$`)
 	// zosName matches the name of a z/OS subsystem or queue-sharing group.
-	zosName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
+	zosName = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
 	// libraryName matches the name of an IBM i library. Dots are allowed, because MQ
 	// itself creates names such as QMSATURN.Q.
-	libraryName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@_.]{0,9}$`)
+	libraryName = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@_.]{0,9}$`)
 )
 
 // checkName returns why a policy, task or store name is invalid, or "".

@@ -7,9 +7,10 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // redacted is printed in place of any secret.
@@ -61,8 +62,8 @@ const maxSecretSize = 64 << 10
 // An argument of env or file that cannot be read is quoted only if it has the usual form,
 // because it may be the secret itself.
 var (
-	usualVariableName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,14}(_[A-Z0-9]{1,15})*$`)
-	usualFileName     = regexp.MustCompile(`^([A-Za-z]:)?[\w./\\ -]*\.[a-z]{1,8}$`)
+	usualVariableName = lazyregexp.New(`^[A-Z][A-Z0-9]{0,14}(_[A-Z0-9]{1,15})*$`)
+	usualFileName     = lazyregexp.New(`^([A-Za-z]:)?[\w./\\ -]*\.[a-z]{1,8}$`)
 )
 
 // readEnv reads a secret from an environment variable. An empty value is an error, since

@@ -6,12 +6,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // maxFileSize is the size limit of a policy file in bytes.
@@ -113,12 +114,12 @@ const hidden = "(hidden)"
 // before it.
 //
 //nolint:gocritic // the second ^ applies when the first group is empty
-var secretLike = regexp.MustCompile(`(?i)^(.*?)(?:` +
+var secretLike = lazyregexp.New(`(?i)^(.*?)(?:` +
 	`((?:^|\{)\s*[\w-]*(?:pass|pwd|secret|token|credential|key|identity|url)[\w-]*\s*[=:]\s*)\S|` +
 	`\b(?:env|file)\(|"?\w+://|"?AGE-SECRET-KEY-)`)
 
 // ageSecretKey matches an age key in a message, which may quote any value.
-var ageSecretKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-[\w-]+`)
+var ageSecretKey = lazyregexp.New(`(?i)AGE-SECRET-KEY-[\w-]+`)
 
 // line returns the source line at p, the text of that line before p, and the text that p
 // covers on that line. The value of an argument that looks like a secret is hidden.

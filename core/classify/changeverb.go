@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file validates the command names in a task's allow list, such as CHGJRN in
@@ -21,7 +21,7 @@ import (
 // cl for IBM i commands, and control for the MQ programs on Multiplatforms.
 
 // bareVerbPattern matches a command without parameters: "BACKUP CFSTRUCT", "CHGJRN".
-var bareVerbPattern = regexp.MustCompile(`^[A-Z][A-Z0-9]*(?: [A-Z][A-Z0-9]*)?$`)
+var bareVerbPattern = lazyregexp.New(`^[A-Z][A-Z0-9]*(?: [A-Z][A-Z0-9]*)?$`)
 
 // ChangeVerbs returns the sorted verbs of all [Change] commands. No two languages share a
 // verb, so the verb alone identifies the command.

@@ -3,11 +3,11 @@ package classify
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Class is the effect that a command would have.
@@ -132,7 +132,7 @@ func outsideQuotes(text string) string {
 // releaseKeywords matches words that delete or free a log segment in some language. It
 // only improves the error message; commands that run another command are refused
 // regardless.
-var releaseKeywords = regexp.MustCompile(`(?i)\b(DLTJRNRCV|DELETE_OLD_JOURNAL_RECEIVERS|DLTRCV|SET\s+LOG|ARCHIVED|ARCHLOG|DELETE|DLTOBJ|UNLINK|ERASE|RM|DEL)\b`)
+var releaseKeywords = lazyregexp.New(`(?i)\b(DLTJRNRCV|DELETE_OLD_JOURNAL_RECEIVERS|DLTRCV|SET\s+LOG|ARCHIVED|ARCHLOG|DELETE|DLTOBJ|UNLINK|ERASE|RM|DEL)\b`)
 
 // wrapperError returns the error for a command that runs another command.
 func wrapperError(name, text string) error {

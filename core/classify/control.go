@@ -3,9 +3,10 @@ package classify
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // classifyControl classifies a control command, that is, an MQ program such as dspmq that
@@ -105,9 +106,9 @@ func isSafeArgChar(c rune) bool {
 }
 
 var (
-	userName          = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
-	queueManagerName  = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
-	genericObjectName = regexp.MustCompile(`^[A-Za-z0-9._/%]{0,48}\*?$`)
+	userName          = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
+	queueManagerName  = lazyregexp.New(`^[A-Za-z0-9._/%]{1,48}$`)
+	genericObjectName = lazyregexp.New(`^[A-Za-z0-9._/%]{0,48}\*?$`)
 )
 
 // checkIDArgs checks the arguments of the Unix command "id". It allows no flags and at

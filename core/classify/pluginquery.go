@@ -2,15 +2,15 @@ package classify
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // pluginFileName matches the names of MQ's configuration files, error logs and FDC files,
 // and of mqhk's own record. MQ's other files contain keys, passwords or messages.
-var pluginFileName = regexp.MustCompile(
+var pluginFileName = lazyregexp.New(
 	`(?i)^((mqs|qm|qmstatus|mqclient|mqinst|mqat)\.ini|AMQERR[0-9]+\.(LOG|json)|AMQ[0-9]+\.[0-9]+\.FDC|mqhk\.json)$`)
 
 // CheckPluginQuery returns an error unless a plugin may send the query: it must be a

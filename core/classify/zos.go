@@ -3,11 +3,11 @@ package classify
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file classifies the three z/OS languages other than MQSC: commands of IDCAMS (the
@@ -91,7 +91,7 @@ func stripComments(line string) string {
 	}
 }
 
-var idcamsKeyword = regexp.MustCompile(`^[A-Z]+`)
+var idcamsKeyword = lazyregexp.New(`^[A-Z]+`)
 
 // idcamsKeywords returns the command name and its keywords, without their parenthesized
 // values: LISTCAT ENTRIES(A.B) ALL gives LISTCAT, ENTRIES and ALL.
@@ -120,7 +120,7 @@ func idcamsKeywords(text string) ([]string, error) {
 
 // consoleCommand captures the verb, the object and the rest of a console command. For "D
 // XCF,STR" these are "D", "XCF" and ",STR".
-var consoleCommand = regexp.MustCompile(`^[ ]*([A-Z]+)(?:[ ]+([A-Z0-9]*)(.*))?$`)
+var consoleCommand = lazyregexp.New(`^[ ]*([A-Z]+)(?:[ ]+([A-Z0-9]*)(.*))?$`)
 
 // classifyConsole classifies a z/OS (MVS) console command. Only DISPLAY is allowed. MQ
 // commands, which start with the queue manager's command prefix, must be sent as MQSC.
@@ -155,7 +155,7 @@ func classifyConsole(text string) (classification, error) {
 	return result, nil
 }
 
-var jobWord = regexp.MustCompile(`[A-Z0-9]+`)
+var jobWord = lazyregexp.New(`[A-Z0-9]+`)
 
 // classifyJob classifies a request for the output of a batch utility. It refuses the
 // utilities CSQJU003, which changes the BSDS (bootstrap data set, the inventory of the

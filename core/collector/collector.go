@@ -3,11 +3,11 @@ package collector
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Options configures a collector script. The values are embedded in the script, so they
@@ -85,17 +85,17 @@ func Script(platform mq.Platform, options Options) (string, error) {
 var (
 	// managerNamePattern matches an MQ object name (IBM Docs "Rules for naming IBM MQ
 	// objects").
-	managerNamePattern = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
+	managerNamePattern = lazyregexp.New(`^[A-Za-z0-9._/%]{1,48}$`)
 	// libraryNamePattern matches a simple name in IBM i's control language (CL). It also
 	// allows the period that CRTMQM puts in some library names, such as QMSATURN.Q.
-	libraryNamePattern = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@_.]{0,9}$`)
+	libraryNamePattern = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@_.]{0,9}$`)
 	// autoLibraryPattern matches the queue manager names for which CRTMQM MQMLIB(*AUTO)
 	// forms the library name by simply prefixing QM.
-	autoLibraryPattern = regexp.MustCompile(`^[A-Z0-9]{1,8}$`)
+	autoLibraryPattern = lazyregexp.New(`^[A-Z0-9]{1,8}$`)
 	// outputPathPattern matches an absolute path without SQL or shell metacharacters. The
 	// length is checked separately, because compiling a large repeat count would slow
 	// down every start of mqhk.
-	outputPathPattern = regexp.MustCompile(`^/[A-Za-z0-9._/-]+$`)
+	outputPathPattern = lazyregexp.New(`^/[A-Za-z0-9._/-]+$`)
 )
 
 // validateCommon checks the options shared by IBM i and Multiplatforms.

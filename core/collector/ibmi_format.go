@@ -1,8 +1,9 @@
 package collector
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file formats the text of the IBM i collector, an SQL script that writes each query
@@ -148,7 +149,7 @@ func sqlLiteral(indent int, text string) string {
 }
 
 // clausePattern matches the SQL clauses that start a new line.
-var clausePattern = regexp.MustCompile(`^(FROM|WHERE|ORDER BY) `)
+var clausePattern = lazyregexp.New(`^(FROM|WHERE|ORDER BY) `)
 
 // breakPoint returns how many bytes of text to put in a literal of the given width. It
 // breaks before a clause, or else after a blank or comma if possible.

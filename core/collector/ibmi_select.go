@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Select holds the parts of an SQL statement that reads an IBM i service as CSV. It lets a
@@ -89,7 +89,7 @@ func SelectService(query string, omit []string) (Select, error) {
 
 // sqlValue matches the values that can be sent: object, job and path names. It excludes
 // quotes, and the semicolon and line breaks, which the db2 utility interprets itself.
-var sqlValue = regexp.MustCompile(`^[A-Za-z0-9$#@_.*/%&!+ -]{1,1000}$`)
+var sqlValue = lazyregexp.New(`^[A-Za-z0-9$#@_.*/%&!+ -]{1,1000}$`)
 
 // SQLString returns value as an SQL string constant.
 func SQLString(value string) (string, error) {

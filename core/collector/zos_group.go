@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Group describes the queue-sharing group that a z/OS job queries. The names are written
@@ -54,12 +54,12 @@ const (
 
 var (
 	// subsystemNamePattern matches a z/OS queue manager or group name.
-	subsystemNamePattern = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,3}$`)
+	subsystemNamePattern = lazyregexp.New(`^[A-Z@#$][A-Z0-9@#$]{0,3}$`)
 	// structureNamePattern matches a structure name as in DEFINE CFSTRUCT. It excludes
 	// the administration structure CSQ_ADMIN, which the job's commands do not accept.
-	structureNamePattern = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
+	structureNamePattern = lazyregexp.New(`^[A-Z][A-Z0-9]{0,11}$`)
 	// dataSetNamePattern matches a qualified data set name.
-	dataSetNamePattern = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*$`)
+	dataSetNamePattern = lazyregexp.New(`^[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*$`)
 )
 
 // isDataSetName reports whether text is a data set name of at most maxLength characters.

@@ -3,11 +3,11 @@ package runbook
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const (
@@ -23,12 +23,12 @@ const (
 
 // nameRule is the syntax of a name that goes into a job or command.
 type nameRule struct {
-	pattern *regexp.Regexp
+	pattern *lazyregexp.Regexp
 	form    string // the syntax in words, for an error message
 }
 
 func newNameRule(pattern, form string) nameRule {
-	return nameRule{regexp.MustCompile(`^` + pattern + `$`), form}
+	return nameRule{lazyregexp.New(`^` + pattern + `$`), form}
 }
 
 var (
@@ -40,7 +40,7 @@ var (
 	prefixRule    = newNameRule(`[^\s\pC]{1,8}`, "1 to 8 characters without blanks")
 	dataSetRule   = newNameRule(`[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*`, "at most 44 characters, in qualifiers of 1 to 8 capital letters or digits")
 	jobCardRule   = newNameRule(`,?`+jobParameter+`(,`+jobParameter+`)*`, "the form (ACCOUNT),'NAME',CLASS=A; the keywords are CLASS, LINES, MEMLIMIT, MSGCLASS, MSGLEVEL, NOTIFY, PRTY, REGION, SCHENV, SYSAFF, SYSTEM, TIME, TYPRUN and USER")
-	jobParameters = regexp.MustCompile(`^,?` + jobParameter + `|` + jobParameter)
+	jobParameters = lazyregexp.New(`^,?` + jobParameter + `|` + jobParameter)
 )
 
 func (b *builder) checkName(member, what, name string, r nameRule) {

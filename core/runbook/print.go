@@ -3,12 +3,12 @@ package runbook
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // member is a [Member] with the values derived from its print.
@@ -29,8 +29,8 @@ type member struct {
 var (
 	// archiveName matches a prefix, the date and time that TSTAMP adds, the letter A for a
 	// log or B for a BSDS, and the sequence number.
-	archiveName = regexp.MustCompile(`^(.+?)(\.[A-Z][0-9]{5,7}\.T[0-9]{7})?\.([AB])([0-9]{7})$`)
-	bsdsName    = regexp.MustCompile(`^(.+\.BSDS0?)[12]$`)
+	archiveName = lazyregexp.New(`^(.+?)(\.[A-Z][0-9]{5,7}\.T[0-9]{7})?\.([AB])([0-9]{7})$`)
+	bsdsName    = lazyregexp.New(`^(.+\.BSDS0?)[12]$`)
 )
 
 const fixReprint = "print the most recent archived BSDS again with CSQJU004, and do not edit the output"

@@ -1,9 +1,10 @@
 package transcript
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file anonymises the responses that only MQ for Multiplatforms has: directory
@@ -14,10 +15,10 @@ import (
 // otherProductLog matches the fixed file names that Db2 and Domino use in their log
 // directories, such as SQLOGCTL.LFH.1 and S0000001.TXN. These names are kept, because a
 // plan uses them to detect that a directory belongs to another product.
-var otherProductLog = regexp.MustCompile(`(?i)^(SQLOG[A-Z]{3}(\.G?LFH)?(\.[0-9]+)?|SQLLPATH\.TAG|NLOGCTRL\.LFH|S[0-9]{7}\.TXN)$`)
+var otherProductLog = lazyregexp.New(`(?i)^(SQLOG[A-Z]{3}(\.G?LFH)?(\.[0-9]+)?|SQLLPATH\.TAG|NLOGCTRL\.LFH|S[0-9]{7}\.TXN)$`)
 
 // fileMode matches a mode in ls format, such as drwxrws---.
-var fileMode = regexp.MustCompile(`^[-a-zD][-rwxsStTlL]{9}[+.@]?$`)
+var fileMode = lazyregexp.New(`^[-a-zD][-rwxsStTlL]{9}[+.@]?$`)
 
 // rewriteDirectoryLine rewrites a "name size [mtime owner mode]" line of a log directory
 // listing (a LOGDIR response). A name or owner that contains blanks is quoted like a Go
@@ -80,7 +81,7 @@ func (s *anonymiser) rewriteOwner(owner string) string {
 }
 
 // idField matches a user or group in the output of id, such as 999(mqm).
-var idField = regexp.MustCompile(`([0-9]+)\(([^()]*)\)`)
+var idField = lazyregexp.New(`([0-9]+)\(([^()]*)\)`)
 
 // rewriteIDLine rewrites the user and group names in a line of output from the id
 // command.

@@ -1,11 +1,11 @@
 package transcript
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file anonymises queries and the structured parts of responses: attributes, ini and
@@ -19,21 +19,21 @@ import (
 
 var (
 	// structuredValue matches the structured parts of MQ output and files.
-	structuredValue = regexp.MustCompile(`([A-Za-z][A-Za-z0-9_]*)\(((?:'[^']*'|[^()']|\([^()]*\))*)\)` + // QMNAME(QM1) or CONNAME(host(1414))
+	structuredValue = lazyregexp.New(`([A-Za-z][A-Za-z0-9_]*)\(((?:'[^']*'|[^()']|\([^()]*\))*)\)` + // QMNAME(QM1) or CONNAME(host(1414))
 		`|"([A-Za-z_]+)"(\s*:\s*)"([^"]*)"` + // "host": "lnx1"
 		`|'([^'\s]+)'` + // 'APP.IN'
 		`|(?i:\b(?:version|release|level|vrmf)[ \t:]+)[0-9]+(?:\.[0-9]+){1,3}\b`) // Version: 9.3.0.15
-	iniStanza  = regexp.MustCompile(`^\s*([A-Za-z]+):\s*$`) // QueueManager:
-	iniComment = regexp.MustCompile(`^\s*[#;]`)
-	iniSetting = regexp.MustCompile(`^(\s*)([A-Za-z]+)(\s*=\s*)(.*)$`) // Name=QM1
+	iniStanza  = lazyregexp.New(`^\s*([A-Za-z]+):\s*$`) // QueueManager:
+	iniComment = lazyregexp.New(`^\s*[#;]`)
+	iniSetting = lazyregexp.New(`^(\s*)([A-Za-z]+)(\s*=\s*)(.*)$`) // Name=QM1
 	// valueWordPattern matches one name in a value.
-	valueWordPattern = regexp.MustCompile(`[^\s,()']+`)
+	valueWordPattern = lazyregexp.New(`[^\s,()']+`)
 	// sqlCondition matches a COLUMN='value' condition of an SQL query.
-	sqlCondition = regexp.MustCompile(`([A-Za-z0-9_]+)(\s*=\s*')((?:[^']|'')*)(')`)
+	sqlCondition = lazyregexp.New(`([A-Za-z0-9_]+)(\s*=\s*')((?:[^']|'')*)(')`)
 	// managerID matches a QMID: a queue manager's name and creation time, such as
 	// QM1_2024-03-01_10.15.00.
-	managerID = regexp.MustCompile(`^([A-Za-z0-9._/%]{1,48})(_[0-9]{4}-[0-9]{2}-[0-9]{2}_[0-9]{2}\.[0-9]{2}\.[0-9]{2})$`)
-	notBlank  = regexp.MustCompile(`\S+`)
+	managerID = lazyregexp.New(`^([A-Za-z0-9._/%]{1,48})(_[0-9]{4}-[0-9]{2}-[0-9]{2}_[0-9]{2}\.[0-9]{2}\.[0-9]{2})$`)
+	notBlank  = lazyregexp.New(`\S+`)
 )
 
 // The submatches of structuredValue.
@@ -165,7 +165,7 @@ func (s *anonymiser) rewriteSetting(key, value string) string {
 }
 
 // pathPart matches one component of a Unix or Windows path.
-var pathPart = regexp.MustCompile(`[^/\\,'"]+`)
+var pathPart = lazyregexp.New(`[^/\\,'"]+`)
 
 // rewritePath rewrites the components of a path. It keeps standard directories, and the
 // suffixes such as .LIB that give the object type in IBM i paths.

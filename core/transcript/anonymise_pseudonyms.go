@@ -6,12 +6,12 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // pseudonymTable holds the names that [Anonymise] collects from one transcript, and their
@@ -61,7 +61,7 @@ var ibmSupplied = wordSet(`QSYS QSYS2 QMQM QMQMADM QMQMMSG QSYSOPR QGPL QTEMP QU
 //   - system queues (SYSTEM.DEAD.LETTER.QUEUE)
 //
 // It also matches text without any letter or digit.
-var ibmSuppliedForm = regexp.MustCompile(`^(\*.*|AMQ[A-Z][0-9]{6}|AMQ[A-Z]JRN|AMQJRNINF|[SR][0-9]{7}\.LOG|SYSTEM\..*|[^\pL\pN]*)$`)
+var ibmSuppliedForm = lazyregexp.New(`^(\*.*|AMQ[A-Z][0-9]{6}|AMQ[A-Z]JRN|AMQJRNINF|[SR][0-9]{7}\.LOG|SYSTEM\..*|[^\pL\pN]*)$`)
 
 // isExempt reports whether an upper-case name is exempt from replacement.
 func (l *pseudonymTable) isExempt(name string) bool {
@@ -185,7 +185,7 @@ func (l *pseudonymTable) assignManager(manager string) error {
 
 // collisionSuffix matches the suffix that MQ adds to a directory name that is already
 // taken (IBM Docs "Understanding queue manager names").
-var collisionSuffix = regexp.MustCompile(`^\.[0-9]{3}$`)
+var collisionSuffix = lazyregexp.New(`^\.[0-9]{3}$`)
 
 // libraryOf returns the default library of an IBM i queue manager, as CRTMQM
 // MQMLIB(*AUTO) derives it if there is no collision. In IBM's example,

@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"encoding/csv"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file anonymises responses that are CSV tables. The heading of a column decides how
@@ -100,7 +101,7 @@ func (s *anonymiser) rewriteTable(body []byte) ([]byte, error) {
 
 // digest matches a hexadecimal hash or message key. It requires a digit, so that it does
 // not match a name that consists of the letters A to F.
-var digest = regexp.MustCompile(`^(0[xX])?[0-9A-Fa-f]*[0-9][0-9A-Fa-f]*$`)
+var digest = lazyregexp.New(`^(0[xX])?[0-9A-Fa-f]*[0-9][0-9A-Fa-f]*$`)
 
 func (s *anonymiser) rewriteCell(kind columnKind, cell string) string {
 	switch kind {

@@ -2,9 +2,10 @@ package transcript
 
 import (
 	"net/netip"
-	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file anonymises names, words and free text. The [anonymiser] makes two passes over
@@ -27,22 +28,22 @@ const (
 var (
 	// textToken matches a token of free text: a timestamp, a URL, or a word with the
 	// punctuation used in names, paths and addresses.
-	textToken = regexp.MustCompile(`[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}[.:][0-9]{2}[.:][0-9]{2}([.,][0-9]+)?|[A-Za-z][A-Za-z0-9+.-]*://[^\s"'<>()` + "`" + `]+|[\pL\pN_.$#@%!&/\\*:+~-]+`)
+	textToken = lazyregexp.New(`[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}[.:][0-9]{2}[.:][0-9]{2}([.,][0-9]+)?|[A-Za-z][A-Za-z0-9+.-]*://[^\s"'<>()` + "`" + `]+|[\pL\pN_.$#@%!&/\\*:+~-]+`)
 	// numberTimeOrMessageID matches words that cannot be names: text without letters, a
 	// time such as 2026-05-28T02:00:00Z, or a message ID such as AMQ7460I, CSQJ322I,
 	// SQL0204 or CPF7022.
-	numberTimeOrMessageID = regexp.MustCompile(`^([^\pL]*|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]+(Z|[+-][0-9:]+)?|AMQ[0-9]{4,5}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z]?|SQL[0-9]{4,5}[A-Z]?|SQLSTATE[0-9]{5}|(CP[A-Z]|MCH)[0-9A-F]{4})$`)
+	numberTimeOrMessageID = lazyregexp.New(`^([^\pL]*|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]+(Z|[+-][0-9:]+)?|AMQ[0-9]{4,5}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z]?|SQL[0-9]{4,5}[A-Z]?|SQLSTATE[0-9]{5}|(CP[A-Z]|MCH)[0-9A-F]{4})$`)
 	// alphanumericWord matches a sequence of letters and digits.
-	alphanumericWord = regexp.MustCompile(`[\pL\pN]+`)
+	alphanumericWord = lazyregexp.New(`[\pL\pN]+`)
 	// trailingTimestamp matches a word that ends in a timestamp, such as
 	// QMSATURN.Q20260527140535123. The values in an IBM i message have fixed-width
 	// fields, so no blank separates a ten-character library name from the time that
 	// follows it.
-	trailingTimestamp = regexp.MustCompile(`^(.*[^0-9])([0-9]{13,})$`)
+	trailingTimestamp = lazyregexp.New(`^(.*[^0-9])([0-9]{13,})$`)
 	// segmentNameForm matches an IBM i object name or a data set name.
-	segmentNameForm = regexp.MustCompile(`^[A-Za-z0-9_#$@.*]{1,44}$`)
+	segmentNameForm = lazyregexp.New(`^[A-Za-z0-9_#$@.*]{1,44}$`)
 	// pathOrHostPart matches the text between slashes, backslashes and colons.
-	pathOrHostPart = regexp.MustCompile(`[^/\\:]+`)
+	pathOrHostPart = lazyregexp.New(`[^/\\:]+`)
 )
 
 func isLetter(r rune) bool { return unicode.IsLetter(r) }
@@ -123,7 +124,7 @@ func (s *anonymiser) rewriteFreeText(text string, level strictness) string {
 // noteTag matches the key=value tags that "mqhk note" appends to the text of a
 // queue-sharing group's notes: log positions such as restart=000000050000, and the group
 // name, as in qsg=QSG1. Plans read these tags, so they must not be masked.
-var noteTag = regexp.MustCompile(`\b(?:(?:restart|offline|pagesets|unit|copied|lrsn)=[0-9A-F]{12}(?:[0-9A-F]{4})?\b|qsg=(\S{1,4})$)`)
+var noteTag = lazyregexp.New(`\b(?:(?:restart|offline|pagesets|unit|copied|lrsn)=[0-9A-F]{12}(?:[0-9A-F]{4})?\b|qsg=(\S{1,4})$)`)
 
 // rewriteUserText rewrites text written by a person, and keeps its note tags.
 func (s *anonymiser) rewriteUserText(text string) string {
@@ -267,22 +268,22 @@ func mask(word string) string {
 var (
 	// ipv4 matches an IPv4 address. Leading zeros are excluded, because they indicate a
 	// time such as 14.05.35.123.
-	ipv4 = regexp.MustCompile(`^(0|[1-9][0-9]{0,2})(\.(0|[1-9][0-9]{0,2})){3}$`)
+	ipv4 = lazyregexp.New(`^(0|[1-9][0-9]{0,2})(\.(0|[1-9][0-9]{0,2})){3}$`)
 	// numberRun matches text that may contain an IPv4 address.
-	numberRun = regexp.MustCompile(`[0-9][0-9.]*`)
+	numberRun = lazyregexp.New(`[0-9][0-9.]*`)
 	// timestamp matches a date with an optional time, which is never an address.
-	timestamp = regexp.MustCompile(`^[0-9]{4}-[0-9]{2}-[0-9]{2}([-T ][0-9:.,]+)?$`)
+	timestamp = lazyregexp.New(`^[0-9]{4}-[0-9]{2}-[0-9]{2}([-T ][0-9:.,]+)?$`)
 	// timeOfDay matches a time without a date.
-	timeOfDay = regexp.MustCompile(`^[0-9]{1,2}[.:][0-9]{2}([.:][0-9]{2}([.,][0-9]+)?)?$`)
+	timeOfDay = lazyregexp.New(`^[0-9]{1,2}[.:][0-9]{2}([.:][0-9]{2}([.,][0-9]+)?)?$`)
 	// dotted matches a word containing a dot, such as a host, queue or file name.
-	dotted = regexp.MustCompile(`[\pL\pN_-]\.[\pL\pN_-]`)
+	dotted = lazyregexp.New(`[\pL\pN_-]\.[\pL\pN_-]`)
 	// dottedNonName matches dotted words that are not names: versions (9.1.0.0), amounts
 	// (1.5GiB, 0.3s) and abbreviations (e.g).
-	dottedNonName = regexp.MustCompile(`^(?i:[vmqr]{0,3}[0-9]+(\.[0-9]+)*[a-z]?|[0-9]+\.[0-9]+([kmgt]i?b|[mun]?s|h|d)|i\.e|e\.g|a\.m|p\.m)$`)
+	dottedNonName = lazyregexp.New(`^(?i:[vmqr]{0,3}[0-9]+(\.[0-9]+)*[a-z]?|[0-9]+\.[0-9]+([kmgt]i?b|[mun]?s|h|d)|i\.e|e\.g|a\.m|p\.m)$`)
 	// emailAddress matches a word containing an e-mail address.
-	emailAddress = regexp.MustCompile(`[\pL\pN]@[\pL\pN]`)
+	emailAddress = lazyregexp.New(`[\pL\pN]@[\pL\pN]`)
 	// absolutePath matches the start of a Unix, Windows or UNC absolute path.
-	absolutePath = regexp.MustCompile(`^([A-Za-z]:[\\/]|/[\pL\pN_.~-]|\\\\)`)
+	absolutePath = lazyregexp.New(`^([A-Za-z]:[\\/]|/[\pL\pN_.~-]|\\\\)`)
 )
 
 // commonSchemes are URL schemes that reveal nothing about an organisation.
@@ -302,7 +303,7 @@ func (s *anonymiser) rewriteURL(text string) string {
 }
 
 // urlComponent matches one word of a URL, or an IPv6 address in brackets.
-var urlComponent = regexp.MustCompile(`\[[^\]]*\]|[^/?&=;:,\[\]]+`)
+var urlComponent = lazyregexp.New(`\[[^\]]*\]|[^/?&=;:,\[\]]+`)
 
 // rewriteURLPart rewrites one word of a URL.
 func (s *anonymiser) rewriteURLPart(part string) string {

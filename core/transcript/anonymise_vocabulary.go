@@ -1,8 +1,9 @@
 package transcript
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file holds the word lists that tell [Anonymise] which words to keep and how to
@@ -68,7 +69,7 @@ var attributeNames = wordSet(`QMNAME STATUS STATE TYPE LOGTYPE CURRLOG RECLOG ME
 
 // keyOfNameValue matches the keys of those JSON fields and ini settings whose value is a
 // single name, such as ibm_serverName or Directory.
-var keyOfNameValue = regexp.MustCompile(`(?i)(host|user|name|server|qmgr|queuemanager|owner|principal|address|library|directory|qmgrid|insert[0-9]?|installation)`)
+var keyOfNameValue = lazyregexp.New(`(?i)(host|user|name|server|qmgr|queuemanager|owner|principal|address|library|directory|qmgrid|insert[0-9]?|installation)`)
 
 // columnNames lists the column headings that are kept in CSV responses, which come from
 // the SQL services of IBM i and from the agent. The headings that [columnKindOf]
@@ -86,7 +87,7 @@ var standardPathParts = wordSet(`VAR MQM LOG LOGS ACTIVE QMGRS ERRORS OPT QIBM U
 	C: D: E: PROGRAMDATA PROGRAM FILES IBM MQ . ..`)
 
 // productProgram matches a queue manager's own programs and jobs, such as AMQALMPX.
-var productProgram = regexp.MustCompile(`^(AMQ|RUNMQ)[A-Z0-9]+$`)
+var productProgram = lazyregexp.New(`^(AMQ|RUNMQ)[A-Z0-9]+$`)
 
 func wordSet(words string) map[string]bool {
 	set := map[string]bool{}

@@ -1,11 +1,11 @@
 package transcript
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file anonymises the names in z/OS output. A data set (a z/OS file) has a name such
@@ -20,49 +20,49 @@ var (
 	// dataSetForm matches a z/OS data set name: qualifiers separated by dots. A qualifier
 	// may be an asterisk, as in the DSGROUP attribute of DEFINE CFSTRUCT, where it stands
 	// for the owning queue manager.
-	dataSetForm = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$-]{0,7}(\.([A-Z@#$][A-Z0-9@#$-]{0,7}|\*))+$`)
+	dataSetForm = lazyregexp.New(`^[A-Z@#$][A-Z0-9@#$-]{0,7}(\.([A-Z@#$][A-Z0-9@#$-]{0,7}|\*))+$`)
 	// genericQualifier matches qualifiers that are kept because they only describe a data
 	// set's purpose: log copies (LOGCOPY1), archive numbers and times (A0000007, D26148),
 	// page sets (PSID00).
-	genericQualifier = regexp.MustCompile(`^(\*|LOGCOPY[12]|ARCLOG[12]|ARC[12]|BSDS[0-9]{0,2}|DS[0-9]{2,3}|SMDS|DATA|PSID[0-9]{2}|[ABDT][0-9]{5,7})$`)
+	genericQualifier = lazyregexp.New(`^(\*|LOGCOPY[12]|ARCLOG[12]|ARC[12]|BSDS[0-9]{0,2}|DS[0-9]{2,3}|SMDS|DATA|PSID[0-9]{2}|[ABDT][0-9]{5,7})$`)
 	// logPosition matches hexadecimal text with at least two decimal digits, such as
 	// 00000004F000. That is the form of a position in a z/OS log: a relative byte address
 	// (RBA) or log record sequence number (LRSN).
-	logPosition = regexp.MustCompile(`^[0-9A-F]*[0-9][0-9A-F]*[0-9][0-9A-F]*$`)
+	logPosition = lazyregexp.New(`^[0-9A-F]*[0-9][0-9A-F]*[0-9][0-9A-F]*$`)
 
-	sizeValue = regexp.MustCompile(`^[0-9]+[KMG]$`)
+	sizeValue = lazyregexp.New(`^[0-9]+[KMG]$`)
 
 	// listcatField matches a field in the output of LISTCAT, the command that lists the
 	// catalog of data sets, such as "VOLSER------MQV001". The submatches are the label,
 	// the dashes and the value.
-	listcatField = regexp.MustCompile(`([A-Z][A-Z0-9/]*(?:-[A-Z0-9]+)*)( ?-{2,} ?)([^\s-]\S*)`)
+	listcatField = lazyregexp.New(`([A-Z][A-Z0-9/]*(?:-[A-Z0-9]+)*)( ?-{2,} ?)([^\s-]\S*)`)
 	// hardcopyLinePrefix matches the start of a line of the z/OS hardcopy log (SYSLOG).
 	// Submatch 2 is the system name (SYSA) and submatch 4 the job (STC00123):
 	//
 	//	N 4000000 SYSA     26148 02:00:01.10 STC00123 00000090  CSQM201I ...
-	hardcopyLinePrefix = regexp.MustCompile(`^( ?[NMWXO][A-Z]? +[0-9A-F]{7,8} +)([A-Z0-9@#$]{1,8})( +[0-9]{5,7} [0-9:.]{11} +)([A-Z0-9@#$]{1,8})( +[0-9A-F]{8} )`)
+	hardcopyLinePrefix = lazyregexp.New(`^( ?[NMWXO][A-Z]? +[0-9A-F]{7,8} +)([A-Z0-9@#$]{1,8})( +[0-9]{5,7} [0-9:.]{11} +)([A-Z0-9@#$]{1,8})( +[0-9A-F]{8} )`)
 	// groupRow matches a row of DISPLAY GROUP. Submatch 2 is the Db2 subsystem name
 	// (DB2P):
 	//
 	//	QMA1   1 !QMA1    ACTIVE      940 DB2P ACTIVE
-	groupRow = regexp.MustCompile(`^([A-Z0-9@#$]{1,4} +[0-9]{1,3} +\S{1,8} +(?:ACTIVE|INACTIVE|FAILED|CREATED|UNKNOWN) +[0-9]{3,4} +)([A-Z0-9@#$]{1,4})\b`)
+	groupRow = lazyregexp.New(`^([A-Z0-9@#$]{1,4} +[0-9]{1,3} +\S{1,8} +(?:ACTIVE|INACTIVE|FAILED|CREATED|UNKNOWN) +[0-9]{3,4} +)([A-Z0-9@#$]{1,4})\b`)
 	// volumeField matches the serial of a disk or tape volume, as in "COPY1VOL=ARC001".
-	volumeField = regexp.MustCompile(`\b((?:COPY[12])?VOL(?:UME|SER)?=)([A-Z0-9@#$]{1,6})\b`)
+	volumeField = lazyregexp.New(`\b((?:COPY[12])?VOL(?:UME|SER)?=)([A-Z0-9@#$]{1,6})\b`)
 )
 
 // These match the output of the z/OS command D XCF,STR, which displays coupling facility
 // structures.
 var (
 	// xcfStructureField matches a structure name, as in "STRNAME: QSG1APPSTR1".
-	xcfStructureField = regexp.MustCompile(`(STRNAME ?[=:] ?)([A-Z0-9@#$_]+)`)
+	xcfStructureField = lazyregexp.New(`(STRNAME ?[=:] ?)([A-Z0-9@#$_]+)`)
 	// xcfFacilityField matches a coupling facility name, as in "CFNAME   : CF01".
-	xcfFacilityField = regexp.MustCompile(`(CFNAME *: )(\S+)`)
+	xcfFacilityField = lazyregexp.New(`(CFNAME *: )(\S+)`)
 	// xcfConnectionRow matches a row of the table of connections. The submatches with
 	// names are 2, the queue-sharing group (QSG1); 3, the queue manager (QMA1); 6, the
 	// system (MVSA); and 8, the job (MQMSTR):
 	//
 	//	CSQEQSG1QMA101   01 00010001 MVSA     MQMSTR   0040 ACTIVE
-	xcfConnectionRow = regexp.MustCompile(`^( *)CSQE(\S{4})(\S{4})(\S{0,4})( +[0-9A-F]{1,3} +[0-9A-F]{8} +)(\S+)( +)(\S+)`)
+	xcfConnectionRow = lazyregexp.New(`^( *)CSQE(\S{4})(\S{4})(\S{0,4})( +[0-9A-F]{1,3} +[0-9A-F]{8} +)(\S+)( +)(\S+)`)
 )
 
 // catalogNameFields lists the LISTCAT fields whose value is a simple name, without dots.

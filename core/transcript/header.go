@@ -3,12 +3,12 @@ package transcript
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 	"unicode"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // headerPrefix begins every header line.
@@ -28,13 +28,13 @@ var (
 	// headerComment matches a trailing comment: a # with white space before it and either
 	// white space or the end of the line after it. The # in a name such as LIB#1 does not
 	// start a comment.
-	headerComment = regexp.MustCompile(`[ \t]#([ \t].*)?$`)
+	headerComment = lazyregexp.New(`[ \t]#([ \t].*)?$`)
 	// headerBase64 and headerAttachment match the optional suffixes of a block's header,
 	// "BASE64" and "= NAME", where NAME is the file that holds the body. NAME has no
 	// quotes or parentheses, so that an SQL condition such as A = 'B' stays part of the
 	// query.
-	headerBase64     = regexp.MustCompile(`(^|[ \t])BASE64$`)
-	headerAttachment = regexp.MustCompile(`(^|[ \t])=[ \t]+([^\s'"()=,;]+)$`)
+	headerBase64     = lazyregexp.New(`(^|[ \t])BASE64$`)
+	headerAttachment = lazyregexp.New(`(^|[ \t])=[ \t]+([^\s'"()=,;]+)$`)
 )
 
 // parseHeader parses a header line without its prefix. The line is a directive such as

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"regexp"
 	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Player answers queries from the blocks of a transcript; a block is a query with its
@@ -149,7 +149,7 @@ func (p *Player) next(q mq.Query) (response, bool) {
 
 // listcatEntries matches a LISTCAT command that names its data sets, such as LISTCAT
 // ENTRIES(A.B) or LISTC ENT(A.B). LISTCAT lists the z/OS catalog.
-var listcatEntries = regexp.MustCompile(`(?i)^\s*LISTC(AT)?\s+ENT(RIES|RY)?\s*\(`)
+var listcatEntries = lazyregexp.New(`(?i)^\s*LISTC(AT)?\s+ENT(RIES|RY)?\s*\(`)
 
 // isListcatEntries reports whether b is a LISTCAT of named data sets. Such blocks can be
 // combined, because it does not matter how the names were divided among commands. A

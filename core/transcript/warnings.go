@@ -2,12 +2,12 @@ package transcript
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Warnings returns likely mistakes in the transcript file that are not errors: malformed
@@ -19,7 +19,7 @@ func (t *Transcript) Warnings() []string { return slices.Clone(t.warnings) }
 // malformedHeader matches a line that resembles a header such as ">>> MQSC", but whose
 // prefix is indented, contains blanks or lacks one ">", as in ">> MQSC" or "> >> MQSC".
 // It captures the keyword.
-var malformedHeader = regexp.MustCompile(`^[ \t]*>[ \t]*>[ \t]*>?[ \t]*([A-Za-z][A-Za-z0-9]*)`)
+var malformedHeader = lazyregexp.New(`^[ \t]*>[ \t]*>[ \t]*>?[ \t]*([A-Za-z][A-Za-z0-9]*)`)
 
 // directives lists the header keywords other than the names of query languages, such as
 // MQSC.
@@ -68,7 +68,7 @@ func (p *parser) warnUndeclared(declared []string) {
 // structureDisplay matches a command that displays a group's structures or log usage, as
 // normalised by [classify.Canonical], and captures the object name. In "DISPLAY
 // CFSTATUS(APP1)" it captures APP1.
-var structureDisplay = regexp.MustCompile(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
+var structureDisplay = lazyregexp.New(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
 
 // warnIgnoredGroupBlocks warns of blocks (queries with their responses) that a plan for a
 // queue-sharing group would never read. Such a plan queries all coupling facility

@@ -2,10 +2,11 @@ package bsds
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file parses the sections of a report that the utility CSQJU004 prints for a
@@ -79,14 +80,14 @@ const (
 var (
 	// tableHeading matches the heading of a log table, such as "ARCHIVE LOG COPY 1 DATA
 	// SETS". It is repeated on continuation pages.
-	tableHeading = regexp.MustCompile(`\b(ACTIVE|ARCHIVE) LOG COPY ([12]) DATA SETS?\b`)
+	tableHeading = lazyregexp.New(`\b(ACTIVE|ARCHIVE) LOG COPY ([12]) DATA SETS?\b`)
 	// pageHeading matches "PAGE 2".
-	pageHeading = regexp.MustCompile(`\bPAGE:? +[0-9]+\b`)
+	pageHeading = lazyregexp.New(`\bPAGE:? +[0-9]+\b`)
 	// columnHeading matches "START RBA/TIME  END RBA/TIME".
-	columnHeading = regexp.MustCompile(`^(START ?RBA|START +(RBA|LRSN|TIME))\b.*\bEND ?(RBA|LRSN|TIME)\b`)
+	columnHeading = lazyregexp.New(`^(START ?RBA|START +(RBA|LRSN|TIME))\b.*\bEND ?(RBA|LRSN|TIME)\b`)
 	// utilityMessage matches the ID of a message of CSQJU004 itself, such as CSQJ200I for
 	// successful completion.
-	utilityMessage = regexp.MustCompile(`^CSQ[A-Z0-9][0-9]{3}[ADEISTW]\b`)
+	utilityMessage = lazyregexp.New(`^CSQ[A-Z0-9][0-9]{3}[ADEISTW]\b`)
 )
 
 // sectionHeadings lists the headings of the sections other than the log tables. The
@@ -294,13 +295,13 @@ func (p *parser) errorAtLine(text string) error { return &Error{p.lineNumber, te
 
 // titleLine matches the line that names the BSDS, such as "LOG MAP OF BSDS DATA SET COPY
 // 1, DSN=QMA1.BSDS01".
-var titleLine = regexp.MustCompile(`\bLOG MAP OF (?:THE )?BSDS DATA SET\b.*\bDSN ?= ?(\S+)`)
+var titleLine = lazyregexp.New(`\bLOG MAP OF (?:THE )?BSDS DATA SET\b.*\bDSN ?= ?(\S+)`)
 
 // headerField describes how to recognize and store one value of the report header. The
 // setters keep the first occurrence, because the report for a queue-sharing group names
 // every member, starting with the owner of the BSDS.
 type headerField struct {
-	pattern *regexp.Regexp
+	pattern *lazyregexp.Regexp
 	set     func(report *Report, match []string) error
 }
 
@@ -315,17 +316,17 @@ const separator = `[ :=-]*`
 //	HIGHEST RBA WRITTEN 000000062FFF 2002.022 12:39:00.0
 var headerFields = []headerField{
 	{titleLine, func(p *Report, value []string) error { return setName(&p.DataSet, value[1]) }},
-	{regexp.MustCompile(`BELONGING TO (?:MEMBER|QUEUE MANAGER|QMGR) '([^']*)'`), func(p *Report, value []string) error { return setName(&p.Member, value[1]) }},
-	{regexp.MustCompile(`OF (?:GROUP|QSG|QUEUE[- ]SHARING GROUP) '([^']*)'`), func(p *Report, value []string) error { return setName(&p.Group, value[1]) }},
-	{regexp.MustCompile(`^BSDS VERSION` + separator + `([12])\b`), func(p *Report, value []string) error { return setNumber(&p.Version, value[1]) }},
-	{regexp.MustCompile(`\bTIME\(RAW\)`), func(p *Report, _ []string) error { p.Raw = true; return nil }},
-	{regexp.MustCompile(`\b(?:QSG|GROUP) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Report, value []string) error { return setName(&p.Group, value[1]) }},
-	{regexp.MustCompile(`\b(?:QMGR|MEMBER|QUEUE MANAGER) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Report, value []string) error { return setName(&p.Member, value[1]) }},
-	{regexp.MustCompile(`\b(?:QMGR|MEMBER) (?:NUMBER|ID)` + separator + `([0-9]{1,3})\b`), func(p *Report, value []string) error { return setNumber(&p.Number, value[1]) }},
-	{regexp.MustCompile(`\bSYSTEM TIMESTAMP` + localTimestamp), func(p *Report, value []string) error { return setTimestamp(&p.System, value[1], value[2]) }},
-	{regexp.MustCompile(`\bUTILITY TIMESTAMP` + localTimestamp), func(p *Report, value []string) error { return setTimestamp(&p.Utility, value[1], value[2]) }},
-	{regexp.MustCompile(`\bHIGHEST RBA WRITTEN` + separator + `([0-9A-F]+)(?: +(\S+) +(\S+))?`), setHighestWritten},
-	{regexp.MustCompile(`\bHIGHEST RBA OFFLOADED` + separator + `([0-9A-F]+)`), func(p *Report, value []string) error { return setRBA(&p.HighestOffloaded, value[1]) }},
+	{lazyregexp.New(`BELONGING TO (?:MEMBER|QUEUE MANAGER|QMGR) '([^']*)'`), func(p *Report, value []string) error { return setName(&p.Member, value[1]) }},
+	{lazyregexp.New(`OF (?:GROUP|QSG|QUEUE[- ]SHARING GROUP) '([^']*)'`), func(p *Report, value []string) error { return setName(&p.Group, value[1]) }},
+	{lazyregexp.New(`^BSDS VERSION` + separator + `([12])\b`), func(p *Report, value []string) error { return setNumber(&p.Version, value[1]) }},
+	{lazyregexp.New(`\bTIME\(RAW\)`), func(p *Report, _ []string) error { p.Raw = true; return nil }},
+	{lazyregexp.New(`\b(?:QSG|GROUP) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Report, value []string) error { return setName(&p.Group, value[1]) }},
+	{lazyregexp.New(`\b(?:QMGR|MEMBER|QUEUE MANAGER) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Report, value []string) error { return setName(&p.Member, value[1]) }},
+	{lazyregexp.New(`\b(?:QMGR|MEMBER) (?:NUMBER|ID)` + separator + `([0-9]{1,3})\b`), func(p *Report, value []string) error { return setNumber(&p.Number, value[1]) }},
+	{lazyregexp.New(`\bSYSTEM TIMESTAMP` + localTimestamp), func(p *Report, value []string) error { return setTimestamp(&p.System, value[1], value[2]) }},
+	{lazyregexp.New(`\bUTILITY TIMESTAMP` + localTimestamp), func(p *Report, value []string) error { return setTimestamp(&p.Utility, value[1], value[2]) }},
+	{lazyregexp.New(`\bHIGHEST RBA WRITTEN` + separator + `([0-9A-F]+)(?: +(\S+) +(\S+))?`), setHighestWritten},
+	{lazyregexp.New(`\bHIGHEST RBA OFFLOADED` + separator + `([0-9A-F]+)`), func(p *Report, value []string) error { return setRBA(&p.HighestOffloaded, value[1]) }},
 }
 
 // localTimestamp matches a local date and time, with or without labels: "DATE=2002.022
@@ -412,16 +413,16 @@ func parseTimestamp(date, clock string) (time.Time, bool) {
 var (
 	// newRestart matches "CRCR IDENTIFIER 0001", which starts a conditional restart control
 	// record.
-	newRestart = regexp.MustCompile(`\bCRCR IDENTIFIER\b`)
+	newRestart = lazyregexp.New(`\bCRCR IDENTIFIER\b`)
 	// restartState matches "CRCR ACTIVE" and "CRCR NOT ACTIVE". Group 1 is "NOT " or empty.
-	restartState = regexp.MustCompile(`\bCRCR (NOT )?ACTIVE\b|\bACTIVE CRCR\b`)
+	restartState = lazyregexp.New(`\bCRCR (NOT )?ACTIVE\b|\bACTIVE CRCR\b`)
 	// restartEnd matches "ENDRBA 000000056000", and likewise ENDLRSN.
-	restartEnd = regexp.MustCompile(`\bEND ?(RBA|LRSN)` + separator + `([0-9A-F]+)\b`)
+	restartEnd = lazyregexp.New(`\bEND ?(RBA|LRSN)` + separator + `([0-9A-F]+)\b`)
 	// checkpointRBA matches "BEGIN CHECKPOINT RBA 000000055E2E", and likewise END.
-	checkpointRBA = regexp.MustCompile(`\b(BEGIN|START|END) ?(?:CHECKPOINT )?RBA` + separator + `([0-9A-F]+)\b`)
+	checkpointRBA = lazyregexp.New(`\b(BEGIN|START|END) ?(?:CHECKPOINT )?RBA` + separator + `([0-9A-F]+)\b`)
 	// checkpointTimePattern matches "2026.028 07:42:24" (groups 1 and 2) or
 	// "07:42:24 JANUARY 28, 2026" (groups 3 and 4).
-	checkpointTimePattern = regexp.MustCompile(`\b([0-9]{4}(?:\.[0-9]{3}|-[0-9]{2}-[0-9]{2})) +([0-9:.]+)|\b([0-9]{2}:[0-9]{2}:[0-9]{2}) +([A-Z]+ +[0-9]{1,2}, +[0-9]{4})`)
+	checkpointTimePattern = lazyregexp.New(`\b([0-9]{4}(?:\.[0-9]{3}|-[0-9]{2}-[0-9]{2})) +([0-9:.]+)|\b([0-9]{2}:[0-9]{2}:[0-9]{2}) +([A-Z]+ +[0-9]{1,2}, +[0-9]{4})`)
 )
 
 // parseRestartLine parses a line of the conditional restart control records (CRCR); see

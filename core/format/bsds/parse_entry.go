@@ -2,11 +2,12 @@ package bsds
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file parses the entries of a log table in the printed report of a BSDS (a queue
@@ -62,13 +63,13 @@ const (
 
 var (
 	// prosePattern matches a line of only words, which is a remark on the table.
-	prosePattern = regexp.MustCompile(`^[* ]*[A-Z]{2,}([ ,:.]+[A-Z]+)+[* .]*$`)
+	prosePattern = lazyregexp.New(`^[* ]*[A-Z]{2,}([ ,:.]+[A-Z]+)+[* .]*$`)
 	// emptyTableLine matches a line such as "NONE" or "NO ARCHIVE DATA SETS DEFINED".
-	emptyTableLine = regexp.MustCompile(`^[* ]*(NONE|EMPTY|(THERE ARE )?NO [A-Z ]+)[* .]*$`)
+	emptyTableLine = lazyregexp.New(`^[* ]*(NONE|EMPTY|(THERE ARE )?NO [A-Z ]+)[* .]*$`)
 	// spacedEquals and negatedKeyword match values that contain blanks, such as "DSN = A"
 	// and "NOT REUSABLE". parseLogLine joins them into one word.
-	spacedEquals   = regexp.MustCompile(`\s*=\s*`)
-	negatedKeyword = regexp.MustCompile(`\bNOT[ -](REUSABLE|CATALOGU?ED)\b`)
+	spacedEquals   = lazyregexp.New(`\s*=\s*`)
+	negatedKeyword = lazyregexp.New(`\bNOT[ -](REUSABLE|CATALOGU?ED)\b`)
 )
 
 // bareLabels may precede their value without an equals sign, as in "STATUS REUSABLE".

@@ -1,8 +1,9 @@
 package mqsc
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file scans the attributes in one line of a response. An attribute is NAME(value)
@@ -28,7 +29,7 @@ type attributeList struct {
 
 // nextMessage matches a message ID at the start of the text, such as "AMQ8409I:" on
 // Multiplatforms or "CSQM401I " on z/OS.
-var nextMessage = regexp.MustCompile(`^(AMQ[0-9]{4}[A-Z]?:|CSQ[A-Z0-9][0-9]{3}[A-Z] )`)
+var nextMessage = lazyregexp.New(`^(AMQ[0-9]{4}[A-Z]?:|CSQ[A-Z0-9][0-9]{3}[A-Z] )`)
 
 func isNextMessage(text string) bool {
 	return (strings.HasPrefix(text, "AMQ") || strings.HasPrefix(text, "CSQ")) && nextMessage.MatchString(text)
@@ -159,11 +160,11 @@ const secondColumn = 43
 // cellPattern matches a cell: the text of one column of a line, which is one attribute.
 // The submatches are the name and the value, which is everything between the first and
 // last parenthesis.
-var cellPattern = regexp.MustCompile(`^([A-Z][A-Z0-9]+)(?:\((.*)\))?$`)
+var cellPattern = lazyregexp.New(`^([A-Z][A-Z0-9]+)(?:\((.*)\))?$`)
 
 // nextAttribute matches the end of one attribute and the start of another, such as
 // ") CURDEPTH(".
-var nextAttribute = regexp.MustCompile(`\)[ \t]+[A-Z][A-Z0-9]+\(`)
+var nextAttribute = lazyregexp.New(`\)[ \t]+[A-Z][A-Z0-9]+\(`)
 
 // scanColumns parses a line of runmqsc output by column position. This is needed because
 // runmqsc does not quote values, so a value such as DESCR(Orders :-)) cannot be parsed by

@@ -1,9 +1,10 @@
 package mqsc
 
 import (
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // ConsoleLine is a line of a z/OS console or console log, split into its prefix fields
@@ -27,7 +28,7 @@ var (
 	//	N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I ...
 	//
 	// The submatches are the system, the date and time, the job and the text.
-	hardcopyFirst = regexp.MustCompile(`^[ ]?[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
+	hardcopyFirst = lazyregexp.New(`^[ ]?[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
 
 	// hardcopyContinuation matches a later line of a message in the hardcopy log. That is
 	// either a line of a multiline message (record type D, E or L, then the connect ID,
@@ -37,12 +38,12 @@ var (
 	//	S                                                         text
 	//
 	// The submatches are the connect ID and the text.
-	hardcopyContinuation = regexp.MustCompile(`^[ ]?(?:[DELS][A-Z]? +([0-9]{3}) +(?:[0-9A-F]{8})? ?|S[A-Z]? {20,})(.*)$`)
+	hardcopyContinuation = lazyregexp.New(`^[ ]?(?:[DELS][A-Z]? +([0-9]{3}) +(?:[0-9A-F]{8})? ?|S[A-Z]? {20,})(.*)$`)
 
 	// terminalLine matches a line as a console or automation product shows it, such as
 	// "02.00.01 STC00123 CSQE219I ...". The submatches are the time with its optional
 	// date, the optional job and the text.
-	terminalLine = regexp.MustCompile(`^[ ]*((?:[0-9]{4}-[0-9]{2}-[0-9]{2}[ T]|[0-9]{5,7} )?[0-9]{2}[.:][0-9]{2}[.:][0-9]{2}(?:\.[0-9]{1,6})?)(?: +((?:STC|JOB|TSU|[SJT])[0-9]{5,7}))? +(\S.*)$`)
+	terminalLine = lazyregexp.New(`^[ ]*((?:[0-9]{4}-[0-9]{2}-[0-9]{2}[ T]|[0-9]{5,7} )?[0-9]{2}[.:][0-9]{2}[.:][0-9]{2}(?:\.[0-9]{1,6})?)(?: +((?:STC|JOB|TSU|[SJT])[0-9]{5,7}))? +(\S.*)$`)
 
 	// jobLogContinuation matches a continuation line in a job log. The line has the
 	// connect ID and a margin of blanks in place of the time and job ID:
@@ -51,17 +52,17 @@ var (
 	//
 	// The submatches are the connect ID, the margin and the text. Blanks beyond the
 	// margin are part of the text, because they align the columns of a report.
-	jobLogContinuation = regexp.MustCompile(`^ {0,4}([0-9]{3})(?:( {1,13})(.*))?$`)
+	jobLogContinuation = lazyregexp.New(`^ {0,4}([0-9]{3})(?:( {1,13})(.*))?$`)
 
 	// sdsfResponse matches the prefix that SDSF (the z/OS tool for viewing logs and
 	// entering commands) adds to a command response, such as "RESPONSE=SYSA ". The system
 	// name is omitted where SDSF wraps a line.
-	sdsfResponse = regexp.MustCompile(`^ ?RESPONSE=(?:[A-Z0-9@#$][A-Z0-9@#$ ]{7}  )?`)
+	sdsfResponse = lazyregexp.New(`^ ?RESPONSE=(?:[A-Z0-9@#$][A-Z0-9@#$ ]{7}  )?`)
 
 	// actionMarker matches the asterisk or reply number before a message that needs
 	// operator action, such as "*12 " in "*12 CSQJ008E". The submatch is the start of the
 	// message ID.
-	actionMarker = regexp.MustCompile(`^[ ]*(?:[*@][0-9]{0,4}[ ]*)(CSQ|IX[CL]|IE[CFE])`)
+	actionMarker = lazyregexp.New(`^[ ]*(?:[*@][0-9]{0,4}[ ]*)(CSQ|IX[CL]|IE[CFE])`)
 )
 
 // ConsoleLines parses the non-blank lines of a console, a console log or a queue

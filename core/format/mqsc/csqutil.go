@@ -3,9 +3,10 @@ package mqsc
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Utility holds what CSQUTIL reports about its own run, as opposed to the queue manager's
@@ -54,13 +55,13 @@ var (
 	// utilityMessage matches a message of CSQUTIL, which may follow a printer control
 	// character (see controlChars). For "0CSQU148I Utility completed", the submatches
 	// are "CSQU148I", the severity "I" and "Utility completed".
-	utilityMessage = regexp.MustCompile(`^[01+-]? *(CSQU[0-9]{3}([A-Z]))\b *(.*)$`)
+	utilityMessage = lazyregexp.New(`^[01+-]? *(CSQU[0-9]{3}([A-Z]))\b *(.*)$`)
 	// utilityCode matches the return code at the end of CSQU147I and CSQU148I, such as
 	// the 8 in "return code=8". It ignores the words, which may be translated.
-	utilityCode = regexp.MustCompile(`= *([0-9]{1,4})\b[^0-9]*$`)
+	utilityCode = lazyregexp.New(`= *([0-9]{1,4})\b[^0-9]*$`)
 	// echoedStatement matches a line of input that CSQUTIL repeats in its listing: the
 	// COMMAND statement that starts the function, or a DISPLAY command.
-	echoedStatement = regexp.MustCompile(`(?i)^ *(COMMAND|DISPLAY|DIS) `)
+	echoedStatement = lazyregexp.New(`(?i)^ *(COMMAND|DISPLAY|DIS) `)
 )
 
 // matchUtilityMessage returns the submatches of utilityMessage, or nil. It looks for

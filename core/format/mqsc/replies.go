@@ -1,9 +1,10 @@
 package mqsc
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Reply is the part of a z/OS response that comes from one queue manager. A command with
@@ -86,12 +87,12 @@ const moreFollows = 4
 var (
 	// replySetHeader matches the text of CSQN205I, such as
 	// "COUNT=       3, RETURN=00000000, REASON=00000004".
-	replySetHeader = regexp.MustCompile(`COUNT= *([0-9]+), *RETURN=([0-9A-Fa-f]{8}), *REASON=([0-9A-Fa-f]{8})`)
+	replySetHeader = lazyregexp.New(`COUNT= *([0-9]+), *RETURN=([0-9A-Fa-f]{8}), *REASON=([0-9A-Fa-f]{8})`)
 	// sentToCount matches the number of queue managers in CSQN137I and CSQN138I: "sent to 3".
-	sentToCount = regexp.MustCompile(`(?i)SENT TO ([0-9]+)`)
+	sentToCount = lazyregexp.New(`(?i)SENT TO ([0-9]+)`)
 	// responder matches the queue manager name at the end of CSQN121I, CSQN132E and
 	// CSQN135E, as in "command responses from QMA1".
-	responder = regexp.MustCompile(`(?i)(?:FROM|MANAGER|TO) +([A-Z][A-Z0-9]{0,3})\b`)
+	responder = lazyregexp.New(`(?i)(?:FROM|MANAGER|TO) +([A-Z][A-Z0-9]{0,3})\b`)
 )
 
 // ParseReplies parses a z/OS response and splits it by queue manager. It ignores console

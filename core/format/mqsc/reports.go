@@ -2,9 +2,10 @@ package mqsc
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file parses the free-text reports that z/OS prints for commands such as DISPLAY
@@ -31,9 +32,9 @@ func (s Setting) Value() string {
 var (
 	// settingRow matches a name and up to two values: "MAXARCH  500  1000". A value may
 	// contain single blanks, so at least two blanks separate the values.
-	settingRow = regexp.MustCompile(`^[ \t]*([A-Z][A-Z0-9]{2,11})(?:[ \t]+(\S+(?: \S+)*))?(?:[ \t]{2,}(\S+(?: \S+)*))?[ \t]*$`)
+	settingRow = lazyregexp.New(`^[ \t]*([A-Z][A-Z0-9]{2,11})(?:[ \t]+(\S+(?: \S+)*))?(?:[ \t]{2,}(\S+(?: \S+)*))?[ \t]*$`)
 	// setHeading matches the heading of the last column.
-	setHeading = regexp.MustCompile(`(?i)\bSET[ \t]+VALUE`)
+	setHeading = lazyregexp.New(`(?i)\bSET[ \t]+VALUE`)
 )
 
 // Settings parses the parameter report (CSQJ322I):
@@ -94,13 +95,13 @@ type LogCopy struct{ Copy, Full, DataSet string }
 
 // Patterns for the lines of CSQJ370I; see [Message.LogStatus] for a sample.
 var (
-	restartedAt   = regexp.MustCompile(`(?i)\bRESTARTED AT ([0-9-]{10}[ T-][0-9:.]{8})(?:.*\bRBA=([0-9A-F]{12,16})\b)?`)
-	latestRBA     = regexp.MustCompile(`(?i)\bLATEST RBA=([0-9A-F]{12,16})\b`)
-	usingRBA      = regexp.MustCompile(`(?i)^[ \t]*(?:USING )?RBA=([0-9A-F]{12,16})\b`)
-	offloadTask   = regexp.MustCompile(`(?i)\bOFFLOAD TASK IS ([A-Z][A-Z, ]*?)[.,]?[ \t]*$`)
-	fullLogs      = regexp.MustCompile(`(?i)\bFULL LOGS TO OFFLOAD *-? *([0-9]+) OF ([0-9]+)`)
-	logsSuspended = regexp.MustCompile(`(?i)\bLOGGING\b.*\bSUSPENDED\b|\bSUSPENDED\b.*\bLOGGING\b`)
-	logCopyRow    = regexp.MustCompile(`^[ \t]*([12])[ \t]+([0-9]{1,3})\b[ \t]*(.*)$`)
+	restartedAt   = lazyregexp.New(`(?i)\bRESTARTED AT ([0-9-]{10}[ T-][0-9:.]{8})(?:.*\bRBA=([0-9A-F]{12,16})\b)?`)
+	latestRBA     = lazyregexp.New(`(?i)\bLATEST RBA=([0-9A-F]{12,16})\b`)
+	usingRBA      = lazyregexp.New(`(?i)^[ \t]*(?:USING )?RBA=([0-9A-F]{12,16})\b`)
+	offloadTask   = lazyregexp.New(`(?i)\bOFFLOAD TASK IS ([A-Z][A-Z, ]*?)[.,]?[ \t]*$`)
+	fullLogs      = lazyregexp.New(`(?i)\bFULL LOGS TO OFFLOAD *-? *([0-9]+) OF ([0-9]+)`)
+	logsSuspended = lazyregexp.New(`(?i)\bLOGGING\b.*\bSUSPENDED\b|\bSUSPENDED\b.*\bLOGGING\b`)
+	logCopyRow    = lazyregexp.New(`^[ \t]*([12])[ \t]+([0-9]{1,3})\b[ \t]*(.*)$`)
 )
 
 // LogStatus parses the log status report (CSQJ370I):
@@ -169,20 +170,20 @@ var (
 	// oldestRows holds the pattern for the label of each kind of row.
 	oldestRows = []struct {
 		kind    string
-		pattern *regexp.Regexp
+		pattern *lazyregexp.Regexp
 	}{
-		{OldestUnit, regexp.MustCompile(`(?i)\bOLDEST\b.*\b(UNIT OF WORK|UNIT OF RECOVERY|UOW)\b`)},
-		{OldestPageSet, regexp.MustCompile(`(?i)\bOLDEST\b.*\bPAGE ?SET\b`)},
-		{OldestStructure, regexp.MustCompile(`(?i)\bOLDEST\b.*\bCF\b.*\bSTRUCTURE\b`)},
+		{OldestUnit, lazyregexp.New(`(?i)\bOLDEST\b.*\b(UNIT OF WORK|UNIT OF RECOVERY|UOW)\b`)},
+		{OldestPageSet, lazyregexp.New(`(?i)\bOLDEST\b.*\bPAGE ?SET\b`)},
+		{OldestStructure, lazyregexp.New(`(?i)\bOLDEST\b.*\bCF\b.*\bSTRUCTURE\b`)},
 	}
 	// anyOldest matches the word "oldest", to detect a label that oldestRows does not
 	// know.
-	anyOldest = regexp.MustCompile(`(?i)(^|[ ,])OLDEST( |$)`)
+	anyOldest = lazyregexp.New(`(?i)(^|[ ,])OLDEST( |$)`)
 	// logPosition matches an RBA or LRSN.
-	logPosition = regexp.MustCompile(`\b([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
+	logPosition = lazyregexp.New(`\b([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
 	// restartRBA matches the end of "Restart RBA for system as
 	// configured=0000002FF0000000".
-	restartRBA = regexp.MustCompile(`=[ \t]*([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
+	restartRBA = lazyregexp.New(`=[ \t]*([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
 )
 
 // Ended reports whether the message's report has its end line, such as "End of data set

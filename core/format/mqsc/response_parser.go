@@ -1,9 +1,10 @@
 package mqsc
 
 import (
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file parses the text that MQ prints in response to an MQSC command. The text
@@ -24,14 +25,14 @@ const (
 var (
 	// echoedCommand matches "1 : DISPLAY QMGR" and its continuation lines, which start
 	// with a colon.
-	echoedCommand = regexp.MustCompile(`^\s*([0-9]+ : |\s+:( |$))`)
+	echoedCommand = lazyregexp.New(`^\s*([0-9]+ : |\s+:( |$))`)
 
 	// consolePrefix matches the prefix that a z/OS console log adds to continuation
 	// lines: up to two letters, then numbers or times, such as "D 284 ".
-	consolePrefix = regexp.MustCompile(`^\s*(?:[A-Z]{1,2}\s+)?(?:[0-9][0-9:.]*\s+)+`)
+	consolePrefix = lazyregexp.New(`^\s*(?:[A-Z]{1,2}\s+)?(?:[0-9][0-9:.]*\s+)+`)
 
 	// attributeStart matches "NAME(" at the start of a word.
-	attributeStart = regexp.MustCompile(`(?:^|[ \t])[A-Z][A-Z0-9]+\(`)
+	attributeStart = lazyregexp.New(`(?:^|[ \t])[A-Z][A-Z0-9]+\(`)
 )
 
 // ParseResponse parses a response from runmqsc or from z/OS, skipping banners, echoed
@@ -310,7 +311,7 @@ func (s *attributeStore) add(object []Attribute, attribute Attribute) []Attribut
 	return s.chunk[end-len(object)-1 : end : end]
 }
 
-var trailerPattern = regexp.MustCompile(`(?im)^[ \t]*(?:one|no|[0-9]+) MQSC commands? read\.[ \t]*\r?$`)
+var trailerPattern = lazyregexp.New(`(?im)^[ \t]*(?:one|no|[0-9]+) MQSC commands? read\.[ \t]*\r?$`)
 
 // HasTrailer reports whether output has the count of commands, in English, that runmqsc
 // prints after the last response. Output without it may be incomplete.

@@ -1,9 +1,10 @@
 package mqsc
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Table is a table in a z/OS message, such as those of DISPLAY USAGE. Columns are
@@ -34,21 +35,21 @@ type tableColumn struct {
 
 var (
 	// dashes matches a line of dashes, with or without gaps.
-	dashes = regexp.MustCompile(`^[ \t]*-{2,}[- \t]*$`)
+	dashes = lazyregexp.New(`^[ \t]*-{2,}[- \t]*$`)
 	// frameLine matches the unbroken line of dashes above and below the table of DISPLAY
 	// GROUP. Unlike a ruler, it has no gaps.
-	frameLine = regexp.MustCompile(`^[ \t]*-{2,}[ \t]*$`)
+	frameLine = lazyregexp.New(`^[ \t]*-{2,}[ \t]*$`)
 	// tableEnd matches the line after the last row, which starts with "End of".
-	tableEnd = regexp.MustCompile(`(?i)^[ \t]*END OF\b`)
+	tableEnd = lazyregexp.New(`(?i)^[ \t]*END OF\b`)
 	// rowMarker matches the underscore that precedes a row in the samples of IBM's
 	// documentation, as in "_ 0 1078".
-	rowMarker = regexp.MustCompile(`^( *)_(\S| )`)
+	rowMarker = lazyregexp.New(`^( *)_(\S| )`)
 	// groupHeading matches a heading such as "--- Buffers ---", which spans several
 	// columns and is not part of any column's name.
-	groupHeading = regexp.MustCompile(`-{2,} *[A-Za-z][A-Za-z ]*-{2,}`)
+	groupHeading = lazyregexp.New(`-{2,} *[A-Za-z][A-Za-z ]*-{2,}`)
 	// numericCell matches a number with an optional unit, such as 1,078, 32K or 12%. Such
 	// a word cannot be a heading.
-	numericCell = regexp.MustCompile(`^[-+]?[0-9][0-9,.]*[KMG%]?$`)
+	numericCell = lazyregexp.New(`^[-+]?[0-9][0-9,.]*[KMG%]?$`)
 )
 
 // ReadTable parses the table in the message's lines. It returns false if there is no row

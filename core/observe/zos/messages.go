@@ -2,7 +2,6 @@ package zos
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Event is a message that a member of a queue-sharing group wrote to the z/OS system log
@@ -55,36 +55,36 @@ var (
 	// structures (IXC5nn). Up to 40 characters may precede the ID, but no lower-case
 	// letters, parentheses or quotes, so that an ID quoted in another message does not
 	// match.
-	eventIDPattern = regexp.MustCompile(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z])\b[ ]*(.*)$`)
+	eventIDPattern = lazyregexp.New(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z])\b[ ]*(.*)$`)
 	// otherIDPattern matches the ID at the start of any other message, such as "IEF403I"
 	// or "$HASP373".
-	otherIDPattern = regexp.MustCompile(`^[*@]?[A-Z]{3,5}[A-Z0-9]{0,2}[0-9]{3,5}[A-Z]\b|^\$HASP`)
+	otherIDPattern = lazyregexp.New(`^[*@]?[A-Z]{3,5}[A-Z0-9]{0,2}[0-9]{3,5}[A-Z]\b|^\$HASP`)
 	// connectIDPattern matches a connect ID: the three-digit number that z/OS appends to
 	// the first line of a multi-line message and repeats on its continuation lines. It
 	// captures the blanks before the number (two in a job log, one in SYSLOG) and the
 	// number.
-	connectIDPattern = regexp.MustCompile(`(  ?)([0-9]{3})$`)
+	connectIDPattern = lazyregexp.New(`(  ?)([0-9]{3})$`)
 
 	// jobLogDatePattern matches the date line that precedes each day's messages in a job
 	// log, such as "---- THURSDAY, 28 MAY 2026 ----". The messages themselves have only a
 	// time.
-	jobLogDatePattern = regexp.MustCompile(`^-{4} [A-Z]+, +([0-9]{1,2} [A-Z]{3} [0-9]{4}) -{4}`)
+	jobLogDatePattern = lazyregexp.New(`^-{4} [A-Z]+, +([0-9]{1,2} [A-Z]{3} [0-9]{4}) -{4}`)
 
 	// These patterns extract values from the text of a message. In order, they match
 	// "structure APPSTR1", "RBA=000000529193", "SMDS(QMA1)", "data set
 	// MQP.QMA1.APPSTR1.SMDS", "80%" or "80 percent", and "size 3 MB".
-	eventStructure  = regexp.MustCompile(`(?i)\bSTRUCTURE ([A-Z][A-Z0-9_]{0,11})\b`)
-	nameEqualsValue = regexp.MustCompile(`\b([A-Za-z][A-Za-z0-9]*) ?= ?([^\s,;()]+)`)
-	nameParenValue  = regexp.MustCompile(`\b([A-Z][A-Z0-9]+)\(([^()]*)\)`)
-	eventDataSet    = regexp.MustCompile(`(?i)\bDATA SET(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
-	eventPercent    = regexp.MustCompile(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
-	eventSize       = regexp.MustCompile(`(?i)\bSIZE ([0-9]+) ?MB\b`)
+	eventStructure  = lazyregexp.New(`(?i)\bSTRUCTURE ([A-Z][A-Z0-9_]{0,11})\b`)
+	nameEqualsValue = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9]*) ?= ?([^\s,;()]+)`)
+	nameParenValue  = lazyregexp.New(`\b([A-Z][A-Z0-9]+)\(([^()]*)\)`)
+	eventDataSet    = lazyregexp.New(`(?i)\bDATA SET(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
+	eventPercent    = lazyregexp.New(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
+	eventSize       = lazyregexp.New(`(?i)\bSIZE ([0-9]+) ?MB\b`)
 	// CSQE217I and similar messages print the page count either before its label ("180
 	// PAGES ADDED") or after it ("PAGES ADDED 180").
-	countThenLabel = regexp.MustCompile(`(?i)(-?[0-9]+) PAGES ADDED`)
-	labelThenCount = regexp.MustCompile(`(?i)\bPAGES ADDED[ :=]*(-?[0-9]+)`)
+	countThenLabel = lazyregexp.New(`(?i)(-?[0-9]+) PAGES ADDED`)
+	labelThenCount = lazyregexp.New(`(?i)\bPAGES ADDED[ :=]*(-?[0-9]+)`)
 	// "TOTAL PAGES 1980" or "TOTAL OF 1980 PAGES"
-	pagesTotal = regexp.MustCompile(`(?i)\bTOTAL PAGES[ :=]*([0-9]+)|\bTOTAL(?: OF)?[ :=]*([0-9]+)(?: PAGES)?`)
+	pagesTotal = lazyregexp.New(`(?i)\bTOTAL PAGES[ :=]*([0-9]+)|\bTOTAL(?: OF)?[ :=]*([0-9]+)(?: PAGES)?`)
 )
 
 // idsWithoutStructureName lists the messages in which the word after STRUCTURE is not a
@@ -197,13 +197,13 @@ func (r *reader) parseEventText(e *Event) {
 	e.Values = map[string]string{}
 	// The patterns are slow, so each runs only on a text that contains its keyword.
 	upper := strings.ToUpper(e.Text)
-	findAll := func(keyword string, pattern *regexp.Regexp, limit int) [][]string {
+	findAll := func(keyword string, pattern *lazyregexp.Regexp, limit int) [][]string {
 		if !strings.Contains(upper, keyword) {
 			return nil
 		}
 		return pattern.FindAllStringSubmatch(e.Text, limit)
 	}
-	find := func(keyword string, pattern *regexp.Regexp) (value string) {
+	find := func(keyword string, pattern *lazyregexp.Regexp) (value string) {
 		for _, match := range findAll(keyword, pattern, 1) {
 			value = strings.Join(match[1:], "") // only one group matches; the others are empty
 		}

@@ -3,12 +3,12 @@ package zos
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Kinds of [Note] that apply to z/OS. A note is an operator's record of a backup made
@@ -42,7 +42,7 @@ func (n Note) String() string {
 // ErrNoLRSN is returned by [Note.LRSN] if the note's text has no LRSN.
 var ErrNoLRSN = errors.New("the note has no LRSN (lrsn=)")
 
-var noteLRSNPattern = regexp.MustCompile(`\blrsn=(\S*)`)
+var noteLRSNPattern = lazyregexp.New(`\blrsn=(\S*)`)
 
 // LRSN returns the LRSN in the text of a "shipped" note. It is the LRSN of the oldest
 // structure backup, as DISPLAY USAGE showed it when the note was made. LRSN returns
@@ -65,7 +65,7 @@ func (n Note) LRSN() (bsds.LRSN, error) {
 
 // noteUsagePattern matches the restart RBA that "mqhk note" copies from DISPLAY USAGE
 // into the text of a note, such as "restart=000000050000".
-var noteUsagePattern = regexp.MustCompile(`(?:^| )restart=[0-9A-F]{12,16}\b`)
+var noteUsagePattern = lazyregexp.New(`(?:^| )restart=[0-9A-F]{12,16}\b`)
 
 // FromUsage reports whether the note's position is the oldest RBA that DISPLAY USAGE
 // showed. Otherwise an operator gave the position with --position, and it may ignore
@@ -73,7 +73,7 @@ var noteUsagePattern = regexp.MustCompile(`(?:^| )restart=[0-9A-F]{12,16}\b`)
 func (n Note) FromUsage() bool { return noteUsagePattern.MatchString(n.Text) }
 
 // noteGroupPattern matches the suffix that [TagWithGroup] appends.
-var noteGroupPattern = regexp.MustCompile(`(?:^| )qsg=(\S{1,4})$`)
+var noteGroupPattern = lazyregexp.New(`(?:^| )qsg=(\S{1,4})$`)
 
 // TagWithGroup appends the group name to a note's text. Notes are stored by member name,
 // and a test group and a production group may use the same member names.

@@ -1,15 +1,15 @@
 package zos
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // groupNamePattern matches the group name in the heading of the DISPLAY GROUP report.
-var groupNamePattern = regexp.MustCompile(`(?i)\bIN GROUP ([A-Z][A-Z0-9@#$]{0,3})`)
+var groupNamePattern = lazyregexp.New(`(?i)\bIN GROUP ([A-Z][A-Z0-9@#$]{0,3})`)
 
 // readMembers reads the members (queue managers) of the queue-sharing group and their
 // states with DISPLAY GROUP. Members configured in the target are always included, with

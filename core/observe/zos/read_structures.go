@@ -1,13 +1,13 @@
 package zos
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file reads the definitions, states, backups and connections of a group's coupling
@@ -15,7 +15,7 @@ import (
 
 // structureNamePattern matches a valid name of a structure that holds application queues,
 // such as APPSTR1. See DEFINE CFSTRUCT.
-var structureNamePattern = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
+var structureNamePattern = lazyregexp.New(`^[A-Z][A-Z0-9]{0,11}$`)
 
 // ensureStructure returns the named structure, adding it to r.structures if it is not
 // there yet. It returns nil if the name is invalid.
@@ -184,12 +184,12 @@ func ExternalName(group, structure string) string {
 // Patterns for the output of XCF, the z/OS component that manages structures.
 var (
 	// xcfField matches a name and a value: "POLICY SIZE : 1048576 K".
-	xcfField = regexp.MustCompile(`^[ ]*([A-Z][A-Z /]*?)[ ]*:[ ]*(.*?)[ ]*$`)
+	xcfField = lazyregexp.New(`^[ ]*([A-Z][A-Z /]*?)[ ]*:[ ]*(.*?)[ ]*$`)
 	// xcfSize matches a size and its unit: "1048576 K".
-	xcfSize = regexp.MustCompile(`^([0-9]+)[ ]*([KMG])B?$`)
+	xcfSize = lazyregexp.New(`^([0-9]+)[ ]*([KMG])B?$`)
 	// xcfConnection matches a queue manager's row in the table of connections, and
 	// captures the connection name: "CSQEQSG1QMA101 01 00010001 MVSA ...".
-	xcfConnection = regexp.MustCompile(`^[ ]*(CSQ[A-Z0-9@#$]{1,13})[ ]+[0-9A-F]{1,3}[ ]+[0-9A-F]{8}\b`)
+	xcfConnection = lazyregexp.New(`^[ ]*(CSQ[A-Z0-9@#$]{1,13})[ ]+[0-9A-F]{1,3}[ ]+[0-9A-F]{8}\b`)
 )
 
 // readAllocations asks XCF how every structure is allocated in the coupling facility.

@@ -3,7 +3,6 @@ package zos
 import (
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file detects responses that are truncated or contradict themselves.
@@ -19,7 +19,7 @@ import (
 // announces how many objects a DISPLAY command found. It matches "1 CFSTATUS" in:
 //
 //	CSQM293I !QMA1 CSQMDRTC 1 CFSTATUS FOUND MATCHING REQUEST CRITERIA
-var objectCountPattern = regexp.MustCompile(`(?i)(?:^|[ ])([0-9]+) +([A-Z]+)\b`)
+var objectCountPattern = lazyregexp.New(`(?i)(?:^|[ ])([0-9]+) +([A-Z]+)\b`)
 
 // mustBeComplete reports whether a truncated response to a query is an error. DISPLAY
 // CONN is exempt, because its data is optional and readApplications discards a truncated
