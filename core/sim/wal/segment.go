@@ -6,9 +6,9 @@
 // write and sync it.
 //
 // A segment begins with a [Header] that says where its fragments start and end. A force
-// writes the fragments first and the header second. Whatever follows the end was therefore
+// syncs the fragments first and the header second. Whatever follows the end was therefore
 // never forced and is ignored, and a fragment before the end that fails its checksum is
-// damage.
+// damage. The header lies in one sector, which a disk writes completely or not at all.
 //
 // [Writer] and [Reader] work on one segment. [Log] and [Records] work on the chain. None
 // of them is safe for concurrent use.
@@ -192,7 +192,10 @@ func (w *Writer) flush() {
 // Force makes all fragments durable.
 func (w *Writer) Force() error {
 	w.flush()
-	if w.err == nil && w.Header != w.forced {
+	if w.err != nil || w.Header == w.forced {
+		return w.err
+	}
+	if w.err = w.file.Sync(); w.err == nil {
 		_, err := w.file.WriteAt(w.encode(), 0)
 		w.err, w.forced = errors.Join(err, w.file.Sync()), w.Header
 	}

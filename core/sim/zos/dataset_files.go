@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/mqhk/mqhk/core/wal"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -21,7 +20,7 @@ const (
 func dataSetPath(dataSet string) string { return dasdDir + "/" + dataSet }
 
 // openDataSet opens a data set for reading, even if it has been migrated.
-func openDataSet(d fsys.FS, dataSet string) (wal.Source, error) {
+func openDataSet(d fsys.FS, dataSet string) (fsys.File, error) {
 	f, err := d.Open(dataSetPath(dataSet))
 	if errors.Is(err, fs.ErrNotExist) {
 		return d.Open(migratedDir + "/" + dataSet)

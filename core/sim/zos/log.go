@@ -2,15 +2,15 @@ package zos
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
-	"github.com/mqhk/mqhk/core/wal"
+	"github.com/mqhk/mqhk/core/sim/wal"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -21,7 +21,7 @@ import (
 // records of all members.
 //
 // Each data set is stored as a segment of package wal, the simulator's write-ahead log.
-// That package calls a position an LSN, and the end of the log its tail.
+// That package calls a position an LSN; here it equals the RBA.
 
 // ErrLogFull is returned while every active log waits for offload. IBM MQ would
 // suspend the application instead.
@@ -34,26 +34,13 @@ var ErrLogSuspended = errors.New("CSQJ372I UPDATE ACTIVITY SUSPENDED")
 // mustWait reports whether err means that the log accepts no records for now.
 func mustWait(err error) bool { return errors.Is(err, ErrLogFull) || errors.Is(err, ErrLogSuspended) }
 
-// A record is written as one or more fragments, so that it can span data sets.
-// Each fragment is a wal record whose first byte holds these flags. A fragment
-// without flags is padding.
 const (
-	dataFragment = 1 << iota
-	firstFragment
-	lastFragment
-)
-
-const (
+	// fragmentSize limits the parts in which a record is written, so that it can span data sets.
 	fragmentSize = 8 << 10
 	// fragmentSlack is the space that must be free in addition to a fragment's data. It
 	// covers the wal framing of the fragment and the padding that ends a data set.
 	fragmentSlack = 192
 	minPadding    = 64 // the fewest bytes of padding with which truncate ends a data set
-	// lsnBase is the wal position (LSN) of RBA 0. It is not 0, because package wal
-	// reserves position 0.
-	lsnBase = pageSize
-	// headerSize is the size of the wal header at the start of a data set.
-	headerSize = 2 * pageSize
 )
 
 // memberLog is the log of one member: its bootstrap data set (BSDS), active logs and
@@ -64,7 +51,7 @@ type memberLog struct {
 	bsdsErr error       // not nil if neither copy of the BSDS is readable
 	writer  *wal.Writer // nil unless the member is active and the group resumed
 
-	encoded, fragment []byte // reused buffers
+	encoded []byte // reused buffer
 }
 
 // id returns the wal ID of the log, which is derived from the member's name and the
@@ -89,7 +76,7 @@ func (l *memberLog) create() error {
 	// startActiveLog allocates the data sets with index 0.
 	for i := 1; i < len(l.bsds.Active); i++ {
 		for c := 1; c <= bsds.Copies; c++ {
-			if err := allocateDataSet(l.group.disk, l.activeName(c, i), nil, headerSize+l.group.Spec.LogSize); err != nil {
+			if err := allocateDataSet(l.group.disk, l.activeName(c, i), nil, wal.HeaderSize+l.group.Spec.LogSize); err != nil {
 				return err
 			}
 		}
@@ -105,7 +92,7 @@ func (l *memberLog) startActiveLog(index int) error {
 	if err := d.Remove(name); err != nil {
 		return err
 	}
-	w, err := wal.Create(d, wal.Layout{Name: name, Size: l.group.Spec.LogSize}, l.id(), wal.LSN(l.EndRBA+lsnBase), wal.Options{})
+	w, err := wal.Create(d, name, wal.Header{ID: l.id(), Start: wal.LSN(l.EndRBA), Size: l.group.Spec.LogSize})
 	if err != nil {
 		return err
 	}
@@ -132,42 +119,41 @@ func (l *memberLog) open() error {
 		return notInLog(l.bsds.HighestRBA)
 	}
 	longer, other := l.activeName(1, l.bsds.Current), l.activeName(2, l.bsds.Current)
-	tail, err := l.findTail(longer)
-	switch otherTail, otherErr := l.findTail(other); {
+	end, err := l.findEnd(longer)
+	switch otherEnd, otherErr := l.findEnd(other); {
 	case err != nil && otherErr != nil:
 		return fmt.Errorf("%w; %w", err, otherErr)
-	case otherTail.LSN > tail.LSN:
-		longer, other, tail = other, longer, otherTail
+	case err != nil || otherEnd > end:
+		longer, other, end = other, longer, otherEnd
 	}
 	if err := syncCopy(l.group.disk, longer, other); err != nil {
 		return err
 	}
-	l.EndRBA = uint64(tail.LSN) - lsnBase
-	l.writer, err = wal.Resume(dualDisk{l.group.disk, l.activeName(2, l.bsds.Current)}, tail, wal.Options{})
+	l.EndRBA = end
+	l.writer, err = wal.Open(dualDisk{l.group.disk, l.activeName(2, l.bsds.Current)}, dataSetPath(l.activeName(1, l.bsds.Current)))
 	return err
 }
 
-// findTail reads one copy of the current data set and returns where the log ends. It also
-// raises the group's LRSN to the highest LRSN in the data set.
-func (l *memberLog) findTail(dataSet string) (wal.Tail, error) {
-	r, err := l.readDataSet(dataSet, l.current().logRange)
+// findEnd reads one copy of the current data set and returns the RBA at which the log
+// ends. It also raises the group's LRSN to the highest LRSN in the data set.
+func (l *memberLog) findEnd(dataSet string) (uint64, error) {
+	r, file, err := l.readDataSet(dataSet, l.current().logRange, l.current().Start)
 	if err != nil {
-		return wal.Tail{}, err
+		return 0, fmt.Errorf("%s: %w", dataSet, err)
 	}
+	defer func() { _ = file.Close() }() // read-only
 	l.group.LRSN = max(l.group.LRSN, l.bsds.LRSN)
 	var rec record
 	for {
 		fragment, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			tail, _ := r.Tail()
-			tail.Segment = dataSetPath(l.activeName(1, l.bsds.Current))
-			return tail, nil
+			return uint64(r.End), nil
 		}
 		if err != nil {
-			return wal.Tail{}, err
+			return 0, fmt.Errorf("%s: %w", dataSet, err)
 		}
-		if fragment.Payload[0]&firstFragment != 0 {
-			_ = rec.decode(fragment.Payload[1:]) // the LRSN is decoded even if the record continues
+		if fragment.First {
+			_ = rec.decode(fragment.Data) // the LRSN is decoded even if the record continues
 			l.group.LRSN = max(l.group.LRSN, rec.lrsn)
 		}
 	}
@@ -198,7 +184,7 @@ func (l *memberLog) close() error {
 // lost.
 func (l *memberLog) abandon() {
 	if l.writer != nil {
-		_ = l.writer.Abandon() // a crash reports no errors
+		l.writer.Abandon()
 		l.writer = nil
 	}
 }
@@ -219,7 +205,7 @@ func (l *memberLog) recoverTail() bool {
 // append fails after some fragments, readers ignore those fragments.
 func (l *memberLog) append(r *record) error {
 	if l.writer == nil {
-		return wal.ErrClosed
+		return fs.ErrClosed
 	}
 	if l.LogSuspended {
 		return ErrLogSuspended
@@ -229,20 +215,15 @@ func (l *memberLog) append(r *record) error {
 	}
 	r.lrsn, r.rba = l.group.nextLRSN(), l.EndRBA
 	l.encoded = r.encode(l.encoded[:0])
-	flags := byte(dataFragment | firstFragment)
-	for rest := l.encoded; len(rest) > 0; flags = dataFragment {
+	for rest := l.encoded; len(rest) > 0; {
 		n := min(len(rest), fragmentSize)
-		if n == len(rest) {
-			flags |= lastFragment
-		}
 		if err := l.ensureSpace(n); err != nil {
 			return err
 		}
-		l.fragment = append(append(l.fragment[:0], flags), rest[:n]...)
-		if _, err := l.writer.Append(l.fragment); err != nil {
+		if err := l.writer.Append(wal.Fragment{Data: rest[:n], First: len(rest) == len(l.encoded), Last: n == len(rest)}, 0); err != nil {
 			return err
 		}
-		l.EndRBA, rest = uint64(l.writer.End())-lsnBase, rest[n:]
+		l.EndRBA, rest = uint64(l.writer.End), rest[n:]
 	}
 	l.LastLRSN = l.group.LRSN // above r.lrsn if the record continues in another data set
 	l.Records++
@@ -287,17 +268,14 @@ func (l *memberLog) warnLastLog() {
 }
 
 // force makes the log durable.
-//
-//nolint:contextcheck,nolintlint // not cancellable, because commits would have an unknown outcome; contextcheck reports at the callers
 func (l *memberLog) force() error {
 	if l.DurableRBA == l.EndRBA {
 		return nil
 	}
 	if l.writer == nil {
-		return wal.ErrClosed
+		return fs.ErrClosed
 	}
-	// Force takes a position within the last record, not the position after it.
-	if err := l.writer.Force(context.Background(), l.writer.End()-wal.Align); err != nil {
+	if err := l.writer.Force(); err != nil {
 		return err
 	}
 	l.DurableRBA = l.EndRBA
@@ -314,10 +292,10 @@ func (l *memberLog) truncate() error {
 // the full ones.
 func (l *memberLog) switchLog(size int64) error {
 	if padding := size - l.usedBytes(); padding > 0 {
-		if _, err := l.writer.AppendPadded([]byte{0}, int(padding)); err != nil {
+		if err := l.writer.Append(wal.Fragment{}, padding); err != nil {
 			return err
 		}
-		l.EndRBA = uint64(l.writer.End()) - lsnBase
+		l.EndRBA = uint64(l.writer.End)
 	}
 	if err := l.close(); err != nil {
 		return err
@@ -362,7 +340,7 @@ func (l *memberLog) archive(from *activeLog, content []byte) error {
 	d := l.group.disk
 	a := archiveLog{logRange: from.logRange, Number: l.bsds.Offloads + 1, Stamp: archiveStamp(l.group.now())}
 	bsdsCopy, err := json.Marshal(&l.bsds)
-	written := content[:min(len(content), headerSize+int(a.End-a.Start))]
+	written := content[:min(len(content), wal.HeaderSize+int(a.End-a.Start))]
 	for c := 1; c <= bsds.Copies && err == nil; c++ {
 		// The last qualifier of the name starts with B for the BSDS copy, and with A for
 		// the log.

@@ -8,30 +8,34 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/wal"
+	"github.com/mqhk/mqhk/core/sim/wal"
 )
 
 // This file reads the logs of a group's members for restart and recovery.
 //
-// An RBA is a byte position in one member's log. Package wal, which stores the log, calls
-// its positions LSNs; an LSN is the RBA plus lsnBase. An LRSN is a time stamp that orders
-// the log records of all members.
-//
-// A record is stored as one or more fragments, each of which is one wal record (see
-// log.go). Each range of the log may have copies in several data sets, such as an active
+// A record is stored as one or more fragments (see package wal).
+// Each range of the log may have copies in several data sets, such as an active
 // log and an archive log (see bsds.go).
 
-// readDataSet returns a reader for the fragments in one log data set, which holds the
-// range r.
-func (l *memberLog) readDataSet(dataSet string, r logRange) (*wal.Reader, error) {
-	// Durable tells the reader how far the log must reach; an earlier end is damage.
-	opts := wal.ReadOptions{ID: l.id(), Durable: wal.LSN(max(l.DurableRBA, l.bsds.HighestRBA) + lsnBase)}
-	if r.End != 0 { // End is 0 in the current active log
-		opts.Until = wal.LSN(cmp.Or(r.Cut, r.End) + lsnBase)
-		opts.Durable = opts.Until
+// readDataSet opens a log data set that holds the range r, for reading from an RBA. The
+// caller closes the file.
+func (l *memberLog) readDataSet(dataSet string, r logRange, from uint64) (*wal.Reader, io.Closer, error) {
+	file, err := openDataSet(l.group.disk, dataSet)
+	if err != nil {
+		return nil, nil, err
 	}
-	open := func(name string) (wal.Source, error) { return openDataSet(l.group.disk, name) }
-	return wal.NewReader(open, []wal.Segment{{Name: dataSet, Start: wal.LSN(r.Start + lsnBase)}}, opts)
+	required := max(l.DurableRBA, l.bsds.HighestRBA)
+	if r.End != 0 { // End is 0 in the current active log
+		required = cmp.Or(r.Cut, r.End)
+	}
+	reader, err := wal.NewReader(file, l.id(), wal.LSN(from))
+	if err == nil && (uint64(reader.Start) != r.Start || uint64(reader.End) < required) {
+		err = fmt.Errorf("%w: it does not hold RBA %016X to %016X", wal.ErrDamaged, r.Start, required)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, file.Close())
+	}
+	return reader, file, nil
 }
 
 // logReader reads a member's records in order. If a data set is missing or damaged, the
@@ -42,6 +46,7 @@ type logReader struct {
 	rba    uint64         // position of the next fragment
 
 	reader   *wal.Reader // the open data set, or nil
+	file     io.Closer   // of reader
 	failures []string    // one description for each copy of ranges[0] that could not be read
 	spanned  []byte      // collects the data of a record that has several fragments
 
@@ -53,72 +58,67 @@ type logReader struct {
 func (r *logReader) next() error {
 	inRecord := false
 	for {
-		fragment, err := r.nextFragment()
+		fragment, rba, err := r.nextFragment()
 		if err != nil {
 			return err
 		}
-		flags, data := fragment.Payload[0], fragment.Payload[1:]
-		if flags&firstFragment != 0 {
-			inRecord, r.spanned = true, r.spanned[:0]
-			r.record.rba = uint64(fragment.LSN) - lsnBase
+		if fragment.First {
+			inRecord, r.spanned, r.record.rba = true, r.spanned[:0], rba
 		}
 		switch {
-		case !inRecord || flags&dataFragment == 0: // skip padding, and the rest of a record that began before the start position
-		case flags&firstFragment != 0 && flags&lastFragment != 0:
-			return r.record.decode(data)
-		case flags&lastFragment != 0:
-			r.spanned = append(r.spanned, data...)
+		case !inRecord: // skip padding, and the rest of a record that began before the start position
+		case fragment.First && fragment.Last:
+			return r.record.decode(fragment.Data)
+		case fragment.Last:
+			r.spanned = append(r.spanned, fragment.Data...)
 			return r.record.decode(r.spanned)
 		default:
-			r.spanned = append(r.spanned, data...)
+			r.spanned = append(r.spanned, fragment.Data...)
 		}
 	}
 }
 
-// nextFragment returns the next fragment, moving on to another copy after a failure and
-// to the next range at the end of a range. It returns io.EOF after the last range.
-func (r *logReader) nextFragment() (wal.Record, error) {
+// nextFragment returns the next fragment and its RBA, moving on to another copy after a
+// failure and to the next range at the end of a range. It returns io.EOF after the last range.
+func (r *logReader) nextFragment() (wal.Fragment, uint64, error) {
 	for len(r.ranges) > 0 {
 		current := &r.ranges[0]
 		if r.rba < current.Start {
-			return wal.Record{}, fmt.Errorf("RBA %016X is in no log data set in the BSDS", r.rba)
+			return wal.Fragment{}, 0, fmt.Errorf("RBA %016X is in no log data set in the BSDS", r.rba)
 		}
 		if len(r.failures) == len(current.dataSets) {
-			return wal.Record{}, fmt.Errorf("RBA %016X is not readable: %s", r.rba, strings.Join(r.failures, ", "))
+			return wal.Fragment{}, 0, fmt.Errorf("RBA %016X is not readable: %s", r.rba, strings.Join(r.failures, ", "))
 		}
 		dataSet := current.dataSets[len(r.failures)] // the first copy that has not failed
 		fragment, err := r.read(dataSet, current.logRange)
-		if err == nil && current.Cut != 0 && uint64(fragment.Next)-lsnBase > current.Cut {
+		if end := cmp.Or(current.Cut, current.End); err == nil && end != 0 && uint64(r.reader.Position) > end {
 			err = io.EOF
 		}
 		switch {
 		case err == nil:
-			r.rba = uint64(fragment.Next) - lsnBase
-			r.bytes += int64(fragment.Next - fragment.LSN)
-			return fragment, nil
+			rba := r.rba
+			r.rba = uint64(r.reader.Position)
+			r.bytes += int64(r.rba - rba)
+			return fragment, rba, nil
 		case errors.Is(err, fs.ErrNotExist):
 			r.failures = append(r.failures, dataSet+" not found")
-		case errors.As(err, new(*wal.DamageError)) || !errors.Is(err, io.EOF):
+		case !errors.Is(err, io.EOF):
 			r.failures = append(r.failures, dataSet+" damaged")
 		default: // io.EOF: this range is complete
 			r.rba, r.ranges, r.failures = max(r.rba, current.End), r.ranges[1:], nil
 		}
 		r.close()
 	}
-	return wal.Record{}, io.EOF
+	return wal.Fragment{}, 0, io.EOF
 }
 
 // read returns the next fragment of a data set. The first call opens the data set and
 // seeks to r.rba.
-func (r *logReader) read(dataSet string, dataSetRange logRange) (wal.Record, error) {
+func (r *logReader) read(dataSet string, dataSetRange logRange) (wal.Fragment, error) {
 	if r.reader == nil {
-		reader, err := r.log.readDataSet(dataSet, dataSetRange)
-		if err != nil {
-			return wal.Record{}, err
-		}
-		r.reader = reader
-		if err := reader.Seek(wal.LSN(r.rba + lsnBase)); err != nil {
-			return wal.Record{}, err
+		var err error
+		if r.reader, r.file, err = r.log.readDataSet(dataSet, dataSetRange, r.rba); err != nil {
+			return wal.Fragment{}, err
 		}
 	}
 	return r.reader.Next()
@@ -126,7 +126,7 @@ func (r *logReader) read(dataSet string, dataSetRange logRange) (wal.Record, err
 
 func (r *logReader) close() {
 	if r.reader != nil {
-		_ = r.reader.Close() // read-only
+		_ = r.file.Close() // read-only
 		r.reader = nil
 	}
 }

@@ -11,8 +11,6 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // This file measures how much log the recovery of a coupling facility structure (RECOVER
@@ -122,95 +120,6 @@ func BenchmarkRecoverEightStructures(b *testing.B) {
 		together, separately := recoverEightStructures(b, logSize, traffic)
 		b.ReportMetric(together, "one-command/required")
 		b.ReportMetric(separately, "eight-commands/required")
-	}
-}
-
-// segmentList is a minimal [engine.Platform]: a list of log segments that only grows.
-type segmentList struct {
-	disk     fsys.FS
-	size     int64
-	segments []wal.Segment
-}
-
-func (l *segmentList) Now() time.Time                                  { return time.Unix(1e9, 0) }
-func (l *segmentList) Segments() []wal.Segment                         { return l.segments }
-func (l *segmentList) Open(name string) (wal.Source, error)            { return l.disk.Open(name) }
-func (l *segmentList) CheckpointCompleted(engine.RecoveryPoints)       {}
-func (l *segmentList) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
-
-func (l *segmentList) NextSegment(context.Context) (wal.Layout, error) {
-	name := fmt.Sprint("log", len(l.segments))
-	l.segments = append(l.segments, wal.Segment{Name: name})
-	return wal.Layout{Name: name, Size: l.size}, nil
-}
-
-func (l *segmentList) SegmentStarted(s wal.Segment, _ uint64) error {
-	l.segments[len(l.segments)-1] = s
-	return nil
-}
-
-// BenchmarkMergeAgainstRestart compares the speed of two kinds of log replay for the same
-// traffic, and reports the medians:
-//   - "merge" is RECOVER CFSTRUCT, which merges the logs of three members.
-//   - "restart" is the restart of a plain queue manager of package engine, which reads
-//     one log.
-func BenchmarkMergeAgainstRestart(b *testing.B) {
-	const logBytes, segmentSize = 128 << 20, 16 << 20
-	spec := smallSpec()
-	spec.LogSize = segmentSize
-	fx := newFixture(b, spec)
-	fx.generateLog(logBytes, "Q")
-
-	platform := &segmentList{disk: fsys.NoSync(fsys.Dir(b.TempDir())), size: segmentSize}
-	opts := engine.Options{Disk: platform.disk, Dir: "qm"}
-	queueManager, err := engine.Create(b.Context(), platform, opts, wal.ID{1})
-	fx.check(err)
-	fx.check(queueManager.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "Q"}, nil))
-	for queueManager.Status().Log.Bytes < logBytes {
-		u, err := queueManager.Begin()
-		fx.check(err)
-		replaceMessages(b, u, "Q", func(msg engine.Message) error { _, err := u.Put(b.Context(), "Q", msg); return err })
-	}
-	replayedBytes := float64(queueManager.Status().End)
-	fx.check(queueManager.Crash())
-	// Remember the files and the control file as the crash left them, to put them back
-	// after each restart.
-	namesAfterCrash, err := platform.disk.List("qm")
-	fx.check(err)
-	controlAfterCrash, err := fsys.ReadAll(platform.disk, "qm/control")
-	fx.check(err)
-
-	var merges, restarts, ratios []float64
-	for b.Loop() {
-		// Take an odd number of samples, for the median.
-		for range 11 {
-			began := time.Now()
-			mergeSpeed := float64(fx.failAndRecover(DefaultStructure)) / time.Since(began).Seconds()
-			began = time.Now()
-			restarted, startReport, err := engine.Start(b.Context(), platform, opts)
-			restartSpeed := replayedBytes / time.Since(began).Seconds()
-			fx.check(err)
-			const nearStart = 1000 // an LSN among the first records
-			if startReport.From.LSN > nearStart {
-				b.Fatalf("the restart began at %v, want the start of the log", startReport.From)
-			}
-			merges, restarts, ratios = append(merges, mergeSpeed/1e6), append(restarts, restartSpeed/1e6), append(ratios, mergeSpeed/restartSpeed)
-
-			// Undo the checkpoint that the restart took, so that the next restart replays
-			// the whole log again.
-			fx.check(errors.Join(restarted.Crash(), fsys.Replace(platform.disk, "qm/control", controlAfterCrash)))
-			namesAfterRestart, err := platform.disk.List("qm")
-			fx.check(err)
-			for _, name := range namesAfterRestart {
-				if !slices.Contains(namesAfterCrash, name) {
-					fx.check(platform.disk.Remove("qm/" + name))
-				}
-			}
-		}
-	}
-	for unit, values := range map[string][]float64{"merge-MB/s": merges, "restart-MB/s": restarts, "merge/restart": ratios} {
-		slices.Sort(values)
-		b.ReportMetric(values[len(values)/2], unit)
 	}
 }
 
