@@ -19,8 +19,6 @@ func (s *session) takeSnapshot(ctx context.Context, manager string) (snap simcli
 	return snap, err
 }
 
-const maxDifferencesShown = 5
-
 // verifyRecovery returns an error unless a queue manager or group has exactly the
 // messages and in-doubt units of work of the snapshot before. recovery names the recovery
 // in the error, such as "the restart".
@@ -30,9 +28,6 @@ func (s *session) verifyRecovery(ctx context.Context, manager string, before sim
 		return err
 	}
 	if diffs := simcli.Differences(before, after); len(diffs) > 0 {
-		if more := len(diffs) - maxDifferencesShown; more > 0 {
-			diffs = append(diffs[:maxDifferencesShown], fmt.Sprintf("and %d more differences", more))
-		}
 		return fmt.Errorf("%s restored %d of %d committed persistent messages:\n  %s", recovery, after.MessageCount(), before.MessageCount(), strings.Join(diffs, "\n  "))
 	}
 	return nil

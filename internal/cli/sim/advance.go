@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -94,38 +93,36 @@ type advanceResult struct {
 }
 
 func (a *app) advance(ctx context.Context, e *sim.Estate, duration time.Duration) error {
-	workloads, err := a.advanceWithProgress(ctx, e, duration)
+	update, stop := a.showProgress(e.Now(), duration)
+	workloads, err := e.Advance(ctx, duration, update)
+	stop()
 	if err != nil {
 		return err
 	}
-	result := advanceResult{e.Now(), workloads}
-	return a.PrintResult(result, func() string {
-		var b strings.Builder
-		fmt.Fprintf(&b, "Simulated time: %s\n", result.Time.Format("2006-01-02 15:04:05 MST"))
+	return a.PrintText(advanceResult{e.Now(), workloads}, func(out *cliutil.Text) {
+		out.Printf("Simulated time: %s\n", e.Now().Format("2006-01-02 15:04:05 MST"))
 		for _, w := range workloads {
 			r := w.Report
-			fmt.Fprintf(&b, "%s: %d messages put (%d persistent, %.1f MiB), %d retrieved, in %d units of work\n",
+			out.Printf("%s: %d messages put (%d persistent, %.1f MiB), %d retrieved, in %d units of work\n",
 				w.QueueManager, r.Puts, r.Persistent, float64(r.Bytes)/(1<<20), r.Gets, r.Units)
 			if r.Failures > 0 {
-				fmt.Fprintf(&b, "  calls failed %d times, first with %s\n", r.Failures, r.FirstFailure)
+				out.Printf("  calls failed %d times, first with %s\n", r.Failures, r.FirstFailure)
 			}
 			if w.Stopped != "" {
-				fmt.Fprintf(&b, "%s: workload paused: %s\n", w.QueueManager, w.Stopped)
+				out.Printf("%s: workload paused: %s\n", w.QueueManager, w.Stopped)
 			}
 		}
-		return b.String()
 	})
 }
 
-func (a *app) advanceWithProgress(ctx context.Context, e *sim.Estate, duration time.Duration) ([]sim.WorkloadResult, error) {
-	show, stop := a.StartProgress()
-	defer stop()
+// showProgress shows a progress bar for a period of simulated time, until stop is called.
+func (a *app) showProgress(from time.Time, duration time.Duration) (update func(now time.Time), stop func()) {
+	show, stopBars := a.StartProgress()
 	meter := show.Start("simulating", int64(duration), progress.Nanoseconds)
-	defer meter.Finish()
-	previous := e.Now()
-	return e.Advance(ctx, duration, func(now time.Time) {
+	update = func(now time.Time) {
 		a.Log.Debug("clock advanced", "estate", a.dir, "now", now.Format(time.DateTime))
-		meter.Add(int64(now.Sub(previous)))
-		previous = now
-	})
+		meter.Add(int64(now.Sub(from)))
+		from = now
+	}
+	return update, func() { meter.Finish(); stopBars() }
 }

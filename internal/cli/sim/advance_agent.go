@@ -18,7 +18,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/internal/progress"
 )
 
 // agentResult is the output of sim advance --agent.
@@ -65,27 +64,19 @@ func (a *app) advanceWithAgent(ctx context.Context, args []string, until string)
 			failures = append(failures, fmt.Errorf("task %s: %d of %s failed; first error: %s", t.Task, t.Failed, humanize.Count(t.Runs, "run"), t.Error))
 		}
 	}
-	if len(failures) > 0 {
-		return cliutil.Failed(errors.Join(failures...))
-	}
-	return nil
+	return withExitCode(errors.Join(failures...))
 }
 
 func (a *app) simulateAgent(ctx context.Context, start time.Time, duration time.Duration) (agentResult, error) {
-	show, stop := a.StartProgress()
+	update, stop := a.showProgress(start, duration)
 	defer stop()
-	meter := show.Start("simulating", int64(duration), progress.Nanoseconds)
-	defer meter.Finish()
-
 	// The agent would log several lines for each simulated hour. The result summarizes them.
 	silent := cliutil.NewApp(a.Build, a.Stdout, a.Stderr)
 	silent.ConfigPath, silent.StateDir = a.ConfigPath, a.StateDir
 	result := agentResult{Tasks: []taskTotals{}}
 	simulation := AgentSimulation{App: silent, Estate: a.dir, Until: start.Add(duration)}
-	previous := start
 	simulation.OnRun = func(scheduled agent.ScheduledRun, rec record.Record) error {
-		meter.Add(int64(simulation.now.Sub(previous)))
-		previous = simulation.now
+		update(simulation.now)
 		result.add(scheduled.Task, rec)
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -23,10 +22,6 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/shell"
 )
-
-// This file implements the subcommands that run IBM's own commands on a simulated system:
-// MQSC (the command language of queue managers), control commands (programs such as
-// strmqm on Multiplatforms) and CL (the command language of IBM i).
 
 // helpList formats items as indented, comma-separated lines for a help text. It never
 // breaks a line inside an item, which may contain spaces.
@@ -65,15 +60,13 @@ BACKUP CFSTRUCT only starts a backup; "mqhk sim advance 1m" lets it finish.`,
   mqhk sim mqsc QM1 < queues.mqsc
   mqhk sim mqsc QM01 'DISPLAY CFSTATUS(APP1) TYPE(BACKUP)'`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			script := []byte(strings.Join(args[1:], "\n") + "\n")
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			argv, script := []string{"runmqsc", args[0]}, []byte(strings.Join(args[1:], "\n")+"\n")
 			if len(args) == 1 {
-				var err error
-				if script, err = io.ReadAll(cmd.InOrStdin()); err != nil {
-					return cliutil.Failed(fmt.Errorf("reading the commands: %w", err))
+				if script, err = readInput(cmd, "-"); err != nil {
+					return err
 				}
 			}
-			argv := []string{"runmqsc", args[0]}
 			return a.runControl(cmd.Context(), argv, script, func(e *sim.Estate) (sim.CommandResult, error) {
 				if e.Group(args[0]) != nil {
 					return e.Console(cmd.Context(), args[0], script)
@@ -110,12 +103,11 @@ have no effect:
   mqhk sim control -- endmqm -i QM1
   mqhk sim control -- dmpmqlog -m QM1 -b`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var script []byte
 			if args[0] == "runmqsc" {
-				var err error
-				if script, err = io.ReadAll(cmd.InOrStdin()); err != nil {
-					return cliutil.Failed(fmt.Errorf("reading the commands: %w", err))
+				if script, err = readInput(cmd, "-"); err != nil {
+					return err
 				}
 			}
 			return a.runControl(cmd.Context(), args, script, func(e *sim.Estate) (sim.CommandResult, error) {
@@ -154,11 +146,9 @@ func (a *app) runControl(ctx context.Context, argv []string, stdin []byte, run f
 // forwardResult passes on a control command's exit code and its output. The output is not
 // escaped, because programs parse it.
 func (a *app) forwardResult(result sim.CommandResult) error {
-	if _, err := a.Stdout.Write(result.Stdout); err != nil {
-		return cliutil.Failed(fmt.Errorf("writing the result: %w", err))
-	}
-	if _, err := a.Stderr.Write(result.Stderr); err != nil {
-		return cliutil.Failed(fmt.Errorf("writing the result: %w", err))
+	_, outErr := a.Stdout.Write(result.Stdout)
+	if _, err := a.Stderr.Write(result.Stderr); err != nil || outErr != nil {
+		return cliutil.Failed(fmt.Errorf("writing the result: %w", errors.Join(outErr, err)))
 	}
 	if result.ExitCode != 0 {
 		return cliutil.Exit(result.ExitCode, nil)
@@ -192,7 +182,7 @@ receivers with the journal, like option 9 of WRKJRN.`,
 			}
 			if file != "" {
 				var err error
-				if commands, err = readCLScript(cmd.InOrStdin(), file); err != nil {
+				if commands, err = readCLScript(cmd, file); err != nil {
 					return err
 				}
 			}
@@ -206,18 +196,10 @@ receivers with the journal, like option 9 of WRKJRN.`,
 
 // readCLScript reads and parses a whole file of CL commands, or standard input if file is
 // "-", so that no command runs if any line is invalid.
-func readCLScript(stdin io.Reader, file string) ([]string, error) {
-	if file != "-" {
-		f, err := os.Open(filepath.Clean(file))
-		if err != nil {
-			return nil, cliutil.Usage(err)
-		}
-		defer f.Close()
-		stdin = f
-	}
-	text, err := io.ReadAll(stdin)
+func readCLScript(cmd *cobra.Command, file string) ([]string, error) {
+	text, err := readInput(cmd, file)
 	if err != nil {
-		return nil, cliutil.Failed(fmt.Errorf("reading the commands: %w", err))
+		return nil, err
 	}
 	parsed, err := cl.ParseScript(string(text))
 	if err != nil {

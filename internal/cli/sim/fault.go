@@ -9,7 +9,7 @@ import (
 )
 
 func (a *app) faultCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return &cobra.Command{
 		Use:   "fault [QUEUE-MANAGER FAULT [ARGUMENT]...]",
 		Short: "Inject a fault, or list the available faults",
 		Example: `  mqhk sim fault ORDERS crash
@@ -17,15 +17,12 @@ func (a *app) faultCommand() *cobra.Command {
   mqhk sim fault ORDERS clock-back 1h
   mqhk sim fault QM1 lose-extent S0000003.LOG
   mqhk sim fault QSG1 fail-structure APP1`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				return cliutil.Usagef("specify a fault; mqhk sim fault lists them")
-			}
-			return nil
-		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
+			switch len(args) {
+			case 0:
 				return a.listFaults()
+			case 1:
+				return cliutil.Usagef("specify a fault; mqhk sim fault lists them")
 			}
 			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
 				description, err := e.InjectFault(cmd.Context(), args[0], args[1], args[2:]...)
@@ -36,7 +33,6 @@ func (a *app) faultCommand() *cobra.Command {
 			})
 		},
 	}
-	return cmd
 }
 
 // faultInfo describes an available fault.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,24 +76,23 @@ With --platform zos and --members, the name is that of a queue-sharing group.`,
 	flags.StringVar(&opts.zone, "zone", "UTC", "time zone `AREA/CITY` of a new estate")
 	flags.StringVar(&opts.start, "start", "2026-01-05T06:00:00", "start `TIME` of a new estate, in its time zone")
 	flags.BoolVar(&opts.noSync, "no-sync", false, "do not sync a new estate to disk (faster, but not safe against power failure)")
-	// Each platform registers its flags in a set of its own, so that their names can be
-	// collected and a flag for the wrong platform can be rejected.
-	flagNames := map[mq.Platform][]string{}
+	// Each platform registers its flags in a set of its own, so that a flag for the wrong
+	// platform can be rejected.
+	platformOf := map[string]string{}
 	for platform, options := range opts.byPlatform() {
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
 		options.register(set)
 		set.VisitAll(func(f *pflag.Flag) {
-			flagNames[platform] = append(flagNames[platform], f.Name)
-			f.Usage = string(platform) + ": " + f.Usage
+			platformOf[f.Name], f.Usage = string(platform), string(platform)+": "+f.Usage
 			flags.AddFlag(f)
 		})
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		opts.name = args[0]
 		opts.hasEstateFlags = slices.ContainsFunc([]string{"zone", "start", "no-sync"}, cmd.Flags().Changed)
-		for platform, names := range flagNames {
-			if i := slices.IndexFunc(names, cmd.Flags().Changed); i >= 0 && opts.platform != string(platform) {
-				return cliutil.Usagef("--%s requires --platform %s", names[i], platform)
+		for name, platform := range platformOf {
+			if flags.Changed(name) && opts.platform != platform {
+				return cliutil.Usagef("--%s requires --platform %s", name, platform)
 			}
 		}
 		return a.runInit(cmd.Context(), opts)
@@ -109,11 +109,9 @@ func (a *app) runInit(ctx context.Context, opts initOptions) error {
 	if err != nil {
 		return err
 	}
-	var configFile string
-	if opts.configure {
-		if configFile, err = a.newConfigPath(opts.name); err != nil {
-			return err
-		}
+	configFile := filepath.Join(cmp.Or(a.ConfigPath, service.DefaultConfigDir), mqini.MangledName(opts.name)+".hcl")
+	if _, err := os.Lstat(configFile); err == nil && opts.configure {
+		return cliutil.Usagef("--configure: %s already exists", configFile)
 	}
 	estate, err := a.openOrCreateEstate(ctx, opts)
 	if err != nil {
@@ -128,49 +126,29 @@ func (a *app) runInit(ctx context.Context, opts initOptions) error {
 		return withExitCode(err)
 	}
 	block := opts.configBlock(absPath(a.dir), zone)
-	if configFile == "" {
+	if !opts.configure {
 		return a.Print(fmt.Sprintf("Started %s in %s.\n\n%s", opts.name, a.dir, block))
 	}
-	if err := createConfigFile(configFile, block); err != nil {
-		return err
+	if err = os.MkdirAll(filepath.Dir(configFile), 0o700); err == nil {
+		err = cliutil.CreateFile(configFile, 0o600, strings.NewReader(block))
+	}
+	if err != nil {
+		return cliutil.Failed(fmt.Errorf("writing the connection: %w", err))
 	}
 	return a.Print(fmt.Sprintf("Started %s in %s. Its connection is in %s.\n", opts.name, a.dir, configFile))
 }
 
 // configBlock returns the HCL block that connects to the queue manager.
 func (o *initOptions) configBlock(estate, zone string) string {
-	var b strings.Builder
+	header := fmt.Sprintf("queue_manager %q {\n  platform = %q\n  zone     = %q\n", o.name, o.platform, zone)
 	if o.zos.IsGroup() {
-		b.WriteString(o.zos.groupHeader(zone))
-	} else {
-		fmt.Fprintf(&b, "queue_manager %q {\n  platform = %q\n  zone     = %q\n\n", o.name, o.platform, zone)
+		header = fmt.Sprintf("sharing_group %q {\n  members              = [\"%s\"]\n", o.name, strings.Join(o.zos.QueueManagers(), `", "`))
+		if o.zos.BackupMember != "" {
+			header += fmt.Sprintf("  backup_queue_manager = %q\n", o.zos.BackupMember)
+		}
+		header += fmt.Sprintf("  zone                 = %q\n", zone)
 	}
-	fmt.Fprintf(&b, "  connection \"sim\" {\n    estate = %q\n  }\n}\n", estate)
-	return b.String()
-}
-
-// newConfigPath returns the path for a queue manager's configuration file. It fails if
-// the file exists.
-func (a *app) newConfigPath(queueManager string) (string, error) {
-	dir := a.ConfigPath
-	if dir == "" {
-		dir = service.DefaultConfigDir
-	}
-	path := filepath.Join(dir, mqini.MangledName(queueManager)+".hcl")
-	if _, err := os.Lstat(path); err == nil {
-		return "", cliutil.Usagef("--configure: %s already exists", path)
-	}
-	return path, nil
-}
-
-func createConfigFile(path, block string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return cliutil.Failed(fmt.Errorf("writing the connection: %w", err))
-	}
-	if err := cliutil.CreateFile(path, 0o600, strings.NewReader(block)); err != nil {
-		return cliutil.Failed(fmt.Errorf("writing the connection: %w", err))
-	}
-	return nil
+	return fmt.Sprintf("%s\n  connection \"sim\" {\n    estate = %q\n  }\n}\n", header, estate)
 }
 
 // ibmiFlags holds the IBM i flags of sim init. The string fields are flag values that
@@ -179,19 +157,13 @@ type ibmiFlags struct {
 	sim.IBMi
 	threshold string // size at which the journal starts a new receiver
 	asp       string // size of the auxiliary storage pool, IBM i's disk space
-	letter    string // the letter in the journal's name, such as A in AMQAJRN
-	names     string // number of digits in receiver names
 }
 
 func (f *ibmiFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Library, "library", "", "`LIBRARY` of the queue manager (default QM and its name)")
-	flags.StringVar(&f.letter, "letter", "A", "`LETTER` of the journal: AMQAJRN")
 	flags.StringVar(&f.threshold, "threshold", "100000KiB", "receiver threshold `SIZE`, at least 64KiB")
 	flags.StringVar(&f.FirstReceiver, "first-receiver", "", "`NAME` of the first receiver (default AMQA000000)")
-	flags.StringVar(&f.SizeOption, "size-option", "", "receiver size `OPTION`, which limits sequence numbers: MAXOPT1, MAXOPT2 or MAXOPT3")
-	flags.StringVar(&f.names, "names", "five", "number of counter `DIGITS` in receiver names: five (9.x) or six (V6)")
 	flags.StringVar(&f.asp, "asp", "", "`SIZE` of a new system's ASP (default unlimited)")
-	flags.BoolVar(&f.OldMessages, "old-messages", false, "issue AMQ7460 and AMQ7462 with a time but no receiver, as V5.2 did")
 }
 
 func (f *ibmiFlags) spec(name, system string) (sim.Spec, error) {
@@ -205,17 +177,6 @@ func (f *ibmiFlags) spec(name, system string) (sim.Spec, error) {
 		if f.Settings.Capacity, err = policies.ParseSize(f.asp); err != nil {
 			return nil, cliutil.Usagef("--asp: %v", err)
 		}
-	}
-	if len(f.letter) != 1 || f.letter[0] < 'A' || f.letter[0] > 'Z' {
-		return nil, cliutil.Usagef("invalid --letter %q: use A to Z", f.letter)
-	}
-	f.Letter = f.letter[0]
-	switch f.names {
-	case "five":
-	case "six":
-		f.Settings.SixDigits = true
-	default:
-		return nil, cliutil.Usagef("invalid --names %q: use five or six", f.names)
 	}
 	return f.IBMi, nil
 }
@@ -294,14 +255,11 @@ func (z *zosFlags) register(flags *pflag.FlagSet) {
 	addSizeFlag(&z.LogSize, "log-size", "`SIZE` of each active log data set (default 2MiB)")
 	flags.IntVar(&z.ActiveLogs, "active-logs", 0, "`NUMBER` of active log data sets per copy (default 6)")
 	flags.IntVar(&z.MaxArchives, "maxarch", 0, "`NUMBER` of archive logs that the BSDS records (default 500)")
-	flags.IntVar(&z.Retention, "arcretn", 0, "`DAYS` until an archive log expires (default no expiration date)")
 	addSizeFlag(&z.StructureSize, "structure-size", "`SIZE` of each structure (default 64MiB)")
 	addSizeFlag(&z.SCMSize, "scm-size", "`SIZE` of the storage class memory (SCMMAXSIZE) of each application structure (default none)")
 	addSizeFlag(&z.SMDS.BlockSize, "dsblock", "SMDS block `SIZE` of structure APP1 (default 256KiB)")
 	addSizeFlag(&z.SMDS.Primary, "smds-primary", "initial `SIZE` of each SMDS (default 20MiB)")
 	addSizeFlag(&z.SMDS.Secondary, "smds-secondary", "`SIZE` that an SMDS expansion adds (default 10%)")
-	flags.IntVar(&z.SMDS.Volumes, "smds-volumes", 0, "`NUMBER` of volumes per SMDS, with 123 extents each (default 3)")
-	flags.BoolVar(&z.SMDS.ConstraintRemoval, "extent-constraint-removal", false, "lift the limit of 255 extents per SMDS (data class DCECR)")
 }
 
 func (z *zosFlags) spec(name, system string) (sim.Spec, error) {
@@ -314,17 +272,6 @@ func (z *zosFlags) spec(name, system string) (sim.Spec, error) {
 
 func (z *zosFlags) isUsageError(err error) bool {
 	return errors.Is(err, simzos.ErrInvalid) || errors.Is(err, sim.ErrUsage)
-}
-
-// groupHeader returns the start of the sharing_group block.
-func (z *zosFlags) groupHeader(zone string) string {
-	const attribute = "  %-20s = %s\n"
-	quote := func(values ...string) string { return `"` + strings.Join(values, `", "`) + `"` }
-	header := "sharing_group " + quote(z.Name) + " {\n" + fmt.Sprintf(attribute, "members", "["+quote(z.QueueManagers()...)+"]")
-	if z.BackupMember != "" {
-		header += fmt.Sprintf(attribute, "backup_queue_manager", quote(z.BackupMember))
-	}
-	return header + fmt.Sprintf(attribute, "zone", quote(zone)) + "\n"
 }
 
 // openOrCreateEstate opens the estate, or creates it with the time zone and start time in

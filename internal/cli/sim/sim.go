@@ -6,6 +6,8 @@ package sim
 import (
 	"context"
 	"errors"
+	"io"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -31,10 +33,8 @@ one is missing. Only these commands advance the clock. See docs/simulator.md.`
 	cmd.PersistentFlags().StringVar(&s.dir, "estate", "estate", "`DIR` of the estate")
 	cmd.AddCommand(s.initCommand(), s.statusCommand(), s.advanceCommand(), s.workloadCommand(), s.faultCommand(), s.clCommand(),
 		s.mqscCommand(), s.controlCommand(), s.paseCommand(), s.generateScriptsCommand(), s.serveCommand())
-	cmd.AddCommand(s.submitCommand(), s.consoleCommand(), s.shipCommand())
-	cmd.AddCommand(s.putCommand(), s.getCommand(), s.messagesCommand())
-	cmd.AddCommand(s.smfCommand())
-	cmd.AddCommand(s.db2Command())
+	cmd.AddCommand(s.submitCommand(), s.consoleCommand(), s.shipCommand(), s.putCommand(), s.getCommand(), s.messagesCommand(),
+		s.smfCommand(), s.db2Command())
 	return cmd
 }
 
@@ -94,4 +94,17 @@ func absPath(name string) string {
 		return path
 	}
 	return name
+}
+
+// readInput returns the content of a file, or of standard input if file is "-".
+func readInput(cmd *cobra.Command, file string) ([]byte, error) {
+	if file == "-" {
+		content, err := io.ReadAll(cmd.InOrStdin())
+		return content, withExitCode(err)
+	}
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return nil, cliutil.Usagef("%w; specify a readable file, or - for standard input", err)
+	}
+	return content, nil
 }

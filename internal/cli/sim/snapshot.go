@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -21,10 +22,6 @@ type message struct {
 
 func (m message) equal(o message) bool {
 	return m.sequence == o.sequence && m.put.Equal(o.put) && m.body == o.body
-}
-
-func (m message) String() string {
-	return fmt.Sprintf("message %d, put %s", m.sequence, m.put.Format(time.RFC3339))
 }
 
 // Snapshot holds the messages and units of work (transactions) of a queue manager at one
@@ -103,17 +100,23 @@ func TakeSnapshot(e *sim.Estate, target string) (snap Snapshot, err error) {
 func Lost(before, after Snapshot) int {
 	intact := 0
 	for name, list := range before.queues {
-		found := make(map[uint64]message, len(after.queues[name]))
-		for _, m := range after.queues[name] {
-			found[m.sequence] = m
-		}
-		for _, m := range list {
-			if m.equal(found[m.sequence]) {
-				intact++
-			}
-		}
+		intact += countIntact(list, after.queues[name])
 	}
 	return max(before.Queued-intact, 0)
+}
+
+// countIntact returns how many of the messages before are unchanged in after.
+func countIntact(before, after []message) (intact int) {
+	found := make(map[uint64]message, len(after))
+	for _, m := range after {
+		found[m.sequence] = m
+	}
+	for _, m := range before {
+		if m.equal(found[m.sequence]) {
+			intact++
+		}
+	}
+	return intact
 }
 
 // add records a message if it is persistent.
@@ -123,12 +126,15 @@ func (snap *Snapshot) add(queue string, m engine.Message) {
 	}
 }
 
-// Differences describes each difference between the snapshots taken before and after a
-// recovery.
+// Differences describes how two snapshots of one workload, taken before and after a
+// recovery, differ.
 func Differences(before, after Snapshot) []string {
 	var diffs []string
-	for _, name := range slices.Sorted(maps.Keys(mergeMaps(before.queues, after.queues))) {
-		diffs = append(diffs, queueDifferences(name, before.queues[name], after.queues[name])...)
+	for _, name := range slices.Sorted(maps.Keys(before.queues)) {
+		if was, is := before.queues[name], after.queues[name]; !slices.EqualFunc(was, is, message.equal) {
+			diffs = append(diffs, fmt.Sprintf("%s: the messages or their order changed: %d before, %d after, %d of them intact",
+				name, len(was), len(is), countIntact(was, is)))
+		}
 	}
 	if !slices.Equal(before.InDoubt, after.InDoubt) {
 		diffs = append(diffs, fmt.Sprintf("in-doubt units of work changed from %s to %s", FormatUnits(before.InDoubt), FormatUnits(after.InDoubt)))
@@ -139,47 +145,7 @@ func Differences(before, after Snapshot) []string {
 	return diffs
 }
 
-func mergeMaps(a, b map[string][]message) map[string][]message {
-	both := maps.Clone(a)
-	if both == nil {
-		both = map[string][]message{}
-	}
-	maps.Copy(both, b)
-	return both
-}
-
-// queueDifferences compares the messages of one queue.
-func queueDifferences(name string, before, after []message) []string {
-	if slices.EqualFunc(before, after, message.equal) {
-		return nil
-	}
-	var diffs []string
-	unmatched := make(map[uint64]message, len(after))
-	for _, m := range after {
-		unmatched[m.sequence] = m
-	}
-	for _, m := range before {
-		switch got, ok := unmatched[m.sequence]; {
-		case !ok:
-			diffs = append(diffs, fmt.Sprintf("%s: %s, is missing", name, m))
-		case !got.equal(m):
-			diffs = append(diffs, fmt.Sprintf("%s: %s, has changed", name, m))
-		}
-		delete(unmatched, m.sequence)
-	}
-	for _, sequence := range slices.Sorted(maps.Keys(unmatched)) {
-		diffs = append(diffs, fmt.Sprintf("%s: %s, is unexpected", name, unmatched[sequence]))
-	}
-	if len(diffs) == 0 {
-		diffs = append(diffs, name+": the order of the messages has changed")
-	}
-	return diffs
-}
-
 // FormatUnits lists IDs of units of work.
 func FormatUnits(ids []string) string {
-	if len(ids) == 0 {
-		return "none"
-	}
-	return strings.Join(ids, ", ")
+	return cmp.Or(strings.Join(ids, ", "), "none")
 }

@@ -28,10 +28,8 @@ func (a *app) statusCommand() *cobra.Command {
 	}
 }
 
-const statusTimeLayout = "2006-01-02 15:04:05"
-
 func writeStatus(out *cliutil.Text, status sim.Status) {
-	out.Printf("Simulated time: %s (%s), estate %s\n", status.Time.Format(statusTimeLayout), status.Zone, status.Dir)
+	out.Printf("Simulated time: %s (%s), estate %s\n", status.Time.Format(time.DateTime), status.Zone, status.Dir)
 	if status.NoSync {
 		out.Printf("Writes are not synced to disk (--no-sync); a power failure may damage the estate.\n")
 	}
@@ -54,7 +52,7 @@ func managerTable(status sim.Status, m sim.ManagerStatus) *cliutil.Table {
 	}
 	t.Row(m.Name, state(fmt.Sprintf("%s on system %s", m.State, m.System)))
 	if !m.Clock.Equal(status.Time) {
-		addRow(t, "clock", "%s, set manually", m.Clock.Format(statusTimeLayout))
+		addRow(t, "clock", "%s, set manually", m.Clock.Format(time.DateTime))
 	}
 	switch {
 	case m.JournalStatus != nil:
@@ -124,7 +122,7 @@ func addQueues(t *cliutil.Table, work *sim.WorkStatus) {
 		damaged = fmt.Sprintf(", %d damaged", work.Damaged)
 	}
 	if !work.Oldest.IsZero() {
-		oldest = ", the oldest since " + work.Oldest.Format(statusTimeLayout)
+		oldest = ", the oldest since " + work.Oldest.Format(time.DateTime)
 	}
 	addRow(t, "queues", "%d with %s%s", work.Queues, humanize.Count(work.Messages, "message"), damaged)
 	addRow(t, "units of work", "%d open%s", work.UnitsOfWork, oldest)
@@ -153,14 +151,14 @@ func addZOS(t *cliutil.Table, status *simzos.Status) {
 			text += ", " + formatQueues(m.QueueStatus, "private")
 		}
 		if m.UnitsOfWork > 0 {
-			text += fmt.Sprintf(", open units of work: %d (oldest %s)", m.UnitsOfWork, m.OldestUnit.Format(statusTimeLayout))
+			text += fmt.Sprintf(", open units of work: %d (oldest %s)", m.UnitsOfWork, m.OldestUnit.Format(time.DateTime))
 		}
 		t.Row("member "+m.Name, text)
 	}
 	for _, s := range status.Structures {
 		backup := "no backup"
 		if s.BackupMember != "" {
-			backup = fmt.Sprintf("backed up %s on %s", s.BackupTime.Format(statusTimeLayout), s.BackupMember)
+			backup = fmt.Sprintf("backed up %s on %s", s.BackupTime.Format(time.DateTime), s.BackupMember)
 		}
 		addRow(t, "structure "+s.Name, "%s, %d%% full, %s, %s", s.State, s.PercentUsed, formatQueues(s.QueueStatus, "shared"), backup)
 		if scm := s.SCM; scm.MaxBytes > 0 {

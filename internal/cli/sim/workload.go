@@ -20,15 +20,13 @@ the clock advances (mqhk sim advance). The same profile and seed give the same
 results. Without arguments it lists the profiles.`,
 		Example: `  mqhk sim workload ORDERS office --seed 7
   mqhk sim workload ORDERS stop`,
-		Args: cobra.MatchAll(cobra.MaximumNArgs(2), func(_ *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				return cliutil.Usagef("specify a profile or stop: mqhk sim workload %s PROFILE", args[0])
-			}
-			return nil
-		}),
+		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
+			switch len(args) {
+			case 0:
 				return a.listProfiles()
+			case 1:
+				return cliutil.Usagef("specify a profile or stop: mqhk sim workload %s PROFILE", args[0])
 			}
 			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error { return a.setWorkload(e, args[0], args[1], seed) })
 		},

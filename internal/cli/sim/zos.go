@@ -3,12 +3,11 @@ package sim
 import (
 	"cmp"
 	"errors"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/core/format/qesd"
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/drill"
@@ -16,8 +15,6 @@ import (
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
-
-// This file implements the subcommands that exist only for z/OS.
 
 func (a *app) submitCommand() *cobra.Command {
 	return &cobra.Command{
@@ -31,12 +28,9 @@ The exit status is 1 if a job ends abnormally or with a condition code above 4.`
 		Example: `  mqhk sim submit verify.jcl`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			jcl, err := os.ReadFile(args[0])
-			if args[0] == "-" {
-				jcl, err = io.ReadAll(cmd.InOrStdin())
-			}
+			jcl, err := readInput(cmd, args[0])
 			if err != nil {
-				return cliutil.Usagef("reading the jobs: %w; specify a file that contains JCL", err)
+				return err
 			}
 			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
 				if len(e.Groups()) == 0 {
@@ -144,5 +138,64 @@ func WriteSteps(out *cliutil.Text, steps []drill.StepResult) {
 		if step.Status == drill.Failed && step.Output != "" {
 			out.Printf("\n%s", step.Output)
 		}
+	}
+}
+
+// viewGroup returns a command's RunE, which calls fn with the queue-sharing group that the
+// first argument names.
+func (a *app) viewGroup(fn func(*simzos.Group) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		return a.viewEstate(cmd.Context(), func(e *sim.Estate) error {
+			group := e.Group(args[0])
+			if group == nil || !group.Spec.IsGroup() {
+				return cliutil.Usagef("estate %s has no queue-sharing group %s; mqhk sim status lists its contents", a.dir, args[0])
+			}
+			return fn(group)
+		})
+	}
+}
+
+func (a *app) smfCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "smf GROUP",
+		Short: "Print a group's SMDS statistics for mqhk stats smds",
+		Long: `Print the I/O and buffer statistics of the shared message data sets in the
+format of the file SMF-QESD.csv, which IBM's mqsmfcsv makes from SMF type 115
+records. There is a record for each member, structure and day with I/O.`,
+		Example: "  mqhk sim smf QSG1 > SMF-QESD.csv",
+		Args:    cobra.ExactArgs(1),
+		RunE: a.viewGroup(func(group *simzos.Group) error {
+			records := append([]qesd.Record{}, group.SMDSStatistics()...) // never null in JSON
+			return a.PrintResult(records, func() string { return qesd.Format(records) })
+		}),
+	}
+}
+
+func (a *app) db2Command() *cobra.Command {
+	return &cobra.Command{
+		Use:   "db2 GROUP",
+		Short: "List the message segments that a queue-sharing group has offloaded to Db2",
+		Long: `Db2 lists the rows of CSQ.ADMIN_B_MESSAGES, one for each segment of a message.
+The fault delete-db2-row deletes one. See docs/queue-sharing.md.`,
+		Example: `  mqhk sim db2 QSG1`,
+		Args:    cobra.ExactArgs(1),
+		RunE: a.viewGroup(func(group *simzos.Group) error {
+			rows, err := group.DB2Rows()
+			if err != nil {
+				return err
+			}
+			return a.PrintText(rows, func(out *cliutil.Text) {
+				if len(rows) == 0 {
+					out.Printf("%s has no messages in Db2.\n", group.Spec.Name)
+					return
+				}
+				var table cliutil.Table
+				table.Row("MROWID", "LEID", "SEGMENT", "BASEPART", "TABLE", "BYTES", "QUEUE")
+				for _, r := range rows {
+					table.Row(r.RowID, r.LEID, r.Segment, r.BasePart, r.AuxTable, r.Bytes, cmp.Or(r.Queue, "(orphaned)"))
+				}
+				out.Table(&table)
+			})
+		}),
 	}
 }
