@@ -19,7 +19,10 @@ var goBlock = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 func TestPluginsPage(t *testing.T) {
 	skipIfShort(t)
 	runner := newPageRunner(t, "plugins.md")
-	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-w") // linking without debug information is faster
+	// Linking without debug information is faster. With -trimpath, the build cache can
+	// supply the SDK although its directory is new.
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-w -trimpath")
+	t.Setenv("CGO_ENABLED", "0") // as in the release build
 	t.Setenv("GOPROXY", "off")
 	// Adapt the commands of the page to the test. Each command runs in a new shell, where
 	// "cd" would have no lasting effect, so it changes runner.dir and is replaced by a
