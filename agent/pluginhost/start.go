@@ -26,11 +26,6 @@ const Protocol = serve.ProtocolVersion
 // windowSize is the gRPC flow-control window of one stream, in bytes.
 const windowSize = 4 * wire.PartSize
 
-// BuiltinsUseTLS makes the host connect to built-in plugins with mutual TLS, as it always
-// does to other plugins. Only tests may clear it: those that start hundreds of plugins
-// would spend much of their time on go-plugin's P-521 keys.
-var BuiltinsUseTLS = true
-
 // Start launches a plugin as a child process, connects to it with the library
 // hashicorp/go-plugin, and reads its description. The caller must stop the process when
 // the run is over.
@@ -107,7 +102,7 @@ func (p *Process) clientConfig() *goplugin.ClientConfig {
 		AllowedProtocols: []goplugin.Protocol{goplugin.ProtocolGRPC},
 		// go-plugin's log parser panics on unexpected input unless logging is off.
 		Logger:      hclog.New(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard}),
-		AutoMTLS:    BuiltinsUseTLS || p.source.Path != "",
+		AutoMTLS:    true,
 		SkipHostEnv: true,
 		GRPCDialOptions: []grpc.DialOption{
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(p.settings.MaxMessageSize), grpc.MaxCallSendMsgSize(serve.MaxMessage)),

@@ -27,14 +27,12 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/netproxy"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var build = cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}
 
 // TestMain lets the test binary act as mqhk, for built-in plugins and simulated commands.
 func TestMain(m *testing.M) {
-	pluginhost.BuiltinsUseTLS = testrun.Nightly()
 	pluginhost.SelfHash = func() (string, error) { return fmt.Sprintf("%064d", 0), nil } // hashing is slow
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-test.") {
 		fastexit.Exit(cli.Execute(build, os.Args[1:], os.Stdout, os.Stderr))

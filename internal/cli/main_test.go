@@ -46,7 +46,6 @@ func TestMain(m *testing.M) {
 	if !testrun.Nightly() { // only the nightly test run uses the demo's full-size workload
 		demo.UseSmallWorkload()
 	}
-	pluginhost.BuiltinsUseTLS = testrun.Nightly()
 	if sum := os.Getenv(envSelfHash); sum != "" {
 		pluginhost.SelfHash = func() (string, error) { return sum, nil }
 	}

@@ -27,7 +27,6 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This file runs an agent in a child process. It is the real daemon, with a short lease and
@@ -47,7 +46,6 @@ func roundTime(round int) time.Time { return time.Date(2026, 6, 1, 2, round, 0, 
 var build = cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}
 
 func TestMain(m *testing.M) {
-	pluginhost.BuiltinsUseTLS = testrun.Nightly()
 	fakemq.Main()
 	pluginhost.SelfHash = func() (string, error) { return fmt.Sprintf("%064d", 0), nil } // hashing is slow
 	switch {

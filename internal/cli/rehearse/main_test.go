@@ -10,12 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/builtin"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // puts temporary files in memory
 	"github.com/mqhk/mqhk/plugins/serve"
 )
@@ -24,7 +22,6 @@ var testBuild = cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}
 
 // TestMain lets the test binary act as a built-in plugin and as the plugin "rmlog".
 func TestMain(m *testing.M) {
-	pluginhost.BuiltinsUseTLS = testrun.Nightly()
 	switch {
 	case strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-rmlog"):
 		serve.Plugin(rmlogPlugin{})

@@ -10,7 +10,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -21,7 +20,6 @@ var replay = flag.String("steps", "", "the steps that TestReplay plays")
 const envRunAsMqhk = "MQHK_TEST_AS_MQHK"
 
 func TestMain(m *testing.M) {
-	pluginhost.BuiltinsUseTLS = testrun.Nightly()
 	if os.Getenv(envRunAsMqhk) != "" || len(os.Args) > 1 && os.Args[1] == "plugin-serve" {
 		fastexit.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
 	}
