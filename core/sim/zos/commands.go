@@ -12,21 +12,10 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
 
-// This file holds the handlers of the MQSC commands that change something; the table in
-// mqsc.go maps commands to handlers. CFSTRUCT is a coupling facility structure, and SMDS
-// is a shared message data set, which holds a structure's large messages.
-//
-// A handler gets a [call], which embeds the member that runs the command, and reads the
-// parameters through it:
-//
-//	c.choice(keyword, fallback, choices...)
-//	c.number(keyword, fallback, low, high)
-//
-// These return fallback if the keyword is absent. They and c.fail record the first error
-// in c.err, so a handler reads all parameters and then checks c.err once. reject(...)
-// makes the error that refuses a command with an IBM MQ message.
+// The handlers of the MQSC commands that change something; see [commands] and [mqsc.Call].
 
 var (
 	structureName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
@@ -38,130 +27,130 @@ var (
 
 // archiveLogCommand runs ARCHIVE LOG, which ends the current active log early so that it
 // is archived.
-func archiveLogCommand(c *call) error {
-	if c.requireNoName(); c.err != nil {
-		return c.err
+func (m *member) archiveLogCommand(c *mqsc.Call) error {
+	if c.RequireNoName(); c.Err != nil {
+		return c.Err
 	}
-	if c.LogSuspended {
+	if m.LogSuspended {
 		return ErrLogSuspended
 	}
-	if c.log.onLastLog() {
-		return reject("CSQJ319I", "CURRENT ACTIVE LOG DATA SET IS THE LAST AVAILABLE ACTIVE LOG DATA SET. ARCHIVE LOG PROCESSING WILL BE TERMINATED")
+	if m.log.onLastLog() {
+		return mqsc.Errorf("CSQJ319I", "CURRENT ACTIVE LOG DATA SET IS THE LAST AVAILABLE ACTIVE LOG DATA SET. ARCHIVE LOG PROCESSING WILL BE TERMINATED")
 	}
-	if err := c.log.truncate(); err != nil {
+	if err := m.log.truncate(); err != nil {
 		return err
 	}
-	c.addReply("CSQJ311I", "CSQJC005 LOG ARCHIVE (OFFLOAD) TASK INITIATED")
-	return c.checkpoint()
+	m.addReply(c, "CSQJ311I", "CSQJC005 LOG ARCHIVE (OFFLOAD) TASK INITIATED")
+	return m.checkpoint()
 }
 
-func startQueueManager(c *call) error {
-	if c.requireNoName(); c.err != nil {
-		return c.err
+func (m *member) startQueueManager(c *mqsc.Call) error {
+	if c.RequireNoName(); c.Err != nil {
+		return c.Err
 	}
-	if c.active() {
-		return reject("CSQY003I", "QUEUE MANAGER IS ALREADY ACTIVE")
+	if m.active() {
+		return mqsc.Errorf("CSQY003I", "QUEUE MANAGER IS ALREADY ACTIVE")
 	}
-	if err := c.checkStructures(); err != nil {
+	if err := m.checkStructures(); err != nil {
 		return err
 	}
-	if c.NoXCFEntry {
-		c.issue("CSQ5011E", "XCF group CSQG%s has no entry for %s; run CSQ5PQSG ADD QMGR", c.group.Spec.Name, c.Name)
+	if m.NoXCFEntry {
+		m.issue("CSQ5011E", "XCF group CSQG%s has no entry for %s; run CSQ5PQSG ADD QMGR", m.group.Spec.Name, m.Name)
 		return startFailure(reasonNoXCFEntry)
 	}
-	return c.start(false /* confirmed */)
+	return m.start(false /* confirmed */)
 }
 
-func stopQueueManager(c *call) error {
+func (m *member) stopQueueManager(c *mqsc.Call) error {
 	// MODE is only validated: no simulated time passes, so both modes back out open work.
-	c.choice("MODE", "", "QUIESCE", "FORCE")
-	if c.requireNoName(); c.err != nil {
-		return c.err
+	c.Choice("MODE", "", "QUIESCE", "FORCE")
+	if c.RequireNoName(); c.Err != nil {
+		return c.Err
 	}
-	return c.stop()
+	return m.stop()
 }
 
-func defineLocalQueue(c *call) error {
-	name, shared := c.value("QLOCAL"), c.choice("QSGDISP", "QMGR", "QMGR", "SHARED") == "SHARED"
+func (m *member) defineLocalQueue(c *mqsc.Call) error {
+	name, shared := c.Value("QLOCAL"), c.Choice("QSGDISP", "QMGR", "QMGR", "SHARED") == "SHARED"
 	if !queueName.MatchString(name) {
-		c.fail(badValue("QLOCAL", name))
+		c.Fail(mqsc.BadValue("QLOCAL", name))
 	}
-	if _, err := c.group.findQueue(c.member, name); !errors.Is(err, engine.ErrNoObject) {
-		c.fail(reject("CSQM095I", "QLOCAL(%s) ALREADY EXISTS", name))
+	if _, err := m.group.findQueue(m, name); !errors.Is(err, engine.ErrNoObject) {
+		c.Fail(mqsc.Errorf("CSQM095I", "QLOCAL(%s) ALREADY EXISTS", name))
 	}
 	if !shared {
-		if c.err == nil {
-			c.Queues[name] = &queue{Name: name}
+		if c.Err == nil {
+			m.Queues[name] = &queue{Name: name}
 		}
-		return c.err
+		return c.Err
 	}
-	s := c.structure()
+	s := m.namedStructure(c)
 	switch {
-	case c.err != nil:
-		return c.err
+	case c.Err != nil:
+		return c.Err
 	case len(s.Queues) >= maxQueuesPerStructure:
-		return reject("CSQM090E", "FAILURE REASON CODE X'00D44009': structure %s has %d queues", s.Name, len(s.Queues))
+		return mqsc.Errorf("CSQM090E", "FAILURE REASON CODE X'00D44009': structure %s has %d queues", s.Name, len(s.Queues))
 	}
 	s.defineQueue(name)
 	return nil
 }
 
-// structure returns the structure that the CFSTRUCT keyword names. It sets c.err if the
+// namedStructure returns the structure that the CFSTRUCT keyword names. It sets c.Err if the
 // structure does not exist or Db2 is down.
-func (c *call) structure() *structure {
-	name := c.required("CFSTRUCT")
-	s := c.group.Structures[name]
+func (m *member) namedStructure(c *mqsc.Call) *structure {
+	name := c.Required("CFSTRUCT")
+	s := m.group.Structures[name]
 	if s == nil {
-		c.fail(structureNotFound(name))
+		c.Fail(structureNotFound(name))
 	}
-	if c.noDB2() {
-		c.fail(errNoDB2)
+	if m.noDB2() {
+		c.Fail(errNoDB2)
 	}
 	return s
 }
 
-func structureNotFound(name string) *rejection {
-	return reject("CSQM125I", "CFSTRUCT(%s) WAS NOT FOUND", name)
+func structureNotFound(name string) *mqsc.Error {
+	return mqsc.Errorf("CSQM125I", "CFSTRUCT(%s) WAS NOT FOUND", name)
 }
 
-func defineStructure(c *call) error {
-	g, name := c.group, c.value("CFSTRUCT")
+func (m *member) defineStructure(c *mqsc.Call) error {
+	g, name := m.group, c.Value("CFSTRUCT")
 	switch {
 	case !structureName.MatchString(name):
-		c.fail(badValue("CFSTRUCT", name))
+		c.Fail(mqsc.BadValue("CFSTRUCT", name))
 	case g.Structures[name] != nil:
-		c.fail(reject("CSQM095I", "CFSTRUCT(%s) ALREADY EXISTS", name))
+		c.Fail(mqsc.Errorf("CSQM095I", "CFSTRUCT(%s) ALREADY EXISTS", name))
 	case len(g.Structures) >= maxStructures:
-		c.fail(reject("CSQM090E", "FAILURE REASON CODE X'00D4400A': the group has %d application structures", maxStructures))
-	case c.noDB2():
-		c.fail(errNoDB2)
+		c.Fail(mqsc.Errorf("CSQM090E", "FAILURE REASON CODE X'00D4400A': the group has %d application structures", maxStructures))
+	case m.noDB2():
+		c.Fail(errNoDB2)
 	}
-	d := c.applyAttributes(name, newDefinition(c.number("CFLEVEL", recoverableCFLevel, 1, maxCFLevel)))
-	if c.err != nil {
-		return c.err
+	d := m.applyAttributes(c, name, newDefinition(c.Number("CFLEVEL", recoverableCFLevel, 1, maxCFLevel)))
+	if c.Err != nil {
+		return c.Err
 	}
 	return g.defineStructure(name, d)
 }
 
-func alterStructure(c *call) error {
-	s := c.structure()
-	if c.err != nil {
-		return c.err
+func (m *member) alterStructure(c *mqsc.Call) error {
+	s := m.namedStructure(c)
+	if c.Err != nil {
+		return c.Err
 	}
 	d := s.Definition
-	level := c.number("CFLEVEL", d.Level, d.Level, maxCFLevel) // the level cannot be lowered
+	level := c.Number("CFLEVEL", d.Level, d.Level, maxCFLevel) // the level cannot be lowered
 	if level == maxCFLevel && d.Level < maxCFLevel {
 		d.raiseToLevel5("DB2") // DEFINE defaults to SMDS, but ALTER keeps the Db2 offload of level 4
 	}
 	d.Level = level
-	d = c.applyAttributes(s.Name, d)
+	d = m.applyAttributes(c, s.Name, d)
 	switch {
-	case c.err != nil:
-		return c.err
+	case c.Err != nil:
+		return c.Err
 	case len(s.DataSets) > 0 && (d.DSGroup != s.DSGroup || d.DSBlock != s.DSBlock):
-		return reject("CSQM162I", "CFSTRUCT(%s) DSGROUP AND DSBLOCK CANNOT BE ALTERED AFTER A DATA SET HAS BEEN OPENED", s.Name)
+		return mqsc.Errorf("CSQM162I", "CFSTRUCT(%s) DSGROUP AND DSBLOCK CANNOT BE ALTERED AFTER A DATA SET HAS BEEN OPENED", s.Name)
 	case s.Recover && !d.Recover && (s.entries > 0 || s.failed() || s.Task != nil):
-		return reject("CSQM162I", "CFSTRUCT(%s) RECOVER CANNOT BE ALTERED, THE STRUCTURE IS IN USE OR HAS FAILED", s.Name)
+		return mqsc.Errorf("CSQM162I", "CFSTRUCT(%s) RECOVER CANNOT BE ALTERED, THE STRUCTURE IS IN USE OR HAS FAILED", s.Name)
 	}
 	return s.alter(d)
 }
@@ -169,36 +158,36 @@ func alterStructure(c *call) error {
 // applyAttributes returns d, the definition of the named structure, with the command's
 // attributes other than CFLEVEL applied. Below the highest CFLEVEL, only RECOVER may be
 // set.
-func (c *call) applyAttributes(name string, d Definition) Definition {
-	if d.Recover = c.flag("RECOVER", d.Recover); d.Recover && d.Level < recoverableCFLevel {
-		c.fail(reject("CSQM150I", "RECOVER(YES) AND CFLEVEL(%d) VALUES ARE INCOMPATIBLE", d.Level))
+func (m *member) applyAttributes(c *mqsc.Call, name string, d Definition) Definition {
+	if d.Recover = c.Flag("RECOVER", d.Recover); d.Recover && d.Level < recoverableCFLevel {
+		c.Fail(mqsc.Errorf("CSQM150I", "RECOVER(YES) AND CFLEVEL(%d) VALUES ARE INCOMPATIBLE", d.Level))
 	}
 	if d.Level < maxCFLevel {
 		for _, keyword := range structureKeywords {
-			if keyword != "CFLEVEL" && keyword != "RECOVER" && c.has(keyword) {
-				c.fail(reject("CSQM150I", "%s AND CFLEVEL(%d) VALUES ARE INCOMPATIBLE", keyword, d.Level))
+			if keyword != "CFLEVEL" && keyword != "RECOVER" && c.Has(keyword) {
+				c.Fail(mqsc.Errorf("CSQM150I", "%s AND CFLEVEL(%d) VALUES ARE INCOMPATIBLE", keyword, d.Level))
 			}
 		}
 		return d
 	}
-	d.RecAuto, d.DSExpand = c.flag("RECAUTO", d.RecAuto), c.flag("DSEXPAND", d.DSExpand)
-	d.ConLoss = c.choice("CFCONLOS", d.ConLoss, "ASQMGR", "TERMINATE", "TOLERATE")
-	if offload := c.choice("OFFLOAD", d.Offload, "SMDS", "DB2"); offload != d.Offload {
+	d.RecAuto, d.DSExpand = c.Flag("RECAUTO", d.RecAuto), c.Flag("DSEXPAND", d.DSExpand)
+	d.ConLoss = c.Choice("CFCONLOS", d.ConLoss, "ASQMGR", "TERMINATE", "TOLERATE")
+	if offload := c.Choice("OFFLOAD", d.Offload, "SMDS", "DB2"); offload != d.Offload {
 		d.Offload, d.Rules = offload, defaultRules(offload)
 	}
 	// Offload rule n moves messages larger than OFFLDnSZ out of the structure once it is
 	// OFFLDnTH percent full.
 	for i := range d.Rules {
 		rule := &d.Rules[i]
-		rule.Size = c.size(fmt.Sprintf("OFFLD%dSZ", i+1), rule.Size, func(n int64) bool { return n <= 64<<10 })
-		rule.Threshold = int64(c.number(fmt.Sprintf("OFFLD%dTH", i+1), int(rule.Threshold), 0, 100))
+		rule.Size = c.Size(fmt.Sprintf("OFFLD%dSZ", i+1), rule.Size, func(n int64) bool { return n <= 64<<10 })
+		rule.Threshold = int64(c.Number(fmt.Sprintf("OFFLD%dTH", i+1), int(rule.Threshold), 0, 100))
 	}
-	d.DSBlock, d.DSBufs = c.size("DSBLOCK", d.DSBlock, qsgsize.ValidBlockSize), c.number("DSBUFS", d.DSBufs, 1, 9999)
-	switch d.DSGroup = cmp.Or(c.value("DSGROUP"), d.DSGroup); {
+	d.DSBlock, d.DSBufs = c.Size("DSBLOCK", d.DSBlock, qsgsize.ValidBlockSize), c.Number("DSBUFS", d.DSBufs, 1, 9999)
+	switch d.DSGroup = cmp.Or(c.Value("DSGROUP"), d.DSGroup); {
 	case d.DSGroup == "" && d.Offload == "SMDS":
-		c.fail(reject("CSQM132I", "OFFLOAD(SMDS) REQUIRES DSGROUP"))
-	case d.DSGroup != "" && !c.group.validDSGroup(name, d):
-		c.fail(badValue("DSGROUP", d.DSGroup))
+		c.Fail(mqsc.Errorf("CSQM132I", "OFFLOAD(SMDS) REQUIRES DSGROUP"))
+	case d.DSGroup != "" && !m.group.validDSGroup(name, d):
+		c.Fail(mqsc.BadValue("DSGROUP", d.DSGroup))
 	}
 	return d
 }
@@ -226,28 +215,28 @@ func (g *Group) validDSGroup(name string, d Definition) bool {
 
 // structureInUse returns message CSQE101I. csect is the name of the IBM MQ module that
 // issues the message.
-func structureInUse(csect string, s *structure) *rejection {
-	return reject("CSQE101I", "%s Unable to backup or recover structure %s, structure in use", csect, s.Name)
+func structureInUse(csect string, s *structure) *mqsc.Error {
+	return mqsc.Errorf("CSQE101I", "%s Unable to backup or recover structure %s, structure in use", csect, s.Name)
 }
 
-func notRecoverable(s *structure) *rejection {
-	return reject("CSQE108E", "Unable to backup or recover structure %s, structure does not support recovery", s.Name)
+func notRecoverable(s *structure) *mqsc.Error {
+	return mqsc.Errorf("CSQE108E", "Unable to backup or recover structure %s, structure does not support recovery", s.Name)
 }
 
 // backupStructures runs BACKUP CFSTRUCT. A name that ends in "*" selects all recoverable
 // structures with that prefix.
-func backupStructures(c *call) error {
-	pattern := c.value("CFSTRUCT")
+func (m *member) backupStructures(c *mqsc.Call) error {
+	pattern := c.Value("CFSTRUCT")
 	// EXCLINT (exclusion interval) is in seconds: 30 by default, and from 30 to 600.
-	exclude := time.Duration(c.number("EXCLINT", 30, 30, 600)) * time.Second
+	exclude := time.Duration(c.Number("EXCLINT", 30, 30, 600)) * time.Second
 	prefix, hasWildcard := strings.CutSuffix(pattern, "*")
-	selected := slices.DeleteFunc(c.group.sortedStructures(), func(s *structure) bool {
+	selected := slices.DeleteFunc(m.group.sortedStructures(), func(s *structure) bool {
 		return s.Name != pattern && !(hasWildcard && s.Recover && strings.HasPrefix(s.Name, prefix))
 	})
 	switch {
-	case c.err != nil:
-		return c.err
-	case c.noDB2():
+	case c.Err != nil:
+		return c.Err
+	case m.noDB2():
 		return errNoDB2
 	case len(selected) == 0:
 		return structureNotFound(pattern)
@@ -257,113 +246,113 @@ func backupStructures(c *call) error {
 		case !s.Recover:
 			return notRecoverable(s)
 		case s.failed():
-			return reject("CSQE035E", "CSQELRBK Structure %s in failed state, recovery needed", s.Name)
-		case !c.canUse(s):
-			return reject("CSQE106E", "CSQELRBK Unable to backup structure %s, reason=%s", s.Name, reasonFailed)
+			return mqsc.Errorf("CSQE035E", "CSQELRBK Structure %s in failed state, recovery needed", s.Name)
+		case !m.canUse(s):
+			return mqsc.Errorf("CSQE106E", "CSQELRBK Unable to backup structure %s, reason=%s", s.Name, reasonFailed)
 		// a backup or recovery is running
 		case s.Task != nil:
 			inUse := structureInUse("CSQELRBK", s)
-			c.writeSyslog(inUse.id, inUse.text)
+			m.writeSyslog(inUse.ID, inUse.Text)
 			return inUse
 		}
 	}
 	for i, s := range selected {
-		if err := s.startBackup(c.member, exclude); errors.Is(err, ErrLogFull) {
+		if err := s.startBackup(m, exclude); errors.Is(err, ErrLogFull) {
 			for _, started := range selected[:i] {
 				started.abortBackup(reasonFailed)
 			}
-			return reject("CSQJ111A", "OUT OF SPACE IN ACTIVE LOG DATA SETS")
+			return mqsc.Errorf("CSQJ111A", "OUT OF SPACE IN ACTIVE LOG DATA SETS")
 		} else if err != nil {
 			return err
 		}
-		c.addReply("CSQE105I", "CSQELRBK BACKUP task initiated for structure %s", s.Name)
+		m.addReply(c, "CSQE105I", "CSQELRBK BACKUP task initiated for structure %s", s.Name)
 	}
 	return nil
 }
 
-// recoverStructures runs RECOVER CFSTRUCT for one or more structures.
-func recoverStructures(c *call) error {
-	purge := c.choice("TYPE", "NORMAL", "NORMAL", "PURGE") == "PURGE"
-	names := c.cmd.Params[0].Values
+// recoverCommand runs RECOVER CFSTRUCT for one or more structures.
+func (m *member) recoverCommand(c *mqsc.Call) error {
+	purge := c.Choice("TYPE", "NORMAL", "NORMAL", "PURGE") == "PURGE"
+	names := c.Params[0].Values
 	if len(names) == 0 {
-		c.value("CFSTRUCT") // records the error for a missing name in c.err
+		c.Value("CFSTRUCT") // records the error for a missing name in c.Err
 	}
 	var selected []*structure
 	for _, name := range names {
-		switch s := c.group.Structures[name]; {
+		switch s := m.group.Structures[name]; {
 		case s == nil:
-			c.fail(structureNotFound(name))
+			c.Fail(structureNotFound(name))
 		case !s.Recover:
-			c.fail(notRecoverable(s))
+			c.Fail(notRecoverable(s))
 		case !s.needsRecovery():
-			c.fail(reject("CSQE102E", "Unable to recover structure %s, not in failed state", name))
+			c.Fail(mqsc.Errorf("CSQE102E", "Unable to recover structure %s, not in failed state", name))
 		case s.Task != nil:
-			c.fail(structureInUse("CSQERCFS", s))
+			c.Fail(structureInUse("CSQERCFS", s))
 		case !slices.Contains(selected, s):
 			selected = append(selected, s)
-			c.addReply("CSQE104I", "CSQERCFS RECOVER task initiated for structure %s", name)
+			m.addReply(c, "CSQE104I", "CSQERCFS RECOVER task initiated for structure %s", name)
 		}
 	}
-	if c.err != nil {
-		return c.err
+	if c.Err != nil {
+		return c.Err
 	}
 	// As in IBM MQ, the reply only says that the recovery task started, so a failed
 	// recovery does not reject the command.
-	err := c.recoverStructures(selected, purge)
+	err := m.recoverStructures(selected, purge)
 	if errors.Is(err, errRecovery) {
-		c.group.recoveryFailed = true
+		m.group.recoveryFailed = true
 		return nil
 	}
 	return err
 }
 
 // resetStructure runs RESET CFSTRUCT ACTION(FAIL), which makes a structure fail.
-func resetStructure(c *call) error {
-	s := c.structure()
-	c.required("ACTION")
-	switch c.choice("ACTION", "", "FAIL"); {
-	case c.err != nil:
-		return c.err
+func (m *member) resetStructure(c *mqsc.Call) error {
+	s := m.namedStructure(c)
+	c.Required("ACTION")
+	switch c.Choice("ACTION", "", "FAIL"); {
+	case c.Err != nil:
+		return c.Err
 	case s.Level < maxCFLevel:
-		return reject("CSQM150I", "ACTION(FAIL) AND CFLEVEL(%d) VALUES ARE INCOMPATIBLE", s.Level)
+		return mqsc.Errorf("CSQM150I", "ACTION(FAIL) AND CFLEVEL(%d) VALUES ARE INCOMPATIBLE", s.Level)
 	case s.failed():
-		return reject("CSQE138I", "Structure %s is already in the failed state", s.Name)
+		return mqsc.Errorf("CSQE138I", "Structure %s is already in the failed state", s.Name)
 	case s.Task != nil:
-		return reject("CSQE139I", "Unable to fail structure %s, structure in use", s.Name)
+		return mqsc.Errorf("CSQE139I", "Unable to fail structure %s, structure in use", s.Name)
 	}
 	return s.fail()
 }
 
 // dataSets returns the shared message data sets that the command selects. SMDS(QM01)
 // CFSTRUCT(APP1) selects the one that member QM01 owns in structure APP1, and SMDS(*)
-// those of all members; SMDSCONN works likewise. It sets c.err if there are none.
-func (c *call) dataSets() []*smds {
-	s, owner := c.structure(), c.value(c.cmd.Object())
-	if c.err != nil {
+// those of all members; SMDSCONN works likewise. It sets c.Err if there are none.
+func (m *member) dataSets(c *mqsc.Call) []*smds {
+	s, owner := m.namedStructure(c), c.Value(c.Object())
+	if c.Err != nil {
 		return nil
 	}
 	selected := slices.DeleteFunc(slices.Clone(s.DataSets), func(d *smds) bool { return owner != "*" && d.Owner != owner })
 	if len(selected) == 0 {
-		c.fail(reject("CSQM125I", "%s(%s) CFSTRUCT(%s) WAS NOT FOUND", c.cmd.Object(), owner, s.Name))
+		c.Fail(mqsc.Errorf("CSQM125I", "%s(%s) CFSTRUCT(%s) WAS NOT FOUND", c.Object(), owner, s.Name))
 	}
 	return selected
 }
 
 // alterSMDS runs ALTER SMDS. The value DEFAULT means that the structure's setting
 // applies; it is stored as 0 for DSBUFS and as "" for DSEXPAND.
-func alterSMDS(c *call) error {
-	selected := c.dataSets()
-	expand, buffers := c.choice("DSEXPAND", "", "YES", "NO", "DEFAULT"), 0
-	if c.value("DSBUFS") != "DEFAULT" {
-		buffers = c.number("DSBUFS", 0, 1, 9999)
+func (m *member) alterSMDS(c *mqsc.Call) error {
+	selected := m.dataSets(c)
+	expand, buffers := c.Choice("DSEXPAND", "", "YES", "NO", "DEFAULT"), 0
+	if c.Value("DSBUFS") != "DEFAULT" {
+		buffers = c.Number("DSBUFS", 0, 1, 9999)
 	}
-	if c.err != nil {
-		return c.err
+	if c.Err != nil {
+		return c.Err
 	}
 	for _, d := range selected {
-		if c.has("DSBUFS") {
+		if c.Has("DSBUFS") {
 			d.DSBufs, d.Buffers = buffers, bufferPool{}
-			d.report("CSQE243I", "%s now has DSBUFS(%s)", d.id(), c.value("DSBUFS"))
+			d.report("CSQE243I", "%s now has DSBUFS(%s)", d.id(), c.Value("DSBUFS"))
 		}
 		if expand == "" {
 			continue
@@ -377,16 +366,16 @@ func alterSMDS(c *call) error {
 	return nil
 }
 
-func resetSMDS(c *call) error {
-	selected := c.dataSets()
-	access, status := c.choice("ACCESS", "", "ENABLED", "DISABLED"), c.choice("STATUS", "", "FAILED", "RECOVERED")
+func (m *member) resetSMDS(c *mqsc.Call) error {
+	selected := m.dataSets(c)
+	access, status := c.Choice("ACCESS", "", "ENABLED", "DISABLED"), c.Choice("STATUS", "", "FAILED", "RECOVERED")
 	switch {
-	case c.err != nil:
-		return c.err
+	case c.Err != nil:
+		return c.Err
 	case access == "" && status == "":
-		return reject("CSQ9009E", "'ACCESS' or 'STATUS' not specified")
-	case status != "" && c.cmd.Name() == "*":
-		return reject("CSQM150I", "SMDS(*) AND STATUS VALUES ARE INCOMPATIBLE")
+		return mqsc.Errorf("CSQ9009E", "'ACCESS' or 'STATUS' not specified")
+	case status != "" && c.Name() == "*":
+		return mqsc.Errorf("CSQM150I", "SMDS(*) AND STATUS VALUES ARE INCOMPATIBLE")
 	}
 	for _, d := range selected {
 		if err := d.close(); err != nil {
@@ -409,21 +398,21 @@ func resetSMDS(c *call) error {
 }
 
 // setSMDSConnection runs START SMDSCONN and STOP SMDSCONN.
-func setSMDSConnection(c *call) error {
-	stop, availability := c.cmd.Verb == "STOP", "NORMAL"
+func (m *member) setSMDSConnection(c *mqsc.Call) error {
+	stop, availability := c.Verb == "STOP", "NORMAL"
 	if stop {
 		availability = "STOPPED"
 	}
-	selected := c.dataSets()
-	if c.err != nil {
-		return c.err
+	selected := m.dataSets(c)
+	if c.Err != nil {
+		return c.Err
 	}
 	for _, d := range selected {
 		if d.Stopped == nil {
 			d.Stopped = map[string]bool{}
 		}
-		d.Stopped[c.Name] = stop
-		c.issue("CSQE247I", "SMDSCONN(%s) CFSTRUCT(%s) now has AVAIL(%s)", d.Owner, d.structure.Name, availability)
+		d.Stopped[m.Name] = stop
+		m.issue("CSQE247I", "SMDSCONN(%s) CFSTRUCT(%s) now has AVAIL(%s)", d.Owner, d.structure.Name, availability)
 	}
 	return nil
 }

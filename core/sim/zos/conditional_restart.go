@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
 
 // This file simulates a conditional restart, which discards the end of a member's log. The
@@ -44,9 +45,9 @@ func (m *member) start(confirmed bool) error {
 	default:
 		err = m.restartConditionally(confirmed)
 	}
-	var rejected *rejection
+	var rejected *mqsc.Error
 	if errors.As(err, &rejected) {
-		m.issue(rejected.id, "%s", rejected.text)
+		m.issue(rejected.ID, "%s", rejected.Text)
 	} else if !errors.Is(err, errRestart) {
 		return err
 	}
@@ -73,7 +74,7 @@ func (m *member) checkPeers() error {
 			got = r.EndLRSN
 		}
 		if got != want && m.log.bsdsErr == nil {
-			return reject("CSQJ077E", "LOG OR BSDS READ ERROR FOR QMGR %s: its CRESTART LRSN is %s, but that of %s is %s", peer.Name, describe(got), m.Name, describe(want))
+			return mqsc.Errorf("CSQJ077E", "LOG OR BSDS READ ERROR FOR QMGR %s: its CRESTART LRSN is %s, but that of %s is %s", peer.Name, describe(got), m.Name, describe(want))
 		}
 	}
 	return nil
@@ -91,7 +92,7 @@ func (m *member) restartConditionally(confirmed bool) error {
 	next := truncated.bsds.nextReusable()
 	switch {
 	case next < 0:
-		return reject("CSQJ111A", "OUT OF SPACE IN ACTIVE LOG DATA SETS")
+		return mqsc.Errorf("CSQJ111A", "OUT OF SPACE IN ACTIVE LOG DATA SETS")
 	case !confirmed:
 		m.AwaitsReply = true
 		text := fmt.Sprintf("RESTART CONTROL INDICATES TRUNCATION AT RBA %016X. REPLY Y TO CONTINUE, N TO CANCEL", end)
@@ -125,12 +126,12 @@ func (l *memberLog) checkDataSets() error {
 	for _, a := range l.bsds.Active {
 		for _, name := range a.Names {
 			if _, err := locate(l.group.disk, name); err != nil {
-				return reject("CSQJ103E", "LOG ALLOCATION ERROR DSNAME=%s, ERROR STATUS=17080002", name)
+				return mqsc.Errorf("CSQJ103E", "LOG ALLOCATION ERROR DSNAME=%s, ERROR STATUS=17080002", name)
 			}
 		}
 	}
 	if a := l.current(); a.open() && !l.recoverTail() {
-		return reject("CSQJ102E", "LOG RBA CONTENT OF LOG DATA SET DSNAME=%s, STARTRBA=%016X, DOES NOT AGREE WITH BSDS INFORMATION", a.Names[0], a.Start)
+		return mqsc.Errorf("CSQJ102E", "LOG RBA CONTENT OF LOG DATA SET DSNAME=%s, STARTRBA=%016X, DOES NOT AGREE WITH BSDS INFORMATION", a.Names[0], a.Start)
 	}
 	return nil
 }
@@ -138,7 +139,7 @@ func (l *memberLog) checkDataSets() error {
 // checkActiveLogs verifies that the BSDS lists a ring of active logs with two copies each.
 func (b *bsdsContent) checkActiveLogs() error {
 	if len(b.Active) < 2 || slices.ContainsFunc(b.Active, func(a activeLog) bool { return slices.Contains(a.Names[:], "") }) {
-		return reject("CSQJ112E", "INSUFFICIENT ACTIVE LOG DATA SETS DEFINED IN BSDS")
+		return mqsc.Errorf("CSQJ112E", "INSUFFICIENT ACTIVE LOG DATA SETS DEFINED IN BSDS")
 	}
 	return nil
 }
@@ -210,7 +211,7 @@ func (l *memberLog) findCut() (uint64, error) {
 		i = slices.IndexFunc(ranges, func(r locatedRange) bool { return r.End == 0 || control.EndLRSN <= r.EndLRSN })
 		// The LRSN may lie between two data sets, but not in one that is not listed.
 		if i < 0 || control.EndLRSN < ranges[i].StartLRSN && (i == 0 || ranges[i-1].End != ranges[i].Start) {
-			return 0, reject("CSQJ113E", "LRSN %012X NOT IN ANY ACTIVE OR ARCHIVE LOG DATA SET", control.EndLRSN)
+			return 0, mqsc.Errorf("CSQJ113E", "LRSN %012X NOT IN ANY ACTIVE OR ARCHIVE LOG DATA SET", control.EndLRSN)
 		}
 	case control.EndRBA != 0:
 		i = slices.IndexFunc(ranges, func(r locatedRange) bool {
@@ -230,13 +231,13 @@ func (l *memberLog) findCut() (uint64, error) {
 		}
 	})
 	if err != nil {
-		return 0, reject("CSQJ077E", "LOG OR BSDS READ ERROR FOR QMGR %s, REASON CODE=00D10901: %v", l.Name, err)
+		return 0, mqsc.Errorf("CSQJ077E", "LOG OR BSDS READ ERROR FOR QMGR %s, REASON CODE=00D10901: %v", l.Name, err)
 	}
 	return cut, nil
 }
 
-func notInLog(rba uint64) *rejection {
-	return reject("CSQJ113E", "RBA %016X NOT IN ANY ACTIVE OR ARCHIVE LOG DATA SET", rba)
+func notInLog(rba uint64) *mqsc.Error {
+	return mqsc.Errorf("CSQJ113E", "RBA %016X NOT IN ANY ACTIVE OR ARCHIVE LOG DATA SET", rba)
 }
 
 // report returns the record as CSQJU004 prints it.
@@ -286,8 +287,8 @@ func (g *Group) reply(operands string) error {
 		return nil
 	}
 	err := m.start(answer == "Y") // any other answer repeats the prompt
-	if rejected := new(rejection); errors.As(err, &rejected) {
-		m.issue(rejected.id, "%s", rejected.text)
+	if rejected := new(mqsc.Error); errors.As(err, &rejected) {
+		m.issue(rejected.ID, "%s", rejected.Text)
 		return ErrCommandFailed
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
 
 // This file simulates CSQJU003, the change log inventory utility, which edits a BSDS. See
@@ -78,7 +79,7 @@ func (g *Group) RunCSQJU003(bsdsNames []string, statements string) (lines []stri
 // openInventory reads the copies of a BSDS, which must be equal.
 func (g *Group) openInventory(names []string) (*memberLog, error) {
 	if len(names) == 0 || len(names) > bsds.Copies {
-		return nil, reject("CSQJ201I", "SPECIFY THE BSDS AS SYSUT1 AND ITS SECOND COPY AS SYSUT2")
+		return nil, mqsc.Errorf("CSQJ201I", "SPECIFY THE BSDS AS SYSUT1 AND ITS SECOND COPY AS SYSUT2")
 	}
 	var first *memberLog
 	for i, name := range names {
@@ -90,7 +91,7 @@ func (g *Group) openInventory(names []string) (*memberLog, error) {
 		}
 		switch {
 		case err != nil:
-			return nil, reject("CSQJ100E", "ERROR OPENING BSDS%d DSNAME=%s: %v", i+1, name, err)
+			return nil, mqsc.Errorf("CSQJ100E", "ERROR OPENING BSDS%d DSNAME=%s: %v", i+1, name, err)
 		case first == nil:
 			first = l
 		case !reflect.DeepEqual(first.bsds, l.bsds):
@@ -100,7 +101,7 @@ func (g *Group) openInventory(names []string) (*memberLog, error) {
 	return first, nil
 }
 
-var errUnequalBSDS = reject("CSQJ120E", "DUAL BSDS DATA SETS HAVE UNEQUAL TIME STAMPS")
+var errUnequalBSDS = mqsc.Errorf("CSQJ120E", "DUAL BSDS DATA SETS HAVE UNEQUAL TIME STAMPS")
 
 // statement is a control statement. The methods that read its parameters record the first
 // error in err.
@@ -140,7 +141,7 @@ func parseStatements(sysin string) []*statement {
 
 func (s *statement) fail(id, format string, args ...any) {
 	if s.err == nil {
-		s.err = reject(id, format, args...)
+		s.err = mqsc.Errorf(id, format, args...)
 	}
 }
 
@@ -244,7 +245,7 @@ func (l *memberLog) deleteLog(s *statement) error {
 	}
 	name := l.findLogName(s.parameters["DSNAME"])
 	if name == nil {
-		return reject("CSQJ217E", "SPECIFIED DSNAME DOES NOT EXIST IN BSDS, DDNAME=SYSUT1")
+		return mqsc.Errorf("CSQJ217E", "SPECIFIED DSNAME DOES NOT EXIST IN BSDS, DDNAME=SYSUT1")
 	}
 	*name = ""
 	b := &l.bsds
@@ -271,7 +272,7 @@ func (l *memberLog) newLog(s *statement) error {
 	case s.err != nil:
 		return s.err
 	case l.findLogName(name) != nil:
-		return reject("CSQJ214E", "SPECIFIED DSNAME ALREADY EXISTS IN BSDS, DDNAME=SYSUT1")
+		return mqsc.Errorf("CSQJ214E", "SPECIFIED DSNAME ALREADY EXISTS IN BSDS, DDNAME=SYSUT1")
 	case archived:
 		l.bsds.addArchive(name, c, r)
 		return nil
@@ -282,9 +283,9 @@ func (l *memberLog) newLog(s *statement) error {
 	switch {
 	case i >= 0:
 	case hasRange:
-		return reject("CSQJ207E", "PARAMETERS INCONSISTENT WITH SPECIFIED OPERATION: the simulator accepts RBAs only to replace one copy of an active log")
+		return mqsc.Errorf("CSQJ207E", "PARAMETERS INCONSISTENT WITH SPECIFIED OPERATION: the simulator accepts RBAs only to replace one copy of an active log")
 	case len(b.Active) == maxActiveLogs:
-		return reject("CSQJ216E", "BSDS ACTIVE LOG DATA SET RECORD IS FULL, DDNAME=SYSUT1")
+		return mqsc.Errorf("CSQJ216E", "BSDS ACTIVE LOG DATA SET RECORD IS FULL, DDNAME=SYSUT1")
 	default:
 		i, b.Active = len(b.Active), append(b.Active, activeLog{})
 	}
@@ -319,7 +320,7 @@ func (l *memberLog) changeRestartRecords(s *statement) error {
 	if previous := l.bsds.lastRestart(); previous.Active {
 		previous.Active = false
 	} else if s.count("CANCEL") == 1 {
-		return reject("CSQJ406E", "EXISTING CRCR CANNOT BE CANCELLED: none is active")
+		return mqsc.Errorf("CSQJ406E", "EXISTING CRCR CANNOT BE CANCELLED: none is active")
 	}
 	if s.count("CREATE") == 1 {
 		l.bsds.Restarts = append(l.bsds.Restarts, created)

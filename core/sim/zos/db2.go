@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
 
 // This file simulates the members' connections to Db2, and the definitions of shared
@@ -57,17 +57,17 @@ func (g *Group) DeleteQueueRow(name string) error {
 func (m *member) noDB2() bool { return m.DB2Down || m.DB2Suspended }
 
 // suspendDB2 runs SUSPEND QMGR FACILITY(DB2) and RESUME QMGR FACILITY(DB2).
-func suspendDB2(c *call) error {
-	c.requireNoName()
-	if c.choice("FACILITY", "", "DB2"); c.err != nil {
-		return c.err
+func (m *member) suspendDB2(c *mqsc.Call) error {
+	c.RequireNoName()
+	if c.Choice("FACILITY", "", "DB2"); c.Err != nil {
+		return c.Err
 	}
-	c.DB2Suspended = c.cmd.Verb == "SUSPEND"
-	id, text := c.db2Suspension()
-	c.addReply(id, "%s", text)
-	c.writeSyslog(id, text)
-	if c.DB2Suspended {
-		c.issue("CSQ5019I", "CSQ5DISC Disconnected from DB2 %s", DB2Subsystem)
+	m.DB2Suspended = c.Verb == "SUSPEND"
+	id, text := m.db2Suspension()
+	m.addReply(c, id, "%s", text)
+	m.writeSyslog(id, text)
+	if m.DB2Suspended {
+		m.issue("CSQ5019I", "CSQ5DISC Disconnected from DB2 %s", DB2Subsystem)
 	}
 	return nil
 }
@@ -84,7 +84,7 @@ func (m *member) db2Suspension() (id, text string) {
 
 // db2Report returns the lines about Db2 that end the reply to a valid DISPLAY command: a
 // suspended connection, or the orphaned messages, which IBM calls obsolete.
-func (m *member) db2Report(cmd mqsc.Command) ([]string, error) {
+func (m *member) db2Report(cmd *mqsc.Call) ([]string, error) {
 	if cmd.Object() == "SYSTEM" && m.DB2Suspended {
 		id, text := m.db2Suspension()
 		return []string{id + " " + m.prefix() + " " + text}, nil

@@ -3,12 +3,14 @@ package zos
 import (
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
-	"github.com/mqhk/mqhk/core/format/mqsc"
+	format "github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )
 
@@ -23,31 +25,52 @@ const (
 	adminKBPerMember      = 768
 )
 
-// display answers a DISPLAY command from a snapshot of the group.
-func (m *member) display(snapshot *observezos.Group, cmd mqsc.Command) output.Reply {
-	switch object := cmd.Object(); {
-	case object == "QUEUE" || object == "QLOCAL" || object == "QSTATUS":
-		return m.reply(output.Objects(m.prefix(), cmd, m.queueObjects(object)))
-	case object == "QMGR":
-		return m.reply(output.QueueManager(m.prefix(), cmd, m.attributes()))
-	case m.noDB2() && slices.Contains([]string{"GROUP", "CFSTRUCT", "CFSTATUS", "SMDS"}, object):
-		return m.rejectionReply(cmd, "CSQMDRTC", reject("CSQM294I", "CSQMDRTC CANNOT GET INFORMATION FROM DB2"))
-	}
-	return m.reply(output.Display(snapshot, &snapshot.Members[slices.Index(m.group.Members, m)], cmd))
+// memberDisplays are the DISPLAY commands for what a snapshot does not hold.
+var memberDisplays = mqsc.Table[*member]{
+	"DISPLAY QUEUE":   {Module: mqsc.ObjectModule, Run: (*member).displayQueues},
+	"DISPLAY QLOCAL":  {Module: mqsc.ObjectModule, Run: (*member).displayQueues},
+	"DISPLAY QSTATUS": {Module: mqsc.ObjectModule, Run: (*member).displayQueues},
+	"DISPLAY QMGR":    {Module: "CSQMDRTS", Run: (*member).displayManager},
 }
 
-// queueObjects describes the queues that m can see, each as a list of alternating
-// attribute names and values. object is QUEUE, QLOCAL or QSTATUS.
-func (m *member) queueObjects(object string) [][]string {
+// display answers a DISPLAY command, mostly from a snapshot of the group.
+func (m *member) display(snapshot *observezos.Group, cmd format.Command) (output.Reply, error) {
+	c := &mqsc.Call{Command: cmd}
+	if _, known := memberDisplays[c.Key()]; known {
+		return output.Run(memberDisplays, m, c, m.Name, m.prefix(), m.group.Spec.IsGroup())
+	}
+	if m.noDB2() && slices.Contains([]string{"GROUP", "CFSTRUCT", "CFSTATUS", "SMDS"}, c.Object()) {
+		return output.Rejected(m.Name, m.prefix(), mqsc.ObjectModule, cmd, mqsc.Errorf("CSQM294I", "CSQMDRTC CANNOT GET INFORMATION FROM DB2")), nil
+	}
+	reply := output.Display(snapshot, &snapshot.Members[slices.Index(m.group.Members, m)], cmd)
+	if !reply.OK {
+		return reply, nil
+	}
+	report, err := m.db2Report(c)
+	reply.Lines = slices.Insert(reply.Lines, len(reply.Lines)-1, report...) // before the completion message
+	return reply, err
+}
+
+// displayManager always shows the few attributes that are simulated, in the layout of the
+// IBM topic "Examples of commands and their replies".
+func (m *member) displayManager(c *mqsc.Call) error {
+	attributes := m.attributes()
+	c.Allow(append(attributes.Names(), "QMNAME", "ALL")...)
+	m.addReply(c, "CSQM409I", "%s", strings.Join(attributes.Cells(), " "))
+	return nil
+}
+
+// displayQueues runs DISPLAY QUEUE, QLOCAL and QSTATUS for the queues that m can see.
+func (m *member) displayQueues(c *mqsc.Call) error {
 	queues := sortedValues(m.Queues)
 	for _, s := range m.group.sortedStructures() {
 		queues = append(queues, slices.DeleteFunc(sortedValues(s.Queues), func(q *queue) bool { return !q.definedInDB2() })...)
 	}
 	nameAttribute, typeValue := "QUEUE", "QLOCAL"
-	if object == "QSTATUS" {
-		nameAttribute, typeValue = object, "QUEUE"
+	if c.Object() == "QSTATUS" {
+		nameAttribute, typeValue = "QSTATUS", "QUEUE"
 	}
-	var objects [][]string
+	var objects []mqsc.Object
 	for _, q := range queues {
 		disposition, depth := "QMGR", strconv.Itoa(q.depth())
 		if q.structure != nil {
@@ -56,9 +79,12 @@ func (m *member) queueObjects(object string) [][]string {
 				depth = ""
 			}
 		}
-		objects = append(objects, []string{nameAttribute, q.Name, "TYPE", typeValue, "QSGDISP", disposition, "CFSTRUCT", q.structureName(), "CURDEPTH", depth})
+		objects = append(objects, mqsc.Object{nameAttribute, q.Name, "TYPE", typeValue, "QSGDISP", disposition, "CFSTRUCT", q.structureName(), "CURDEPTH", depth})
 	}
-	return objects
+	selectors := []string{"TYPE", "QSGDISP", "CFSTRUCT"}
+	schema := mqsc.Schema{Attributes: []string{"TYPE", "QSGDISP", "CFSTRUCT", "CURDEPTH"}, Selectors: selectors, Always: []string{"TYPE", "QSGDISP"}}
+	c.PrintDetails(m.prefix(), schema.Select(c, objects))
+	return nil
 }
 
 // snapshot returns the state that DISPLAY commands show.

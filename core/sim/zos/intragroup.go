@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
 
 // This file simulates intra-group queuing (IGQ), which moves a message to a queue of
@@ -35,25 +36,25 @@ type ManagerAttributes struct {
 	ConLoss         string // CFCONLOS; see [member.tolerates]
 }
 
-func alterQueueManager(c *call) error {
+func (m *member) alterQueueManager(c *mqsc.Call) error {
 	a := ManagerAttributes{
-		IGQ:             c.choice("IGQ", c.IGQ, "ENABLED", "DISABLED"),
-		SharedQueueName: c.choice("SQQMNAME", c.SharedQueueName, "USE", "IGNORE"),
-		ConLoss:         c.choice("CFCONLOS", c.ConLoss, "TERMINATE", "TOLERATE"),
+		IGQ:             c.Choice("IGQ", m.IGQ, "ENABLED", "DISABLED"),
+		SharedQueueName: c.Choice("SQQMNAME", m.SharedQueueName, "USE", "IGNORE"),
+		ConLoss:         c.Choice("CFCONLOS", m.ConLoss, "TERMINATE", "TOLERATE"),
 	}
-	if c.requireNoName(); c.err == nil {
-		c.ManagerAttributes = a
+	if c.RequireNoName(); c.Err == nil {
+		m.ManagerAttributes = a
 	}
-	return c.err
+	return c.Err
 }
 
 // attributes returns the attribute names and values that DISPLAY QMGR shows.
-func (m *member) attributes() []string {
+func (m *member) attributes() mqsc.Object {
 	group := ""
 	if m.group.Spec.IsGroup() {
 		group = m.group.Spec.Name
 	}
-	return []string{
+	return mqsc.Object{
 		"QMNAME", m.Name, "PLATFORM", "MVS", "QSGNAME", fmt.Sprintf("%-4s", group),
 		"IGQ", cmp.Or(m.IGQ, "DISABLED"), "SQQMNAME", cmp.Or(m.SharedQueueName, "USE"), "CFCONLOS", cmp.Or(m.ConLoss, "TERMINATE"),
 	}

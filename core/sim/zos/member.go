@@ -7,6 +7,7 @@ import (
 	"time"
 
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
 
 // This file holds a member's life cycle: creation, checkpoint, restart, stop and crash. A
@@ -232,10 +233,10 @@ func (m *member) restart(resumeLogging func() error) error {
 // restartFailed reports why the log could not be replayed.
 func (m *member) restartFailed(err error) error {
 	switch {
-	case errors.As(err, new(*rejection)):
+	case errors.As(err, new(*mqsc.Error)):
 		return err
 	case errors.Is(err, errBeyondLog):
-		return reject("CSQI053E", "PAGE SET 0 IS NEWER THAN THE END OF THE LOG, DSNAME=%s", m.pageSetName())
+		return mqsc.Errorf("CSQI053E", "PAGE SET 0 IS NEWER THAN THE END OF THE LOG, DSNAME=%s", m.pageSetName())
 	}
 	m.reportLogError(m, err)
 	return errRestart

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -323,22 +324,22 @@ func (g *Group) RestoreBackupTable() error {
 
 // suspendLog runs SUSPEND QMGR LOG, which freezes the member's data sets so that they can
 // be copied, and RESUME QMGR LOG.
-func suspendLog(c *call) error {
-	if !c.has("LOG") {
-		c.fail(reject("CSQ9009E", "'LOG' or 'FACILITY' not specified"))
+func (m *member) suspendLog(c *mqsc.Call) error {
+	if !c.Has("LOG") {
+		c.Fail(mqsc.Errorf("CSQ9009E", "'LOG' or 'FACILITY' not specified"))
 	}
-	if c.requireNoName(); c.err != nil {
-		return c.err
+	if c.RequireNoName(); c.Err != nil {
+		return c.Err
 	}
-	if c.cmd.Verb == "RESUME" {
-		c.LogSuspended = false
-		c.issue("CSQJ373I", "UPDATE ACTIVITY RESUMED FOR %s", c.Name)
+	if c.Verb == "RESUME" {
+		m.LogSuspended = false
+		m.issue("CSQJ373I", "UPDATE ACTIVITY RESUMED FOR %s", m.Name)
 		return nil
 	}
-	if err := errors.Join(c.force(), c.checkpoint()); err != nil {
+	if err := errors.Join(m.force(), m.checkpoint()); err != nil {
 		return err
 	}
-	c.LogSuspended = true
-	c.issue("CSQJ372I", "UPDATE ACTIVITY SUSPENDED FOR %s AT RBA %016X", c.Name, c.EndRBA)
+	m.LogSuspended = true
+	m.issue("CSQJ372I", "UPDATE ACTIVITY SUSPENDED FOR %s AT RBA %016X", m.Name, m.EndRBA)
 	return nil
 }

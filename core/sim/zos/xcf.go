@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
 
 // This file simulates the structures as z/OS sees them, and the commands of XCF (the
@@ -40,8 +41,8 @@ const (
 )
 
 // startFailure returns the message with which START QMGR fails.
-func startFailure(reason string) *rejection {
-	return reject("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=%s", reason)
+func startFailure(reason string) *mqsc.Error {
+	return mqsc.Errorf("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=%s", reason)
 }
 
 // updateAllocation calls fn to change the allocation of the named structure.

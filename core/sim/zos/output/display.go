@@ -7,79 +7,64 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/format/mqsc"
+	format "github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
 
-// This file dispatches DISPLAY commands and formats those that list objects; reports.go
-// formats the others. An object is a list of alternating attribute names and values, such
-// as {"CFSTRUCT", "APP1", "CFLEVEL", "5"}. A [schema] describes the keywords of one
-// command, and its format method selects and prints the objects (see objects.go). To get
-// the attribute names for a schema, the code builds an object from zero values.
-//
-// The methods of request are named after the MQSC keyword that they handle: CFSTRUCT and
-// CFSTATUS show coupling facility structures, SMDS and SMDSCONN show shared message data
-// sets, and CONN shows application connections.
-
-// request is a DISPLAY command on one member.
+// request is a member that displays the state of its group. The methods are named after
+// the MQSC object that they display; those for tables and free text are in reports.go.
 type request struct {
 	group  *zos.Group
 	member *zos.Member
-	cmd    mqsc.Command
 }
 
-// displays lists the objects that DISPLAY supports. Each format function returns the
-// reply without its final completion message.
-var displays = map[string]struct {
-	csect      string // the IBM MQ module that is named in the completion message
-	needsGroup bool   // the command is rejected on a stand-alone queue manager
-	format     func(request) ([]string, *rejection)
-}{
-	"GROUP":    {csect: "CSQ5DISP", format: request.groupReport},
-	"CFSTRUCT": {csect: objectCsect, needsGroup: true, format: request.cfstruct},
-	"CFSTATUS": {csect: objectCsect, needsGroup: true, format: request.cfstatus},
-	"SMDS":     {csect: objectCsect, needsGroup: true, format: request.smds},
-	"SMDSCONN": {csect: objectCsect, needsGroup: true, format: request.smdsconn},
-	"CONN":     {csect: objectCsect, format: request.conn},
-	"USAGE":    {csect: "CSQIDUSE", format: request.usageReport},
-	"LOG":      {csect: "CSQJC001", format: request.logReport},
-	"ARCHIVE":  {csect: "CSQJC001", format: func(r request) ([]string, *rejection) { return r.parameterReport(r.member.Archive) }},
-	"SYSTEM":   {csect: "CSQJC001", format: func(r request) ([]string, *rejection) { return r.parameterReport(r.member.System) }},
+var displays = mqsc.Table[request]{
+	"DISPLAY GROUP":    {Module: "CSQ5DISP", Run: request.groupReport},
+	"DISPLAY CFSTRUCT": {Module: mqsc.ObjectModule, GroupOnly: true, Run: request.cfstruct},
+	"DISPLAY CFSTATUS": {Module: mqsc.ObjectModule, GroupOnly: true, Run: request.cfstatus},
+	"DISPLAY SMDS":     {Module: mqsc.ObjectModule, GroupOnly: true, Run: request.smds},
+	"DISPLAY SMDSCONN": {Module: mqsc.ObjectModule, GroupOnly: true, Run: request.smdsconn},
+	"DISPLAY CONN":     {Module: mqsc.ObjectModule, Run: request.conn},
+	"DISPLAY USAGE":    {Module: "CSQIDUSE", Run: request.usageReport},
+	"DISPLAY LOG":      {Module: "CSQJC001", Run: request.logReport},
+	"DISPLAY ARCHIVE":  {Module: "CSQJC001", Run: func(r request, c *mqsc.Call) error { return r.parameterReport(c, r.member.Archive) }},
+	"DISPLAY SYSTEM":   {Module: "CSQJC001", Run: func(r request, c *mqsc.Call) error { return r.parameterReport(c, r.member.System) }},
 }
 
-// Display formats member m's reply to a DISPLAY command. The command must not have
-// abbreviated keywords or CMDSCOPE. The reply ends in CSQ9022I (normal completion) if ok
-// is true, and otherwise in CSQ9023E. If g has no name, m is a stand-alone queue manager.
-func Display(g *zos.Group, m *zos.Member, cmd mqsc.Command) (lines []string, ok bool) {
-	d, supported := displays[cmd.Object()]
-	var err *rejection
-	switch {
-	case !supported:
-		err = invalidKeyword(cmd.Object())
-	case d.needsGroup && g.Name == "":
-		err = &rejection{"CSQN136E", d.csect, "Not in queue sharing group"}
-	default:
-		lines, err = d.format(request{g, m, cmd})
-	}
-	if err != nil {
-		return err.reply(m.Prefix, cmd), false
-	}
-	return append(lines, Completion(m.Prefix, d.csect, cmd, true)), true
+// Display returns member m's reply to a DISPLAY command without synonyms and CMDSCOPE. If
+// g has no name, m is a stand-alone queue manager.
+func Display(g *zos.Group, m *zos.Member, cmd format.Command) Reply {
+	reply, _ := Run(displays, request{g, m}, &mqsc.Call{Command: cmd}, m.Name, m.Prefix, g.Name != "") // the handlers only reject
+	return reply
 }
 
-func (r request) cfstruct() ([]string, *rejection) {
-	var objects [][]string
+// list prints the objects that the command selects.
+func (r request) list(c *mqsc.Call, s mqsc.Schema, objects []mqsc.Object) error {
+	c.PrintDetails(r.member.Prefix, s.Select(c, objects))
+	return c.Err
+}
+
+// choice returns the value of a keyword, which must be one of choices. The first is the
+// default.
+func choice(c *mqsc.Call, keyword string, choices ...string) string {
+	c.Pattern(keyword)
+	return c.Choice(keyword, choices[0], choices...)
+}
+
+func (r request) cfstruct(c *mqsc.Call) error {
+	var objects []mqsc.Object
 	for _, s := range r.group.Structures {
 		if s.Defined.Known {
 			objects = append(objects, definitionAttributes(s.Name, s.Defined))
 		}
 	}
-	return schema{attributes: attributeNames(definitionAttributes("", zos.Definition{}))}.format(r.member.Prefix, r.cmd, objects)
+	return r.list(c, mqsc.Schema{Attributes: definitionAttributes("", zos.Definition{}).Names()}, objects)
 }
 
-func definitionAttributes(name string, d zos.Definition) []string {
-	pairs := []string{
+func definitionAttributes(name string, d zos.Definition) mqsc.Object {
+	pairs := mqsc.Object{
 		"CFSTRUCT", name, "DESCR", "", "CFLEVEL", number(d.Level), "RECOVER", d.Recover.String(),
 		"RECAUTO", d.Recauto.String(), "CFCONLOS", d.Conlos, "OFFLOAD", d.Offload,
 	}
@@ -89,67 +74,63 @@ func definitionAttributes(name string, d zos.Definition) []string {
 	return append(pairs, "DSGROUP", d.DSGroup, "DSBLOCK", kilobytes(d.DSBlock), "DSBUFS", number(d.DSBufs), "DSEXPAND", d.DSExpand.String())
 }
 
-func (r request) cfstatus() ([]string, *rejection) {
-	kind, err := choice(r.cmd, "TYPE", "SUMMARY", "CONNECT", "BACKUP", "SMDS")
-	if err != nil {
-		return nil, err
-	}
-	s := schema{selectors: []string{"TYPE"}}
+func (r request) cfstatus(c *mqsc.Call) error {
+	s := mqsc.Schema{Selectors: []string{"TYPE"}}
 	structures := append([]zos.Structure{r.group.Admin}, r.group.Structures...)
-	var objects [][]string
-	switch kind {
+	var objects []mqsc.Object
+	switch choice(c, "TYPE", "SUMMARY", "CONNECT", "BACKUP", "SMDS") {
 	case "SUMMARY":
-		s.attributes = attributeNames(summaryStatus(zos.Structure{}))
+		s.Attributes = summaryStatus(zos.Structure{}).Names()
 		for _, st := range structures {
 			if st.Status != "" {
 				objects = append(objects, summaryStatus(st))
 			}
 		}
 	case "CONNECT":
-		s.attributes = attributeNames(connectStatus("", zos.StructureConnection{}))
+		s.Attributes = connectStatus("", zos.StructureConnection{}).Names()
 		for _, st := range structures {
 			for _, c := range st.Connections {
 				objects = append(objects, connectStatus(st.Name, c))
 			}
 		}
 	case "BACKUP":
-		s.attributes = attributeNames(backupStatus("", zos.Backup{}))
+		s.Attributes = backupStatus("", zos.Backup{}).Names()
 		for _, st := range r.group.Structures {
 			if st.Backup.Known {
 				objects = append(objects, backupStatus(st.Name, st.Backup))
 			}
 		}
 	case "SMDS":
-		s.attributes, s.selectors = attributeNames(smdsStatus(zos.DataSet{})), []string{"TYPE", "SMDS"}
+		s.Attributes, s.Selectors = smdsStatus(zos.DataSet{}).Names(), []string{"TYPE", "SMDS"}
 		for _, d := range r.group.DataSets {
 			objects = append(objects, smdsStatus(d))
 		}
 	}
-	s.always = s.attributes // show every attribute, even if it is not requested
-	return s.format(r.member.Prefix, r.cmd, objects)
+	s.Always = s.Attributes // show every attribute, even if it is not requested
+	return r.list(c, s, objects)
 }
 
-func summaryStatus(s zos.Structure) []string {
-	return []string{
+func summaryStatus(s zos.Structure) mqsc.Object {
+	return mqsc.Object{
 		"CFSTATUS", s.Name, "TYPE", "SUMMARY", "CFTYPE", s.Type, "STATUS", string(s.Status), "OFFLDUSE", s.OffloadUse,
 		"SIZEMAX", number(s.SizeMaxKB), "SIZEUSED", number(s.SizeUsed), "ENTSMAX", number(s.EntriesMax), "ENTSUSED", number(s.EntriesUsed),
 		"FAILTIME", timeOfDay(s.FailedAt), "FAILDATE", date(s.FailedAt),
 	}
 }
 
-func connectStatus(structure string, c zos.StructureConnection) []string {
-	return []string{
+func connectStatus(structure string, c zos.StructureConnection) mqsc.Object {
+	return mqsc.Object{
 		"CFSTATUS", structure, "TYPE", "CONNECT", "QMNAME", c.Member, "SYSNAME", c.Image, "STATUS", string(c.Status),
 		"FAILTIME", timeOfDay(c.FailedAt), "FAILDATE", date(c.FailedAt),
 	}
 }
 
-func backupStatus(structure string, b zos.Backup) []string {
+func backupStatus(structure string, b zos.Backup) mqsc.Object {
 	logs := ""
 	if len(b.Logs) > 0 {
 		logs = " " + strings.Join(b.Logs, ",") + " "
 	}
-	return []string{
+	return mqsc.Object{
 		"CFSTATUS", structure, "TYPE", "BACKUP", "STATUS", string(b.Status), "QMNAME", b.QueueManager,
 		"BKUPTIME", timeOfDay(b.EndedAt), "BKUPDATE", date(b.EndedAt), "BKUPSIZE", number(b.SizeMB),
 		"BKUPSRBA", b.Start.String(), "BKUPERBA", b.End.String(), "LOGS", logs,
@@ -157,15 +138,15 @@ func backupStatus(structure string, b zos.Backup) []string {
 	}
 }
 
-func smdsStatus(d zos.DataSet) []string {
-	return []string{
+func smdsStatus(d zos.DataSet) mqsc.Object {
+	return mqsc.Object{
 		"CFSTATUS", d.Structure, "TYPE", "SMDS", "SMDS", d.Owner, "STATUS", string(d.Status), "ACCESS", d.Access,
 		"RCVTIME", "", "RCVDATE", "", "FAILTIME", "", "FAILDATE", "",
 	}
 }
 
-func (r request) smds() ([]string, *rejection) {
-	return r.formatDataSets([]string{"DSBUFS", "DSEXPAND"}, func(d *zos.DataSet) []string {
+func (r request) smds(c *mqsc.Call) error {
+	return r.formatDataSets(c, []string{"DSBUFS", "DSEXPAND"}, func(d *zos.DataSet) mqsc.Object {
 		buffers, expand := "DEFAULT", "DEFAULT"
 		if d.DSBufs.Known {
 			buffers = number(d.DSBufs)
@@ -173,37 +154,31 @@ func (r request) smds() ([]string, *rejection) {
 		if d.DSExpand != zos.FlagUnknown {
 			expand = d.DSExpand.String()
 		}
-		return []string{"SMDS", d.Owner, "CFSTRUCT", d.Structure, "DSBUFS", buffers, "DSEXPAND", expand}
+		return mqsc.Object{"SMDS", d.Owner, "CFSTRUCT", d.Structure, "DSBUFS", buffers, "DSEXPAND", expand}
 	})
 }
 
-func (r request) smdsconn() ([]string, *rejection) {
-	return r.formatDataSets([]string{"OPENMODE", "STATUS", "AVAIL", "EXPANDST"}, func(d *zos.DataSet) []string {
+func (r request) smdsconn(c *mqsc.Call) error {
+	return r.formatDataSets(c, []string{"OPENMODE", "STATUS", "AVAIL", "EXPANDST"}, func(d *zos.DataSet) mqsc.Object {
 		i := slices.IndexFunc(d.Connections, func(c zos.DataSetConnection) bool { return c.Member == r.member.Name })
 		if i < 0 {
 			return nil
 		}
 		c := d.Connections[i]
-		return []string{"SMDSCONN", d.Owner, "CFSTRUCT", d.Structure, "OPENMODE", c.OpenMode, "STATUS", c.Status, "AVAIL", c.Available, "EXPANDST", c.Expansion}
+		return mqsc.Object{"SMDSCONN", d.Owner, "CFSTRUCT", d.Structure, "OPENMODE", c.OpenMode, "STATUS", c.Status, "AVAIL", c.Available, "EXPANDST", c.Expansion}
 	})
 }
 
 // formatDataSets formats the shared message data sets of the structure that the required
 // CFSTRUCT keyword names. describe returns the attributes of a data set, or nil to skip
 // it.
-func (r request) formatDataSets(attributes []string, describe func(*zos.DataSet) []string) ([]string, *rejection) {
-	values, given := r.cmd.Get("CFSTRUCT")
-	if !given {
-		return nil, &rejection{"CSQ9009E", parserCsect, "'CFSTRUCT' not specified"}
-	}
-	structure, err := singleValue("CFSTRUCT", values)
-	if err != nil {
-		return nil, err
-	}
+func (r request) formatDataSets(c *mqsc.Call, attributes []string, describe func(*zos.DataSet) mqsc.Object) error {
+	c.Required("CFSTRUCT")
+	structure := c.Pattern("CFSTRUCT")
 	if _, ok := r.group.Structure(structure); !ok {
-		return nil, &rejection{"CSQM125I", objectCsect, objectCsect + " CFSTRUCT(" + structure + ") WAS NOT FOUND"}
+		c.Fail(mqsc.Errorf("CSQM125I", "%s CFSTRUCT(%s) WAS NOT FOUND", mqsc.ObjectModule, structure))
 	}
-	var objects [][]string
+	var objects []mqsc.Object
 	for i := range r.group.DataSets {
 		if d := &r.group.DataSets[i]; d.Structure == structure {
 			if o := describe(d); o != nil {
@@ -211,35 +186,20 @@ func (r request) formatDataSets(attributes []string, describe func(*zos.DataSet)
 			}
 		}
 	}
-	return schema{attributes: attributes, selectors: []string{"CFSTRUCT"}, always: attributes}.format(r.member.Prefix, r.cmd, objects)
+	return r.list(c, mqsc.Schema{Attributes: attributes, Selectors: []string{"CFSTRUCT"}, Always: attributes}, objects)
 }
 
-// QueueManager formats the reply to DISPLAY QMGR, in the layout of the IBM topic "Examples
-// of commands and their replies". It always shows the few attributes that are simulated.
-func QueueManager(prefix string, cmd mqsc.Command, object []string) (lines []string, ok bool) {
-	if err := checkKeywords(cmd, append(attributeNames(object), "QMNAME", "ALL")...); err != nil {
-		return err.reply(prefix, cmd), false
-	}
-	line := "CSQM409I " + prefix
-	for i := 0; i < len(object); i += 2 {
-		line += fmt.Sprintf(" %s(%s)", object[i], object[i+1])
-	}
-	return []string{line, Completion(prefix, "CSQMDRTS", cmd, true)}, true
-}
-
-func (r request) conn() ([]string, *rejection) {
-	if _, err := choice(r.cmd, "TYPE", "CONN", "HANDLE", "ALL", "*"); err != nil {
-		return nil, err
-	}
-	var objects [][]string
+func (r request) conn(c *mqsc.Call) error {
+	choice(c, "TYPE", "CONN", "HANDLE", "ALL", "*")
+	var objects []mqsc.Object
 	for _, a := range r.member.Applications {
 		for range a.Count {
 			id := fmt.Sprintf("%016X", len(objects)+1)
-			objects = append(objects, []string{"CONN", id, "TYPE", "CONN", "APPLTYPE", a.Type, "APPLTAG", a.Name, "CHANNEL", a.Channel})
+			objects = append(objects, mqsc.Object{"CONN", id, "TYPE", "CONN", "APPLTYPE", a.Type, "APPLTAG", a.Name, "CHANNEL", a.Channel})
 		}
 	}
-	s := schema{attributes: []string{"APPLTYPE", "APPLTAG", "CHANNEL"}, selectors: []string{"TYPE"}, always: []string{"TYPE"}}
-	return s.format(r.member.Prefix, r.cmd, objects)
+	s := mqsc.Schema{Attributes: []string{"APPLTYPE", "APPLTAG", "CHANNEL"}, Selectors: []string{"TYPE"}, Always: []string{"TYPE"}}
+	return r.list(c, s, objects)
 }
 
 // withUnit formats n divided by divisor, followed by unit. It returns "" if n is unknown.

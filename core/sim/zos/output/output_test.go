@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	simmqsc "github.com/mqhk/mqhk/core/sim/mqsc"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 	"github.com/mqhk/mqhk/core/transcript"
 )
@@ -98,8 +99,7 @@ func (p printer) display(cmd mqsc.Command) []string {
 	var replies []output.Reply
 	for i := range p.group.Members {
 		if m := &p.group.Members[i]; !routed || mqsc.MatchName(scope[0], m.Name) {
-			lines, ok := output.Display(p.group, m, cmd)
-			replies = append(replies, output.Reply{Member: m.Name, Prefix: m.Prefix, Lines: lines, OK: ok})
+			replies = append(replies, output.Display(p.group, m, cmd))
 		}
 	}
 	if !routed {
@@ -164,21 +164,23 @@ func TestDisplayRejectsBadCommands(t *testing.T) {
 		{&standalone, "DISPLAY GROUP", "CSQ5113I"},
 		{&standalone, "DISPLAY CFSTRUCT(*)", "CSQN136E"},
 	} {
-		lines, ok := output.Display(tc.group, &g.Members[0], parse(t, tc.command))
+		reply := output.Display(tc.group, &g.Members[0], parse(t, tc.command))
+		lines, ok := reply.Lines, reply.OK
 		if ok || len(lines) != 2 || !strings.HasPrefix(lines[0], tc.id) || !strings.HasPrefix(lines[1], "CSQ9023E") {
 			t.Errorf("%s: ok=%t, reply %q; want %s and CSQ9023E", tc.command, ok, lines, tc.id)
 		}
 	}
 }
 
-// Objects lists only the queues that the command selects, with the requested attributes.
+// A reply lists only the queues that the command selects, with the requested attributes.
 // If no queue matches, the reply starts with CSQM297I.
 func TestObjectsSelection(t *testing.T) {
 	// Each queue is a list of alternating attribute names and values.
-	queues := [][]string{
+	queues := []simmqsc.Object{
 		{"QUEUE", "APP.IN", "TYPE", "QLOCAL", "QSGDISP", "SHARED", "CURDEPTH", "10", "DESCR", ""},
 		{"QUEUE", "APP.OUT", "TYPE", "QLOCAL", "QSGDISP", "QMGR", "CURDEPTH", "9", "DESCR", ""},
 	}
+	schema := simmqsc.Schema{Attributes: queues[0].Names(), Selectors: []string{"QSGDISP"}, Always: []string{"TYPE", "QSGDISP"}}
 	const in, out = "QUEUE(APP.IN) TYPE(QLOCAL) QSGDISP(SHARED)", "QUEUE(APP.OUT) TYPE(QLOCAL) QSGDISP(QMGR)"
 	for command, want := range map[string]string{
 		"DISPLAY QUEUE(APP*) QSGDISP(ALL)":        in + " " + out,
@@ -188,7 +190,9 @@ func TestObjectsSelection(t *testing.T) {
 		"DISPLAY QUEUE(*) WHERE(CURDEPTH GT 9)":   in + " CURDEPTH(10)",
 		"DISPLAY QUEUE(APP) WHERE(CURDEPTH GT 0)": "",
 	} {
-		lines, ok := output.Objects("!QM01", parse(t, command), queues)
+		c := &simmqsc.Call{Command: parse(t, command)}
+		c.PrintDetails("!QM01", schema.Select(c, queues))
+		lines, ok := c.Lines, c.Err == nil
 		// Keep only the attributes, which have the form NAME(value).
 		got := strings.Join(slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !strings.HasSuffix(line, ")") }), " ")
 		if !ok || got != want || (want == "") != strings.HasPrefix(lines[0], "CSQM297I") {
@@ -202,7 +206,7 @@ func TestObjectsSelection(t *testing.T) {
 func TestRoutedFailureIsAttributedToItsMember(t *testing.T) {
 	cmd := parse(t, "ARCHIVE LOG NOW")
 	lines := output.Routed("!QM01", cmd, "*", []output.Reply{
-		{Member: "QM02", Lines: output.CheckKeywords("!QM02", cmd)}, // an error reply, because no keyword is allowed
+		output.Rejected("QM02", "!QM02", "CSQJC001", cmd, simmqsc.Errorf("CSQ9001E", "'NOW' is invalid")),
 		{Member: "QM03", Lines: []string{output.Completion("!QM03", "CSQJC001", cmd, true)}, OK: true},
 	}, false /* console */)
 	got, err := mqsc.ParseReplies([]byte(strings.Join(lines, "\n")))

@@ -7,10 +7,12 @@
 package output
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/format/mqsc"
+	format "github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
 
 // Reply is the reply of one member (a queue manager of a queue-sharing group) to a
@@ -31,9 +33,33 @@ const (
 	codesFailed      = "RETURN=0000000C, REASON=00000008"
 )
 
-// parserCsect is the name of the IBM MQ module (CSECT) that parses commands and reports
-// syntax errors.
-const parserCsect = "CSQ9SCND"
+// ParserModule is the IBM MQ module (CSECT) that parses commands and reports syntax errors.
+const ParserModule = "CSQ9SCND"
+
+// ErrNotInGroup rejects a command on a stand-alone queue manager.
+var ErrNotInGroup = mqsc.Errorf("CSQN136E", "Not in queue sharing group")
+
+// Run runs a command from a table on target, which stands for the named member, and returns
+// the reply. A rejected command is not an error.
+func Run[T any](table mqsc.Table[T], target T, c *mqsc.Call, member, prefix string, inGroup bool) (Reply, error) {
+	handler := table[c.Key()]
+	if handler.GroupOnly && !inGroup {
+		return Rejected(member, prefix, handler.Module, c.Command, ErrNotInGroup), nil
+	}
+	err := table.Run(target, c)
+	if rejected := new(mqsc.Error); errors.As(err, &rejected) {
+		return Rejected(member, prefix, handler.Module, c.Command, rejected), nil
+	}
+	return Reply{Member: member, Prefix: prefix, Lines: append(c.Lines, Completion(prefix, handler.Module, c.Command, true)), OK: err == nil}, err
+}
+
+// Rejected returns a member's reply to a command that module, or the parser, rejected.
+func Rejected(member, prefix, module string, cmd format.Command, err *mqsc.Error) Reply {
+	if err.IsSyntax() {
+		module = ParserModule
+	}
+	return Reply{Member: member, Prefix: prefix, Lines: []string{err.ID + " " + prefix + " " + err.Text, Completion(prefix, module, cmd, false)}}
+}
 
 // Direct formats the reply to a command that ran on the member that received it. If
 // console is true, the reply is formatted for the z/OS console, which shows no CSQN205I
@@ -45,9 +71,9 @@ func Direct(r Reply, console bool) []string {
 // Routed formats the replies to a command that CMDSCOPE(scope) sent to one or more
 // members: first the sender's acceptance message, then one set of lines per member, then
 // a summary. console is as for [Direct].
-func Routed(senderPrefix string, cmd mqsc.Command, scope string, replies []Reply, console bool) []string {
-	message := func(id, format string, args ...any) string {
-		return fmt.Sprintf("%s %s '%s' command %s", id, senderPrefix, commandName(cmd), fmt.Sprintf(format, args...))
+func Routed(senderPrefix string, cmd format.Command, scope string, replies []Reply, console bool) []string {
+	message := func(id, text string, args ...any) string {
+		return fmt.Sprintf("%s %s '%s' command %s", id, senderPrefix, commandName(cmd), fmt.Sprintf(text, args...))
 	}
 	accepted := message("CSQN137I", "accepted for CMDSCOPE(%s), sent to %d", scope, len(replies))
 	lines := replySet([]string{accepted}, codesMoreFollows, console)
@@ -68,7 +94,7 @@ func (r Reply) codes(successCodes string) string {
 	switch {
 	case r.OK:
 		return successCodes
-	case len(r.Lines) > 0 && strings.Contains(r.Lines[len(r.Lines)-1], parserCsect):
+	case len(r.Lines) > 0 && strings.Contains(r.Lines[len(r.Lines)-1], ParserModule):
 		return codesSyntaxError
 	}
 	return codesFailed
@@ -83,18 +109,18 @@ func replySet(lines []string, codes string, console bool) []string {
 	return append([]string{fmt.Sprintf("CSQN205I   COUNT=%8d, %s", len(lines)+1, codes)}, lines...)
 }
 
-func commandName(cmd mqsc.Command) string { return strings.TrimSpace(cmd.Verb + " " + cmd.Object()) }
+func commandName(cmd format.Command) string { return strings.TrimSpace(cmd.Verb + " " + cmd.Object()) }
 
 // Completion returns the last line of a reply: CSQ9022I if ok is true, and otherwise
-// CSQ9023E. csect is the name of the IBM MQ module that handled the command.
-func Completion(prefix, csect string, cmd mqsc.Command, ok bool) string {
+// CSQ9023E. module is the name of the IBM MQ module that handled the command.
+func Completion(prefix, module string, cmd format.Command, ok bool) string {
 	name := commandName(cmd)
 	// Modules other than the parser print a blank after the opening quote.
-	if csect != parserCsect {
+	if module != ParserModule {
 		name = " " + name
 	}
 	if ok {
-		return fmt.Sprintf("CSQ9022I %s %s '%s' NORMAL COMPLETION", prefix, csect, name)
+		return fmt.Sprintf("CSQ9022I %s %s '%s' NORMAL COMPLETION", prefix, module, name)
 	}
-	return fmt.Sprintf("CSQ9023E %s %s '%s' ABNORMAL COMPLETION", prefix, csect, name)
+	return fmt.Sprintf("CSQ9023E %s %s '%s' ABNORMAL COMPLETION", prefix, module, name)
 }

@@ -5,26 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 )
-
-// This file formats the replies that are tables or free text: DISPLAY GROUP, LOG,
-// ARCHIVE, SYSTEM and USAGE, the backup table and the system log. The text imitates
-// IBM's. A request is a DISPLAY command on one member (see display.go), and a rejection
-// is the message with which a command fails.
-
-// checkSyntax validates a command whose object takes no name, such as DISPLAY LOG.
-// allowed lists the keywords that the command accepts.
-func (r request) checkSyntax(allowed ...string) *rejection {
-	if r.cmd.Params[0].Values != nil {
-		return unexpectedValue(r.cmd.Object())
-	}
-	return checkKeywords(r.cmd, allowed...)
-}
 
 // row formats a table row without trailing blanks.
 func row(format string, args ...any) string {
@@ -33,108 +19,93 @@ func row(format string, args ...any) string {
 
 // groupReport formats DISPLAY GROUP. The keyword OBSMSGS is only validated; the caller adds
 // its report.
-func (r request) groupReport() ([]string, *rejection) {
-	_, err := choice(r.cmd, "OBSMSGS", "NO", "YES")
-	if err := cmp.Or(r.checkSyntax("OBSMSGS"), err); err != nil {
-		return nil, err
+func (r request) groupReport(c *mqsc.Call) error {
+	c.RequireNoName()
+	c.Allow("OBSMSGS")
+	if choice(c, "OBSMSGS", "NO", "YES"); r.group.Name == "" {
+		c.Fail(mqsc.Errorf("CSQ5113I", "Queue manager is not in a queue sharing group"))
 	}
-	if r.group.Name == "" {
-		return nil, &rejection{id: "CSQ5113I", csect: "CSQ5DISP", text: "Queue manager is not in a queue sharing group"}
-	}
-	lines := []string{
+	c.Print(
 		fmt.Sprintf("CSQ5100I %s DISPLAY GROUP report ...", r.member.Prefix),
 		fmt.Sprintf("CSQ5102I %s Queue managers in group %s", r.member.Prefix, r.group.Name),
 		"NAME NUM PREFIX   STATUS     VER  DB2  CONNECTION",
 		"---- --- -------- ---------- ---- ---- ----------",
-	}
+	)
 	for _, m := range r.group.Members {
-		lines = append(lines, row("%-4s %3s %-8s %-10s %4s %-4s %s", m.Name, number(m.Number), m.Prefix, m.Status, m.Version, m.DB2, m.DB2Connection))
+		c.Print(row("%-4s %3s %-8s %-10s %4s %-4s %s", m.Name, number(m.Number), m.Prefix, m.Status, m.Version, m.DB2, m.DB2Connection))
 	}
-	return append(lines, "End of queue managers report"), nil
+	c.Print("End of queue managers report")
+	return c.Err
 }
 
 // parameterReport formats the parameter table (CSQJ322I) of DISPLAY LOG, ARCHIVE or
 // SYSTEM. It prints the current values in the column "Initial value".
-func (r request) parameterReport(parameters zos.Parameters) ([]string, *rejection) {
-	if err := r.checkSyntax(); err != nil {
-		return nil, err
-	}
-	lines := []string{
-		fmt.Sprintf("CSQJ322I %s DISPLAY %s report ...", r.member.Prefix, r.cmd.Object()),
+func (r request) parameterReport(c *mqsc.Call, parameters zos.Parameters) error {
+	c.RequireNoName()
+	c.Allow()
+	c.Print(
+		fmt.Sprintf("CSQJ322I %s DISPLAY %s report ...", r.member.Prefix, c.Object()),
 		"Parameter   Initial value          SET value",
 		"----------- ---------------------- ----------------------",
-	}
+	)
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
-		lines = append(lines, row("%-11s %s", name, parameters[name]))
+		c.Print(row("%-11s %s", name, parameters[name]))
 	}
-	return append(lines, "End of "+r.cmd.Object()+" report"), nil
+	c.Print("End of " + c.Object() + " report")
+	return c.Err
 }
 
 // logReport formats DISPLAY LOG: the parameters, followed by the status of the active
 // log.
-func (r request) logReport() ([]string, *rejection) {
+func (r request) logReport(c *mqsc.Call) error {
 	log := r.member.Log
-	lines, err := r.parameterReport(log.Parameters)
-	if err != nil {
-		return nil, err
+	if err := r.parameterReport(c, log.Parameters); err != nil {
+		return err
 	}
-	lines = append(lines, fmt.Sprintf("CSQJ370I %s LOG status report ...", r.member.Prefix), "Copy %Full DSName")
-	for _, c := range log.Copies {
-		lines = append(lines, row("%d    %3s   %s", c.Copy, number(c.Full), cmp.Or(c.DataSet, "Inactive")))
+	c.Print(fmt.Sprintf("CSQJ370I %s LOG status report ...", r.member.Prefix), "Copy %Full DSName")
+	for _, l := range log.Copies {
+		c.Print(row("%d    %3s   %s", l.Copy, number(l.Full), cmp.Or(l.DataSet, "Inactive")))
 	}
 	if !log.StartedAt.IsZero() {
-		lines = append(lines, fmt.Sprintf("Restarted at %s using RBA=%s", log.StartedAt.Format(time.DateTime), log.StartedRBA))
+		c.Print(fmt.Sprintf("Restarted at %s using RBA=%s", log.StartedAt.Format(time.DateTime), log.StartedRBA))
 	}
 	if log.Suspended == zos.Yes {
-		lines = append(lines, "Logging suspended")
+		c.Print("Logging suspended")
 	}
-	return append(lines, "Latest RBA="+log.Latest.String(), "Offload task is "+log.Offload,
-		fmt.Sprintf("Full logs to offload - %s of %s", number(log.ToOffload), number(log.Total))), nil
+	c.Print("Latest RBA="+log.Latest.String(), "Offload task is "+log.Offload,
+		fmt.Sprintf("Full logs to offload - %s of %s", number(log.ToOffload), number(log.Total)))
+	return c.Err
 }
 
 // usageReport formats DISPLAY USAGE. Buffer pools are not listed.
-func (r request) usageReport() ([]string, *rejection) {
-	usageType, err := choice(r.cmd, "TYPE", "PAGESET", "DATASET", "SMDS", "ALL")
-	if err := cmp.Or(r.checkSyntax("TYPE", "PSID"), err, r.checkPageSetID(usageType)); err != nil {
-		return nil, err
+func (r request) usageReport(c *mqsc.Call) error {
+	c.RequireNoName()
+	c.Allow("TYPE", "PSID")
+	usageType := choice(c, "TYPE", "PAGESET", "DATASET", "SMDS", "ALL")
+	if c.Has("PSID") && (usageType == "DATASET" || usageType == "SMDS") {
+		c.Fail(mqsc.Errorf("CSQI003I", "CSQIDUSE 'PSID' not allowed with TYPE (%s)", usageType))
 	}
-	var lines []string
+	if c.Pattern("PSID") != "*" {
+		c.Number("PSID", 0, 0, 99)
+	}
 	if usageType != "DATASET" && usageType != "SMDS" {
-		lines = r.pageSetUsage()
+		c.Print(r.pageSetUsage()...)
 	}
 	if usageType == "DATASET" || usageType == "ALL" {
-		lines = append(lines, r.dataSetUsage()...)
+		c.Print(r.dataSetUsage()...)
 	}
 	if usageType == "SMDS" || usageType == "ALL" && r.group.Name != "" {
-		lines = append(lines, r.smdsUsage()...)
+		c.Print(r.smdsUsage()...)
 	}
 	if usageType == "SMDS" {
-		return lines, nil
+		return c.Err
 	}
 	u := r.member.Usage
-	lines = append(lines, fmt.Sprintf("CSQI024I %s CSQIDUSE Restart RBA for system as configured=%s", r.member.Prefix, u.Restart))
+	c.Print(fmt.Sprintf("CSQI024I %s CSQIDUSE Restart RBA for system as configured=%s", r.member.Prefix, u.Restart))
 	if u.HasOffline {
-		lines = append(lines, fmt.Sprintf("CSQI025I %s CSQIDUSE Restart RBA including offline page sets=%s", r.member.Prefix, u.RestartOffline))
+		c.Print(fmt.Sprintf("CSQI025I %s CSQIDUSE Restart RBA including offline page sets=%s", r.member.Prefix, u.RestartOffline))
 	}
-	return lines, nil
-}
-
-// checkPageSetID validates the PSID (page set ID) keyword of DISPLAY USAGE. usageType is
-// the value of the TYPE keyword.
-func (r request) checkPageSetID(usageType string) *rejection {
-	const maxID = 99
-	values, given := r.cmd.Get("PSID")
-	if !given {
-		return nil
-	}
-	if usageType == "DATASET" || usageType == "SMDS" {
-		return &rejection{id: "CSQI003I", csect: "CSQIDUSE", text: "CSQIDUSE 'PSID' not allowed with TYPE (" + usageType + ")"}
-	}
-	value, rejected := singleValue("PSID", values)
-	if id, err := strconv.Atoi(value); rejected == nil && value != "*" && (err != nil || id < 0 || id > maxID) {
-		return invalidValue("PSID", value)
-	}
-	return rejected
+	return c.Err
 }
 
 // pageSetUsage formats the table CSQI010I. Used pages are not counted.

@@ -96,8 +96,7 @@ func (w *writer) replies(command string, members []*zos.Member) (mqsc.Command, [
 	}
 	var replies []output.Reply
 	for _, m := range members {
-		lines, ok := output.Display(w.group, m, cmd)
-		replies = append(replies, output.Reply{Member: m.Name, Prefix: m.Prefix, Lines: lines, OK: ok})
+		replies = append(replies, output.Display(w.group, m, cmd))
 	}
 	return cmd, replies
 }
