@@ -1,10 +1,13 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/classify"
@@ -79,12 +82,56 @@ func runOnZOS(ctx context.Context, e *sim.Estate, m sim.QueueManager, text strin
 		last := &responses[len(responses)-1]
 		last.Text = append(last.Text, strings.TrimSuffix(line, "\n"))
 	}
+	for i := range responses {
+		responses[i].Text = oneLinePerObject(responses[i].Text)
+	}
 	return responses, err
+}
+
+// objectMessages holds the ID of the message that shows an object. Only CSQM401I is
+// confirmed.
+var objectMessages = map[string]string{
+	"QUEUE": "CSQM401I", "QLOCAL": "CSQM401I", "CFSTRUCT": "CSQM439I", "CFSTATUS": "CSQM440I", "QSTATUS": "CSQM441I",
+	"CONN": "CSQM442I", "SMDS": "CSQM452I", "SMDSCONN": "CSQM453I",
+}
+
+// oneLinePerObject converts a set of messages from the console's layout, in which CSQM293I
+// counts the objects and CSQM201I lists each over several lines, to that of mqweb.
+func oneLinePerObject(set []string) []string {
+	var messages []string
+	inObject := false
+	for _, line := range set {
+		switch words := strings.Fields(line); {
+		case strings.HasPrefix(line, "CSQM293I"):
+		case strings.HasPrefix(line, "CSQM201I"): // CSQM201I +QM01 CSQMDRTC  DISPLAY QUEUE DETAILS
+			messages, inObject = append(messages, objectMessages[words[4]]+" "+words[1]), true
+		case !inObject:
+			messages = append(messages, strings.Replace(line, " CSQMDRTC ", " CSQMDRTS ", 1))
+		case words[0] == "END":
+			inObject = false
+		default:
+			messages[len(messages)-1] += " " + pad(line)
+		}
+	}
+	messages[0] = messageCount.ReplaceAllString(messages[0], fmt.Sprintf("COUNT=%8d", len(messages)))
+	return messages
+}
+
+// pad pads the value of NAME(value) to the width of its field: a number on the left, and
+// anything else on the right.
+func pad(attribute string) string {
+	name, value, _ := strings.Cut(strings.TrimSuffix(attribute, ")"), "(")
+	width := cmp.Or(map[string]int{"QUEUE": 48, "QSTATUS": 48, "CFSTRUCT": 12, "CFSTATUS": 12}[name], 10)
+	if _, err := strconv.Atoi(value); err != nil || width > 10 {
+		width = -width
+	}
+	return fmt.Sprintf("%s(%*s)", name, width, value)
 }
 
 const syntaxErrorMessage = "AMQ8405I: Syntax error detected at or near end of command segment below:-"
 
 var (
+	messageCount   = regexp.MustCompile(`COUNT= *\d+`)
 	messageStart   = regexp.MustCompile(`^AMQ\d{4}[A-Z]?:`)
 	runmqscSummary = regexp.MustCompile(`(?m)^\w+ MQSC commands? read\.$`)
 )
@@ -94,13 +141,12 @@ var reasonCodes = map[string]int{
 	"AMQ8147": 2085, // MQRC_UNKNOWN_OBJECT_NAME
 	"AMQ8149": 2101, // MQRC_OBJECT_DAMAGED
 	"AMQ8150": 4001, // MQRCCF_OBJECT_ALREADY_EXISTS
-	"AMQ8420": 3065, // MQRCCF_CHL_STATUS_NOT_FOUND
 	"AMQ8405": reasonCommandFailed,
 	"AMQ8461": reasonCommandFailed,
 }
 
 // runOnMultiplatforms returns one element for each message of runmqsc, with the message
-// and its attributes on one line. It also serves IBM i.
+// and its padded attributes on one line. It also serves IBM i.
 func runOnMultiplatforms(ctx context.Context, e *sim.Estate, m sim.QueueManager, text string, changes bool) ([]commandResponse, error) {
 	output, failed, err := runmqsc(ctx, e, m, text, changes)
 	var responses []commandResponse
@@ -109,7 +155,7 @@ func runOnMultiplatforms(ctx context.Context, e *sim.Estate, m sim.QueueManager,
 		case messageStart.MatchString(line):
 			responses = append(responses, commandResponse{Text: []string{line}, ReasonCode: reasonCodes[line[:7]]})
 		case len(responses) > 0 && line != "": // the banner and the echo come before the first message
-			responses[len(responses)-1].Text[0] += "   " + strings.TrimSpace(line)
+			responses[len(responses)-1].Text[0] += "   " + strings.TrimPrefix(line, "   ")
 		}
 	}
 	if len(responses) == 0 { // the command was not run, or was END

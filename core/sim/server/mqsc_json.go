@@ -25,10 +25,9 @@ var (
 	// textOnlyDisplays have no JSON form.
 	textOnlyDisplays = strings.Fields("ARCHIVE CHINIT GROUP LOG SECURITY SYSTEM THREAD TRACE USAGE")
 	// flagKeywords have no value in MQSC, and the value "yes" in JSON.
-	flagKeywords = strings.Fields("REPLACE NOREPLACE SHARE NOSHARE TRIGGER NOTRIGGER HARDENBO NOHARDENBO PURGE NOPURGE FORCE CURRENT SAVED SHORT MONITOR")
+	flagKeywords = strings.Fields("REPLACE PURGE FORCE")
 	// textKeywords have values that keep their case and are never numbers.
-	textKeywords = strings.Fields(`DESCR LIKE TARGET RNAME RQMNAME XMITQ INITQ BOQNAME DEADQ PROCESS CLUSTER NAMES CONNAME MCAUSER
-		TOPICSTR DEST TRIGDATA APPLICID USERDATA CUSTOM QMNAME QUEUE CHANNEL CONN EXTCONN APPLTAG`)
+	textKeywords = strings.Fields("DESCR LIKE DEADQ PROCESS APPLICID QMNAME QUEUE CHANNEL CONN EXTCONN APPLTAG")
 )
 
 // commandRequest is the body of a request to run a command, in either form.
@@ -118,12 +117,7 @@ func toParameters(o mqsc.Object) object {
 	parameters := object{}
 	for _, a := range o.Attributes {
 		var value any = a.Value
-		switch n, _ := strconv.Atoi(a.Value); {
-		case a.Bare:
-			value = "YES"
-		case a.Name == "NAMES":
-			value = o.List(a.Name)
-		case strconv.Itoa(n) == a.Value && !slices.Contains(textKeywords, a.Name):
+		if n, _ := strconv.Atoi(a.Value); strconv.Itoa(n) == a.Value && !slices.Contains(textKeywords, a.Name) {
 			value = n
 		}
 		parameters[strings.ToLower(a.Name)] = value

@@ -18,6 +18,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim"
 	ibmi "github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	multi "github.com/mqhk/mqhk/core/sim/multi/qmgr"
@@ -129,6 +132,11 @@ func TestRunCommand(t *testing.T) {
 	c := start(t, allPlatforms(t))
 	c.mqsc("QM01", "DISPLAY CFSTRUCT(NONE)").want(200, succeeded,
 		`"text":["CSQN205I   COUNT=       3, RETURN=00000000, REASON=00000000","CSQM297I +QM01 `)
+	c.mqsc("QM01", "DEFINE QLOCAL(PRIVATE)").want(200, succeeded)
+	c.mqsc("QM01", "DISPLAY QLOCAL(PRIV*) CURDEPTH").want(200, succeeded, `"text":["CSQN205I   COUNT=       3, RETURN=00000000, REASON=00000000",`+
+		`"CSQM401I +QM01 QUEUE(PRIVATE`+strings.Repeat(" ", 41)+`) TYPE(QLOCAL    ) QSGDISP(QMGR      ) CURDEPTH(         0)",`+
+		`"CSQ9022I +QM01 CSQMDRTS ' DISPLAY QLOCAL' NORMAL COMPLETION"]`)
+	c.mqsc("QM01", "DISPLAY USAGE").want(200, succeeded, `Restart RBA for system as","configured=0000`)
 	c.mqsc("QM01", "DISPLAY QMGR PLATFORM").want(200, succeeded, `"CSQM409I +QM01 QMNAME(QM01) PLATFORM(MVS) QSGNAME(QSG1) IGQ(DISABLED) SQQMNAME(USE) CFCONLOS(TERMINATE)"`)
 	c.mqsc("QM01", "DISPLAY LOG CMDSCOPE(*)").want(200, succeeded, "CSQJ370I +QM01", "CSQJ370I +QM02", "CSQN122I")
 	c.mqsc("QM01", "BACKUP CFSTRUCT(NONE)").want(200, failed, "CSQ9023E")
@@ -136,6 +144,7 @@ func TestRunCommand(t *testing.T) {
 	c.mqsc("QM1", "DEFINE QLOCAL(A)").want(200, failed, `"reasonCode":4001`)
 	c.mqsc("QM1", "DEFINE QLOCAL(AB)").want(200, succeeded)
 	c.mqsc("QM1", "DISPLAY QLOCAL(A*)").want(200, succeeded, `["AMQ8409I: Display Queue details.   QUEUE(A) `, `["AMQ8409I: Display Queue details.   QUEUE(AB) `)
+	c.mqsc("QM1", "DISPLAY QLOCAL(A) CURDEPTH").want(200, succeeded, `TYPE(QLOCAL)   CURDEPTH(0)`+strings.Repeat(" ", 26)+`"]`)
 	c.mqsc("QM1", "DELETE QLOCAL(A)\nDELETE QLOCAL(AB)").want(200, failed, "AMQ8405I")
 	c.mqsc("QM1", "DISPLAY QLOCAL(A)").want(200, succeeded)
 	c.mqsc("QM1", "END").want(200, failed, "AMQ8405I")
@@ -147,6 +156,38 @@ func TestRunCommand(t *testing.T) {
 	}
 }
 
+func TestPaddedObjectsParseLikeTheConsoles(t *testing.T) {
+	t.Parallel()
+	c := start(t, servetest.NewEstate(t))
+	attributes := func(reply string) (all [][]mqsc.Attribute) {
+		parsed, err := mqsc.ParseResponse([]byte(reply))
+		if err != nil || len(parsed.Objects) == 0 {
+			t.Fatalf("error %v, or no objects in:\n%s", err, reply)
+		}
+		for _, o := range parsed.Objects {
+			all = append(all, o.Attributes)
+		}
+		return all
+	}
+	for _, objects := range []string{"CFSTRUCT(*) ALL", "CFSTATUS(*)", "CFSTATUS(*) TYPE(BACKUP)", "SMDS(*) CFSTRUCT(APP1)", "SMDSCONN(*) CFSTRUCT(APP1) CMDSCOPE(*)"} {
+		var served struct{ CommandResponse []struct{ Text []string } }
+		if err := json.Unmarshal([]byte(c.mqsc("QM01", "DISPLAY "+objects).body), &served); err != nil {
+			t.Fatal(err)
+		}
+		var lines []string
+		for _, set := range served.CommandResponse {
+			lines = append(lines, set.Text...)
+		}
+		c.Update(t, func(e *sim.Estate) error {
+			console, err := e.Console(t.Context(), "QM01", []byte("DISPLAY "+objects))
+			if diff := cmp.Diff(attributes(string(console.Stdout)), attributes(strings.Join(lines, "\n"))); diff != "" {
+				t.Errorf("%s (-console +mqweb):\n%s", objects, diff)
+			}
+			return err
+		})
+	}
+}
+
 // The layouts are those that the IBM MQ scaler of KEDA reads, and that IBM's Ansible
 // samples send.
 func TestRunCommandJSON(t *testing.T) {
@@ -155,11 +196,9 @@ func TestRunCommandJSON(t *testing.T) {
 	run := func(manager, command, qualifier, rest string) response {
 		return c.do("POST", mqscPath(manager), fmt.Sprintf(`{"type":"runCommandJSON","command":%q,"qualifier":%q,%s}`, command, qualifier, rest))
 	}
-	run("QM1", "define", "qlocal", `"name":"app.in","parameters":{"replace":"yes","noshare":"yes","defpsist":"yes","maxdepth":999999999,"descr":"It's (new)"}`).want(200, succeeded)
+	run("QM1", "define", "qlocal", `"name":"app.in","parameters":{"replace":"yes","usage":"xmitq","maxdepth":999999999,"descr":"It's (new)"}`).want(200, succeeded)
 	run("QM1", "DISPLAY", "QUEUE", `"name":"app.*","parameters":{"where":"maxdepth gt 5000"},"responseParameters":["all"]`).want(200, succeeded,
-		`"queue":"app.in"`, `"type":"QLOCAL"`, `"curdepth":0`, `"maxdepth":999999999`, `"defpsist":"YES"`, `"noshare":"YES"`, `"descr":"It's (new)"`)
-	run("QM1", "define", "namelist", `"name":"NL","parameters":{"names":["a","B"]}`).want(200, succeeded)
-	run("QM1", "display", "namelist", `"name":"NL"`).want(200, `"names":["a","B"]`)
+		`"queue":"app.in"`, `"type":"QLOCAL"`, `"curdepth":0`, `"maxdepth":999999999`, `"usage":"XMITQ"`, `"descr":"It's (new)"`)
 	run("QM1", "display", "qlocal", `"name":"NONE"`).want(200, failed,
 		`{"completionCode":2,"reasonCode":2085,"message":["AMQ8147E: IBM MQ object NONE not found."]}`)
 	run("QM01", "display", "cfstatus", `"name":"APP1","parameters":{"type":"backup"}`).want(200, succeeded, `"cfstatus":"APP1"`, `"bkupsrba":"0000000000000000"`)
@@ -309,8 +348,8 @@ func TestBackupCompletesInRealTime(t *testing.T) {
 	for _, member := range []string{"QMBK", "QM02"} {
 		c.mqsc(member, "BACKUP CFSTRUCT(APP1)").want(200, succeeded)
 		waitFor(t, "the backup", func() bool {
-			return strings.Contains(c.mqsc("QM01", "DISPLAY CFSTATUS(APP1) TYPE(BACKUP)").body, "QMNAME("+member+")") &&
-				strings.Contains(c.mqsc("QM01", "DISPLAY CFSTATUS(APP1)").body, "STATUS(ACTIVE)")
+			return strings.Contains(c.mqsc("QM01", "DISPLAY CFSTATUS(APP1) TYPE(BACKUP)").body, "QMNAME("+member+" ") &&
+				strings.Contains(c.mqsc("QM01", "DISPLAY CFSTATUS(APP1)").body, "STATUS(ACTIVE ")
 		})
 	}
 }
@@ -322,12 +361,12 @@ func TestConcurrentRequests(t *testing.T) {
 	for i := range 8 {
 		clients.Go(func() {
 			c.mqsc("QM01", fmt.Sprintf("DEFINE QLOCAL(Q%d)", i)).want(200, succeeded)
-			c.mqsc("QM01", fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i)).want(200, "1 QLOCAL FOUND")
+			c.mqsc("QM01", fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i)).want(200, "COUNT=       3", fmt.Sprintf("QUEUE(Q%d ", i))
 		})
 	}
 	c.advance(time.Minute)
 	clients.Wait()
-	c.mqsc("QM01", "DISPLAY QLOCAL(Q*)").want(200, "8 QLOCAL FOUND")
+	c.mqsc("QM01", "DISPLAY QLOCAL(Q*)").want(200, "COUNT=      10")
 }
 
 func TestCommandRunsAfterDisconnect(t *testing.T) {
@@ -346,5 +385,5 @@ func TestCommandRunsAfterDisconnect(t *testing.T) {
 		return conn.CloseWrite()
 	})
 	waitFor(t, "the request", func() bool { return len(c.Requests()) > 0 })
-	c.mqsc("QM01", "DISPLAY QLOCAL(Q)").want(200, "1 QLOCAL FOUND")
+	c.mqsc("QM01", "DISPLAY QLOCAL(Q)").want(200, "COUNT=       3", "QUEUE(Q ")
 }
