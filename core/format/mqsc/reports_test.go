@@ -134,6 +134,17 @@ func TestDataSetRows(t *testing.T) {
 	}
 }
 
+// The command server sends the second line of CSQI024I as a message without an ID.
+func TestRestartRBAOnOneOrTwoLines(t *testing.T) {
+	for _, separator := range []string{" ", "\n", " \n "} {
+		r, err := ParseResponse([]byte("CSQI024I +CSQ1 CSQIDUSE Restart RBA for system as" + separator + "configured=0000000012000000\n" +
+			"CSQI025I +CSQ1 CSQIDUSE Restart RBA including offline page sets=0000000011000000\n"))
+		if m, _ := r.Message("CSQI024"); err != nil || m.RestartRBA() != "0000000012000000" {
+			t.Errorf("separator %q: got RBA %q, error %v", separator, m.RestartRBA(), err)
+		}
+	}
+}
+
 func TestRestartRBA(t *testing.T) {
 	for text, want := range map[string]string{
 		"+CSQ1 CSQIDUSE Restart RBA for system as configured=0000000012000000": "0000000012000000",

@@ -101,7 +101,8 @@ func (r request) usageReport(c *mqsc.Call) error {
 		return c.Err
 	}
 	u := r.member.Usage
-	c.Print(fmt.Sprintf("CSQI024I %s CSQIDUSE Restart RBA for system as configured=%s", r.member.Prefix, u.Restart))
+	// IBM's sample program (SupportPac MS15) looks for the RBA on the second line.
+	c.Print(fmt.Sprintf("CSQI024I %s CSQIDUSE Restart RBA for system as", r.member.Prefix), "configured="+u.Restart.String())
 	if u.HasOffline {
 		c.Print(fmt.Sprintf("CSQI025I %s CSQIDUSE Restart RBA including offline page sets=%s", r.member.Prefix, u.RestartOffline))
 	}
