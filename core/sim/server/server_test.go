@@ -18,8 +18,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim"
 	ibmi "github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
