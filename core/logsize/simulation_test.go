@@ -1,8 +1,7 @@
 package logsize_test
 
 import (
-	"context"
-	"errors"
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -10,8 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/logsize"
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/wal"
+	"github.com/mqhk/mqhk/core/sim/wal"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -66,68 +64,39 @@ type logDriver struct {
 	load      logsize.Workload
 	size      logsize.Size
 	overhead  logsize.Overhead
-	disk      fsys.FS
-	log       *extents.Log
-	writer    *wal.Writer
-	unitStart wal.LSN // position of the first record of the long unit of work that is in progress
-	// start of the newest media image, which is the media recovery point
-	mediaPoint        wal.LSN
+	log       *wal.Log
+	unitStart uint64 // extent in which the long unit of work that is in progress began
+	restart   uint64 // oldest extent that a restart needs
+
 	maxRestartExtents int // most extents that a restart has needed
 }
 
 func newLogDriver(t *rapid.T, load logsize.Workload, size logsize.Size) *logDriver {
-	driver := &logDriver{load: load, size: size, overhead: logsize.OverheadOf(load.Release), disk: fsys.NoSync(crashtest.New())}
-	settings := extents.Settings{Kind: extents.Circular, Primary: size.Primary, Secondary: size.Secondary, FilePages: size.FilePages, Limits: load.Limits}
-	if load.Linear {
-		settings.Kind, settings.Management = extents.Linear, extents.Automatic
-	}
+	driver := &logDriver{load: load, size: size, overhead: logsize.OverheadOf(load.Release)}
 	var err error
-	if driver.log, err = extents.Create(driver.disk, "log", settings); err != nil {
-		t.Fatal(err)
-	}
-	first, err := driver.log.NextSegment(t.Context())
-	if err == nil {
-		driver.writer, err = wal.Create(driver.disk, first, driver.log.ID(), 0, wal.Options{NoSync: true})
-	}
-	if err == nil {
-		err = driver.registerExtent()
-	}
-	if err != nil {
+	if driver.log, err = wal.CreateLog(fsys.NoSync(crashtest.New()), driver, wal.ID{}); err != nil {
 		t.Fatal(err)
 	}
 	driver.checkpoint(t)
 	return driver
 }
 
-// registerExtent tells the log at which position the writer's current extent starts.
-func (l *logDriver) registerExtent() error {
-	current, _ := l.writer.Current()
-	return l.log.RecordStart(current)
+// SegmentFile alternates between two files, because the log is never read.
+func (l *logDriver) SegmentFile(number uint64) string { return fmt.Sprint(number % 2) }
+
+func (l *logDriver) NextSegment(number uint64, _ wal.Header) (string, int64, error) {
+	l.maxRestartExtents = max(l.maxRestartExtents, int(number-l.restart)+1)
+	return l.SegmentFile(number), int64(l.size.FilePages) * logsize.PageSize, nil
 }
 
-// write appends a record that uses the given number of log bytes and returns its
-// position. It moves to the next extent if the current extent is full.
-func (l *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
-	// The writer adds one marker byte per 512-byte sector, and up to 2*wal.Align bytes of
-	// header and padding. The payload is smaller by that amount.
-	payload := make([]byte, max(0, bytes-bytes/512-2*wal.Align))
-	at, err := l.writer.Append(payload)
-	if errors.Is(err, wal.ErrFull) {
-		next, nextErr := l.log.NextSegment(context.Background())
-		if nextErr != nil {
-			t.Fatalf("after %d bytes: %v, of size %+v", l.writer.End(), nextErr, l.size)
-		}
-		if err = l.writer.Rotate(context.Background(), next); err == nil {
-			err = l.registerExtent()
-		}
-		if err == nil {
-			at, err = l.writer.Append(payload)
-		}
-	}
+// write appends a record that uses the given number of log bytes, and returns the extent in
+// which it begins.
+func (l *logDriver) write(t *rapid.T, bytes int64) uint64 {
+	at, err := l.log.Append(nil, bytes/wal.Align*wal.Align)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return at
+	return at.Segment
 }
 
 // put writes a message. A message longer than MaxSegmentLength is written in parts, one
@@ -150,31 +119,7 @@ func (l *logDriver) put(t *rapid.T) {
 func (l *logDriver) checkpoint(t *rapid.T) {
 	start := l.write(t, l.overhead.Checkpoint/2)
 	l.write(t, l.overhead.CheckpointBytes(l.activeUnits())-l.overhead.Checkpoint/2)
-	restart := start
-	if l.unitStart != 0 {
-		restart = min(restart, l.unitStart)
-	}
-	if l.mediaPoint == 0 {
-		l.mediaPoint = start
-	}
-	l.trackRestartExtents()
-	if _, err := l.log.RecordCheckpoint(restart, max(l.mediaPoint, 1)); err != nil { // position 0 would mean "no point"
-		t.Fatal(err)
-	}
-}
-
-// trackRestartExtents counts the extents from the restart point to the end of the log and
-// updates maxRestartExtents. It must be called before the restart point advances.
-func (l *logDriver) trackRestartExtents() {
-	restart, _ := l.log.RecoveryPoints()
-	n := 0
-	for _, segment := range l.log.Segments() {
-		if segment.Start <= restart {
-			n = 0
-		}
-		n++
-	}
-	l.maxRestartExtents = max(l.maxRestartExtents, n)
+	l.restart = min(start, l.unitStart)
 }
 
 // activeUnits returns the number of units of work that a checkpoint records as open:
@@ -186,7 +131,7 @@ func (l *logDriver) activeUnits() int64 {
 // writeImage writes a media image of all queues.
 func (l *logDriver) writeImage(t *rapid.T) {
 	bytes := l.load.QueueDepth * (l.overhead.Put + l.load.MessageLength)
-	l.mediaPoint = l.write(t, l.overhead.Image)
+	l.write(t, l.overhead.Image)
 	for ; bytes > 0; bytes -= l.overhead.ImagePartLength {
 		l.write(t, min(bytes, l.overhead.ImagePartLength)+l.overhead.ImagePartOverhead)
 	}
@@ -198,7 +143,7 @@ func (l *logDriver) run(t *rapid.T, d time.Duration) {
 	var puts, gets, units, backouts float64
 	for at := time.Duration(0); at < d; at += step {
 		if every := max(step, l.load.LongestUnitOfWork); at%every == 0 {
-			l.unitStart = l.writer.End()
+			l.unitStart = l.log.Current().Number
 		}
 		runDue(&puts, l.load.Puts*l.load.PeakFactor*step.Seconds(), func() { l.put(t) })
 		runDue(&gets, l.load.Gets*l.load.PeakFactor*step.Seconds(), func() { l.write(t, l.overhead.Get) })

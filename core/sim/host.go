@@ -10,31 +10,18 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim/multi"
 )
 
-// CommandResult is the output and exit code of a control command, that is, an MQ
-// command-line program such as strmqm or runmqsc.
-type CommandResult struct {
-	Stdout, Stderr []byte
-	ExitCode       int
-}
-
-// commandRunner is implemented by the backend (the platform-specific part) of a system
-// that has control commands.
-type commandRunner interface {
-	run(ctx context.Context, argv []string, stdin []byte) CommandResult
-	// dataRoot returns the directory that holds mqs.ini, as a path on the real machine.
-	dataRoot() string
-	// diskSpace returns the size and free bytes of the file system, if it is limited.
-	diskSpace() (size, free int64, limited bool)
-}
+// CommandResult is the output and exit code of a command.
+type CommandResult = multi.Result
 
 // Host is a simulated system that can run control commands: a Multiplatforms system. Its
 // methods are not safe for concurrent use unless stated otherwise.
 type Host struct {
 	estate *Estate
 	system *system
-	runner commandRunner
+	runner multiBackend
 }
 
 // HostOf returns the system of a queue manager. It succeeds even if the queue manager's
@@ -47,7 +34,7 @@ func (e *Estate) HostOf(queueManager string) (Host, error) {
 	if err != nil {
 		return Host{}, err
 	}
-	runner, ok := s.backend.(commandRunner)
+	runner, ok := s.backend.(multiBackend)
 	if !ok {
 		return Host{}, fmt.Errorf("%w: %s runs on %s, which has no control commands", ErrUsage, queueManager, e.platformOf(s).DisplayName())
 	}
@@ -60,7 +47,7 @@ func (e *Estate) HostByName(name string) (Host, error) {
 	var found []Host
 	var names []string
 	for _, s := range e.systems {
-		if runner, ok := s.backend.(commandRunner); ok && (name == "" || s.name == name) {
+		if runner, ok := s.backend.(multiBackend); ok && (name == "" || s.name == name) {
 			found, names = append(found, Host{e, s, runner}), append(names, s.name)
 		}
 	}
@@ -119,17 +106,17 @@ func queueManagerArg(argv []string) string {
 // simulated time. A non-zero exit code is not an error. After an error, the outcome of
 // the command is unknown.
 func (h Host) Control(ctx context.Context, argv []string, stdin []byte) (CommandResult, error) {
-	result := h.runner.run(ctx, argv, stdin)
+	result := h.runner.Run(argv, stdin)
 	return result, h.estate.finishCommand(ctx)
 }
 
 // Display runs a display command (see [IsDisplayCommand]) and returns [ErrUsage] for any
 // other. It takes no simulated time and works on a read-only estate.
-func (h Host) Display(ctx context.Context, argv []string, stdin []byte) (CommandResult, error) {
+func (h Host) Display(_ context.Context, argv []string, stdin []byte) (CommandResult, error) {
 	if !IsDisplayCommand(argv, stdin) {
 		return CommandResult{}, fmt.Errorf("%w: %s is not a display command", ErrUsage, strings.Join(argv, " "))
 	}
-	return h.runner.run(ctx, argv, stdin), nil
+	return h.runner.Run(argv, stdin), nil
 }
 
 // Run calls [Host.Display] for a display command and [Host.Control] otherwise.
@@ -140,19 +127,11 @@ func (h Host) Run(ctx context.Context, argv []string, stdin []byte) (CommandResu
 	return h.Control(ctx, argv, stdin)
 }
 
-// ControlCommands returns the names of the simulated control commands.
-func ControlCommands() []string {
-	return []string{
-		"crtmqm", "strmqm", "endmqm", "dltmqm", "dspmq", "dspmqinf", "dspmqver", "dspmqfls", "dspmqtrn", "rsvmqtrn",
-		"rcdmqimg", "rcrmqobj", "migmqlog", "dmpmqlog", "dmpmqcfg", "runmqsc",
-	}
-}
-
 // Name returns the name of the system.
 func (h Host) Name() string { return h.system.name }
 
 // DataRoot returns the directory that holds mqs.ini, as a path on the real machine.
-func (h Host) DataRoot() string { return h.runner.dataRoot() }
+func (h Host) DataRoot() string { return h.runner.DataRoot() }
 
 // Now returns the system's local time. It is safe for concurrent use.
 func (h Host) Now() time.Time { return h.system.clock.Now() }
@@ -160,7 +139,7 @@ func (h Host) Now() time.Time { return h.system.clock.Now() }
 // DiskSpace returns the size and free bytes of the system's file system, if it is
 // limited. It is safe for concurrent use.
 func (h Host) DiskSpace() (size, free int64, limited bool) {
-	return h.runner.diskSpace()
+	return h.runner.DiskSpace()
 }
 
 // Control calls [Host.Control] on the system of a queue manager.

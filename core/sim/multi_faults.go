@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -9,10 +10,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim/legacy/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/objects"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
 // multiFaults lists the faults of Multiplatforms. Each entry is a [FaultKind]: name,
@@ -34,92 +32,68 @@ func multiFaults() []FaultKind {
 	}
 }
 
-// multiFaultTarget is a [faultTarget] on Multiplatforms.
-type multiFaultTarget struct {
-	backend multiBackend
-	disk    fsys.FS // the system's disk
-	root    string  // the directory of disk on the real machine
-	manager *qmgr.Manager
-}
-
 // onMulti adapts a Multiplatforms fault to [faultFunc].
-func onMulti(inject func(context.Context, *multiFaultTarget, []string) (string, error)) faultFunc {
-	return func(ctx context.Context, target *faultTarget, args []string) (string, error) {
-		m, ok := target.manager.(multiManager)
-		if !ok {
-			return "", fmt.Errorf("%w: %s is not on Multiplatforms", ErrUsage, target.manager.Name())
-		}
-		opts, _ := target.estate.multiOptions(systemState{Name: target.system.name})
-		return inject(ctx, &multiFaultTarget{m.backend, opts.Disk, opts.Root, m.Manager}, args)
+func onMulti(inject func(multiManager, []string) (string, error)) faultFunc {
+	return func(_ context.Context, target *faultTarget, args []string) (string, error) {
+		m, _ := target.manager.(multiManager) // faults are looked up by platform
+		return inject(m, args)
 	}
 }
 
-// queueManagerObject is the argument that selects the queue manager object.
-const queueManagerObject = "*QMGR"
-
-func damageMultiObject(ctx context.Context, target *multiFaultTarget, args []string) (string, error) {
+func damageMultiObject(m multiManager, args []string) (string, error) {
 	ref := engine.Ref{Kind: engine.Queue, Name: args[0]}
-	if strings.EqualFold(args[0], queueManagerObject) {
-		ref = engine.Ref{Kind: objects.QueueManager, Name: target.manager.Name()}
+	if strings.EqualFold(args[0], "*QMGR") {
+		ref = engine.Ref{Kind: engine.QueueManager, Name: m.Name()}
 	}
-	return args[0] + " is damaged", target.manager.Damage(ctx, ref)
+	return args[0] + " is damaged", m.Damage(ref)
 }
 
-// resolveFile converts a fault's file argument to a name on t.disk. The argument is an
-// extent name, a path relative to the system's directory, or an absolute path inside that
-// directory.
-func (t *multiFaultTarget) resolveFile(name string) (string, error) {
+// resolveFile returns the name on the system's disk of an extent, or of a path that is
+// absolute or relative to the system's directory.
+func (m multiManager) resolveFile(name string) (string, error) {
 	if _, _, err := mq.ParseExtent(name); err == nil {
-		return t.extentPath(name), nil
+		name = m.LogStatus().Path + strings.ToUpper(name)
 	}
-	name = filepath.ToSlash(name)
-	if !path.IsAbs(name) {
-		return path.Clean(name), nil
+	if !filepath.IsAbs(name) {
+		return path.Clean(filepath.ToSlash(name)), nil
 	}
-	rel, ok := strings.CutPrefix(path.Clean(name), path.Clean(t.root)+"/")
-	if !ok {
-		return "", fmt.Errorf("%w: %s is outside the system's directory %s", ErrUsage, name, t.root)
+	name, err := m.host.Resolve(name)
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", ErrUsage, err)
 	}
-	return rel, nil
+	return name, nil
 }
 
-func (t *multiFaultTarget) extentPath(name string) string {
-	return path.Join(t.manager.LogDir(), "active", strings.ToUpper(name))
-}
-
-func loseFile(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
-	name, err := target.resolveFile(args[0])
+func loseFile(m multiManager, args []string) (string, error) {
+	name, err := m.resolveFile(args[0])
 	if err != nil {
 		return "", err
 	}
-	return name + " is deleted", target.disk.Remove(name)
+	return args[0] + " is deleted", m.host.disk.Remove(name)
 }
 
-func loseExtent(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
+func loseExtent(m multiManager, args []string) (string, error) {
 	if _, _, err := mq.ParseExtent(args[0]); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUsage, err)
 	}
-	return args[0] + " is deleted", target.disk.Remove(target.extentPath(args[0]))
+	return loseFile(m, args)
 }
 
-func flipFileByte(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
-	name, err := target.resolveFile(args[0])
-	if err != nil {
+func flipFileByte(m multiManager, args []string) (string, error) {
+	name, nameErr := m.resolveFile(args[0])
+	offset, err := parseCount("OFFSET", args[1])
+	if err := cmp.Or(nameErr, err); err != nil {
 		return "", err
 	}
-	offset, err := parseCount("OFFSET", args[1])
-	if err == nil {
-		err = flipByte(target.disk, name, offset)
-	}
-	if err != nil {
+	if err := flipByte(m.host.disk, name, offset); err != nil {
 		return "", fmt.Errorf("byte %d of %s: %w", offset, name, err)
 	}
 	return fmt.Sprintf("byte %d of %s is corrupted", offset, name), nil
 }
 
-func limitFileSystem(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
+func limitFileSystem(m multiManager, args []string) (string, error) {
 	if args[0] == "none" {
-		return "the file system has no limit", target.backend.SetFreeSpace(-1)
+		return "the file system has no limit", m.host.SetFreeSpace(-1)
 	}
 	free, err := parseCount("FREE", args[0])
 	if err != nil {
@@ -129,53 +103,39 @@ func limitFileSystem(_ context.Context, target *multiFaultTarget, args []string)
 	if free > math.MaxInt64/2048 {
 		return "", fmt.Errorf("%w: FREE %d KB is too large", ErrUsage, free)
 	}
-	return fmt.Sprintf("%d KB are free in the file system", free), target.backend.SetFreeSpace(int64(free) * 1024)
+	return fmt.Sprintf("%d KB are free in the file system", free), m.host.SetFreeSpace(int64(free) * 1024)
 }
 
-// checkStopped returns an error if the queue manager is running, because a consistent
-// backup or restore requires that its files do not change.
-func (t *multiFaultTarget) checkStopped() error {
-	if state := t.manager.State(); state == qmgr.Running {
-		return fmt.Errorf("%s is %s: end it first (endmqm -w)", t.manager.Name(), state)
+// eachDir calls do for the data directory, the log directory or, if only is empty, both. The
+// queue manager must be stopped, so that its files do not change.
+func (m multiManager) eachDir(only string, do func(part, dir string) error) error {
+	if m.Running() {
+		return fmt.Errorf("%s is %s: end it first (endmqm -w)", m.Name(), m.State())
+	}
+	data, log := m.Dirs()
+	for part, dir := range map[string]string{"data": data, "log": log} {
+		if only == "" || only == part {
+			if err := do(part, filepath.FromSlash(dir)); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
 
-// backupDirs returns the directories that a backup covers, keyed by "data" and "log".
-func (t *multiFaultTarget) backupDirs() map[string]string {
-	realPath := func(name string) string { return filepath.Join(filepath.FromSlash(t.root), filepath.FromSlash(name)) }
-	return map[string]string{"data": realPath(t.manager.DataDir()), "log": realPath(t.manager.LogDir())}
+func backUp(m multiManager, args []string) (string, error) {
+	err := m.eachDir("", func(part, dir string) error { return copyTree(dir, filepath.Join(args[0], part)) })
+	return fmt.Sprintf("data and log of %s are copied to %s", m.Name(), args[0]), err
 }
 
-func backUp(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
-	if err := target.checkStopped(); err != nil {
+func restoreBackup(m multiManager, args []string) (string, error) {
+	only := strings.Join(args[1:], "")
+	if only != "" && only != "data" && only != "log" {
+		return "", fmt.Errorf("%w: %q is neither data nor log", ErrUsage, only)
+	}
+	if err := m.eachDir(only, func(part, dir string) error { return replaceTree(filepath.Join(args[0], part), dir) }); err != nil {
 		return "", err
 	}
-	for part, dir := range target.backupDirs() {
-		if err := copyTree(dir, filepath.Join(args[0], part)); err != nil {
-			return "", err
-		}
-	}
-	return fmt.Sprintf("data and log of %s are copied to %s", target.manager.Name(), args[0]), nil
-}
-
-func restoreBackup(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
-	parts := target.backupDirs()
-	restored := "data and log of " + target.manager.Name()
-	if len(args) > 1 {
-		dir, ok := parts[args[1]]
-		if !ok {
-			return "", fmt.Errorf("%w: %q is neither data nor log", ErrUsage, args[1])
-		}
-		parts, restored = map[string]string{args[1]: dir}, args[1]+" of "+target.manager.Name()
-	}
-	if err := target.checkStopped(); err != nil {
-		return "", err
-	}
-	for part, dir := range parts {
-		if err := replaceTree(filepath.Join(args[0], part), dir); err != nil {
-			return "", err
-		}
-	}
-	return fmt.Sprintf("%s restored from %s", restored, args[0]), target.backend.Reopen(target.manager.Name())
+	m.Reopen()
+	return fmt.Sprintf("%s of %s restored from %s", cmp.Or(only, "data and log"), m.Name(), args[0]), m.host.Unreadable()[m.Name()]
 }

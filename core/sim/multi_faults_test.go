@@ -177,6 +177,7 @@ func (m multiFixture) prepareFault(name string, args []string) {
 	case "lose-file": // the queue has a file only after it has been written to disk
 		m.mustRun("rcdmqimg", "-m", "QM1", "-t", "qlocal", "A")
 	case "lose-extent", "flip-byte": // switch to the next extent, so that S0000000.LOG is no longer being written
+		m.mustRun("rcdmqimg", "-m", "QM1", "-t", "qlocal", "A") // otherwise the damage takes a checkpoint, to give the queue a file
 		m.runWithInput("RESET QMGR TYPE(ADVANCELOG)\n", "runmqsc", "QM1")
 	case "end-unit": // replace the first argument with the new unit's number
 		result, err := m.estate.InjectFault(m.Context(), "QM1", "open-unit", "A")

@@ -13,22 +13,22 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	ibmiqmgr "github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/multi"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // linearLog configures a linear log with small extents, so that a simulated day fills
 // many of them.
-var linearLog = extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}
+var linearLog = multi.LogSettings{Type: mqini.Linear, Primary: 10, Secondary: 10, FilePages: 64}
 
 // newMultiEstate creates an estate in the Berlin time zone with the Multiplatforms queue
 // manager QM1. It closes the estate and returns its directory; withEstate opens it again.
-func newMultiEstate(tb testing.TB, log extents.Settings) string {
+func newMultiEstate(tb testing.TB, log multi.LogSettings) string {
 	tb.Helper()
 	dir := filepath.Join(tb.TempDir(), "estate")
 	zone, err := time.LoadLocation("Europe/Berlin")
@@ -39,7 +39,7 @@ func newMultiEstate(tb testing.TB, log extents.Settings) string {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	if err := e.Add(tb.Context(), sim.Multi{Spec: qmgr.Spec{Name: "QM1", Log: log}}); err != nil {
+	if err := e.Add(tb.Context(), sim.Multi{Spec: multi.Spec{Name: "QM1", Log: log}}); err != nil {
 		tb.Fatal(err)
 	}
 	if err := e.Close(tb.Context()); err != nil {
@@ -98,18 +98,17 @@ func (m multiFixture) injectFault(name string, args ...string) {
 
 // put puts a persistent message on the queue A.
 func (m multiFixture) put(size int) error {
-	_, err := m.estate.MultiManager("QM1").Put(m.Context(), "A", engine.Message{Persistent: true, Body: make([]byte, size)})
-	return err
+	return m.estate.MultiManager("QM1").Engine().Put(nil, "A", engine.Message{Persistent: true, Body: make([]byte, size)})
 }
 
 // depth returns the number of messages on the queue A.
 func (m multiFixture) depth() int {
 	m.Helper()
-	n, err := m.estate.MultiManager("QM1").Depth("A")
+	messages, err := m.estate.MultiManager("QM1").Engine().Committed("A")
 	if err != nil {
 		m.Error(err)
 	}
-	return n
+	return len(messages)
 }
 
 // Closing and reopening the estate every hour must give the same result as advancing six
@@ -260,13 +259,13 @@ func TestPowerFailureOnMultiplatforms(t *testing.T) {
 func TestTwoPlatformsInOneEstate(t *testing.T) {
 	dir := newIBMiEstate(t, ibmiqmgr.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
-		for _, spec := range []sim.Multi{{Spec: qmgr.Spec{Name: "QM1", Log: linearLog}}, {Spec: qmgr.Spec{Name: "QM2", Log: linearLog}, System: "SYS2"}} {
+		for _, spec := range []sim.Multi{{Spec: multi.Spec{Name: "QM1", Log: linearLog}}, {Spec: multi.Spec{Name: "QM2", Log: linearLog}, System: "SYS2"}} {
 			if err := e.Add(t.Context(), spec); err != nil {
 				t.Fatal(err)
 			}
 		}
 		// Invalid: ORDERS exists on IBM i, SYS1 is an IBM i system, and the last name has blanks.
-		for _, spec := range []sim.Multi{{Spec: qmgr.Spec{Name: "ORDERS", Log: linearLog}}, {Spec: qmgr.Spec{Name: "QM3", Log: linearLog}, System: "SYS1"}, {Spec: qmgr.Spec{Name: "not a name", Log: linearLog}}} {
+		for _, spec := range []sim.Multi{{Spec: multi.Spec{Name: "ORDERS", Log: linearLog}}, {Spec: multi.Spec{Name: "QM3", Log: linearLog}, System: "SYS1"}, {Spec: multi.Spec{Name: "not a name", Log: linearLog}}} {
 			if err := e.Add(t.Context(), spec); err == nil {
 				t.Errorf("%s was created on %q", spec.Name, spec.System)
 			}
@@ -332,7 +331,7 @@ func newTwoHostEstate(t *testing.T) string {
 	dir := newMultiEstate(t, linearLog)
 	withEstate(t, dir, func(e *sim.Estate) {
 		for name, system := range map[string]string{"QM2": "SYS1", "QM3": "SYS2"} {
-			if err := e.Add(t.Context(), sim.Multi{Spec: qmgr.Spec{Name: name, Log: linearLog}, System: system}); err != nil {
+			if err := e.Add(t.Context(), sim.Multi{Spec: multi.Spec{Name: name, Log: linearLog}, System: system}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -374,7 +373,7 @@ func TestUnreadableManagerStaysListed(t *testing.T) {
 	if problems := e.Problems(); len(problems) != 1 || !errors.Is(problems[0], sim.ErrUnreadable) || !strings.Contains(problems[0].Error(), "QM2") {
 		t.Errorf("problems: %v", problems)
 	}
-	if err := e.Add(t.Context(), sim.Multi{Spec: qmgr.Spec{Name: "QM2", Log: linearLog}}); err == nil {
+	if err := e.Add(t.Context(), sim.Multi{Spec: multi.Spec{Name: "QM2", Log: linearLog}}); err == nil {
 		t.Error("a second QM2 was created")
 	}
 	if _, err := e.InjectFault(t.Context(), "QM2", "crash"); !errors.Is(err, sim.ErrUnreadable) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim/multi"
 	"github.com/mqhk/mqhk/core/sim/zos"
 )
 
@@ -27,7 +28,7 @@ type ManagerStatus struct {
 	Problem string `json:"problem,omitempty"`
 	*JournalStatus
 	// Log is set on Multiplatforms.
-	Log *LogStatus `json:"log,omitempty"`
+	Log *multi.LogStatus `json:"log,omitempty"`
 	// ZOS describes a queue-sharing group or a z/OS queue manager.
 	ZOS *zos.Status `json:"zos,omitempty"`
 	// Bytes is the size of the log.
@@ -56,20 +57,6 @@ type JournalStatus struct {
 	// begin, as the queue manager last reported them.
 	Startup RecoveryPoint `json:"startup"`
 	Media   RecoveryPoint `json:"media"`
-}
-
-// LogStatus describes the log of a Multiplatforms queue manager. Current, Restart and
-// Media are extent names. They are empty for a circular log, and for recovery points that
-// the queue manager has not reported yet.
-type LogStatus struct {
-	Path       string `json:"path"`       // directory of the extents
-	Type       string `json:"type"`       // CIRCULAR or LINEAR
-	Management string `json:"management"` // for a linear log: Manual, Automatic or Archive
-	Current    string `json:"current"`    // extent being written
-	Extents    int    `json:"extents"`    // number of extents in use (S*.LOG)
-	Reusable   int    `json:"reusable"`   // number of extents awaiting reuse (R*.LOG)
-	Restart    string `json:"restart"`    // oldest extent that restart recovery needs
-	Media      string `json:"media"`      // oldest extent that media recovery needs
 }
 
 // WorkStatus counts the queues, messages and units of work of a queue manager.

@@ -17,10 +17,8 @@ import (
 
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/sim/legacy/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -36,7 +34,7 @@ const (
 )
 
 // BenchmarkCommitsWhileArchiving measures how much archiving slows down the commits of a
-// simulated queue manager. Each commit forces a 1 KiB put to disk. Ten rounds alternate
+// queue manager. Each commit writes 1 KiB and syncs it. Ten rounds alternate
 // between no archiving and a second process that archives extents to the same disk with
 // the default settings (rate-limited, compressed, low priority).
 //
@@ -45,14 +43,14 @@ const (
 //
 //	go test ./internal/cli -run '^$' -bench CommitsWhileArchiving -benchtime 1x -timeout 60m
 func BenchmarkCommitsWhileArchiving(b *testing.B) {
-	m := newManagerWithFullExtents(b)
+	logDir := writeExtents(b)
 	for b.Loop() {
 		var baseline, archiving []time.Duration
 		var ratios []float64
 		for range rounds {
-			withoutArchiver := timeCommits(b, m)
-			archiver := startArchiver(b, m.LogPath())
-			withArchiver := timeCommits(b, m)
+			withoutArchiver := timeCommits(b, logDir)
+			archiver := startArchiver(b, logDir)
+			withArchiver := timeCommits(b, logDir)
 			_ = archiver.Process.Kill()
 			_ = archiver.Wait()
 			ratios = append(ratios, float64(percentile(withArchiver, 50))/float64(percentile(withoutArchiver, 50)))
@@ -72,60 +70,47 @@ func percentile[T cmp.Ordered](all []T, percent int) T {
 	return sorted[min(len(sorted)-1, len(sorted)*percent/100)]
 }
 
-// newManagerWithFullExtents creates a queue manager and fills filledExtents extents of
-// its log. The messages are text, so that they compress like application data.
-func newManagerWithFullExtents(b *testing.B) *qmgr.Manager {
+// writeExtents fills a directory with extents. They hold text, so that they compress like
+// application data.
+func writeExtents(b *testing.B) (logDir string) {
 	b.Helper()
-	root, ctx := b.TempDir(), b.Context()
-	host := qmgr.Site{Disk: fsys.Dir(root), Root: root, Now: time.Now}
-	log := extents.Settings{Kind: extents.Linear, Management: extents.Manual, Primary: 10, Secondary: 10, FilePages: 4096}
-	m, err := qmgr.Create(ctx, host, qmgr.Spec{Name: "QM1", Log: log})
-	if err == nil {
-		_, err = m.Start(ctx)
-	}
-	if err == nil {
-		err = m.Define(ctx, "Q")
-	}
+	logDir = filepath.Join(b.TempDir(), "QM1", "active")
 	rng := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // generates test data, not secrets
-	body := make([]byte, 64<<10)
-	// An extent holds 256 messages of 64 KiB.
-	for n := 0; err == nil && n < filledExtents*256; n++ {
-		for i := range body {
-			body[i] = "0123456789ABCDEF <>/="[rng.IntN(21)]
+	content := make([]byte, 16<<20)
+	err := os.MkdirAll(logDir, 0o700)
+	for n := 0; err == nil && n < filledExtents; n++ {
+		for i := range content {
+			content[i] = "0123456789ABCDEF <>/="[rng.IntN(21)]
 		}
-		if _, err = m.Put(ctx, "Q", engine.Message{Persistent: true, Body: body}); err == nil {
-			_, err = m.Get(ctx, "Q")
-		}
+		err = fsys.Replace(fsys.Dir(logDir), mq.ExtentName(n), content)
 	}
 	if err != nil {
 		b.Fatal(err)
 	}
-	b.Cleanup(func() { _ = m.Crash() })
-	return m
+	return logDir
 }
 
-// timeCommits returns the durations of a series of commits. The gets that remove the
-// messages are not timed.
-func timeCommits(b *testing.B, m *qmgr.Manager) []time.Duration {
+// timeCommits returns the durations of a series of commits. Each writes a message to the
+// extent after the filled ones and syncs it.
+func timeCommits(b *testing.B, logDir string) []time.Duration {
 	b.Helper()
-	durations := make([]time.Duration, 0, commitsPerRound)
-	msg := engine.Message{Persistent: true, Body: make([]byte, messageBytes)}
-	for range commitsPerRound {
-		unit, err := m.Begin("APP")
-		if err == nil {
-			_, err = unit.Put(b.Context(), "Q", msg)
-		}
+	f, err := os.OpenFile(filepath.Join(logDir, mq.ExtentName(filledExtents)), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer f.Close()
+	// Like MQ, allocate the extent first, so that a commit does not change its size.
+	if _, err := f.Write(make([]byte, commitsPerRound*messageBytes)); errors.Join(err, f.Sync()) != nil {
+		b.Fatal("allocating the extent:", err)
+	}
+	durations, message := make([]time.Duration, commitsPerRound), make([]byte, messageBytes)
+	for i := range durations {
 		start := time.Now()
-		if err == nil {
-			err = unit.Commit(b.Context())
-		}
-		durations = append(durations, time.Since(start))
-		if err == nil {
-			_, err = m.Get(b.Context(), "Q")
-		}
-		if err != nil {
+		_, err := f.WriteAt(message, int64(i)*messageBytes)
+		if err := errors.Join(err, f.Sync()); err != nil {
 			b.Fatal(err)
 		}
+		durations[i] = time.Since(start)
 	}
 	return durations
 }

@@ -16,8 +16,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/legacy/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -177,10 +176,10 @@ func (n *multiplatformsNightsTest) apply(night int) {
 // the store.
 func (n *multiplatformsNightsTest) checkNotNeeded(deleted []string) {
 	n.withEstate(func(e *sim.Estate) error {
-		status := e.MultiManager("QM1").Status()
-		recoveryPoints := []string{status.RecLog, status.CurrLog}
+		status := e.MultiManager("QM1").LogStatus()
+		recoveryPoints := []string{status.Restart, status.Current}
 		if n.policy != "fast-startup" {
-			recoveryPoints = append(recoveryPoints, status.MediaLog)
+			recoveryPoints = append(recoveryPoints, status.Media)
 		}
 		for _, name := range deleted {
 			_, number, err := mq.ParseExtent(name)
@@ -247,43 +246,32 @@ func (n *multiplatformsNightsTest) checkMediaRecovery() {
 func (n *multiplatformsNightsTest) committedMessages() map[string][]string {
 	all := map[string][]string{}
 	n.withEstate(func(e *sim.Estate) error {
-		m := e.MultiManager("QM1")
-		for _, unit := range m.Transactions() {
-			if err := n.resolve(m, unit); err != nil {
+		qm := e.MultiManager("QM1").Engine()
+		for _, unit := range qm.Units() {
+			end := unit.Backout
+			if unit.Prepared {
+				end = unit.Commit
+			}
+			if err := end(); err != nil {
 				return err
 			}
 		}
-		for _, q := range m.QueueStatus() {
-			if strings.HasPrefix(q.Name, "SYSTEM.") {
+		for _, q := range qm.Objects() {
+			if q.Kind != engine.Queue || strings.HasPrefix(q.Name, "SYSTEM.") {
 				continue
 			}
-			all[q.Name] = []string{}
-			err := m.Browse(q.Name, func(msg engine.Message) bool {
-				if msg.Persistent {
-					all[q.Name] = append(all[q.Name], fmt.Sprintf("%s %s", msg.PutTime.Format(time.RFC3339Nano), msg.Body))
-				}
-				return true
-			})
+			messages, err := qm.Committed(q.Name)
 			if err != nil {
 				return err
+			}
+			all[q.Name] = []string{}
+			for _, msg := range messages {
+				all[q.Name] = append(all[q.Name], fmt.Sprintf("%s %s", msg.PutTime.Format(time.RFC3339Nano), msg.Body))
 			}
 		}
 		return nil
 	})
 	return all
-}
-
-// resolve commits a prepared unit of work and backs out any other.
-func (n *multiplatformsNightsTest) resolve(m *qmgr.Manager, unit qmgr.Transaction) error {
-	if unit.Prepared {
-		const commit = true
-		return m.Resolve(n.Context(), unit.Number, commit)
-	}
-	u, err := m.Unit(unit.Number)
-	if err != nil {
-		return err
-	}
-	return u.Backout(n.Context())
 }
 
 // checkTotals checks that the test exercised deletion and restore as intended.

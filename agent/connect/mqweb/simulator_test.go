@@ -19,7 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/multi"
 	"github.com/mqhk/mqhk/core/sim/server"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
@@ -137,7 +137,7 @@ func TestCheckFailsOnlyIfATaskDeletes(t *testing.T) {
 func TestOtherTargets(t *testing.T) {
 	_, server := startSimulator(t,
 		sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01", "QM02"}}}, sim.ZOS{Spec: simzos.Spec{Name: "SOLO"}},
-		sim.Multi{Spec: qmgr.Spec{Name: "PAY.1"}})
+		sim.Multi{Spec: multi.Spec{Name: "PAY.1"}})
 	list, err := server.ListQueueManagers(t.Context())
 	if err != nil {
 		t.Fatal(err)

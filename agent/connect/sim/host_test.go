@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/multi"
 )
 
 // fixture is an estate (a directory of simulated systems) with the Multiplatforms queue
@@ -30,7 +30,7 @@ func newFixture(t *testing.T) *fixture {
 	e, err := sim.Create(t.Context(), fx.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), NoSync: true})
 	fx.must(err)
 	for _, name := range []string{"QM1", "QM2"} {
-		fx.must(e.Add(t.Context(), sim.Multi{Spec: qmgr.Spec{Name: name, Log: extents.Settings{Kind: extents.Linear, FilePages: 64}}}))
+		fx.must(e.Add(t.Context(), sim.Multi{Spec: multi.Spec{Name: name, Log: multi.LogSettings{Type: mqini.Linear, FilePages: 64}}}))
 	}
 	fx.must(e.Close(t.Context()))
 	return fx

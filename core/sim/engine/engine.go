@@ -40,9 +40,9 @@ import (
 
 // Errors of the engine, with MQ's reason codes.
 var (
-	ErrNoObject       = errors.New("object not found")                           // 2085
-	ErrExists         = errors.New("object already exists")                      // 2100
-	ErrDamaged        = errors.New("the object is damaged")                      // 2101
+	ErrNoObject       = errors.New("object not found")      // 2085
+	ErrExists         = errors.New("object already exists") // 2100
+	ErrDamaged        = errors.New("the object is damaged (reason 2101)")
 	ErrInUse          = errors.New("the queue has uncommitted changes")          // 2042
 	ErrNotEmpty       = errors.New("the queue is not empty")                     // 2055
 	ErrNoMessage      = errors.New("no message is available")                    // 2033

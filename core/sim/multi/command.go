@@ -2,38 +2,30 @@ package multi
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"path"
 	"slices"
 	"strings"
-	"syscall"
 
-	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Result is the output and exit code of a control command.
 type Result struct {
-	Out, Err []byte // standard output and standard error
-	Code     int
+	Stdout, Stderr []byte
+	ExitCode       int
 }
 
-// Exit codes of the control commands. The codes of crtmqm, strmqm, endmqm and dltmqm have
-// not been verified against a real IBM MQ installation.
+// Exit codes of the control commands. Most are unconfirmed.
 const (
-	exitOK                 = 0
 	exitRunning            = 5
 	exitExists             = 8
 	exitNoManager          = 16
 	exitLogNotAvailable    = 23
 	exitNotRecoverable     = 28
-	exitUnresolved         = 32 // transactions stay in doubt
-	exitDirNotRemoved      = 33
 	exitBadArguments       = 36
 	exitBadParameter       = 39
 	exitNotAvailable       = 40
@@ -45,217 +37,233 @@ const (
 	exitNameError          = 72
 	exitUnknownTransaction = 85
 	exitBadLogLocation     = 100
-	exitBadDefault         = 111
 	exitBadLogSize         = 115
 	exitNotAuthorized      = 119
 	exitCommandNotFound    = 127 // as in a shell
 	exitNothingProcessed   = 128
 	exitResourceProblem    = 131
 	exitObjectDamaged      = 132
-	exitTemporaryObject    = 135
-	exitObjectInUse        = 136
 )
 
-// invocation is one run of a control command.
-type invocation struct {
-	*Host
-	command
-	ctx                context.Context
-	flags              flags
-	operands           []string
-	stdin              []byte
-	stdout             bytes.Buffer
-	stderr             bytes.Buffer
-	unsuppressedStderr bytes.Buffer // more text for standard error, which the -z flag does not suppress
-}
-
-// command describes the syntax and implementation of a control command.
+// command describes a control command.
 type command struct {
-	usage string
-	// supported lists the implemented flags, without the dash. A trailing = means that
-	// the flag takes a value: "m=" stands for -m NAME.
-	supported []string
-	// usageCode is the exit code for invalid arguments.
+	// usage is the syntax, from which the flags are parsed too. A flag that is followed by
+	// a word other than a flag takes a value.
+	usage     string
+	operands  [2]int // least and most
 	usageCode int
-	run       func(*invocation) int
-	// ignored lists flags that are accepted but have no effect, because clients,
-	// authorities and services are not simulated.
-	ignored []string
-	// unsupported lists flags of the real command that are rejected as not simulated.
-	unsupported []string
+	run       func(*call) error
 }
 
-func (c *command) flagNames() []string { return slices.Concat(c.supported, c.ignored, c.unsupported) }
-
-// firstUnsupported returns the first unsupported flag in parsed, or "".
-func (c *command) firstUnsupported(parsed flags) string {
-	for _, name := range c.unsupported {
-		if name = strings.TrimSuffix(name, "="); parsed.has(name) {
-			return name
-		}
-	}
-	return ""
-}
-
-// commands returns all control commands by name.
 func commands() map[string]command {
-	all := map[string]command{}
-	for _, group := range []map[string]command{lifecycleCommands, displayCommands, transactionCommands, mediaCommands, mqscCommands, dumpLogCommands, migrateCommands} {
-		maps.Copy(all, group)
+	none, optional, one := [2]int{0, 0}, [2]int{0, 1}, [2]int{1, 1}
+	return map[string]command{
+		"crtmqm":   {"[-z] [-q] [-c Text] [-u DeadQ] [-lc | -ll | -lla | -lln] [-lf Pages] [-lp Files] [-ls Files] [-ld LogPath] [-md DataPath] QMgrName", one, exitBadParameter, crtmqm},
+		"strmqm":   {"[-z] [QMgrName]", optional, exitBadParameter, strmqm},
+		"endmqm":   {"[-z] [-c | -w | -i | -p] QMgrName", one, exitBadParameter, endmqm},
+		"dltmqm":   {"[-z] QMgrName", one, exitBadParameter, dltmqm},
+		"dspmq":    {"[-m QMgrName] [-o all|default|installation|standby|status] [-s] [-x] [-a] [-n]", none, exitBadArguments, dspmq},
+		"dspmqinf": {"[-o stanza|command] [-s QueueManager] QMgrName", one, exitBadParameter, dspmqinf},
+		"dspmqver": {"[-b] [-f Fields]", none, exitBadArguments, dspmqver},
+		"dspmqfls": {"[-m QMgrName] [-t ObjType] GenericObjName", one, exitBadArguments, dspmqfls},
+		"dspmqtrn": {"[-a] [-e] [-i] [-m QMgrName]", none, exitBadArguments, dspmqtrn},
+		"rsvmqtrn": {"-m QMgrName [-a | -b Transaction | -c Transaction]", none, exitBadArguments, rsvmqtrn},
+		"rcdmqimg": {"[-m QMgrName] [-z] [-l] -t ObjectType [GenericObjName]", optional, exitBadArguments, rcdmqimg},
+		"rcrmqobj": {"[-m QMgrName] [-z] -t ObjectType [GenericObjName]", optional, exitBadArguments, rcrmqobj},
+		"dmpmqlog": {"[-b | -s StartLSN | -n ExtentNumber] [-e EndLSN] [-f LogFilePath] [-m QMgrName]", none, exitBadArguments, dmpmqlog},
+		"dmpmqcfg": {"[-m QMgrName] [-n Name] [-t Type] [-x all|object] [-o mqsc|1line] [-a] [-z]", none, exitBadArguments, dmpmqcfg},
+		"runmqsc":  {"[-e] [QMgrName]", optional, mqsc.ExitNotRun, runmqsc},
 	}
-	return all
 }
 
-// IgnoredFlags returns the flags that are accepted but have no effect, sorted, in the form
-// "strmqm -ns".
-func IgnoredFlags() []string {
-	var all []string
-	for name, c := range commands() {
-		for _, flag := range c.ignored {
-			all = append(all, name+" -"+strings.TrimSuffix(flag, "="))
-		}
-	}
-	slices.Sort(all)
-	return all
+// Commands returns the names of the simulated control commands.
+func Commands() []string { return slices.Sorted(maps.Keys(commands())) }
+
+// call is one run of a control command.
+type call struct {
+	*Host
+	flags          map[string]string // the value is empty if the flag takes none
+	operand        string
+	stdin          []byte
+	stdout, stderr bytes.Buffer
 }
 
-// Run runs a control command, which is one of IBM MQ's command-line programs, such as
-// crtmqm or strmqm. argv holds the command name, optionally with a directory, and the
-// arguments after shell expansion.
-func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {
+// failure ends a control command with an exit code and a text for standard error.
+type failure struct {
+	code int
+	text string
+}
+
+func (f *failure) Error() string { return f.text }
+
+// usageError is printed with the syntax of the command.
+type usageError string
+
+func (e usageError) Error() string { return string(e) }
+
+func usagef(format string, args ...any) error { return usageError(fmt.Sprintf(format, args...)) }
+
+func (h *Host) fail(code int, m message) error { return &failure{code, h.format(m)} }
+
+// failBecause is like fail, with the cause on a second line.
+func (h *Host) failBecause(code int, m message, cause error) error {
+	return &failure{code, fmt.Sprintf("%s\n   %v", h.format(m), cause)}
+}
+
+// Run runs a control command. argv holds its name, optionally with a directory, and its
+// arguments.
+func (h *Host) Run(argv []string, stdin []byte) Result {
 	if len(argv) == 0 {
-		return Result{Err: []byte("no command\n"), Code: exitCommandNotFound}
+		return Result{Stderr: []byte("no command\n"), ExitCode: exitCommandNotFound}
 	}
 	name := path.Base(strings.ReplaceAll(argv[0], `\`, "/"))
 	cmd, ok := commands()[name]
 	if !ok {
-		return Result{Err: fmt.Appendf(nil, "%s: command not found\n", name), Code: exitCommandNotFound}
+		text := fmt.Sprintf("%s: command not found; the simulator has %s\n", name, strings.Join(Commands(), ", "))
+		return Result{Stderr: []byte(text), ExitCode: exitCommandNotFound}
 	}
-	inv := &invocation{Host: h, command: cmd, ctx: ctx, stdin: stdin}
-	var code int
-	parsed, operands, err := parseArguments(argv[1:], cmd.flagNames())
-	inv.flags, inv.operands = parsed, operands
-	switch unsupported := cmd.firstUnsupported(parsed); {
-	case err != nil:
-		code = inv.usageError("%v", err)
-	case unsupported != "":
-		code = inv.usageError("-%s is not simulated", unsupported)
-	default:
-		code = cmd.run(inv)
+	h.quota.Recount()
+	c := &call{Host: h, stdin: stdin, flags: map[string]string{}}
+	err := c.parse(cmd, argv[1:])
+	if err == nil {
+		err = cmd.run(c)
 	}
-	if inv.flags.has("z") { // -z suppresses error messages
-		inv.stderr.Reset()
-	}
-	return Result{Out: inv.stdout.Bytes(), Err: append(inv.stderr.Bytes(), inv.unsuppressedStderr.Bytes()...), Code: code}
-}
-
-// usageError prints a message and the usage text, and returns the exit code.
-func (inv *invocation) usageError(format string, args ...any) int {
-	fmt.Fprintf(&inv.stderr, format+"\nUsage: %s\n", append(args, inv.usage)...)
-	return inv.usageCode
-}
-
-// fail prints an AMQ message to standard error and returns code.
-func (inv *invocation) fail(code int, id string, inserts amqerr.Inserts) int {
-	fmt.Fprintln(&inv.stderr, amqerr.Format(inv.level, id, inserts))
-	return code
-}
-
-// printMessage prints an AMQ message to standard output without its ID, as control
-// commands do on success.
-func (inv *invocation) printMessage(id string, inserts amqerr.Inserts) {
-	fmt.Fprintln(&inv.stdout, amqerr.FormatWithoutID(inv.level, id, inserts))
-}
-
-func (inv *invocation) printLine(format string, args ...any) {
-	fmt.Fprintf(&inv.stdout, format+"\n", args...)
-}
-
-func (inv *invocation) product() string { return inv.level.Product() }
-
-// reportError prints an error that has no command-specific message and returns the exit
-// code.
-func (inv *invocation) reportError(err error) int {
-	if code, known := inv.reportCommonError(err); known {
-		return code
-	}
-	var mqErr *qmgr.Error
-	if errors.As(err, &mqErr) && amqerr.Known(mqErr.ID) {
-		fmt.Fprintln(&inv.stderr, amqerr.Format(inv.level, mqErr.ID, mqErr.Inserts))
-		return exitUnexpected
-	}
-	fmt.Fprintln(&inv.stderr, amqerr.Format(inv.level, "AMQ6119", amqerr.Inserts{C1: err.Error()}))
-	return exitUnexpected
-}
-
-// reportCommonError reports err if it is one of the errors that all commands report in
-// the same way. For any other error it prints nothing and returns false.
-func (inv *invocation) reportCommonError(err error) (code int, known bool) {
+	f := &failure{}
 	switch {
-	case errors.Is(err, qmgr.ErrNotRunning):
-		return inv.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{}), true
-	case errors.Is(err, qmgr.ErrRunning):
-		return inv.fail(exitRunning, "AMQ7005", amqerr.Inserts{}), true
-	case errors.Is(err, qmgr.ErrAccess):
-		fmt.Fprintln(&inv.stderr, err) // names the file
-		return inv.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
-	case errors.Is(err, fsys.ErrReadOnly):
-		fmt.Fprintln(&inv.stderr, err)
-		return inv.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
-	case isDiskOrLogFull(err):
-		return inv.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{}), true
+	case err == nil, errors.As(err, &f):
+	case errors.As(err, new(usageError)):
+		f = &failure{cmd.usageCode, fmt.Sprintf("%v\nUsage: %s %s", err, name, cmd.usage)}
+	case errors.Is(err, fsys.ErrReadOnly), errors.Is(err, errAccess):
+		f = &failure{exitNotAuthorized, err.Error() + "\n" + h.format(msg("AMQ7077"))}
+	case isFull(err):
+		f = &failure{exitNoStorage, h.format(msg("AMQ7083"))}
+	default:
+		f = &failure{exitUnexpected, h.format(msg("AMQ6119", err.Error()))}
 	}
-	return 0, false
+	c.printError(f.text)
+	return Result{c.stdout.Bytes(), c.stderr.Bytes(), f.code}
 }
 
-// queueManager returns the named queue manager, or the default queue manager if name is
-// empty. If the queue manager does not exist, it prints the message notFoundID and
-// returns nil and notFoundCode.
-func (inv *invocation) queueManager(name, notFoundID string, notFoundCode int) (*qmgr.Manager, int) {
+// parse splits the arguments into flags and operands. A value is the next argument or, for
+// a flag of one letter, may be attached: -mQM1.
+func (c *call) parse(cmd command, args []string) error {
+	var operands []string
+	for i := 0; i < len(args); i++ {
+		flag, isFlag := strings.CutPrefix(args[i], "-")
+		if !isFlag || flag == "" {
+			operands = append(operands, args[i])
+			continue
+		}
+		known, takesValue := cmd.flag(flag)
+		_, attached := cmd.flag(flag[:1])
+		switch {
+		case known && !takesValue:
+			c.flags[flag] = ""
+		case known && i+1 == len(args):
+			return usagef("-%s requires a value", flag)
+		case known:
+			i++
+			c.flags[flag] = args[i]
+		case attached:
+			c.flags[flag[:1]] = flag[1:]
+		default:
+			return usagef("flag -%s is unknown or is not simulated", flag)
+		}
+	}
+	if len(operands) < cmd.operands[0] {
+		return usagef("a name is missing")
+	}
+	if len(operands) > cmd.operands[1] {
+		return usagef("unexpected argument %s; put a name with * in quotes", operands[cmd.operands[1]])
+	}
+	c.operand = strings.Join(operands, "")
+	return nil
+}
+
+// flag looks up a flag in the syntax of a command.
+func (cmd command) flag(name string) (known, takesValue bool) {
+	if strings.Contains(cmd.usage, "-"+name+"]") || strings.Contains(cmd.usage, "-"+name+" |") {
+		return true, false
+	}
+	known = strings.Contains(cmd.usage, "-"+name+" ")
+	return known, known
+}
+
+func (c *call) has(flag string) bool {
+	_, ok := c.flags[flag]
+	return ok
+}
+
+// oneOf returns the flag that was given of several that exclude each other, or "".
+func (c *call) oneOf(flags ...string) (string, error) {
+	given := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return !c.has(flag) })
+	if len(given) > 1 {
+		return "", usagef("specify only one of -%s", strings.Join(flags, ", -"))
+	}
+	return strings.Join(given, ""), nil
+}
+
+// choice returns the value of a flag, which must be one of the given values. The first is
+// the default.
+func (c *call) choice(flag string, values ...string) (string, error) {
+	if !c.has(flag) {
+		return values[0], nil
+	}
+	if value := strings.ToLower(c.flags[flag]); slices.Contains(values, value) {
+		return value, nil
+	}
+	return "", usagef("-%s %s is invalid or is not simulated; use %s", flag, c.flags[flag], strings.Join(values, ", "))
+}
+
+func (c *call) printf(format string, args ...any) { fmt.Fprintf(&c.stdout, format+"\n", args...) }
+
+// print prints messages without their IDs, as control commands do on success.
+func (c *call) print(messages ...message) {
+	for _, m := range messages {
+		c.printf("%s", c.text(m))
+	}
+}
+
+// printError writes a line to standard error, unless -z suppresses it.
+func (c *call) printError(text string) {
+	if text != "" && !c.has("z") {
+		fmt.Fprintln(&c.stderr, text)
+	}
+}
+
+// find returns the named queue manager, or the default one if name is empty. It returns
+// notFound if there is no such queue manager.
+func (c *call) find(name string, notFound error) (*Manager, error) {
 	if name == "" {
-		ini, err := inv.readIni()
-		if err != nil {
-			fmt.Fprintln(&inv.stderr, err)
-			return nil, exitUnexpected
-		}
-		if name = ini.defaultManager(); name == "" {
-			return nil, inv.fail(exitNameError, "AMQ7069", amqerr.Inserts{})
+		if name = c.defaultManager(); name == "" {
+			return nil, c.fail(exitNameError, msg("AMQ7069"))
 		}
 	}
-	if m := inv.Manager(name); m != nil {
-		return m, exitOK
+	m := c.lookup(name)
+	switch {
+	case m == nil:
+		return nil, notFound
+	case m.unreadable != nil:
+		return nil, c.failBecause(exitUnexpected, msg("AMQ7018", c.abs(m.dataDir)), m.unreadable)
 	}
-	if unreadable := inv.findUnreadable(name); unreadable != nil {
-		return nil, inv.reportUnreadable(unreadable)
-	}
-	return nil, inv.fail(notFoundCode, notFoundID, amqerr.Inserts{C1: name})
+	return m, nil
 }
 
-// optionalOperand returns the operand, if any. It returns false if there are several.
-func (inv *invocation) optionalOperand() (string, bool) {
-	switch len(inv.operands) {
-	case 0:
-		return "", true
-	case 1:
-		return inv.operands[0], true
-	}
-	return "", false
+// named returns the queue manager that the operand names.
+func (c *call) named() (*Manager, error) {
+	return c.find(c.operand, c.fail(exitNoManager, msg("AMQ8118")))
 }
 
-// runningManager returns the queue manager named by -m if it is running, or else nil and
-// an exit code.
-func (inv *invocation) runningManager() (*qmgr.Manager, int) {
-	manager, code := inv.queueManager(inv.flags.value("m"), "AMQ7048", exitNameError)
-	if manager == nil {
-		return nil, code
-	}
-	if manager.State() != qmgr.Running {
-		return nil, inv.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: manager.Name()})
-	}
-	return manager, exitOK
+// flagged returns the queue manager that -m names.
+func (c *call) flagged() (*Manager, error) {
+	return c.find(c.flags["m"], c.fail(exitNameError, msg("AMQ7048")))
 }
 
-// isDiskOrLogFull reports whether err means that the disk or the log is full.
-func isDiskOrLogFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, extents.ErrFull)
+// running is like flagged, for a queue manager that must be running.
+func (c *call) running() (*Manager, error) {
+	m, err := c.flagged()
+	if err == nil && !m.Running() {
+		return nil, c.fail(exitNotAvailable, msg("AMQ8146"))
+	}
+	return m, err
 }

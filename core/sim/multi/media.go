@@ -1,181 +1,271 @@
 package multi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
+	"strconv"
 	"strings"
-	"syscall"
+	"time"
 
-	"github.com/mqhk/mqhk/core/sim/legacy/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
-	"github.com/mqhk/mqhk/core/sim/multi/objects"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
+	"github.com/mqhk/mqhk/core/sim/wal"
 )
 
-// mediaCommands are the commands that record media images (copies of objects in the log)
-// and recover objects from them. In the lists of supported flags, "=" marks a flag that
-// takes a value.
-var mediaCommands = map[string]command{
-	"rcdmqimg": {usage: "rcdmqimg [-m QMgrName] [-z] [-l] -t ObjectType [GenericObjName]", supported: []string{"m=", "z", "l", "t="}, usageCode: exitBadArguments, run: rcdmqimg},
-	"rcrmqobj": {usage: "rcrmqobj [-m QMgrName] [-z] -t ObjectType [GenericObjName]", supported: []string{"m=", "z", "t="}, usageCode: exitBadArguments, run: rcrmqobj},
+func objectMessage(id string, ref engine.Ref) message {
+	return msg(id, ref.Name, mqsc.TypeName(ref.Kind))
 }
 
-// parseSelection parses the object type (-t) and the object name. The name may be
-// generic: a trailing * matches any suffix.
-func (inv *invocation) parseSelection() (qmgr.Selection, error) {
-	selection := qmgr.Selection{Type: strings.ToLower(inv.flags.value("t"))}
-	var ok bool
-	if selection.Name, ok = inv.optionalOperand(); !ok {
-		// The shell expands an unquoted * to a list of files.
-		return selection, fmt.Errorf("expected one object name, got %d: put '*' in quotes", len(inv.operands))
+// Damage injects a fault: it destroys an object and its file.
+func (m *Manager) Damage(ref engine.Ref) error {
+	if !m.Running() {
+		return engine.ErrStopped
 	}
-	kinds, known := objects.ByTypeName(selection.Type)
-	switch {
-	case !known:
-		return selection, fmt.Errorf("invalid -t %s: unknown object type", inv.flags.value("t"))
-	// The name may be omitted only for a type with a single object, such as qmgr.
-	case selection.Name == "" && (len(kinds) > 1 || !objects.IsSingleton(kinds[0])):
-		return selection, errors.New("missing object name")
+	if err := m.engine.Damage(ref); err != nil {
+		return err
 	}
-	return selection, nil
+	return m.reportDamage(ref)
 }
 
-// parseMediaArgs returns the running queue manager and the selected objects for rcdmqimg
-// and rcrmqobj. On failure it prints the error and returns a nil queue manager and the
-// exit code.
-func (inv *invocation) parseMediaArgs() (m *qmgr.Manager, selection qmgr.Selection, code int) {
-	selection, err := inv.parseSelection()
+func (m *Manager) damaged() (refs []engine.Ref) {
+	for _, o := range m.engine.Objects() {
+		if o.Damaged {
+			refs = append(refs, o.Ref)
+		}
+	}
+	return refs
+}
+
+// reportDamage logs damaged objects. Damage to the queue manager object ends the queue
+// manager.
+func (m *Manager) reportDamage(refs ...engine.Ref) error {
+	for _, ref := range refs {
+		m.log(objectMessage("AMQ7472", ref))
+	}
+	if slices.Contains(refs, m.ref()) {
+		return m.end(endedPreemptively)
+	}
+	return nil
+}
+
+// logMissingExtent logs and returns the message for a media recovery that cannot read the
+// log.
+func (m *Manager) logMissingExtent(failed *engine.RecoveryError) message {
+	missing := msg("AMQ6767", m.extentName(failed.From.Segment), m.name)
+	if segment := new(wal.SegmentError); errors.As(failed, &segment) {
+		missing.c1 = path.Base(segment.Name)
+	}
+	m.log(missing)
+	return missing
+}
+
+func (m *Manager) recordImage(o *engine.Object, rollBack bool) error {
+	if err := m.makeRoom(m.host.overhead.ImageBytes(o.Count().Bytes), rollBack); err != nil {
+		return err
+	}
+	return m.engine.RecordImage(o.Ref)
+}
+
+// recordDueImages implements IMGSCHED(AUTO): an image is due after IMGINTVL minutes, or
+// IMGLOGLN megabytes of log. An image that does not fit in the log is postponed.
+func (m *Manager) recordDueImages() error {
+	manager, err := m.engine.Object(m.ref())
+	if err != nil || mqsc.Value(manager, "IMGSCHED") != "AUTO" {
+		return err
+	}
+	minutes, _ := strconv.Atoi(mqsc.Value(manager, "IMGINTVL")) // 0 if OFF
+	megabytes, _ := strconv.Atoi(mqsc.Value(manager, "IMGLOGLN"))
+	now, end, recorded := m.host.now(), m.engine.Status().End.LSN, false
+	for _, o := range m.engine.Objects() {
+		due := minutes > 0 && now.Sub(o.Image.Time) >= time.Duration(minutes)*time.Minute ||
+			megabytes > 0 && end-o.Image.LSN >= wal.LSN(megabytes)<<20
+		if !due || o.Damaged || !m.engine.Recoverable(o) {
+			continue
+		}
+		err := m.recordImage(o, false)
+		if err != nil && !isFull(err) {
+			return err
+		}
+		recorded = recorded || err == nil
+	}
+	if !recorded {
+		return nil
+	}
+	return m.engine.Checkpoint()
+}
+
+// selects returns a filter for the objects that -t and the operand select. The queue manager
+// object needs no name.
+func (c *call) selects(typeName string) (func(engine.Ref) bool, error) {
+	kinds, ok := mqsc.Kinds(strings.ToLower(typeName))
+	if !ok {
+		return nil, usagef("-t %s is invalid or is not simulated; use all, qlocal, process or qmgr", typeName)
+	}
+	if c.operand == "" && !slices.Equal(kinds, []engine.Kind{engine.QueueManager}) {
+		return nil, usagef("missing object name")
+	}
+	prefix, generic := strings.CutSuffix(cmp.Or(c.operand, "*"), "*")
+	return func(ref engine.Ref) bool {
+		return slices.Contains(kinds, ref.Kind) && (ref.Name == prefix || generic && strings.HasPrefix(ref.Name, prefix))
+	}, nil
+}
+
+func (c *call) generic() bool { return strings.HasSuffix(c.operand, "*") }
+
+// mediaObjects returns the objects that rcdmqimg or rcrmqobj acts on, beginning with the
+// queue manager object.
+func (c *call) mediaObjects() (*Manager, []*engine.Object, error) {
+	selects, err := c.selects(c.flags["t"])
 	if err != nil {
-		return nil, selection, inv.usageError("%v", err)
+		return nil, nil, err
 	}
-	m, code = inv.runningManager()
-	return m, selection, code
+	m, err := c.running()
+	if err != nil {
+		return nil, nil, err
+	}
+	if !m.linear() {
+		return nil, nil, c.fail(exitNoMediaRecovery, msg("AMQ7044"))
+	}
+	found := slices.DeleteFunc(m.engine.Objects(), func(o *engine.Object) bool { return !selects(o.Ref) })
+	if len(found) == 0 && !c.generic() {
+		return nil, nil, c.fail(exitNothingProcessed, msg("AMQ7085", c.operand, strings.ToLower(c.flags["t"])))
+	}
+	slices.SortStableFunc(found, func(a, b *engine.Object) int { return cmp.Compare(b.Kind, a.Kind) })
+	return m, found, nil
 }
 
-// rcdmqimg records media images of the selected objects. If several objects fail,
-// combineExitCodes chooses the exit code.
-func rcdmqimg(inv *invocation) int {
-	m, selection, code := inv.parseMediaArgs()
-	if m == nil {
-		return code
+// outcome collects the results of a command for several objects.
+type outcome struct {
+	*call
+	reported bool
+	code     int
+}
+
+// report prints the result for one object. The last failure decides the exit code, unless
+// an object is damaged.
+func (o *outcome) report(code int, id string, ref engine.Ref) {
+	if o.reported = true; code == 0 {
+		o.print(objectMessage(id, ref))
+		return
 	}
-	results, err := m.Image(inv.ctx, selection)
-	for _, image := range results {
-		hasNoImage := image.Outcome == qmgr.NotRecoverable || image.Outcome == qmgr.Temporary
-		if hasNoImage && strings.HasSuffix(selection.Name, "*") {
-			continue // a generic name skips objects that cannot have an image
+	if o.printError(o.format(objectMessage(id, ref))); o.code != exitObjectDamaged {
+		o.code = code
+	}
+}
+
+func (o *outcome) err() error {
+	if !o.reported {
+		return o.fail(exitNothingProcessed, msg("AMQ7080"))
+	}
+	return &failure{code: o.code}
+}
+
+// rcdmqimg records media images and then takes a checkpoint, which publishes the new media
+// recovery point.
+func rcdmqimg(c *call) error {
+	m, objects, err := c.mediaObjects()
+	if err != nil {
+		return err
+	}
+	result := outcome{call: c}
+	for _, o := range objects {
+		switch {
+		case o.Damaged:
+			result.report(exitObjectDamaged, "AMQ7084", o.Ref)
+		case m.engine.Recoverable(o):
+			if err := m.recordImage(o, true); errors.Is(err, errLogFull) {
+				return c.fail(exitResourceProblem, msg("AMQ7083"))
+			} else if err != nil {
+				return err
+			}
+			result.report(0, "AMQ7086", o.Ref)
+		case !c.generic():
+			result.report(exitNotRecoverable, "AMQ7042", o.Ref)
 		}
-		code = combineExitCodes(code, inv.reportOutcome(image.Ref, image.Outcome))
 	}
-	switch {
-	case err != nil:
-		return inv.reportMediaError(selection, err)
-	// AMQ7080 says that no objects were processed.
-	case code == exitOK && !slices.ContainsFunc(results, func(image qmgr.ImageResult) bool { return image.Outcome == qmgr.Recorded }):
-		return inv.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
-	case inv.flags.has("l"):
-		inv.printOldestExtents(m)
+	if err := m.engine.Checkpoint(); err != nil {
+		return err
 	}
-	return code
-}
-
-// printOldestExtents implements rcdmqimg -l: it prints the oldest extents required for
-// restart (AMQ7467) and for media recovery (AMQ7468). The queue manager also writes these
-// messages to its error log at a checkpoint. C1 and C2 fill the placeholders of a
-// message.
-func (inv *invocation) printOldestExtents(m *qmgr.Manager) {
-	status := m.Status()
-	fmt.Fprintln(&inv.unsuppressedStderr, amqerr.Format(inv.level, "AMQ7467", amqerr.Inserts{C1: m.Name(), C2: status.RecLog}))
-	fmt.Fprintln(&inv.unsuppressedStderr, amqerr.Format(inv.level, "AMQ7468", amqerr.Inserts{C1: m.Name(), C2: status.MediaLog}))
-}
-
-// rcrmqobj re-creates damaged objects from their media images.
-func rcrmqobj(inv *invocation) int {
-	m, selection, code := inv.parseMediaArgs()
-	if m == nil {
-		return code
-	}
-	results, err := m.Recreate(inv.ctx, selection)
-	for _, result := range results {
-		code = combineExitCodes(code, inv.reportOutcome(result.Ref, result.Outcome))
-	}
-	var logErr *engine.LogError
-	switch {
-	// The log could not be read. Print the cause, if it has a message, and then the object
-	// that could not be re-created.
-	case errors.As(err, &logErr):
-		var mqErr *qmgr.Error
-		if errors.As(err, &mqErr) {
-			inv.fail(exitNoMediaImage, mqErr.ID, mqErr.Inserts)
+	if c.has("l") {
+		for _, point := range m.pointMessages(m.engine.Status().RecoveryPoints) {
+			fmt.Fprintln(&c.stderr, c.format(point)) // even with -z
 		}
-		return inv.fail(exitNoMediaImage, "AMQ7042", amqerr.Inserts{C1: logErr.Object.Name, C2: objects.TypeName(logErr.Object.Kind)})
-	case err != nil:
-		return inv.reportMediaError(selection, err)
-	case len(results) == 0:
-		return inv.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	}
-	return code
+	return result.err()
 }
 
-// outcomeReports maps the result for an object to its message ID and exit code. Most of
-// these exit codes have not been verified against a real IBM MQ installation.
-var outcomeReports = map[qmgr.Outcome]struct {
-	id   string
-	code int
-}{
-	qmgr.Recorded:       {"AMQ7086", exitOK},
-	qmgr.Recreated:      {"AMQ7081", exitOK},
-	qmgr.NotDamaged:     {"AMQ7082", exitNothingProcessed},
-	qmgr.NotRecoverable: {"AMQ7042", exitNotRecoverable},
-	qmgr.Damaged:        {"AMQ7084", exitObjectDamaged},
-	qmgr.NoImage:        {"AMQ7042", exitNoMediaImage},
-	qmgr.Busy:           {"AMQ7088", exitObjectInUse},
-	qmgr.Temporary:      {"AMQ7087", exitTemporaryObject},
+// rcrmqobj re-creates damaged objects. It stops at the first one whose log is missing.
+func rcrmqobj(c *call) error {
+	m, objects, err := c.mediaObjects()
+	if err != nil {
+		return err
+	}
+	result := outcome{call: c}
+	for _, o := range objects {
+		if !o.Damaged {
+			if !c.generic() {
+				result.report(exitNothingProcessed, "AMQ7082", o.Ref)
+			}
+			continue
+		}
+		var failed *engine.RecoveryError
+		switch err := m.engine.Recover(o.Ref); {
+		case err == nil:
+			m.log(objectMessage("AMQ7081", o.Ref))
+			result.report(0, "AMQ7081", o.Ref)
+		case errors.Is(err, engine.ErrNotRecoverable):
+			result.report(exitNotRecoverable, "AMQ7042", o.Ref)
+		case errors.As(err, &failed):
+			c.printError(c.format(m.logMissingExtent(failed)))
+			return c.fail(exitNoMediaImage, objectMessage("AMQ7042", o.Ref))
+		default:
+			return err
+		}
+	}
+	return result.err()
 }
 
-// reportOutcome prints the result for an object and returns its exit code.
-func (inv *invocation) reportOutcome(ref engine.Ref, outcome qmgr.Outcome) int {
-	report, known := outcomeReports[outcome]
-	if !known {
-		return inv.reportError(fmt.Errorf("%s: %s", ref, outcome))
+// dspmqfls shows the files of objects. For a stopped queue manager it lists the directories.
+func dspmqfls(c *call) error {
+	typeName := cmp.Or(c.flags["t"], "all")
+	selects, err := c.selects(typeName)
+	if err != nil {
+		return err
 	}
-	inserts := amqerr.Inserts{C1: ref.Name, C2: objects.TypeName(ref.Kind)}
-	switch {
-	case report.code == exitOK:
-		inv.printMessage(report.id, inserts)
-		return exitOK
-	case outcome == qmgr.NoImage: // rcrmqobj reports this itself, together with the log error
-		return exitOK
+	m, err := c.flagged()
+	if err != nil {
+		return err
 	}
-	return inv.fail(report.code, report.id, inserts)
+	var refs []engine.Ref
+	if m.Running() {
+		for _, o := range m.engine.Objects() {
+			refs = append(refs, o.Ref)
+		}
+	} else {
+		refs = m.objectsOnDisk()
+	}
+	if refs = slices.DeleteFunc(refs, func(ref engine.Ref) bool { return !selects(ref) }); len(refs) == 0 {
+		return c.fail(exitNothingProcessed, msg("AMQ7085", c.operand, typeName))
+	}
+	c.printf("\n%s Display MQ Files\n", c.release.product())
+	for _, ref := range refs {
+		c.printf("%-11s%s\n%11s%s\n", strings.ToUpper(mqsc.TypeName(ref.Kind)), ref.Name, "", c.abs(m.objectFile(ref)))
+	}
+	return nil
 }
 
-// combineExitCodes combines the exit code so far with the exit code for the next object.
-// Once an object is damaged, exitObjectDamaged is kept; otherwise the latest failure
-// wins.
-func combineExitCodes(soFar, next int) int {
-	if soFar == exitObjectDamaged || next == exitOK {
-		return soFar
+func (m *Manager) objectsOnDisk() []engine.Ref {
+	refs := []engine.Ref{m.ref()}
+	for _, dir := range []engine.Ref{{Kind: engine.Queue, Name: "queues"}, {Kind: mqsc.Process, Name: "procdef"}} {
+		names, _ := m.host.disk.List(m.dataDir + "/" + dir.Name) // a missing directory has no objects
+		for _, name := range names {
+			if ref := (engine.Ref{Kind: dir.Kind, Name: strings.NewReplacer("!", ".", "&", "/").Replace(name)}); m.exists(m.objectFile(ref)) {
+				refs = append(refs, ref)
+			}
+		}
 	}
-	return next
-}
-
-// reportMediaError reports an error that stopped rcdmqimg or rcrmqobj and returns the
-// exit code.
-func (inv *invocation) reportMediaError(selection qmgr.Selection, err error) int {
-	var mqErr *qmgr.Error
-	switch {
-	case errors.Is(err, qmgr.ErrLogType):
-		return inv.fail(exitNoMediaRecovery, "AMQ7044", amqerr.Inserts{})
-	case errors.Is(err, engine.ErrNoObject) && strings.HasSuffix(selection.Name, "*"):
-		return inv.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
-	case errors.Is(err, engine.ErrNoObject):
-		return inv.fail(exitNothingProcessed, "AMQ7085", amqerr.Inserts{C1: selection.Name, C2: selection.Type})
-	case errors.Is(err, syscall.ENOSPC):
-		return inv.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{})
-	case isDiskOrLogFull(err), errors.As(err, &mqErr) && mqErr.Reason == qmgr.ResourceProblem:
-		return inv.fail(exitResourceProblem, "AMQ7083", amqerr.Inserts{})
-	}
-	return inv.reportError(err)
+	return refs
 }

@@ -7,9 +7,10 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	simcli "github.com/mqhk/mqhk/internal/cli/sim"
 )
@@ -101,7 +102,7 @@ func runCL(ctx context.Context, e *sim.Estate, commands ...string) error {
 func createLinux(ctx context.Context, e *sim.Estate, segmentBytes int64) error {
 	var spec sim.Multi
 	// The secondary extents leave room for units of work that stay open for over a day.
-	spec.Name, spec.Log = targetName, extents.Settings{Kind: extents.Linear, FilePages: int(segmentBytes >> 12), Primary: 3, Secondary: 200}
+	spec.Name, spec.Log = targetName, multi.LogSettings{Type: mqini.Linear, FilePages: int(segmentBytes >> 12), Primary: 3, Secondary: 200}
 	return e.Add(ctx, spec)
 }
 

@@ -93,12 +93,9 @@ Use --system for a command that names no queue manager.
 
 Supported commands:
 
-` + helpList(sim.ControlCommands()) + `
+` + helpList(multi.Commands()) + `
 
-Flags for features that are not simulated are rejected, except for these, which
-have no effect:
-
-` + helpList(multi.IgnoredFlags()),
+Flags for features that are not simulated are rejected.`,
 		Example: `  mqhk sim control -- rcdmqimg -m QM1 -t all '*'
   mqhk sim control -- endmqm -i QM1
   mqhk sim control -- dmpmqlog -m QM1 -b`,
@@ -288,11 +285,11 @@ getjobid and sftp-server.`,
 // writeCommandScripts writes one script per control command to dir, and prints a
 // connection block that uses them.
 func (a *app) writeCommandScripts(dir, program string, host sim.Host) error {
-	if err := a.writeScripts(dir, program, sim.ControlCommands(), "control", "--system", host.Name()); err != nil {
+	if err := a.writeScripts(dir, program, multi.Commands(), "control", "--system", host.Name()); err != nil {
 		return err
 	}
 	return a.Print(fmt.Sprintf("Wrote %d commands to %s.\n\nconnection \"local\" {\n  bin  = %q\n  data = %q\n}\n",
-		len(sim.ControlCommands()), dir, absPath(dir), host.DataRoot()))
+		len(multi.Commands()), dir, absPath(dir), host.DataRoot()))
 }
 
 // writePASEScripts writes the programs of an IBM i system to dir, and prints the settings

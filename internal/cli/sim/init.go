@@ -21,8 +21,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	ibmiqmgr "github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	multiqmgr "github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/multi"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/policies"
@@ -206,16 +205,16 @@ func (f *multiFlags) register(flags *pflag.FlagSet) {
 
 func (f *multiFlags) spec(name, system string) (sim.Spec, error) {
 	f.Name, f.System = name, system
-	kinds := map[string]extents.Kind{"linear": extents.Linear, "circular": extents.Circular}
-	managements := map[string]extents.Management{"": "", "manual": extents.Manual, "automatic": extents.Automatic, "archive": extents.Archive}
+	kinds := map[string]mqini.LogType{"linear": mqini.Linear, "circular": mqini.Circular}
+	managements := map[string]mqini.LogManagement{"": "", "manual": mqini.Manual, "automatic": mqini.Automatic, "archive": mqini.Archive}
 	var ok bool
-	if f.Log.Kind, ok = kinds[strings.ToLower(f.logKind)]; !ok {
+	if f.Log.Type, ok = kinds[strings.ToLower(f.logKind)]; !ok {
 		return nil, cliutil.Usagef("invalid --log %q: use linear or circular", f.logKind)
 	}
 	if f.Log.Management, ok = managements[strings.ToLower(f.management)]; !ok {
 		return nil, cliutil.Usagef("invalid --management %q: use manual, automatic or archive", f.management)
 	}
-	if f.Log.Kind == extents.Circular && (f.management != "" || f.firstExtent != "") {
+	if f.Log.Type == mqini.Circular && (f.management != "" || f.firstExtent != "") {
 		return nil, cliutil.Usagef("--management and --first-extent require a linear log")
 	}
 	if f.firstExtent != "" {
@@ -235,7 +234,7 @@ func (f *multiFlags) spec(name, system string) (sim.Spec, error) {
 }
 
 func (f *multiFlags) isUsageError(err error) bool {
-	return errors.Is(err, multiqmgr.ErrInvalidName) || errors.Is(err, extents.ErrSettings) || errors.Is(err, sim.ErrUsage)
+	return errors.Is(err, multi.ErrInvalidName) || errors.Is(err, multi.ErrSettings) || errors.Is(err, sim.ErrUsage)
 }
 
 // zosFlags holds the z/OS flags of sim init. In their help, SMDS is a shared message data
