@@ -53,9 +53,6 @@ type CLJob interface {
 	// reply to a message, or is still running when ctx ends, Run ends the job and returns
 	// a [*TimeoutError]. The next command then starts a new job.
 	Run(ctx context.Context, c plugins.Command) (mq.Response, error)
-	// RunUnsynced is like Run, but the effect need not be durable until Sync returns.
-	RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error)
-	Sync(ctx context.Context) error
 	// ReadSaveFile returns the content of a save file (an IBM i archive file) and its
 	// exact length.
 	ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)

@@ -196,7 +196,7 @@ func TestDeletesAreBatched(t *testing.T) {
 	fixture.withOpenEstate(func(e *sim.Estate) {
 		job := e.NewJob()
 		for range deletesPerSync + 20 { // each command creates a receiver, enough for a fifth batch
-			_, err := e.CLDeferred(t.Context(), "ORDERS", job, changeReceiver)
+			_, err := e.CL(t.Context(), "ORDERS", job, changeReceiver)
 			fixture.must(err)
 		}
 	})

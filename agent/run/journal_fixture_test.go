@@ -23,7 +23,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	simibmi "github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
@@ -99,7 +99,7 @@ func newJournalFixture(t *testing.T, hours int) *journalFixture {
 		start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
 		e, err := sim.Create(t.Context(), fixture.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 		fixture.must(err)
-		fixture.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256}}))
+		fixture.must(e.Add(t.Context(), sim.IBMi{Spec: simibmi.Spec{Name: "ORDERS", Threshold: 256}}))
 		profile, err := workload.BundledProfile("office")
 		fixture.must(err)
 		profile.Messages.Persistent, profile.Messages.NonPersistent = 1500, 100
@@ -384,4 +384,10 @@ func (s *journalFixture) leaveCrashedRun(actions ...plugins.Action) {
 			s.must(s.ledger.RecordIntent(s.t.Context(), lease, actions))
 		}
 	}
+}
+
+// ibmiManager returns an IBM i queue manager that is known to exist.
+func ibmiManager(e *sim.Estate, name string) *simibmi.Manager {
+	m, _ := e.IBMiManager(name)
+	return m
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -56,13 +55,14 @@ func (s *journalFixture) queueContents() map[string][]string {
 	s.t.Helper()
 	all := map[string][]string{}
 	s.withOpenEstate(func(e *sim.Estate) {
-		for _, q := range e.IBMiManager("ORDERS").Queues() {
-			s.must(e.IBMiManager("ORDERS").Browse(q.Name, func(m engine.Message) bool {
+		for _, q := range ibmiManager(e, "ORDERS").Queues() {
+			messages, err := e.Engine("ORDERS").Browse(q.Name)
+			s.must(err)
+			for _, m := range messages {
 				if m.Persistent {
 					all[q.Name] = append(all[q.Name], string(m.Body))
 				}
-				return true
-			}))
+			}
 		}
 	})
 	return all
@@ -86,7 +86,7 @@ func (s *journalFixture) checkRecovery() {
 	}
 	s.runCommands("STRMQM MQMNAME(ORDERS)")
 	s.withOpenEstate(func(e *sim.Estate) {
-		for _, q := range e.IBMiManager("ORDERS").Queues() {
+		for _, q := range ibmiManager(e, "ORDERS").Queues() {
 			_, err := e.InjectFault(s.t.Context(), "ORDERS", "damage", q.Name)
 			s.must(err)
 		}

@@ -15,8 +15,6 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/legacy/engine"
-	"github.com/mqhk/mqhk/core/wal"
 )
 
 // This file holds the disasters that TestJournalSoak (soak_journal_test.go) injects into
@@ -33,8 +31,8 @@ type disaster struct {
 	recoverCommand string
 	// crashes is set if the queue manager crashes before the recovery.
 	crashes bool
-	// readsFrom returns the log position at which the recovery actually starts reading.
-	readsFrom func(groundTruth) wal.LSN
+	// readsFrom returns the number of the segment in which the recovery actually starts reading.
+	readsFrom func(groundTruth) uint64
 	// predicted selects the run's prediction for this recovery.
 	predicted func(record.Outlook) record.Readiness
 }
@@ -46,14 +44,14 @@ var disasters = []disaster{
 		name: "the queue manager crashes", crashes: true,
 		inject:         func(*soakFixture, *sim.Estate) error { return nil },
 		recoverCommand: "STRMQM MQMNAME(ORDERS)",
-		readsFrom:      func(truth groundTruth) wal.LSN { return truth.restart },
+		readsFrom:      func(truth groundTruth) uint64 { return truth.restart },
 		predicted:      func(o record.Outlook) record.Readiness { return o.Restart },
 	},
 	{
 		name:           "every queue is damaged",
 		inject:         damageQueues,
 		recoverCommand: "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)",
-		readsFrom:      func(truth groundTruth) wal.LSN { return truth.queues },
+		readsFrom:      func(truth groundTruth) uint64 { return truth.queues },
 		predicted:      func(o record.Outlook) record.Readiness { return o.MediaRecovery },
 	},
 	{
@@ -63,13 +61,13 @@ var disasters = []disaster{
 			return err
 		},
 		recoverCommand: "STRMQM MQMNAME(ORDERS)",
-		readsFrom:      func(truth groundTruth) wal.LSN { return min(truth.restart, truth.manager) },
+		readsFrom:      func(truth groundTruth) uint64 { return min(truth.restart, truth.manager) },
 		predicted:      func(o record.Outlook) record.Readiness { return o.StartUpDamage },
 	},
 }
 
 func damageQueues(soak *soakFixture, e *sim.Estate) error {
-	for _, q := range e.IBMiManager("ORDERS").Queues() {
+	for _, q := range ibmiManager(e, "ORDERS").Queues() {
 		if _, err := e.InjectFault(soak.t.Context(), "ORDERS", "damage", q.Name); err != nil {
 			return err
 		}
@@ -199,23 +197,22 @@ func (s *soakFixture) restorePredicted(d disaster, predicted record.Readiness) {
 // backOutAndListMessages backs out open units of work, as a restart would, and returns
 // the persistent messages of each queue.
 func (s *soakFixture) backOutAndListMessages(e *sim.Estate) map[string][]string {
-	m := e.IBMiManager("ORDERS")
+	m := ibmiManager(e, "ORDERS")
 	all := map[string][]string{}
 	for _, unit := range m.Engine().Units() {
 		if !unit.Prepared {
-			u, err := m.Unit(unit.ID)
-			s.must(err)
-			s.must(u.Backout(s.t.Context()))
+			s.must(unit.Backout())
 		}
 	}
 	for _, q := range m.Queues() {
 		all[q.Name] = []string{}
-		s.must(m.Browse(q.Name, func(msg engine.Message) bool {
+		messages, err := m.Engine().Browse(q.Name)
+		s.must(err)
+		for _, msg := range messages {
 			if msg.Persistent {
 				all[q.Name] = append(all[q.Name], string(msg.Body))
 			}
-			return true
-		}))
+		}
 	}
 	return all
 }

@@ -17,10 +17,8 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/wal"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -36,15 +34,15 @@ type soakFixture struct {
 	policy           string
 	root             string // contains all other directories
 	storeDir         string
-	tally            *tally           // the number of the night, and totals over all sequences
-	queue            string           // a queue that the workload uses
-	openUnits        map[int]int      // maps the number of each open unit of work to the night on which it ends
-	saves            int              // number of save files created by simulated operator backups
-	hasRemoteJournal bool             // the journal is replicated to another system
-	verified         map[wal.LSN]bool // receivers whose copy was verified, by the log position at which they start
-	occurrences      map[string]int   // how often each event and finding has occurred
-	estateTime       time.Time        // the estate's time when it was last read
-	estateTimeReadAt time.Time        // the real time at that moment
+	tally            *tally          // the number of the night, and totals over all sequences
+	queue            string          // a queue that the workload uses
+	openUnits        map[int]int     // maps the number of each open unit of work to the night on which it ends
+	saves            int             // number of save files created by simulated operator backups
+	hasRemoteJournal bool            // the journal is replicated to another system
+	verified         map[uint64]bool // receivers whose copy was verified, by segment number
+	occurrences      map[string]int  // how often each event and finding has occurred
+	estateTime       time.Time       // the estate's time when it was last read
+	estateTimeReadAt time.Time       // the real time at that moment
 }
 
 // startTimes are mostly a few days before a daylight saving time change.
@@ -62,7 +60,7 @@ var startTimes = []struct{ zone, start string }{
 func newSoakFixture(base *journalFixture, rt *rapid.T, policy string, totals *tally) *soakFixture {
 	fixture := &soakFixture{
 		journalFixture: base, rt: rt, policy: policy, tally: totals, root: base.t.TempDir(),
-		openUnits: map[int]int{}, verified: map[wal.LSN]bool{}, occurrences: map[string]int{},
+		openUnits: map[int]int{}, verified: map[uint64]bool{}, occurrences: map[string]int{},
 	}
 	rt.Cleanup(func() { _ = os.RemoveAll(fixture.root) })
 	fixture.dir, fixture.storeDir, fixture.policyText = filepath.Join(fixture.root, "estate"), filepath.Join(fixture.root, "vault"), journalPolicies
@@ -121,7 +119,7 @@ func (s *soakFixture) createEstate() {
 	first := rapid.SampledFrom([]string{"", "AMQA099995", "AMQA999990"}).Draw(s.rt, "first receiver")
 	e, err := sim.Create(s.t.Context(), s.dir, sim.Settings{Zone: origin.zone, Start: start, NoSync: true})
 	s.must(err)
-	s.must(e.Add(s.t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256, FirstReceiver: first}}))
+	s.must(e.Add(s.t.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "ORDERS", Threshold: 256, FirstReceiver: first}}))
 	s.must(e.SetWorkload("ORDERS", profile, rapid.Uint64().Draw(s.rt, "seed")))
 	s.target = e.Targets()[0]
 	s.estateTime, s.estateTimeReadAt = e.Now(), time.Now()
@@ -189,7 +187,7 @@ var events = []struct {
 		fixture.startQueueManager()
 	}},
 	{"system restart (IPL)", 3, func(fixture *soakFixture) {
-		fixture.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)")
+		fixture.injectFault("ipl")
 		fixture.startQueueManager()
 	}},
 	{"crash", 2, func(fixture *soakFixture) { fixture.injectFault("crash"); fixture.startQueueManager() }},
@@ -287,7 +285,7 @@ func countRestored(rt *rapid.T, list []restore.Result) int {
 // isMissingEntry reports whether a command failed because a journal entry is unavailable
 // (AMQ7432).
 func isMissingEntry(err error) bool {
-	var e *os400.Error
+	var e *ibmi.Error
 	return errors.As(err, &e) && e.ID == "AMQ7432"
 }
 

@@ -103,9 +103,9 @@ func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth, unscann
 	// manager last published it in a message.
 	switch f.Code {
 	case finding.MediaPointNotMoving:
-		return s.isLagging(actual.published.Media, s.now(), unscanned)
+		return s.isLagging(actual.publishedMedia, s.now(), unscanned)
 	case finding.StartupPointNotMoving:
-		return s.isLagging(actual.published.Startup, s.now(), unscanned)
+		return s.isLagging(actual.publishedStartup, s.now(), unscanned)
 	case finding.SaveDoubtful: // a receiver was saved while it was attached
 		return s.occurrences["save by the operator"] > 0
 	case finding.RemoteJournalBehind:
@@ -219,7 +219,7 @@ func (s *soakFixture) checkPrediction(kind string, predicted record.Readiness, m
 // withoutCopy returns the receivers in list that have no intact copy. Each copy is
 // verified only once.
 func (s *soakFixture) withoutCopy(list []receiver) []receiver {
-	lost := slices.DeleteFunc(slices.Clone(list), func(r receiver) bool { return s.verified[r.start] })
+	lost := slices.DeleteFunc(slices.Clone(list), func(r receiver) bool { return s.verified[r.segment] })
 	if len(lost) == 0 {
 		return nil
 	}
@@ -232,7 +232,7 @@ func (s *soakFixture) withoutCopy(list []receiver) []receiver {
 			continue
 		}
 		s.must(s.store.Verify(s.t.Context(), c))
-		s.verified[lost[i].start] = true
+		s.verified[lost[i].segment] = true
 		lost = slices.Delete(lost, i, i+1)
 	}
 	return lost

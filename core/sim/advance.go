@@ -60,7 +60,7 @@ func (e *Estate) Advance(ctx context.Context, by time.Duration, progress func(ti
 // state.Until. After a crash the clock restarts at state.Until, so it is never earlier
 // than a timestamp that a system has already written.
 func (e *Estate) step(ctx context.Context, to time.Time, results *workloadResults) error {
-	e.state.Until, e.untilIsAhead = to, false
+	e.state.Until = to
 	if err := e.saveState(); err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (e *Estate) runWorkload(ctx context.Context, s *system, name string, until 
 
 // finishCommand advances time by the duration of one command, without running workloads.
 func (e *Estate) finishCommand(ctx context.Context) error {
-	e.state.Until, e.untilIsAhead = e.state.Now.Add(commandDuration), false
+	e.state.Until = e.state.Now.Add(commandDuration)
 	if err := e.saveState(); err != nil {
 		return err
 	}
@@ -139,33 +139,6 @@ func (e *Estate) finishCommand(ctx context.Context) error {
 		return err
 	}
 	return e.saveState()
-}
-
-// finishDeferredCommand is like finishCommand, for a command whose changes are synced
-// later (see [Estate.CLDeferred]). by is the command's duration.
-//
-// For speed, it does not save the state after every command. Instead it saves a
-// state.Until that lies one step (an hour) ahead, and sets untilIsAhead. Later commands
-// need no save until the clock passes state.Until. A crash in between moves the clock
-// forward to state.Until, whereas [Estate.Close] saves the exact time.
-func (e *Estate) finishDeferredCommand(ctx context.Context, by time.Duration) error {
-	to := e.state.Now.Add(by)
-	if !e.untilIsAhead || to.After(e.state.Until) {
-		e.state.Until = to.Add(stepLength)
-		// A step ahead may be beyond the latest supported time.
-		if checkTime(e.state.Until) != nil {
-			e.state.Until = to
-		}
-		if err := e.saveState(); err != nil {
-			return err
-		}
-	}
-	e.untilIsAhead = false // if tick fails, the systems may be at different times
-	if err := e.tick(ctx, to); err != nil {
-		return err
-	}
-	e.untilIsAhead = true
-	return nil
 }
 
 // tick moves the clocks of all systems to the given time in one jump, and runs the

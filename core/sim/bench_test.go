@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	simibmi "github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
@@ -31,7 +31,7 @@ func BenchmarkTenNights(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if err := e.Add(b.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "BUSY"}}); err != nil {
+		if err := e.Add(b.Context(), sim.IBMi{Spec: simibmi.Spec{Name: "BUSY"}}); err != nil {
 			b.Fatal(err)
 		}
 		if err := e.SetWorkload("BUSY", p, 1); err != nil {
@@ -53,13 +53,10 @@ func BenchmarkTenNights(b *testing.B) {
 const (
 	// backlogSize is the number of receivers in a journal that was never cleaned up.
 	backlogSize = 10_000
-	// deleteBatchSize is the number of deletions that are forced to disk together. It
-	// imitates the agent, which deletes in batches.
-	deleteBatchSize = 256
 )
 
-// BenchmarkDeleteTenThousand deletes 10,000 receivers with DLTJRNRCV, oldest first,
-// forcing the deletions to disk in batches. For comparison it also times two other
+// BenchmarkDeleteTenThousand deletes 10,000 receivers with DLTJRNRCV, oldest first.
+// For comparison it also times two other
 // things: the find program deleting the same files on the same file system, and reading
 // the journal to make a retention decision. Metrics are medians over all iterations.
 //
@@ -101,16 +98,13 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// deleteOldest durably deletes the n oldest receivers of ORDERS.
+// deleteOldest deletes the n oldest receivers of ORDERS.
 func deleteOldest(tb testing.TB, e *sim.Estate, n int) {
 	job := e.NewJob()
 	for i := range n {
 		text := fmt.Sprintf("DLTJRNRCV JRNRCV(QMORDERS/AMQA%06d) DLTOPT(*IGNINQMSG)", i)
-		_, err := e.CLDeferred(tb.Context(), "ORDERS", job, text)
+		_, err := e.CL(tb.Context(), "ORDERS", job, text)
 		must(tb, err)
-		if (i+1)%deleteBatchSize == 0 || i == n-1 {
-			must(tb, e.Force())
-		}
 	}
 }
 

@@ -16,6 +16,5 @@
 //
 // If a process dies with an estate open, the effect on its systems is that of a power
 // failure. Running queue managers have crashed. The clock is at the end of the
-// interrupted time step (see advance.go). Deletions by [Estate.CLDeferred] are undone
-// unless they were forced to disk.
+// interrupted time step (see advance.go).
 package sim

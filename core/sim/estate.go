@@ -40,10 +40,6 @@ type Estate struct {
 	workloads map[string]*workload.State // by queue manager
 	// see [Estate.Problems]
 	problems []error
-	// untilIsAhead is set while state.Until, the time at which the clock would restart
-	// after a crash, has been saved ahead of the clock to avoid a save after every
-	// command. Close then sets it back to the exact time. See finishDeferredCommand.
-	untilIsAhead bool
 }
 
 // Settings configure a new estate.
@@ -235,14 +231,10 @@ func (e *Estate) Close(ctx context.Context) error {
 	var err error
 	// Only an estate that is open for changes has anything to save.
 	if !e.lock.RLocked() {
-		err = e.Force()
 		for _, s := range e.systems {
 			if suspendErr := s.suspend(ctx); suspendErr != nil {
 				err = errors.Join(err, fmt.Errorf("stopping system %s: %w", s.name, suspendErr))
 			}
-		}
-		if e.untilIsAhead {
-			e.state.Until = e.state.Now
 		}
 		err = errors.Join(err, e.saveWorkloads(), e.saveState())
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
@@ -18,7 +18,7 @@ import (
 // newIBMiEstate creates an estate (a directory of simulated systems) with one IBM i queue
 // manager, named ORDERS by default. It closes the estate and returns its directory. start
 // is the time at which the simulated clock starts, in the zone Europe/Berlin.
-func newIBMiEstate(t *testing.T, spec qmgr.Spec, start string) string {
+func newIBMiEstate(t *testing.T, spec ibmi.Spec, start string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "estate")
 	zone, err := time.LoadLocation("Europe/Berlin")
@@ -109,10 +109,10 @@ func createBacklog(tb testing.TB, dir string, receivers int) {
 	start := time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
 	e, err := sim.Create(tb.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 	must(tb, err)
-	must(tb, e.Add(tb.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS"}}))
+	must(tb, e.Add(tb.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "ORDERS"}}))
 	job := e.NewJob()
 	for range receivers {
-		_, err := e.CLDeferred(tb.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+		_, err := e.CL(tb.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 		must(tb, err)
 	}
 	must(tb, e.Close(tb.Context()))
@@ -120,4 +120,10 @@ func createBacklog(tb testing.TB, dir string, receivers int) {
 	state, err := os.ReadFile(name)
 	must(tb, err)
 	must(tb, os.WriteFile(name, []byte(strings.Replace(string(state), `"no_sync": true,`, "", 1)), 0o600))
+}
+
+// ibmiManager returns an IBM i queue manager that is known to exist.
+func ibmiManager(e *sim.Estate, name string) *ibmi.Manager {
+	m, _ := e.IBMiManager(name)
+	return m
 }

@@ -13,8 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	simibmi "github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -43,7 +42,7 @@ func TestHousekeepingPreservesRecovery(t *testing.T) {
 		// After AMQA099995, receiver names soon wrap around.
 		start := rapid.SampledFrom([]string{"2026-03-27 06:00:00", "2026-10-23 06:00:00", "2026-06-01 21:00:00"}).Draw(rt, "start")
 		firstReceiver := rapid.SampledFrom([]string{"", "AMQA099995"}).Draw(rt, "first receiver")
-		dir := newIBMiEstate(t, qmgr.Spec{Threshold: 256, FirstReceiver: firstReceiver}, start)
+		dir := newIBMiEstate(t, simibmi.Spec{Threshold: 256, FirstReceiver: firstReceiver}, start)
 		e, err := sim.Open(t.Context(), dir)
 		if err != nil {
 			rt.Fatal(err)
@@ -107,7 +106,9 @@ func (n *nightlyRun) simulateDay() {
 		case 3:
 			n.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)")
 		case 4:
-			n.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)", "STRMQM MQMNAME(ORDERS)")
+			_, err := n.estate.InjectFault(n.t.Context(), "ORDERS", "ipl")
+			n.must(err)
+			n.runCL("STRMQM MQMNAME(ORDERS)")
 		case 5:
 			n.crash()
 			n.runCL("STRMQM MQMNAME(ORDERS)")
@@ -161,23 +162,22 @@ func (n *nightlyRun) crashAndRecover() {
 // persistentMessages backs out open units of work, as a restart would, and returns the
 // persistent messages of each queue.
 func (n *nightlyRun) persistentMessages() map[string][]string {
-	m := n.estate.IBMiManager("ORDERS")
+	m := ibmiManager(n.estate, "ORDERS")
 	all := map[string][]string{}
 	for _, unit := range m.Engine().Units() {
 		if !unit.Prepared {
-			u, err := m.Unit(unit.ID)
-			n.must(err)
-			n.must(u.Backout(n.t.Context()))
+			n.must(unit.Backout())
 		}
 	}
 	for _, q := range m.Queues() {
 		all[q.Name] = []string{}
-		n.must(m.Browse(q.Name, func(msg engine.Message) bool {
+		messages, err := m.Engine().Browse(q.Name)
+		n.must(err)
+		for _, msg := range messages {
 			if msg.Persistent {
 				all[q.Name] = append(all[q.Name], string(msg.Body))
 			}
-			return true
-		}))
+		}
 	}
 	return all
 }

@@ -5,48 +5,11 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 )
-
-const (
-	// vetoProgram is an exit program that rejects every receiver deletion.
-	vetoProgram = "QGPL/VETO"
-	// defaultLockJob is the job that holds the lock if the "lock" fault names no job.
-	defaultLockJob = "000000/QSECOFR/CDCREADER"
-)
-
-// ibmiFaultTarget is the IBM i queue manager, with its system, into which a fault is
-// injected. A fault is a failure that the simulator causes on request, such as a crash.
-type ibmiFaultTarget struct {
-	*ibmiBackend // provides the fields operatingSystem and machine
-
-	estate     *Estate
-	systemName string
-	manager    *qmgr.Manager
-}
-
-// onIBMi adapts a function that injects an IBM i fault to [faultFunc]. Such a function
-// receives the fault's arguments, and returns a sentence that describes what it did.
-func onIBMi(inject func(context.Context, *ibmiFaultTarget, []string) (string, error)) faultFunc {
-	return func(ctx context.Context, target *faultTarget, args []string) (string, error) {
-		m, ok := target.manager.(ibmiManager)
-		if !ok {
-			return "", fmt.Errorf("%w: %s is not on IBM i", ErrUsage, target.manager.Name())
-		}
-		return inject(ctx, &ibmiFaultTarget{m.backend, target.estate, target.system.name, m.Manager}, args)
-	}
-}
-
-// receiver resolves a receiver name. The library defaults to the queue manager's.
-func (t *ibmiFaultTarget) receiver(name string) os400.ID {
-	if library, receiver, ok := strings.Cut(strings.ToUpper(name), "/"); ok {
-		return os400.ID{Library: library, Name: receiver}
-	}
-	return os400.ID{Library: t.manager.Library(), Name: strings.ToUpper(name)}
-}
 
 // ibmiFaults lists the faults of IBM i. Each entry is a [FaultKind]: name, arguments,
 // description and the function that injects the fault.
@@ -55,11 +18,11 @@ func ibmiFaults() []FaultKind {
 		{"crash", nil, "the queue manager crashes; journal entries that were not forced are lost", crashManager},
 		{"ipl", nil, "the system fails and restarts with new receivers and sequence numbers from 1", onIBMi(restartSystem)},
 		{"damage", []string{"OBJECT"}, "the file of a queue, of the queue manager object (*MQM) or of the catalogue (*CTLG) is destroyed (AMQ7472, MQRC 2101)", onIBMi(damageIBMiObject)},
-		{"lose-receiver", []string{"RECEIVER"}, "a receiver is deleted even if it is needed (AMQ7432 when it is read)", onIBMi(loseReceiver)},
-		{"flip-byte", []string{"RECEIVER", "OFFSET"}, "one byte of a receiver's file is corrupted on disk", onIBMi(flipReceiverByte)},
-		{"damage-receiver", []string{"RECEIVER"}, "the system marks a receiver as damaged (CPF8136)", onIBMi(damageReceiver)},
-		{"lock", []string{"RECEIVER", "[JOB]"}, "a job holds a lock on a receiver, such as a save or a reader of the journal", onIBMi(lockReceiver)},
-		{"unlock", []string{"RECEIVER", "[JOB]"}, "the job releases the lock", onIBMi(unlockReceiver)},
+		{"lose-receiver", []string{"RECEIVER"}, "a receiver is deleted even if it is needed (AMQ7432 when it is read)", onReceiver(loseReceiver)},
+		{"flip-byte", []string{"RECEIVER", "OFFSET"}, "one byte of a receiver's file is corrupted on disk", onReceiver(flipReceiverByte)},
+		{"damage-receiver", []string{"RECEIVER"}, "the system marks a receiver as damaged (CPF8136)", onReceiver(damageReceiver)},
+		{"lock", []string{"RECEIVER", "[JOB]"}, "a job holds a lock on a receiver, such as a save or a reader of the journal", onReceiver(lockReceiver)},
+		{"unlock", []string{"RECEIVER", "[JOB]"}, "the job releases the lock", onReceiver(unlockReceiver)},
 		{"remote", []string{"STATE", "[ENTRIES]"}, "remote journals become active or inactive and lag by ENTRIES entries", onIBMi(setRemoteJournals)},
 		{"exit-veto", []string{"on|off"}, "an exit program rejects every receiver deletion", onIBMi(setExitVeto)},
 		{"name-clash", nil, "the name of the next receiver is taken (CPI70E3 at the next change)", onIBMi(takeNextReceiverName)},
@@ -74,162 +37,168 @@ func ibmiFaults() []FaultKind {
 	}
 }
 
-func restartSystem(ctx context.Context, target *ibmiFaultTarget, _ []string) (string, error) {
-	_, err := target.machine.Run(ctx, target.estate.NewJob(), "PWRDWNSYS OPTION(*IMMED) RESTART(*YES)")
-	return "system " + target.systemName + " was restarted", err
+// onIBMi adapts a function that injects a fault and describes it. It saves the state that
+// the function has changed.
+func onIBMi(inject func(m *ibmi.Manager, args []string) (string, error)) faultFunc {
+	return func(_ context.Context, target *faultTarget, args []string) (string, error) {
+		m, err := target.estate.IBMiManager(target.manager.Name())
+		if err != nil {
+			return "", err
+		}
+		result, err := inject(m, args)
+		if err != nil {
+			return "", err
+		}
+		return result, m.System().Save()
+	}
 }
 
-func damageIBMiObject(ctx context.Context, target *ibmiFaultTarget, args []string) (string, error) {
-	return args[0] + " is damaged", target.manager.Damage(ctx, args[0])
+// onReceiver is like onIBMi for a fault whose first argument names a receiver. The function
+// gets the other arguments, and the receiver's name replaces %s in its description.
+func onReceiver(inject func(m *ibmi.Manager, r *ibmi.Receiver, args []string) (string, error)) faultFunc {
+	return onIBMi(func(m *ibmi.Manager, args []string) (string, error) {
+		r, err := m.Receiver(strings.TrimPrefix(strings.ToUpper(args[0]), m.Library+"/"))
+		if err != nil {
+			return "", err
+		}
+		result, err := inject(m, r, args[1:])
+		return strings.Replace(result, "%s", m.Library+"/"+r.Name, 1), err
+	})
+}
+
+func restartSystem(m *ibmi.Manager, _ []string) (string, error) {
+	return "system " + m.System().Name + " was restarted", m.System().IPL()
+}
+
+func damageIBMiObject(m *ibmi.Manager, args []string) (string, error) {
+	return args[0] + " is damaged", m.Damage(args[0])
 }
 
 // stoppedDataDir returns the real path of the queue manager's IFS directory. It fails if
 // the queue manager is running, because its files would then change.
-func (t *ibmiFaultTarget) stoppedDataDir() (string, error) {
-	if t.manager.Status().State == string(qmgr.Running) {
-		return "", fmt.Errorf("%s is running: end it first (ENDMQM)", t.manager.Name())
+func stoppedDataDir(m *ibmi.Manager) (string, error) {
+	if m.State == ibmi.Running {
+		return "", fmt.Errorf("%s is running: end it first (ENDMQM)", m.Name)
 	}
-	return filepath.Join(t.estate.systemDir(t.systemName), os400.Path(t.manager.DataDir())), nil
+	return filepath.Join(m.System().Dir, m.DataDir()), nil
 }
 
-func backUpIFS(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
-	dir, err := target.stoppedDataDir()
+func backUpIFS(m *ibmi.Manager, args []string) (string, error) {
+	dir, err := stoppedDataDir(m)
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("data of %s is copied to %s", target.manager.Name(), args[0]), copyTree(dir, filepath.Join(args[0], "data"))
+	return fmt.Sprintf("data of %s is copied to %s", m.Name, args[0]), copyTree(dir, filepath.Join(args[0], "data"))
 }
 
-func restoreIFS(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
+func restoreIFS(m *ibmi.Manager, args []string) (string, error) {
 	if args[1] != "data" {
 		return "", fmt.Errorf("%w: only data can be restored, not %q; restore receivers with RSTOBJ", ErrUsage, args[1])
 	}
-	dir, err := target.stoppedDataDir()
+	dir, err := stoppedDataDir(m)
 	if err != nil {
 		return "", err
 	}
-	if err := replaceTree(filepath.Join(args[0], "data"), dir); err != nil {
+	return fmt.Sprintf("data of %s restored from %s", m.Name, args[0]), replaceTree(filepath.Join(args[0], "data"), dir)
+}
+
+func loseReceiver(m *ibmi.Manager, r *ibmi.Receiver, _ []string) (string, error) {
+	return "%s is deleted", m.RemoveReceiver(r)
+}
+
+func flipReceiverByte(m *ibmi.Manager, r *ibmi.Receiver, args []string) (string, error) {
+	offset, err := parseCount("OFFSET", args[0])
+	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("data of %s restored from %s", target.manager.Name(), args[0]), target.machine.Reopen(target.manager.Name())
-}
-
-func loseReceiver(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
-	id := target.receiver(args[0])
-	return id.String() + " is deleted", target.operatingSystem.Remove(id)
-}
-
-func flipReceiverByte(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
-	id := target.receiver(args[0])
-	offset, err := parseCount("OFFSET", args[1])
-	if err == nil {
-		err = flipByte(target.operatingSystem.Disk(), target.operatingSystem.FileOf(id), offset)
+	if offset >= uint64(r.Size) {
+		return "", fmt.Errorf("%w: %s has only %d bytes", ErrUsage, r.Name, r.Size)
 	}
-	if err != nil {
-		return "", fmt.Errorf("byte %d of %s: %w", offset, id, err)
-	}
-	return fmt.Sprintf("byte %d of %s is corrupted", offset, id), nil
+	return "byte " + args[0] + " of %s is corrupted", flipByte(m.System().Disk, m.FileOf(r), offset)
 }
 
-func damageReceiver(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
-	id := target.receiver(args[0])
-	return id.String() + " is damaged", target.operatingSystem.MarkDamaged(id)
+func damageReceiver(_ *ibmi.Manager, r *ibmi.Receiver, _ []string) (string, error) {
+	r.Damaged = true
+	return "%s is damaged", nil
 }
 
-// lockHolder returns the job that the arguments of the lock or unlock fault name, or the
-// default job.
+// lockHolder returns the job that the lock or unlock fault names, or a default.
 func lockHolder(args []string) string {
-	if len(args) > 1 {
-		return args[1]
+	if len(args) > 0 {
+		return args[0]
 	}
-	return defaultLockJob
+	return "000000/QSECOFR/CDCREADER"
 }
 
-func lockReceiver(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
-	id := target.receiver(args[0])
-	return fmt.Sprintf("%s holds a lock on %s", lockHolder(args), id), target.operatingSystem.Lock(id, lockHolder(args))
+func lockReceiver(_ *ibmi.Manager, r *ibmi.Receiver, args []string) (string, error) {
+	if !slices.Contains(r.LockedBy, lockHolder(args)) {
+		r.LockedBy = append(r.LockedBy, lockHolder(args))
+	}
+	return lockHolder(args) + " holds a lock on %s", nil
 }
 
-func unlockReceiver(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
-	id := target.receiver(args[0])
-	return fmt.Sprintf("%s holds no lock on %s", lockHolder(args), id), target.operatingSystem.Unlock(id, lockHolder(args))
+func unlockReceiver(_ *ibmi.Manager, r *ibmi.Receiver, args []string) (string, error) {
+	r.LockedBy = slices.DeleteFunc(r.LockedBy, func(job string) bool { return job == lockHolder(args) })
+	return lockHolder(args) + " holds no lock on %s", nil
 }
 
-func setRemoteJournals(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
-	states := map[string]bool{"active": true, "inactive": false}
-	isActive, ok := states[strings.ToLower(args[0])]
-	if !ok {
-		return "", fmt.Errorf("%w: STATE %q is neither active nor inactive", ErrUsage, args[0])
-	}
-	var behind uint64
-	if len(args) > 1 {
-		var err error
-		if behind, err = parseCount("ENTRIES", args[1]); err != nil {
-			return "", err
-		}
-	}
-	journal, err := target.operatingSystem.Journal(target.manager.Journal())
-	if err != nil {
+func setRemoteJournals(m *ibmi.Manager, args []string) (string, error) {
+	state := strings.ToLower(args[0])
+	behind, err := parseCount("ENTRIES", append(args, "0")[1])
+	switch {
+	case err != nil:
 		return "", err
+	case state != "active" && state != "inactive":
+		return "", fmt.Errorf("%w: STATE %q is neither active nor inactive", ErrUsage, args[0])
+	case len(m.Remotes) == 0:
+		return "", fmt.Errorf("%s/%s has no remote journal; add one with ADDMQMJRN", m.Library, ibmi.Journal)
 	}
-	if len(journal.Remotes) == 0 {
-		return "", fmt.Errorf("%s has no remote journal; add one with ADDMQMJRN", journal.ID)
+	for _, r := range m.Remotes {
+		m.SetRemote(r, state == "active", behind)
 	}
-	for _, r := range journal.Remotes {
-		if err := target.operatingSystem.SetRemote(journal.ID, r.ID, isActive, behind); err != nil {
-			return "", err
-		}
-	}
-	return fmt.Sprintf("%d remote journals are %s, %d entries behind", len(journal.Remotes), strings.ToLower(args[0]), behind), nil
+	return fmt.Sprintf("%d remote journals are %s, %d entries behind", len(m.Remotes), state, behind), nil
 }
 
-func setExitVeto(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
-	switch args[0] {
-	case "on":
-		return vetoProgram + " rejects every deletion", target.operatingSystem.AddExit(vetoProgram)
-	case "off":
-		return vetoProgram + " is no longer called", target.operatingSystem.RemoveExit(vetoProgram)
-	default:
+func setExitVeto(m *ibmi.Manager, args []string) (string, error) {
+	if args[0] != "on" && args[0] != "off" {
 		return "", fmt.Errorf("%w: %q is neither on nor off", ErrUsage, args[0])
 	}
-}
-
-// takeNextReceiverName creates a receiver with the name that the system would generate
-// next, so that the next receiver change fails.
-func takeNextReceiverName(_ context.Context, target *ibmiFaultTarget, _ []string) (string, error) {
-	journal, err := target.operatingSystem.Journal(target.manager.Journal())
-	if err != nil {
-		return "", err
+	s := m.System()
+	s.Exits = slices.DeleteFunc(s.Exits, func(program string) bool { return program == ibmi.VetoProgram })
+	if args[0] == "off" {
+		return ibmi.VetoProgram + " is no longer called", nil
 	}
-	taken := target.operatingSystem.NextName(journal.Attached)
-	return taken.String() + " already exists", target.operatingSystem.CreateReceiver(taken, journal.Threshold)
+	s.Exits = append(s.Exits, ibmi.VetoProgram)
+	return ibmi.VetoProgram + " rejects every deletion", nil
 }
 
-func setSequence(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
+func takeNextReceiverName(m *ibmi.Manager, _ []string) (string, error) {
+	r, err := m.TakeNextName()
+	return m.Library + "/" + r.Name + " already exists", err
+}
+
+func setSequence(m *ibmi.Manager, args []string) (string, error) {
 	n, err := parseCount("NUMBER", args[0])
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the next entry of %s has the number %d", target.manager.Journal(), n), target.operatingSystem.SetSequence(target.manager.Journal(), n)
+	return fmt.Sprintf("the next entry of %s/%s has the number %d", m.Library, ibmi.Journal, n), m.SetSequence(n)
 }
 
-// limitASP limits the free space in the auxiliary storage pool (ASP), the disk space of
-// an IBM i system, to args[0] KB.
-func limitASP(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
+func limitASP(m *ibmi.Manager, args []string) (string, error) {
+	s := m.System()
 	if args[0] == "none" {
-		return "the ASP has no limit", target.operatingSystem.SetCapacity(0)
+		s.SetCapacity(0)
+		return "the ASP has no limit", nil
 	}
 	free, err := parseCount("FREE", args[0])
 	if err != nil {
 		return "", err
 	}
-	// The limit in bytes may take half of the int64 range. The other half is left for the
-	// space already in use.
-	const maxFreeKB = math.MaxInt64 / 2 / 1024
-	if free > maxFreeKB {
+	// Half of the int64 range is left for the space that is in use.
+	if free > math.MaxInt64/2/1024 {
 		return "", fmt.Errorf("%w: FREE %d KB is too large", ErrUsage, free)
 	}
-	capacity := target.operatingSystem.Storage().Used + int64(free)*1024
-	// A capacity of 0 would mean no limit.
-	return fmt.Sprintf("the ASP has %d KB, of which %d are free", capacity/1024, free), target.operatingSystem.SetCapacity(max(1, capacity))
+	s.SetCapacity(s.Used() + int64(free)*1024)
+	return fmt.Sprintf("the ASP has %d KB, of which %d are free", s.Capacity/1024, free), nil
 }

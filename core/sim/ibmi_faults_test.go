@@ -10,8 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 )
 
 // These tests refer to the following IBM i messages: AMQ7432 (journal entry not found for
@@ -38,8 +37,8 @@ type ibmiFixture struct {
 func (f *ibmiFixture) expectCL(messageID, command string) {
 	f.Helper()
 	_, err := f.estate.CL(f.Context(), "ORDERS", f.estate.NewJob(), command)
-	var escape *os400.Error
-	var inquiry *os400.WaitError
+	var escape *ibmi.Error
+	var inquiry *ibmi.WaitError
 	switch {
 	case messageID == "" && err != nil:
 		f.Errorf("%s: %v", command, err)
@@ -67,8 +66,7 @@ const (
 
 // put puts a persistent message of the given size on APP.ORDERS.
 func (f *ibmiFixture) put(size int) error {
-	_, err := f.estate.IBMiManager("ORDERS").Put(f.Context(), "APP.ORDERS", engine.Message{Persistent: true, Body: make([]byte, size)})
-	return err
+	return ibmiManager(f.estate, "ORDERS").Engine().Put(nil, "APP.ORDERS", engine.Message{Persistent: true, Body: make([]byte, size)})
 }
 
 // Every IBM i fault has an externally visible effect. The cases are keyed by fault name.
@@ -77,13 +75,13 @@ func (f *ibmiFixture) put(size int) error {
 func TestIBMiFaults(t *testing.T) {
 	cases := map[string][]ibmiFaultCase{
 		"crash": {{nil, func(f *ibmiFixture) {
-			if got := f.estate.Status().Managers[0]; got.State != string(qmgr.Crashed) || got.Work != nil {
+			if got := f.estate.Status().Managers[0]; got.State != ibmi.Crashed || got.Work != nil {
 				f.Errorf("status after the crash: %+v", got)
 			}
 			f.expectCL("", startManager)
 		}}},
 		"ipl": {{nil, func(f *ibmiFixture) {
-			if got := f.estate.Status().Managers[0]; got.State != string(qmgr.Crashed) || got.Attached != "AMQA000002" {
+			if got := f.estate.Status().Managers[0]; got.State != ibmi.Crashed || got.Attached != "AMQA000002" {
 				f.Errorf("status after the IPL: %+v", got)
 			}
 			f.expectCL("", startManager)
@@ -110,7 +108,7 @@ func TestIBMiFaults(t *testing.T) {
 			f.expectCL("AMQ7432", startManager)
 		}}},
 		"flip-byte": {{[]string{"AMQA000000", "8200"}, func(f *ibmiFixture) { // 8200 is an offset in the receiver
-			for offset := 9000; offset < 40000; offset += 100 { // restart reads at least one of these bytes
+			for offset := 8300; offset < int(ibmiManager(f.estate, "ORDERS").Receivers[0].Size); offset += 100 { // restart reads at least one of these bytes
 				if _, err := f.estate.InjectFault(f.Context(), "ORDERS", "flip-byte", "AMQA000000", strconv.Itoa(offset)); err != nil {
 					f.Error(err)
 				}
@@ -160,7 +158,7 @@ func TestIBMiFaults(t *testing.T) {
 		// 2147483136 is the journal's maximum sequence number.
 		"sequence": {{[]string{"2147483136"}, func(f *ibmiFixture) {
 			_ = f.put(1) // the last number may still be free
-			var escape *os400.Error
+			var escape *ibmi.Error
 			if err := f.put(1); !errors.As(err, &escape) || escape.ID != "CPA7090" {
 				f.Errorf("put after the last sequence number: %v, want CPA7090", err)
 			}
@@ -168,7 +166,7 @@ func TestIBMiFaults(t *testing.T) {
 		// "asp" limits the size of the auxiliary storage pool, IBM i's disk space.
 		"asp": {
 			{[]string{"128"}, func(f *ibmiFixture) {
-				var escape *os400.Error
+				var escape *ibmi.Error
 				if err := f.put(1 << 20); !errors.As(err, &escape) || escape.ID != "CPA7090" {
 					f.Errorf("put to a full disk: %v, want CPA7090", err)
 				}
@@ -214,7 +212,7 @@ func TestIBMiFaults(t *testing.T) {
 		}
 		for _, c := range cases[kind.Name] {
 			t.Run(kind.Name, func(t *testing.T) {
-				dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+				dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
 				withEstate(t, dir, func(e *sim.Estate) {
 					prepareFault(t, e, kind.Name)
 					result, err := e.InjectFault(t.Context(), "ORDERS", kind.Name, c.args...)
@@ -233,7 +231,7 @@ func TestIBMiFaults(t *testing.T) {
 
 // InjectFault rejects an unknown fault and an unknown queue manager.
 func TestUnknownFaultOrManager(t *testing.T) {
-	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		if _, err := e.InjectFault(t.Context(), "ORDERS", "meteor"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "crash") {
 			t.Errorf("unknown fault: %v, want ErrUsage and the list of faults", err)
@@ -248,7 +246,9 @@ func TestUnknownFaultOrManager(t *testing.T) {
 // sets up any further state that the named fault needs; name may be empty.
 func prepareFault(t *testing.T, e *sim.Estate, name string) {
 	t.Helper()
-	commands := []string{"CRTMQMQ QNAME(APP.ORDERS) QTYPE(*LCL) MQMNAME(ORDERS)", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"}
+	must(t, ibmiManager(e, "ORDERS").Engine().Define(engine.Ref{Kind: engine.Queue, Name: "APP.ORDERS"}, nil))
+	must(t, ibmiManager(e, "ORDERS").Engine().Checkpoint())
+	commands := []string{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"}
 	switch name {
 	case "remote":
 		commands = append(commands, "ADDMQMJRN MQMNAME(ORDERS) JRN(*DFT) RMTJRNRDB(OTHER) RMTJRNSTS(*ACTIVE)")

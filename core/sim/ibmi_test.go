@@ -1,20 +1,14 @@
 package sim_test
 
 import (
-	"bytes"
-	"context"
 	"errors"
-	"io"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 )
 
 // The optional parameters of IBM i (CL) commands have their documented effect.
@@ -67,7 +61,7 @@ func TestCLParametersTakeEffect(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+			dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
 			withEstate(t, dir, func(e *sim.Estate) {
 				prepareFault(t, e, "")
 				f := &ibmiFixture{t, e}
@@ -89,7 +83,7 @@ func TestCLParametersTakeEffect(t *testing.T) {
 // While journaling is stopped, the workload must not accumulate open units of work, and
 // it must continue once journaling resumes.
 func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
-	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 08:00:00")
+	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 08:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		if err := e.SetWorkload("ORDERS", officeProfile(t), 4); err != nil {
 			t.Fatal(err)
@@ -100,7 +94,7 @@ func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
 			t.Fatal(err)
 		}
 		advance(t, e, 12*time.Hour)
-		if open := len(e.IBMiManager("ORDERS").Engine().Units()); open > 10 {
+		if open := len(ibmiManager(e, "ORDERS").Engine().Units()); open > 10 {
 			t.Errorf("%d units of work are open while journaling has stopped", open)
 		}
 		f := &ibmiFixture{t, e}
@@ -112,69 +106,16 @@ func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
 		if err := f.estate.StopWorkload("ORDERS"); err != nil {
 			t.Error(err)
 		}
-		if err := e.IBMiManager("ORDERS").Browse("APP.ORDERS", func(engine.Message) bool { return false }); err == nil {
+		if _, err := e.Engine("ORDERS").Browse("APP.ORDERS"); err == nil {
 			t.Error("browsing an undefined queue succeeded")
 		}
 	})
 }
 
-// The content of a save file (IBM i's archive format) can be read out of the estate and
-// written into another save file.
-func TestReadAndWriteSaveFile(t *testing.T) {
-	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	var content []byte
-	withEstate(t, dir, func(e *sim.Estate) {
-		job := e.NewJob()
-		for _, text := range []string{
-			"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "CRTSAVF FILE(QGPL/S)", "CRTSAVF FILE(QGPL/T)",
-			"SAVOBJ OBJ(AMQA000000) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/S)",
-		} {
-			if _, err := e.CL(t.Context(), "ORDERS", job, text); err != nil {
-				t.Fatal(err)
-			}
-		}
-		src, size, err := e.ReadSaveFile("ORDERS", "QGPL", "S")
-		if err != nil {
-			t.Fatal(err)
-		}
-		content, err = io.ReadAll(src)
-		if err := errors.Join(err, src.Close()); err != nil || int64(len(content)) != size {
-			t.Fatalf("%d bytes of %d, %v", len(content), size, err)
-		}
-		before := e.Now()
-		if err := e.WriteSaveFile(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); err != nil || !e.Now().After(before) {
-			t.Errorf("WriteSaveFile must succeed and advance the clock: error %v, time %s", err, e.Now())
-		}
-		canceledCtx, cancel := context.WithCancel(t.Context())
-		cancel()
-		if err := e.WriteSaveFile(canceledCtx, "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, context.Canceled) {
-			t.Errorf("write with a canceled context: %v, want context.Canceled", err)
-		}
-		for _, name := range []string{"NONE", ""} {
-			if _, _, err := e.ReadSaveFile("ORDERS", "QGPL", name); !errors.As(err, new(*os400.Error)) {
-				t.Errorf("reading the missing save file %q: %v, want an *os400.Error", name, err)
-			}
-		}
-		if _, _, err := e.ReadSaveFile("NOBODY", "QGPL", "S"); !errors.Is(err, sim.ErrNoManager) {
-			t.Errorf("unknown queue manager: %v, want ErrNoManager", err)
-		}
-	})
-	readOnly, err := sim.OpenReadOnly(t.Context(), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := readOnly.WriteSaveFile(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, fsys.ErrReadOnly) {
-		t.Errorf("write to a read-only estate: %v, want ErrReadOnly", err)
-	}
-	if err := readOnly.Close(t.Context()); err != nil {
-		t.Error(err)
-	}
-}
-
 // A user profile's authority applies to commands and queries and survives reopening the
 // estate. The default user is QMQM.
 func TestUserAuthority(t *testing.T) {
-	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
 	list := mq.Query{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"}
 	countVisible := func(e *sim.Estate, user string) int {
 		t.Helper()
@@ -189,7 +130,7 @@ func TestUserAuthority(t *testing.T) {
 		return err
 	}
 	withEstate(t, dir, func(e *sim.Estate) {
-		var escape *os400.Error
+		var escape *ibmi.Error
 		if err := runAs(e, "MQHK", "CHKOBJ OBJ(QGPL) OBJTYPE(*LIB)"); !errors.As(err, &escape) || escape.ID != "CPF2204" {
 			t.Errorf("unknown user: %v, want CPF2204", err)
 		}

@@ -75,7 +75,6 @@ func (b multiBackend) managers() (all []manager) {
 func (b multiBackend) readErrors() map[string]error  { return b.Unreadable() }
 func (b multiBackend) tick(context.Context) error    { return b.Tick() }
 func (b multiBackend) suspend(context.Context) error { return b.Suspend() }
-func (b multiBackend) syncDeferred() error           { return nil }
 
 // query always fails. A Multiplatforms system is observed through its control commands and
 // its files.

@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	ibmiqmgr "github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/multi"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
@@ -257,7 +257,7 @@ func TestPowerFailureOnMultiplatforms(t *testing.T) {
 // An estate can mix platforms, but a system has only one, and queue manager names are
 // unique across all of them.
 func TestTwoPlatformsInOneEstate(t *testing.T) {
-	dir := newIBMiEstate(t, ibmiqmgr.Spec{}, "2026-03-10 06:00:00")
+	dir := newIBMiEstate(t, ibmi.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		for _, spec := range []sim.Multi{{Spec: multi.Spec{Name: "QM1", Log: linearLog}}, {Spec: multi.Spec{Name: "QM2", Log: linearLog}, System: "SYS2"}} {
 			if err := e.Add(t.Context(), spec); err != nil {

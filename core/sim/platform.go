@@ -35,9 +35,6 @@ type backend interface {
 	// suspend saves the in-memory state of the running queue managers and unloads them,
 	// so that the next [Open] can resume them as if they had never stopped.
 	suspend(context.Context) error
-	// syncDeferred syncs to disk the changes of IBM i commands that were run without a
-	// sync; see [Estate.CLDeferred].
-	syncDeferred() error
 	// query runs a query with a user's authority; an empty user has full authority.
 	query(ctx context.Context, user string, q mq.Query) (mq.Response, error)
 }

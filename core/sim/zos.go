@@ -126,9 +126,6 @@ func (b *zosBackend) readErrors() map[string]error { return nil }
 func (b *zosBackend) tick(context.Context) error    { return b.group.Tick() }
 func (b *zosBackend) suspend(context.Context) error { return b.group.Suspend() }
 
-// syncDeferred has nothing to do: only IBM i commands can postpone their sync to disk.
-func (b *zosBackend) syncDeferred() error { return nil }
-
 func (b *zosBackend) query(ctx context.Context, _ string, q mq.Query) (mq.Response, error) {
 	return b.group.Query(ctx, q)
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -161,9 +161,9 @@ func (ct *crashTest) killPhase(p *process) string {
 // still exists.
 func (ct *crashTest) restartAndCheck() {
 	ct.t.Helper()
-	if state := ct.managerState(); state == string(qmgr.Crashed) {
+	if state := ct.managerState(); state == ibmi.Crashed {
 		ct.startManager()
-	} else if state != string(qmgr.Running) {
+	} else if state != ibmi.Running {
 		ct.t.Fatalf("the queue manager is %s", state)
 	}
 	ct.withEstate(func(e *sim.Estate) { ct.checkMessages(e) })
@@ -329,7 +329,7 @@ func (ct *crashTest) checkMediaRecovery() {
 	}
 	ct.withEstate(func(e *sim.Estate) {
 		ct.checkMessages(e)
-		for _, q := range e.IBMiManager("ORDERS").Queues() {
+		for _, q := range ibmiManager(e, "ORDERS").Queues() {
 			_, err := e.InjectFault(ct.t.Context(), "ORDERS", "damage", q.Name)
 			ct.must(err)
 		}

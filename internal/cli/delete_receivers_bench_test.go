@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 )
 
 // backlogReceivers is the number of IBM i journal receivers that the benchmark deletes.
@@ -47,11 +47,11 @@ func createBacklog(b *testing.B, dir string) {
 	start := time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
 	e, err := sim.Create(b.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 	must(err)
-	must(e.Add(b.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS"}}))
+	must(e.Add(b.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "ORDERS"}}))
 	job := e.NewJob()
 	// Each CHGJRN starts a new receiver.
 	for range backlogReceivers {
-		_, err := e.CLDeferred(b.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+		_, err := e.CL(b.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 		must(err)
 	}
 	// Once all objects have new media images, recovery no longer needs the older

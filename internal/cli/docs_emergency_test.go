@@ -65,7 +65,7 @@ func (r *pageRunner) setIBMiPolicy(extends, mode string) {
 	).Replace(emergencyConfig))
 }
 
-var reportsDepth = regexp.MustCompile(`(?m)^REPORTS +\*LCL +([1-9][0-9]*) `)
+var reportsDepth = regexp.MustCompile(`(?m)^REPORTS +([1-9][0-9]*) `)
 
 // committedDepth restarts ORDERS, which discards nonpersistent and uncommitted messages,
 // and returns the depth of REPORTS.
@@ -77,7 +77,7 @@ func (r *pageRunner) committedDepth() string {
 
 func (r *pageRunner) depth() string {
 	r.t.Helper()
-	queues := r.run("mqhk sim cl ORDERS 'WRKMQMQ MQMNAME(ORDERS)'")
+	queues := r.run("mqhk sim messages ORDERS")
 	match := reportsDepth.FindStringSubmatch(queues)
 	if match == nil {
 		r.t.Fatalf("REPORTS has no messages:\n%s", queues)

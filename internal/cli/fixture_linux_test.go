@@ -19,8 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/legacy/engine"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
@@ -113,7 +112,7 @@ func (f *fixture) populate(hours int) {
 	start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
 	e, err := sim.Create(t.Context(), f.path("estate"), sim.Settings{Zone: "Europe/Berlin", Start: start})
 	f.must(err)
-	f.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 64}}))
+	f.must(e.Add(t.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "ORDERS", Threshold: 64}}))
 	profile, err := workload.BundledProfile("office")
 	f.must(err)
 	profile.Messages.Persistent, profile.Messages.NonPersistent = 2000, 100
@@ -180,14 +179,14 @@ func (f *fixture) withEstate(fn func(*sim.Estate)) {
 func persistentMessages(t *testing.T, e *sim.Estate) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
-	m := e.IBMiManager("ORDERS")
+	m := ibmiManager(e, "ORDERS")
 	for _, q := range m.Queues() {
-		err := m.Browse(q.Name, func(msg engine.Message) bool {
+		messages, err := m.Engine().Browse(q.Name)
+		for _, msg := range messages {
 			if msg.Persistent {
 				all[fmt.Sprintf("%s/%d/%x", q.Name, msg.Sequence, sha256.Sum256(msg.Body))] = true
 			}
-			return true
-		})
+		}
 		if err != nil {
 			t.Fatalf("browsing %s: %v", q.Name, err)
 		}
@@ -358,4 +357,10 @@ func (f *fixture) expect(wantStatus int, wantText string, args ...string) string
 		f.t.Fatalf("mqhk %v: exit status %d, want %d and %q in:\n%s", args, got, wantStatus, wantText, out)
 	}
 	return out
+}
+
+// ibmiManager returns an IBM i queue manager that is known to exist.
+func ibmiManager(e *sim.Estate, name string) *ibmi.Manager {
+	m, _ := e.IBMiManager(name)
+	return m
 }

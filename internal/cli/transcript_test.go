@@ -18,7 +18,7 @@ func TestPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
 	skipIfShort(t)
 	faults := map[string][]string{
 		"healthy": nil, "crashed": {"crash"}, "receiver lost": {"lose-receiver", "AMQA000001"},
-		"queue damaged": {"damage", "APP.ORDERS"}, "clock set back": {"clock-back", "2h"}, "receiver locked": {"lock", "AMQA000001"},
+		"queue damaged": {"damage", "SYSTEM.DEFAULT.LOCAL.QUEUE"}, "clock set back": {"clock-back", "2h"}, "receiver locked": {"lock", "AMQA000001"},
 	}
 	for name, fault := range faults {
 		t.Run(name, func(t *testing.T) {
@@ -28,7 +28,6 @@ func TestPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
 			testrun.Fixture(t, "ORDERS with traffic", estate, func() {
 				sim("init", "ORDERS", "--zone", "Europe/Berlin", "--threshold", "512KiB", "--no-sync")
 				sim("workload", "ORDERS", "office", "--seed", "5")
-				sim("cl", "ORDERS", "CRTMQMQ QNAME(APP.ORDERS) QTYPE(*LCL) MQMNAME(ORDERS)")
 				sim("advance", testrun.Pick("10h", "30h"))
 			})
 			if fault != nil {

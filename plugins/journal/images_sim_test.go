@@ -13,8 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
@@ -46,7 +45,7 @@ func newFixture(t *testing.T, capacity int64) *fixture {
 		}
 	})
 	fx.sim = estate
-	fx.must(estate.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256}, Settings: os400.Settings{Capacity: capacity}}))
+	fx.must(estate.Add(t.Context(), sim.IBMi{Spec: ibmi.Spec{Name: "ORDERS", Threshold: 256}, Capacity: capacity}))
 	return fx
 }
 
@@ -228,8 +227,7 @@ func TestNoImagesWhenPoolIsFull(t *testing.T) {
 // because they would make no receiver eligible for deletion.
 func TestNoImagesDuringLongUnitOfWork(t *testing.T) {
 	fx := newFixture(t, 0)
-	fx.runCL("CRTMQMQ QNAME(PARKED) QTYPE(*LCL) MQMNAME(ORDERS)")
-	_, err := fx.sim.InjectFault(fx.ctx, "ORDERS", "open-unit", "PARKED")
+	_, err := fx.sim.InjectFault(fx.ctx, "ORDERS", "open-unit", "SYSTEM.DEFAULT.LOCAL.QUEUE")
 	fx.must(err)
 	fx.runWorkload(1, 7)
 	fx.expectNoImages(finding.NoImages, "the startup recovery point is ")

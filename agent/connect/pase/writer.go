@@ -26,13 +26,6 @@ func (w writer) Run(ctx context.Context, c plugins.Command) (mq.Response, error)
 	return w.runCL(ctx, c)
 }
 
-func (w writer) RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error) {
-	return w.runCL(ctx, c)
-}
-
-// Sync does nothing: IBM i has no separate step that makes a deletion durable.
-func (writer) Sync(context.Context) error { return nil }
-
 // AssociateReceiver calls QSYS2.ASSOCIATE_JOURNAL_RECEIVER with the journal to which the
 // receiver was attached.
 func (w writer) AssociateReceiver(ctx context.Context, _ string, receiver cl.Qualified) error {

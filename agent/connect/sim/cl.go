@@ -11,8 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	machine "github.com/mqhk/mqhk/core/sim/ibmi"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -34,7 +33,7 @@ func (t Transport) OpenCLJob(ctx context.Context) (connect.CLJob, error) {
 type clJob struct {
 	*session
 	user string
-	job  *os400.Job // nil until the next command starts one; guarded by session.lock
+	job  *ibmi.Job // nil until the next command starts one; guarded by session.lock
 }
 
 // lockAndStartJob locks the estate and starts a job if there is none.
@@ -50,32 +49,14 @@ func (j *clJob) lockAndStartJob(ctx context.Context) error {
 
 // Run implements [connect.CLJob].
 func (j *clJob) Run(ctx context.Context, c plugins.Command) (mq.Response, error) {
-	return j.run(ctx, c, j.estate.CL)
-}
-
-// RunUnsynced is like Run, but the command's changes may be lost in a crash until Sync
-// returns.
-func (j *clJob) RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error) {
-	return j.run(ctx, c, j.estate.CLDeferred)
-}
-
-func (j *clJob) Sync(ctx context.Context) error {
-	if err := j.lockAndStartJob(ctx); err != nil {
-		return err
-	}
-	defer j.unlock()
-	return j.estate.Force()
-}
-
-func (j *clJob) run(ctx context.Context, c plugins.Command, execute func(context.Context, string, *os400.Job, string) (machine.Result, error)) (mq.Response, error) {
 	if err := j.lockAndStartJob(ctx); err != nil {
 		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer j.unlock()
-	result, err := execute(ctx, c.QueueManager, j.job, c.Text)
-	response := mq.Response{Body: []byte(result.String()), At: j.estate.Now()}
-	var waiting *os400.WaitError // the job is waiting for an operator's reply
-	var escape *os400.Error      // an escape message, which is IBM i's form of an error
+	result, err := j.estate.CL(ctx, c.QueueManager, j.job, c.Text)
+	response := mq.Response{Body: []byte(result), At: j.estate.Now()}
+	var waiting *ibmi.WaitError // the job is waiting for an operator's reply
+	var escape *ibmi.Error      // an escape message, which is IBM i's form of an error
 	switch {
 	case err == nil:
 		return response, nil
@@ -91,7 +72,7 @@ func (j *clJob) run(ctx context.Context, c plugins.Command, execute func(context
 // caller can tell whether the request was not sent, was rejected with a message, or has
 // an unknown outcome.
 func transportError(request string, err error) error {
-	var escape *os400.Error
+	var escape *ibmi.Error
 	switch {
 	case err == nil:
 		return nil
@@ -107,7 +88,7 @@ func transportError(request string, err error) error {
 // timeOut handles a job that is waiting for a reply (status MSGW). It advances the
 // simulated clock to the deadline, ends the job as an operator would, and returns a
 // [connect.TimeoutError].
-func (j *clJob) timeOut(ctx context.Context, c plugins.Command, waiting *os400.WaitError) error {
+func (j *clJob) timeOut(ctx context.Context, c plugins.Command, waiting *ibmi.WaitError) error {
 	wait := MaxReplyWait
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, max(0, time.Until(deadline)))
@@ -123,53 +104,54 @@ func (j *clJob) timeOut(ctx context.Context, c plugins.Command, waiting *os400.W
 	return &connect.TimeoutError{Command: c, After: wait, JobEnded: endErr == nil, Err: errors.Join(inquiry, advanceErr, endErr)}
 }
 
-func (j *clJob) ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error) {
-	if err := j.lockAndStartJob(ctx); err != nil {
-		return nil, 0, err
+// onSystem calls do with the system of a queue manager, while the estate is locked.
+func (s *session) onSystem(ctx context.Context, queueManager string, do func(*ibmi.System) error) error {
+	if err := s.lock(ctx); err != nil {
+		return err
 	}
-	defer j.unlock()
-	content, size, err := j.estate.ReadSaveFile(queueManager, file.Library, file.Name)
-	return content, size, transportError("reading "+file.String(), err)
+	defer s.unlock()
+	m, err := s.estate.IBMiManager(queueManager)
+	if err != nil {
+		return err
+	}
+	return do(m.System())
+}
+
+func (j *clJob) ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error) {
+	var content ibmi.SaveFile
+	err := j.onSystem(ctx, queueManager, func(s *ibmi.System) (err error) {
+		content, err = s.OpenSaveFile(file.Library, file.Name)
+		return err
+	})
+	if err != nil {
+		return nil, 0, transportError("reading "+file.String(), err)
+	}
+	return content, content.Size(), nil
 }
 
 func (j *clJob) WriteSaveFile(ctx context.Context, queueManager string, file cl.Qualified, content io.Reader) error {
-	if err := j.lockAndStartJob(ctx); err != nil {
-		return err
-	}
-	defer j.unlock()
-	return transportError("writing "+file.String(), j.estate.WriteSaveFile(ctx, queueManager, file.Library, file.Name, content))
+	err := j.onSystem(ctx, queueManager, func(s *ibmi.System) error { return s.WriteSaveFile(file.Library, file.Name, content) })
+	return transportError("writing "+file.String(), err)
 }
 
 // AssociateReceiver makes all restored receivers known to the queue manager's journal. It
 // uses CHGJRN JRNRCV(*ASSOC). That value exists only in the simulator, and stands in for
 // option 9 of the interactive WRKJRN screen.
-func (j *clJob) AssociateReceiver(ctx context.Context, queueManager string, _ cl.Qualified) error {
-	if err := j.lockAndStartJob(ctx); err != nil {
-		return err
-	}
-	manager := j.estate.IBMiManager(queueManager)
-	j.unlock()
-	if manager == nil {
-		return fmt.Errorf("associating receivers: %w: %q", sim.ErrNoManager, queueManager)
-	}
-	text := "CHGJRN JRN(" + manager.Journal().String() + ") JRNRCV(*ASSOC)"
+func (j *clJob) AssociateReceiver(ctx context.Context, queueManager string, receiver cl.Qualified) error {
+	text := "CHGJRN JRN(" + receiver.Library + "/" + ibmi.Journal + ") JRNRCV(*ASSOC)"
 	_, err := j.Run(ctx, plugins.Command{Language: mq.CL, QueueManager: queueManager, Text: text})
 	return err
 }
 
 // ReadFile implements [connect.StreamFiles]. Authorities are not checked.
-func (s *session) ReadFile(ctx context.Context, queueManager, path string) ([]byte, error) {
-	if err := s.lock(ctx); err != nil {
-		return nil, err
-	}
-	defer s.unlock()
-	return s.estate.ReadStreamFile(queueManager, path)
+func (s *session) ReadFile(ctx context.Context, queueManager, path string) (content []byte, err error) {
+	err = s.onSystem(ctx, queueManager, func(system *ibmi.System) (err error) {
+		content, err = system.ReadFile(path)
+		return err
+	})
+	return content, err
 }
 
 func (j *clJob) WriteFile(ctx context.Context, queueManager, path string, content []byte) error {
-	if err := j.lock(ctx); err != nil {
-		return err
-	}
-	defer j.unlock()
-	return j.estate.WriteStreamFile(queueManager, path, content)
+	return j.onSystem(ctx, queueManager, func(s *ibmi.System) error { return s.WriteFile(path, content) })
 }

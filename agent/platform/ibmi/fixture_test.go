@@ -17,8 +17,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/legacy/engine"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	simibmi "github.com/mqhk/mqhk/core/sim/ibmi"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -46,8 +46,8 @@ func newFixture(t *testing.T, names ...string) *fixture {
 	fx.must(err)
 	dialers, estates := map[string]connect.Dialer{}, simconn.NewEstates()
 	for _, name := range names {
-		fx.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: name, Threshold: 512}, System: "SYS1"}))
-		fx.must(e.IBMiManager(name).DefineQueue(t.Context(), "WORK", nil))
+		fx.must(e.Add(t.Context(), sim.IBMi{Spec: simibmi.Spec{Name: name, Threshold: 512}, System: "SYS1"}))
+		fx.must(ibmiManager(e, name).Engine().Define(engine.Ref{Kind: engine.Queue, Name: "WORK"}, nil))
 		for range 3 {
 			fx.putMessages(e, name, 20)
 			fx.runCL(e, name, "CHGJRN JRN(QM"+name+"/AMQAJRN) JRNRCV(*GEN)")
@@ -70,7 +70,7 @@ func (f *fixture) must(err error) {
 func (f *fixture) putMessages(e *sim.Estate, name string, n int) {
 	f.t.Helper()
 	for i := range n {
-		_, err := e.IBMiManager(name).Put(f.t.Context(), "WORK", engine.Message{Persistent: true, Body: fmt.Appendf(nil, "%s %d", name, i)})
+		err := ibmiManager(e, name).Engine().Put(nil, "WORK", engine.Message{Persistent: true, Body: fmt.Appendf(nil, "%s %d", name, i)})
 		f.must(err)
 	}
 }
@@ -184,3 +184,9 @@ func (f *fixture) save(w connect.Writer, id recovery.SegmentID) []byte {
 type anyScope struct{}
 
 func (anyScope) CheckScope(mq.Target, string, plugins.Command) error { return nil }
+
+// ibmiManager returns an IBM i queue manager that is known to exist.
+func ibmiManager(e *sim.Estate, name string) *simibmi.Manager {
+	m, _ := e.IBMiManager(name)
+	return m
+}

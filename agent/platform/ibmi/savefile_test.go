@@ -19,7 +19,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/legacy/engine"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -108,10 +107,6 @@ func (fx *flakyJob) Run(_ context.Context, c plugins.Command) (mq.Response, erro
 	return mq.Response{}, nil
 }
 
-func (fx *flakyJob) RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error) {
-	return fx.Run(ctx, c)
-}
-func (fx *flakyJob) Sync(context.Context) error { return nil }
 func (fx *flakyJob) ReadSaveFile(_ context.Context, _ string, _ cl.Qualified) (io.ReadCloser, int64, error) {
 	if fx.shouldFail() {
 		return nil, 0, errors.New("connection lost")
@@ -243,10 +238,9 @@ func TestSaveRemoveRestore(t *testing.T) {
 	fx.must(w.Close())
 	fx.withEstate(func(estate *sim.Estate) {
 		fx.runCL(estate, "ORDERS", "STRMQM MQMNAME(ORDERS)")
-		found := 0
-		fx.must(estate.IBMiManager("ORDERS").Browse("WORK", func(engine.Message) bool { found++; return true }))
-		if found != 60 {
-			t.Errorf("recovered %d messages, want 60", found)
+		found, err := estate.Engine("ORDERS").Browse("WORK")
+		if len(found) != 60 {
+			t.Errorf("recovered %d messages, want 60; error %v", len(found), err)
 		}
 	})
 }

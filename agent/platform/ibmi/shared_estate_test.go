@@ -38,7 +38,7 @@ func TestTargetsShareEstate(t *testing.T) {
 	}
 	fx.must(orders.Close())
 	fx.must(pay.Close())
-	if _, err := reader.Query(t.Context(), mq.Query{Language: mq.CL, QueueManager: "PAY", Text: "DSPJRNRCVA JRNRCV(QMPAY/AMQA000001)"}); err != nil {
+	if _, err := reader.Query(t.Context(), mq.Query{Language: mq.CL, QueueManager: "PAY", Text: "CHKOBJ OBJ(QMPAY/AMQA000001) OBJTYPE(*JRNRCV)"}); err != nil {
 		t.Errorf("query after the writers were closed: %v", err)
 	}
 	fx.must(reader.Close())

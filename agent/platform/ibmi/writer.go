@@ -71,7 +71,7 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugin
 	if c.Language != mq.CL {
 		return connect.Refuse(c, "only CL commands can be sent to IBM i")
 	}
-	return w.send(ctx, c, w.job.Run)
+	return w.send(ctx, c)
 }
 
 // Remove deletes a receiver with DLTJRNRCV. If the receiver was never saved and r.Unsaved
@@ -82,7 +82,7 @@ func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, pl
 	if err != nil {
 		return mq.Response{}, plugins.Failed, err
 	}
-	return w.send(ctx, c, w.job.RunUnsynced)
+	return w.send(ctx, c)
 }
 
 // Migrate fails: only z/OS migrates segments.
@@ -95,21 +95,15 @@ func (w *writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Resp
 	return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: not supported on IBM i", id)
 }
 
-// Sync waits until earlier deletions are durable.
-func (w *writer) Sync(ctx context.Context) error {
-	if err := w.lock(ctx); err != nil {
-		return err
-	}
-	defer w.sem.Release(1)
-	return w.job.Sync(ctx)
-}
+// Sync does nothing: IBM i has no separate step that makes a deletion durable.
+func (w *writer) Sync(context.Context) error { return nil }
 
-func (w *writer) send(ctx context.Context, c plugins.Command, run func(context.Context, plugins.Command) (mq.Response, error)) (mq.Response, plugins.State, error) {
+func (w *writer) send(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
 	if err := w.lock(ctx); err != nil {
 		return mq.Response{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer w.sem.Release(1)
-	response, err := run(ctx, c)
+	response, err := w.job.Run(ctx, c)
 	return response, connect.Outcome(err), err
 }
 

@@ -1,16 +1,53 @@
-// Package ibmi simulates the external interfaces of an IBM i system with queue managers:
-// commands of the control language (CL) and read-only queries.
+// Package ibmi simulates an IBM i system with queue managers, as far as housekeeping and
+// recovery can observe it. [System.Run] runs CL commands and [System.Query] answers queries.
 //
-// [Machine.Run] runs one CL command. The files commands_*.go define the commands, their
-// parameters and defaults. A command produces a [Result]. A failed command also returns
-// an *os400.Error that holds its escape message, the IBM i equivalent of an exception. If
-// the job waits for an operator's reply, the command returns an *os400.WaitError.
+// # Terms
 //
-// [Machine.Query] serves the queries of package observe: SQL services (system views) as
-// CSV, MQSC displays in runmqsc layout, user spaces (objects that hold raw bytes), stream
-// files (ordinary files), free space in the auxiliary storage pool (ASP), and CL display
-// commands.
+//	CL               control language: the commands of IBM i
+//	library          a directory of objects; each queue manager has its own
+//	journal          a queue manager's log
+//	receiver         one file of a journal; entries go to the attached one
+//	chain            a run of receivers without a gap
+//	save file        an archive file
+//	user space       an object that holds raw bytes
+//	stream file      an ordinary file in the integrated file system (IFS)
+//	ASP              auxiliary storage pool: the system's disk space
+//	IPL              initial program load: a restart of the system
+//	escape message   an error
+//	inquiry          a message that needs a reply
+//	authority        a permission
+//	recovery point   the oldest journal entry that a restart (the startup point) or a media
+//	                 recovery (the media point) needs
 //
-// Commands, columns and layouts follow IBM's documentation and published output; see
-// docs/evidence.md. Package msgtable records which message IDs are confirmed.
+// # Files
+//
+//	system.json             the state of the system, its journals and its queue managers
+//	LIBRARY.memory          a running queue manager between two commands; see package engine
+//	QSYS.LIB/LIBRARY.LIB/   receivers, save files, message queues and user spaces
+//	QIBM/UserData/mqm/      mqs.ini, and each queue manager's objects and checkpoint
+//
+// A receiver exists only while its file does, so a deletion just removes the file. It is not
+// synced: a power failure of the real machine can bring the receiver back.
+//
+// # Publication
+//
+// The system does not know which receivers MQ needs. MQ publishes its recovery points in
+// the messages AMQ7460 and AMQ7462, and the older one in the user space AMQJRNINF. It does
+// so after these checkpoints only (IBM MQ, "Journal management on IBM i"):
+//
+//   - at a start
+//   - when the system has changed receivers by itself, but not after CHGJRN
+//   - for RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) DSPJRNDTA(*YES)
+//
+// The published points can therefore be behind the real ones, but never ahead of them.
+//
+// # Differences from IBM i
+//
+//   - The files have their own formats, and most message texts are unconfirmed.
+//   - The only journals are those of queue managers, and only receivers can be saved.
+//   - A media image is one entry, so it never spans receivers.
+//   - When the journal is full, a put or get fails. IBM i makes it wait for a reply.
+//   - A remote journal only counts entries, and is never behind while it is active.
+//   - All receivers in a library have the same authorities. There are no special
+//     authorities, and QMQMADM is the only group.
 package ibmi

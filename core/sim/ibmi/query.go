@@ -1,39 +1,26 @@
 package ibmi
 
 import (
-	"context"
+	"bytes"
+	"encoding/csv"
 	"errors"
 	"fmt"
-	"io/fs"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-var _ mq.Querier = (*Machine)(nil)
-
-// defaultUser is the user profile for queries that do not name one.
-const defaultUser = "QMQM"
-
-// Query calls [Machine.QueryAs] as the user QMQM, who has all authorities.
-func (m *Machine) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	return m.QueryAs(ctx, defaultUser, q)
-}
-
-// QueryAs runs a read-only query against a queue manager as the given user. As on a real
-// system, objects the user is not authorized to are omitted or cause an error.
-//
-// It returns *mq.RefusedError if the query is not a display, *mq.NoResponseError for an
-// unsupported language or unknown queue manager, and *mq.QueryError with the message text
-// if the system reports an error.
-func (m *Machine) QueryAs(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
-	if err := ctx.Err(); err != nil {
-		return mq.Response{}, fmt.Errorf("running query %s: %w", q, err)
-	}
+// Query runs a read-only query with a user's authority. It is safe to call concurrently
+// with itself. The error is a *mq.RefusedError if the query is not a display, a
+// *mq.NoResponseError for an unknown language or queue manager, and a *mq.QueryError if the
+// system reports an error.
+func (s *System) Query(user string, q mq.Query) (mq.Response, error) {
+	s.queryMu.Lock()
+	defer s.queryMu.Unlock()
 	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
@@ -41,125 +28,239 @@ func (m *Machine) QueryAs(ctx context.Context, user string, q mq.Query) (mq.Resp
 	case class != classify.Display:
 		return mq.Response{}, &mq.RefusedError{Query: q, Reason: "it is a " + class.String()}
 	}
-	if _, err := m.Manager(q.QueueManager); err != nil {
-		return mq.Response{}, &mq.NoResponseError{Query: q}
+	body, err := s.query(user, q)
+	if escaped := new(Error); errors.As(err, &escaped) {
+		// The messages of a CL command follow its escape message, as with PASE's "system".
+		suffix := ifElse(q.Language == mq.MQSC && strings.HasPrefix(escaped.ID, "AMQ"), "E", "")
+		err = &mq.QueryError{Query: q, Body: fmt.Appendf(nil, "%s%s: %s\n%s", escaped.ID, suffix, escaped.Text, body)}
 	}
-	now := m.sys.Now()
-	body, err := userView{m, user}.query(ctx, q)
 	if err != nil {
-		return mq.Response{}, queryError(q, err)
+		return mq.Response{}, err
 	}
-	return mq.Response{Body: body, At: now}, nil
+	return mq.Response{Body: body, At: s.Now()}, nil
 }
 
-// query dispatches q by language.
-func (v userView) query(ctx context.Context, q mq.Query) ([]byte, error) {
-	if _, err := v.sys.Profile(v.user); err != nil {
-		return nil, err
-	}
-	switch q.Language {
-	case mq.SQL:
-		return v.queryService(q.Text)
-	case mq.MQSC:
-		return v.queryMQSC(q)
-	case mq.CL:
-		return v.queryCL(ctx, q.Text)
-	case mq.UsrSpc:
-		library, name, _ := strings.Cut(strings.ToUpper(strings.TrimSpace(q.Text)), "/")
-		return v.readUserSpace(os400.ID{Library: library, Name: name})
-	case mq.File:
-		return v.readStreamFile(strings.TrimSpace(q.Text))
-	case mq.Space:
-		return v.queryDiskSpace(q.Text)
-	default:
+func (s *System) query(user string, q mq.Query) ([]byte, error) {
+	m, err := s.Manager(q.QueueManager)
+	if err != nil {
 		return nil, &mq.NoResponseError{Query: q}
 	}
-}
-
-// readUserSpace returns the content of a user space, an IBM i object that holds raw
-// bytes. It fails with CPF9802 or CPF9820 if the user is not authorized to the user space
-// or its library.
-func (v userView) readUserSpace(id os400.ID) ([]byte, error) {
-	if err := v.authorize(v.user, requireAuthority("USRSPC", id, os400.AutUse)); err != nil {
+	if err := s.checkUser(user); err != nil {
 		return nil, err
 	}
-	return v.sys.ReadUserSpace(id)
-}
-
-// readStreamFile returns the file at path. It fails with CPFA09C if the path names a user
-// space that the user is not authorized to.
-func (v userView) readStreamFile(path string) ([]byte, error) {
-	if id, isSpace := parseUserSpacePath(path); isSpace && !v.isAuthorized(requireAuthority("USRSPC", id, os400.AutUse)) {
-		return nil, newCommandError("CPFA09C", os400.ID{}, path)
+	switch text := strings.TrimSpace(q.Text); q.Language {
+	case mq.SQL:
+		return s.queryService(user, text)
+	case mq.MQSC:
+		if user != DefaultUser && s.Groups[user] != mqGroup {
+			return nil, escape("AMQ8135")
+		}
+		return m.display(text)
+	case mq.CL:
+		output, err := s.Run(&Job{Name: "000000/" + user + "/MQHKASK", User: user}, text)
+		return []byte(output), err
+	case mq.UsrSpc:
+		library, name, _ := strings.Cut(strings.ToUpper(text), "/")
+		space := object{library, name, "USRSPC"}
+		if err := s.access(user, space, autUse); err != nil {
+			return nil, err
+		}
+		return s.ReadFile(space.file())
+	case mq.File:
+		return s.readText(user, text)
+	case mq.Space:
+		if name := strings.ToUpper(text); !slices.Contains([]string{"*SYSTEM", "*SYSBAS", "1"}, name) {
+			return nil, escape("CPF9801", name, "QSYS", "ASP")
+		}
+		if s.Capacity == 0 {
+			return []byte("size *NOMAX\nfree *NOMAX\n"), nil
+		}
+		return fmt.Appendf(nil, "size %d\nfree %d\n", s.Capacity, s.Free()), nil
 	}
-	return v.readFile(path)
+	return nil, &mq.NoResponseError{Query: q}
 }
 
-// queryError converts system errors to *mq.QueryError. Other errors are failures of the
-// simulator and are only wrapped.
-func queryError(q mq.Query, err error) error {
-	var escaped *os400.Error
-	switch {
-	case errors.As(err, new(*mq.NoResponseError)), errors.As(err, new(*mq.QueryError)):
-		return err
-	case errors.Is(err, fs.ErrNotExist) && q.Language == mq.File:
-		template := msgtable.Lookup("CPFA0A9")
-		return &mq.QueryError{Query: q, Body: []byte("CPFA0A9: " + template.Fill(q.Text) + "\n")}
-	case errors.As(err, &escaped):
-		return &mq.QueryError{Query: q, Body: []byte(escaped.ID + ": " + escaped.Text + "\n")}
-	default:
-		return fmt.Errorf("running query %s: %w", q, err)
+// service is an SQL view in the schema QSYS2. As on a real system, it silently omits the
+// objects that the user is not authorized to. An empty value stands for NULL.
+type service struct {
+	columns string
+	rows    func(s *System, user string) ([]row, error)
+}
+
+type row = []any
+
+var services = map[string]service{
+	"JOURNAL_INFO": {`JOURNAL_NAME JOURNAL_LIBRARY JOURNAL_TYPE ASP_NUMBER ATTACHED_JOURNAL_RECEIVER_NAME
+		ATTACHED_JOURNAL_RECEIVER_LIBRARY MESSAGE_QUEUE MESSAGE_QUEUE_LIBRARY MANAGE_RECEIVER_OPTION MANAGE_RECEIVER_DELAY
+		DELETE_RECEIVER_OPTION DELETE_RECEIVER_DELAY RECEIVER_MAXIMUM_SIZE NUMBER_JOURNAL_RECEIVERS
+		TOTAL_SIZE_JOURNAL_RECEIVERS NUMBER_REMOTE_JOURNALS`, journalRows},
+	"JOURNAL_RECEIVER_INFO": {`JOURNAL_RECEIVER_LIBRARY JOURNAL_RECEIVER_NAME JOURNAL_RECEIVER_ASP_NUMBER JOURNAL_LIBRARY
+		JOURNAL_NAME THRESHOLD SIZE STATUS NUMBER_OF_JOURNAL_ENTRIES FIRST_SEQUENCE_NUMBER LAST_SEQUENCE_NUMBER
+		ATTACH_TIMESTAMP DETACH_TIMESTAMP SAVE_TIMESTAMP PREVIOUS_JOURNAL_RECEIVER PREVIOUS_JOURNAL_RECEIVER_LIBRARY
+		NEXT_JOURNAL_RECEIVER NEXT_JOURNAL_RECEIVER_LIBRARY`, receiverRows},
+	"REMOTE_JOURNAL_INFO": {`SOURCE_JOURNAL_LIBRARY SOURCE_JOURNAL REMOTE_DATABASE_NAME REMOTE_JOURNAL_LIBRARY REMOTE_JOURNAL
+		REMOTE_JOURNAL_STATE DELIVERY_MODE ESTIMATED_TIME_BEHIND NUMBER_ENTRIES_BEHIND`, remoteRows},
+	"MESSAGE_QUEUE_INFO": {`MESSAGE_QUEUE_LIBRARY MESSAGE_QUEUE_NAME MESSAGE_ID MESSAGE_TYPE MESSAGE_TEXT SEVERITY
+		MESSAGE_TIMESTAMP MESSAGE_KEY ASSOCIATED_MESSAGE_KEY FROM_USER FROM_JOB FROM_PROGRAM MESSAGE_TOKENS
+		MESSAGE_SECOND_LEVEL_TEXT`, messageRows},
+	"ACTIVE_JOB_INFO": {`JOB_NAME AUTHORIZATION_NAME JOB_STATUS FUNCTION_TYPE FUNCTION MESSAGE_KEY`, jobRows},
+	"ASP_INFO":        {`ASP_NUMBER DEVICE_DESCRIPTION_NAME ASP_STATE ASP_TYPE TOTAL_CAPACITY TOTAL_CAPACITY_AVAILABLE`, aspRows},
+	"OBJECT_PRIVILEGES": {`SYSTEM_OBJECT_SCHEMA SYSTEM_OBJECT_NAME OBJECT_TYPE AUTHORIZATION_NAME OBJECT_AUTHORITY
+		OBJECT_OPERATIONAL DATA_READ DATA_EXECUTE`, privilegeRows},
+}
+
+// queryService answers a service name with optional COLUMN='value' conditions, in CSV.
+func (s *System) queryService(user, text string) ([]byte, error) {
+	name, where, err := classify.ParseService(text)
+	if err != nil {
+		return nil, err
 	}
-}
-
-// queryCL runs a CL display command in its own job. A command fails by sending an
-// "escape" message. Any messages that it sent before that one are appended to the error
-// text, as the IBM i utility "system" does when it runs CL commands from a shell.
-func (v userView) queryCL(ctx context.Context, text string) ([]byte, error) {
-	result, err := v.RunUnsynced(ctx, &os400.Job{Name: "000000/" + v.user + "/MQHKASK", User: v.user}, text)
-	var escaped *os400.Error
-	if errors.As(err, &escaped) && len(result.Messages) > 0 {
-		combined := *escaped
-		combined.Text = strings.TrimRight(combined.Text+"\n"+result.String(), "\n")
-		return nil, &combined
+	schema, view, isQualified := strings.Cut(name, ".")
+	if !isQualified {
+		schema, view = "QSYS2", name
 	}
-	return []byte(result.String()), err
-}
-
-// queryDiskSpace reports the size and free space of an auxiliary storage pool (ASP), a
-// group of disks, in bytes, or *NOMAX if it is unlimited. The text names the pool. Only
-// the system pool is simulated; it has three names.
-func (m *Machine) queryDiskSpace(text string) ([]byte, error) {
-	switch name := strings.ToUpper(strings.TrimSpace(text)); name {
-	case "*SYSTEM", "*SYSBAS", "1":
-	default:
-		return nil, os400.Escape("CPF9801", os400.ID{Library: systemLib, Name: name}, "ASP")
+	service, ok := services[view]
+	if !ok || schema != "QSYS2" {
+		return nil, escape("SQL0204", view, schema)
 	}
-	storage := m.sys.Storage()
-	if storage.Total == 0 {
-		return []byte("size *NOMAX\nfree *NOMAX\n"), nil
+	columns := strings.Fields(service.columns)
+	for _, condition := range where {
+		if !slices.Contains(columns, condition.Column) {
+			return nil, escape("SQL0206", condition.Column)
+		}
 	}
-	return fmt.Appendf(nil, "size %d\nfree %d\n", storage.Total, storage.Free), nil
-}
-
-// userView is the system as one user sees it. The SQL services silently omit objects that
-// the user is not authorized to, but a journal's number of receivers still includes the
-// omitted receivers.
-type userView struct {
-	*Machine
-	user string
-}
-
-func (v userView) isAuthorized(reqs ...requirement) bool { return v.authorize(v.user, reqs...) == nil }
-
-func (v userView) visibleJournals() []os400.Journal {
-	return slices.DeleteFunc(v.sys.Journals(""), func(j os400.Journal) bool { return !v.isAuthorized(viewJournalRequirement(j.ID)) })
-}
-
-func (v userView) visibleReceivers() []os400.Receiver {
-	all := v.allReceivers()
-	if v.sys.HasSpecialAuthority(v.user, "*ALLOBJ") {
-		return all
+	rows, err := service.rows(s, user)
+	records := [][]string{columns}
+	for _, values := range rows {
+		record := make([]string, len(values))
+		for i, value := range values {
+			if t, ok := value.(time.Time); ok {
+				value = s.format(t, "2006-01-02-15.04.05.000000")
+			}
+			record[i] = fmt.Sprint(value)
+		}
+		differs := func(c classify.Condition) bool {
+			return record[slices.Index(columns, c.Column)] != strings.TrimRight(c.Value, " ")
+		}
+		if !slices.ContainsFunc(where, differs) {
+			records = append(records, record)
+		}
 	}
-	return slices.DeleteFunc(all, func(r os400.Receiver) bool { return !v.isAuthorized(v.viewReceiverRequirements(r.ID)...) })
+	var body bytes.Buffer
+	err = errors.Join(err, csv.NewWriter(&body).WriteAll(records))
+	return body.Bytes(), err
+}
+
+// visibleManagers returns the queue managers to whose journal the user has an authority,
+// with the attached receiver brought up to date.
+func (s *System) visibleManagers(user string, wanted authority) []*Manager {
+	var all []*Manager
+	for _, m := range s.Managers {
+		if s.authorize(user, m.journalObject(), wanted) == nil {
+			m.Attached()
+			all = append(all, m)
+		}
+	}
+	slices.SortFunc(all, func(a, b *Manager) int { return strings.Compare(a.Library, b.Library) })
+	return all
+}
+
+func journalRows(s *System, user string) (rows []row, _ error) {
+	for _, m := range s.visibleManagers(user, autOperate|autRead) {
+		rows = append(rows, row{
+			Journal, m.Library, "*LOCAL", 1, m.Attached().Name, m.Library, operatorQueue.name, operatorQueue.library,
+			ifElse(m.UserManaged, "USER", "SYSTEM"), 10, ifElse(m.DeleteReceivers, "YES", "NO"), 10,
+			"", len(m.Receivers), m.totalKB(), len(m.Remotes),
+		})
+		for _, r := range m.Remotes {
+			rows = append(rows, row{r.Name, m.Library, "*REMOTE", 1, "", "", operatorQueue.name, operatorQueue.library, "SYSTEM", 10, "NO", 10, "", 0, 0, 0})
+		}
+	}
+	return rows, nil
+}
+
+func receiverRows(s *System, user string) (rows []row, _ error) {
+	for _, m := range s.visibleManagers(user, autOperate) {
+		if !s.may(user, object{m.Library, "*ALL", "JRNRCV"}, autOperate|autRead) {
+			continue
+		}
+		libraryOf := func(name string) string { return ifElse(name == "", "", m.Library) }
+		for _, r := range m.allReceivers() {
+			var first, last any = "", ""
+			if r.Entries > 0 {
+				first, last = r.First, r.First+r.Entries-1
+			}
+			journal := ifElse(r.Status == Empty, "", Journal)
+			rows = append(rows, row{
+				m.Library, r.Name, 1, libraryOf(journal), journal, m.Threshold, r.kilobytes(), r.Status, r.Entries, first, last,
+				r.Attach, r.Detach, r.Save, r.Previous, libraryOf(r.Previous), r.Next, libraryOf(r.Next),
+			})
+		}
+	}
+	return rows, nil
+}
+
+func remoteRows(s *System, user string) (rows []row, _ error) {
+	for _, m := range s.visibleManagers(user, autOperate|autRead) {
+		for _, r := range m.Remotes {
+			rows = append(rows, row{
+				m.Library, Journal, r.Database, m.Library, r.Name, ifElse(r.Active, "*ACTIVE", "*INACTIVE"), r.Delivery, "", r.lacks(m.Attached()),
+			})
+		}
+	}
+	return rows, nil
+}
+
+func formatKey(key int) string { return ifElse(key == 0, "", fmt.Sprintf("%08X", key)) }
+
+func messageRows(s *System, user string) (rows []row, _ error) {
+	for _, queue := range s.messageQueues() {
+		if s.authorize(user, queue, autUse) != nil {
+			continue
+		}
+		messages, err := s.messages(queue)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range messages {
+			rows = append(rows, row{
+				queue.library, queue.name, m.ID, m.kind(), m.Text, severities[m.ID], m.Sent, formatKey(m.Key), formatKey(m.InquiryKey),
+				m.User, m.Job, m.Program, m.Tokens, helpTexts[m.ID],
+			})
+		}
+	}
+	return rows, nil
+}
+
+// jobRows lists only the jobs that wait for a reply.
+func jobRows(s *System, _ string) (rows []row, _ error) {
+	for _, w := range s.Waiting {
+		rows = append(rows, row{w.Job.Name, w.Job.User, "MSGW", "CMD", "DLTJRNRCV", formatKey(w.Key)})
+	}
+	return rows, nil
+}
+
+// aspRows gives sizes in millions of bytes, or NULL if there is no limit.
+func aspRows(s *System, _ string) ([]row, error) {
+	if s.Capacity == 0 {
+		return []row{{1, "", "NONE", "SYSTEM", "", ""}}, nil
+	}
+	return []row{{1, "", "NONE", "SYSTEM", s.Capacity / 1e6, s.Free() / 1e6}}, nil
+}
+
+// privilegeRows lists only the authorities to commands.
+func privilegeRows(s *System, _ string) (rows []row, _ error) {
+	predefined := map[authority]string{0: "*EXCLUDE", autUse: "*USE", autChange: "*CHANGE", autAll: "*ALL"}
+	for _, name := range Commands() {
+		o := commandObject(name)
+		holders := s.holders(o)
+		for _, user := range slices.Sorted(maps.Keys(holders)) {
+			held := holders[user]
+			has := func(a authority) string { return ifElse(held&a != 0, "YES", "NO") }
+			rows = append(rows, row{
+				o.library, name, "*CMD", user, ifElse(predefined[held] == "", "USER DEFINED", predefined[held]), has(autOperate), has(autRead), has(autExecute),
+			})
+		}
+	}
+	return rows, nil
 }

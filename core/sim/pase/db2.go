@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 )
 
 // This file simulates QZDFMDB2, the program behind Qshell's db2 utility. It is not an SQL
@@ -68,7 +68,7 @@ func (p Process) db2(ctx context.Context) error {
 func asSQLError(err error) *sqlError {
 	var failed *sqlError
 	var query *mq.QueryError
-	var escape *os400.Error
+	var escape *ibmi.Error
 	var id, text string
 	switch {
 	case errors.As(err, &failed):
@@ -96,7 +96,7 @@ const associateFunction = "QSYS2.ASSOCIATE_JOURNAL_RECEIVER("
 // execute returns the lines that a statement selects.
 func (p Process) execute(ctx context.Context, h host, statement string) ([]string, error) {
 	if strings.HasPrefix(statement, "SELECT CURRENT TIMESTAMP, INTEGER(CURRENT TIMEZONE), SESSION_USER ") {
-		now := h.System().Now()
+		now := h.Now()
 		offset, err := strconv.Atoi(now.Format("-070000"))
 		return []string{fmt.Sprintf("%s %11d %-18s", now.Format("2006-01-02-15.04.05.000000"), offset, p.User)}, err
 	}
@@ -113,7 +113,7 @@ func (p Process) execute(ctx context.Context, h host, statement string) ([]strin
 	if parts == nil {
 		return nil, &sqlError{"42601", -104, "The statement is not simulated."}
 	}
-	rows, err := p.selectRows(ctx, h, parts[3], parts[1], args)
+	rows, err := p.selectRows(h, parts[3], parts[1], args)
 	width, _ := strconv.Atoi(parts[4]) // the pattern matched only digits
 	var lines []string
 	for i, row := range rows {
@@ -126,9 +126,9 @@ func (p Process) execute(ctx context.Context, h host, statement string) ([]strin
 }
 
 // selectRows returns the value of expression for each row of a service.
-func (p Process) selectRows(ctx context.Context, h host, service, expression string, args map[string]string) ([]string, error) {
+func (p Process) selectRows(h host, service, expression string, args map[string]string) ([]string, error) {
 	query := func(language mq.Language, text string) ([]byte, error) {
-		response, err := h.QueryAs(ctx, p.User, mq.Query{Language: language, QueueManager: h.manager, Text: text})
+		response, err := h.Query(p.User, mq.Query{Language: language, QueueManager: h.manager, Text: text})
 		return response.Body, err
 	}
 	switch service {

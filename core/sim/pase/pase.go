@@ -19,7 +19,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
 // Programs returns the names of the simulated programs.
@@ -57,13 +56,13 @@ func (p Process) Run(ctx context.Context, argv []string) (int, error) {
 
 // childJob returns the job in which the process of "system" with the given ID runs its
 // command.
-func (p Process) childJob(pid int) *os400.Job {
-	return &os400.Job{Name: fmt.Sprintf("%06d/%s/QP0ZSPWT", pid%1_000_000, p.User), User: p.User}
+func (p Process) childJob(pid int) *ibmi.Job {
+	return &ibmi.Job{Name: fmt.Sprintf("%06d/%s/QP0ZSPWT", pid%1_000_000, p.User), User: p.User}
 }
 
 // host is the system in an open estate.
 type host struct {
-	*ibmi.Machine
+	*ibmi.System
 	estate  *sim.Estate
 	manager string // any queue manager on the system, by which the estate finds the system
 }
@@ -74,8 +73,8 @@ func (p Process) withHost(ctx context.Context, open func(context.Context, string
 	if err != nil {
 		return err
 	}
-	if m := e.IBMiMachine(p.System); m != nil && len(m.Managers()) > 0 {
-		err = do(host{m, e, m.Managers()[0].Name()})
+	if s := e.IBMiSystem(p.System); s != nil && len(s.Managers) > 0 {
+		err = do(host{s, e, s.Managers[0].Name})
 	} else {
 		err = fmt.Errorf("%w: the estate has no IBM i system %s with a queue manager", sim.ErrUsage, p.System)
 	}
@@ -85,7 +84,7 @@ func (p Process) withHost(ctx context.Context, open func(context.Context, string
 // system runs a CL command. Its messages go to standard error if it fails, and otherwise to
 // standard output (IBM Documentation, "IBM PASE for i system utility").
 func (p Process) system(ctx context.Context, text string) (int, error) {
-	command, _ := cl.Parse(text) // the machine reports a syntax error
+	command, _ := cl.Parse(text) // the system reports a syntax error
 	if program, _ := command.Get("PGM"); command.Name == "CALL" && program.Text == "QSYS/QZDFMDB2" {
 		return 0, p.db2(ctx)
 	}
@@ -93,21 +92,21 @@ func (p Process) system(ctx context.Context, text string) (int, error) {
 		return p.runMQSC(ctx, manager.Text)
 	}
 	result, err := p.runCL(ctx, text)
-	var escape *os400.Error
+	var escape *ibmi.Error
 	if errors.As(err, &escape) {
 		_, err = fmt.Fprintf(p.Stderr, "%s%s: %s\n", result, escape.ID, escape.Text)
 		return exitEscape, err
 	}
-	_, writeErr := io.WriteString(p.Stdout, result.String())
+	_, writeErr := io.WriteString(p.Stdout, result)
 	return 0, cmp.Or(err, writeErr)
 }
 
 // runCL runs a command in a new job. A display takes no simulated time.
-func (p Process) runCL(ctx context.Context, text string) (result ibmi.Result, err error) {
+func (p Process) runCL(ctx context.Context, text string) (result string, err error) {
 	job := p.childJob(os.Getpid())
 	if class, _, classErr := classify.Classify(mq.CL, text); classErr == nil && class == classify.Display {
 		err = p.withHost(ctx, sim.OpenReadOnly, func(h host) (err error) {
-			result, err = h.RunUnsynced(ctx, job, text)
+			result, err = h.Run(job, text)
 			return err
 		})
 		return result, err
@@ -116,7 +115,7 @@ func (p Process) runCL(ctx context.Context, text string) (result ibmi.Result, er
 		result, err = h.estate.CL(ctx, h.manager, job, text)
 		return err
 	})
-	if waiting := new(os400.WaitError); errors.As(err, &waiting) {
+	if waiting := new(ibmi.WaitError); errors.As(err, &waiting) {
 		err = p.awaitReply(ctx, waiting)
 	}
 	return result, err
@@ -124,18 +123,19 @@ func (p Process) runCL(ctx context.Context, text string) (result ibmi.Result, er
 
 // awaitReply blocks until another process replies to an inquiry or ends the job. It
 // returns nil if the reply let the job delete its receiver.
-func (p Process) awaitReply(ctx context.Context, inquiry *os400.WaitError) error {
+func (p Process) awaitReply(ctx context.Context, inquiry *ibmi.WaitError) error {
 	for isWaiting, exists := true, true; ; {
 		err := p.withHost(ctx, sim.OpenReadOnly, func(h host) error {
-			isWaiting = slices.ContainsFunc(h.System().WaitingJobs(), func(w os400.WaitingJob) bool { return w.Job.Name == inquiry.Job.Name })
-			exists = slices.ContainsFunc(h.System().ReceiversIn(inquiry.Object.Library), func(r os400.Receiver) bool { return r.ID == inquiry.Object })
+			isWaiting = slices.ContainsFunc(h.Waiting, func(w *ibmi.WaitError) bool { return w.Job.Name == inquiry.Job.Name })
+			_, missing := h.Run(&ibmi.Job{User: ibmi.DefaultUser}, "CHKOBJ OBJ("+inquiry.Library+"/"+inquiry.Receiver+") OBJTYPE(*JRNRCV)")
+			exists = missing == nil
 			return nil
 		})
 		switch {
 		case err != nil || !exists:
 			return err
 		case !isWaiting:
-			return &os400.Error{ID: "CPC1125", Text: "Job " + inquiry.Job.Name + " ended."}
+			return &ibmi.Error{ID: "CPC1125", Text: "Job " + inquiry.Job.Name + " ended."}
 		}
 		time.Sleep(200 * time.Millisecond)
 	}
@@ -150,7 +150,7 @@ func (p Process) runMQSC(ctx context.Context, manager string) (int, error) {
 	var response mq.Response
 	err = p.withHost(ctx, sim.OpenReadOnly, func(h host) (err error) {
 		if _, err = h.Manager(manager); err == nil {
-			response, err = h.QueryAs(ctx, p.User, mq.Query{Language: mq.MQSC, QueueManager: manager, Text: mq.FirstLine(input)})
+			response, err = h.Query(p.User, mq.Query{Language: mq.MQSC, QueueManager: manager, Text: mq.FirstLine(input)})
 		}
 		return err
 	})
@@ -159,7 +159,7 @@ func (p Process) runMQSC(ctx context.Context, manager string) (int, error) {
 		_, err = fmt.Fprintf(p.Stdout, "%s%s\nNo MQSC commands read.\n", banner, failed.Body)
 		return exitEscape, err
 	}
-	if escape := new(os400.Error); errors.As(err, &escape) {
+	if escape := new(ibmi.Error); errors.As(err, &escape) {
 		_, err = fmt.Fprintf(p.Stderr, "%s: %s\n", escape.ID, escape.Text)
 		return exitEscape, err
 	}

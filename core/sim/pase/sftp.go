@@ -14,7 +14,7 @@ import (
 	"github.com/pkg/sftp"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 )
 
 // saveFiles serves the save files of /QSYS.LIB over SFTP, in whole records. As on a real
@@ -46,41 +46,38 @@ var saveFilePath = regexp.MustCompile(`^/QSYS\.LIB/([^/]+)\.LIB/([^/]+)\.FILE$`)
 
 func isStreamFile(path string) bool { return strings.HasPrefix(path, "/QIBM/") }
 
-// read returns the name and the content of the save file at path.
-func (s saveFiles) read(path string) (id os400.ID, content []byte, err error) {
-	if isStreamFile(path) {
-		err = s.withHost(s.ctx, sim.OpenReadOnly, func(h host) (err error) {
-			content, err = h.System().ReadFile(path)
+// read returns the content of the stream file or save file at path.
+func (s saveFiles) read(path string) (content []byte, err error) {
+	err = s.withHost(s.ctx, sim.OpenReadOnly, func(h host) (err error) {
+		if isStreamFile(path) {
+			content, err = h.ReadFile(path)
 			return err
-		})
-		if errors.Is(err, fs.ErrNotExist) {
-			err = fs.ErrNotExist // the server does not unwrap it
 		}
-		return id, content, err
-	}
-	names := saveFilePath.FindStringSubmatch(strings.ToUpper(path))
-	if names == nil {
-		return id, nil, fs.ErrNotExist
-	}
-	id = os400.ID{Library: names[1], Name: names[2]}
-	err = s.withHost(s.ctx, sim.OpenReadOnly, func(h host) error {
-		file, size, err := h.System().FetchSaveFile(id)
+		file, err := h.OpenSaveFile(saveFileName(path))
 		if err != nil {
 			return err
 		}
-		content = make([]byte, os400.PadToRecords(size))
-		_, err = io.ReadFull(file, content[:size])
+		content = make([]byte, ibmi.PadToRecords(file.Size()))
+		_, err = io.ReadFull(file, content[:file.Size()])
 		return errors.Join(err, file.Close())
 	})
-	if escape := new(os400.Error); errors.As(err, &escape) && escape.ID == "CPF9801" {
-		err = fs.ErrNotExist
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fs.ErrNotExist // the server does not unwrap it
 	}
-	return id, content, err
+	return content, err
+}
+
+// saveFileName returns the library and name in the path of a save file, or empty strings.
+func saveFileName(path string) (library, name string) {
+	if names := saveFilePath.FindStringSubmatch(strings.ToUpper(path)); names != nil {
+		return names[1], names[2]
+	}
+	return "", ""
 }
 
 // Fileread opens a save file for reading.
 func (s saveFiles) Fileread(r *sftp.Request) (io.ReaderAt, error) {
-	_, content, err := s.read(r.Filepath)
+	content, err := s.read(r.Filepath)
 	return bytes.NewReader(content), err
 }
 
@@ -89,11 +86,11 @@ func (s saveFiles) Filewrite(r *sftp.Request) (io.WriterAt, error) {
 	if r.Pflags().Read {
 		return nil, fs.ErrPermission
 	}
-	if isStreamFile(r.Filepath) {
-		return &upload{files: s, path: r.Filepath}, nil
+	var err error
+	if !isStreamFile(r.Filepath) {
+		_, err = s.read(r.Filepath)
 	}
-	id, _, err := s.read(r.Filepath)
-	return &upload{files: s, id: id}, err
+	return &upload{files: s, path: r.Filepath}, err
 }
 
 // Filecmd renames a stream file, and ignores a change of its mode.
@@ -102,14 +99,14 @@ func (s saveFiles) Filecmd(r *sftp.Request) error {
 	case isStreamFile(r.Filepath) && r.Method == "Setstat":
 		return nil
 	case isStreamFile(r.Filepath) && isStreamFile(r.Target) && r.Method == "Rename":
-		return s.withHost(s.ctx, sim.Open, func(h host) error { return h.System().RenameFile(r.Filepath, r.Target) })
+		return s.withHost(s.ctx, sim.Open, func(h host) error { return h.RenameFile(r.Filepath, r.Target) })
 	}
 	return sftp.ErrSSHFxOpUnsupported
 }
 
 // Filelist returns the size of a save file.
 func (s saveFiles) Filelist(r *sftp.Request) (sftp.ListerAt, error) {
-	_, content, err := s.read(r.Filepath)
+	content, err := s.read(r.Filepath)
 	return fileSize(len(content)), err
 }
 
@@ -130,8 +127,7 @@ func (f fileSize) ListAt(list []fs.FileInfo, offset int64) (int, error) {
 // upload replaces the content of a save file or stream file when it is closed.
 type upload struct {
 	files   saveFiles
-	id      os400.ID
-	path    string // set for a stream file
+	path    string
 	mu      sync.Mutex
 	content []byte
 }
@@ -145,9 +141,10 @@ func (u *upload) WriteAt(data []byte, offset int64) (int, error) {
 
 func (u *upload) Close() error {
 	return u.files.withHost(u.files.ctx, sim.Open, func(h host) error {
-		if u.path != "" {
-			return h.System().WriteFile(u.path, u.content)
+		if isStreamFile(u.path) {
+			return h.WriteFile(u.path, u.content)
 		}
-		return h.estate.WriteSaveFile(u.files.ctx, h.manager, u.id.Library, u.id.Name, bytes.NewReader(u.content))
+		library, name := saveFileName(u.path)
+		return h.WriteSaveFile(library, name, bytes.NewReader(u.content))
 	})
 }

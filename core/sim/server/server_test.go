@@ -20,7 +20,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim"
-	ibmi "github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/multi"
 	"github.com/mqhk/mqhk/core/sim/server"
 	"github.com/mqhk/mqhk/core/sim/zos"

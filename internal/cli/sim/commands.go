@@ -15,7 +15,6 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/multi"
 	"github.com/mqhk/mqhk/core/sim/pase"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
@@ -215,10 +214,10 @@ func (a *app) runCL(ctx context.Context, e *sim.Estate, manager, user string, co
 	job := e.NewJobAs(user)
 	for _, text := range commands {
 		result, err := e.CL(ctx, manager, job, text)
-		if printErr := a.Print(formatCLResult(result)); printErr != nil {
+		if printErr := a.Print(result); printErr != nil {
 			return printErr
 		}
-		var waiting *os400.WaitError
+		var waiting *ibmi.WaitError
 		if errors.As(err, &waiting) {
 			return fmt.Errorf("job %s is waiting (MSGW): %w; reply with SNDRPY MSGKEY(%d) RPY(I or C)", job.Name, waiting, waiting.Key)
 		}
@@ -227,16 +226,6 @@ func (a *app) runCL(ctx context.Context, e *sim.Estate, manager, user string, co
 		}
 	}
 	return nil
-}
-
-// formatCLResult returns a command's messages in job log style, followed by its output.
-func formatCLResult(result ibmi.Result) string {
-	var b strings.Builder
-	for _, message := range result.Messages {
-		fmt.Fprintf(&b, "%s: %s\n", message.ID, message.Text)
-	}
-	b.WriteString(result.Output)
-	return b.String()
 }
 
 // generateScriptsCommand returns "mqhk sim commands", which writes shell scripts that
@@ -266,8 +255,8 @@ getjobid and sftp-server.`,
 			}
 			return a.viewEstate(cmd.Context(), func(e *sim.Estate) error {
 				host, err := e.HostByName(system)
-				if machine := e.IBMiMachine(system); err != nil && machine != nil {
-					return a.writePASEScripts(args[0], program, machine.System().Settings().Name, user)
+				if machine := e.IBMiSystem(system); err != nil && machine != nil {
+					return a.writePASEScripts(args[0], program, machine.Name, user)
 				}
 				if err != nil {
 					return err

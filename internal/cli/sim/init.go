@@ -19,8 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	ibmiqmgr "github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/multi"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
@@ -173,7 +172,7 @@ func (f *ibmiFlags) spec(name, system string) (sim.Spec, error) {
 	}
 	f.Threshold = size / 1024
 	if f.asp != "" {
-		if f.Settings.Capacity, err = policies.ParseSize(f.asp); err != nil {
+		if f.Capacity, err = policies.ParseSize(f.asp); err != nil {
 			return nil, cliutil.Usagef("--asp: %v", err)
 		}
 	}
@@ -181,7 +180,7 @@ func (f *ibmiFlags) spec(name, system string) (sim.Spec, error) {
 }
 
 func (f *ibmiFlags) isUsageError(err error) bool {
-	return errors.Is(err, ibmiqmgr.ErrName) || errors.As(err, new(*os400.Error))
+	return errors.As(err, new(*ibmi.Error))
 }
 
 // multiFlags holds the Multiplatforms flags of sim init. The string fields are flag
