@@ -124,7 +124,7 @@ func (r *runner) run(cancelable context.Context, end timestamp, setClock func(ti
 			r.force(ctx)
 		}
 		if at >= end || r.stopped != nil {
-			return nil
+			return nil //nolint:nilerr // the caller reports r.stopped
 		}
 		if err := cancelable.Err(); err != nil {
 			return err

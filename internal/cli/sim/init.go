@@ -140,7 +140,8 @@ func (a *app) runInit(ctx context.Context, opts initOptions) error {
 func (o *initOptions) configBlock(estate, zone string) string {
 	header := fmt.Sprintf("queue_manager %q {\n  platform = %q\n  zone     = %q\n", o.name, o.platform, zone)
 	if o.zos.IsGroup() {
-		header = fmt.Sprintf("sharing_group %q {\n  members              = [\"%s\"]\n", o.name, strings.Join(o.zos.QueueManagers(), `", "`))
+		members := `["` + strings.Join(o.zos.QueueManagers(), `", "`) + `"]`
+		header = fmt.Sprintf("sharing_group %q {\n  members              = %s\n", o.name, members)
 		if o.zos.BackupMember != "" {
 			header += fmt.Sprintf("  backup_queue_manager = %q\n", o.zos.BackupMember)
 		}
