@@ -15,8 +15,6 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	legacy "github.com/mqhk/mqhk/core/sim/legacy/engine"
-	"github.com/mqhk/mqhk/core/sim/wal"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
@@ -126,16 +124,11 @@ func (e *Estate) resume(ctx context.Context, m manager) error {
 	if ctx.Err() != nil {
 		return err
 	}
-	isDamaged := errors.As(err, new(*legacy.LogError)) || errors.As(err, new(*legacy.FileError)) ||
-		errors.As(err, new(*wal.SegmentError)) || errors.Is(err, engine.ErrNotSuspended)
-	if !isDamaged { // a full disk or too many open files; a later attempt may succeed
-		e.problems = append(e.problems, fmt.Errorf("queue manager could not be resumed this time: %w", err))
-		return nil
+	outcome := "and is marked as crashed"
+	if m.Suspended() { // a later attempt may succeed
+		outcome = "this time"
 	}
-	e.problems = append(e.problems, fmt.Errorf("queue manager could not be resumed and is marked as crashed: %w", err))
-	if m.Suspended() {
-		return m.Crash(ctx)
-	}
+	e.problems = append(e.problems, fmt.Errorf("queue manager could not be resumed %s: %w", outcome, err))
 	return nil
 }
 
@@ -249,7 +242,7 @@ func (e *Estate) Abandon() {
 			b.group.Abandon()
 		}
 		for _, m := range s.managers() {
-			if eng := engineOf(m); eng != nil {
+			if eng := m.Engine(); eng != nil {
 				eng.Crash()
 			}
 		}
@@ -276,9 +269,9 @@ func (e *Estate) find(name string) (*system, manager, error) {
 // Engine returns the messaging engine of a queue manager, or nil if the queue manager is
 // unknown or not running. Use the engine only to inspect messages, because changes made
 // through it bypass the queue manager and do not trigger checkpoints.
-func (e *Estate) Engine(name string) Inspector {
+func (e *Estate) Engine(name string) *engine.Engine {
 	if _, m, err := e.find(name); err == nil {
-		return engineOf(m)
+		return m.Engine()
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
@@ -47,6 +48,8 @@ type manager interface {
 	Suspended() bool
 	Resume(context.Context) error
 	Crash(context.Context) error
+	// Engine returns the engine of a running queue manager on IBM i or Multiplatforms, or nil.
+	Engine() *engine.Engine
 	// countNonPersistent returns the number of messages that a crash would lose.
 	countNonPersistent() int
 	// state returns the platform's name for the current state, and whether the queue

@@ -156,13 +156,3 @@ func loadWorkloads(d fsys.FS) (map[string]*workload.State, error) {
 }
 
 func (e *Estate) saveWorkloads() error { return e.writeJSON(workloadsFile, e.workloads) }
-
-// ReadClock returns the time of the estate in dir. It is cheaper than opening the estate,
-// and does not wait for other commands.
-func ReadClock(dir string) (time.Time, error) {
-	s, err := loadState(fsys.Dir(dir))
-	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w in %s: %w", ErrNoEstate, dir, err)
-	}
-	return s.Now, err
-}

@@ -54,7 +54,7 @@ func (e *Estate) Messages(queueManager string) ([]QueueContent, error) {
 	if err != nil {
 		return nil, err
 	}
-	eng := engineOf(m)
+	eng := m.Engine()
 	if eng == nil {
 		return nil, fmt.Errorf("%s is not a running queue manager on IBM i or Multiplatforms", queueManager)
 	}

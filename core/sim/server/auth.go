@@ -44,7 +44,7 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) error {
 	}
 	entry := requestlog.FromContext(r.Context())
 	if cookie, err := r.Cookie(s.sessions.cookieName); err == nil {
-		now, err := sim.ReadClock(s.opts.Estate)
+		now, err := sim.ReadTime(s.opts.Estate)
 		if err != nil {
 			return err
 		}
@@ -103,7 +103,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err := s.checkPassword(r, credentials.Username, credentials.Password); err != nil {
 		return nil, err
 	}
-	now, err := sim.ReadClock(s.opts.Estate)
+	now, err := sim.ReadTime(s.opts.Estate)
 	if err != nil {
 		return nil, err
 	}

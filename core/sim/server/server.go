@@ -60,7 +60,7 @@ type Server struct {
 
 // Listen opens the listening socket. The caller must then call [Server.Serve].
 func Listen(ctx context.Context, opts Options) (*Server, error) {
-	if _, err := sim.ReadClock(opts.Estate); err != nil {
+	if _, err := sim.ReadTime(opts.Estate); err != nil {
 		return nil, err
 	}
 	host, _, err := net.SplitHostPort(opts.Listen)
@@ -203,7 +203,7 @@ func (s *Server) logRequests(next http.Handler) http.Handler {
 		entry := &requestlog.Entry{}
 		hooked := &responseHook{ResponseWriter: w, before: func(status int) {
 			if w.Header().Get("Date") == "" {
-				if now, err := sim.ReadClock(s.opts.Estate); err == nil {
+				if now, err := sim.ReadTime(s.opts.Estate); err == nil {
 					setDate(w, now)
 				}
 			}

@@ -305,7 +305,7 @@ func TestReadsChangeNothing(t *testing.T) {
 		return all
 	}
 	before := files()
-	now, _ := sim.ReadClock(c.Estate)
+	now, _ := sim.ReadTime(c.Estate)
 	for _, r := range []response{
 		c.mqsc("QM01", "DISPLAY CFSTATUS(APP1)").want(200, "INBACKUP"),
 		c.mqsc("QM1", "dis qmstatus"), c.mqsc("ORDERS", "DISPLAY QMSTATUS"),
