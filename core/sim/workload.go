@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -75,7 +74,6 @@ func (e *Estate) Messages(queueManager string) ([]QueueContent, error) {
 			all = append(all, QueueContent{o.Ref.Name, len(messages), hex.EncodeToString(sum.Sum(nil))})
 		}
 	}
-	slices.SortFunc(all, func(a, b QueueContent) int { return cmp.Compare(a.Queue, b.Queue) })
 	return all, nil
 }
 

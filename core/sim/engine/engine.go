@@ -113,6 +113,8 @@ type Status struct {
 	RecoveryPoints
 	// End is the end of the log, in the current segment.
 	End wal.Position
+	// Last is the newest record.
+	Last Point
 	// Operations is the number of persistent puts and gets since the checkpoint.
 	Operations uint64
 	// RecoveryBytes is the amount of log that the start and later media recoveries read.
@@ -203,6 +205,7 @@ func (e *Engine) write(r *Record) error {
 	if r.Position, err = e.log.Append(e.encoded, size); err != nil {
 		return err
 	}
+	e.status.Last = r.Point
 	return e.apply(r)
 }
 

@@ -21,7 +21,7 @@ import (
 type platform struct{ now time.Time }
 
 func (*platform) SegmentFile(n uint64) string { return fmt.Sprint("S", n) }
-func (p *platform) NextSegment(n uint64, _ wal.Header) (string, int64, error) {
+func (p *platform) NextSegment(n uint64) (string, int64, error) {
 	return p.SegmentFile(n), 512, nil
 }
 func (p *platform) Now() time.Time                          { p.now = p.now.Add(time.Second); return p.now }
@@ -247,6 +247,22 @@ func TestOlderLogIsRefused(t *testing.T) {
 	if err := e.Resume(); !errors.Is(err, ErrNotSuspended) {
 		t.Errorf("resume: got %v", err)
 	}
+	if _, _, err := Start(e.opts); !errors.Is(err, wal.ErrDamaged) {
+		t.Errorf("start: got %v", err)
+	}
+}
+
+func TestIncompleteCopyOfSegmentIsRefused(t *testing.T) {
+	e, d := create(t)
+	a := Ref{Queue, "A"}
+	must(t, e.Checkpoint())
+	name := fmt.Sprint("S", e.Status().End.Segment)
+	incomplete, err := fsys.ReadAll(d, name)
+	must(t, errors.Join(err, e.Put(nil, "A", Message{Persistent: true, Body: make([]byte, 2000)}), e.Damage(a), fsys.Replace(d, name, incomplete)))
+	if err := e.Recover(a); !errors.Is(err, wal.ErrDamaged) {
+		t.Errorf("media recovery: got %v", err)
+	}
+	e.Crash()
 	if _, _, err := Start(e.opts); !errors.Is(err, wal.ErrDamaged) {
 		t.Errorf("start: got %v", err)
 	}

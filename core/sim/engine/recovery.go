@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/mqhk/mqhk/core/sim/wal"
 )
@@ -131,14 +130,18 @@ func (e *RecoveryError) Error() string {
 func (e *RecoveryError) Unwrap() error { return e.Err }
 
 // replay visits the records from a point to the end of the log. It fails unless the log
-// contains the record at required, which it does not if an older copy was restored.
+// contains the records at from and at required, which it may not if an older copy of a
+// segment was restored.
 func (e *Engine) replay(from, required Point, visit func(*Record) error) error {
 	found, last := false, from.Position
 	for r, err := range Records(e.opts, e.status.LogID, from.Position) {
-		if err == nil {
-			err = visit(r)
-		}
 		if err != nil {
+			return err
+		}
+		if r.LSN == from.LSN && !r.Time.Equal(from.Time) {
+			break
+		}
+		if err := visit(r); err != nil {
 			return err
 		}
 		found, last = found || r.LSN == required.LSN && r.Time.Equal(required.Time), r.Position
@@ -174,7 +177,7 @@ func (e *Engine) recover(o *Object) error {
 		return &RecoveryError{Object: o.Ref, Err: ErrNotRecoverable}
 	}
 	scratch := newEngine(e.opts)
-	err := e.replay(o.Image, o.Image, func(r *Record) error {
+	err := e.replay(o.Image, e.status.Last, func(r *Record) error {
 		switch {
 		case r.Kind == Image && r.Ref == o.Ref:
 			scratch.objects[o.Ref] = &Object{Ref: o.Ref}
@@ -238,6 +241,11 @@ func Start(opts Options) (*Engine, Restart, error) {
 		return nil, report, &RecoveryError{From: report.From, Err: err}
 	}
 	err = errors.Join(e.removeFile(opts.MemoryFile), e.backoutOpenUnits())
+	for _, o := range e.objects {
+		if o.Damaged && o.Saved > e.status.End.LSN { // a later start could not tell that the file is foreign
+			err = errors.Join(err, e.removeFile(opts.ObjectFile(o.Ref)))
+		}
+	}
 	if err == nil {
 		err = e.Checkpoint()
 	}
@@ -250,8 +258,7 @@ func Start(opts Options) (*Engine, Restart, error) {
 
 // redo loads the object files and replays the log over them.
 func (e *Engine) redo() (Restart, error) {
-	loaded := e.Objects()
-	for _, o := range loaded {
+	for _, o := range e.objects {
 		if e.loadObject(o) != nil {
 			o.markDamaged()
 		}
@@ -259,7 +266,7 @@ func (e *Engine) redo() (Restart, error) {
 	report := Restart{From: e.status.Restart}
 	err := e.replay(e.status.Restart, e.status.Checkpoint, func(r *Record) error {
 		report.Records++
-		e.status.End = wal.Position{Segment: r.Segment, LSN: r.End}
+		e.status.Last, e.status.End = r.Point, wal.Position{Segment: r.Segment, LSN: r.End}
 		if r.LSN < e.status.Checkpoint.LSN {
 			e.track(r) // the files have the change, but the unit of work may still be active
 		} else if e.apply(r) != nil {
@@ -271,8 +278,10 @@ func (e *Engine) redo() (Restart, error) {
 		return report, &RecoveryError{From: report.From, Err: err}
 	}
 	// A file that is newer than the log was not written from it.
-	for _, o := range slices.DeleteFunc(loaded, func(o *Object) bool { return o.Saved <= e.status.End.LSN }) {
-		o.markDamaged()
+	for _, o := range e.objects {
+		if o.Saved > e.status.End.LSN {
+			o.markDamaged()
+		}
 	}
 	return report, nil
 }

@@ -194,7 +194,7 @@ func (m *Manager) SegmentFile(segment uint64) string {
 }
 
 // NextSegment implements [wal.Files].
-func (m *Manager) NextSegment(segment uint64, _ wal.Header) (name string, size int64, err error) {
+func (m *Manager) NextSegment(segment uint64) (name string, size int64, err error) {
 	if segment == 0 {
 		return m.FileOf(m.Receivers[0]), 0, nil
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/mqsc"
 	"github.com/mqhk/mqhk/core/sim/wal"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
@@ -61,10 +62,7 @@ const dataDir = "/QIBM/UserData/mqm"
 // catalogue is the object that lists all others. A start needs it.
 var catalogue = engine.Ref{Kind: "catalogue", Name: "QMQMOBJCAT"}
 
-var (
-	managerName  = lazyregexp.New(`^[A-Za-z0-9./_%]{1,48}$`)
-	receiverName = lazyregexp.New(`^AMQA[0-9]{6}$`)
-)
+var receiverName = lazyregexp.New(`^AMQA[0-9]{6}$`)
 
 // systemQueues are some of the queues that a new queue manager has.
 var systemQueues = []string{
@@ -84,7 +82,7 @@ func (s *System) complete(spec *Spec) error {
 		}
 	}
 	switch {
-	case !managerName.MatchString(spec.Name):
+	case !mqsc.ValidName(spec.Name):
 		return escape("AMQ7048", strconv.Quote(spec.Name))
 	case !aName.pattern.MatchString(spec.Library):
 		return escape("CPD0084", "MQMLIB", spec.Library, "1 to 10 upper-case letters and digits")

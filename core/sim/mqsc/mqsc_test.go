@@ -21,7 +21,7 @@ func (platform) SegmentFile(n uint64) string        { return fmt.Sprintf("S%07d.
 func (platform) Now() time.Time                     { return time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC) }
 func (platform) Checkpointed(engine.RecoveryPoints) {}
 
-func (p platform) NextSegment(n uint64, _ wal.Header) (string, int64, error) {
+func (p platform) NextSegment(n uint64) (string, int64, error) {
 	return p.SegmentFile(n), 0, nil
 }
 

@@ -42,8 +42,6 @@ type Manager struct {
 	Status func() Object
 	// Commands are the platform's own commands.
 	Commands Table[*Manager]
-	// Change, if set, is called to run each command other than DISPLAY.
-	Change func(change func() error) error
 }
 
 // commands are those that IBM i and Multiplatforms share.
@@ -202,15 +200,9 @@ func (s *session) printSyntaxError(lines ...string) {
 func (s *session) execute(c *Call) {
 	m, table := s.manager, maps.Clone(commands)
 	maps.Copy(table, m.Commands)
-	run := func() error { return table.Run(m, c) }
-	var err error
-	switch {
-	case !c.IsDisplay() && s.displayOnly:
-		err = errors.New("a query must be a DISPLAY command")
-	case !c.IsDisplay() && m.Change != nil:
-		err = m.Change(run)
-	default:
-		err = run()
+	err := errors.New("a query must be a DISPLAY command")
+	if c.IsDisplay() || !s.displayOnly {
+		err = table.Run(m, c)
 	}
 	if s.print(c.Lines...); err == nil {
 		return

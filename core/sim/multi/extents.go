@@ -143,7 +143,7 @@ func (p platform) SegmentFile(segment uint64) string {
 	return p.activeFile("S???????.LOG") // the file that held the segment is gone
 }
 
-func (p platform) NextSegment(segment uint64, _ wal.Header) (name string, size int64, err error) {
+func (p platform) NextSegment(segment uint64) (name string, size int64, err error) {
 	if !p.linear() {
 		p.ring[p.nextRingFile(segment)] = segment
 	}

@@ -16,10 +16,9 @@ type Files interface {
 	SegmentFile(number uint64) string
 	// NextSegment chooses the file and the capacity ([Header.Size]) of a new segment, or
 	// refuses, for example because the disk is full. The log then creates or overwrites the
-	// file. previous is the segment that ends; it is the zero Header if number is 0. After
-	// a failure or a crash the same number may be requested again, and the file may then
-	// exist, empty or with that number in its header.
-	NextSegment(number uint64, previous Header) (name string, size int64, err error)
+	// file. After a failure or a crash the same number may be requested again, and the file
+	// may then exist, empty or with that number in its header.
+	NextSegment(number uint64) (name string, size int64, err error)
 }
 
 // Position locates a record.
@@ -43,10 +42,6 @@ func (e *SegmentError) Unwrap() error { return e.Err }
 
 // Log appends records to a chain of segments.
 type Log struct {
-	// Threshold is the number of bytes after which the log tries to change segments before
-	// the next record. If that fails, it stays in the current one. Zero means no threshold.
-	Threshold int64
-
 	disk   fsys.FS
 	files  Files
 	writer *Writer
@@ -57,7 +52,7 @@ const firstLSN = HeaderSize
 
 // CreateLog creates a log with one empty segment.
 func CreateLog(d fsys.FS, files Files, id ID) (*Log, error) {
-	name, size, err := files.NextSegment(0, Header{})
+	name, size, err := files.NextSegment(0)
 	if err != nil {
 		return nil, err
 	}
@@ -80,6 +75,9 @@ func OpenLog(d fsys.FS, files Files, id ID, number uint64) (*Log, error) {
 		if err == nil && h.Closed {
 			continue
 		}
+		if err == nil {
+			err = checkLast(d, files.SegmentFile(number+1), h)
+		}
 		var w *Writer
 		if err == nil {
 			w, err = Open(d, name)
@@ -91,15 +89,22 @@ func OpenLog(d fsys.FS, files Files, id ID, number uint64) (*Log, error) {
 	}
 }
 
+// checkLast fails if the segment after the one that seems to be the last has records. An
+// older copy has then replaced the segment.
+func checkLast(d fsys.FS, nextName string, last Header) error {
+	if next, _ := ReadHeader(d, nextName); next.ID == last.ID && next.Number == last.Number+1 && next.Used() > 0 {
+		return fmt.Errorf("%w: it is an incomplete copy, because the log continues in %s; restore a complete copy, "+
+			"or move the later files away to discard their records", ErrDamaged, nextName)
+	}
+	return nil
+}
+
 // Current describes the current segment, including records that are not forced yet.
 func (l *Log) Current() Header { return l.writer.Header }
 
 // Append adds a record, padded to at least size bytes, and returns its position. If it
 // fails after some fragments, readers ignore those.
 func (l *Log) Append(data []byte, size int64) (Position, error) {
-	if l.Threshold > 0 && l.writer.Used() >= l.Threshold {
-		_ = l.Rotate() // see Threshold; a failed write fails the append below too
-	}
 	var at Position
 	for first := true; ; first = false {
 		size = storedSize(len(data), size)
@@ -131,7 +136,7 @@ func (l *Log) Rotate() error {
 	if err := current.Force(); err != nil {
 		return err
 	}
-	name, size, err := l.files.NextSegment(current.Number+1, current.Header)
+	name, size, err := l.files.NextSegment(current.Number + 1)
 	if err != nil {
 		return err
 	}
@@ -150,9 +155,6 @@ func (l *Log) Rotate() error {
 
 // Force makes all records durable.
 func (l *Log) Force() error { return l.writer.Force() }
-
-// Close forces the log and closes it.
-func (l *Log) Close() error { return l.writer.Close() }
 
 // Abandon closes the log as a crash would: records that were not forced are lost.
 func (l *Log) Abandon() { l.writer.Abandon() }

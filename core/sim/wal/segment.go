@@ -71,8 +71,8 @@ func (h Header) encode() []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// DecodeHeader reads the header from the content of a segment.
-func DecodeHeader(segment io.ReaderAt) (Header, error) {
+// decodeHeader reads the header from the content of a segment.
+func decodeHeader(segment io.ReaderAt) (Header, error) {
 	var h Header
 	b := make([]byte, len(magic)+binary.Size(h)+crc32.Size)
 	if _, err := segment.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
@@ -90,7 +90,7 @@ func ReadHeader(d fsys.FS, name string) (Header, error) {
 	if err != nil {
 		return Header{}, err
 	}
-	h, err := DecodeHeader(f)
+	h, err := decodeHeader(f)
 	return h, errors.Join(err, f.Close())
 }
 
@@ -141,7 +141,7 @@ func Open(d fsys.FS, name string) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	h, err := DecodeHeader(f)
+	h, err := decodeHeader(f)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -226,7 +226,7 @@ type Reader struct {
 // NewReader returns a reader that starts with the fragment at from. It returns
 // [ErrDamaged] if the segment belongs to another log or does not contain that position.
 func NewReader(segment io.ReaderAt, id ID, from LSN) (*Reader, error) {
-	h, err := DecodeHeader(segment)
+	h, err := decodeHeader(segment)
 	switch {
 	case err != nil:
 		return nil, err

@@ -21,7 +21,7 @@ type numbered struct {
 
 func (*numbered) SegmentFile(n uint64) string { return fmt.Sprint("S", n) }
 
-func (f *numbered) NextSegment(n uint64, _ Header) (string, int64, error) {
+func (f *numbered) NextSegment(n uint64) (string, int64, error) {
 	return f.SegmentFile(n), f.size, f.err
 }
 
@@ -114,20 +114,8 @@ func TestIncompleteRecordsAreIgnored(t *testing.T) {
 	log, err = OpenLog(d, files, ID{1}, 0)
 	must(t, err)
 	_, err = log.Append([]byte("last"), 0)
-	must(t, errors.Join(err, log.Close()))
+	must(t, errors.Join(err, log.Force()))
 	if got, err := read(d, ID{1}, start); err != nil || !slices.Equal(got, append(want, "last")) {
 		t.Fatalf("read %q, %v", got, err)
-	}
-}
-
-func TestThreshold(t *testing.T) {
-	files := &numbered{}
-	log, _ := fill(t, crashtest.New(), files)
-	log.Threshold = 100
-	for want, refusal := range []error{syscall.ENOSPC, nil} {
-		files.err = refusal
-		if at, err := log.Append([]byte("x"), 0); err != nil || at.Segment != uint64(want) {
-			t.Fatalf("with refusal %v: appended at %v, %v; want segment %d", refusal, at, err, want)
-		}
 	}
 }
