@@ -84,7 +84,7 @@ func newLogDriver(t *rapid.T, load logsize.Workload, size logsize.Size) *logDriv
 // SegmentFile alternates between two files, because the log is never read.
 func (l *logDriver) SegmentFile(number uint64) string { return fmt.Sprint(number % 2) }
 
-func (l *logDriver) NextSegment(number uint64, _ wal.Header) (string, int64, error) {
+func (l *logDriver) NextSegment(number uint64) (string, int64, error) {
 	l.maxRestartExtents = max(l.maxRestartExtents, int(number-l.restart)+1)
 	return l.SegmentFile(number), int64(l.size.FilePages) * logsize.PageSize, nil
 }
