@@ -88,7 +88,8 @@ type call struct {
 	stdout, stderr bytes.Buffer
 }
 
-// failure ends a control command with an exit code and a text for standard error.
+// failure ends a control command with an exit code and a text for standard error. A command
+// that has printed its own results returns just the code, which may be 0.
 type failure struct {
 	code int
 	text string
