@@ -59,7 +59,7 @@ func loadState(d fsys.FS) (state, error) {
 		return s, fmt.Errorf("%s: %w", stateFile, err)
 	}
 	if s.Format != stateFormat {
-		return s, fmt.Errorf("%s: format %q is not supported; this version reads %q. Create a new estate with mqhk sim init", stateFile, s.Format, stateFormat)
+		return s, fmt.Errorf("%s: format %q is not supported; this version reads %q, so remove the estate or choose another directory", stateFile, s.Format, stateFormat)
 	}
 	if err := s.validate(); err != nil {
 		return s, fmt.Errorf("%s: %w", stateFile, err)
