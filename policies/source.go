@@ -112,8 +112,6 @@ const hidden = "(hidden)"
 // value of an argument with a name such as db_password, a call of env or file, a URL (which
 // may contain a password or token), or an age key. The two groups together are the text
 // before it.
-//
-//nolint:gocritic // the second ^ applies when the first group is empty
 var secretLike = lazyregexp.New(`(?i)^(.*?)(?:` +
 	`((?:^|\{)\s*[\w-]*(?:pass|pwd|secret|token|credential|key|identity|url)[\w-]*\s*[=:]\s*)\S|` +
 	`\b(?:env|file)\(|"?\w+://|"?AGE-SECRET-KEY-)`)

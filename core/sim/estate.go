@@ -276,7 +276,8 @@ func (e *Estate) Engine(name string) *engine.Engine {
 	return nil
 }
 
-// Query sends a query to one of the queue managers. It is safe for concurrent use.
+// Query sends a query to one of the queue managers. Queries may run concurrently with each
+// other, but not with a change.
 func (e *Estate) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return e.QueryAs(ctx, "", q)
 }

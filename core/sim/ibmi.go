@@ -180,7 +180,7 @@ func (e *Estate) NewJobAs(user string) *ibmi.Job {
 // deleted without saving the clock each time.
 func (e *Estate) CL(ctx context.Context, queueManager string, job *ibmi.Job, text string) (string, error) {
 	m, err := e.IBMiManager(queueManager)
-	if err = cmp.Or(err, ctx.Err()); err != nil {
+	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return "", err
 	}
 	if e.readOnly {

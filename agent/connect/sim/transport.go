@@ -72,13 +72,13 @@ type reader struct {
 // Query queries the simulated system. Queries about the agent's own state, such as holds
 // and notes, get an empty response; see [connect.WithAgentState].
 func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	if !q.Language.ServedByAgent() {
-		return r.estate.QueryAs(ctx, r.user, q)
-	}
 	if err := r.commandLock.Acquire(ctx, 1); err != nil {
 		return mq.Response{}, err
 	}
 	defer r.unlock()
+	if !q.Language.ServedByAgent() {
+		return r.estate.QueryAs(ctx, r.user, q)
+	}
 	return mq.Response{At: r.estate.Now()}, nil
 }
 

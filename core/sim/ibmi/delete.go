@@ -121,7 +121,7 @@ func (m *Manager) inquire(d deletion, r *Receiver, id string) error {
 // sendReply implements SNDRPY. After the reply I, the waiting job goes on with its deletion.
 func sendReply(c *call) error {
 	messages, err := c.messages(operatorQueue)
-	if err = cmp.Or(err, c.authorize(c.job.User, operatorQueue, autUse|autAdd)); err != nil {
+	if err := cmp.Or(err, c.authorize(c.job.User, operatorQueue, autUse|autAdd)); err != nil {
 		return err
 	}
 	base := 10
