@@ -323,8 +323,8 @@ func (p *Process) callError(ctx context.Context, name string, startTime time.Tim
 	if errors.As(err, &pluginErr) {
 		return err
 	}
-	if status.Code(err) == codes.Unavailable || errors.Is(err, io.ErrUnexpectedEOF) {
-		exit, _ := p.child.Load().waitExit(crashExitWait)
+	if c := p.child.Load(); c != nil && (status.Code(err) == codes.Unavailable || errors.Is(err, io.ErrUnexpectedEOF)) {
+		exit, _ := c.waitExit(crashExitWait)
 		return &CrashError{Plugin: p.source.Name, Call: name, Exit: exit, Stderr: p.log.tail(), Err: err}
 	}
 	if errors.Is(err, io.EOF) {

@@ -12,6 +12,7 @@ import (
 	goplugin "github.com/hashicorp/go-plugin"
 
 	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/serve"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
@@ -42,6 +43,7 @@ type Process struct {
 	log           *outputLog
 	client        *goplugin.Client
 	child         atomic.Pointer[child] // the operating system process; nil until the go-plugin library launches the plugin
+	inMemory      *serve.InMemory       // replaces client and child; see StartInMemory
 
 	launching     sync.WaitGroup // goroutines that start the plugin
 	memoryWatcher sync.WaitGroup // the watchMemory goroutine
@@ -99,6 +101,9 @@ func (p *Process) stop(grace time.Duration) error {
 		err = p.terminate(grace)
 		p.tree.release()
 		<-p.orphansKilled // has its own timeout
+	}
+	if p.inMemory != nil {
+		err = p.inMemory.Stop(grace)
 	}
 	p.log.close()
 	p.binary.close()

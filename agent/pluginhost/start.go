@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-plugin/runner"
 	"google.golang.org/grpc"
 
+	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
@@ -51,6 +52,26 @@ func Start(ctx context.Context, source Source, settings Settings) (*Process, err
 		return p, nil
 	}
 	return nil, p.abortStart(ctx, err)
+}
+
+// StartInMemory is like [Start] for a built-in plugin, but serves it in this process, which
+// saves tests about 60 ms of CPU time. Calls use the same protocol and have the same limits,
+// except on memory. The result has no PID, Protocol or Exited.
+func StartInMemory(ctx context.Context, plugin plugins.Plugin, settings Settings) (*Process, error) {
+	settings, name := settings.withDefaults(), plugin.Describe().Name
+	p := &Process{source: SelfExec(name), settings: settings, log: newOutputLog(settings.Log, name, settings.LogRate)}
+	p.lifetime, p.endLifetime = context.WithCancelCause(context.Background())
+	var err error
+	if p.binary.sha256, err = SelfHash(); err == nil {
+		p.inMemory, err = serve.NewInMemory(plugin, &lineWriter{emit: p.log.addLine})
+	}
+	if err == nil {
+		err = p.describe(ctx, p.inMemory.Client)
+	}
+	if err != nil {
+		return nil, p.abortStart(ctx, err)
+	}
+	return p, nil
 }
 
 // prepare verifies the executable and creates the socket directory and the client.
@@ -150,6 +171,11 @@ func (p *Process) connect(ctx context.Context) error {
 	if !ok {
 		return fmt.Errorf("unexpected service type %T", service)
 	}
+	return p.describe(ctx, client)
+}
+
+// describe stores the client and the description that the plugin gives through it.
+func (p *Process) describe(ctx context.Context, client wire.PluginClient) error {
 	reply, err := client.Describe(ctx, &wire.DescribeRequest{})
 	if err != nil {
 		return fmt.Errorf("requesting the description: %s", sanitize(err.Error(), maxLine))

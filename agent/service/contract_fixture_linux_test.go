@@ -20,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/server"
-	"github.com/mqhk/mqhk/internal/builtin"
+	"github.com/mqhk/mqhk/internal/builtin/builtintest"
 	"github.com/mqhk/mqhk/internal/cli"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
@@ -29,7 +29,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
 )
 
-var build = cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}
+var build = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 
 // TestMain lets the test binary act as mqhk, for built-in plugins and simulated commands.
 func TestMain(m *testing.M) {

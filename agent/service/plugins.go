@@ -25,6 +25,9 @@ type Builtin struct {
 
 	// Allow is what the plugin may do in a task that has no allow list.
 	Allow policies.Capabilities
+
+	// InMemory makes runs serve the plugin in this process. Only tests set it.
+	InMemory bool
 }
 
 // Builtins maps names to built-in plugins.
@@ -200,13 +203,19 @@ func (s *Service) pluginSchema(ctx context.Context, pluginRegistry *registry.Reg
 
 // pluginStarter starts the plugins of a run, both built-in and third-party.
 type pluginStarter struct {
+	builtins Builtins
 	registry *registry.Registry
 	log      slog.Handler
 }
 
 // Start starts the named plugin.
-func (s pluginStarter) Start(ctx context.Context, name string) (run.Plugin, error) {
-	process, err := s.registry.Start(ctx, name, s.log)
+func (s pluginStarter) Start(ctx context.Context, name string) (_ run.Plugin, err error) {
+	var process *pluginhost.Process
+	if builtin := s.builtins[name]; builtin.InMemory {
+		process, err = pluginhost.StartInMemory(ctx, builtin.Plugin, s.registry.HostSettings(s.log))
+	} else {
+		process, err = s.registry.Start(ctx, name, s.log)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -133,7 +133,7 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		Policies:    s.policies,
 		Targets:     s.targets.list,
 		Gate:        connect.NewGate(mode, targets.dialers()),
-		Plugins:     pluginStarter{s.registryFor(s.config), s.Log.Handler()},
+		Plugins:     pluginStarter{s.Builtins, s.registryFor(s.config), s.Log.Handler()},
 		Log:         s.Log,
 		Progress:    func(target, step string) { s.Log.Debug("planning", "target", target, "doing", step) },
 		Now:         time.Now,

@@ -7,12 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
-
-	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/internal/builtin"
+	"github.com/mqhk/mqhk/internal/builtin/builtintest"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/cli/demo"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
@@ -29,11 +29,16 @@ const envRunAsMqhk = "MQHK_TEST_AS_MQHK"
 // its child processes. Computing it again would take a third of the time of each plan.
 const envSelfHash = "MQHK_TEST_SELF_HASH"
 
-var testBuild = cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}
+var testBuild = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 
-// execute runs a command line as cmd/mqhk does.
+// execute runs a command line in the test's process.
 func execute(args []string, stdout, stderr io.Writer) int {
 	return Execute(testBuild, args, stdout, stderr)
+}
+
+// executeMain runs this process's command line exactly as cmd/mqhk does.
+func executeMain() int {
+	return Execute(cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}, os.Args[1:], os.Stdout, os.Stderr)
 }
 
 // newTestApp returns an app that discards its output.
@@ -69,21 +74,12 @@ func TestMain(m *testing.M) {
 	}
 	// plugin-serve is the hidden command with which mqhk starts a built-in plugin.
 	if len(os.Args) > 1 && os.Args[1] == "plugin-serve" {
-		fastexit.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
+		fastexit.Exit(executeMain())
 	}
-	if os.Getenv(envRunAsMqhk) != "" {
-		os.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
+	if os.Getenv(envRunAsMqhk) != "" || strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe") == "mqhk" {
+		os.Exit(executeMain())
 	}
-	testscript.Main(isolatedRunner{m}, map[string]func(){
-		"mqhk": func() { os.Exit(execute(os.Args[1:], os.Stdout, os.Stderr)) },
-	})
-}
-
-// isolatedRunner runs the tests with a temporary state directory instead of the user's.
-type isolatedRunner struct{ m *testing.M }
-
-// Run runs the tests.
-func (i isolatedRunner) Run() int {
+	// The tests get a temporary state directory instead of the user's.
 	dir, err := os.MkdirTemp("", "mqhk-test-state-")
 	if err != nil {
 		panic(err)
@@ -95,7 +91,7 @@ func (i isolatedRunner) Run() int {
 	}
 	removeFakeCommands := fakemq.Prepare()
 	defer removeFakeCommands()
-	return i.m.Run()
+	m.Run()
 }
 
 // thirdPartyPluginFile returns the path of an executable that runs the test binary as the

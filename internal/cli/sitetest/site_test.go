@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/internal/builtin"
+	"github.com/mqhk/mqhk/internal/builtin/builtintest"
 	"github.com/mqhk/mqhk/internal/cli"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/shell"
@@ -205,7 +205,7 @@ type result struct {
 
 func (r result) ok() bool { return r.status == 0 }
 
-var build = cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}
+var build = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 
 func execute(args []string, stdout, stderr io.Writer) int {
 	return cli.Execute(build, args, stdout, stderr)

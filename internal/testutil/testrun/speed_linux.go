@@ -3,8 +3,6 @@ package testrun
 import (
 	"os"
 	"runtime/debug"
-	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,8 +12,7 @@ import (
 // garbage collection less frequent (GOGC), unless those variables are set. Benchmarks and
 // the nightly run keep the system's defaults.
 func init() {
-	isBench := func(arg string) bool { return strings.HasPrefix(arg, "-test.bench") }
-	if Nightly() || slices.ContainsFunc(os.Args, isBench) {
+	if !Shortcuts() {
 		return
 	}
 	if os.Getenv("GOGC") == "" {

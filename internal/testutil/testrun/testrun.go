@@ -18,7 +18,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -49,6 +51,13 @@ func Rand(stream int) *rand.Rand { return rand.New(rand.NewPCG(seed(), uint64(st
 
 // Nightly reports whether this is the nightly run.
 func Nightly() bool { return os.Getenv("MQHK_NIGHTLY") != "" }
+
+// Shortcuts reports whether tests may save time by differing from a real installation, as
+// by running a command in their own process. Benchmarks and the nightly run may not.
+func Shortcuts() bool {
+	isBench := func(arg string) bool { return strings.HasPrefix(arg, "-test.bench") }
+	return !Nightly() && !slices.ContainsFunc(os.Args, isBench)
+}
 
 // Pick returns nightly in the nightly run and normal otherwise.
 func Pick[T any](normal, nightly T) T {
