@@ -2,7 +2,8 @@ package plugins
 
 import (
 	"fmt"
-	"regexp"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const (
@@ -14,8 +15,8 @@ var (
 	// A plugin name becomes part of the name of the plugin's executable file. It must not
 	// contain upper-case letters or dots, because some file systems ignore case, and some
 	// treat the text after a dot as a file type.
-	namePattern    = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`)
-	versionPattern = regexp.MustCompile(`^[!-~]+$`) //nolint:gocritic // the range is all printable ASCII
+	namePattern    = lazyregexp.New(`^[a-z][a-z0-9_-]*$`)
+	versionPattern = lazyregexp.New(`^[!-~]+$`) //nolint:gocritic // the range is all printable ASCII
 )
 
 // CheckName returns the reason why name is not a valid plugin name, or "" if it is valid.

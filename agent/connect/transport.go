@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -179,7 +179,7 @@ type ExitError struct {
 	Rejected bool
 }
 
-var leadingMessageID = regexp.MustCompile(`^AMQ[0-9]{4}`)
+var leadingMessageID = lazyregexp.New(`^AMQ[0-9]{4}`)
 
 // NewExitError returns the error for a failed program. Its message is the first
 // MQ message in the output, or else the first line other than IBM's copyright

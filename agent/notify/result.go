@@ -2,7 +2,6 @@ package notify
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -127,8 +127,8 @@ func findingProblems(runID string, t record.Target, severity finding.Severity) [
 }
 
 var (
-	upperCaseName = regexp.MustCompile(`\b[A-Z][A-Z0-9_.$#@]+[A-Z0-9]\b`)
-	logAddress    = regexp.MustCompile(`^[0-9A-F]{8,}$`)
+	upperCaseName = lazyregexp.New(`\b[A-Z][A-Z0-9_.$#@]+[A-Z0-9]\b`)
+	logAddress    = lazyregexp.New(`^[0-9A-F]{8,}$`)
 )
 
 // maxObjects limits the names that are stored for one problem.

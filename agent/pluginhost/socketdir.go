@@ -7,13 +7,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/gofrs/flock"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Each plugin gets a private temporary directory, named mqhk-N, for its socket. The host
@@ -93,7 +94,7 @@ func lockSocketDir(dir string) (*flock.Flock, error) {
 }
 
 // socketDirName matches the names that makeSocketDir creates.
-var socketDirName = regexp.MustCompile(`^mqhk-[0-9]+$`)
+var socketDirName = lazyregexp.New(`^mqhk-[0-9]+$`)
 
 // sweep removes the socket directories of dead hosts that are next to ownDir, and kills
 // the plugin processes that those hosts left behind. It recognizes them by their

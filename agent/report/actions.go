@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -53,7 +54,7 @@ func commandPattern(action record.Action) string {
 
 // saveFileName matches the SAVF(library/name) parameter of an IBM i command. Each segment
 // is archived to a save file with a different name.
-var saveFileName = regexp.MustCompile(`(SAVF\([^/)]*/)[^)]*`)
+var saveFileName = lazyregexp.New(`(SAVF\([^/)]*/)[^)]*`)
 
 // describe returns the text of the "command" column: the command of the group's first
 // action, with its reason and evidence where these matter.

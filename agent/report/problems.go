@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -185,7 +185,7 @@ func compareProblems(a, b problem) int {
 	return cmp.Or(cmp.Compare(b.status, a.status), cmp.Compare(b.usage, a.usage))
 }
 
-var usagePattern = regexp.MustCompile(`(\d+)% (?:full|is in use)`)
+var usagePattern = lazyregexp.New(`(\d+)% (?:full|is in use)`)
 
 // statedUsage returns the percentage of used space that text states, or 0.
 func statedUsage(text string) int {

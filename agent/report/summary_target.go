@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -88,7 +88,7 @@ func pointSummary(plan record.Target) table {
 
 // lastQualifiers matches the end of a log data set's name that identifies it within a
 // member's log: the sequence number of an archive log, or else two qualifiers.
-var lastQualifiers = regexp.MustCompile(`A\d{7}$|[^.]+\.[^.]{1,7}$|[^.]+$`)
+var lastQualifiers = lazyregexp.New(`A\d{7}$|[^.]+\.[^.]{1,7}$|[^.]+$`)
 
 // memberPointSummary shows, for each z/OS queue manager, the log data set
 // with its oldest recovery point of each kind.
@@ -224,7 +224,7 @@ func isBlocked(s record.Segment) bool {
 }
 
 // timestampQualifiers matches the date and time in an archive log's name (TSTAMP).
-var timestampQualifiers = regexp.MustCompile(`\.[DE]\d{5,7}\.T\d{7}\.`)
+var timestampQualifiers = lazyregexp.New(`\.[DE]\d{5,7}\.T\d{7}\.`)
 
 // shortRange is like formatRange, but shortens data set names: it masks their date and
 // time, and does not repeat their leading qualifiers.

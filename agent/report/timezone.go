@@ -2,11 +2,11 @@ package report
 
 import (
 	"maps"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // reportZone returns the time zone in which a report shows times: the UTC offset of the
@@ -30,7 +30,7 @@ func reportZone(rec record.Record) *time.Location {
 	return zone
 }
 
-var timestampPattern = regexp.MustCompile(`\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)`)
+var timestampPattern = lazyregexp.New(`\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)`)
 
 // convertTimes converts the RFC 3339 times in rec to zone, including those in sentences.
 // Names and commands are not changed, nor are times without an offset, which are quoted

@@ -8,12 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"regexp"
-
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -206,8 +205,8 @@ func (a *applier) commandSender(action plugins.Action, view *querycache.View) fu
 // matches a queue manager message, such as "AMQ8005I: IBM MQ queue manager changed."; its
 // submatches are the whole message and the message ID.
 var (
-	runmqscBoilerplate = regexp.MustCompile(`(?m)^(?:5724-H72\b.*|[ \t]*[0-9]+ : .*)$`)
-	messageLine        = regexp.MustCompile(`(?m)^[ \t]*((AMQ[0-9]{4}[A-Z]?): .*?)[ \t\r]*$`)
+	runmqscBoilerplate = lazyregexp.New(`(?m)^(?:5724-H72\b.*|[ \t]*[0-9]+ : .*)$`)
+	messageLine        = lazyregexp.New(`(?m)^[ \t]*((AMQ[0-9]{4}[A-Z]?): .*?)[ \t\r]*$`)
 )
 
 // formatEvidence condenses a command's output and error into one line. From the output of

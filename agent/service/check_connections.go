@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -103,7 +103,7 @@ func describeConnection(block *policies.Connection) string {
 	return text
 }
 
-var userinfoPassword = regexp.MustCompile(`:.*@`)
+var userinfoPassword = lazyregexp.New(`:.*@`)
 
 // mqscOnly sends only MQSC queries, so that the checks do not wait for a z/OSMF that has
 // already failed.

@@ -8,12 +8,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Schema is the manifest format version. Fields may be added to v1, but not renamed or
@@ -131,7 +131,7 @@ func newManifest(segment recovery.Segment, meta Metadata, now time.Time) (Manife
 // extentName matches the file names of log extents that can contain log records, such as
 // S0000042.LOG. It excludes extents awaiting reuse, whose names begin with R, and other
 // files such as the log control file.
-var extentName = regexp.MustCompile(`^S[0-9]{7}\.LOG$`)
+var extentName = lazyregexp.New(`^S[0-9]{7}\.LOG$`)
 
 // validateMetadata rejects a segment that cannot be stored or looked up again. It also
 // rejects an IBM i journal receiver that has an attach time (Opened) but no detach time
@@ -157,9 +157,9 @@ func (m Manifest) validateMetadata() error {
 	return nil
 }
 
-var crc32cPattern = regexp.MustCompile(`^[0-9a-f]{8}$`)
+var crc32cPattern = lazyregexp.New(`^[0-9a-f]{8}$`)
 
-var contentIDPattern = regexp.MustCompile(`^[0-9A-Z]{0,32}$`)
+var contentIDPattern = lazyregexp.New(`^[0-9A-Z]{0,32}$`)
 
 // validate checks that m describes a complete copy.
 func (m Manifest) validate() error {

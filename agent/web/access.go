@@ -8,13 +8,14 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 	"sync"
 
 	toolkit "github.com/prometheus/exporter-toolkit/web"
 	"go.yaml.in/yaml/v2"
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // security is the protection that a web configuration file provides.
@@ -78,7 +79,7 @@ func validateConfig(file string) (security, error) {
 
 // quotedValue matches the parts of an error that can be secret: a value that the YAML
 // parser quotes, and a key that was given in place of a file name.
-var quotedValue = regexp.MustCompile("(?s)`.*`|-----BEGIN.*")
+var quotedValue = lazyregexp.New("(?s)`.*`|-----BEGIN.*")
 
 // sanitize returns a message about the web configuration as one line without secrets.
 func sanitize(message string) string {

@@ -2,16 +2,16 @@ package mq
 
 import (
 	"path"
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file handles paths of the queue manager's host. That host may run Windows while mqhk
 // does not, or the reverse, so package filepath cannot be used.
 
-var windowsPathPrefix = regexp.MustCompile(`^([A-Za-z]:|\\\\)`)
+var windowsPathPrefix = lazyregexp.New(`^([A-Za-z]:|\\\\)`)
 
 // IsWindowsPath reports whether a path starts with a drive letter or a UNC prefix.
 func IsWindowsPath(text string) bool { return windowsPathPrefix.MatchString(text) }

@@ -3,9 +3,10 @@ package mq
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Language identifies the syntax of a query and the component that serves it.
@@ -135,7 +136,7 @@ func (e *QueryError) Error() string {
 
 // amqMessageLine matches a line that holds an MQ message, such as "AMQ8146E: IBM MQ queue
 // manager not available.", and captures it without surrounding blanks.
-var amqMessageLine = regexp.MustCompile(`(?m)^[ \t]*(AMQ[0-9]{4}[A-Z]?:[^\r\n]*?)[ \t]*\r?$`)
+var amqMessageLine = lazyregexp.New(`(?m)^[ \t]*(AMQ[0-9]{4}[A-Z]?:[^\r\n]*?)[ \t]*\r?$`)
 
 // FirstMessage returns the first AMQ message in body, skipping any banner. If there is
 // none it returns the first line.
@@ -175,7 +176,7 @@ const QMStatusSuffix = " of DISPLAY QMSTATUS"
 
 // UnavailablePattern matches the runmqsc messages for a queue manager that is not running
 // (AMQ8146) or does not exist (AMQ8118).
-var UnavailablePattern = regexp.MustCompile(`AMQ8146|AMQ8118`)
+var UnavailablePattern = lazyregexp.New(`AMQ8146|AMQ8118`)
 
 // UnavailableMessage returns the message in body that reports the queue manager as
 // unavailable, or "" if there is none.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Observer holds the state of one observation of a target, that is, one pass of queries
@@ -105,7 +105,7 @@ func (o *Observer) AddError(q mq.Query, err error) {
 }
 
 // serviceMissing matches the Db2 for i errors for a missing SQL service or column.
-var serviceMissing = regexp.MustCompile(`SQL0204|SQL0206|\b42704\b|\b42703\b`)
+var serviceMissing = lazyregexp.New(`SQL0204|SQL0206|\b42704\b|\b42703\b`)
 
 // SetZone loads the target's time zone, if one is configured. It adds a finding if the
 // zone's name is not valid.

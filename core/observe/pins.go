@@ -3,12 +3,12 @@ package observe
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strconv"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Pin is a unit of work or a queue that holds a recovery point back, and so keeps old log
@@ -71,4 +71,4 @@ func queuePin(queue mqsc.Object, segment string) Pin {
 // ReceiverPattern matches the receiver names that MQ generates on IBM i, such as
 // AMQA000008: AMQ, the journal's letter (A), a digit that a restore increments (0), and a
 // five-digit number (00008).
-var ReceiverPattern = regexp.MustCompile(`AMQ[A-Z][0-9]{6}`)
+var ReceiverPattern = lazyregexp.New(`AMQ[A-Z][0-9]{6}`)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -19,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -31,7 +31,7 @@ import (
 // fixture_linux_test.go for the policies "images" and "saves".
 
 // leaseHeldPattern matches the message of an apply that could not get the lease.
-var leaseHeldPattern = regexp.MustCompile(`locked by another run \(.+\); retry .* after \d{4}-`)
+var leaseHeldPattern = lazyregexp.New(`locked by another run \(.+\); retry .* after \d{4}-`)
 
 // Two "mqhk run --apply" processes start at the same time, in several rounds. They never
 // work on the target at the same time, each receiver is deleted once, and the process
@@ -325,10 +325,10 @@ func (ct *crashTest) hasOpenDelete() bool {
 }
 
 // deleteLogPattern matches the debug log line for a deleted receiver (message CPC2191).
-var deleteLogPattern = regexp.MustCompile(`DBG action .* outcome=done evidence="CPC2191: `)
+var deleteLogPattern = lazyregexp.New(`DBG action .* outcome=done evidence="CPC2191: `)
 
 // countDeletes counts the receivers that an apply deleted, according to its output.
-func countDeletes(output []byte) int { return len(deleteLogPattern.FindAll(output, -1)) }
+func countDeletes(output []byte) int { return len(deleteLogPattern.FindAllSubmatch(output, -1)) }
 
 // While an apply has the estate (the simulated systems) locked, "mqhk target record"
 // fails and reports the lock. It succeeds after the apply has ended.

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -32,7 +33,7 @@ func runDemo(t *testing.T, wantStatus int, args ...string) string {
 
 // digestPattern matches the digests of saved receivers. They differ between demos,
 // because each new queue manager writes a unique ID to its log, as a real one does.
-var digestPattern = regexp.MustCompile(`SHA-256 [0-9a-f]{64}`)
+var digestPattern = lazyregexp.New(`SHA-256 [0-9a-f]{64}`)
 
 // readDemoReports returns the JSON reports of a demo by name, without the parts that
 // differ between runs: the digests and the "run" section.

@@ -4,11 +4,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // The tests in this file run every command of a documentation page, in order, in an empty
@@ -18,11 +19,11 @@ import (
 var (
 	// exitComment matches a comment such as "# exit 3: CRITICAL" after a documented
 	// command. It gives the expected exit status and a word that the output must contain.
-	exitComment = regexp.MustCompile(`# exit (\d+): (\S+)`)
+	exitComment = lazyregexp.New(`# exit (\d+): (\S+)`)
 	// fileBlock matches an HCL code block whose first line names its file.
-	fileBlock = regexp.MustCompile("(?ms)^```hcl\n# (\\S+\\.hcl)\n(.*?)^```$")
+	fileBlock = lazyregexp.New("(?ms)^```hcl\n# (\\S+\\.hcl)\n(.*?)^```$")
 	// commandBlock matches a code block of shell commands that starts with mqhk.
-	commandBlock = regexp.MustCompile("(?ms)^```sh\n(mqhk .*?)^```$")
+	commandBlock = lazyregexp.New("(?ms)^```sh\n(mqhk .*?)^```$")
 )
 
 func TestSimulatorPage(t *testing.T) {

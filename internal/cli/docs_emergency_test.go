@@ -1,9 +1,10 @@
 package cli
 
 import (
-	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // These tests run the IBM i and z/OS parts of docs/disk-full.md and docs/will-not-start.md
@@ -65,7 +66,7 @@ func (r *pageRunner) setIBMiPolicy(extends, mode string) {
 	).Replace(emergencyConfig))
 }
 
-var reportsDepth = regexp.MustCompile(`(?m)^REPORTS +([1-9][0-9]*) `)
+var reportsDepth = lazyregexp.New(`(?m)^REPORTS +([1-9][0-9]*) `)
 
 // committedDepth restarts ORDERS, which discards nonpersistent and uncommitted messages,
 // and returns the depth of REPORTS.

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // repository holds the files of the repository.
@@ -47,15 +49,15 @@ func repositoryFiles(t *testing.T, extensions ...string) []string {
 }
 
 var (
-	fencedCode = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
-	inlineCode = regexp.MustCompile("`[^`\n]*`")
+	fencedCode = lazyregexp.New("(?ms)^ *```.*?^ *```$")
+	inlineCode = lazyregexp.New("`[^`\n]*`")
 	// markdownLink matches a link or an image. Group 1 is the destination.
-	markdownLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	markdownHeading = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	markdownLink    = lazyregexp.New(`\]\(([^)\s]+)\)`)
+	markdownHeading = lazyregexp.New(`(?m)^#+ (.*)$`)
 	// notInAnchor matches the characters of a heading that GitHub leaves out of its anchor.
-	notInAnchor = regexp.MustCompile(`[^\pL\pN _-]`)
+	notInAnchor = lazyregexp.New(`[^\pL\pN _-]`)
 	// pageMention matches the path of a documentation page, with an optional anchor.
-	pageMention = regexp.MustCompile(`\bdocs/[\w/-]+\.md(?:#[\w-]+)?`)
+	pageMention = lazyregexp.New(`\bdocs/[\w/-]+\.md(?:#[\w-]+)?`)
 )
 
 // headingAnchor returns the anchor that GitHub gives to a heading.

@@ -4,13 +4,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // goBlock matches a Markdown code block of Go declarations.
-var goBlock = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
+var goBlock = lazyregexp.New("(?ms)^```go\n(.*?)^```$")
 
 // The commands of docs/plugins.md lead from an empty directory to a plugin that plans on
 // the simulator, built with the embedded SDK. The generated code and the page's Go example

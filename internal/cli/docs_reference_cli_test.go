@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // exitCodes explains the exit codes, in order of precedence.
@@ -124,11 +124,11 @@ func writeCommand(w io.Writer, cmd *cobra.Command, common *pflag.FlagSet) {
 }
 
 var (
-	helpIndent = regexp.MustCompile(`(?m)^  `)
+	helpIndent = lazyregexp.New(`(?m)^  `)
 	// indentedLines matches a table or a list in a help text.
-	indentedLines = regexp.MustCompile(`(?m)(?:^  .*\n?)+`)
-	quotedCommand = regexp.MustCompile(`"(mqhk\s[^"]*)"`)
-	flagInText    = regexp.MustCompile(`(^|[\s(])(--[a-z][a-z-]*)`)
+	indentedLines = lazyregexp.New(`(?m)(?:^  .*\n?)+`)
+	quotedCommand = lazyregexp.New(`"(mqhk\s[^"]*)"`)
+	flagInText    = lazyregexp.New(`(^|[\s(])(--[a-z][a-z-]*)`)
 )
 
 // helpText converts help text to Markdown, with commands and flags as inline code.

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -105,7 +105,7 @@ func writeAllowedActions(w io.Writer) {
 
 // defaultInDoc matches the end of a description that gives a default which the schema
 // cannot express, such as "(default no limit).".
-var defaultInDoc = regexp.MustCompile(` \(default ([^()]*)\)\.$`)
+var defaultInDoc = lazyregexp.New(` \(default ([^()]*)\)\.$`)
 
 func writeFields(t *testing.T, w io.Writer, fields []schema.Field) {
 	t.Helper()

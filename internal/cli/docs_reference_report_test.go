@@ -8,12 +8,12 @@ import (
 	"go/token"
 	"io/fs"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const reportIntroduction = `'mqhk plan', 'mqhk run' and 'mqhk history RUN' print this report with '--format json'.
@@ -191,10 +191,10 @@ func (p *reportPage) fieldDoc(typ reflect.Type, field reflect.StructField) strin
 
 var (
 	// goName matches a word that may be the name of a field: "Field" or "Type.Field".
-	goName           = regexp.MustCompile(`\b(?:([A-Z]\w+)\.)?([A-Z]\w+)\b`)
-	leadingVerb      = regexp.MustCompile(`^(?:is|holds|describes|says|lists|names) `)
-	startsWithValues = regexp.MustCompile(`^(?:[a-z/-]+(?:,| or )|at once)`)
-	wrappedLine      = regexp.MustCompile(`(\S)\n *([^\s-])`)
+	goName           = lazyregexp.New(`\b(?:([A-Z]\w+)\.)?([A-Z]\w+)\b`)
+	leadingVerb      = lazyregexp.New(`^(?:is|holds|describes|says|lists|names) `)
+	startsWithValues = lazyregexp.New(`^(?:[a-z/-]+(?:,| or )|at once)`)
+	wrappedLine      = lazyregexp.New(`(\S)\n *([^\s-])`)
 )
 
 // markdown converts a comment in typ to Markdown, and replaces the Go names of fields

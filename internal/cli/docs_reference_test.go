@@ -5,7 +5,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // The tests named TestReference... generate the pages in docs/reference.
@@ -36,7 +36,7 @@ func checkReferencePage(t *testing.T, name, title, source, body string) {
 
 var (
 	markdownEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "<", `\<`, "|", `\|`, "$", `\$`, "~", `\~`)
-	codeOrText      = regexp.MustCompile("`[^`]*`|[^`]+|`")
+	codeOrText      = lazyregexp.New("`[^`]*`|[^`]+|`")
 )
 
 // markdownText converts plain text to Markdown. It keeps inline code, and turns a page of

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
@@ -72,9 +73,9 @@ func newSiteRunner(t *testing.T, page string) (runner *pageRunner, host *fakemq.
 
 var (
 	// crontabBlock matches a code block with one crontab entry. Group 1 is its command.
-	crontabBlock = regexp.MustCompile("(?m)^```cron\n(?:\\S+ ){5}(.*)$")
+	crontabBlock = lazyregexp.New("(?m)^```cron\n(?:\\S+ ){5}(.*)$")
 	// unitCommand matches the command of a systemd unit.
-	unitCommand = regexp.MustCompile(`(?m)^ExecStart=(.*)$`)
+	unitCommand = lazyregexp.New(`(?m)^ExecStart=(.*)$`)
 )
 
 func TestGoingLivePage(t *testing.T) {

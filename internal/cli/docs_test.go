@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -92,13 +93,13 @@ var (
 	// commandInCode matches an mqhk command in inline code or at the start of a line. For
 	// "mqhk hold add --reason x", group 1 is "hold add" (one or two words) and group 2 is
 	// " --reason x".
-	commandInCode = regexp.MustCompile("(?:^|`|\\$ |\\./)mqhk ((?:[a-z][a-z-]*)(?: [a-z][a-z0-9-]*)?)((?: +(?:[^`|]+))?)")
+	commandInCode = lazyregexp.New("(?:^|`|\\$ |\\./)mqhk ((?:[a-z][a-z-]*)(?: [a-z][a-z0-9-]*)?)((?: +(?:[^`|]+))?)")
 	// commandInProse matches an mqhk command that is mentioned in a sentence, as in "use
 	// mqhk hold add to". Group 1 is "hold add". The first word must be a known command,
 	// so that ordinary sentences such as "mqhk deletes logs" do not match.
-	commandInProse = regexp.MustCompile(`\bmqhk ((?:hold|note|archive|history|status|apply|run|agent|next|demo|recover|rehearse|size|sim)\b(?: [a-z][a-z0-9-]*)?)`)
+	commandInProse = lazyregexp.New(`\bmqhk ((?:hold|note|archive|history|status|apply|run|agent|next|demo|recover|rehearse|size|sim)\b(?: [a-z][a-z0-9-]*)?)`)
 	// flagPattern matches a long flag. For "--policy", group 1 is "policy".
-	flagPattern = regexp.MustCompile(`(?:^| )--([a-z][a-z0-9-]*)`)
+	flagPattern = lazyregexp.New(`(?:^| )--([a-z][a-z0-9-]*)`)
 )
 
 // Every command and flag in the documentation exists.
@@ -160,9 +161,9 @@ func findCommand(root *cobra.Command, words string) (*cobra.Command, string) {
 
 var (
 	// hclBlock matches a Markdown code block of configuration.
-	hclBlock = regexp.MustCompile("(?ms)^```hcl\n(.*?)^```$")
+	hclBlock = lazyregexp.New("(?ms)^```hcl\n(.*?)^```$")
 	// errorMarker matches the comment that marks a deliberate error in an example.
-	errorMarker = regexp.MustCompile(`# ERROR: ([^#\n]*[^#\s])`)
+	errorMarker = lazyregexp.New(`# ERROR: ([^#\n]*[^#\s])`)
 )
 
 // Every configuration example loads without warnings, with the built-in plugins,
@@ -224,7 +225,7 @@ func checkConfigurationExample(t *testing.T, checks policies.Checks, example str
 
 // transcriptBlock matches a code block that contains a transcript, which is recognized by
 // its ">>> QMGR" line.
-var transcriptBlock = regexp.MustCompile("(?ms)^```\n([^`]*^>>> QMGR .*?)^```$")
+var transcriptBlock = lazyregexp.New("(?ms)^```\n([^`]*^>>> QMGR .*?)^```$")
 
 // A plan on each example in docs/transcript.md has no critical finding, and deletes the
 // segments that the page says it does.

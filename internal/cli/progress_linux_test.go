@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const terminalColumns = 80
@@ -100,7 +101,7 @@ func (tt terminalTest) onTerminal(line, term string, interrupt bool) (int, strin
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 
-var terminalToken = regexp.MustCompile(`(?s)\x1b\[(\d*)[\d;]*([AJm])|.`)
+var terminalToken = lazyregexp.New(`(?s)\x1b\[(\d*)[\d;]*([AJm])|.`)
 
 // screen returns the text that remains on a terminal after output, without colour.
 func screen(output string) string {

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // multiQueries are the queries that mqhk and its collector send to Multiplatforms.
@@ -138,14 +140,14 @@ func (r *multiReplies) logged(ids ...string) {
 
 var (
 	// The queue manager's own queues and connections are not part of a layout.
-	multiObject    = regexp.MustCompile(`(?m)^AMQ\d+I?: Display .*\n(?:   .*\n)+|^Media image for .*\n`)
-	multiOwnObject = regexp.MustCompile(`QUEUE\(SYSTEM\.|APPLTYPE\(SYSTEM\)|for object (?:SYSTEM\.|.*, type (?:[^q]|q[^lm]))`)
+	multiObject    = lazyregexp.New(`(?m)^AMQ\d+I?: Display .*\n(?:   .*\n)+|^Media image for .*\n`)
+	multiOwnObject = lazyregexp.New(`QUEUE\(SYSTEM\.|APPLTYPE\(SYSTEM\)|for object (?:SYSTEM\.|.*, type (?:[^q]|q[^lm]))`)
 	// The explanations and the source locations in the error log are not IBM's.
-	multiProse = regexp.MustCompile(`(?s)(EXPLANATION:\n).*?(\nACTION:\n).*?(\n----- )\w+\.c : \d+ -+|("module":")[^"]*`)
+	multiProse = lazyregexp.New(`(?s)(EXPLANATION:\n).*?(\nACTION:\n).*?(\n----- )\w+\.c : \d+ -+|("module":")[^"]*`)
 	// Values of a fixed width: times, extent numbers and IDs.
-	multiFixed = regexp.MustCompile(`\d\d[.:]\d\d[.:]\d\d(?:\.\d+)?|\d{7}\.LOG|CONN\([0-9A-F]{16}\)`)
+	multiFixed = lazyregexp.New(`\d\d[.:]\d\d[.:]\d\d(?:\.\d+)?|\d{7}\.LOG|CONN\([0-9A-F]{16}\)`)
 	// Values of any width: counts, sizes, LSNs and IDs, with the blanks after them.
-	multiVariable = regexp.MustCompile(`\b(?:CHKPT\w+|CONNS|\w+SZ|\w+USE|LOGUTIL|\w+LSN|LOGSTRL|CURFSIZE|PID|QMURID|Process)\([<\d][^)]*\) *|XA_GTRID\[\w+|"ibm_(?:processId|sequence)":"[^"]*`)
+	multiVariable = lazyregexp.New(`\b(?:CHKPT\w+|CONNS|\w+SZ|\w+USE|LOGUTIL|\w+LSN|LOGSTRL|CURFSIZE|PID|QMURID|Process)\([<\d][^)]*\) *|XA_GTRID\[\w+|"ibm_(?:processId|sequence)":"[^"]*`)
 )
 
 // layout replaces the values that depend on the implementation with #. Columns stay where

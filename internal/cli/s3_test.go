@@ -33,6 +33,7 @@ func TestS3Store(t *testing.T) {
 			for _, name := range []string{"GOGC", envSelfHash} {
 				env.Setenv(name, os.Getenv(name))
 			}
+			env.Setenv("PATH", installMqhk(t)+string(os.PathListSeparator)+env.Getenv("PATH"))
 			env.Setenv("XDG_CONFIG_HOME", env.WorkDir+"/config")
 			env.Setenv("XDG_STATE_HOME", env.WorkDir+"/state")
 			env.Setenv("ENDPOINT", server.Endpoint)

@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/pase"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
 )
 
@@ -26,13 +27,13 @@ import (
 
 var (
 	// ibmiVariable matches times, job numbers, message keys and free space.
-	ibmiVariable = regexp.MustCompile(`\d\d\.\d\d\.\d\d(\.\d+)?|\d\d:\d\d:\d\d|20260105\d{9}|\b\d{6}/|free \d+`)
+	ibmiVariable = lazyregexp.New(`\d\d\.\d\d\.\d\d(\.\d+)?|\d\d:\d\d:\d\d|20260105\d{9}|\b\d{6}/|free \d+`)
 	// ibmiVariableColumn matches the columns whose numbers have no fixed width.
-	ibmiVariableColumn = regexp.MustCompile(`^(SIZE|TOTAL_SIZE_.*|NUMBER_OF_JOURNAL_ENTRIES|.*_SEQUENCE_NUMBER|TOTAL_CAPACITY_AVAILABLE)$`)
-	ibmiMessageKey     = regexp.MustCompile(`,"?[0-9A-F]{8}"?,`)
-	ibmiDigit          = regexp.MustCompile(`\d`)
+	ibmiVariableColumn = lazyregexp.New(`^(SIZE|TOTAL_SIZE_.*|NUMBER_OF_JOURNAL_ENTRIES|.*_SEQUENCE_NUMBER|TOTAL_CAPACITY_AVAILABLE)$`)
+	ibmiMessageKey     = lazyregexp.New(`,"?[0-9A-F]{8}"?,`)
+	ibmiDigit          = lazyregexp.New(`\d`)
 	// ibmiOwnMessage matches a message that exists only in the simulator.
-	ibmiOwnMessage = regexp.MustCompile(`^SIM\d{4}: .*`)
+	ibmiOwnMessage = lazyregexp.New(`^SIM\d{4}: .*`)
 )
 
 // ibmiLayout returns the lines of replies, with the values masked that do not belong to

@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/cli/demo"
 	simcli "github.com/mqhk/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
@@ -231,7 +232,7 @@ func (n *zosNightsTest) checkBackups(interval time.Duration) {
 // archiveOfQM01 matches the quoted name of an archive log of QM01, which ends in, for
 // example, .A0000012. The second submatch is that number; archive logs are numbered
 // consecutively.
-var archiveOfQM01 = regexp.MustCompile(`'(\S*QM01\S*\.A(\d{7}))'`)
+var archiveOfQM01 = lazyregexp.New(`'(\S*QM01\S*\.A(\d{7}))'`)
 
 // checkArchiveLogs checks that the archive logs of QM01 were removed with the given
 // command, and only those older than the page set backups that the policy keeps.

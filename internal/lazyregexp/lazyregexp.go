@@ -92,3 +92,28 @@ func (r *Regexp) Match(b []byte) bool {
 func (r *Regexp) FindSubmatch(b []byte) [][]byte {
 	return r.compiled().FindSubmatch(b)
 }
+
+// Find calls [regexp.Regexp.Find].
+func (r *Regexp) Find(b []byte) []byte {
+	return r.compiled().Find(b)
+}
+
+// FindAllSubmatch calls [regexp.Regexp.FindAllSubmatch].
+func (r *Regexp) FindAllSubmatch(b []byte, n int) [][][]byte {
+	return r.compiled().FindAllSubmatch(b, n)
+}
+
+// ReplaceAll calls [regexp.Regexp.ReplaceAll].
+func (r *Regexp) ReplaceAll(b, replacement []byte) []byte {
+	return r.compiled().ReplaceAll(b, replacement)
+}
+
+// String calls [regexp.Regexp.String].
+func (r *Regexp) String() string {
+	return r.compiled().String()
+}
+
+// Split calls [regexp.Regexp.Split].
+func (r *Regexp) Split(s string, n int) []string {
+	return r.compiled().Split(s, n)
+}

@@ -3,14 +3,15 @@
 package repeat
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // segmentSpecific matches the parts of a message that vary from segment to segment. It
 // must not match message IDs, reason codes or exit statuses, which distinguish errors.
-var segmentSpecific = regexp.MustCompile(strings.Join([]string{
+var segmentSpecific = lazyregexp.New(strings.Join([]string{
 	`[\w=.]+\.[0-9A-F]{16}\b`,                   // file in a store
 	`\b[SR]\d{7}\.LOG\b`,                        // extent
 	`\bAMQ[A-Z]\d{6}\b`,                         // journal receiver
@@ -25,7 +26,7 @@ var segmentSpecific = regexp.MustCompile(strings.Join([]string{
 // Pattern returns message without segment names, checksums, sizes and times. Two messages
 // with the same pattern report the same thing about different segments. Text that Pattern
 // does not recognize is kept, so in case of doubt messages count as different.
-func Pattern(message string) string { return segmentSpecific.ReplaceAllLiteralString(message, "*") }
+func Pattern(message string) string { return segmentSpecific.ReplaceAllString(message, "*") }
 
 // Group returns the items grouped by key, in the order in which the keys first occur.
 func Group[T any, K comparable](items []T, key func(T) K) [][]T {
@@ -65,7 +66,7 @@ func Split[T any](items []T, continues func(previous, item T) bool) [][]T {
 	return ranges
 }
 
-var lastNumber = regexp.MustCompile(`^(.*?)(\d+)(\D*)$`)
+var lastNumber = lazyregexp.New(`^(.*?)(\d+)(\D*)$`)
 
 // Follows reports whether name is previous with its last number increased by one, as
 // S0000100.LOG follows S0000099.LOG. A range of such names has no gaps.

@@ -6,14 +6,15 @@
 package shell
 
 import (
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // safeWord matches words that need no quoting.
-var safeWord = regexp.MustCompile(`^[A-Za-z0-9_./:=,@%+-]+$`)
+var safeWord = lazyregexp.New(`^[A-Za-z0-9_./:=,@%+-]+$`)
 
 // specialInDoubleQuotes holds the characters that the shell or its history expansion
 // interprets inside double quotes.
@@ -56,7 +57,7 @@ func Line(words ...string) (string, bool) {
 
 // powerShellQuotes matches the characters that end a single-quoted PowerShell
 // string, which include the typographic quotes.
-var powerShellQuotes = regexp.MustCompile(`['\x{2018}-\x{201B}]`)
+var powerShellQuotes = lazyregexp.New(`['\x{2018}-\x{201B}]`)
 
 // PowerShellString quotes a [Printable] text as a PowerShell string literal.
 func PowerShellString(text string) string {

@@ -2,12 +2,12 @@ package conformance
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
@@ -23,7 +23,7 @@ func checkStart(run *checkRun) {
 	})
 }
 
-var settingNamePattern = regexp.MustCompile(`^[a-z][a-z0-9_]{0,63}$`)
+var settingNamePattern = lazyregexp.New(`^[a-z][a-z0-9_]{0,63}$`)
 
 // checkDescription implements the check "description": the plugin's name, version,
 // summary and declared capabilities must be valid.

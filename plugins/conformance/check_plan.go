@@ -5,12 +5,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -126,7 +126,7 @@ func firstDifference(first, second []byte) string {
 
 // findingCodePattern matches a valid finding code, such as "queue-filling". Alerts and
 // tickets use the codes as keys.
-var findingCodePattern = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
+var findingCodePattern = lazyregexp.New(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
 
 // checkFindings implements the check "findings": the findings and objects of every plan
 // must be well-formed.

@@ -53,7 +53,7 @@ func Plugin(p plugins.Plugin, opts ...Option) {
 	}
 	outsideCalls := slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: o.level})
 	slog.SetDefault(slog.New(outsideCalls))
-	handler := &server{plugin: p, stderr: stderr, fallback: outsideCalls, restoreStderr: func() { os.Stderr = stderr }}
+	handler := &server{plugin: p, ownsProcess: true, stderr: stderr, fallback: outsideCalls, restoreStderr: func() { os.Stderr = stderr }}
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig:  handshake,
 		VersionedPlugins: Versions(handler),

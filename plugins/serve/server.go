@@ -23,6 +23,7 @@ import (
 type server struct {
 	wire.UnimplementedPluginServer
 	plugin        plugins.Plugin
+	ownsProcess   bool         // false in an [InMemory], whose heap belongs to another program
 	stderr        io.Writer    // the original standard error
 	fallback      slog.Handler // handles records that are logged outside a streaming call
 	restoreStderr func()       // restores os.Stderr; may be nil
@@ -134,7 +135,9 @@ func (s *server) serve(callName string, stream callStream, fn func(*session, *ca
 	}
 	session := newSession(stream, start.level(), s.fallback)
 	defer session.close()
-	defer releaseMemory()
+	if s.ownsProcess {
+		defer releaseMemory()
+	}
 	go session.receive()
 	err = s.runCall(callName, func() error { return fn(session, start) })
 	if err == nil {

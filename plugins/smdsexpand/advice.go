@@ -2,11 +2,11 @@ package smdsexpand
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
@@ -19,7 +19,7 @@ import (
 // mqName matches valid member and structure names, such as QMA1 and APPSTR1 (see DEFINE
 // CFSTRUCT). Names are checked before they are inserted into a command, to prevent
 // command injection.
-var mqName = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$_]{0,11}$`)
+var mqName = lazyregexp.New(`^[A-Z@#$][A-Z0-9@#$_]{0,11}$`)
 
 // alterSMDS returns the command that sets an attribute of a data set, or "" if a name is
 // invalid.

@@ -11,12 +11,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"sync/atomic"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/rest"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Server is an mqweb server. It is safe for concurrent use.
@@ -182,7 +182,7 @@ func (c *session) statusError(request string, response rest.Response) error {
 }
 
 // validName matches the names of queue managers. Those on z/OS may have national characters.
-var validName = regexp.MustCompile(`^[A-Za-z0-9._/%@#$]{1,48}$`)
+var validName = lazyregexp.New(`^[A-Za-z0-9._/%@#$]{1,48}$`)
 
 // commandPath returns the path of the resource that runs commands on a queue manager. IBM
 // requires that periods be escaped too.

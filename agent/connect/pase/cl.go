@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -106,7 +106,7 @@ func (s *session) runCL(ctx context.Context, c plugins.Command) (mq.Response, er
 }
 
 // commandPattern matches text that "system" cannot take for an option.
-var commandPattern = regexp.MustCompile(`^[A-Za-z*][[:print:]]*$`)
+var commandPattern = lazyregexp.New(`^[A-Za-z*][[:print:]]*$`)
 
 func (p *process) succeeded() bool {
 	select {
@@ -155,7 +155,7 @@ func (s *session) findInquiry(ctx context.Context, p *process) error {
 
 // jobLine matches a line of getjobid in any language, such as
 // "Process identifier 872 is 679199/QUSER/QP0ZSPWT".
-var jobLine = regexp.MustCompile(`([0-9]+)[^0-9\n]+([0-9]{6}/[A-Z$#@][A-Z0-9$#@_]*/[A-Z$#@][A-Z0-9$#@_]*)`)
+var jobLine = lazyregexp.New(`([0-9]+)[^0-9\n]+([0-9]{6}/[A-Z$#@][A-Z0-9$#@_]*/[A-Z$#@][A-Z0-9$#@_]*)`)
 
 // jobs returns the child jobs of "system", which run the command.
 func (s *session) jobs(ctx context.Context, p *process) ([]string, error) {
@@ -208,7 +208,7 @@ const (
 	exitNotFound = 127
 )
 
-var messageLine = regexp.MustCompile(`(?m)^([A-Z][A-Z0-9]{2}[0-9A-F]{4}): *(.*?)\s*$`)
+var messageLine = lazyregexp.New(`(?m)^([A-Z][A-Z0-9]{2}[0-9A-F]{4}): *(.*?)\s*$`)
 
 // abnormalEnds are messages that do not show how far a command got: the job ended, and a
 // function check.

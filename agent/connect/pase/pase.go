@@ -12,7 +12,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,6 +26,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -170,7 +170,7 @@ func (r reader) display(ctx context.Context, q mq.Query) (mq.Response, error) {
 
 // mqError matches an MQ message that has the severity of an error or, as in an escape
 // message, no severity.
-var mqError = regexp.MustCompile(`(?m)^[ \t]*AMQ[0-9]{4}([EST]?):.*`)
+var mqError = lazyregexp.New(`(?m)^[ \t]*AMQ[0-9]{4}([EST]?):.*`)
 
 // mqsc runs one MQSC display command with RUNMQSC, which reads standard input.
 func (r reader) mqsc(ctx context.Context, q mq.Query) (mq.Response, error) {

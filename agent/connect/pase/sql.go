@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // db2Command starts the program behind Qshell's db2 utility, as Code for IBM i does. It
@@ -59,9 +59,9 @@ func (s *session) db2(ctx context.Context, statement string) ([]string, clock, e
 var errIncomplete = errors.New("the output of the db2 utility is incomplete")
 
 var (
-	underline = regexp.MustCompile(`^-+( -+)*$`)
-	footer    = regexp.MustCompile(`^([0-9]+) RECORD\(S\) SELECTED\.$`)
-	sqlError  = regexp.MustCompile(`(?m)^.*\*{4} CLI ERROR \*{5}\s+SQLSTATE: *(\w+)\s+NATIVE ERROR CODE: *-?([0-9]+) *\r?\n(.*)`)
+	underline = lazyregexp.New(`^-+( -+)*$`)
+	footer    = lazyregexp.New(`^([0-9]+) RECORD\(S\) SELECTED\.$`)
+	sqlError  = lazyregexp.New(`(?m)^.*\*{4} CLI ERROR \*{5}\s+SQLSTATE: *(\w+)\s+NATIVE ERROR CODE: *-?([0-9]+) *\r?\n(.*)`)
 )
 
 // parseTables returns the rows of each result in the output of the db2 utility. A result
@@ -176,7 +176,7 @@ func (s *session) selectRows(ctx context.Context, selection collector.Select) (m
 	return mq.Response{Body: body, At: c.now}, err
 }
 
-var sqlName = regexp.MustCompile(`[A-Z_]+`)
+var sqlName = lazyregexp.New(`[A-Z_]+`)
 
 // service answers a query in the language [mq.SQL] with CSV. If the system lacks a column
 // (SQL0206), the query is sent again without it. The caller checks that the columns it

@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Exit codes of the scripts below, which repeat them as literal numbers.
@@ -140,7 +140,7 @@ func (d *logDir) Names(ctx context.Context) ([]string, error) {
 
 // fingerprintPattern matches a [connect.FileFingerprint], such as "bytes=4096
 // modified=2026-05-28T02:00:00Z".
-var fingerprintPattern = regexp.MustCompile(`^bytes=([0-9]+) modified=(\S+)$`)
+var fingerprintPattern = lazyregexp.New(`^bytes=([0-9]+) modified=(\S+)$`)
 
 // expectedStat returns what stat in removeScript prints for a file with the fingerprint.
 func expectedStat(fingerprint string) (string, error) {

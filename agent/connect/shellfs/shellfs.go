@@ -8,7 +8,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // fileSystem implements [connect.FileSystem]. It passes paths as arguments or positional
@@ -145,7 +145,7 @@ done
 test $n -eq 0 || { head -v -c "$2" $names; echo; }
 } | tr -d '\000'`
 
-var headLabel = regexp.MustCompile(`(?m)^==> (S[0-9]{7}\.LOG) <==\n`)
+var headLabel = lazyregexp.New(`(?m)^==> (S[0-9]{7}\.LOG) <==\n`)
 
 func (f fileSystem) Zeroed(ctx context.Context, path string) ([]byte, error) {
 	output, err := f.output(ctx, "sh", "-c", zeroedScript, "sh", path, strconv.Itoa(mq.ZeroedBytes))

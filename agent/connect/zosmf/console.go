@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const (
@@ -30,7 +30,7 @@ var (
 	// mqMessage matches a message of a queue manager's log, data, recovery, Db2 or coupling
 	// facility manager, or of its startup. It captures the command prefix without a leading
 	// special character, such as QMA1 for !QMA1.
-	mqMessage = regexp.MustCompile(`^[ *@0-9]*CSQ[EIJRY5][0-9]{3}[A-Z]\s+[^A-Z0-9\s]?(\S+)`)
+	mqMessage = lazyregexp.New(`^[ *@0-9]*CSQ[EIJRY5][0-9]{3}[A-Z]\s+[^A-Z0-9\s]?(\S+)`)
 )
 
 // logPage is the response to "Get messages from a hardcopy log".

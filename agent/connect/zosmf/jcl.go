@@ -4,13 +4,13 @@ import (
 	"crypto/rand"
 	"fmt"
 	"hash/crc32"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // DefaultJobCard is the default of [Settings.JobCard].
@@ -32,20 +32,20 @@ const (
 var (
 	// jobCardPattern matches the accounting information and the programmer's name, which
 	// are optional, and then keyword parameters. Each ends with a comma.
-	jobCardPattern = regexp.MustCompile(`^(?:` + jobValue + `,|` + jobValue + `?,` + jobValue + `,)?(?:` + jobKeyword + jobValue + `,)*$`)
-	jobParameter   = regexp.MustCompile(`,?(?:` + jobKeyword + `)?` + jobValue + `,`)
-	namePattern    = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,7}$`)
-	systemPattern  = regexp.MustCompile(`^[A-Z0-9@#$]{1,8}$`)
+	jobCardPattern = lazyregexp.New(`^(?:` + jobValue + `,|` + jobValue + `?,` + jobValue + `,)?(?:` + jobKeyword + jobValue + `,)*$`)
+	jobParameter   = lazyregexp.New(`,?(?:` + jobKeyword + `)?` + jobValue + `,`)
+	namePattern    = lazyregexp.New(`^[A-Z@#$][A-Z0-9@#$]{0,7}$`)
+	systemPattern  = lazyregexp.New(`^[A-Z0-9@#$]{1,8}$`)
 
 	// listcatPattern matches one LISTCAT. Every line but the last ends in a hyphen, which
 	// continues the command.
-	listcatPattern = regexp.MustCompile(`^LISTCAT (?:[A-Z0-9@#$.*'() -]+ -\n)*[A-Z0-9@#$.*'() -]*[A-Z)]$`)
-	deletePattern  = regexp.MustCompile(`^DELETE ` + dataSet + `(?: NONVSAM)? NOPURGE$`)
-	migratePattern = regexp.MustCompile(`^HMIGRATE ` + dataSet + ` WAIT$`)
+	listcatPattern = lazyregexp.New(`^LISTCAT (?:[A-Z0-9@#$.*'() -]+ -\n)*[A-Z0-9@#$.*'() -]*[A-Z)]$`)
+	deletePattern  = lazyregexp.New(`^DELETE ` + dataSet + `(?: NONVSAM)? NOPURGE$`)
+	migratePattern = lazyregexp.New(`^HMIGRATE ` + dataSet + ` WAIT$`)
 
-	idcamsEnd  = regexp.MustCompile(`IDC0002I `)
-	logMapEnd  = regexp.MustCompile(`CSQJ200I `)
-	migrateEnd = regexp.MustCompile(`ARC100[01]I `)
+	idcamsEnd  = lazyregexp.New(`IDC0002I `)
+	logMapEnd  = lazyregexp.New(`CSQJ200I `)
+	migrateEnd = lazyregexp.New(`ARC100[01]I `)
 )
 
 // job is a job with one step.
@@ -53,8 +53,8 @@ type job struct {
 	name     string
 	text     string // the command
 	jcl      string
-	output   string         // the DD name of the program's output
-	end      *regexp.Regexp // matches the message that the program prints last
+	output   string             // the DD name of the program's output
+	end      *lazyregexp.Regexp // matches the message that the program prints last
 	modifies bool
 }
 
@@ -120,7 +120,7 @@ func (s Settings) buildJob(name string, language mq.Language, member, text strin
 }
 
 // namesDataSet reports whether text matches the pattern and the captured name is valid.
-func namesDataSet(pattern *regexp.Regexp, text string) bool {
+func namesDataSet(pattern *lazyregexp.Regexp, text string) bool {
 	match := pattern.FindStringSubmatch(text)
 	return len(match) > 1 && isDataSetName(match[1])
 }

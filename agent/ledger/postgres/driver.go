@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file adapts pgx's database/sql driver as described in the package comment. It also
@@ -150,7 +151,7 @@ func (t tx) Rollback() error {
 }
 
 // placeholder matches a placeholder, or a string literal, which may contain a ?.
-var placeholder = regexp.MustCompile(`'[^']*'|\?[0-9]*`)
+var placeholder = lazyregexp.New(`'[^']*'|\?[0-9]*`)
 
 // rebind converts the placeholders ? and ?N to $N. As in SQLite, a ? gets the number after
 // the highest so far.

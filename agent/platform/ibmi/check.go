@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
@@ -207,13 +207,13 @@ func (p profile) joinAdminsCommand() string {
 
 var (
 	// fieldValue matches the value of a printed field, such as "Name . . . : VALUE".
-	fieldValue = regexp.MustCompile(`\. *:\s+(\S+)\s*$`)
+	fieldValue = lazyregexp.New(`\. *:\s+(\S+)\s*$`)
 	// specialAuthority matches special authorities, which are never translated.
-	specialAuthority = regexp.MustCompile(`\*(ALLOBJ|AUDIT|IOSYSCFG|JOBCTL|SAVSYS|SECADM|SERVICE|SPLCTL)\b`)
+	specialAuthority = lazyregexp.New(`\*(ALLOBJ|AUDIT|IOSYSCFG|JOBCTL|SAVSYS|SECADM|SERVICE|SPLCTL)\b`)
 	// fieldLine matches the first line of a printed field, and captures its label and values.
-	fieldLine = regexp.MustCompile(`^\s*(\S.*?)[. ]* :(\s.*)?$`)
+	fieldLine = lazyregexp.New(`^\s*(\S.*?)[. ]* :(\s.*)?$`)
 	// groupName matches a name in upper case, unlike the words of a page heading.
-	groupName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@_]{0,9}$`)
+	groupName = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@_]{0,9}$`)
 )
 
 // parseProfile parses the output of DSPUSRPRF (Display User Profile). The profile's name
@@ -291,7 +291,7 @@ var (
 )
 
 // messageID matches the ID at the start of a message, such as CPF9802.
-var messageID = regexp.MustCompile(`^\s*((?:CPF|AMQ|SQL|CPD)[0-9A-F]{4})`)
+var messageID = lazyregexp.New(`^\s*((?:CPF|AMQ|SQL|CPD)[0-9A-F]{4})`)
 
 // detailLibraryDenied is the text that a check reports for causeLibraryDenied.
 const detailLibraryDenied = "the user is not authorized to its library"

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"sync"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -26,7 +26,7 @@ import (
 const maxTextLength = 50
 
 // reservedSaveFileName matches the names that mqhk reserves for its save files.
-var reservedSaveFileName = regexp.MustCompile(`^MQHK[A-Z2-7]{6}$`)
+var reservedSaveFileName = lazyregexp.New(`^MQHK[A-Z2-7]{6}$`)
 
 // saveFileName returns MQHK followed by six characters of a hash of id. The name is
 // deterministic, so that a later run can delete a save file that an interrupted run left

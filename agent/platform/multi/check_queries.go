@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // checkQueries runs the preflight checks of the queries that planning and recording media
@@ -203,10 +203,10 @@ var causeByMessageID = map[string]failureCause{
 }
 
 var (
-	messageIDPattern     = regexp.MustCompile(`\bAMQ[0-9]{4}`)
-	notAuthorizedPattern = regexp.MustCompile(`\b2035\b`) // MQRC_NOT_AUTHORIZED
-	deniedPattern        = regexp.MustCompile(`(?i)permission denied|not permitted|access is denied`)
-	notFoundPattern      = regexp.MustCompile(`(?i)no such file|no such command|not found in|command not found|: not found|cannot find the`)
+	messageIDPattern     = lazyregexp.New(`\bAMQ[0-9]{4}`)
+	notAuthorizedPattern = lazyregexp.New(`\b2035\b`) // MQRC_NOT_AUTHORIZED
+	deniedPattern        = lazyregexp.New(`(?i)permission denied|not permitted|access is denied`)
+	notFoundPattern      = lazyregexp.New(`(?i)no such file|no such command|not found in|command not found|: not found|cannot find the`)
 )
 
 // classifyFailure returns the cause of a failed query and the line that explains it, or

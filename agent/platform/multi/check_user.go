@@ -1,12 +1,12 @@
 package multi
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
@@ -33,7 +33,7 @@ type identity struct {
 
 // idPattern matches a numeric ID and its optional name in the output of id, such as
 // "1001(mqm)" or "1001". Submatch 1 is the ID, and submatch 2 the name.
-var idPattern = regexp.MustCompile(`([0-9]+)(?:\(([^()]*)\))?`)
+var idPattern = lazyregexp.New(`([0-9]+)(?:\(([^()]*)\))?`)
 
 // parseIdentity parses "uid=N(name) gid=N(name) groups=N(name),...", which is never
 // translated. It ignores other fields, such as context=. If the output contains

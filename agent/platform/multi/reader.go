@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // reader answers queries by running runmqsc and MQ control commands, such as dspmq, and
@@ -23,7 +23,7 @@ var errUnsupportedQuery = errors.New("unsupported query")
 
 // validQueueManagerName matches the names that MQ allows. No other name is put on a
 // command line.
-var validQueueManagerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
+var validQueueManagerName = lazyregexp.New(`^[A-Za-z0-9._/%]{1,48}$`)
 
 // Query runs one query. Queries about the agent's own state, such as holds and notes, get
 // an empty response; see [connect.WithAgentState].
@@ -114,7 +114,7 @@ func isNotExist(err error) bool {
 // anything, whatever its arguments, or prints message bodies.
 var allowedQueryCommands = []string{"dspmq", "dspmqaut", "dspmqver", "dspmqinf", "dspmqinst", "dspmqtrn", "dspmqfls", "id"}
 
-var qmnamePattern = regexp.MustCompile(`\bQMNAME\(([^)]*)\)`)
+var qmnamePattern = lazyregexp.New(`\bQMNAME\(([^)]*)\)`)
 
 // runControl runs a read-only control command. A nonzero exit code is a
 // [*connect.ExitError].

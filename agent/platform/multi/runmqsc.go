@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // The exit codes of runmqsc.
@@ -22,11 +22,11 @@ const (
 // Patterns for the lines that runmqsc prints in English around the queue manager's
 // messages: the banner before them, and the trailer with its command counts after them.
 var (
-	bannerPattern = regexp.MustCompile(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
+	bannerPattern = lazyregexp.New(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
 	// failedCountPattern matches a nonzero count of failed commands.
-	failedCountPattern = regexp.MustCompile(`(?im)^[ \t]*(?:one|[0-9]+) (?:commands? ha(?:s|ve) a syntax error|valid MQSC commands? could not be processed)\.`)
+	failedCountPattern = lazyregexp.New(`(?im)^[ \t]*(?:one|[0-9]+) (?:commands? ha(?:s|ve) a syntax error|valid MQSC commands? could not be processed)\.`)
 	// preamblePattern matches the copyright notice, the banner and blank lines.
-	preamblePattern = regexp.MustCompile(`(?m)^(?:5724-.*|[ \t]*Starting MQSC for queue manager .*|[ \t]*)\r?\n`)
+	preamblePattern = lazyregexp.New(`(?m)^(?:5724-.*|[ \t]*Starting MQSC for queue manager .*|[ \t]*)\r?\n`)
 )
 
 // runmqsc runs one MQSC command and returns its output, raw and parsed. A rejected

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,13 +16,14 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/runbook"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 var _ platform.RecoverySetReader = Driver{}
 
 // archiveSuffix matches the last qualifier of an archive log. The BSDS that is archived
 // with it has the same name with B for A.
-var archiveSuffix = regexp.MustCompile(`\.A([0-9]{7})$`)
+var archiveSuffix = lazyregexp.New(`\.A([0-9]{7})$`)
 
 // RecoverySet implements [platform.RecoverySetReader]. The set consists of the newest
 // archive logs and the backups that were last noted as shipped. Without such a note, it has

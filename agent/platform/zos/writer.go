@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -13,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -134,7 +134,7 @@ func checkIDCAMSReply(command string, reply []byte) error {
 
 // hsmResult matches the DFSMShsm message that ends a request with WAIT: ARC1000I
 // for success, ARC1001I for failure.
-var hsmResult = regexp.MustCompile(`\b(ARC100[01]I) +([^\r\n]*)`)
+var hsmResult = lazyregexp.New(`\b(ARC100[01]I) +([^\r\n]*)`)
 
 func checkHSMReply(command string, reply []byte) error {
 	match := hsmResult.FindSubmatch(reply)

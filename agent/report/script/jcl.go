@@ -3,13 +3,13 @@ package script
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -37,7 +37,7 @@ var (
 )
 
 // zosQueueManagerPattern matches the name of a z/OS queue manager or queue-sharing group.
-var zosQueueManagerPattern = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
+var zosQueueManagerPattern = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
 
 // jobWriter writes the jobs of one plan.
 type jobWriter struct {

@@ -2,13 +2,13 @@ package script
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -64,7 +64,7 @@ func (wr *writer) writeShellInstructions(plan record.Target) {
 }
 
 // queueManagerPattern matches a valid queue manager name.
-var queueManagerPattern = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
+var queueManagerPattern = lazyregexp.New(`^[A-Za-z0-9._/%]{1,48}$`)
 
 // heredocEnd terminates the here-document passed to runmqsc.
 const heredocEnd = "MQSC"

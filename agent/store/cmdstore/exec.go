@@ -8,13 +8,13 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/procgroup"
 )
 
@@ -26,7 +26,7 @@ var (
 	allPlaceholders     = append(slices.Clone(archivePlaceholders), "bytes", "sha256")
 )
 
-var placeholderPattern = regexp.MustCompile(`\{[^{}]*\}`)
+var placeholderPattern = lazyregexp.New(`\{[^{}]*\}`)
 
 // validateArgs checks the command line args, which may use only the allowed placeholders.
 // name identifies the command in errors. The program must have an absolute path, so that

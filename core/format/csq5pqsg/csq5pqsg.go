@@ -6,8 +6,9 @@
 package csq5pqsg
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Outcome is the result of one run of the utility.
@@ -27,9 +28,9 @@ const (
 
 var (
 	// A printed line may start with a carriage control character.
-	messageLine = regexp.MustCompile(`(?m)^[01+-]? *(CSQU\d{3}[A-Z])\b(.*)`)
+	messageLine = lazyregexp.New(`(?m)^[01+-]? *(CSQU\d{3}[A-Z])\b(.*)`)
 	// The text before the return code depends on the language.
-	returnCode = regexp.MustCompile(`= *0*(\d+)\D*$`)
+	returnCode = lazyregexp.New(`= *0*(\d+)\D*$`)
 )
 
 // Classify returns the outcome of one job step from its SYSPRINT output. Unless the

@@ -2,11 +2,12 @@ package errlog
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file extracts values from a message: the name of a log extent, the queue manager,
@@ -132,7 +133,7 @@ func (r *Record) owner(queueManager string) owner {
 // has none, its message names queueManager.
 func (r Record) BelongsTo(queueManager string) bool { return r.owner(queueManager) == ownerSelf }
 
-var numberPattern = regexp.MustCompile(`\d+`)
+var numberPattern = lazyregexp.New(`\d+`)
 
 // statistics parses the numbers of created, reused and deleted extents from AMQ7490. They
 // are in this order in every language that has been checked.
@@ -154,7 +155,7 @@ func (r Record) statistics() (numbers [3]int64, found bool) {
 
 // percentPattern matches a percentage such as "85%", "85.5%" or "85,5 %". The blank may
 // be a no-break space.
-var percentPattern = regexp.MustCompile(`(\d+(?:[.,]\d+)?)[ \x{a0}]?%`)
+var percentPattern = lazyregexp.New(`(\d+(?:[.,]\d+)?)[ \x{a0}]?%`)
 
 // percent parses the file system usage in AMQ5782: from its insert, or else from the last
 // percentage in the text, because the path may contain a percent sign.

@@ -1,9 +1,10 @@
 package errlog
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // series is a log with its rotated files: AMQERR01.LOG to AMQERR03.LOG, or the three
@@ -45,7 +46,7 @@ type fileName struct {
 	number            int
 }
 
-var rotatedName = regexp.MustCompile(`^(?i:(.*)0([1-3])(\.(?:log|json)))$`)
+var rotatedName = lazyregexp.New(`^(?i:(.*)0([1-3])(\.(?:log|json)))$`)
 
 func splitName(name string) fileName {
 	parts := rotatedName.FindStringSubmatch(strings.ReplaceAll(name, `\`, "/"))

@@ -2,11 +2,12 @@ package idcams
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file parses the output of LISTCAT into the types of listing.go. Each catalog entry
@@ -72,11 +73,11 @@ var entryKinds = map[string]bool{
 }
 
 var (
-	messageID     = regexp.MustCompile(`^IDC[0-9]{4}[A-Z]\b`)
-	conditionCode = regexp.MustCompile(`CONDITION CODE WAS ([0-9]{1,4})`)
+	messageID     = lazyregexp.New(`^IDC[0-9]{4}[A-Z]\b`)
+	conditionCode = lazyregexp.New(`CONDITION CODE WAS ([0-9]{1,4})`)
 	// notFound matches the text of IDC3012I, "ENTRY name NOT FOUND", even if the line
 	// ends before NOT or FOUND.
-	notFound = regexp.MustCompile(`\bENTRY (\S+) NOT FOUND|\bENTRY (\S+) NOT$|\bENTRY (\S+)$`)
+	notFound = lazyregexp.New(`\bENTRY (\S+) NOT FOUND|\bENTRY (\S+) NOT$|\bENTRY (\S+)$`)
 )
 
 // blankControlChar replaces a printer (ASA) control character in the first column by a

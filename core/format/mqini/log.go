@@ -1,8 +1,9 @@
 package mqini
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // LogType is a queue manager's type of logging.
@@ -88,7 +89,7 @@ func Log(f File) LogSettings {
 }
 
 // windowsPath matches a path that starts with a drive letter or a UNC prefix.
-var windowsPath = regexp.MustCompile(`^([A-Za-z]:|\\\\)`)
+var windowsPath = lazyregexp.New(`^([A-Za-z]:|\\\\)`)
 
 // joinPath joins path elements with a backslash if first is a Windows path, and with a
 // slash otherwise.

@@ -2,9 +2,10 @@ package mqini
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // MessageService is a destination for a queue manager's diagnostic messages, as
@@ -37,7 +38,7 @@ const (
 
 // messageNumber matches a message ID such as AMQ7467I, AMQ7467 or 7467, and captures the
 // four digits.
-var messageNumber = regexp.MustCompile(`^(?:AMQ)?([0-9]{4})[A-Z]?$`)
+var messageNumber = lazyregexp.New(`^(?:AMQ)?([0-9]{4})[A-Z]?$`)
 
 // MessageServices returns the message services in qm.ini. The first is always the error
 // log, which cannot be disabled and needs no stanza.

@@ -3,21 +3,22 @@ package mqini
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
 	textunicode "golang.org/x/text/encoding/unicode"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 var (
 	// headerPattern matches a header such as "Log:", and captures the name and any text
 	// after the colon.
-	headerPattern = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_]*)\s*:\s*(.*)$`)
+	headerPattern = lazyregexp.New(`^([A-Za-z][A-Za-z0-9_]*)\s*:\s*(.*)$`)
 	// namePattern matches the name of an attribute or stanza, such as LogPath.
-	namePattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
+	namePattern = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
 )
 
 // Parse parses a configuration file or the output of dspmqinf. Both consist of stanzas: a

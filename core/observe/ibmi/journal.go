@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // JournalState is the observed state of an IBM i queue manager's journal: the inventory
@@ -137,7 +137,7 @@ const mqsIni = "/QIBM/UserData/mqm/mqs.ini"
 
 // simpleName matches the queue manager names whose library is QM plus the name (QMTEST
 // for TEST). For other names, MQ generates a unique library name.
-var simpleName = regexp.MustCompile(`^[A-Z0-9$#@]{1,8}$`)
+var simpleName = lazyregexp.New(`^[A-Z0-9$#@]{1,8}$`)
 
 // findLibrary returns the queue manager library from the configuration, mqs.ini or the
 // naming convention, in that order.
@@ -213,7 +213,7 @@ func iniLibrary(body []byte, queueManager string) (string, error) {
 	return found[0], nil
 }
 
-var journalName = regexp.MustCompile(`^AMQ[A-Z]JRN$`)
+var journalName = lazyregexp.New(`^AMQ[A-Z]JRN$`)
 
 // findJournal finds the queue manager's local journal, AMQxJRN. The letter x is not
 // always A, and the library may also hold a remote journal.

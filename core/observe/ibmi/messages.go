@@ -3,7 +3,6 @@ package ibmi
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // These are the IDs of the messages that are read from the queue manager's message queue
@@ -230,11 +230,11 @@ func libraryAfter(text, name string) string {
 // apart.
 var (
 	// separatedTime matches 2024-03-12-10.15.00.123 and 2024-03-12 10:15:00.
-	separatedTime = regexp.MustCompile(`\d{4}-\d{2}-\d{2}[- T]\d{2}[.:]\d{2}[.:]\d{2}(?:[.,]\d{1,9})?`)
-	digits        = regexp.MustCompile(`\d+`)
+	separatedTime = lazyregexp.New(`\d{4}-\d{2}-\d{2}[- T]\d{2}[.:]\d{2}[.:]\d{2}(?:[.,]\d{1,9})?`)
+	digits        = lazyregexp.New(`\d+`)
 	// digitsOnlyTime matches a whole run of digits: YYYYMMDDHHMMSS or IBM i's
 	// CYYMMDDHHMMSS, where C is 0 for 19xx and 1 for 20xx. Milliseconds may follow.
-	digitsOnlyTime = regexp.MustCompile(`^(?:(?:19|20)\d{12}|[01]\d{12})(?:\d{3})?$`)
+	digitsOnlyTime = lazyregexp.New(`^(?:(?:19|20)\d{12}|[01]\d{12})(?:\d{3})?$`)
 )
 
 // timesIn returns the distinct times in text.

@@ -3,13 +3,13 @@ package ibmi
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // readOperatorMessages looks for signs of trouble on the system operator's message queue
@@ -76,7 +76,7 @@ func (jr *journalReader) mentionsJournal(m message) bool {
 
 // qualifiedJournal matches the name of an MQ journal together with a library, as in
 // "QMA/AMQAJRN" or "AMQAJRN in library QMA".
-var qualifiedJournal = regexp.MustCompile(`/AMQ[A-Z]JRN|AMQ[A-Z]JRN in (?:library )?[A-Z$#@][A-Z0-9$#@_.]`)
+var qualifiedJournal = lazyregexp.New(`/AMQ[A-Z]JRN|AMQ[A-Z]JRN in (?:library )?[A-Z$#@][A-Z0-9$#@_.]`)
 
 // reportDamage reports the newest damage message that still applies.
 func (jr *journalReader) reportDamage(messages []message, queue recovery.SegmentID) {
@@ -283,7 +283,7 @@ func (m message) mentions(library, name string) bool {
 
 // reasonPattern finds the reason code in an English message, as in "Reason code 1" or
 // "reason is 12". Other languages are not supported.
-var reasonPattern = regexp.MustCompile(`(?i)\breason(?: code)?(?: is)?:? (\d{1,2})\b`)
+var reasonPattern = lazyregexp.New(`(?i)\breason(?: code)?(?: is)?:? (\d{1,2})\b`)
 
 // stopReasons describes the reason codes of CPA7090.
 var stopReasons = map[string]string{

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // These are the status queries. logStatusQuery is sent only if statusQuery gets no
@@ -95,7 +95,7 @@ func (r *logReader) isUnsupported(body []byte) bool {
 
 // notAuthorizedPattern matches the authorization errors of the queue manager and of
 // runmqsc. Not all of these IDs are confirmed by real output; see docs/evidence.md.
-var notAuthorizedPattern = regexp.MustCompile(`^AMQ(?:8135|8134|7077)`)
+var notAuthorizedPattern = lazyregexp.New(`^AMQ(?:8135|8134|7077)`)
 
 // isNotAuthorized reports whether the first message is an authorization error from this
 // queue manager.
@@ -104,7 +104,7 @@ func (r *logReader) isNotAuthorized(body []byte) bool {
 }
 
 // bannerPattern captures the queue manager name in the runmqsc banner.
-var bannerPattern = regexp.MustCompile(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
+var bannerPattern = lazyregexp.New(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
 
 func (r *logReader) isFromOtherManager(body []byte) bool {
 	match := bannerPattern.FindSubmatch(body)

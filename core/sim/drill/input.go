@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file collects the runbook's input from the data sets at the alternative site.
@@ -26,7 +26,7 @@ const printJob = `//PRINT    JOB (ACCOUNT),'MQHK',CLASS=A
 const archiveVolume, archiveUnit = "MQA001", "SYSDA"
 
 // archivedBSDS captures the member, the time stamp and the number of an archived BSDS.
-var archivedBSDS = regexp.MustCompile(`^MQ\.(\w+)\.ARC[12]\.(.+)\.B(\d{7})$`)
+var archivedBSDS = lazyregexp.New(`^MQ\.(\w+)\.ARC[12]\.(.+)\.B(\d{7})$`)
 
 func (d *drill) buildRunbook(ctx context.Context) (runbook.Runbook, error) {
 	g := d.site.Group(d.Target)

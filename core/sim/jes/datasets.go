@@ -5,25 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file allocates data sets, and runs the IDCAMS commands that change them. A simulated
 // data set has no attributes, so those in DEFINE CLUSTER have no effect.
 
 var (
-	definePattern = regexp.MustCompile(`^DEF(?:INE)? CL(?:USTER)? ?\(.*?\bNAME ?\( ?'?([^' ()]+)`)
-	spacePattern  = regexp.MustCompile(`\b(?:CYL(?:INDERS?)?|TRACKS|TRK|REC(?:ORDS)?|KILOBYTES|KB|MEGABYTES|MB|MODEL|DATACLAS+) ?\(`)
+	definePattern = lazyregexp.New(`^DEF(?:INE)? CL(?:USTER)? ?\(.*?\bNAME ?\( ?'?([^' ()]+)`)
+	spacePattern  = lazyregexp.New(`\b(?:CYL(?:INDERS?)?|TRACKS|TRK|REC(?:ORDS)?|KILOBYTES|KB|MEGABYTES|MB|MODEL|DATACLAS+) ?\(`)
 	// reproPattern captures the keyword and the value of the input and of the output.
-	reproPattern = regexp.MustCompile(`^REPRO (INFILE|IFILE|INDATASET|IDS) ?\('?([^' ()]+)'?\) (OUTFILE|OFILE|OUTDATASET|ODS) ?\('?([^' ()]+)'?\)$`)
+	reproPattern = lazyregexp.New(`^REPRO (INFILE|IFILE|INDATASET|IDS) ?\('?([^' ()]+)'?\) (OUTFILE|OFILE|OUTDATASET|ODS) ?\('?([^' ()]+)'?\)$`)
 	// deletePattern matches the deletion of a cluster. The group deletes archive logs.
-	deletePattern  = regexp.MustCompile(`^DEL(?:ETE)? '?([^' ]+)'?(?: (?:CLUSTER|CL|PURGE|ERASE))*$`)
-	archivePattern = regexp.MustCompile(`\.ARC[12]\.`)
+	deletePattern  = lazyregexp.New(`^DEL(?:ETE)? '?([^' ]+)'?(?: (?:CLUSTER|CL|PURGE|ERASE))*$`)
+	archivePattern = lazyregexp.New(`\.ARC[12]\.`)
 )
 
 const (

@@ -2,22 +2,23 @@ package jes
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // The first character of a printed record controls the printer: "1" starts a page, "0"
 // skips a line, and a blank starts the next line.
 
 var (
-	commentPattern = regexp.MustCompile(`/\*.*?\*/`)
-	ifPattern      = regexp.MustCompile(`^IF (LASTCC|MAXCC) ?(EQ|NE|GT|GE|LT|LE|[<>]=?|=) ?(\d{1,5}) THEN ?(.*?)(?: ELSE (.*))?$`)
-	setPattern     = regexp.MustCompile(`^SET (LASTCC|MAXCC) ?= ?(\d{1,5})$`)
-	modalPattern   = regexp.MustCompile(`^(IF|THEN|ELSE|DO|END|SET)\b`)
+	commentPattern = lazyregexp.New(`/\*.*?\*/`)
+	ifPattern      = lazyregexp.New(`^IF (LASTCC|MAXCC) ?(EQ|NE|GT|GE|LT|LE|[<>]=?|=) ?(\d{1,5}) THEN ?(.*?)(?: ELSE (.*))?$`)
+	setPattern     = lazyregexp.New(`^SET (LASTCC|MAXCC) ?= ?(\d{1,5})$`)
+	modalPattern   = lazyregexp.New(`^(IF|THEN|ELSE|DO|END|SET)\b`)
 	// sectionPattern matches the lines of IDCAMS that follow an empty line.
-	sectionPattern = regexp.MustCompile(`^(NONVSAM -|CLUSTER -|   DATA -| +THE NUMBER OF|IDC(0001|0508|0550|3003|3012|3013|3211)I)`)
+	sectionPattern = lazyregexp.New(`^(NONVSAM -|CLUSTER -|   DATA -| +THE NUMBER OF|IDC(0001|0508|0550|3003|3012|3013|3211)I)`)
 )
 
 // Condition codes of IDCAMS.

@@ -13,10 +13,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Limits of JCL ("z/OS MVS JCL Reference").
@@ -92,22 +93,22 @@ type statement struct {
 
 var (
 	// statementPattern matches "//STEP1 EXEC PGM=IDCAMS" and captures name, kind and text.
-	statementPattern = regexp.MustCompile(`^//(\S*) +(JOB|EXEC|DD|PROC|PEND|SET)(?: +(\S.*))?$`)
+	statementPattern = lazyregexp.New(`^//(\S*) +(JOB|EXEC|DD|PROC|PEND|SET)(?: +(\S.*))?$`)
 	// namePattern matches a name of up to eight characters, such as STEP1.
-	namePattern = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,7}$`)
+	namePattern = lazyregexp.New(`^[A-Z@#$][A-Z0-9@#$]{0,7}$`)
 	// ddNamePattern matches SYSIN or STEP1.SYSIN.
-	ddNamePattern = regexp.MustCompile(`^([A-Z@#$][A-Z0-9@#$]{0,7}\.)?[A-Z@#$][A-Z0-9@#$]{0,7}$`)
+	ddNamePattern = lazyregexp.New(`^([A-Z@#$][A-Z0-9@#$]{0,7}\.)?[A-Z@#$][A-Z0-9@#$]{0,7}$`)
 	// symbolPattern matches &QMGR, including a period that ends it, and captures QMGR.
-	symbolPattern = regexp.MustCompile(`&([A-Z@#$][A-Z0-9@#$]{0,7})\.?`)
+	symbolPattern = lazyregexp.New(`&([A-Z@#$][A-Z0-9@#$]{0,7})\.?`)
 	// paramPattern matches a leading PGM=IDCAMS, PARM='A B', DISP=(NEW,KEEP) or DUMMY and
 	// captures the name, if any, and the value.
-	paramPattern = regexp.MustCompile(`^(?:([A-Z][A-Z0-9]*)=)?((?:'[^']*'|\((?:\([^()]*\)|[^()])*\)|[^',()])*)(?:,|$)`)
+	paramPattern = lazyregexp.New(`^(?:([A-Z][A-Z0-9]*)=)?((?:'[^']*'|\((?:\([^()]*\)|[^()])*\)|[^',()])*)(?:,|$)`)
 	// operandsPattern matches up to the first blank outside apostrophes. A comment follows.
-	operandsPattern = regexp.MustCompile(`^(?:'[^']*'|[^ ])*`)
+	operandsPattern = lazyregexp.New(`^(?:'[^']*'|[^ ])*`)
 	// condTest matches a test of the COND parameter, such as (0,NE).
-	condTest = regexp.MustCompile(`\((\d{1,4}),(EQ|NE|GT|GE|LT|LE)\)`)
+	condTest = lazyregexp.New(`\((\d{1,4}),(EQ|NE|GT|GE|LT|LE)\)`)
 	// condPattern matches the supported COND parameters: tests without a step name.
-	condPattern = regexp.MustCompile(`^\(?(?:(?:` + condTest.String() + `|EVEN|ONLY),?)*\)?$`)
+	condPattern = lazyregexp.New(`^\(?(?:(?:` + condTest.String() + `|EVEN|ONLY),?)*\)?$`)
 )
 
 // parseStatements splits JCL into statements.

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file simulates QZDFMDB2, the program behind Qshell's db2 utility. It is not an SQL
@@ -19,9 +19,9 @@ import (
 // columns and the simple conditions from them.
 
 var (
-	encodedSelect = regexp.MustCompile(`HEX\(CAST\((.*) AS VARCHAR\(\d+\) CCSID 1208\)\) FROM (.*?QSYS2\.(\w+).*) SELECT N, T, LENGTH\(L\), P, SUBSTR\(L, P \+ 1, (\d+)\)`)
-	cellColumn    = regexp.MustCompile(`\((\w+)[), ]`)
-	condition     = regexp.MustCompile(`[ (](\w+) =>? '([^']*)'`)
+	encodedSelect = lazyregexp.New(`HEX\(CAST\((.*) AS VARCHAR\(\d+\) CCSID 1208\)\) FROM (.*?QSYS2\.(\w+).*) SELECT N, T, LENGTH\(L\), P, SUBSTR\(L, P \+ 1, (\d+)\)`)
+	cellColumn    = lazyregexp.New(`\((\w+)[), ]`)
+	condition     = lazyregexp.New(`[ (](\w+) =>? '([^']*)'`)
 )
 
 // sqlError is the failure of a statement.

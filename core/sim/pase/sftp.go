@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // saveFiles serves the save files of /QSYS.LIB over SFTP, in whole records. As on a real
@@ -42,7 +42,7 @@ type stdio struct {
 
 func (stdio) Close() error { return nil }
 
-var saveFilePath = regexp.MustCompile(`^/QSYS\.LIB/([^/]+)\.LIB/([^/]+)\.FILE$`)
+var saveFilePath = lazyregexp.New(`^/QSYS\.LIB/([^/]+)\.LIB/([^/]+)\.FILE$`)
 
 func isStreamFile(path string) bool { return strings.HasPrefix(path, "/QIBM/") }
 

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file converts between MQSC text and the JSON form of commands and replies (IBM
@@ -21,7 +21,7 @@ const (
 )
 
 var (
-	keywordPattern = regexp.MustCompile(`^[A-Z][A-Z0-9]*$`)
+	keywordPattern = lazyregexp.New(`^[A-Z][A-Z0-9]*$`)
 	// textOnlyDisplays have no JSON form.
 	textOnlyDisplays = strings.Fields("ARCHIVE CHINIT GROUP LOG SECURITY SYSTEM THREAD TRACE USAGE")
 	// flagKeywords have no value in MQSC, and the value "yes" in JSON.

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file simulates the z/OS catalog, which lists the data sets (files), and two
@@ -32,13 +32,13 @@ var (
 	// MQ.QMA1.ARC1.D2026148.T0130000.A0000007, or of the copy of the bootstrap data set
 	// (BSDS) that is saved with it, which has B in place of the last A. It captures the
 	// creation date: the year and the day of the year.
-	archiveDataSet = regexp.MustCompile(`^MQ\.[A-Z0-9]+\.ARC[12]\.D(\d{7})\.T\d{7}\.[AB]\d{7}$`)
+	archiveDataSet = lazyregexp.New(`^MQ\.[A-Z0-9]+\.ARC[12]\.D(\d{7})\.T\d{7}\.[AB]\d{7}$`)
 
 	// deleteStatement matches, for example, DELETE 'NAME' NONVSAM PURGE. It captures the
 	// name and the option PURGE or NOPURGE. PURGE deletes a data set before it has expired.
-	deleteStatement = regexp.MustCompile(`^DEL(?:ETE)? +'?([^' ]+)'?(?: +NONVSAM)?(?: +(NOPURGE|PURGE))?$`)
+	deleteStatement = lazyregexp.New(`^DEL(?:ETE)? +'?([^' ]+)'?(?: +NONVSAM)?(?: +(NOPURGE|PURGE))?$`)
 	// migrateStatement matches, for example, HMIGRATE 'NAME' WAIT, and captures the name.
-	migrateStatement = regexp.MustCompile(`^HMIGRATE +'([^' ]+)'(?: +WAIT)?$`)
+	migrateStatement = lazyregexp.New(`^HMIGRATE +'([^' ]+)'(?: +WAIT)?$`)
 )
 
 // Catalog returns the catalog entries of the group's data sets.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,16 +12,17 @@ import (
 	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/mqsc"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // The handlers of the MQSC commands that change something; see [commands] and [mqsc.Call].
 
 var (
-	structureName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
-	queueName     = regexp.MustCompile(`^[A-Za-z0-9./_%]{1,48}$`)
+	structureName = lazyregexp.New(`^[A-Z][A-Z0-9]{0,11}$`)
+	queueName     = lazyregexp.New(`^[A-Za-z0-9./_%]{1,48}$`)
 	// reservedName matches the names that the simulator gives to logs, bootstrap data
 	// sets and page sets, such as MQ.QM01.PSID00.
-	reservedName = regexp.MustCompile(`^MQ\.[^.]+\.(LOGCOPY|ARC[12]|BSDS|PSID)`)
+	reservedName = lazyregexp.New(`^MQ\.[^.]+\.(LOGCOPY|ARC[12]|BSDS|PSID)`)
 )
 
 // archiveLogCommand runs ARCHIVE LOG, which ends the current active log early so that it

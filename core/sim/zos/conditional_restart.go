@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/sim/mqsc"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file simulates a conditional restart, which discards the end of a member's log. The
@@ -266,7 +266,7 @@ func (g *Group) ReplyID(name string) string {
 	return ""
 }
 
-var replyOperands = regexp.MustCompile(`^(\d{1,4}),'?([^']*)'?$`)
+var replyOperands = lazyregexp.New(`^(\d{1,4}),'?([^']*)'?$`)
 
 // reply runs the z/OS command REPLY. The identifier of a prompt is the member's number.
 func (g *Group) reply(operands string) error {

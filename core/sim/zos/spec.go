@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // ErrInvalid is wrapped by errors about an invalid [Spec] or argument.
@@ -53,7 +53,7 @@ const (
 	pageSize   = 4096
 )
 
-var subsystemName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,3}$`)
+var subsystemName = lazyregexp.New(`^[A-Z][A-Z0-9]{0,3}$`)
 
 // IsGroup reports whether s describes a queue-sharing group.
 func (s Spec) IsGroup() bool { return len(s.Members) > 0 || s.Emptied }

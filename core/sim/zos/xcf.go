@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/mqsc"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file simulates the structures as z/OS sees them, and the commands of XCF (the
@@ -152,9 +152,9 @@ func (m *member) connectStructures() {
 
 // The operands of the supported commands. z/OS accepts several abbreviations.
 var (
-	displayOperands         = regexp.MustCompile(`^XCF,STR(?:UCTURE)?,STRN(?:AME|M)=([A-Z0-9_@]+\*?|\*)$`)
-	forceStructureOperands  = regexp.MustCompile(`^FORCE,STR(?:UCTURE)?,STRN(?:AME|M)=([A-Z0-9_@]+)$`)
-	forceConnectionOperands = regexp.MustCompile(`^FORCE,CON(?:NECTION)?,STRN(?:AME|M)=([A-Z0-9_@]+),CONN(?:AME|M)=([A-Z0-9]+)$`)
+	displayOperands         = lazyregexp.New(`^XCF,STR(?:UCTURE)?,STRN(?:AME|M)=([A-Z0-9_@]+\*?|\*)$`)
+	forceStructureOperands  = lazyregexp.New(`^FORCE,STR(?:UCTURE)?,STRN(?:AME|M)=([A-Z0-9_@]+)$`)
+	forceConnectionOperands = lazyregexp.New(`^FORCE,CON(?:NECTION)?,STRN(?:AME|M)=([A-Z0-9_@]+),CONN(?:AME|M)=([A-Z0-9]+)$`)
 )
 
 // structurePrefix returns the group's name, padded to four characters with "@" (IBM topic

@@ -5,7 +5,6 @@ package capacity
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -109,7 +109,7 @@ The exit status is 1 if one queue-sharing group cannot hold the messages.`,
 	return cmd
 }
 
-var groupName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
+var groupName = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
 
 func (o *structureOptions) calculate() (structureResult, error) {
 	err := cmp.Or(checkRange("members", o.members, 1, qsgsize.MaxMembers), checkRange("cflevel", o.level, 3, 5))

@@ -4,20 +4,20 @@ import (
 	"cmp"
 	"errors"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 var (
-	printTitle = regexp.MustCompile(`(?im)^.*LOG MAP OF (THE )?BSDS DATA SET`)
-	printTable = regexp.MustCompile(`(?i)ACTIVE LOG COPY 1`)
+	printTitle = lazyregexp.New(`(?im)^.*LOG MAP OF (THE )?BSDS DATA SET`)
+	printTable = lazyregexp.New(`(?i)ACTIVE LOG COPY 1`)
 	// printEnd matches the line with which CSQJU004 and CSQJU003 report success.
-	printEnd = regexp.MustCompile(`(?m)^.{0,4}CSQJ200I .*\n?`)
+	printEnd = lazyregexp.New(`(?m)^.{0,4}CSQJ200I .*\n?`)
 )
 
 // splitPrints returns the CSQJU004 prints in the output of a job. Each is preceded by empty

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const runbookHelp = `Check the recovery set of a z/OS queue manager or queue-sharing group, and print
@@ -134,7 +134,7 @@ func (o *runbookOptions) build(ctx context.Context, a *cliutil.App, target strin
 	return book, nil
 }
 
-var memberPrefix = regexp.MustCompile(`^([A-Z@#$][A-Z0-9@#$]{0,3})=(.+)$`)
+var memberPrefix = lazyregexp.New(`^([A-Z@#$][A-Z0-9@#$]{0,3})=(.+)$`)
 
 // cutMember splits a flag value of the form [MEMBER=]VALUE.
 func cutMember(arg string) (member, value string) {

@@ -3,7 +3,6 @@ package jobtest
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/jes"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file fakes the z/OS programs that answer queries. Each fake runs as one step of a
@@ -42,12 +42,12 @@ func pad(records []string) []string {
 var (
 	// commandFunction matches CSQUTIL's input, such as "COMMAND DDNAME(CMDS) RESPTIME(30)",
 	// and captures the name of the DD statement that holds the MQSC commands.
-	commandFunction = regexp.MustCompile(`^COMMAND DDNAME\(([A-Z]{1,8})\)(?: RESPTIME\([0-9]{1,3}\))?(?: FAILURE\((IGNORE|CONTINUE|STOP)\))?$`)
+	commandFunction = lazyregexp.New(`^COMMAND DDNAME\(([A-Z]{1,8})\)(?: RESPTIME\([0-9]{1,3}\))?(?: FAILURE\((IGNORE|CONTINUE|STOP)\))?$`)
 	// listcatLevel matches a request for all data sets with a name prefix:
 	// "LISTCAT LEVEL(QMA1.ARC1) ALL".
-	listcatLevel = regexp.MustCompile(`^LISTCAT LEVEL\(([^()]+)\) ALL$`)
+	listcatLevel = lazyregexp.New(`^LISTCAT LEVEL\(([^()]+)\) ALL$`)
 	// listcatEntries matches a request for named data sets: "LISTCAT ENTRIES('A.B' 'C.D') ALL".
-	listcatEntries = regexp.MustCompile(`^LISTCAT ENTRIES\((.*)\) ALL$`)
+	listcatEntries = lazyregexp.New(`^LISTCAT ENTRIES\((.*)\) ALL$`)
 )
 
 // csqutil fakes CSQUTIL, the MQ utility that runs MQSC commands. The step's parameter

@@ -9,11 +9,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/program"
 )
 
@@ -147,7 +147,7 @@ type connection struct {
 	sent, received int // since the start of the current request
 }
 
-var requestLine = regexp.MustCompile(`^((?:GET|HEAD|PUT|POST|DELETE) /\S*) HTTP/1.1\r\n`)
+var requestLine = lazyregexp.New(`^((?:GET|HEAD|PUT|POST|DELETE) /\S*) HTTP/1.1\r\n`)
 
 func (c *connection) forward(dst io.Writer, src io.Reader, fromClient bool) {
 	buf := make([]byte, 32<<10)

@@ -4,11 +4,11 @@ package requestlog
 
 import (
 	"context"
-	"regexp"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // Entry describes a request.
@@ -36,7 +36,7 @@ func FromContext(ctx context.Context) *Entry {
 
 // password matches from a keyword with a secret value to the end of the command, because
 // the end of the value is unknown in a malformed command.
-var password = regexp.MustCompile(`(?is)\b(PASSWORD|LDAPPWD|KEYRPWD|SSLCRYP|INITKEY)\b.*`)
+var password = lazyregexp.New(`(?is)\b(PASSWORD|LDAPPWD|KEYRPWD|SSLCRYP|INITKEY)\b.*`)
 
 // AddCommand records a command. A command that core/classify does not know counts as a
 // change.

@@ -9,13 +9,13 @@ import (
 	"io"
 	"net/http"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/jes"
 	"github.com/mqhk/mqhk/core/sim/server/requestlog"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const (
@@ -25,9 +25,9 @@ const (
 )
 
 var (
-	jobStatement = regexp.MustCompile(`^//([A-Z@#$][A-Z0-9@#$]{0,7}) +JOB\b`)
+	jobStatement = lazyregexp.New(`^//([A-Z@#$][A-Z0-9@#$]{0,7}) +JOB\b`)
 	// jobPath captures a correlator or NAME/ID, then "/files", then the ID of a spool file.
-	jobPath = regexp.MustCompile(`^` + jobsPath + `/([^/]+:|[^/]+/[^/]+)(/files(?:/(\w+)/records)?)?$`)
+	jobPath = lazyregexp.New(`^` + jobsPath + `/([^/]+:|[^/]+/[^/]+)(/files(?:/(\w+)/records)?)?$`)
 )
 
 // job is a job in the queue. Handler.mu guards the fields that change.

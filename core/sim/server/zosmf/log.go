@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,11 +11,12 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/jes"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 const maxLogItems = 10000
 
-var timeRange = regexp.MustCompile(`^[1-9]\d{0,2}[smh]$`)
+var timeRange = lazyregexp.New(`^[1-9]\d{0,2}[smh]$`)
 
 // message is a console message. Its time is in Unix milliseconds.
 type message struct {

@@ -3,13 +3,13 @@ package output
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // This file imitates LISTCAT, the command of the z/OS utility IDCAMS that lists the
@@ -24,10 +24,10 @@ const (
 
 var (
 	// continuation matches the "-" or "+" that continues a command on the next line.
-	continuation = regexp.MustCompile(`[-+] *\r?\n`)
+	continuation = lazyregexp.New(`[-+] *\r?\n`)
 	// listcatParameter matches a keyword with optional values, such as ALL or
 	// LEVEL(MQ.QM01).
-	listcatParameter = regexp.MustCompile(`([^\s(]+)\s*(?:\(([^)]*)\))?`)
+	listcatParameter = lazyregexp.New(`([^\s(]+)\s*(?:\(([^)]*)\))?`)
 )
 
 // listcatRequest is a parsed LISTCAT command.

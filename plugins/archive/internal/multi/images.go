@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
@@ -126,7 +126,7 @@ var exitCodeMeanings = map[int]string{
 	135: "a temporary object cannot be recorded",
 }
 
-var exitCodePattern = regexp.MustCompile(`exit code (\d{1,5})\b`)
+var exitCodePattern = lazyregexp.New(`exit code (\d{1,5})\b`)
 
 // explainExitCode returns the meaning of the exit code in a command's output, or "" if
 // there is no known code.

@@ -3,7 +3,6 @@ package multi
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
@@ -132,7 +132,7 @@ func (p planner) age(at time.Time) time.Duration {
 
 // dynamicQueueName matches generated names of temporary dynamic queues, which end in 16
 // hexadecimal digits. Such queues cannot have a media image.
-var dynamicQueueName = regexp.MustCompile(`[0-9A-F]{16}$`)
+var dynamicQueueName = lazyregexp.New(`[0-9A-F]{16}$`)
 
 // queuesWithoutImage returns the names and depths of up to maxListedQueues queues that
 // have no recent media image (see lacksImage), followed by a count of any others.
