@@ -114,7 +114,7 @@ func newGroupFixture(t *testing.T, retentionDays int) *groupFixture {
 	testrun.Fixture(t, fmt.Sprint("group ", retentionDays), fixture.dir, func() {
 		e, err := sim.Create(t.Context(), fixture.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
 		fixture.must(err)
-		fixture.must(e.Add(t.Context(), sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01"}, BackupMember: "QMBK", ActiveLogs: 3, Retention: retentionDays}}))
+		fixture.must(e.Add(t.Context(), sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01"}, BackupMember: "QMBK", ActiveLogs: 3, LogSize: 256 << 10, Retention: retentionDays}}))
 		fixture.must(e.Close(t.Context()))
 		fixture.switchLogs(5)
 		fixture.runMQSC("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")

@@ -23,7 +23,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// The tests in this file cut a remote connection before, during and after each kind of
+// The checks in this file cut a remote connection before, during and after each kind of
 // action, and during plans and restores. The nightly run makes 320 cuts. An ordinary run
 // makes a few, and cuts only the last kind of action of each scenario.
 
@@ -41,7 +41,11 @@ type cut struct {
 // traffic is the number of bytes in each netproxy.Direction.
 type traffic [2]int64
 
+// trafficSince returns no traffic if proxy is nil.
 func trafficSince(proxy *netproxy.Proxy, start traffic) traffic {
+	if proxy == nil {
+		return traffic{}
+	}
 	now := proxy.Stats().Bytes
 	return traffic{now[0] - start[0], now[1] - start[1]}
 }
@@ -164,45 +168,38 @@ func (w cuttingRemover) RemoveBatch(ctx context.Context, r []connect.Removal) (i
 	return w.remover.RemoveBatch(ctx, r)
 }
 
-// forEachRemoteSystem runs test for each selected scenario, with its remote connection.
-func forEachRemoteSystem(t *testing.T, selected func(scenario) bool, test func(t *testing.T, sys *system, connection string, random *rand.Rand)) {
+// checkCuts repeats parts of a run with cuts. stream selects the random numbers.
+func (s *system) checkCuts(t *testing.T, uncut uncutRun, stream int) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts many processes")
+	if len(s.actions) > 0 {
+		t.Run("cuts around actions", func(t *testing.T) { s.checkCutsAroundActions(t, uncut, testrun.Rand(stream)) })
 	}
-	t.Parallel()
-	for i, s := range scenarios() {
-		if selected(s) {
-			t.Run(s.name, func(t *testing.T) {
-				t.Parallel()
-				test(t, newSystem(t, s), s.connections[len(s.connections)-1], testrun.Rand(i))
-			})
-		}
+	if s.restores || s.name == "deleted archive logs" {
+		t.Run("cuts during plans", func(t *testing.T) { s.checkCutsDuringPlans(t, uncut, testrun.Rand(stream)) })
+	}
+	if s.restores {
+		t.Run("cuts during restores", func(t *testing.T) { s.checkCutsDuringRestores(t, uncut, testrun.Rand(stream)) })
 	}
 }
 
-func TestCutsAroundActions(t *testing.T) {
-	hasActions := func(s scenario) bool { return len(s.actions) > 0 }
-	forEachRemoteSystem(t, hasActions, func(t *testing.T, sys *system, connection string, random *rand.Rand) {
-		before := sys.observe(t)
-		_, calls := sys.connect(t, connection).applyWithCut(t, cut{})
-		complete := sys.observe(t)
-		moments := testrun.Pick([]string{"during"}, slices.Repeat([]string{"before", "during", "during", "during", "after"}, 4))
-		for _, action := range testrun.Pick(sys.actions[len(sys.actions)-1:], sys.actions) {
-			if len(calls[action]) == 0 {
-				t.Fatalf("the task did not call %s", action)
-			}
-			for _, when := range moments {
-				call := random.IntN(len(calls[action]))
-				c := randomCut(random, calls[action][call])
-				c.action, c.call, c.when = action, call, when
-				t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-					sys.reset(t)
-					sys.checkCutRun(t, sys.connect(t, connection), c, before, complete)
-				})
-			}
+func (s *system) checkCutsAroundActions(t *testing.T, uncut uncutRun, random *rand.Rand) {
+	t.Helper()
+	moments := testrun.Pick([]string{"during"}, slices.Repeat([]string{"before", "during", "during", "during", "after"}, 4))
+	for _, action := range testrun.Pick(s.actions[len(s.actions)-1:], s.actions) {
+		calls := uncut.calls[action]
+		if len(calls) == 0 {
+			t.Fatalf("the task did not call %s", action)
 		}
-	})
+		for _, when := range moments {
+			call := random.IntN(len(calls))
+			c := randomCut(random, calls[call])
+			c.action, c.call, c.when = action, call, when
+			t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+				s.reset(t)
+				s.checkCutRun(t, s.connect(t, uncut.connection), c, uncut.before, uncut.State)
+			})
+		}
+	}
 }
 
 // Each attempt to reach a host that does not respond takes a whole timeout.
@@ -297,50 +294,47 @@ func (c *client) timesReceived(command string) (n int) {
 
 // A plan whose connection is cut either equals the complete plan or says that data is
 // missing. It deletes nothing that is needed.
-func TestCutsDuringPlans(t *testing.T) {
-	deletes := func(s scenario) bool { return s.restores || s.name == "deleted archive logs" }
-	forEachRemoteSystem(t, deletes, func(t *testing.T, sys *system, connection string, random *rand.Rand) {
-		c := sys.connect(t, connection)
-		complete := decisionsOf(c.plan(t))
-		total := trafficSince(c.proxy, traffic{})
-		for range testrun.Pick(3, 30) {
-			c.disconnect(t)
-			planned := randomCut(random, total)
-			c.proxy.RefuseAfterCut(planned.staysOff)
-			c.proxy.CutAfter(netproxy.ToClient, random.Int64N(total[netproxy.ToClient]))
-			plan := c.plan(t)
-			got := decisionsOf(plan)
-			saysSo := plan.Error != "" || len(plan.Unanswered) > 0 || slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.Severity != finding.Info })
-			if diff := cmp.Diff(complete, got); diff != "" && !saysSo {
-				t.Errorf("the plan differs without saying why:\n%s", diff)
-			}
-			for _, segment := range got.Segments {
-				isNeeded := slices.ContainsFunc(complete.Segments, func(s record.Segment) bool { return s.Name == segment.Name && s.Verdict == "keep" })
-				if isNeeded && strings.HasSuffix(segment.Verdict, "delete") {
-					t.Errorf("the incomplete plan deletes %s, which is needed", segment.Name)
-				}
-			}
-			if outlook := plan.Recovery.Outlook; plan.Totals.Lost > 0 || outlook.Restart.Ready == "impossible" || outlook.MediaRecovery.Ready == "impossible" {
-				t.Errorf("segments are reported as lost: %+v", plan.Findings)
+func (s *system) checkCutsDuringPlans(t *testing.T, uncut uncutRun, random *rand.Rand) {
+	t.Helper()
+	s.reset(t)
+	c, complete, total := s.connect(t, uncut.connection), uncut.Plan, uncut.plan
+	for range testrun.Pick(3, 30) {
+		c.disconnect(t)
+		planned := randomCut(random, total)
+		c.proxy.RefuseAfterCut(planned.staysOff)
+		c.proxy.CutAfter(netproxy.ToClient, random.Int64N(total[netproxy.ToClient]))
+		plan := c.plan(t)
+		got := decisionsOf(plan)
+		saysSo := plan.Error != "" || len(plan.Unanswered) > 0 || slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.Severity != finding.Info })
+		if diff := cmp.Diff(complete, got); diff != "" && !saysSo {
+			t.Errorf("the plan differs without saying why:\n%s", diff)
+		}
+		for _, segment := range got.Segments {
+			isNeeded := slices.ContainsFunc(complete.Segments, func(s record.Segment) bool { return s.Name == segment.Name && s.Verdict == "keep" })
+			if isNeeded && strings.HasSuffix(segment.Verdict, "delete") {
+				t.Errorf("the incomplete plan deletes %s, which is needed", segment.Name)
 			}
 		}
-		c.disconnect(t)
-	})
+		if outlook := plan.Recovery.Outlook; plan.Totals.Lost > 0 || outlook.Restart.Ready == "impossible" || outlook.MediaRecovery.Ready == "impossible" {
+			t.Errorf("segments are reported as lost: %+v", plan.Findings)
+		}
+	}
+	c.disconnect(t)
 }
 
 // A restore whose connection is cut leaves no partial segment, and can be repeated.
-func TestCutsDuringRestores(t *testing.T) {
-	restores := func(s scenario) bool { return s.restores }
-	forEachRemoteSystem(t, restores, func(t *testing.T, sys *system, connection string, random *rand.Rand) {
-		restoreWithCut := func(t *testing.T, planned cut) (state, traffic) {
-			sys.reset(t)
-			sys.connect(t, "sim").apply(t, nil)
-			c := sys.connect(t, connection)
+func (s *system) checkCutsDuringRestores(t *testing.T, uncut uncutRun, random *rand.Rand) {
+	t.Helper()
+	for range testrun.Pick(1, 15) {
+		planned := randomCut(random, uncut.restore)
+		t.Run(fmt.Sprintf("%+v", planned), func(t *testing.T) {
+			s.reset(t)
+			s.connect(t, "sim").apply(t, nil)
+			c := s.connect(t, uncut.connection)
 			c.proxy.RefuseAfterCut(planned.staysOff)
 			c.proxy.CutAfter(planned.direction, planned.bytes)
 			results, err := c.Restore(t.Context(), restoreAll)
 			t.Log(results, err)
-			used := trafficSince(c.proxy, traffic{})
 			c.disconnect(t)
 			hasFailed := slices.ContainsFunc(results, func(r restore.Result) bool { return r.State != plugins.Done })
 			if err != nil || hasFailed {
@@ -348,16 +342,9 @@ func TestCutsDuringRestores(t *testing.T) {
 				must(t, err)
 			}
 			c.disconnect(t)
-			return sys.observe(t), used
-		}
-		complete, total := restoreWithCut(t, cut{bytes: -1})
-		for range testrun.Pick(1, 15) {
-			planned := randomCut(random, total)
-			t.Run(fmt.Sprintf("%+v", planned), func(t *testing.T) {
-				if got, _ := restoreWithCut(t, planned); !cmp.Equal(complete, got) {
-					t.Errorf("-without a cut +with:\n%s", cmp.Diff(complete, got))
-				}
-			})
-		}
-	})
+			if diff := cmp.Diff(uncut.AfterRestore, s.observe(t)); diff != "" {
+				t.Errorf("-without a cut +with:\n%s", diff)
+			}
+		})
+	}
 }

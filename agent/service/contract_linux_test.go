@@ -43,7 +43,7 @@ func multiplatformsSetup(management string) []string {
 }
 
 func groupSetup(then ...string) []string {
-	setup := []string{"sim|init|QSG1|--platform=zos|--members=QM01|--backup-member=QMBK|--active-logs=3|--no-sync"}
+	setup := []string{"sim|init|QSG1|--platform=zos|--members=QM01|--backup-member=QMBK|--active-logs=3|--log-size=256KiB|--no-sync"}
 	for range 6 {
 		setup = append(setup, "sim|mqsc|QM01|ARCHIVE LOG", "sim|advance|15m")
 	}
@@ -110,11 +110,22 @@ type outcome struct {
 	State, AfterRestore state
 }
 
-func (s *system) runScenario(t *testing.T, connection string) (o outcome) {
+// uncutRun is a scenario's run through one connection, with the traffic of each step.
+type uncutRun struct {
+	outcome
+	connection    string
+	before        state
+	plan, restore traffic
+	calls         map[string][]traffic // of the apply, by action
+}
+
+func (s *system) runScenario(t *testing.T, connection string) (o uncutRun) {
 	t.Helper()
 	s.reset(t)
 	before, c := s.observe(t), s.connect(t, connection)
+	o.connection, o.before = connection, before
 	o.Plan = decisionsOf(c.plan(t))
+	o.plan = trafficSince(c.proxy, traffic{})
 	if diff := cmp.Diff(before, s.observe(t)); diff != "" {
 		t.Errorf("planning changed the system:\n%s", diff)
 	}
@@ -125,15 +136,22 @@ func (s *system) runScenario(t *testing.T, connection string) (o outcome) {
 			}
 		}
 	}
-	rec := c.apply(t, nil)
+	var rec record.Record
+	if c.proxy == nil {
+		rec = c.apply(t, nil)
+	} else {
+		rec, o.calls = c.applyWithCut(t, cut{})
+	}
 	o.Applied, o.State = describeActions(rec.Targets[0]), s.observe(t)
 	isUnfinished := func(a record.Action) bool { return a.Outcome != "done" }
 	if rec.Run.Outcome != run.Applied || slices.ContainsFunc(rec.Targets[0].Actions, isUnfinished) || cmp.Equal(before, o.State) {
 		t.Fatalf("the run failed or changed nothing:\n%s", describeRun(rec))
 	}
 	if s.restores {
+		start := trafficSince(c.proxy, traffic{})
 		restored, err := c.Restore(t.Context(), restoreAll)
 		must(t, err)
+		o.restore = trafficSince(c.proxy, start)
 		if o.AfterRestore = s.observe(t); len(restored) == 0 || o.AfterRestore.Outlook.MediaRecovery.Ready != "at once" {
 			t.Fatalf("after restoring %d segments: %+v", len(restored), o.AfterRestore)
 		}
@@ -143,20 +161,25 @@ func (s *system) runScenario(t *testing.T, connection string) (o outcome) {
 }
 
 // The same system yields the same plan, and the same state after apply and restore, through
-// every connection.
+// every connection. The remote connection is then cut; see contract_cuts_linux_test.go.
 func TestConnectionContract(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts many processes")
 	}
-	for _, s := range scenarios() {
+	t.Parallel()
+	for i, s := range scenarios() {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			sys := newSystem(t, s)
 			want := sys.runScenario(t, "sim")
 			for _, connection := range s.connections {
 				t.Run(connection, func(t *testing.T) {
-					if diff := cmp.Diff(want, sys.runScenario(t, connection)); diff != "" {
-						t.Errorf("-sim +%s:\n%s", connection, diff)
+					got := sys.runScenario(t, connection)
+					if diff := cmp.Diff(want.outcome, got.outcome); diff != "" {
+						t.Fatalf("-sim +%s:\n%s", connection, diff)
+					}
+					if connection == s.connections[len(s.connections)-1] {
+						sys.checkCuts(t, got, i)
 					}
 				})
 			}

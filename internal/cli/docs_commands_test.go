@@ -56,7 +56,7 @@ func newPageRunner(t *testing.T, name string) *pageRunner {
 		t.Fatal(err)
 	}
 	runner := &pageRunner{t: t, page: string(page), binDir: t.TempDir(), dir: t.TempDir(), rewrite: func(line string) string { return line }}
-	// The test binary acts as mqhk if envRunAsMqhk is set.
+	// The test binary acts as mqhk if envTestBuild is set.
 	self, err := filepath.Abs(os.Args[0])
 	if err == nil {
 		err = os.Symlink(self, filepath.Join(runner.binDir, "mqhk"))
@@ -107,7 +107,7 @@ func (r *pageRunner) run(line string) string {
 	}
 	cmd := exec.Command("sh", "-c", r.rewrite(line))
 	cmd.Dir = r.dir
-	cmd.Env = append(os.Environ(), envRunAsMqhk+"=1", "PATH="+r.binDir+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+r.dir, "XDG_STATE_HOME="+r.dir)
+	cmd.Env = append(os.Environ(), envTestBuild+"=1", "PATH="+r.binDir+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+r.dir, "XDG_STATE_HOME="+r.dir)
 	out, err := cmd.CombinedOutput()
 	if got := cmd.ProcessState.ExitCode(); got != wantStatus || !strings.Contains(string(out), wantWord) {
 		r.t.Fatalf("%sexit %d (%v), the page says %d:\n%s", line, got, err, wantStatus, out)

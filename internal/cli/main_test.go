@@ -25,6 +25,10 @@ import (
 // envRunAsMqhk is an environment variable that makes the test binary behave as mqhk.
 const envRunAsMqhk = "MQHK_TEST_AS_MQHK"
 
+// envTestBuild is an environment variable that makes the test binary behave as mqhk with
+// the built-in plugins of [builtintest.Plugins].
+const envTestBuild = "MQHK_TEST_BUILD"
+
 // envSelfHash is an environment variable that passes the SHA-256 of the test binary to
 // its child processes. Computing it again would take a third of the time of each plan.
 const envSelfHash = "MQHK_TEST_SELF_HASH"
@@ -75,6 +79,9 @@ func TestMain(m *testing.M) {
 	// plugin-serve is the hidden command with which mqhk starts a built-in plugin.
 	if len(os.Args) > 1 && os.Args[1] == "plugin-serve" {
 		fastexit.Exit(executeMain())
+	}
+	if os.Getenv(envTestBuild) != "" {
+		os.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
 	}
 	if os.Getenv(envRunAsMqhk) != "" || strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe") == "mqhk" {
 		os.Exit(executeMain())
