@@ -55,8 +55,9 @@ func Start(ctx context.Context, source Source, settings Settings) (*Process, err
 }
 
 // StartInMemory is like [Start] for a built-in plugin, but serves it in this process, which
-// saves tests about 60 ms of CPU time. Calls use the same protocol and have the same limits,
-// except on memory. The result has no PID, Protocol or Exited.
+// saves tests about 60 ms of CPU time. Calls use the same protocol. The limits on
+// memory, message size and start time do not apply, and the methods PID, Protocol and Exited
+// must not be called.
 func StartInMemory(ctx context.Context, plugin plugins.Plugin, settings Settings) (*Process, error) {
 	settings, name := settings.withDefaults(), plugin.Describe().Name
 	p := &Process{source: SelfExec(name), settings: settings, log: newOutputLog(settings.Log, name, settings.LogRate)}

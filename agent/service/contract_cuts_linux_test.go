@@ -94,7 +94,9 @@ func (c *client) applyWithCut(t *testing.T, planned cut) (record.Record, map[str
 	t.Helper()
 	cutter := &cutter{cut: planned, proxy: c.proxy, calls: map[string][]traffic{}}
 	rec := c.apply(t, func(d connect.Dialer) connect.Dialer { return cuttingDialer{d, cutter} })
-	c.disconnect(t)
+	if planned != (cut{}) { // without a cut, the server must have finished already
+		c.disconnect(t)
+	}
 	return rec, cutter.calls
 }
 

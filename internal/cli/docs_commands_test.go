@@ -56,7 +56,7 @@ func newPageRunner(t *testing.T, name string) *pageRunner {
 		t.Fatal(err)
 	}
 	runner := &pageRunner{t: t, page: string(page), binDir: t.TempDir(), dir: t.TempDir(), rewrite: func(line string) string { return line }}
-	// The test binary acts as mqhk if envTestBuild is set.
+	// The test binary acts as mqhk; see envTestBuild.
 	self, err := filepath.Abs(os.Args[0])
 	if err == nil {
 		err = os.Symlink(self, filepath.Join(runner.binDir, "mqhk"))

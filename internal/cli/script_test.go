@@ -21,7 +21,7 @@ import (
 // faster [cmdMqhk].
 func TestScripts(t *testing.T) {
 	params := testscript.Params{Dir: "testdata/script"}
-	if testing.Short() { // only the fast scripts that start agents and plugins; see skipIfShort
+	if testing.Short() { // only the fast scripts that start agents and plugins as processes; see skipIfShort
 		params.Dir = ""
 		for _, name := range []string{"agent", "eligible", "plan_exit", "plugin", "plugin_lock"} {
 			params.Files = append(params.Files, filepath.Join("testdata", "script", name+".txtar"))
@@ -89,7 +89,7 @@ func installMqhk(t *testing.T) (dir string) {
 // cmdMqhk implements the script command "mqhk ARG...". Except in the nightly run, it runs
 // the command in the test's process, because starting a process costs more than most
 // commands. Use "exec mqhk" for a command that reads standard input, needs a variable that
-// is not in scriptVariables, or is meant to start a built-in plugin as a process.
+// is not in scriptVariables, or is meant to plan with a built-in plugin's process.
 func cmdMqhk(ts *testscript.TestScript, neg bool, args []string) {
 	if status := runMqhk(ts, args); (status != 0) != neg {
 		ts.Fatalf("unexpected exit status %d", status)

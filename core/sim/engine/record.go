@@ -30,7 +30,7 @@ const (
 	Note                             // Ref.Name and Body are the arguments of [Engine.Note]
 )
 
-// Record is a log record.
+// Record is a decoded log record. Its Kind determines which fields are set.
 type Record struct {
 	Point
 	End      wal.LSN // the position after the record; set only by [Records]

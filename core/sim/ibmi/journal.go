@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// Status is the status of a receiver.
+// Status says whether a receiver is attached, and whether it was saved.
 type Status string
 
 // The statuses, as IBM i shows them.
@@ -27,7 +27,7 @@ const (
 	Empty    Status = "EMPTY"   // never attached
 )
 
-// Receiver is a journal receiver.
+// Receiver describes one file of a journal, which is one segment of the log.
 type Receiver struct {
 	Name string
 	// Segment is its number in the log. Unlike names and sequence numbers, it never wraps.

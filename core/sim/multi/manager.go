@@ -30,7 +30,7 @@ const (
 	endedUnexpectedly = "Ended unexpectedly"
 )
 
-// Manager is a queue manager.
+// Manager is a queue manager on a [Host], whether it is running or has ended.
 type Manager struct {
 	host            *Host
 	name            string

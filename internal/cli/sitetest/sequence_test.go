@@ -10,6 +10,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/mqhk/mqhk/internal/builtin"
+	"github.com/mqhk/mqhk/internal/cli"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -21,7 +24,7 @@ const envRunAsMqhk = "MQHK_TEST_AS_MQHK"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(envRunAsMqhk) != "" || len(os.Args) > 1 && os.Args[1] == "plugin-serve" {
-		fastexit.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
+		fastexit.Exit(cli.Execute(cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}, os.Args[1:], os.Stdout, os.Stderr))
 	}
 	os.Exit(m.Run())
 }

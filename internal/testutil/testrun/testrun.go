@@ -4,7 +4,7 @@
 // By default the seed is fixed and repetitions are few, so a commit always runs the same
 // inputs. .ci/nightly sets two environment variables:
 //
-//	MQHK_NIGHTLY=1  run all repetitions
+//	MQHK_NIGHTLY=1  run all repetitions, and take no [Shortcuts]
 //	MQHK_SEED=N     use the seed N, a positive integer
 //
 // Importing the package also seeds rapid, the property testing library, so every package
