@@ -16,7 +16,7 @@ var (
 	// contain upper-case letters or dots, because some file systems ignore case, and some
 	// treat the text after a dot as a file type.
 	namePattern    = lazyregexp.New(`^[a-z][a-z0-9_-]*$`)
-	versionPattern = lazyregexp.New(`^[!-~]+$`) //nolint:gocritic // the range is all printable ASCII
+	versionPattern = lazyregexp.New(`^[!-~]+$`) // printable ASCII
 )
 
 // CheckName returns the reason why name is not a valid plugin name, or "" if it is valid.

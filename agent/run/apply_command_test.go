@@ -98,11 +98,10 @@ func (c commandPlugin) Perform(ctx context.Context, a plugins.Action, _ mq.Queri
 // durations.
 func (s *journalFixture) fakeWaits() *[]time.Duration {
 	var waits []time.Duration
-	var clockOffset time.Duration
-	s.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
+	clockOffset := s.shiftableClock()
 	s.after = func(d time.Duration) <-chan time.Time {
 		waits = append(waits, d)
-		clockOffset += d
+		clockOffset.Add(int64(d))
 		c := make(chan time.Time, 1)
 		c <- s.now()
 		return c

@@ -336,8 +336,7 @@ func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 
 func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 	fixture := newDeletableFixture(t)
-	var clockOffset time.Duration
-	fixture.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
+	clockOffset := fixture.shiftableClock()
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
 		ending := false
@@ -349,7 +348,8 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 		}
 		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 2 {
-				ending, clockOffset = true, maxSnapshotAge // advancing the clock makes the guard take a new snapshot
+				ending = true
+				clockOffset.Store(int64(maxSnapshotAge)) // advancing the clock makes the guard take a new snapshot
 			}
 			return next()
 		}
@@ -367,12 +367,11 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 
 func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
 	fixture := newDeletableFixture(t)
-	var clockOffset time.Duration
-	fixture.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
+	clockOffset := fixture.shiftableClock()
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
 		faulty.editResponse = func(q mq.Query, response mq.Response) mq.Response {
-			if clockOffset > 0 && q.Language == mq.MQSC {
+			if clockOffset.Load() > 0 && q.Language == mq.MQSC {
 				response.Body = []byte(regexp.MustCompile(`STARTTI\([^)]*\)`).ReplaceAllString(string(response.Body), "STARTTI(23.59.58)"))
 			}
 			return response
@@ -380,7 +379,7 @@ func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
 		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 2 {
 				// The guard now takes a new snapshot, which shows another start time (STARTTI).
-				clockOffset = maxSnapshotAge
+				clockOffset.Store(int64(maxSnapshotAge))
 			}
 			return next()
 		}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -120,6 +121,15 @@ func newJournalFixture(t *testing.T, hours int) *journalFixture {
 	fixture.must(err)
 	t.Cleanup(func() { _ = fixture.ledger.Close() })
 	return fixture
+}
+
+// shiftableClock gives the fixture a clock that is ahead by the returned offset, in
+// nanoseconds. The offset is atomic because a run also reads the clock in the background.
+func (s *journalFixture) shiftableClock() *atomic.Int64 {
+	offset := new(atomic.Int64)
+	// Round(0) drops the monotonic clock reading.
+	s.now = func() time.Time { return time.Now().Round(0).Add(time.Duration(offset.Load())) }
+	return offset
 }
 
 func (s *journalFixture) must(err error) {

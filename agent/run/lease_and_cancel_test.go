@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -68,14 +67,13 @@ func TestCanceledRunEndsAfterCurrentAction(t *testing.T) {
 func TestExpiredLeaseStopsDeletes(t *testing.T) {
 	for _, takenOver := range []bool{false, true} {
 		fixture := newDeletableFixture(t)
-		var clockOffset time.Duration
-		fixture.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) } // Round(0) drops the monotonic clock reading
+		clockOffset := fixture.shiftableClock()
 		fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			faulty := newFaultyDialer(d)
 			faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 				response, state, err := next()
 				if n == 2 {
-					clockOffset = 10 * time.Minute // longer than the lease
+					clockOffset.Store(int64(10 * time.Minute)) // longer than the lease
 					if takenOver {
 						if _, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour}); err != nil {
 							t.Error(err)
@@ -237,8 +235,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 func TestLostLeaseEndsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fixture := newDeletableFixture(t)
-		var suspended atomic.Int64 // how long the process appears to have been suspended
-		fixture.now = func() time.Time { return time.Now().Round(0).Add(time.Duration(suspended.Load())) }
+		suspended := fixture.shiftableClock() // how long the process appears to have been suspended
 		plugin := newCommandPlugin(changeReceiver)
 		plugin.blocksDeletes = true
 		plugin.confirm = func(int) (plugins.Result, error) {
@@ -345,12 +342,11 @@ func TestActionsRequireLease(t *testing.T) {
 // nothing is deleted.
 func TestRetryRequiresLease(t *testing.T) {
 	fixture := newDeletableFixture(t)
-	var suspended time.Duration
-	fixture.now = func() time.Time { return time.Now().Round(0).Add(suspended) }
+	clockOffset := fixture.shiftableClock()
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.blocksDeletes = true
 	plugin.confirm = func(int) (plugins.Result, error) {
-		suspended = 10 * time.Minute
+		clockOffset.Store(int64(10 * time.Minute))
 		return plugins.Result{State: plugins.Retry, Evidence: "locked"}, nil
 	}
 	fixture.plugin = plugin

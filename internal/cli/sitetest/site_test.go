@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/internal/builtin/builtintest"
 	"github.com/mqhk/mqhk/internal/cli"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/internal/testutil/builtintest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
