@@ -96,7 +96,7 @@ func (m *Manager) deleteReceiver(d deletion) error {
 	return m.RemoveReceiver(r)
 }
 
-// inquire asks whether a deletion may go on, and returns nil if so.
+// inquire simulates the inquiry message id. It returns nil if the reply allows the deletion.
 func (m *Manager) inquire(d deletion, r *Receiver, id string) error {
 	switch {
 	case d.ignores("*IGNINQMSG"), d.ignores(id), d.Job.DefaultReply && id == "CPA7025":
