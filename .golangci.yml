@@ -56,7 +56,7 @@ linters:
             - {pkg: github.com/mqhk/mqhk/agent, desc: core is the lowest layer}
             - {pkg: github.com/mqhk/mqhk/plugins, desc: core is the lowest layer}
             - {pkg: github.com/mqhk/mqhk/policies, desc: core is the lowest layer}
-            - {pkg: github.com/mqhk/mqhk/internal/cli, desc: core is the lowest layer}
+            - {pkg: github.com/mqhk/mqhk/cmd/mqhk/internal/cli, desc: core is the lowest layer}
         retention-rule:
           files: ["${config-path}/core/recovery/**", "!$test"]
           list-mode: strict
@@ -85,14 +85,14 @@ linters:
           files: ["${config-path}/plugins/**", "${config-path}/policies/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/agent, desc: plugins plan and only the agent acts}
-            - {pkg: github.com/mqhk/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
+            - {pkg: github.com/mqhk/mqhk/cmd/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
         agent:
           files: ["${config-path}/agent/**", "!${config-path}/agent/service/contract_fixture_linux_test.go"]
           deny:
-            - {pkg: github.com/mqhk/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
-            - {pkg: github.com/spf13/cobra, desc: flags belong in internal/cli}
+            - {pkg: github.com/mqhk/mqhk/cmd/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
+            - {pkg: github.com/spf13/cobra, desc: flags belong in cmd/mqhk/internal/cli}
         platforms:
-          files: ["${config-path}/agent/**", "${config-path}/internal/cli/*.go", "!${config-path}/agent/platform/**", "!**/fixture/**", "!$test"]
+          files: ["${config-path}/agent/**", "${config-path}/cmd/mqhk/internal/cli/*.go", "!${config-path}/agent/platform/**", "!**/fixture/**", "!$test"]
           deny:
             - {pkg: github.com/mqhk/mqhk/agent/platform/ibmi, desc: use platform.Driver}
             - {pkg: github.com/mqhk/mqhk/agent/platform/multi, desc: use platform.Driver}
@@ -105,37 +105,37 @@ linters:
           deny:
             - {pkg: github.com/mqhk/mqhk/core/sim, desc: reach the simulator through agent/connect/sim}
         grpc:
-          files: ["$all", "!${config-path}/plugins/serve/**", "!${config-path}/agent/pluginhost/**"]
+          files: ["$all", "!${config-path}/plugins/sdk/serve/**", "!${config-path}/agent/pluginhost/**"]
           deny:
-            - {pkg: google.golang.org/grpc, desc: only for plugins/serve and agent/pluginhost}
-            - {pkg: google.golang.org/protobuf, desc: only for plugins/serve and agent/pluginhost}
-            - {pkg: github.com/hashicorp/go-plugin, desc: only for plugins/serve and agent/pluginhost}
+            - {pkg: google.golang.org/grpc, desc: only for plugins/sdk/serve and agent/pluginhost}
+            - {pkg: google.golang.org/protobuf, desc: only for plugins/sdk/serve and agent/pluginhost}
+            - {pkg: github.com/hashicorp/go-plugin, desc: only for plugins/sdk/serve and agent/pluginhost}
         hcl:
-          files: ["$all", "!${config-path}/policies/**", "!${config-path}/internal/cli/**"]
+          files: ["$all", "!${config-path}/policies/**", "!${config-path}/cmd/mqhk/internal/cli/**"]
           deny:
             - {pkg: github.com/hashicorp/hcl, desc: only for policies and the CLI}
             - {pkg: github.com/zclconf/go-cty, desc: only for policies and the CLI}
         web-server:
-          files: ["$all", "!${config-path}/agent/web/**"]
+          files: ["$all", "!${config-path}/agent/monitor/web/**"]
           deny:
-            - {pkg: github.com/prometheus/exporter-toolkit, desc: only for agent/web}
+            - {pkg: github.com/prometheus/exporter-toolkit, desc: only for agent/monitor/web}
         ssh:
           files: ["$all", "!$test", "!${config-path}/agent/connect/**", "!${config-path}/core/sim/pase/**", "!${config-path}/internal/testutil/**"]
           deny:
             - {pkg: golang.org/x/crypto/ssh, desc: only for the transports in agent/connect}
             - {pkg: github.com/pkg/sftp, desc: only for the transports in agent/connect}
         mail:
-          files: ["$all", "!${config-path}/agent/notify/**"]
+          files: ["$all", "!${config-path}/agent/monitor/notify/**"]
           deny:
-            - {pkg: github.com/wneessen/go-mail, desc: only for agent/notify}
+            - {pkg: github.com/wneessen/go-mail, desc: only for agent/monitor/notify}
         progress-bars:
-          files: ["$all", "!${config-path}/internal/cli/**"]
+          files: ["$all", "!${config-path}/cmd/mqhk/internal/cli/**"]
           deny:
             - {pkg: github.com/vbauerster/mpb, desc: report progress through internal/progress}
         prometheus:
-          files: ["$all", "!${config-path}/agent/metrics/**"]
+          files: ["$all", "!${config-path}/agent/monitor/metrics/**"]
           deny:
-            - {pkg: github.com/prometheus/client_golang, desc: only for agent/metrics}
+            - {pkg: github.com/prometheus/client_golang, desc: only for agent/monitor/metrics}
         sqlite:
           files: ["$all", "!${config-path}/internal/sqlitedriver/**"]
           deny:

@@ -6,7 +6,7 @@ before:
   hooks:
     # Writes the man pages and shell completions. The flags are those of the builds
     # below, so that both share the build cache.
-    - env CGO_ENABLED=0 SOURCE_DATE_EPOCH={{ .CommitTimestamp }} go run -trimpath ./internal/cli/gendist {{ .Version }} build
+    - env CGO_ENABLED=0 SOURCE_DATE_EPOCH={{ .CommitTimestamp }} go run -trimpath ./cmd/mqhk/internal/cli/gendist {{ .Version }} build
 
 builds:
   - &build

@@ -26,10 +26,10 @@ import "embed"
 //go:embed core/transcript/anonymise_output.go core/transcript/anonymise_text.go
 //go:embed internal/humanize/*[^t].go
 //go:embed internal/lazyregexp/lazyregexp.go
-//go:embed plugins/*[^t].go plugins/chart.go
+//go:embed plugins/sdk/*[^t].go plugins/sdk/chart.go
 //go:embed plugins/conformance/*[^t].go
-//go:embed plugins/plugintest/plugintest.go
-//go:embed plugins/schema/*[^t].go
-//go:embed plugins/serve/*[^t].go plugins/serve/proto/mqhk/plugin/v1/plugin.proto
-//go:embed plugins/serve/wire/*[^t].go plugins/serve/wire/chart.go plugins/serve/wire/request.go
+//go:embed plugins/sdk/plugintest/plugintest.go
+//go:embed plugins/sdk/schema/*[^t].go
+//go:embed plugins/sdk/serve/*[^t].go plugins/sdk/serve/proto/mqhk/plugin/v1/plugin.proto
+//go:embed plugins/sdk/wire/*[^t].go plugins/sdk/wire/chart.go plugins/sdk/wire/request.go
 var SDK embed.FS

@@ -14,7 +14,7 @@ import (
 // module, and no other Go file. Build constraints are ignored, so that the files of all
 // operating systems count.
 func TestSDKIsComplete(t *testing.T) {
-	queue := []string{"plugins", "plugins/plugintest", "plugins/schema", "plugins/serve"}
+	queue := []string{"plugins", "plugins/sdk/plugintest", "plugins/sdk/schema", "plugins/sdk/serve"}
 	visited, needed := map[string]bool{}, map[string]bool{}
 	for ; len(queue) > 0; queue = queue[1:] {
 		dir := queue[0]

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // This file declares the blocks and arguments of the language. The parser cannot read an

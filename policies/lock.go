@@ -15,7 +15,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // LockName is the name of the lock file in a configuration directory. Like go.sum, the
@@ -120,12 +120,12 @@ func readLockedPlugin(s *source, raw *hclsyntax.Block, diags *Diagnostics) (Lock
 		return LockedPlugin{}, false
 	}
 	p := LockedPlugin{Name: b.labels[0], At: b.labelPos(raw, 0), SHA256: make(map[string]string)}
-	if problem := plugins.CheckName(p.Name); problem != "" {
+	if problem := sdk.CheckName(p.Name); problem != "" {
 		diags.add(p.At, "invalid name", "%s", problem)
 	}
 	b.require("version", `write version = "1.0.0", the version that the plugin reports`)
 	p.Version = b.text("version")
-	if problem := plugins.CheckVersion(p.Version); b.hasKind("version", stringValue) && problem != "" {
+	if problem := sdk.CheckVersion(p.Version); b.hasKind("version", stringValue) && problem != "" {
 		diags.add(b.pos("version"), "invalid version", "%s", problem)
 	}
 	b.require("protocol", "write protocol = 1, the plugin's protocol version")

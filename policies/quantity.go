@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // errMissingUnit is the error for a number without a unit. Such a number is ambiguous:

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // Settings holds the undecoded arguments of a config, connection or store block, whose

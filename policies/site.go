@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // This file defines and reads the blocks that describe a site, that is, the user's own

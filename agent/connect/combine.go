@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Combine returns a transport to z/OS that sends MQSC through mqsc, and all other languages,
@@ -54,7 +54,7 @@ func (r combinedReader) Close() error { return errors.Join(r.mqsc.Close(), r.sys
 
 type combinedSubmitter struct{ mqsc, system Submitter }
 
-func (s combinedSubmitter) Submit(ctx context.Context, c plugins.Command) (mq.Response, error) {
+func (s combinedSubmitter) Submit(ctx context.Context, c sdk.Command) (mq.Response, error) {
 	if c.Language == mq.MQSC {
 		return s.mqsc.Submit(ctx, c)
 	}

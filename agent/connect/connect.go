@@ -14,7 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Dialer opens connections to one target.
@@ -43,18 +43,18 @@ type Writer interface {
 	// command is outside the target's [Scope], or if package classify does not class it
 	// as an ordinary change. In particular, Do refuses commands that delete or free a
 	// segment: use Remove or MarkArchived instead.
-	Do(context.Context, plugins.Command) (mq.Response, plugins.State, error)
+	Do(context.Context, sdk.Command) (mq.Response, sdk.State, error)
 	// Remove deletes one segment. The deletion guard (the last safety check, in
 	// agent/run) must have approved the deletion. The caller must call Sync before it
 	// records the deletion as done.
-	Remove(context.Context, Removal) (mq.Response, plugins.State, error)
+	Remove(context.Context, Removal) (mq.Response, sdk.State, error)
 	// Migrate asks the system's storage manager (DFSMShsm on z/OS) to move a segment off
 	// primary storage. The deletion guard must have approved the migration.
-	Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error)
+	Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error)
 	// MarkArchived tells the queue manager that it may delete or reuse a segment (SET LOG
 	// ARCHIVED). The copy must already be durable, and the deletion guard must have
 	// approved the action.
-	MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error)
+	MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error)
 	// Sync makes earlier calls of Remove durable. Until then a power failure can undo the
 	// most recent deletions.
 	Sync(context.Context) error
@@ -87,7 +87,7 @@ type BatchRemover interface {
 	//     after about a second, so that the caller can repeat its checks.
 	//   - Failed: the first failed, and the others were not attempted.
 	//   - Unknown: any of them may be deleted, and the command may still be running.
-	RemoveBatch(context.Context, []Removal) (deleted int, state plugins.State, err error)
+	RemoveBatch(context.Context, []Removal) (deleted int, state sdk.State, err error)
 }
 
 // Removal identifies a segment to delete.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Errors of the [Gate] and of connections.
@@ -84,7 +84,7 @@ func (e *MessageError) Error() string { return fmt.Sprintf("%s: %s: %s", e.Reque
 
 // TimeoutError means that a command did not complete in time.
 type TimeoutError struct {
-	Command  plugins.Command
+	Command  sdk.Command
 	After    time.Duration
 	JobEnded bool  // the command's job was ended, so it cannot complete later
 	Err      error // the cause, such as an IBM i inquiry message that got no reply
@@ -106,21 +106,21 @@ func (e *TimeoutError) Unwrap() error { return e.Err }
 // Outcome returns the state of a command, given the error from sending it. The state is
 // Failed only if the command was rejected or not sent. After any other error it is
 // Unknown, because the command may have been executed.
-func Outcome(err error) plugins.State {
+func Outcome(err error) sdk.State {
 	switch {
 	case err == nil:
-		return plugins.Done
+		return sdk.Done
 	case errors.As(err, new(*TimeoutError)):
-		return plugins.Unknown // tested first, because a TimeoutError may wrap a MessageError
+		return sdk.Unknown // tested first, because a TimeoutError may wrap a MessageError
 	case errors.Is(err, ErrNotSent), errors.As(err, new(*MessageError)):
-		return plugins.Failed
+		return sdk.Failed
 	default:
-		return plugins.Unknown
+		return sdk.Unknown
 	}
 }
 
 // Refuse returns the results of [Writer.Do] for a command that must not be sent.
-func Refuse(c plugins.Command, reason string) (mq.Response, plugins.State, error) {
+func Refuse(c sdk.Command, reason string) (mq.Response, sdk.State, error) {
 	q := mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}
-	return mq.Response{}, plugins.Failed, &mq.RefusedError{Query: q, Reason: reason}
+	return mq.Response{}, sdk.Failed, &mq.RefusedError{Query: q, Reason: reason}
 }

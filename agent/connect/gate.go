@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Mode determines whether a run may change its targets.
@@ -31,7 +31,7 @@ type Scope interface {
 	// CheckScope returns an error unless c acts only on the target. library is the IBM i
 	// library (a kind of directory) that holds the queue manager's objects, or "" on
 	// other platforms.
-	CheckScope(target mq.Target, library string, c plugins.Command) error
+	CheckScope(target mq.Target, library string, c sdk.Command) error
 }
 
 // LibraryFinder is implemented by a [Scope] that needs the queue manager library.
@@ -134,10 +134,10 @@ type scopedRemover struct {
 	remover BatchRemover
 }
 
-func (s scopedRemover) RemoveBatch(ctx context.Context, removals []Removal) (int, plugins.State, error) {
+func (s scopedRemover) RemoveBatch(ctx context.Context, removals []Removal) (int, sdk.State, error) {
 	for _, r := range removals {
 		if err := s.writer.checkOwner(r.Segment); err != nil {
-			return 0, plugins.Failed, err
+			return 0, sdk.Failed, err
 		}
 	}
 	return s.remover.RemoveBatch(ctx, removals)
@@ -158,7 +158,7 @@ type scopedWriter struct {
 
 // Do sends c if it is a change within the target's scope. Commands such as
 // DLTJRNRCV are refused because they would bypass the deletion guard.
-func (w *scopedWriter) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
+func (w *scopedWriter) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State, error) {
 	class, _, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case err != nil:
@@ -173,7 +173,7 @@ func (w *scopedWriter) Do(ctx context.Context, c plugins.Command) (mq.Response, 
 	library, err := w.library(ctx)
 	switch {
 	case ctx.Err() != nil:
-		return mq.Response{}, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, ErrNotSent, ctx.Err())
+		return mq.Response{}, sdk.Failed, fmt.Errorf("%s: %w: %w", c.Text, ErrNotSent, ctx.Err())
 	case err != nil:
 		return Refuse(c, err.Error())
 	}
@@ -218,23 +218,23 @@ func (w *scopedWriter) checkOwner(id recovery.SegmentID) error {
 	return nil
 }
 
-func (w *scopedWriter) Remove(ctx context.Context, r Removal) (mq.Response, plugins.State, error) {
+func (w *scopedWriter) Remove(ctx context.Context, r Removal) (mq.Response, sdk.State, error) {
 	if err := w.checkOwner(r.Segment); err != nil {
-		return mq.Response{}, plugins.Failed, err
+		return mq.Response{}, sdk.Failed, err
 	}
 	return w.Writer.Remove(ctx, r)
 }
 
-func (w *scopedWriter) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+func (w *scopedWriter) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
 	if err := w.checkOwner(id); err != nil {
-		return mq.Response{}, plugins.Failed, err
+		return mq.Response{}, sdk.Failed, err
 	}
 	return w.Writer.Migrate(ctx, id)
 }
 
-func (w *scopedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+func (w *scopedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
 	if err := w.checkOwner(id); err != nil {
-		return mq.Response{}, plugins.Failed, err
+		return mq.Response{}, sdk.Failed, err
 	}
 	return w.Writer.MarkArchived(ctx, id)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // writableDialer counts the writers it opens.
@@ -54,4 +54,4 @@ func TestGroupWriterOwnsMembers(t *testing.T) {
 // anyScope accepts every command.
 type anyScope struct{}
 
-func (anyScope) CheckScope(mq.Target, string, plugins.Command) error { return nil }
+func (anyScope) CheckScope(mq.Target, string, sdk.Command) error { return nil }

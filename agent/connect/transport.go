@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Transport carries commands to a system. It implements one or more of
@@ -52,7 +52,7 @@ type CLJob interface {
 	// Run runs one command and returns its messages. If the job waits for an operator's
 	// reply to a message, or is still running when ctx ends, Run ends the job and returns
 	// a [*TimeoutError]. The next command then starts a new job.
-	Run(ctx context.Context, c plugins.Command) (mq.Response, error)
+	Run(ctx context.Context, c sdk.Command) (mq.Response, error)
 	// ReadSaveFile returns the content of a save file (an IBM i archive file) and its
 	// exact length.
 	ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)
@@ -79,7 +79,7 @@ type SubmitTransport interface {
 type Submitter interface {
 	// Submit returns the reply without interpreting it, even if the command was
 	// rejected.
-	Submit(context.Context, plugins.Command) (mq.Response, error)
+	Submit(context.Context, sdk.Command) (mq.Response, error)
 	io.Closer
 }
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // These tests start the test binary as a child process (see TestMain) to check that the
@@ -152,12 +152,12 @@ func childWork(l *Ledger) error {
 		return err
 	}
 	for n := 0; ; n++ {
-		var actions []plugins.Action
-		var results []plugins.Result
+		var actions []sdk.Action
+		var results []sdk.Result
 		for i := range actionsPerIntent {
 			id := fmt.Sprintf("%d.%d", n, i)
 			actions = append(actions, deleteAction(id))
-			results = append(results, plugins.Result{Action: id, State: plugins.Done})
+			results = append(results, sdk.Result{Action: id, State: sdk.Done})
 		}
 		if err := l.RecordIntent(ctx, lease, actions); err != nil {
 			return err

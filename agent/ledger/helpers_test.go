@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // fakeClock changes only when Advance is called.
@@ -81,9 +81,9 @@ func must(tb interface {
 }
 
 // deleteAction returns an action that deletes the journal receiver named id on ORDERS.
-func deleteAction(id string) plugins.Action {
-	return plugins.Action{
-		ID: id, QueueManager: "ORDERS", Kind: plugins.KindDelete, Object: "QMORDERS/" + id,
+func deleteAction(id string) sdk.Action {
+	return sdk.Action{
+		ID: id, QueueManager: "ORDERS", Kind: sdk.KindDelete, Object: "QMORDERS/" + id,
 		Segment:     recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: id},
 		Fingerprint: "2026-05-27-12.20.00.000000", Reason: "before the older of both points",
 	}

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // An intent is an audit log row that lists actions and is written before they are
@@ -51,7 +51,7 @@ func intentSeq(id int64) int64 { return id / MaxBatch }
 // before any of them is sent. An intent covers either up to MaxBatch deletes on one queue
 // manager or a single other action. It returns ErrLeaseLost if the lease is no longer
 // valid.
-func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []plugins.Action) error {
+func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []sdk.Action) error {
 	run := lease.run
 	op := fmt.Sprintf("recording the intent of %s, %d actions", run, len(actions))
 	if err := checkBatch(actions); err != nil {
@@ -76,7 +76,7 @@ func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []plugi
 // indexIntent adds the actions to the open_intent table, and fails if one of them is
 // already open under this lease. It uses a single statement, because one statement per
 // action dominated the cost of a batch.
-func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action) error {
+func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []sdk.Action) error {
 	ids := make([]string, len(actions))
 	for i, a := range actions {
 		ids[i] = a.ID
@@ -106,7 +106,7 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action)
 }
 
 // checkBatch checks that the actions may share one intent.
-func checkBatch(actions []plugins.Action) error {
+func checkBatch(actions []sdk.Action) error {
 	switch {
 	case len(actions) == 0:
 		return errors.New("no actions")
@@ -120,7 +120,7 @@ func checkBatch(actions []plugins.Action) error {
 			return errors.New("an action has no ID")
 		case ids[a.ID]:
 			return fmt.Errorf("duplicate action %s", a.ID)
-		case len(actions) > 1 && a.Kind != plugins.KindDelete:
+		case len(actions) > 1 && a.Kind != sdk.KindDelete:
 			return fmt.Errorf("action %s of kind %s needs an intent of its own; only deletes can share one", a.ID, a.Kind)
 		case a.QueueManager != actions[0].QueueManager:
 			return fmt.Errorf("actions %s and %s belong to two queue managers, %s and %s", actions[0].ID, a.ID, actions[0].QueueManager, a.QueueManager)
@@ -136,10 +136,10 @@ type OpenIntent struct {
 	Target    string
 	Task, Run string
 	Epoch     int64
-	At        time.Time     // when the intent was recorded
-	State     plugins.State // pending, unknown, or empty if no outcome was recorded
-	Live      bool          // the intent's lease is still valid, so the action may be in progress
-	Action    plugins.Action
+	At        time.Time // when the intent was recorded
+	State     sdk.State // pending, unknown, or empty if no outcome was recorded
+	Live      bool      // the intent's lease is still valid, so the action may be in progress
+	Action    sdk.Action
 }
 
 // OpenIntents returns the open intents of all tasks on a target, oldest first. An empty
@@ -185,7 +185,7 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 		if index >= len(intent.Actions) || intent.Actions[index].ID != open.Action.ID {
 			return nil, &IntegrityError{Row: loadedSeq, Detail: "it does not contain action " + open.Action.ID + ", which is indexed as open"}
 		}
-		open.Run, open.At, open.Action = logRow.Run, logRow.timestamp(), plugins.Action(intent.Actions[index])
+		open.Run, open.At, open.Action = logRow.Run, logRow.timestamp(), sdk.Action(intent.Actions[index])
 	}
 	return list, nil
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // An intent is the audit log row that is written before actions are performed. It stays open
@@ -40,8 +40,8 @@ func assertGolden(t *testing.T, name, got string) {
 
 // deleteBatch returns n delete actions for journal receivers, numbered consecutively
 // starting at from.
-func deleteBatch(from, n int) []plugins.Action {
-	actions := make([]plugins.Action, n)
+func deleteBatch(from, n int) []sdk.Action {
+	actions := make([]sdk.Action, n)
 	for i := range actions {
 		actions[i] = deleteAction(fmt.Sprintf("AMQA%06d", from+i))
 	}
@@ -49,10 +49,10 @@ func deleteBatch(from, n int) []plugins.Action {
 }
 
 // fullAction returns an action that has a value in every field.
-func fullAction() plugins.Action {
-	return plugins.Action{
-		ID: "1", QueueManager: "ORDERS", Kind: plugins.KindCustom,
-		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
+func fullAction() sdk.Action {
+	return sdk.Action{
+		ID: "1", QueueManager: "ORDERS", Kind: sdk.KindCustom,
+		Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
 		Object:  "QMORDERS/AMQA000001", Items: []string{"a", "b"},
 		Segment:     recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000001"},
 		Fingerprint: "2026-05-27", Store: "vault", DependsOn: []string{"0"}, Timeout: time.Minute, Reason: "because",
@@ -63,29 +63,29 @@ func fullAction() plugins.Action {
 // queue manager.
 func TestIntentValidation(t *testing.T) {
 	ctx := context.Background()
-	single := func(kind plugins.Kind) []plugins.Action { return []plugins.Action{{ID: "1", Kind: kind}} }
-	pair := func(kind plugins.Kind) []plugins.Action {
-		return []plugins.Action{{ID: "1", Kind: plugins.KindDelete}, {ID: "2", Kind: kind}}
+	single := func(kind sdk.Kind) []sdk.Action { return []sdk.Action{{ID: "1", Kind: kind}} }
+	pair := func(kind sdk.Kind) []sdk.Action {
+		return []sdk.Action{{ID: "1", Kind: sdk.KindDelete}, {ID: "2", Kind: kind}}
 	}
 	mixed := deleteBatch(0, 2)
 	mixed[1].QueueManager = "PAYROLL"
 	l := mustOpen(t, stateDir(t), Options{})
 	lease := mustClaim(t, l, scheduledRun(""))
 	for name, test := range map[string]struct {
-		actions  []plugins.Action
+		actions  []sdk.Action
 		wantText string // empty if valid
 	}{
 		"no actions":                  {nil, "no action"},
 		"largest batch":               {deleteBatch(0, MaxBatch), ""},
 		"batch too large":             {deleteBatch(1000, MaxBatch+1), "at most 256"},
-		"single command":              {single(plugins.KindCommand), ""},
-		"delete and command":          {pair(plugins.KindCommand), "an intent of its own"},
-		"delete and archive":          {pair(plugins.KindArchive), "an intent of its own"},
-		"delete and mark as archived": {pair(plugins.KindMarkArchived), "an intent of its own"},
-		"delete and custom":           {pair(plugins.KindCustom), "an intent of its own"},
+		"single command":              {single(sdk.KindCommand), ""},
+		"delete and command":          {pair(sdk.KindCommand), "an intent of its own"},
+		"delete and archive":          {pair(sdk.KindArchive), "an intent of its own"},
+		"delete and mark as archived": {pair(sdk.KindMarkArchived), "an intent of its own"},
+		"delete and custom":           {pair(sdk.KindCustom), "an intent of its own"},
 		"two queue managers":          {mixed, "two queue managers"},
-		"same action twice":           {[]plugins.Action{deleteAction("x"), deleteAction("x")}, "duplicate action"},
-		"without an ID":               {[]plugins.Action{{Kind: plugins.KindDelete}}, "no ID"},
+		"same action twice":           {[]sdk.Action{deleteAction("x"), deleteAction("x")}, "duplicate action"},
+		"without an ID":               {[]sdk.Action{{Kind: sdk.KindDelete}}, "no ID"},
 	} {
 		err := l.RecordIntent(ctx, lease, test.actions)
 		if test.wantText == "" && err != nil || test.wantText != "" && (err == nil || !strings.Contains(err.Error(), test.wantText)) {
@@ -107,7 +107,7 @@ func TestOpenIntentsOfAllTargets(t *testing.T) {
 	for _, run := range []ScheduledRun{scheduledRun("02:00"), other} {
 		action := deleteAction("AMQA000001")
 		action.QueueManager = run.Target
-		must(t, l.RecordIntent(ctx, mustClaim(t, l, run), []plugins.Action{action}))
+		must(t, l.RecordIntent(ctx, mustClaim(t, l, run), []sdk.Action{action}))
 	}
 	for target, want := range map[string][]string{"": {"ORDERS", "PAYROLL"}, "PAYROLL": {"PAYROLL"}, "QM1": nil} {
 		open, err := l.OpenIntents(ctx, target)
@@ -126,24 +126,24 @@ func TestOpenIntentsOfAllTargets(t *testing.T) {
 // action is read back unchanged.
 func TestOutcomes(t *testing.T) {
 	ctx := context.Background()
-	for state, staysOpen := range map[plugins.State]bool{
-		plugins.Done: false, plugins.Failed: false, plugins.Skipped: false, plugins.Retry: false,
-		plugins.Pending: true, plugins.Unknown: true,
+	for state, staysOpen := range map[sdk.State]bool{
+		sdk.Done: false, sdk.Failed: false, sdk.Skipped: false, sdk.Retry: false,
+		sdk.Pending: true, sdk.Unknown: true,
 	} {
 		t.Run(string(state), func(t *testing.T) {
 			clock := newClock()
 			l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
 			lease := mustClaim(t, l, scheduledRun("02:00"))
 			action := fullAction()
-			must(t, l.RecordIntent(ctx, lease, []plugins.Action{action}))
-			must(t, l.RecordOutcomes(ctx, lease, []plugins.Result{{Action: "1", State: state, Evidence: "seen"}}))
+			must(t, l.RecordIntent(ctx, lease, []sdk.Action{action}))
+			must(t, l.RecordOutcomes(ctx, lease, []sdk.Result{{Action: "1", State: state, Evidence: "seen"}}))
 			open, err := l.OpenIntents(ctx, "ORDERS")
 			must(t, err)
 			if !staysOpen {
 				if len(open) != 0 {
 					t.Errorf("open intents: %+v, want none", open)
 				}
-				must(t, l.RecordIntent(ctx, lease, []plugins.Action{action})) // the ID can be reused
+				must(t, l.RecordIntent(ctx, lease, []sdk.Action{action})) // the ID can be reused
 				return
 			}
 			want := []OpenIntent{{
@@ -163,11 +163,11 @@ func TestInvalidOutcomes(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	lease := mustClaim(t, l, scheduledRun(""))
 	must(t, l.RecordIntent(ctx, lease, deleteBatch(1, 2)))
-	done := func(id string) plugins.Result { return plugins.Result{Action: id, State: plugins.Done} }
-	if err := l.RecordOutcomes(ctx, lease, []plugins.Result{done("AMQA000001"), done("AMQA000009")}); !errors.Is(err, ErrNoIntent) {
+	done := func(id string) sdk.Result { return sdk.Result{Action: id, State: sdk.Done} }
+	if err := l.RecordOutcomes(ctx, lease, []sdk.Result{done("AMQA000001"), done("AMQA000009")}); !errors.Is(err, ErrNoIntent) {
 		t.Errorf("outcome without an intent: got %v, want ErrNoIntent", err)
 	}
-	if err := l.RecordOutcomes(ctx, lease, []plugins.Result{{Action: "AMQA000001", State: plugins.Planned}}); err == nil || !strings.Contains(err.Error(), "not a valid outcome") {
+	if err := l.RecordOutcomes(ctx, lease, []sdk.Result{{Action: "AMQA000001", State: sdk.Planned}}); err == nil || !strings.Contains(err.Error(), "not a valid outcome") {
 		t.Errorf("outcome \"planned\": got %v", err)
 	}
 	open, err := l.OpenIntents(ctx, "ORDERS")
@@ -191,7 +191,7 @@ func TestReconcile(t *testing.T) {
 	must(t, l.RecordIntent(ctx, first, deleteBatch(1, 1)))
 	open, err := l.OpenIntents(ctx, "ORDERS")
 	must(t, err)
-	results := []Reconciliation{{Intent: open[0].ID, State: plugins.Done, Evidence: "gone"}}
+	results := []Reconciliation{{Intent: open[0].ID, State: sdk.Done, Evidence: "gone"}}
 	run := scheduledRun("1")
 	run.Task, run.TTL = "structures", time.Hour
 	other := mustClaim(t, l, run)
@@ -215,8 +215,8 @@ func TestStoredFormat(t *testing.T) {
 	clock := newClock()
 	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
 	lease := mustClaim(t, l, scheduledRun("02:00"))
-	must(t, l.RecordIntent(ctx, lease, []plugins.Action{fullAction()}))
-	must(t, l.RecordOutcomes(ctx, lease, []plugins.Result{{Action: "1", State: plugins.Failed, Evidence: "CPF7022"}}))
+	must(t, l.RecordIntent(ctx, lease, []sdk.Action{fullAction()}))
+	must(t, l.RecordOutcomes(ctx, lease, []sdk.Result{{Action: "1", State: sdk.Failed, Evidence: "CPF7022"}}))
 	must(t, l.RecordMissed(ctx, scheduledRun("01:00"), "no agent was running"))
 	must(t, lease.Release(ctx, "failed"))
 	hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Segment: "QMORDERS/AMQA000007", Reason: "case 4711", By: "operator", Until: clock.Now().Add(time.Hour)})
@@ -244,9 +244,9 @@ func BenchmarkIntents(b *testing.B) {
 	run.TTL = time.Hour
 	lease := mustClaim(b, l, run)
 	actions := deleteBatch(0, MaxBatch)
-	results := make([]plugins.Result, len(actions))
+	results := make([]sdk.Result, len(actions))
 	for i, a := range actions {
-		results[i] = plugins.Result{Action: a.ID, State: plugins.Done, Evidence: "it is no longer listed"}
+		results[i] = sdk.Result{Action: a.ID, State: sdk.Done, Evidence: "it is no longer listed"}
 	}
 	b.Run("intent and outcome of 256 deletes", func(b *testing.B) {
 		for b.Loop() {

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // leaseModel holds the expected state of the leases of two processes, for two tasks on
@@ -139,7 +139,7 @@ func (m *leaseModel) RecordIntent(t *rapid.T) {
 	// any unique name will do
 	action := deleteAction(time.Duration(m.actionCount).String())
 	valid := m.isValid(granted)
-	m.checkResult("RecordIntent", valid, granted.ledger.RecordIntent(context.Background(), granted.lease, []plugins.Action{action}))
+	m.checkResult("RecordIntent", valid, granted.ledger.RecordIntent(context.Background(), granted.lease, []sdk.Action{action}))
 	if valid {
 		m.openActions[action.ID] = true
 	}
@@ -152,7 +152,7 @@ func (m *leaseModel) RecordOutcome(t *rapid.T) {
 	for _, o := range open {
 		if o.Task == granted.task && o.Epoch == granted.epoch {
 			current := m.isCurrent(granted)
-			m.checkResult("RecordOutcomes", current, granted.ledger.RecordOutcomes(context.Background(), granted.lease, []plugins.Result{{Action: o.Action.ID, State: plugins.Done}}))
+			m.checkResult("RecordOutcomes", current, granted.ledger.RecordOutcomes(context.Background(), granted.lease, []sdk.Result{{Action: o.Action.ID, State: sdk.Done}}))
 			if current {
 				delete(m.openActions, o.Action.ID)
 			}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Only one process at a time holds the lease on a task and target. In the tests of this
@@ -55,7 +55,7 @@ func TestSuspendedHolder(t *testing.T) {
 	dir := stateDir(t)
 	a, b := mustOpen(t, dir, Options{Clock: clock.Now}), mustOpen(t, dir, Options{Clock: clock.Now})
 	suspended := mustClaim(t, a, scheduledRun("02:00"))
-	must(t, a.RecordIntent(ctx, suspended, []plugins.Action{deleteAction("AMQA000001"), deleteAction("AMQA000002")}))
+	must(t, a.RecordIntent(ctx, suspended, []sdk.Action{deleteAction("AMQA000001"), deleteAction("AMQA000002")}))
 	clock.Advance(time.Minute)
 
 	assertLost := func(op string, err error) {
@@ -66,15 +66,15 @@ func TestSuspendedHolder(t *testing.T) {
 	}
 	assertLost("check", suspended.Check(ctx))
 	assertLost("renew", suspended.Renew(ctx))
-	assertLost("record intent", a.RecordIntent(ctx, suspended, []plugins.Action{deleteAction("AMQA000003")}))
-	must(t, a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}})) // allowed until the takeover
+	assertLost("record intent", a.RecordIntent(ctx, suspended, []sdk.Action{deleteAction("AMQA000003")}))
+	must(t, a.RecordOutcomes(ctx, suspended, []sdk.Result{{Action: "AMQA000001", State: sdk.Done}})) // allowed until the takeover
 
 	next := mustClaim(t, b, scheduledRun("02:00"))
 	if got := attempts(t, b, scheduledRun("02:00")); got != 2 {
 		t.Errorf("got %d attempts, want 2", got)
 	}
 	assertLost("check after takeover", suspended.Check(ctx))
-	assertLost("record outcomes after takeover", a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000002", State: plugins.Done}}))
+	assertLost("record outcomes after takeover", a.RecordOutcomes(ctx, suspended, []sdk.Result{{Action: "AMQA000002", State: sdk.Done}}))
 	assertLost("release after takeover", suspended.Release(ctx, "done"))
 
 	open, err := b.OpenIntents(ctx, "ORDERS")
@@ -82,7 +82,7 @@ func TestSuspendedHolder(t *testing.T) {
 	if len(open) != 1 || open[0].Action.ID != "AMQA000002" || open[0].Live || open[0].Run != "run-02:00" {
 		t.Fatalf("got open intents %+v, want only that of AMQA000002, with an expired lease", open)
 	}
-	must(t, b.Reconcile(ctx, next, []Reconciliation{{Intent: open[0].ID, State: plugins.Done, Evidence: "it is gone"}}))
+	must(t, b.Reconcile(ctx, next, []Reconciliation{{Intent: open[0].ID, State: sdk.Done, Evidence: "it is gone"}}))
 	must(t, next.Release(ctx, "done"))
 	if _, err := b.Verify(ctx); err != nil {
 		t.Error(err)
@@ -234,7 +234,7 @@ func TestReplacedFileBlocksActions(t *testing.T) {
 	expectBlocked := func(when string) {
 		for name, err := range map[string]error{
 			"Check": lease.Check(ctx), "CheckQuickly": lease.CheckQuickly(ctx),
-			"RecordIntent": l.RecordIntent(ctx, lease, []plugins.Action{deleteAction("a")}),
+			"RecordIntent": l.RecordIntent(ctx, lease, []sdk.Action{deleteAction("a")}),
 		} {
 			if err == nil || !strings.Contains(err.Error(), "moved or replaced") {
 				t.Errorf("%s: %s returned %v", when, name, err)

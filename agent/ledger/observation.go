@@ -46,7 +46,7 @@ func NewObservation(inv recovery.Inventory) Observation {
 			obs.Points = append(obs.Points, ObservedPoint{Kind: required.Kind, Segment: required.Name, Position: required.Entry})
 		}
 	}
-	if len(inv.Required) == 0 || slices.ContainsFunc(inv.Findings, finding.Finding.Blocks) {
+	if len(inv.Required) == 0 || slices.ContainsFunc(inv.Findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {
 		return obs
 	}
 	oldest := inv.Required[0].From

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file records the outcomes of actions. Before an action is performed, an intent is
@@ -32,17 +32,17 @@ type outcomeBody struct {
 // outcome is the result of one action. Intent is the ID of the action's intent (see
 // intentID), and Action is the action's ID in its plan.
 type outcome struct {
-	Intent   int64         `json:"intent"`
-	Action   string        `json:"action"`
-	State    plugins.State `json:"state"`
-	Evidence string        `json:"evidence,omitempty"`
+	Intent   int64     `json:"intent"`
+	Action   string    `json:"action"`
+	State    sdk.State `json:"state"`
+	Evidence string    `json:"evidence,omitempty"`
 }
 
 // isFinal reports whether state is a final outcome, which closes an intent. Retry is
 // final, because the action is known not to have been performed.
-func isFinal(state plugins.State) bool {
+func isFinal(state sdk.State) bool {
 	switch state {
-	case plugins.Done, plugins.Failed, plugins.Skipped, plugins.Retry:
+	case sdk.Done, sdk.Failed, sdk.Skipped, sdk.Retry:
 		return true
 	default:
 		return false
@@ -51,7 +51,7 @@ func isFinal(state plugins.State) bool {
 
 func checkState(o outcome) error {
 	switch o.State {
-	case plugins.Done, plugins.Failed, plugins.Skipped, plugins.Retry, plugins.Pending, plugins.Unknown:
+	case sdk.Done, sdk.Failed, sdk.Skipped, sdk.Retry, sdk.Pending, sdk.Unknown:
 		return nil
 	default:
 		return fmt.Errorf("%q is not a valid outcome for action %s", o.State, o.Action)
@@ -65,7 +65,7 @@ func checkState(o outcome) error {
 // An expired lease may still record its results, because the actions did take place. A
 // lease that another process has taken over gets ErrLeaseLost, because that process
 // determines the outcomes (see [Ledger.Reconcile]).
-func (l *Ledger) RecordOutcomes(ctx context.Context, lease *Lease, results []plugins.Result) error {
+func (l *Ledger) RecordOutcomes(ctx context.Context, lease *Lease, results []sdk.Result) error {
 	if len(results) == 0 {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (l *Ledger) RecordOutcomes(ctx context.Context, lease *Lease, results []plu
 }
 
 // openIntentIDs maps the actions in results to the IDs of the lease's open intents.
-func (w *writeTx) openIntentIDs(lease *Lease, results []plugins.Result) (map[string]int64, error) {
+func (w *writeTx) openIntentIDs(lease *Lease, results []sdk.Result) (map[string]int64, error) {
 	names := make([]string, len(results))
 	for i, r := range results {
 		names[i] = r.Action
@@ -119,7 +119,7 @@ func (w *writeTx) openIntentIDs(lease *Lease, results []plugins.Result) (map[str
 // Reconciliation is the observed outcome of an intent that an earlier lease left open.
 type Reconciliation struct {
 	Intent   int64 // OpenIntent.ID
-	State    plugins.State
+	State    sdk.State
 	Evidence string
 }
 

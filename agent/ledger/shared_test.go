@@ -15,7 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // TestShared covers what is specific to PostgreSQL. Each call of openHost stands for a
@@ -218,11 +218,11 @@ func testChangeOfBackend(t *testing.T, url string) {
 	wantRefusal(Options{URL: url}, "would be ignored (1)")
 	must(t, local.EndNote(ctx, "ORDERS", note.ID, "operator", ""))
 	lease := mustClaim(t, local, scheduledRun(""))
-	must(t, local.RecordIntent(ctx, lease, []plugins.Action{deleteAction("AMQA000001")}))
+	must(t, local.RecordIntent(ctx, lease, []sdk.Action{deleteAction("AMQA000001")}))
 	wantRefusal(Options{URL: url}, "unfinished actions (1)")
 	_, err = Import(ctx, dir, Options{URL: url})
 	wantError(t, err, "unfinished actions (1)")
-	must(t, local.RecordOutcomes(ctx, lease, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}}))
+	must(t, local.RecordOutcomes(ctx, lease, []sdk.Result{{Action: "AMQA000001", State: sdk.Done}}))
 
 	mustOpen(t, dir, Options{URL: url})
 	wantRefusal(Options{}, filepath.Join(dir, sharedHeadFileName))

@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // noResult is the evidence of an action of an unfinished run that has no outcome.
@@ -26,8 +26,8 @@ func (l *Ledger) RunSoFar(ctx context.Context, id string) (record.Record, error)
 		t := &rec.Targets[i]
 		// A restore or prune lists its actions in the record with which it begins.
 		for k := range t.Actions {
-			if a := &t.Actions[k]; a.Outcome == string(plugins.Planned) {
-				a.Outcome, a.Evidence = string(plugins.Unknown), noResult
+			if a := &t.Actions[k]; a.Outcome == string(sdk.Planned) {
+				a.Outcome, a.Evidence = string(sdk.Unknown), noResult
 			}
 		}
 		if err := l.addIntendedActions(ctx, id, t); err != nil {
@@ -58,7 +58,7 @@ func (l *Ledger) addIntendedActions(ctx context.Context, run string, t *record.T
 			t.Actions = append(t.Actions, record.Action{
 				ID: a.ID, Kind: string(a.Kind), Object: a.Object, QueueManager: a.QueueManager,
 				Language: string(a.Command.Language), Command: a.Command.Text, After: append([]string{}, a.DependsOn...),
-				Reason: a.Reason, Outcome: string(plugins.Unknown), Evidence: noResult,
+				Reason: a.Reason, Outcome: string(sdk.Unknown), Evidence: noResult,
 			})
 		}
 	}

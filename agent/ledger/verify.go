@@ -12,7 +12,7 @@ import (
 	"maps"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // IntegrityError reports that the ledger is not as mqhk wrote it.
@@ -234,7 +234,7 @@ func (b *indexBuilder) add(r row) error {
 	return nil
 }
 
-func (b *indexBuilder) applyOutcome(id int64, state plugins.State) {
+func (b *indexBuilder) applyOutcome(id int64, state sdk.State) {
 	if isFinal(state) {
 		delete(b.intents, id)
 		return

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // These tests modify the files of a ledger directly and expect [Ledger.Verify] to notice.
@@ -34,8 +34,8 @@ func populatedLedger(t *testing.T) (*Ledger, string) {
 		r := testRecord(fmt.Sprintf("run-%d", n), clock.Now())
 		must(t, l.BeginRun(ctx, r))
 		must(t, l.RecordIntent(ctx, lease, deleteBatch(10*n, 3)))
-		must(t, l.RecordOutcomes(ctx, lease, []plugins.Result{
-			{Action: fmt.Sprintf("AMQA%06d", 10*n), State: plugins.Done}, {Action: fmt.Sprintf("AMQA%06d", 10*n+1), State: plugins.Unknown},
+		must(t, l.RecordOutcomes(ctx, lease, []sdk.Result{
+			{Action: fmt.Sprintf("AMQA%06d", 10*n), State: sdk.Done}, {Action: fmt.Sprintf("AMQA%06d", 10*n+1), State: sdk.Unknown},
 		}))
 		must(t, l.FinishRun(ctx, r))
 		must(t, lease.Release(ctx, "done"))

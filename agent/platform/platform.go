@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Driver implements one platform.
@@ -34,10 +34,10 @@ type Driver interface {
 	// Commands returns the commands that perform a delete, archive or mark-archived
 	// action, for a script that an operator runs by hand. It returns none for an action
 	// that only mqhk can perform. unsaved is set if the segment was never saved.
-	Commands(action plugins.Action, unsaved bool, store connect.Store) ([]plugins.Command, error)
+	Commands(action sdk.Action, unsaved bool, store connect.Store) ([]sdk.Command, error)
 
 	// RestoreCommands returns the commands that restore a segment from a store.
-	RestoreCommands(id recovery.SegmentID, store connect.Store) ([]plugins.Command, error)
+	RestoreCommands(id recovery.SegmentID, store connect.Store) ([]sdk.Command, error)
 
 	// Preflight tests, with read-only queries, whether the target provides the data and
 	// permissions that mqhk requires. needs selects the checks. Call it through [Check].
@@ -49,7 +49,7 @@ type Driver interface {
 type Tracker interface {
 	// InProgress reports whether the target is still executing a command that it
 	// accepted earlier. known is false if the driver cannot tell.
-	InProgress(ctx context.Context, querier mq.Querier, target mq.Target, c plugins.Command) (running, known bool)
+	InProgress(ctx context.Context, querier mq.Querier, target mq.Target, c sdk.Command) (running, known bool)
 }
 
 // SpaceReader is implemented by a driver whose platform keeps the log on one file system or
@@ -122,7 +122,7 @@ type Info struct {
 
 	// OptIn maps an action kind to the capability that a task's allow list must contain
 	// before such actions are run. Without the capability, the actions are only reported.
-	OptIn map[plugins.Kind]string
+	OptIn map[sdk.Kind]string
 }
 
 // ScriptLanguage is the language in which a plan is written for an operator.

@@ -18,8 +18,8 @@ import (
 	goplugin "github.com/hashicorp/go-plugin"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins/serve"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // BenchmarkStart measures launch, mutual TLS, Describe and stop of one plugin. The

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // This file implements the calls from the host (mqhk) to a running plugin. Check is a
@@ -29,7 +29,7 @@ import (
 //
 // Check, Plan, Confirm and Perform return a *CrashError, *DeadlineError, *LimitError or
 // *PluginError, ErrStopped, or the context's error.
-func (p *Process) Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error) {
+func (p *Process) Check(ctx context.Context, request sdk.Request) ([]sdk.Diagnostic, error) {
 	if !p.hasCheck {
 		return nil, nil
 	}
@@ -52,29 +52,29 @@ func (p *Process) Check(ctx context.Context, request plugins.Request) ([]plugins
 // that the plugin did not declare is refused without reaching querier. A failed query
 // fails the plan only if the plugin returns the error. A plan with an undeclared kind of
 // action is an error.
-func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, events Events) (plugins.Plan, error) {
+func (p *Process) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, events Events) (sdk.Plan, error) {
 	message, err := wire.EncodeRequest(request)
 	if err != nil {
-		return plugins.Plan{}, fmt.Errorf("encoding the Plan request for plugin %s: %w", p.source.Name, err)
+		return sdk.Plan{}, fmt.Errorf("encoding the Plan request for plugin %s: %w", p.source.Name, err)
 	}
 	planCall := p.newCall("Plan", querier, events, request.Target.Name)
 	err = planCall.run(ctx, p.service.Plan, &wire.Start{Request: message}, wire.EncodeResults(request.PreviousResults))
 	if err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	plan, err := planCall.plan.Plan()
 	if err != nil {
-		return plugins.Plan{}, planCall.pluginError(err)
+		return sdk.Plan{}, planCall.pluginError(err)
 	}
 	for _, m := range plan.Decision.Managers {
 		if len(m.Verdicts) != len(m.Inventory.Segments) {
-			return plugins.Plan{}, planCall.pluginError(fmt.Errorf("the plan for %q has %d verdicts for %d segments; each segment needs exactly one",
+			return sdk.Plan{}, planCall.pluginError(fmt.Errorf("the plan for %q has %d verdicts for %d segments; each segment needs exactly one",
 				sanitize(m.Inventory.QueueManager, maxQuotedName), len(m.Verdicts), len(m.Inventory.Segments)))
 		}
 	}
 	for _, action := range plan.Actions {
 		if !slices.Contains(p.description.Actions, action.Kind) {
-			return plugins.Plan{}, planCall.pluginError(fmt.Errorf("action %q has kind %q, which the plugin does not declare",
+			return sdk.Plan{}, planCall.pluginError(fmt.Errorf("action %q has kind %q, which the plugin does not declare",
 				sanitize(action.ID, maxQuotedName), sanitize(string(action.Kind), maxQuotedName)))
 		}
 	}
@@ -82,14 +82,14 @@ func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.
 }
 
 // Confirm asks the plugin whether an action has taken effect. See [Process.Confirms].
-func (p *Process) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, events Events) (plugins.Result, error) {
+func (p *Process) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, events Events) (sdk.Result, error) {
 	c := p.newCall("Confirm", querier, events, action.QueueManager)
 	return c.runAction(ctx, p.service.Confirm, action)
 }
 
 // Perform asks the plugin to run a custom action. The plugin may send the action's exact
 // command, which is passed to runCommand, and no other command. See [Process.Performs].
-func (p *Process) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, runCommand CommandFunc, events Events) (plugins.Result, error) {
+func (p *Process) Perform(ctx context.Context, action sdk.Action, querier mq.Querier, runCommand CommandFunc, events Events) (sdk.Result, error) {
 	c := p.newCall("Perform", querier, events, action.QueueManager)
 	c.dispatcher.runCommand, c.dispatcher.command = runCommand, action.Command
 	return c.runAction(ctx, p.service.Perform, action)
@@ -113,18 +113,18 @@ func (p *Process) newCall(name string, querier mq.Querier, events Events, target
 
 // runAction runs a Confirm or Perform call and checks that the result is for the given
 // action.
-func (c *call) runAction(ctx context.Context, open streamOpener, action plugins.Action) (plugins.Result, error) {
+func (c *call) runAction(ctx context.Context, open streamOpener, action sdk.Action) (sdk.Result, error) {
 	stringTable, message := wire.EncodeAction(action)
 	if err := c.run(ctx, open, &wire.Start{Strings: stringTable, Action: message}, nil); err != nil {
-		return plugins.Result{}, err
+		return sdk.Result{}, err
 	}
 	switch {
 	case c.result == nil:
-		return plugins.Result{}, c.pluginError(errors.New("the plugin returned a plan instead of a result"))
+		return sdk.Result{}, c.pluginError(errors.New("the plugin returned a plan instead of a result"))
 	case c.result.Action == "":
 		c.result.Action = action.ID
 	case c.result.Action != action.ID:
-		return plugins.Result{}, c.pluginError(fmt.Errorf("the result is for action %q, not %q", sanitize(c.result.Action, maxQuotedName), action.ID))
+		return sdk.Result{}, c.pluginError(fmt.Errorf("the result is for action %q, not %q", sanitize(c.result.Action, maxQuotedName), action.ID))
 	}
 	return *c.result, nil
 }
@@ -155,7 +155,7 @@ type call struct {
 	plan     wire.PlanDecoder
 	planSize int64 // bytes counted against Settings.MaxPlanSize so far
 	// set by Confirm and Perform
-	result *plugins.Result
+	result *sdk.Result
 }
 
 // callContext returns a context that also ends at the call timeout or when the process is

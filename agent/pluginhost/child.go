@@ -18,7 +18,7 @@ import (
 
 	goplugin "github.com/hashicorp/go-plugin"
 
-	"github.com/mqhk/mqhk/plugins/serve"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
 )
 
 // drainTimeout limits reading the output of an exited plugin, because a surviving

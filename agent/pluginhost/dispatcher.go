@@ -9,12 +9,12 @@ import (
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // CommandFunc sends the command of the action that a plugin is performing.
-type CommandFunc func(context.Context, plugins.Command) (mq.Response, error)
+type CommandFunc func(context.Context, sdk.Command) (mq.Response, error)
 
 // querierGracePeriod is how long a finished call waits for running queries that ignore
 // the cancellation of their context.
@@ -34,8 +34,8 @@ type dispatcher struct {
 	queryCount   int           // queries so far; used only by the goroutine that reads the stream
 	maxQueries   int
 	querier      mq.Querier
-	command      plugins.Command // the only command that the plugin may send
-	runCommand   CommandFunc     // nil if the plugin may send no command
+	command      sdk.Command // the only command that the plugin may send
+	runCommand   CommandFunc // nil if the plugin may send no command
 	send         func(*wire.FromHost) error
 	runningSlots chan struct{} // semaphore for running queries
 	pendingSlots chan struct{} // semaphore for running and queued queries
@@ -90,7 +90,7 @@ func (d *dispatcher) refusalReason(query mq.Query) string {
 func (d *dispatcher) execute(ctx context.Context, m *wire.Execute) error {
 	command := wire.DecodeCommand(m.GetCommand())
 	return d.dispatch(ctx, m.GetId(), func(ctx context.Context) (mq.Response, error) {
-		if d.runCommand == nil || command == (plugins.Command{}) || command != d.command {
+		if d.runCommand == nil || command == (sdk.Command{}) || command != d.command {
 			query := mq.Query{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
 			return mq.Response{}, d.refuse(query, "not the command of the action being performed")
 		}

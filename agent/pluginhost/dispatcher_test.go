@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // refusalRecorder is a querier that records the queries and commands that the dispatcher
@@ -24,17 +24,17 @@ func (rr *refusalRecorder) RecordRefusal(r *mq.RefusedError) { rr.refused = appe
 // action being performed. The dispatcher, which serves a plugin's requests, refuses any
 // other command and reports it to the querier.
 func TestDispatcherRefusesOtherCommands(t *testing.T) {
-	planned := plugins.Command{Language: mq.CL, QueueManager: "Q", Text: "CHGJRN JRN(A/B)"}
+	planned := sdk.Command{Language: mq.CL, QueueManager: "Q", Text: "CHGJRN JRN(A/B)"}
 	for name, test := range map[string]struct {
 		inPerform bool
-		command   plugins.Command
+		command   sdk.Command
 		wantSent  int
 	}{
 		"the action's command outside Perform": {false, planned, 0},
 		"the action's command":                 {true, planned, 1},
-		"different spelling":                   {true, plugins.Command{Language: mq.CL, QueueManager: "Q", Text: "chgjrn jrn(a/b)"}, 0},
-		"another queue manager":                {true, plugins.Command{Language: mq.CL, QueueManager: "R", Text: planned.Text}, 0},
-		"empty command":                        {true, plugins.Command{}, 0},
+		"different spelling":                   {true, sdk.Command{Language: mq.CL, QueueManager: "Q", Text: "chgjrn jrn(a/b)"}, 0},
+		"another queue manager":                {true, sdk.Command{Language: mq.CL, QueueManager: "R", Text: planned.Text}, 0},
+		"empty command":                        {true, sdk.Command{}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sent, querier := 0, &refusalRecorder{}
@@ -44,7 +44,7 @@ func TestDispatcherRefusesOtherCommands(t *testing.T) {
 			}
 			if test.inPerform {
 				d.command = planned
-				d.runCommand = func(context.Context, plugins.Command) (mq.Response, error) { sent++; return mq.Response{}, nil }
+				d.runCommand = func(context.Context, sdk.Command) (mq.Response, error) { sent++; return mq.Response{}, nil }
 			}
 			c := test.command
 			err := d.execute(t.Context(), &wire.Execute{Id: 1, Command: &wire.Command{Language: string(c.Language), QueueManager: c.QueueManager, Text: c.Text}})

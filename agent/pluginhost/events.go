@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // Events receives a plugin's progress and log records during a call. Either field may be

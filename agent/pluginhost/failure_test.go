@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // These tests cover plugins that fail, hang or exceed a limit. A behaviour such as "hang in

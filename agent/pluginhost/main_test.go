@@ -19,9 +19,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/procgroup"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
-	"github.com/mqhk/mqhk/plugins/serve"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
 )
 
 // These variables make the test binary act as a helper process instead of running tests:
@@ -117,12 +117,12 @@ func fakeSource(behaviour string) Source {
 // as "nothing", it works normally.
 type fakePlugin struct{ behaviour string }
 
-func (p fakePlugin) Describe() plugins.Description {
-	d := plugins.Description{
+func (p fakePlugin) Describe() sdk.Description {
+	d := sdk.Description{
 		Name: "fake", Version: "1.2.3", Doc: "A fake plugin for tests.",
 		Platforms: []mq.Platform{mq.IBMi},
 		Languages: []mq.Language{mq.MQSC},
-		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindCustom},
+		Actions:   []sdk.Kind{sdk.KindCommand, sdk.KindCustom},
 		Schema:    schema.Schema{Fields: []schema.Field{{Name: "images", Kind: schema.Bool, Default: true}}},
 	}
 	switch p.behaviour {
@@ -136,14 +136,14 @@ func (p fakePlugin) Describe() plugins.Description {
 	return d
 }
 
-func (p fakePlugin) Check(_ context.Context, r plugins.Request) []plugins.Diagnostic {
+func (p fakePlugin) Check(_ context.Context, r sdk.Request) []sdk.Diagnostic {
 	if p.behaviour == "hang in check" {
 		blockForever()
 	}
-	return []plugins.Diagnostic{{Path: "config.images", Text: fmt.Sprintf("is %t on %s", r.Config.Bool("images"), r.Target)}}
+	return []sdk.Diagnostic{{Path: "config.images", Text: fmt.Sprintf("is %t on %s", r.Config.Bool("images"), r.Target)}}
 }
 
-func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (p fakePlugin) Plan(ctx context.Context, r sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	switch p.behaviour {
 	case "panic in plan":
 		values := make([]int, len(r.PreviousResults)) // the next line panics with an index out of range
@@ -159,31 +159,31 @@ func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 	case "leave a child":
 		child := exec.Command("sleep", "600")
 		if err := child.Start(); err != nil {
-			return plugins.Plan{}, err
+			return sdk.Plan{}, err
 		}
-		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(child.Process.Pid)}}}, nil
+		return sdk.Plan{Objects: []sdk.Object{{Name: fmt.Sprint(child.Process.Pid)}}}, nil
 	case "environment": // reports what the process inherited
-		return plugins.Plan{Objects: []plugins.Object{{Attributes: describeEnvironment()}}}, nil
+		return sdk.Plan{Objects: []sdk.Object{{Attributes: describeEnvironment()}}}, nil
 	case "fail in plan":
 		_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"})
-		return plugins.Plan{}, fmt.Errorf("no plan for %s: %w", r.Target, err)
+		return sdk.Plan{}, fmt.Errorf("no plan for %s: %w", r.Target, err)
 	case "concurrent queries":
 		return queryConcurrently(ctx, host)
 	case "sequential queries":
 		for range r.Round { // the benchmark passes the number of queries in Round
 			if _, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); err != nil {
-				return plugins.Plan{}, err
+				return sdk.Plan{}, err
 			}
 		}
 	case "query in CL": // a language that Describe does not list
 		_, err := host.Query(ctx, mq.Query{Language: mq.CL, Text: "DSPJRN"})
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	case "change as a query": // a modifying command, which the host must refuse
 		_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "ALTER QLOCAL(A) PUT(DISABLED)"})
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	case "nonsense as a query": // not an MQSC command
 		_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "please"})
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	case "cancel":
 		return cancelFirstQuery(ctx, host)
 	case "log":
@@ -196,15 +196,15 @@ func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 	case "inventory": // a large plan for the benchmark
 		return inventoryPlan(), nil
 	case "unlisted action": // a kind of action that Describe does not list
-		return plugins.Plan{Actions: []plugins.Action{{ID: "1", Kind: plugins.KindDelete}}}, nil
+		return sdk.Plan{Actions: []sdk.Action{{ID: "1", Kind: sdk.KindDelete}}}, nil
 	case "missing verdict":
 		plan := inventoryPlan()
 		plan.Decision.Managers[0].Verdicts = nil
 		return plan, nil
 	case "many previous results":
-		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(len(r.PreviousResults))}}}, nil
+		return sdk.Plan{Objects: []sdk.Object{{Name: fmt.Sprint(len(r.PreviousResults))}}}, nil
 	}
-	return plugins.Plan{Replan: r.Round == 1, Objects: []plugins.Object{{Kind: "queue", Name: r.Target.Name}}}, nil
+	return sdk.Plan{Replan: r.Round == 1, Objects: []sdk.Object{{Kind: "queue", Name: r.Target.Name}}}, nil
 }
 
 // describeEnvironment returns the process's environment and the result of reading
@@ -220,9 +220,9 @@ func describeEnvironment() map[string]string {
 }
 
 // queryConcurrently sends many queries at once and returns the responses in order.
-func queryConcurrently(ctx context.Context, host plugins.Host) (plugins.Plan, error) {
+func queryConcurrently(ctx context.Context, host sdk.Host) (sdk.Plan, error) {
 	const count = 200
-	objects := make([]plugins.Object, count)
+	objects := make([]sdk.Object, count)
 	failures := make(chan error, count)
 	for i := range count {
 		go func() {
@@ -233,28 +233,28 @@ func queryConcurrently(ctx context.Context, host plugins.Host) (plugins.Plan, er
 	}
 	for range count {
 		if err := <-failures; err != nil {
-			return plugins.Plan{}, err
+			return sdk.Plan{}, err
 		}
 	}
-	return plugins.Plan{Objects: objects}, nil
+	return sdk.Plan{Objects: objects}, nil
 }
 
 // cancelFirstQuery abandons one query and then sends another.
-func cancelFirstQuery(ctx context.Context, host plugins.Host) (plugins.Plan, error) {
+func cancelFirstQuery(ctx context.Context, host sdk.Host) (sdk.Plan, error) {
 	shortCtx, cancel := context.WithTimeout(ctx, 10*time.Millisecond)
 	defer cancel()
 	if _, err := host.Query(shortCtx, mq.Query{Language: mq.MQSC, Text: "DISPLAY QLOCAL(SLOW)"}); err == nil {
-		return plugins.Plan{}, fmt.Errorf("the slow query succeeded")
+		return sdk.Plan{}, fmt.Errorf("the slow query succeeded")
 	}
 	response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "DISPLAY QLOCAL(FAST)"})
-	return plugins.Plan{Objects: []plugins.Object{{Name: string(response.Body)}}}, err
+	return sdk.Plan{Objects: []sdk.Object{{Name: string(response.Body)}}}, err
 }
 
 // inventoryPlan is built once, so that the benchmark measures only the transfer.
-var inventoryPlan = sync.OnceValue(func() plugins.Plan { return hugePlan(100_000) })
+var inventoryPlan = sync.OnceValue(func() sdk.Plan { return hugePlan(100_000) })
 
 // hugePlan returns a plan that deletes the given number of receivers.
-func hugePlan(segmentCount int) plugins.Plan {
+func hugePlan(segmentCount int) sdk.Plan {
 	m := recovery.ManagerDecision{Inventory: recovery.Inventory{QueueManager: "ORDERS"}}
 	for i := range segmentCount {
 		m.Inventory.Segments = append(m.Inventory.Segments, recovery.Segment{
@@ -266,21 +266,21 @@ func hugePlan(segmentCount int) plugins.Plan {
 			Kind: recovery.Delete, Reason: "behind", Why: "older than AMQA000008, where recovery starts",
 		})
 	}
-	return plugins.Plan{Decision: recovery.Decision{Managers: []recovery.ManagerDecision{m}}}
+	return sdk.Plan{Decision: recovery.Decision{Managers: []recovery.ManagerDecision{m}}}
 }
 
-func (p fakePlugin) Confirm(ctx context.Context, a plugins.Action, host plugins.Host) (plugins.Result, error) {
+func (p fakePlugin) Confirm(ctx context.Context, a sdk.Action, host sdk.Host) (sdk.Result, error) {
 	response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "DISPLAY CFSTATUS(*)"})
-	return plugins.Result{Action: a.ID, State: plugins.Pending, PollAfter: time.Minute, Evidence: string(response.Body)}, err
+	return sdk.Result{Action: a.ID, State: sdk.Pending, PollAfter: time.Minute, Evidence: string(response.Body)}, err
 }
 
-func (p fakePlugin) Perform(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+func (p fakePlugin) Perform(ctx context.Context, a sdk.Action, executor sdk.Executor) (sdk.Result, error) {
 	command := a.Command
 	if p.behaviour == "another command" { // not the action's command, so the host must refuse it
 		command.Text = "DELETE QLOCAL(PAYROLL)"
 	}
 	response, err := executor.Do(ctx, command)
-	return plugins.Result{Action: a.ID, State: plugins.Done, Evidence: string(response.Body)}, err
+	return sdk.Result{Action: a.ID, State: sdk.Done, Evidence: string(response.Body)}, err
 }
 
 // newLineHandler returns a log handler that formats each record as a line of text without

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // buildMisbehave builds the faulty plugin in testdata/misbehave once and returns its
@@ -147,10 +147,10 @@ var callsByName = map[string]func(context.Context, *Process) error{
 	},
 }
 
-var customAction = plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
+var customAction = sdk.Action{ID: "7", Kind: sdk.KindCustom, Command: sdk.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
 
 // forbidCommands is a CommandFunc that must never be called.
-func forbidCommands(_ context.Context, c plugins.Command) (mq.Response, error) {
+func forbidCommands(_ context.Context, c sdk.Command) (mq.Response, error) {
 	panic("unexpected command: " + c.Text)
 }
 

@@ -11,9 +11,9 @@ import (
 	"github.com/gofrs/flock"
 	goplugin "github.com/hashicorp/go-plugin"
 
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/serve"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 const (
@@ -49,7 +49,7 @@ type Process struct {
 	memoryWatcher sync.WaitGroup // the watchMemory goroutine
 	service       wire.PluginClient
 
-	description                      plugins.Description
+	description                      sdk.Description
 	hasCheck, hasConfirm, hasPerform bool // the optional calls that the plugin implements
 
 	lifetime    context.Context // cancelled when the host stops the process
@@ -59,7 +59,7 @@ type Process struct {
 }
 
 // Describe returns the description that the plugin gave at startup.
-func (p *Process) Describe() plugins.Description { return p.description }
+func (p *Process) Describe() sdk.Description { return p.description }
 
 // Confirms reports whether the plugin implements Confirm.
 func (p *Process) Confirms() bool { return p.hasConfirm }

@@ -15,10 +15,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
-	"github.com/mqhk/mqhk/plugins/serve"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // startPlugin starts the fake plugin with the given behaviour (see fakePlugin in
@@ -67,7 +67,7 @@ var echoQuerier = querierFunc(func(_ context.Context, q mq.Query) (mq.Response, 
 	return mq.Response{Body: []byte(q.Text)}, nil
 })
 
-var testRequest = plugins.Request{Run: "r1", Task: "receivers", Round: 1, Target: mq.Target{Name: "ORDERS", Platform: mq.IBMi}}
+var testRequest = sdk.Request{Run: "r1", Task: "receivers", Round: 1, Target: mq.Target{Name: "ORDERS", Platform: mq.IBMi}}
 
 // A normal plugin starts, describes itself, and responds to Check, Plan, Confirm and
 // Perform.
@@ -85,23 +85,23 @@ func TestLifecycle(t *testing.T) {
 		t.Errorf("Confirms = %t, Performs = %t, SHA256 = %s, PID = %d; want true, true, 64 digits and a positive PID", p.Confirms(), p.Performs(), p.SHA256(), p.PID())
 	}
 	diagnostics, err := p.Check(t.Context(), testRequest)
-	if diff := cmp.Diff([]plugins.Diagnostic{{Path: "config.images", Text: "is true on ibmi/ORDERS"}}, diagnostics); err != nil || diff != "" {
+	if diff := cmp.Diff([]sdk.Diagnostic{{Path: "config.images", Text: "is true on ibmi/ORDERS"}}, diagnostics); err != nil || diff != "" {
 		t.Errorf("Check: error %v, diagnostics (-want +got):\n%s", err, diff)
 	}
 	plan, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 	if err != nil || !plan.Replan || plan.Objects[0].Name != "ORDERS" {
 		t.Errorf("Plan = %v, %v; want Replan set and the object ORDERS", plan, err)
 	}
-	action := plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "BACKUP CFSTRUCT(APP1)"}}
+	action := sdk.Action{ID: "7", Kind: sdk.KindCustom, Command: sdk.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "BACKUP CFSTRUCT(APP1)"}}
 	result, err := p.Confirm(t.Context(), action, echoQuerier, Events{})
-	if want := (plugins.Result{Action: "7", State: plugins.Pending, PollAfter: time.Minute, Evidence: "DISPLAY CFSTATUS(*)"}); err != nil || result != want {
+	if want := (sdk.Result{Action: "7", State: sdk.Pending, PollAfter: time.Minute, Evidence: "DISPLAY CFSTATUS(*)"}); err != nil || result != want {
 		t.Errorf("Confirm = %v, %v; want %v", result, err, want)
 	}
-	echoCommand := func(_ context.Context, c plugins.Command) (mq.Response, error) {
+	echoCommand := func(_ context.Context, c sdk.Command) (mq.Response, error) {
 		return mq.Response{Body: []byte(c.Text)}, nil
 	}
 	result, err = p.Perform(t.Context(), action, echoQuerier, echoCommand, Events{})
-	if want := (plugins.Result{Action: "7", State: plugins.Done, Evidence: "BACKUP CFSTRUCT(APP1)"}); err != nil || result != want {
+	if want := (sdk.Result{Action: "7", State: sdk.Done, Evidence: "BACKUP CFSTRUCT(APP1)"}); err != nil || result != want {
 		t.Errorf("Perform = %v, %v; want %v", result, err, want)
 	}
 }
@@ -137,7 +137,7 @@ func TestPreviousResultsReachPlugin(t *testing.T) {
 	p := startPlugin(t, "many previous results", Settings{})
 	r := testRequest
 	for i := range 20_000 {
-		r.PreviousResults = append(r.PreviousResults, plugins.Result{Action: fmt.Sprint(i), State: plugins.Done, Evidence: strings.Repeat("CSQE121I ", 30)})
+		r.PreviousResults = append(r.PreviousResults, sdk.Result{Action: fmt.Sprint(i), State: sdk.Done, Evidence: strings.Repeat("CSQE121I ", 30)})
 	}
 	plan, err := p.Plan(t.Context(), r, echoQuerier, Events{})
 	if err != nil || plan.Objects[0].Name != "20000" {
@@ -258,8 +258,8 @@ func TestAbandonedQueryIsCancelled(t *testing.T) {
 func TestPerformRefusesOtherCommand(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "another command", Settings{})
-	action := plugins.Action{ID: "7", Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
-	runCommand := func(context.Context, plugins.Command) (mq.Response, error) {
+	action := sdk.Action{ID: "7", Command: sdk.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
+	runCommand := func(context.Context, sdk.Command) (mq.Response, error) {
 		t.Error("a command was sent")
 		return mq.Response{}, nil
 	}

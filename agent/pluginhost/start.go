@@ -16,9 +16,9 @@ import (
 	"github.com/hashicorp/go-plugin/runner"
 	"google.golang.org/grpc"
 
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/serve"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // Protocol is the plugin protocol version that this host supports.
@@ -58,7 +58,7 @@ func Start(ctx context.Context, source Source, settings Settings) (*Process, err
 // saves tests about 60 ms of CPU time. Calls use the same protocol. The limits on
 // memory, message size and start time do not apply, and the methods PID, Protocol and Exited
 // must not be called.
-func StartInMemory(ctx context.Context, plugin plugins.Plugin, settings Settings) (*Process, error) {
+func StartInMemory(ctx context.Context, plugin sdk.Plugin, settings Settings) (*Process, error) {
 	settings, name := settings.withDefaults(), plugin.Describe().Name
 	p := &Process{source: SelfExec(name), settings: settings, log: newOutputLog(settings.Log, name, settings.LogRate)}
 	p.lifetime, p.endLifetime = context.WithCancelCause(context.Background())

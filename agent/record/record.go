@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Schema is the version of the record format.
@@ -272,7 +272,7 @@ func (t Target) Succeeded(dryRun bool) bool {
 // planned.
 func (t Target) ActionsComplete(dryRun bool) bool {
 	for _, a := range t.Actions {
-		if a.Outcome != string(plugins.Done) && !t.Withheld(a) && (!dryRun || a.Outcome != string(plugins.Planned)) {
+		if a.Outcome != string(sdk.Done) && !t.Withheld(a) && (!dryRun || a.Outcome != string(sdk.Planned)) {
 			return false
 		}
 	}
@@ -283,8 +283,8 @@ func (t Target) ActionsComplete(dryRun bool) bool {
 // does not include it, or because the run stopped for a hold, a note or a restore. A
 // withheld action does not fail the run.
 func (t Target) Withheld(a Action) bool {
-	isPlanned := a.Outcome == string(plugins.Planned)
-	return (isPlanned || a.Outcome == string(plugins.Skipped)) && slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
+	isPlanned := a.Outcome == string(sdk.Planned)
+	return (isPlanned || a.Outcome == string(sdk.Skipped)) && slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
 		return f.Code == finding.StoppedOnRequest || isPlanned && f.Code == finding.OptInRequired
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // actionGroup is one row of the actions table: a set of actions that differ only in their
@@ -72,7 +72,7 @@ func (g actionGroup) describe(platform string) string {
 	if len(g.actions) == 1 && first.Reason != "" {
 		parts = append(parts, "reason: "+first.Reason)
 	}
-	if first.Evidence != "" && (len(g.actions) == 1 || summary.Outcome(first) != plugins.Done) {
+	if first.Evidence != "" && (len(g.actions) == 1 || summary.Outcome(first) != sdk.Done) {
 		parts = append(parts, "evidence: "+first.Evidence)
 	}
 	return strings.Join(parts, "; ")
@@ -86,10 +86,10 @@ func fileOperationNote(action record.Action, platform string) string {
 	if !drivers.Info(platform).LogFiles {
 		return ""
 	}
-	switch kind := plugins.Kind(action.Kind); {
-	case kind == plugins.KindArchive && action.Command == "":
+	switch kind := sdk.Kind(action.Kind); {
+	case kind == sdk.KindArchive && action.Command == "":
 		return "no command: mqhk copies the file to the store and verifies the copy"
-	case kind == plugins.KindDelete && summary.Outcome(action) != plugins.Planned:
+	case kind == sdk.KindDelete && summary.Outcome(action) != sdk.Planned:
 		return "no command: mqhk deletes the file directly"
 	default:
 		return ""
@@ -138,13 +138,13 @@ func addActions(d *document, heading string, target record.Target, options Optio
 	d.addTable(t)
 }
 
-func outcomeTone(state plugins.State) tone {
+func outcomeTone(state sdk.State) tone {
 	switch state {
-	case plugins.Done:
+	case sdk.Done:
 		return toneGood
-	case plugins.Failed, plugins.Unknown:
+	case sdk.Failed, sdk.Unknown:
 		return toneError
-	case plugins.Planned:
+	case sdk.Planned:
 		return toneNormal
 	default:
 		return toneWarning

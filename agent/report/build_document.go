@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // buildDocument builds the content of the text and Markdown reports.
@@ -113,18 +113,18 @@ func isUnfinished(run record.Run) bool { return run.Outcome == "unfinished" }
 // record is marked as a dry run although an action was attempted, it says so instead of
 // trusting the mark.
 func describeChanges(rec record.Record) (mode string, changes cell) {
-	states, alertsSent := map[plugins.State]int{}, 0
+	states, alertsSent := map[sdk.State]int{}, 0
 	total := 0
 	for _, target := range rec.Targets {
 		for _, action := range target.Actions {
 			states[summary.Outcome(action)]++
 			total++
-			if plugins.Kind(action.Kind) == plugins.KindAlert && summary.Outcome(action) == plugins.Done {
+			if sdk.Kind(action.Kind) == sdk.KindAlert && summary.Outcome(action) == sdk.Done {
 				alertsSent++
 			}
 		}
 	}
-	attempted := total - states[plugins.Planned] - states[plugins.Skipped]
+	attempted := total - states[sdk.Planned] - states[sdk.Skipped]
 	switch {
 	case isUnfinished(rec.Run) && !rec.DryRun:
 		return "UNFINISHED", styled(toneError, "this run was killed or is still running, and may have changed systems. See mqhk status.")
@@ -135,40 +135,40 @@ func describeChanges(rec record.Record) (mode string, changes cell) {
 	case total == 0:
 		return "APPLY", styled(toneWarning, "this run was allowed to change systems; no action was performed and nothing was changed.")
 	}
-	parts := []string{fmt.Sprintf("%d done", states[plugins.Done])}
-	for _, state := range []plugins.State{plugins.Failed, plugins.Unknown, plugins.Pending, plugins.Retry, plugins.Skipped, plugins.Planned} {
+	parts := []string{fmt.Sprintf("%d done", states[sdk.Done])}
+	for _, state := range []sdk.State{sdk.Failed, sdk.Unknown, sdk.Pending, sdk.Retry, sdk.Skipped, sdk.Planned} {
 		if n := states[state]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, outcomeLabel(state)))
 		}
 	}
-	return "APPLY", styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", describeApply(states, states[plugins.Done]-alertsSent), humanize.Count(total, "action"), strings.Join(parts, ", ")))
+	return "APPLY", styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", describeApply(states, states[sdk.Done]-alertsSent), humanize.Count(total, "action"), strings.Join(parts, ", ")))
 }
 
 // describeApply states whether an apply changed any system. states counts the actions by
 // outcome. completedChanges counts the completed actions except alerts, which change
 // nothing. A failed action is assumed to have changed nothing, but an action with an
 // unknown outcome may have changed a system.
-func describeApply(states map[plugins.State]int, completedChanges int) string {
-	unresolved := states[plugins.Unknown] + states[plugins.Pending] + states[plugins.Retry]
+func describeApply(states map[sdk.State]int, completedChanges int) string {
+	unresolved := states[sdk.Unknown] + states[sdk.Pending] + states[sdk.Retry]
 	switch {
 	case completedChanges > 0:
 		return "this run changed systems."
 	case unresolved > 0:
 		return fmt.Sprintf("this run may have changed systems: the outcome of %s is unknown.", humanize.Count(unresolved, "action"))
-	case states[plugins.Failed] > 0:
+	case states[sdk.Failed] > 0:
 		return "no known changes: all attempted changes failed."
 	default:
 		return "this run was allowed to change systems; nothing was changed."
 	}
 }
 
-func outcomeLabel(state plugins.State) string {
+func outcomeLabel(state sdk.State) string {
 	switch state {
-	case plugins.Unknown:
+	case sdk.Unknown:
 		return "with unknown outcome"
-	case plugins.Planned:
+	case sdk.Planned:
 		return "not started"
-	case plugins.Retry:
+	case sdk.Retry:
 		return "to be retried"
 	default:
 		return string(state)

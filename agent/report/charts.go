@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/chart"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // addCharts draws the target's charts. If a chart cannot be drawn as text, its points are
@@ -16,14 +16,14 @@ func addCharts(d *document, target record.Target, options Options) {
 	for _, spec := range target.Charts {
 		title := cmp.Or(spec.Title, "Chart")
 		var lines []string
-		switch plugins.ChartKind(spec.Kind) {
-		case plugins.ChartTimeline:
+		switch sdk.ChartKind(spec.Kind) {
+		case sdk.ChartTimeline:
 			if len(spec.Points) > 0 {
 				title, lines = title+", oldest first", chart.Timeline(spec, target.Segments, width)
 			}
-		case plugins.ChartSeries:
+		case sdk.ChartSeries:
 			lines = chart.Series(spec, width)
-		case plugins.ChartWindow:
+		case sdk.ChartWindow:
 			spec.Rows = slices.Clone(spec.Rows)
 			for i := range spec.Rows {
 				spec.Rows[i].Kind = label(spec.Rows[i].Kind)

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // htmlPage is the data of the template "page".
@@ -274,9 +274,9 @@ func operationSummary(rec record.Record) (string, []keyFigure) {
 		toMark += len(target.Objects)
 		for _, action := range target.Actions {
 			switch summary.Outcome(action) {
-			case plugins.Done:
+			case sdk.Done:
 				done++
-			case plugins.Skipped, plugins.Planned:
+			case sdk.Skipped, sdk.Planned:
 				skipped++
 			default:
 				failed++

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // htmlTarget is a target on the page.
@@ -147,7 +147,7 @@ func (t *htmlTarget) task(g summary.Group, withDetails bool) htmlTask {
 		}
 		plan.Reclaim = nil
 		plan.Charts = slices.DeleteFunc(slices.Clone(plan.Charts), func(c record.Chart) bool {
-			return slices.Contains([]plugins.ChartKind{plugins.ChartTimeline, plugins.ChartSeries, plugins.ChartWindow}, plugins.ChartKind(c.Kind))
+			return slices.Contains([]sdk.ChartKind{sdk.ChartTimeline, sdk.ChartSeries, sdk.ChartWindow}, sdk.ChartKind(c.Kind))
 		})
 		var d document
 		addTarget(&d, plan, t.dryRun, t.options)
@@ -164,16 +164,16 @@ func (t *htmlTarget) task(g summary.Group, withDetails bool) htmlTask {
 // addCharts lays out the charts of plan, which is one of the plans in g.
 func (task *htmlTask) addCharts(g summary.Group, plan record.Target) {
 	for _, spec := range plan.Charts {
-		switch plugins.ChartKind(spec.Kind) {
-		case plugins.ChartTimeline:
+		switch sdk.ChartKind(spec.Kind) {
+		case sdk.ChartTimeline:
 			if len(spec.Points) > 0 {
 				task.Lanes = append(task.Lanes, chart.TimelineLanes(segmentNoun(plan.Platform), alternativeLogs(g, spec)...))
 			}
-		case plugins.ChartSeries:
+		case sdk.ChartSeries:
 			if graph, ok := chart.SeriesGraph(spec); ok {
 				task.Graphs = append(task.Graphs, graph)
 			}
-		case plugins.ChartWindow:
+		case sdk.ChartWindow:
 			spec.Rows = slices.Clone(spec.Rows)
 			for i := range spec.Rows {
 				spec.Rows[i].Kind = label(spec.Rows[i].Kind)

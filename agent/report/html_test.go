@@ -84,7 +84,7 @@ func TestComparePlans(t *testing.T) {
 		change func(*record.Target)
 		want   []string
 	}{
-		"only the text of a finding": {func(p *record.Target) { p.Findings[0].Text = "The chain is longer." }, nil},
+		"only the text of a finding": {func(p *record.Target) { p.Findings[0].Message = "The chain is longer." }, nil},
 		"the log moved on": {
 			func(p *record.Target) {
 				p.Findings = nil

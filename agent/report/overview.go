@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // overview is the content of the first screen of a report, in every format: one row per
@@ -183,20 +183,20 @@ func (c *changes) add(other changes) {
 // countChanges counts a plan's changes. In a dry run, segments that wait for a store are
 // left out. In an apply, only actions that succeeded count.
 func countChanges(plan record.Target, isDryRun bool) (c changes) {
-	counted := plugins.Done
+	counted := sdk.Done
 	if isDryRun {
-		counted = plugins.Planned
+		counted = sdk.Planned
 	}
 	for _, action := range plan.Actions {
 		if summary.Outcome(action) != counted {
 			continue
 		}
-		switch plugins.Kind(action.Kind) {
-		case plugins.KindDelete:
+		switch sdk.Kind(action.Kind) {
+		case sdk.KindDelete:
 			c.deleted++
-		case plugins.KindArchive:
+		case sdk.KindArchive:
 			c.archived++
-		case plugins.KindCommand, plugins.KindCustom:
+		case sdk.KindCommand, sdk.KindCustom:
 			c.other++
 		default:
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // status is the condition of a target. A greater value is worse.
@@ -95,7 +95,7 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 			continue
 		}
 		entry, _ := finding.Lookup(f.Code) // the codes of third-party plugins have no entry
-		text := strings.TrimPrefix(f.Text, plan.Name+": ")
+		text := strings.TrimPrefix(f.Message, plan.Name+": ")
 		if f.Code == finding.FileSystemFilling && plan.ReadBack != nil && plan.ReadBack.BytesFreed > 0 && plan.LogSpace == nil {
 			text = "as observed before deleting, " + text
 		}
@@ -120,19 +120,19 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 	}
 	// Even if no custom action is planned, the plugin may add one when it plans again
 	// during an apply.
-	if hasCustomAction(plan) || slices.Contains(plan.Allow, string(plugins.KindCustom)) {
+	if hasCustomAction(plan) || slices.Contains(plan.Allow, string(sdk.KindCustom)) {
 		add(statusWarning, "custom-actions", "", "plugin %s may run custom actions, which the deletion guard does not check", plan.Plugin)
 	}
 	return problems
 }
 
 func hasCustomAction(plan record.Target) bool {
-	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return plugins.Kind(a.Kind) == plugins.KindCustom })
+	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return sdk.Kind(a.Kind) == sdk.KindCustom })
 }
 
 func hasStartedCustomAction(plan record.Target) bool {
 	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
-		return plugins.Kind(a.Kind) == plugins.KindCustom && summary.Outcome(a) != plugins.Skipped
+		return sdk.Kind(a.Kind) == sdk.KindCustom && summary.Outcome(a) != sdk.Skipped
 	})
 }
 
@@ -143,16 +143,16 @@ func actionProblems(plan record.Target) []problem {
 	isStopped := plan.Error != "" || summary.CountCritical(plan) > 0 || hasFinding(plan, finding.FirstRun)
 	unsuccessful := slices.DeleteFunc(slices.Clone(plan.Actions), func(a record.Action) bool {
 		state := summary.Outcome(a)
-		return state == plugins.Done || plan.Withheld(a) || isStopped && (state == plugins.Planned || state == plugins.Skipped)
+		return state == sdk.Done || plan.Withheld(a) || isStopped && (state == sdk.Planned || state == sdk.Skipped)
 	})
 	var problems []problem
 	for _, actions := range repeat.Group(unsuccessful, actionResult) {
 		first, state := actions[0], summary.Outcome(actions[0])
 		p := problem{status: statusWarning, code: "action-not-done"}
 		switch state {
-		case plugins.Failed:
+		case sdk.Failed:
 			p = problem{status: statusFailed, code: "action-failed"}
-		case plugins.Unknown, plugins.Pending, plugins.Retry:
+		case sdk.Unknown, sdk.Pending, sdk.Retry:
 			p = problem{status: statusFailed, code: "action-unknown"}
 		default:
 		}
@@ -173,7 +173,7 @@ func actionProblems(plan record.Target) []problem {
 // they only name the preceding action.
 func actionResult(a record.Action) string {
 	result := a.Kind + " " + string(summary.Outcome(a))
-	if state := summary.Outcome(a); state == plugins.Planned || state == plugins.Done || state == plugins.Skipped {
+	if state := summary.Outcome(a); state == sdk.Planned || state == sdk.Done || state == sdk.Skipped {
 		return result
 	}
 	return result + " " + repeat.Pattern(a.Evidence)

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file builds the beginning of every report: the outcome in one line, a table of
@@ -210,6 +210,6 @@ func policyNames(plans []record.Target) []string {
 // isSegmentAction reports whether an action handles one segment, so that the table of
 // segments already describes it.
 func isSegmentAction(action record.Action) bool {
-	kind := plugins.Kind(action.Kind)
-	return kind == plugins.KindArchive || kind == plugins.KindMarkArchived || kind == plugins.KindDelete
+	kind := sdk.Kind(action.Kind)
+	return kind == sdk.KindArchive || kind == sdk.KindMarkArchived || kind == sdk.KindDelete
 }

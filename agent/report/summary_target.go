@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file builds the part of the summary that is shown only if a run has a single
@@ -154,19 +154,19 @@ func rangeSummary(plan record.Target, isDryRun bool) table {
 // apply did.
 func replaceVerdictsWithResults(segments []record.Segment, actions []record.Action) {
 	type key struct {
-		kind             plugins.Kind
+		kind             sdk.Kind
 		manager, segment string
 	}
-	outcomes := make(map[key]plugins.State, len(actions))
+	outcomes := make(map[key]sdk.State, len(actions))
 	for _, a := range actions {
 		_, name := mq.SplitPath(a.Object)
-		outcomes[key{plugins.Kind(a.Kind), a.QueueManager, name}] = summary.Outcome(a)
+		outcomes[key{sdk.Kind(a.Kind), a.QueueManager, name}] = summary.Outcome(a)
 	}
 	for i, s := range segments {
-		deletion := outcomes[key{plugins.KindDelete, s.QueueManager, s.Name}]
-		archived, deleted := outcomes[key{plugins.KindArchive, s.QueueManager, s.Name}] == plugins.Done, deletion == plugins.Done
+		deletion := outcomes[key{sdk.KindDelete, s.QueueManager, s.Name}]
+		archived, deleted := outcomes[key{sdk.KindArchive, s.QueueManager, s.Name}] == sdk.Done, deletion == sdk.Done
 		switch kind := recovery.ParseVerdictKind(s.Verdict); {
-		case deletion == plugins.Unknown || deletion == plugins.Pending:
+		case deletion == sdk.Unknown || deletion == sdk.Pending:
 			segments[i].Verdict = resultUnknown
 		case archived && deleted:
 			segments[i].Verdict = "archived, deleted"

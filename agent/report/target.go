@@ -99,17 +99,17 @@ func addFindings(d *document, target record.Target, options Options) {
 	var uncataloguedCodes []string
 	for _, alike := range repeat.Group(sorted, func(f finding.Finding) finding.Finding {
 		if options.Detail < EverySegment {
-			f.Text = repeat.Pattern(f.Text)
+			f.Message = repeat.Pattern(f.Message)
 		}
 		return f
 	}) {
 		found := alike[0]
 		if len(alike) > 1 {
-			found.Text += fmt.Sprintf(" (and %d similar; -vv lists them)", len(alike)-1)
+			found.Message += fmt.Sprintf(" (and %d similar; -vv lists them)", len(alike)-1)
 		}
 		tonesBySeverity := []tone{finding.Info: toneDim, finding.Warning: toneWarning, finding.Critical: toneError}
 		severityTone := tonesBySeverity[min(found.Severity, finding.Critical)]
-		item := []cell{styled(severityTone, fmt.Sprintf("%s %s: %s", strings.ToUpper(found.Severity.String()), found.Code, found.Text))}
+		item := []cell{styled(severityTone, fmt.Sprintf("%s %s: %s", strings.ToUpper(found.Severity.String()), found.Code, found.Message))}
 		if entry, ok := finding.Lookup(found.Code); ok {
 			item = append(item, plain("Remedy: "+entry.Remedy))
 		} else if code := string(found.Code); !slices.Contains(uncataloguedCodes, code) {

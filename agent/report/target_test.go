@@ -165,9 +165,9 @@ func queuePlan(policy string) record.Target {
 		Name: "QM1", Platform: "multiplatforms", Policy: policy, Task: "dead-letters", Plugin: "dlq", Strategy: "conservative",
 		Observed: "2026-05-28T02:00:00+02:00", NoLog: true, Actions: []record.Action{},
 		Findings: []finding.Finding{
-			{Severity: finding.Warning, Code: "queue-filling", Text: "PAYMENTS has 900 of 1000 messages."},
-			{Severity: finding.Warning, Code: "queue-filling", Text: "ORDERS has 950 of 1000 messages."},
-			{Severity: finding.Info, Code: "dlq-oldest", Text: "The oldest dead letter is 3 days old."},
+			{Severity: finding.Warning, Code: "queue-filling", Message: "PAYMENTS has 900 of 1000 messages."},
+			{Severity: finding.Warning, Code: "queue-filling", Message: "ORDERS has 950 of 1000 messages."},
+			{Severity: finding.Info, Code: "dlq-oldest", Message: "The oldest dead letter is 3 days old."},
 		},
 	}
 }

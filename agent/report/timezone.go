@@ -76,7 +76,7 @@ func convertTargetTimes(t *record.Target, convert func(...*string)) {
 		convert(&t.Actions[i].Reason, &t.Actions[i].Evidence)
 	}
 	for i := range t.Findings {
-		convert(&t.Findings[i].Text)
+		convert(&t.Findings[i].Message)
 	}
 	for i := range t.Objects {
 		object := &t.Objects[i]

@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file drives the apply stage of one job, which is one task on one target. It takes
@@ -43,14 +43,14 @@ type applier struct {
 	round      int // the current round, counted from 1
 	record     *record.Target
 	// results holds the results so far, by action ID.
-	results map[string]plugins.Result
+	results map[string]sdk.Result
 	// unresolved holds the commands and custom actions of earlier runs whose outcome is
 	// still unknown, and which must not be sent again. The key is the action's
 	// idempotencyKey, which identifies it across runs. The value is the text that
 	// explains what is known about the outcome.
 	unresolved       map[string]string
 	actionIndex      map[string]int                   // index in record.Actions, by action ID
-	unrecorded       []plugins.Result                 // delete results not yet written to the ledger
+	unrecorded       []sdk.Result                     // delete results not yet written to the ledger
 	deleteStopReason string                           // why this run deletes no more segments; empty if it continues
 	verifiedAt       map[recovery.SegmentID]time.Time // when this run made and verified a segment's copy
 	// deletedBytes and deletedFingerprints hold the size and the fingerprint of each
@@ -70,7 +70,7 @@ type applier struct {
 func (r *runner) newApplier(j job) *applier {
 	return &applier{
 		runner: r, job: j, shared: &targetState{},
-		results:             map[string]plugins.Result{},
+		results:             map[string]sdk.Result{},
 		unresolved:          map[string]string{},
 		loggedFailures:      map[resultKey]bool{},
 		actionIndex:         map[string]int{},
@@ -324,7 +324,7 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 
 // recheckPlan has the deletion guard check the whole plan again, against a fresh
 // snapshot, before the first action runs.
-func (a *applier) recheckPlan(ctx context.Context, actions []plugins.Action) error {
+func (a *applier) recheckPlan(ctx context.Context, actions []sdk.Action) error {
 	if !a.job.needsSnapshot(actions...) {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/progress"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file runs the actions of a plan in dependency order. An action is ready when all
@@ -46,11 +46,11 @@ const (
 //
 // An error ends the round and skips the remaining actions. The error is a *StopError, or
 // comes from the context, the connection or the ledger.
-func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
+func (a *applier) perform(ctx context.Context, actions []sdk.Action) error {
 	pending := actions
 	for progressed := true; progressed && len(pending) > 0; {
 		progressed = false
-		for _, phase := range []func(context.Context, []plugins.Action) ([]plugins.Action, bool, error){
+		for _, phase := range []func(context.Context, []sdk.Action) ([]sdk.Action, bool, error){
 			a.performArchives, a.performDeletes, a.performOthers,
 		} {
 			remaining, phaseProgressed, err := phase(ctx, pending)
@@ -67,23 +67,23 @@ func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
 
 // performArchives runs the ready archive, mark-archived and alert actions, and returns
 // the actions that have not run.
-func (a *applier) performArchives(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+func (a *applier) performArchives(ctx context.Context, pending []sdk.Action) (remaining []sdk.Action, progressed bool, err error) {
 	var total int64
 	for _, action := range pending {
-		if action.Kind == plugins.KindArchive {
+		if action.Kind == sdk.KindArchive {
 			total += a.segmentBytes(action)
 		}
 	}
 	a.archiveMeter = a.ShowProgress.Start("archiving "+a.job.target.Name, total, progress.Bytes)
 	defer a.archiveMeter.Finish()
-	return a.performReadyExcept(ctx, pending, plugins.KindDelete, plugins.KindCommand, plugins.KindCustom)
+	return a.performReadyExcept(ctx, pending, sdk.KindDelete, sdk.KindCommand, sdk.KindCustom)
 }
 
 // performOthers runs all ready actions except deletes. It runs after the deletes because
 // confirming a command, such as recording media images, can take an hour while the disk
 // fills up.
-func (a *applier) performOthers(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
-	return a.performReadyExcept(ctx, pending, plugins.KindDelete)
+func (a *applier) performOthers(ctx context.Context, pending []sdk.Action) (remaining []sdk.Action, progressed bool, err error) {
+	return a.performReadyExcept(ctx, pending, sdk.KindDelete)
 }
 
 // performReadyExcept runs the ready actions in plan order, except those of the deferred
@@ -92,16 +92,16 @@ func (a *applier) performOthers(ctx context.Context, pending []plugins.Action) (
 //
 // Archive actions for segments that are files are collected into batches of
 // maxParallelArchives. The actions of a batch run at the same time.
-func (a *applier) performReadyExcept(ctx context.Context, pending []plugins.Action, deferred ...plugins.Kind) (remaining []plugins.Action, progressed bool, err error) {
-	var batch []plugins.Action // archive actions that have been collected but have not run
+func (a *applier) performReadyExcept(ctx context.Context, pending []sdk.Action, deferred ...sdk.Kind) (remaining []sdk.Action, progressed bool, err error) {
+	var batch []sdk.Action // archive actions that have been collected but have not run
 	// The actions in remaining[waitingFrom:] were set aside since the last batch ran, so
 	// they may be waiting for the current batch.
 	waitingFrom := 0
-	remaining = make([]plugins.Action, 0, len(pending))
+	remaining = make([]sdk.Action, 0, len(pending))
 	for i, action := range pending {
 		ready, skipReason := a.isReady(action)
 		if skipReason != "" {
-			a.setResult(action, plugins.Skipped, skipReason)
+			a.setResult(action, sdk.Skipped, skipReason)
 			progressed = true
 			continue
 		}
@@ -138,10 +138,10 @@ func (a *applier) performReadyExcept(ctx context.Context, pending []plugins.Acti
 // remaining[waitingFrom:] that have now become ready, other than deletes, and returns
 // remaining without them. The oldest extents are thus marked as archived, and MQ can
 // reuse their space, before newer ones are copied.
-func (a *applier) performDependents(ctx context.Context, remaining []plugins.Action, waitingFrom int) ([]plugins.Action, error) {
+func (a *applier) performDependents(ctx context.Context, remaining []sdk.Action, waitingFrom int) ([]sdk.Action, error) {
 	waiting := remaining[:waitingFrom]
 	for i, action := range remaining[waitingFrom:] {
-		if ready, _ := a.isReady(action); !ready || action.Kind == plugins.KindDelete || ctx.Err() != nil {
+		if ready, _ := a.isReady(action); !ready || action.Kind == sdk.KindDelete || ctx.Err() != nil {
 			waiting = append(waiting, action)
 			continue
 		}
@@ -154,13 +154,13 @@ func (a *applier) performDependents(ctx context.Context, remaining []plugins.Act
 
 // isReady reports whether all dependencies of an action have succeeded. If a dependency
 // ended without success, the action can never run, and skipReason names that dependency.
-func (a *applier) isReady(action plugins.Action) (ready bool, skipReason string) {
+func (a *applier) isReady(action sdk.Action) (ready bool, skipReason string) {
 	ready = true
 	for _, id := range action.DependsOn {
 		switch result, hasResult := a.results[id]; {
 		case !hasResult:
 			ready = false
-		case result.State != plugins.Done:
+		case result.State != sdk.Done:
 			return false, fmt.Sprintf("it depends on %s, whose outcome is %s", id, result.State)
 		}
 	}
@@ -169,27 +169,27 @@ func (a *applier) isReady(action plugins.Action) (ready bool, skipReason string)
 
 // performOne runs a single action other than a delete. It records the intent before and
 // the result afterwards.
-func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
-	if action.Kind == plugins.KindAlert {
+func (a *applier) performOne(ctx context.Context, action sdk.Action) error {
+	if action.Kind == sdk.KindAlert {
 		a.Log.Warn("alert", "target", a.job.target.Name, "policy", a.job.policy.Name, "action", action.ID, "object", action.Object, "why", action.Reason)
-		a.setResult(action, plugins.Done, "logged")
+		a.setResult(action, sdk.Done, "logged")
 		return nil
 	}
 	// An earlier run may have performed the same action without learning its outcome.
 	if why, ok := a.unresolved[idempotencyKey(action)]; ok {
-		a.setResult(action, plugins.Skipped, "not sent again: "+why)
+		a.setResult(action, sdk.Skipped, "not sent again: "+why)
 		return nil
 	}
-	if err := a.recordIntent(ctx, []plugins.Action{action}); err != nil {
-		a.setResult(action, plugins.Skipped, err.Error())
+	if err := a.recordIntent(ctx, []sdk.Action{action}); err != nil {
+		a.setResult(action, sdk.Skipped, err.Error())
 		return err
 	}
-	var result plugins.Result
+	var result sdk.Result
 	var runErr error // ends the run
 	switch action.Kind {
-	case plugins.KindCommand:
+	case sdk.KindCommand:
 		result = a.sendCommand(ctx, action)
-	case plugins.KindArchive:
+	case sdk.KindArchive:
 		if a.job.info().Migrates { // z/OS moves a log to cheaper storage instead of copying it to a store
 			size := a.segmentBytes(action)
 			result, runErr = a.migrate(ctx, action)
@@ -198,25 +198,25 @@ func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
 		}
 		result = a.archive(ctx, action)
 		a.rememberVerified(action.Segment, result.State)
-	case plugins.KindMarkArchived:
+	case sdk.KindMarkArchived:
 		result, runErr = a.markArchived(ctx, action)
-	case plugins.KindCustom:
+	case sdk.KindCustom:
 		result, runErr = a.performCustom(ctx, action)
 	default:
-		result = plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("this action is not supported on %s", a.job.target.Platform.DisplayName())}
+		result = sdk.Result{State: sdk.Failed, Evidence: fmt.Sprintf("this action is not supported on %s", a.job.target.Platform.DisplayName())}
 	}
 	result.Action = action.ID
 	a.guard.invalidate() // the target may have changed, so the guard needs a new snapshot
 	a.setResult(action, result.State, result.Evidence)
-	return errors.Join(runErr, a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, []plugins.Result{result}))
+	return errors.Join(runErr, a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, []sdk.Result{result}))
 }
 
 // idempotencyKey returns a key by which a later run identifies the same command or custom
 // action in a new plan. The key is empty for an action on a segment, because a snapshot
 // shows whether such an action took place.
-func idempotencyKey(a plugins.Action) string {
+func idempotencyKey(a sdk.Action) string {
 	switch a.Kind {
-	case plugins.KindCommand, plugins.KindCustom:
+	case sdk.KindCommand, sdk.KindCustom:
 		return fmt.Sprintf("%s %q %q %v", a.Kind, a.Object, a.Items, a.Command)
 	default:
 		return ""
@@ -226,7 +226,7 @@ func idempotencyKey(a plugins.Action) string {
 // recordIntent makes the intent to perform actions durable; no action runs without one.
 // It fails if the task does not allow an action, the configuration has changed, the target
 // cannot be reached or the lease is lost.
-func (a *applier) recordIntent(ctx context.Context, actions []plugins.Action) error {
+func (a *applier) recordIntent(ctx context.Context, actions []sdk.Action) error {
 	if err := cmp.Or(a.recheckAllowList(actions), a.checkConfig(), a.connectionFailures.check()); err != nil {
 		return err
 	}
@@ -288,8 +288,8 @@ func (a *applier) checkLease(ctx context.Context) error {
 }
 
 // setResult records and logs an action's result.
-func (a *applier) setResult(action plugins.Action, state plugins.State, evidence string) {
-	a.results[action.ID] = plugins.Result{Action: action.ID, State: state, Evidence: evidence}
+func (a *applier) setResult(action sdk.Action, state sdk.State, evidence string) {
+	a.results[action.ID] = sdk.Result{Action: action.ID, State: state, Evidence: evidence}
 	if i, ok := a.actionIndex[action.ID]; ok {
 		a.record.Actions[i].Outcome, a.record.Actions[i].Evidence = string(state), evidence
 	}
@@ -297,10 +297,10 @@ func (a *applier) setResult(action plugins.Action, state plugins.State, evidence
 }
 
 // skipRemaining marks the actions that have no result yet as skipped.
-func (a *applier) skipRemaining(actions []plugins.Action, why string) {
+func (a *applier) skipRemaining(actions []sdk.Action, why string) {
 	for _, action := range actions {
 		if _, hasResult := a.results[action.ID]; !hasResult {
-			a.setResult(action, plugins.Skipped, "not attempted: "+why)
+			a.setResult(action, sdk.Skipped, "not attempted: "+why)
 		}
 	}
 }

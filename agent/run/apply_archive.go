@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file performs two kinds of action. An archive action copies a segment to a store.
@@ -30,12 +30,12 @@ import (
 
 // archive copies a segment to the task's store. It succeeds once the copy is durable and
 // verified, and has a manifest (the file that describes the copy).
-func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Result {
-	failedResult := func(format string, args ...any) plugins.Result {
+func (a *applier) archive(ctx context.Context, action sdk.Action) sdk.Result {
+	failedResult := func(format string, args ...any) sdk.Result {
 		if request := operation.StopRequested(ctx); request != nil {
-			return plugins.Result{State: plugins.Skipped, Evidence: "not copied: " + request.Error()}
+			return sdk.Result{State: sdk.Skipped, Evidence: "not copied: " + request.Error()}
 		}
-		return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf(format, args...)}
+		return sdk.Result{State: sdk.Failed, Evidence: fmt.Sprintf(format, args...)}
 	}
 	item := a.archiveMeter.Item(a.segmentBytes(action))
 	defer item.Finish()
@@ -82,7 +82,7 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if err = errors.Join(err, content.Close()); err != nil {
 		return failedResult("%v", err)
 	}
-	return plugins.Result{State: plugins.Done, Evidence: ledger.ArchiveEvidence(stored)}
+	return sdk.Result{State: sdk.Done, Evidence: ledger.ArchiveEvidence(stored)}
 }
 
 // copyContext returns the context for writing or reading a copy. An interrupt lets that
@@ -101,7 +101,7 @@ func copyContext(ctx context.Context, timeout time.Duration) (context.Context, c
 }
 
 // segmentBytes returns the size of an action's segment, or 0 if it is unknown.
-func (a *applier) segmentBytes(action plugins.Action) int64 {
+func (a *applier) segmentBytes(action sdk.Action) int64 {
 	segment, _ := a.guard.snapshot.Segment(action.Segment)
 	return segment.Bytes
 }
@@ -122,14 +122,14 @@ const maxParallelArchives = 2
 // canRunInParallel reports whether an action archives a segment that is a file in a log
 // directory. An IBM i receiver is instead saved by commands, which run one after another
 // in a single IBM i job.
-func (a *applier) canRunInParallel(action plugins.Action) bool {
-	return action.Kind == plugins.KindArchive && a.guard.snapshot.Directory != ""
+func (a *applier) canRunInParallel(action sdk.Action) bool {
+	return action.Kind == sdk.KindArchive && a.guard.snapshot.Directory != ""
 }
 
 // archiveParallel archives several segments at the same time. It first records in the
 // ledger the intent to perform each action, and records all results afterwards. If an
 // intent cannot be recorded, nothing is archived.
-func (a *applier) archiveParallel(ctx context.Context, actions []plugins.Action) error {
+func (a *applier) archiveParallel(ctx context.Context, actions []sdk.Action) error {
 	switch len(actions) {
 	case 0:
 		return nil
@@ -137,13 +137,13 @@ func (a *applier) archiveParallel(ctx context.Context, actions []plugins.Action)
 		return a.performOne(ctx, actions[0])
 	}
 	for i, action := range actions {
-		if err := a.recordIntent(ctx, []plugins.Action{action}); err != nil {
+		if err := a.recordIntent(ctx, []sdk.Action{action}); err != nil {
 			a.skipRemaining(actions[i:], err.Error())
 			actions = actions[:i]
-			return errors.Join(err, a.recordArchives(ctx, actions, make([]plugins.Result, len(actions))))
+			return errors.Join(err, a.recordArchives(ctx, actions, make([]sdk.Result, len(actions))))
 		}
 	}
-	results := make([]plugins.Result, len(actions))
+	results := make([]sdk.Result, len(actions))
 	var wg sync.WaitGroup
 	for i, action := range actions {
 		wg.Go(func() { results[i] = a.archive(ctx, action) })
@@ -154,13 +154,13 @@ func (a *applier) archiveParallel(ctx context.Context, actions []plugins.Action)
 
 // recordArchives records the results of archive actions. A result without a state means
 // that the action was not started.
-func (a *applier) recordArchives(ctx context.Context, actions []plugins.Action, results []plugins.Result) error {
+func (a *applier) recordArchives(ctx context.Context, actions []sdk.Action, results []sdk.Result) error {
 	a.guard.invalidate()
 	for i, action := range actions {
 		r := &results[i]
 		r.Action = action.ID
 		if r.State == "" {
-			r.State, r.Evidence = plugins.Skipped, "not attempted"
+			r.State, r.Evidence = sdk.Skipped, "not attempted"
 		}
 		a.rememberVerified(action.Segment, r.State)
 		a.setResult(action, r.State, r.Evidence)
@@ -184,9 +184,9 @@ func (a *applier) manifestMetadata(id recovery.SegmentID) store.Metadata {
 // markArchived tells the queue manager that a segment is archived (SET LOG). The queue
 // manager may then delete or reuse it at once, so the copy must be durable first. An
 // error ends the run.
-func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plugins.Result, error) {
-	skippedResult := func(err error) (plugins.Result, error) {
-		return plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + err.Error()}, err
+func (a *applier) markArchived(ctx context.Context, action sdk.Action) (sdk.Result, error) {
+	skippedResult := func(err error) (sdk.Result, error) {
+		return sdk.Result{State: sdk.Skipped, Evidence: "not attempted: " + err.Error()}, err
 	}
 	if err := a.guard.refreshIfOld(ctx); err != nil {
 		return skippedResult(err)
@@ -216,13 +216,13 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 	defer cancel()
 	response, state, err := a.writer.MarkArchived(actionCtx, action.Segment)
 	a.connectionFailures.record(err)
-	if state != plugins.Done && a.refreshAndCheckMarked(ctx, action.Segment) {
+	if state != sdk.Done && a.refreshAndCheckMarked(ctx, action.Segment) {
 		return resultAlreadyMarked, nil
 	}
-	return plugins.Result{State: state, Evidence: cmp.Or(formatEvidence(response, err), "accepted by the queue manager")}, nil
+	return sdk.Result{State: state, Evidence: cmp.Or(formatEvidence(response, err), "accepted by the queue manager")}, nil
 }
 
-var resultAlreadyMarked = plugins.Result{State: plugins.Done, Evidence: "checked again: the queue manager no longer waits for it to be archived"}
+var resultAlreadyMarked = sdk.Result{State: sdk.Done, Evidence: "checked again: the queue manager no longer waits for it to be archived"}
 
 // isMarkedArchived reports whether the latest snapshot shows that the queue manager no
 // longer waits for a segment to be archived. A segment that is gone counts as marked,

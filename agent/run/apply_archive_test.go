@@ -21,7 +21,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests archiving journal receivers to a store, and the checks of their copies
@@ -149,12 +149,12 @@ func TestArchiveRejectsChangedOrUnknownSegment(t *testing.T) {
 	fixture.must(err)
 	a.guard = &deletionGuard{snapshot: snap}
 	first := snap.Inventories[0].Segments[0]
-	for _, action := range []plugins.Action{
+	for _, action := range []sdk.Action{
 		{Segment: first.ID, Fingerprint: first.Fingerprint + " and again", Store: "vault"},
 		{Segment: logtest.ReceiverID(999), Fingerprint: first.Fingerprint, Store: "vault"},
 	} {
 		result := a.archive(t.Context(), action)
-		if result.State != plugins.Failed || !strings.Contains(result.Evidence, "not the segment that was planned") {
+		if result.State != sdk.Failed || !strings.Contains(result.Evidence, "not the segment that was planned") {
 			t.Errorf("archive result %s, want failed: %s", result.State, result.Evidence)
 		}
 	}
@@ -224,9 +224,9 @@ func newInterruptedFixture(t *testing.T) *journalFixture {
 	ctx, cancel := context.WithCancel(t.Context())
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
-		faulty.remove = func(_ int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		faulty.remove = func(_ int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			cancel()
-			return mq.Response{}, plugins.Failed, errors.New("ended")
+			return mq.Response{}, sdk.Failed, errors.New("ended")
 		}
 		return faulty
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file performs command actions and custom actions. After the target has accepted a
@@ -25,24 +25,24 @@ const maxCommandAttempts = 3
 
 // sendCommand sends a command and has the plugin confirm it, because an accepted command
 // can still fail.
-func (a *applier) sendCommand(ctx context.Context, action plugins.Action) plugins.Result {
+func (a *applier) sendCommand(ctx context.Context, action sdk.Action) sdk.Result {
 	timeout := cmp.Or(action.Timeout, commandTimeout)
-	var result plugins.Result
+	var result sdk.Result
 	for range maxCommandAttempts {
 		if err := a.lease.Check(ctx); err != nil {
-			return plugins.Result{State: plugins.Failed, Evidence: "not sent: " + err.Error()}
+			return sdk.Result{State: sdk.Failed, Evidence: "not sent: " + err.Error()}
 		}
 		// Canceling the run must not interrupt a command that is being sent.
 		actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 		response, state, err := a.writer.Do(actionCtx, action.Command)
 		a.connectionFailures.record(err)
 		cancel()
-		result = a.confirm(ctx, action, plugins.Result{State: state, Evidence: formatEvidence(response, err)}, timeout)
-		if result.State != plugins.Retry || a.wait(ctx, min(result.PollAfter, timeout)) != nil {
+		result = a.confirm(ctx, action, sdk.Result{State: state, Evidence: formatEvidence(response, err)}, timeout)
+		if result.State != sdk.Retry || a.wait(ctx, min(result.PollAfter, timeout)) != nil {
 			return result
 		}
 	}
-	return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("failed after %d attempts: %s", maxCommandAttempts, result.Evidence)}
+	return sdk.Result{State: sdk.Failed, Evidence: fmt.Sprintf("failed after %d attempts: %s", maxCommandAttempts, result.Evidence)}
 }
 
 // minPollInterval is the minimum delay before a plugin is asked again.
@@ -52,8 +52,8 @@ const minPollInterval = time.Second
 // pending or the timeout expires. The argument result is the target's own response. It
 // becomes the outcome if the target rejected the action or the plugin cannot confirm
 // actions.
-func (a *applier) confirm(ctx context.Context, action plugins.Action, result plugins.Result, timeout time.Duration) plugins.Result {
-	if result.State == plugins.Failed || !a.pluginInfo.Confirms() {
+func (a *applier) confirm(ctx context.Context, action sdk.Action, result sdk.Result, timeout time.Duration) sdk.Result {
+	if result.State == sdk.Failed || !a.pluginInfo.Confirms() {
 		return finalResult(result)
 	}
 	deadline := a.targetNow().Add(timeout)
@@ -61,25 +61,25 @@ func (a *applier) confirm(ctx context.Context, action plugins.Action, result plu
 		reply, err := a.confirmOnce(ctx, action, timeout)
 		switch {
 		case err != nil:
-			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; confirmation failed: %v", result.Evidence, err)}
-		case reply.State != plugins.Pending:
+			return sdk.Result{State: sdk.Unknown, Evidence: fmt.Sprintf("%s; confirmation failed: %v", result.Evidence, err)}
+		case reply.State != sdk.Pending:
 			return finalResult(reply)
 		case !a.targetNow().Before(deadline):
-			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("still pending after %s: %s", timeout, reply.Evidence)}
+			return sdk.Result{State: sdk.Unknown, Evidence: fmt.Sprintf("still pending after %s: %s", timeout, reply.Evidence)}
 		}
 		if err := a.wait(ctx, min(reply.PollAfter, deadline.Sub(a.targetNow()))); err != nil { // the last check is at the deadline
-			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%v while it was pending: %s", err, reply.Evidence)}
+			return sdk.Result{State: sdk.Unknown, Evidence: fmt.Sprintf("%v while it was pending: %s", err, reply.Evidence)}
 		}
 	}
 }
 
 // confirmOnce asks the plugin for the outcome once, restarting it if it has died.
-func (a *applier) confirmOnce(ctx context.Context, action plugins.Action, timeout time.Duration) (plugins.Result, error) {
+func (a *applier) confirmOnce(ctx context.Context, action sdk.Action, timeout time.Duration) (sdk.Result, error) {
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	plugin, err := a.runner.plugin(a.job.task.Plugin)
 	if err != nil {
-		return plugins.Result{}, err
+		return sdk.Result{}, err
 	}
 	result, err := a.callConfirm(actionCtx, plugin, action)
 	if actionCtx.Err() == nil && pluginDied(err) {
@@ -91,8 +91,8 @@ func (a *applier) confirmOnce(ctx context.Context, action plugins.Action, timeou
 }
 
 // callConfirm has a plugin confirm an action against fresh observations.
-func (a *applier) callConfirm(ctx context.Context, plugin *runningPlugin, action plugins.Action) (plugins.Result, error) {
-	var result plugins.Result
+func (a *applier) callConfirm(ctx context.Context, plugin *runningPlugin, action sdk.Action) (sdk.Result, error) {
+	var result sdk.Result
 	var confirmErr error
 	err := a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) {
 		view := cache.View()
@@ -106,12 +106,12 @@ func (a *applier) callConfirm(ctx context.Context, plugin *runningPlugin, action
 
 // finalResult returns r unchanged if its state is a valid outcome of an action, and
 // otherwise a result with the state Unknown.
-func finalResult(r plugins.Result) plugins.Result {
+func finalResult(r sdk.Result) sdk.Result {
 	switch r.State {
-	case plugins.Done, plugins.Failed, plugins.Retry, plugins.Unknown:
+	case sdk.Done, sdk.Failed, sdk.Retry, sdk.Unknown:
 		return r
 	default:
-		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("unexpected outcome %q: %s", r.State, r.Evidence)}
+		return sdk.Result{State: sdk.Unknown, Evidence: fmt.Sprintf("unexpected outcome %q: %s", r.State, r.Evidence)}
 	}
 }
 
@@ -153,18 +153,18 @@ func (a *applier) wait(ctx context.Context, d time.Duration) error {
 // performCustom has the plugin perform a custom action, which is an action that the
 // plugin implements itself. If the plugin sends a forbidden query or command, its result
 // is discarded and the error ends the run.
-func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plugins.Result, error) {
+func (a *applier) performCustom(ctx context.Context, action sdk.Action) (sdk.Result, error) {
 	plugin, err := a.runner.plugin(a.job.task.Plugin)
 	if err != nil {
-		return plugins.Result{State: plugins.Failed, Evidence: err.Error()}, nil
+		return sdk.Result{State: sdk.Failed, Evidence: err.Error()}, nil
 	}
 	if !plugin.Performs() {
-		return plugins.Result{State: plugins.Failed, Evidence: "the plugin does not perform custom actions"}, nil
+		return sdk.Result{State: sdk.Failed, Evidence: "the plugin does not perform custom actions"}, nil
 	}
 	timeout := cmp.Or(action.Timeout, commandTimeout)
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	var result plugins.Result
+	var result sdk.Result
 	var performErr error
 	var refused []string
 	err = a.Env().Observe(actionCtx, a.job.target, func(cache *querycache.Cache) {
@@ -174,19 +174,19 @@ func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plu
 	})
 	if len(refused) > 0 {
 		stop := stopErrorf(finding.QueryRefused, "%s: plugin %s, in action %s: %s", a.job.target.Name, a.job.task.Plugin, action.ID, strings.Join(refused, "; "))
-		return plugins.Result{State: plugins.Unknown, Evidence: stop.Why}, stop
+		return sdk.Result{State: sdk.Unknown, Evidence: stop.Why}, stop
 	}
 	if err := errors.Join(err, performErr); err != nil {
-		return plugins.Result{State: plugins.Unknown, Evidence: err.Error()}, nil
+		return sdk.Result{State: sdk.Unknown, Evidence: err.Error()}, nil
 	}
 	return a.confirm(ctx, action, result, timeout), nil
 }
 
 // commandSender returns the function through which a plugin sends the command of a custom
 // action. The function refuses any command other than the planned one.
-func (a *applier) commandSender(action plugins.Action, view *querycache.View) func(context.Context, plugins.Command) (mq.Response, error) {
-	return func(ctx context.Context, c plugins.Command) (mq.Response, error) {
-		if c == (plugins.Command{}) || c != action.Command {
+func (a *applier) commandSender(action sdk.Action, view *querycache.View) func(context.Context, sdk.Command) (mq.Response, error) {
+	return func(ctx context.Context, c sdk.Command) (mq.Response, error) {
+		if c == (sdk.Command{}) || c != action.Command {
 			refused := &mq.RefusedError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}, Reason: "it is not the command that was planned for the action"}
 			view.RecordRefusal(refused)
 			return mq.Response{}, refused

@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests command actions, which the agent sends, and custom actions, which the
@@ -38,60 +38,60 @@ type commandPlugin struct {
 	timeout       time.Duration // one minute if zero
 	unplanned     string        // a command that is not in the plan, which Perform tries to send first
 	// confirm implements Confirm; n counts the calls from 1.
-	confirm      func(n int) (plugins.Result, error)
+	confirm      func(n int) (sdk.Result, error)
 	confirmCalls *int
-	requests     *[]plugins.Request // the requests that Plan has received
+	requests     *[]sdk.Request // the requests that Plan has received
 }
 
 func newCommandPlugin(text string) commandPlugin {
-	return commandPlugin{command: text, confirmCalls: new(int), requests: new([]plugins.Request)}
+	return commandPlugin{command: text, confirmCalls: new(int), requests: new([]sdk.Request)}
 }
 
-func (c commandPlugin) Describe() plugins.Description {
+func (c commandPlugin) Describe() sdk.Description {
 	d := journal.Plugin{Version: "1"}.Describe()
-	d.Actions = []plugins.Kind{plugins.KindDelete, plugins.KindCommand, plugins.KindCustom, plugins.KindAlert}
+	d.Actions = []sdk.Kind{sdk.KindDelete, sdk.KindCommand, sdk.KindCustom, sdk.KindAlert}
 	return d
 }
 
-func (c commandPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (c commandPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	*c.requests = append(*c.requests, request)
 	plan, err := c.journalAdapter.Plan(ctx, request, querier, progress)
 	if err != nil || request.Round > 1 {
 		return plan, err
 	}
-	a := plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS", Object: "ORDERS",
-		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.command}, Timeout: cmp.Or(c.timeout, time.Minute)}
+	a := sdk.Action{ID: "do", Kind: sdk.KindCommand, QueueManager: "ORDERS", Object: "ORDERS",
+		Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.command}, Timeout: cmp.Or(c.timeout, time.Minute)}
 	if c.custom {
-		a.Kind = plugins.KindCustom
+		a.Kind = sdk.KindCustom
 	}
-	alert := plugins.Action{ID: "tell", Kind: plugins.KindAlert, Object: "ORDERS", DependsOn: []string{"do"}}
+	alert := sdk.Action{ID: "tell", Kind: sdk.KindAlert, Object: "ORDERS", DependsOn: []string{"do"}}
 	if c.blocksDeletes && len(plan.Actions) > 0 {
 		plan.Actions[0].DependsOn = append(plan.Actions[0].DependsOn, a.ID)
 	}
-	plan.Actions = append([]plugins.Action{a, alert}, plan.Actions...)
+	plan.Actions = append([]sdk.Action{a, alert}, plan.Actions...)
 	plan.Replan = c.replan
 	return plan, nil
 }
 
 func (c commandPlugin) Confirms() bool { return c.confirm != nil }
 
-func (c commandPlugin) Confirm(context.Context, plugins.Action, mq.Querier, func(string)) (plugins.Result, error) {
+func (c commandPlugin) Confirm(context.Context, sdk.Action, mq.Querier, func(string)) (sdk.Result, error) {
 	*c.confirmCalls++
 	return c.confirm(*c.confirmCalls)
 }
 
 func (c commandPlugin) Performs() bool { return c.custom }
 
-func (c commandPlugin) Perform(ctx context.Context, a plugins.Action, _ mq.Querier, do func(context.Context, plugins.Command) (mq.Response, error), _ func(string)) (plugins.Result, error) {
+func (c commandPlugin) Perform(ctx context.Context, a sdk.Action, _ mq.Querier, do func(context.Context, sdk.Command) (mq.Response, error), _ func(string)) (sdk.Result, error) {
 	if c.unplanned != "" {
-		if _, err := do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.unplanned}); err == nil {
-			return plugins.Result{}, errors.New("another command was sent")
+		if _, err := do(ctx, sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.unplanned}); err == nil {
+			return sdk.Result{}, errors.New("another command was sent")
 		}
 	}
 	if _, err := do(ctx, a.Command); err != nil {
-		return plugins.Result{}, err
+		return sdk.Result{}, err
 	}
-	return plugins.Result{State: plugins.Done, Evidence: "did it"}, nil
+	return sdk.Result{State: sdk.Done, Evidence: "did it"}, nil
 }
 
 // fakeWaits makes waits return immediately and advance the clock. It returns their
@@ -112,27 +112,27 @@ func (s *journalFixture) fakeWaits() *[]time.Duration {
 // The plugin's confirmation decides the outcome of a command. Actions that depend on the
 // command run only if it is confirmed as done. Independent actions run regardless.
 func TestCommandOutcomeFollowsConfirmation(t *testing.T) {
-	result := func(state plugins.State) (plugins.Result, error) {
-		return plugins.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil
+	result := func(state sdk.State) (sdk.Result, error) {
+		return sdk.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil
 	}
 	// The plugin asks the agent to wait for a year. The agent must shorten this delay to
 	// the action's timeout.
-	resultWithLongDelay := func(state plugins.State) (plugins.Result, error) {
-		return plugins.Result{State: state, PollAfter: 365 * 24 * time.Hour, Evidence: "see you"}, nil
+	resultWithLongDelay := func(state sdk.State) (sdk.Result, error) {
+		return sdk.Result{State: state, PollAfter: 365 * 24 * time.Hour, Evidence: "see you"}, nil
 	}
 	// doneAfter returns a confirm function that reports state on the first calls, and
 	// Done afterwards. report is one of the two functions above.
-	doneAfter := func(calls int, state plugins.State, report func(plugins.State) (plugins.Result, error)) func(int) (plugins.Result, error) {
-		return func(n int) (plugins.Result, error) {
+	doneAfter := func(calls int, state sdk.State, report func(sdk.State) (sdk.Result, error)) func(int) (sdk.Result, error) {
+		return func(n int) (sdk.Result, error) {
 			if n <= calls {
 				return report(state)
 			}
-			return report(plugins.Done)
+			return report(sdk.Done)
 		}
 	}
 	tests := []struct {
 		name    string
-		confirm func(n int) (plugins.Result, error)
+		confirm func(n int) (sdk.Result, error)
 		// want is the outcome of the command, then that of the alert that depends on it.
 		want string
 		// waits is how often the agent waits. The plugin asks for a delay of 5 seconds, and
@@ -140,17 +140,17 @@ func TestCommandOutcomeFollowsConfirmation(t *testing.T) {
 		waits int
 		sent  int // how often the command is sent; each time it attaches one new receiver
 	}{
-		{"plugin reports done", func(int) (plugins.Result, error) { return result(plugins.Done) }, "done done", 0, 1},
-		{"plugin reports failed", func(int) (plugins.Result, error) { return result(plugins.Failed) }, "failed skipped", 0, 1},
-		{"plugin reports unknown", func(int) (plugins.Result, error) { return result(plugins.Unknown) }, "unknown skipped", 0, 1},
-		{"plugin reports pending three times, then done", doneAfter(3, plugins.Pending, result), "done done", 3, 1},
-		{"plugin reports pending until the timeout", func(int) (plugins.Result, error) { return result(plugins.Pending) }, "unknown skipped", 12, 1},
-		{"plugin reports pending with a long delay", func(int) (plugins.Result, error) { return resultWithLongDelay(plugins.Pending) }, "unknown skipped", 1, 1},
-		{"plugin asks for a retry with a long delay", doneAfter(1, plugins.Retry, resultWithLongDelay), "done done", 1, 2},
-		{"plugin asks for one retry, then reports done", doneAfter(1, plugins.Retry, result), "done done", 1, 2},
-		{"plugin always asks for a retry", func(int) (plugins.Result, error) { return result(plugins.Retry) }, "failed skipped", 3, 3},
-		{"plugin returns an error", func(int) (plugins.Result, error) { return plugins.Result{}, errors.New("the plugin is gone") }, "unknown skipped", 0, 1},
-		{"plugin reports an invalid state", func(int) (plugins.Result, error) { return result("perhaps") }, "unknown skipped", 0, 1},
+		{"plugin reports done", func(int) (sdk.Result, error) { return result(sdk.Done) }, "done done", 0, 1},
+		{"plugin reports failed", func(int) (sdk.Result, error) { return result(sdk.Failed) }, "failed skipped", 0, 1},
+		{"plugin reports unknown", func(int) (sdk.Result, error) { return result(sdk.Unknown) }, "unknown skipped", 0, 1},
+		{"plugin reports pending three times, then done", doneAfter(3, sdk.Pending, result), "done done", 3, 1},
+		{"plugin reports pending until the timeout", func(int) (sdk.Result, error) { return result(sdk.Pending) }, "unknown skipped", 12, 1},
+		{"plugin reports pending with a long delay", func(int) (sdk.Result, error) { return resultWithLongDelay(sdk.Pending) }, "unknown skipped", 1, 1},
+		{"plugin asks for a retry with a long delay", doneAfter(1, sdk.Retry, resultWithLongDelay), "done done", 1, 2},
+		{"plugin asks for one retry, then reports done", doneAfter(1, sdk.Retry, result), "done done", 1, 2},
+		{"plugin always asks for a retry", func(int) (sdk.Result, error) { return result(sdk.Retry) }, "failed skipped", 3, 3},
+		{"plugin returns an error", func(int) (sdk.Result, error) { return sdk.Result{}, errors.New("the plugin is gone") }, "unknown skipped", 0, 1},
+		{"plugin reports an invalid state", func(int) (sdk.Result, error) { return result("perhaps") }, "unknown skipped", 0, 1},
 		{"plugin does not implement Confirm", nil, "done done", 0, 1},
 	}
 	for _, test := range tests {
@@ -205,7 +205,7 @@ func TestCustomActionCannotSendOtherCommands(t *testing.T) {
 			before := fixture.receivers()
 			rec := fixture.run(connect.Apply, "unsaved")
 			target := rec.Targets[0]
-			if f := target.Findings[0]; f.Code != finding.QueryRefused || !strings.Contains(f.Text, "not the command that was planned") {
+			if f := target.Findings[0]; f.Code != finding.QueryRefused || !strings.Contains(f.Message, "not the command that was planned") {
 				t.Errorf("findings %v, want QueryRefused first", target.Findings)
 			}
 			if got := actionOutcomes(rec); !strings.HasPrefix(got, "unknown skipped") || strings.Contains(got, "done") || rec.Run.Outcome != Partial {
@@ -224,7 +224,7 @@ func TestCustomActionCannotSendOtherCommands(t *testing.T) {
 func TestCommandWithUnknownOutcomeIsNotSentAgain(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	plugin := newCommandPlugin(changeReceiver)
-	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Unknown, Evidence: "fog"}, nil }
+	plugin.confirm = func(int) (sdk.Result, error) { return sdk.Result{State: sdk.Unknown, Evidence: "fog"}, nil }
 	fixture.plugin = plugin
 	fixture.run(connect.Apply, "unsaved")
 	before := fixture.receivers()
@@ -237,7 +237,7 @@ func TestCommandWithUnknownOutcomeIsNotSentAgain(t *testing.T) {
 		t.Error("the command was sent again")
 	}
 	// Once the plugin confirms the earlier command, it can be sent again.
-	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "clear"}, nil }
+	plugin.confirm = func(int) (sdk.Result, error) { return sdk.Result{State: sdk.Done, Evidence: "clear"}, nil }
 	fixture.plugin = plugin
 	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || len(fixture.receivers()) != len(before)+1 {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
@@ -253,9 +253,9 @@ func TestDeletesDoNotWaitForCommands(t *testing.T) {
 	plugin := newCommandPlugin(changeReceiver)
 	removed := 0
 	writerSpy.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
-	plugin.confirm = func(int) (plugins.Result, error) {
+	plugin.confirm = func(int) (sdk.Result, error) {
 		deletedBeforeConfirm = removed
-		return plugins.Result{State: plugins.Done, Evidence: "attached"}, nil
+		return sdk.Result{State: sdk.Done, Evidence: "attached"}, nil
 	}
 	fixture.plugin = plugin
 	fixture.run(connect.Apply, "unsaved")
@@ -271,9 +271,9 @@ func TestInterruptedDuringCommand(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.blocksDeletes = true
-	plugin.confirm = func(int) (plugins.Result, error) {
+	plugin.confirm = func(int) (sdk.Result, error) {
 		cancel()
-		return plugins.Result{State: plugins.Done, Evidence: "attached"}, nil
+		return sdk.Result{State: sdk.Done, Evidence: "attached"}, nil
 	}
 	fixture.plugin = plugin
 	before := len(fixture.receivers())
@@ -300,7 +300,7 @@ func TestInterruptedDuringCommand(t *testing.T) {
 func TestRejectedCommandIsNotConfirmed(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	plugin := newCommandPlugin(noSuchJournal)
-	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "surely"}, nil }
+	plugin.confirm = func(int) (sdk.Result, error) { return sdk.Result{State: sdk.Done, Evidence: "surely"}, nil }
 	fixture.plugin = plugin
 	rec := fixture.run(connect.Apply, "unsaved")
 	if got := rec.Targets[0].Actions[0]; got.Outcome != "failed" || *plugin.confirmCalls != 0 {

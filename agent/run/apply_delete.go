@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file deletes and migrates segments. A delete is "ready" when the actions that it
@@ -25,14 +25,14 @@ import (
 // remaining actions. progressed reports whether any action got a result. After the first
 // delete that does not succeed, the run deletes nothing more, whatever the plan's
 // dependencies are.
-func (a *applier) performDeletes(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+func (a *applier) performDeletes(ctx context.Context, pending []sdk.Action) (remaining []sdk.Action, progressed bool, err error) {
 	remaining, progressed, err = a.deleteBatches(ctx, pending)
 	return remaining, progressed, errors.Join(err, a.syncDeletes(ctx))
 }
 
 // deleteBatches runs the ready deletes. The results of the last batches may remain in
 // a.unrecorded, so the caller must call syncDeletes.
-func (a *applier) deleteBatches(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+func (a *applier) deleteBatches(ctx context.Context, pending []sdk.Action) (remaining []sdk.Action, progressed bool, err error) {
 	for err == nil && a.deleteStopReason == "" {
 		batch, rest := a.nextBatch(pending)
 		if len(batch) == 0 {
@@ -45,8 +45,8 @@ func (a *applier) deleteBatches(ctx context.Context, pending []plugins.Action) (
 		return pending, progressed, err
 	}
 	for _, action := range pending {
-		if action.Kind == plugins.KindDelete {
-			a.setResult(action, plugins.Skipped, "not attempted: "+a.deleteStopReason)
+		if action.Kind == sdk.KindDelete {
+			a.setResult(action, sdk.Skipped, "not attempted: "+a.deleteStopReason)
 			progressed = true
 			continue
 		}
@@ -57,7 +57,7 @@ func (a *applier) deleteBatches(ctx context.Context, pending []plugins.Action) (
 
 // nextBatch splits pending into the next batch and the rest. A batch has at most
 // ledger.MaxBatch ready deletes, all for the same queue manager.
-func (a *applier) nextBatch(pending []plugins.Action) (batch, rest []plugins.Action) {
+func (a *applier) nextBatch(pending []sdk.Action) (batch, rest []sdk.Action) {
 	inBatch := make(map[string]bool, ledger.MaxBatch)
 	// First take the ready deletes at the start of the list, which needs no copying.
 	n := 0
@@ -86,12 +86,12 @@ func (a *applier) nextBatch(pending []plugins.Action) (batch, rest []plugins.Act
 
 // isReadyDelete reports whether an action is a delete whose dependencies have succeeded
 // or precede it in the batch.
-func (a *applier) isReadyDelete(action plugins.Action, batch map[string]bool) bool {
-	if action.Kind != plugins.KindDelete {
+func (a *applier) isReadyDelete(action sdk.Action, batch map[string]bool) bool {
+	if action.Kind != sdk.KindDelete {
 		return false
 	}
 	for _, id := range action.DependsOn {
-		if a.results[id].State != plugins.Done && !batch[id] {
+		if a.results[id].State != sdk.Done && !batch[id] {
 			return false
 		}
 	}
@@ -118,7 +118,7 @@ func (a *applier) syncDeletes(ctx context.Context) error {
 
 // deleteBatch deletes segments under one intent. Every action in the intent gets a
 // result, even after an error.
-func (a *applier) deleteBatch(ctx context.Context, batch []plugins.Action) error {
+func (a *applier) deleteBatch(ctx context.Context, batch []sdk.Action) error {
 	err := a.verifyCopies(ctx, batch)
 	if err == nil {
 		err = a.recordIntent(ctx, batch)
@@ -127,22 +127,22 @@ func (a *applier) deleteBatch(ctx context.Context, batch []plugins.Action) error
 		a.skipRemaining(batch, err.Error())
 		return err
 	}
-	var results []plugins.Result // of this action and the next ones, from one call of the writer
+	var results []sdk.Result // of this action and the next ones, from one call of the writer
 	for i, action := range batch {
-		var result plugins.Result
+		var result sdk.Result
 		switch {
 		case len(results) > 0:
 			result, results = results[0], results[1:]
 		case err != nil:
-			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + err.Error()}
+			result = sdk.Result{State: sdk.Skipped, Evidence: "not attempted: " + err.Error()}
 		case a.deleteStopReason != "":
-			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + a.deleteStopReason}
+			result = sdk.Result{State: sdk.Skipped, Evidence: "not attempted: " + a.deleteStopReason}
 		default:
 			results, err = a.deleteSegments(ctx, batch[i:])
 			result, results = results[0], results[1:]
 		}
 		result.Action = action.ID
-		if result.State != plugins.Done && a.deleteStopReason == "" {
+		if result.State != sdk.Done && a.deleteStopReason == "" {
 			a.deleteStopReason = fmt.Sprintf("%s, which precedes it, was not deleted", action.Object)
 		}
 		a.setResult(action, result.State, result.Evidence)
@@ -159,8 +159,8 @@ func (a *applier) deleteBatch(ctx context.Context, batch []plugins.Action) error
 const maxVerificationAge = 10 * time.Minute
 
 // rememberVerified stores the time at which this run made and verified a copy.
-func (a *applier) rememberVerified(id recovery.SegmentID, state plugins.State) {
-	if state == plugins.Done {
+func (a *applier) rememberVerified(id recovery.SegmentID, state sdk.State) {
+	if state == sdk.Done {
 		a.verifiedAt[id] = a.Now()
 	}
 }
@@ -173,7 +173,7 @@ func (a *applier) isRecentlyVerified(id recovery.SegmentID) bool {
 
 // verifyCopies reads the copies that a batch of deletes depends on, except those that
 // this run verified recently.
-func (a *applier) verifyCopies(ctx context.Context, batch []plugins.Action) error {
+func (a *applier) verifyCopies(ctx context.Context, batch []sdk.Action) error {
 	for _, action := range batch {
 		if a.isRecentlyVerified(action.Segment) || !a.guard.dependsOnCopy(action) || !a.guard.snapshot.HasCopy(action.Segment) {
 			continue // the guard itself rejects a delete that lacks a required copy
@@ -188,10 +188,10 @@ func (a *applier) verifyCopies(ctx context.Context, batch []plugins.Action) erro
 // deleteSegments calls the writer once. It returns the result of the first action and, if
 // the writer deletes in batches, of the following actions that it may have attempted. An
 // error ends the run.
-func (a *applier) deleteSegments(ctx context.Context, actions []plugins.Action) ([]plugins.Result, error) {
+func (a *applier) deleteSegments(ctx context.Context, actions []sdk.Action) ([]sdk.Result, error) {
 	action := actions[0]
 	if postponeReason, err := a.checkBeforeRemoval(ctx, action, a.guard.refresh); postponeReason != "" || err != nil {
-		return []plugins.Result{rejectedResult(postponeReason, err)}, err
+		return []sdk.Result{rejectedResult(postponeReason, err)}, err
 	}
 	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Remaining(), cmp.Or(action.Timeout, deleteTimeout)))
 	defer cancel()
@@ -206,8 +206,8 @@ func (a *applier) deleteSegments(ctx context.Context, actions []plugins.Action) 
 	}
 	segment, removal := a.removalOf(action)
 	response, state, err := a.writer.Remove(actionCtx, removal)
-	if state == plugins.Done {
-		return []plugins.Result{a.confirmDeleted(segment, formatEvidence(response, err))}, nil
+	if state == sdk.Done {
+		return []sdk.Result{a.confirmDeleted(segment, formatEvidence(response, err))}, nil
 	}
 	var timeout *connect.TimeoutError
 	mayBeRunning := errors.As(err, &timeout) && !timeout.JobEnded || errors.Is(err, connect.ErrStillRunning)
@@ -215,7 +215,7 @@ func (a *applier) deleteSegments(ctx context.Context, actions []plugins.Action) 
 }
 
 // removalOf returns the segment of a delete action, and the request for the writer.
-func (a *applier) removalOf(action plugins.Action) (recovery.Segment, connect.Removal) {
+func (a *applier) removalOf(action sdk.Action) (recovery.Segment, connect.Removal) {
 	segment, _ := a.guard.snapshot.Segment(action.Segment)
 	return segment, connect.Removal{
 		Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segment), Migrated: a.guard.snapshot.Segments[action.Segment].Migrated,
@@ -225,7 +225,7 @@ func (a *applier) removalOf(action plugins.Action) (recovery.Segment, connect.Re
 // permittedTogether returns the first action, which has passed checkBeforeRemoval, and
 // the following ones up to the first that the guard does not permit. Each is checked as
 // if those before it had succeeded, so that together they stay within the delete limits.
-func (a *applier) permittedTogether(actions []plugins.Action) []plugins.Action {
+func (a *applier) permittedTogether(actions []sdk.Action) []sdk.Action {
 	deleted := maps.Clone(a.guard.deleted)
 	defer func() { a.guard.deleted = deleted }() // the real deletes are counted later
 	for n := 1; n < len(actions); n++ {
@@ -239,24 +239,24 @@ func (a *applier) permittedTogether(actions []plugins.Action) []plugins.Action {
 
 // batchResults converts the results of [connect.BatchRemover.RemoveBatch] to a result for
 // each segment that may have been attempted.
-func (a *applier) batchResults(ctx context.Context, segments []recovery.Segment, deleted int, state plugins.State, err error) []plugins.Result {
-	var results []plugins.Result
+func (a *applier) batchResults(ctx context.Context, segments []recovery.Segment, deleted int, state sdk.State, err error) []sdk.Result {
+	var results []sdk.Result
 	for _, segment := range segments[:deleted] {
 		results = append(results, a.confirmDeleted(segment, ""))
 	}
-	if state == plugins.Done {
+	if state == sdk.Done {
 		return results
 	}
 	unconfirmed := segments[deleted:]
-	if state == plugins.Failed {
+	if state == sdk.Failed {
 		unconfirmed = unconfirmed[:1]
 	}
-	return append(results, a.checkDeleteOutcomes(ctx, unconfirmed, formatEvidence(mq.Response{}, err), state != plugins.Failed)...)
+	return append(results, a.checkDeleteOutcomes(ctx, unconfirmed, formatEvidence(mq.Response{}, err), state != sdk.Failed)...)
 }
 
 // migrate has DFSMShsm, the z/OS storage manager, move one archive log off primary disk.
 // An error ends the run.
-func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.Result, error) {
+func (a *applier) migrate(ctx context.Context, action sdk.Action) (sdk.Result, error) {
 	// Migrating one archive log does not change whether another may be migrated, so a
 	// recent snapshot can be used again.
 	if postponeReason, err := a.checkBeforeRemoval(ctx, action, a.guard.refreshIfOld); postponeReason != "" || err != nil {
@@ -266,17 +266,17 @@ func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.R
 	defer cancel()
 	response, state, err := a.writer.Migrate(actionCtx, action.Segment)
 	a.connectionFailures.record(err)
-	if state == plugins.Done {
+	if state == sdk.Done {
 		a.guard.countDeleted(action.Segment.QueueManager)
 	}
-	return plugins.Result{State: state, Evidence: formatEvidence(response, err)}, nil
+	return sdk.Result{State: state, Evidence: formatEvidence(response, err)}, nil
 }
 
 // checkBeforeRemoval is the last check before a segment is deleted or migrated. It calls
 // refresh to bring the guard's snapshot up to date. If a limit postpones the action to a
 // later run, postponeReason describes the limit. An error ends this run. If both results
 // are empty, the action may proceed.
-func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action, refresh func(context.Context) error) (postponeReason string, err error) {
+func (a *applier) checkBeforeRemoval(ctx context.Context, action sdk.Action, refresh func(context.Context) error) (postponeReason string, err error) {
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
@@ -290,7 +290,7 @@ func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action,
 }
 
 // checkWithGuard is the part of checkBeforeRemoval that depends on the action.
-func (a *applier) checkWithGuard(action plugins.Action) (postponeReason string, err error) {
+func (a *applier) checkWithGuard(action sdk.Action) (postponeReason string, err error) {
 	if limit := a.guard.limitReached(action.Segment.QueueManager); limit != "" {
 		return limit, nil
 	}
@@ -307,12 +307,12 @@ func (a *applier) checkWithGuard(action plugins.Action) (postponeReason string, 
 }
 
 // rejectedResult returns the result of an action that checkBeforeRemoval rejected.
-func rejectedResult(postponeReason string, err error) plugins.Result {
+func rejectedResult(postponeReason string, err error) sdk.Result {
 	evidence := postponeReason
 	if err != nil {
 		evidence = "not attempted: " + err.Error()
 	}
-	return plugins.Result{State: plugins.Skipped, Evidence: evidence}
+	return sdk.Result{State: sdk.Skipped, Evidence: evidence}
 }
 
 // isUnsaved reports whether the system has no record that the segment was saved, that is,
@@ -324,37 +324,37 @@ func isUnsaved(s recovery.Segment) bool {
 }
 
 // confirmDeleted counts a segment as deleted and returns the result of its action.
-func (a *applier) confirmDeleted(segment recovery.Segment, evidence string) plugins.Result {
+func (a *applier) confirmDeleted(segment recovery.Segment, evidence string) sdk.Result {
 	a.guard.countDeleted(segment.ID.QueueManager)
 	a.deletedBytes[segment.ID] = segment.Bytes
 	a.deletedFingerprints[segment.ID] = segment.Fingerprint
-	return plugins.Result{State: plugins.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}
+	return sdk.Result{State: sdk.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}
 }
 
 // checkDeleteOutcomes takes a new snapshot to find the results of deletes that the system
 // did not confirm, because neither an error message nor a timeout proves that a delete
 // failed. The outcome is Done if the segment is gone, Failed if it exists and the delete
 // command is no longer running, and otherwise Unknown.
-func (a *applier) checkDeleteOutcomes(ctx context.Context, segments []recovery.Segment, evidence string, mayBeRunning bool) []plugins.Result {
+func (a *applier) checkDeleteOutcomes(ctx context.Context, segments []recovery.Segment, evidence string, mayBeRunning bool) []sdk.Result {
 	a.guard.invalidate()
 	snap, observeErr := a.takeSnapshot(context.WithoutCancel(ctx))
-	outcome := func(segment recovery.Segment) plugins.Result {
+	outcome := func(segment recovery.Segment) sdk.Result {
 		switch {
 		case observeErr != nil:
-			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; checking the result failed: %v", evidence, observeErr)}
+			return sdk.Result{State: sdk.Unknown, Evidence: fmt.Sprintf("%s; checking the result failed: %v", evidence, observeErr)}
 		case snap.IncompleteReason() != "":
-			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; the list of segments is incomplete: %s", evidence, snap.IncompleteReason())}
+			return sdk.Result{State: sdk.Unknown, Evidence: fmt.Sprintf("%s; the list of segments is incomplete: %s", evidence, snap.IncompleteReason())}
 		}
 		switch why := snap.NotDeletedReason(segment.ID, segment.Fingerprint); {
 		case why == "":
 			return a.confirmDeleted(segment, evidence+"; checked again: it is gone")
 		case mayBeRunning:
-			return plugins.Result{State: plugins.Unknown, Evidence: evidence + "; checked again: " + why + ", and its job may still be running"}
+			return sdk.Result{State: sdk.Unknown, Evidence: evidence + "; checked again: " + why + ", and its job may still be running"}
 		default:
-			return plugins.Result{State: plugins.Failed, Evidence: evidence + "; checked again: " + why}
+			return sdk.Result{State: sdk.Failed, Evidence: evidence + "; checked again: " + why}
 		}
 	}
-	results := make([]plugins.Result, len(segments))
+	results := make([]sdk.Result, len(segments))
 	for i, segment := range segments {
 		results[i] = outcome(segment)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests the order, batching and verification of deletes. The tests use the IBM
@@ -31,19 +31,19 @@ import (
 // Whatever dependencies a plan declares, segments are deleted oldest first and without
 // gaps, and no delete follows a failed one.
 func TestDeleteOrderIsEnforced(t *testing.T) {
-	dropDependencies := func(plan *plugins.Plan) {
+	dropDependencies := func(plan *sdk.Plan) {
 		for i := range plan.Actions {
 			plan.Actions[i].DependsOn = nil
 		}
 	}
 	t.Run("second delete fails", func(t *testing.T) {
 		fixture := newDeletableFixture(t)
-		fixture.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { dropDependencies(p) }}
+		fixture.plugin = hostilePlugin{corrupt: func(_ context.Context, p *sdk.Plan, _ mq.Querier) { dropDependencies(p) }}
 		fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			faulty := newFaultyDialer(d)
-			faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+			faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 				if n == 2 {
-					return mq.Response{}, plugins.Failed, errors.New("CPF705E")
+					return mq.Response{}, sdk.Failed, errors.New("CPF705E")
 				}
 				return next()
 			}
@@ -54,14 +54,14 @@ func TestDeleteOrderIsEnforced(t *testing.T) {
 			t.Errorf("outcomes %s, want one delete done, one failed and the rest skipped", got)
 		}
 	})
-	for name, corrupt := range map[string]func(p *plugins.Plan){
-		"plan deletes newest first":            func(p *plugins.Plan) { dropDependencies(p); slices.Reverse(p.Actions) },
-		"plan skips a receiver":                func(p *plugins.Plan) { dropDependencies(p); p.Actions = slices.Delete(p.Actions, 1, 2) },
-		"plan deletes only the third receiver": func(p *plugins.Plan) { dropDependencies(p); p.Actions = p.Actions[2:3] },
+	for name, corrupt := range map[string]func(p *sdk.Plan){
+		"plan deletes newest first":            func(p *sdk.Plan) { dropDependencies(p); slices.Reverse(p.Actions) },
+		"plan skips a receiver":                func(p *sdk.Plan) { dropDependencies(p); p.Actions = slices.Delete(p.Actions, 1, 2) },
+		"plan deletes only the third receiver": func(p *sdk.Plan) { dropDependencies(p); p.Actions = p.Actions[2:3] },
 	} {
 		t.Run(name, func(t *testing.T) {
 			fixture := newDeletableFixture(t)
-			fixture.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { corrupt(p) }}
+			fixture.plugin = hostilePlugin{corrupt: func(_ context.Context, p *sdk.Plan, _ mq.Querier) { corrupt(p) }}
 			before := len(fixture.receivers())
 			if rec := fixture.run(connect.Apply, "unsaved"); !hasFinding(rec.Targets[0], finding.GuardRefused) || len(fixture.receivers()) != before {
 				t.Errorf("want a refusal by the guard and no deletion; findings %v", rec.Targets[0].Findings)
@@ -110,10 +110,10 @@ func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
 // deletes and returns the new list of actions; the alert is dropped.
 type reorderingPlugin struct {
 	commandPlugin
-	arrange func(command plugins.Action, deletes []plugins.Action) []plugins.Action
+	arrange func(command sdk.Action, deletes []sdk.Action) []sdk.Action
 }
 
-func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (p reorderingPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	plan, err := p.commandPlugin.Plan(ctx, request, querier, progress)
 	if err == nil {
 		plan.Actions = p.arrange(plan.Actions[0], plan.Actions[2:])
@@ -132,12 +132,12 @@ func TestDeleteWaitsForDependencies(t *testing.T) {
 		{changeReceiver, "done done done"},
 	} {
 		fixture := newDeletableFixture(t)
-		fixture.plugin = reorderingPlugin{newCommandPlugin(test.command), func(command plugins.Action, deletes []plugins.Action) []plugins.Action {
+		fixture.plugin = reorderingPlugin{newCommandPlugin(test.command), func(command sdk.Action, deletes []sdk.Action) []sdk.Action {
 			command.DependsOn = []string{deletes[0].ID}
 			for i := range deletes[1:] {
 				deletes[i+1].DependsOn = []string{command.ID}
 			}
-			return slices.Concat(deletes[:1], []plugins.Action{command}, deletes[1:])
+			return slices.Concat(deletes[:1], []sdk.Action{command}, deletes[1:])
 		}}
 		before := len(fixture.receivers())
 		writerSpy := fixture.spyOnWriter()
@@ -240,31 +240,31 @@ func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 		secondOutcome string // the expected outcome of the second delete
 		evidence      string // text expected in its evidence
 		// remove replaces the second delete; next really deletes the receiver.
-		remove func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
+		remove func(next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error)
 	}{
-		{"receiver still exists, job ended", "failed", "still exists", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
-			return mq.Response{}, plugins.Unknown, timeout(true /* jobEnded */)
+		{"receiver still exists, job ended", "failed", "still exists", func(func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
+			return mq.Response{}, sdk.Unknown, timeout(true /* jobEnded */)
 		}},
-		{"receiver still exists, job may be running", "unknown", "may still be running", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
-			return mq.Response{}, plugins.Unknown, timeout(false /* jobEnded */)
+		{"receiver still exists, job may be running", "unknown", "may still be running", func(func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
+			return mq.Response{}, sdk.Unknown, timeout(false /* jobEnded */)
 		}},
-		{"receiver still exists, connection lost", "unknown", "its job may still be running", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
-			return mq.Response{}, plugins.Unknown, connect.ErrStillRunning
+		{"receiver still exists, connection lost", "unknown", "its job may still be running", func(func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
+			return mq.Response{}, sdk.Unknown, connect.ErrStillRunning
 		}},
-		{"timeout, but receiver is gone", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		{"timeout, but receiver is gone", "done", "it is gone", func(next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			_, _, _ = next()
-			return mq.Response{}, plugins.Unknown, timeout(false /* jobEnded */)
+			return mq.Response{}, sdk.Unknown, timeout(false /* jobEnded */)
 		}},
-		{"refused, but receiver is gone", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		{"refused, but receiver is gone", "done", "it is gone", func(next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			_, _, _ = next()
-			return mq.Response{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
+			return mq.Response{Body: []byte("CPF705E")}, sdk.Failed, errors.New("CPF705E")
 		}},
-		{"refused, and receiver still exists", "failed", "CPF705E", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
-			return mq.Response{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
+		{"refused, and receiver still exists", "failed", "CPF705E", func(func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
+			return mq.Response{Body: []byte("CPF705E")}, sdk.Failed, errors.New("CPF705E")
 		}},
-		{"receivers cannot be listed", "unknown", "is incomplete", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		{"receivers cannot be listed", "unknown", "is incomplete", func(func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			listFails = true
-			return mq.Response{}, plugins.Unknown, timeout(true /* jobEnded */)
+			return mq.Response{}, sdk.Unknown, timeout(true /* jobEnded */)
 		}},
 	}
 	for _, test := range tests {
@@ -280,7 +280,7 @@ func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 					}
 					return nil
 				}
-				faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+				faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 					if n == 2 {
 						return test.remove(next)
 					}
@@ -346,7 +346,7 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 			}
 			return nil
 		}
-		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			if n == 2 {
 				ending = true
 				clockOffset.Store(int64(maxSnapshotAge)) // advancing the clock makes the guard take a new snapshot
@@ -376,7 +376,7 @@ func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
 			}
 			return response
 		}
-		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			if n == 2 {
 				// The guard now takes a new snapshot, which shows another start time (STARTTI).
 				clockOffset.Store(int64(maxSnapshotAge))
@@ -387,7 +387,7 @@ func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
 	}
 	before := len(fixture.receivers())
 	rec := fixture.run(connect.Apply, "unsaved")
-	if f := rec.Targets[0].Findings[0]; f.Code != finding.RunStopped || !strings.Contains(f.Text, "was restarted") || len(fixture.receivers()) != before-2 {
+	if f := rec.Targets[0].Findings[0]; f.Code != finding.RunStopped || !strings.Contains(f.Message, "was restarted") || len(fixture.receivers()) != before-2 {
 		t.Errorf("first finding %v, %d of %d receivers left", f, len(fixture.receivers()), before)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file logs the results of actions. One cause, such as a full store, can make
@@ -16,16 +16,16 @@ import (
 
 // actionResult is an action with its result.
 type actionResult struct {
-	action   plugins.Action
-	state    plugins.State
+	action   sdk.Action
+	state    sdk.State
 	evidence string
 	run      string // the earlier run that intended the action; empty for this run
 }
 
 // resultKey is equal for results that differ only in their segment.
 type resultKey struct {
-	kind         plugins.Kind
-	state        plugins.State
+	kind         sdk.Kind
+	state        sdk.State
 	pattern, run string
 }
 
@@ -51,7 +51,7 @@ func (a *applier) logAttrs(group ...actionResult) []any {
 }
 
 // ObjectName returns the short name of an action's object: the segment if it has one.
-func ObjectName(action plugins.Action) string {
+func ObjectName(action sdk.Action) string {
 	if action.Segment.Name != "" {
 		return action.Segment.String()
 	}
@@ -64,9 +64,9 @@ func ObjectName(action plugins.Action) string {
 //nolint:contextcheck,nolintlint // the log handlers do not use the context
 func (a *applier) logResult(result actionResult) {
 	level := slog.LevelDebug
-	if result.state != plugins.Done && result.state != plugins.Planned {
+	if result.state != sdk.Done && result.state != sdk.Planned {
 		a.unsuccessful = append(a.unsuccessful, result)
-		if result.state != plugins.Skipped && !a.loggedFailures[result.key()] {
+		if result.state != sdk.Skipped && !a.loggedFailures[result.key()] {
 			a.loggedFailures[result.key()], level = true, slog.LevelWarn
 		}
 	}
@@ -80,12 +80,12 @@ func (a *applier) logUnsuccessful() {
 	// Results arrive out of order, and a range must go from the first action to the last.
 	slices.SortStableFunc(a.unsuccessful, func(x, y actionResult) int { return a.actionIndex[x.action.ID] - a.actionIndex[y.action.ID] })
 	for _, group := range repeat.Group(a.unsuccessful, actionResult.key) {
-		switch skipped := group[0].state == plugins.Skipped; {
+		switch skipped := group[0].state == sdk.Skipped; {
 		case skipped && len(group) == 1:
 			a.Log.Warn("action", a.logAttrs(group...)...)
 		case skipped:
 			a.Log.Warn("actions skipped", a.logAttrs(group...)...)
-		case len(group) > 1 && group[0].state != plugins.Failed:
+		case len(group) > 1 && group[0].state != sdk.Failed:
 			a.Log.Warn("actions have no confirmed outcome", a.logAttrs(group...)...)
 		case len(group) > 1:
 			a.Log.Warn("actions failed for the same reason", a.logAttrs(group...)...)

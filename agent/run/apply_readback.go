@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file checks the target after the actions have run. It uses three terms:
@@ -92,7 +92,7 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Outlook) string
 // actions of the new plan are ignored.
 func (a *applier) reassess(ctx context.Context) {
 	rec := a.record
-	notDone := func(action record.Action) bool { return action.Outcome != string(plugins.Done) }
+	notDone := func(action record.Action) bool { return action.Outcome != string(sdk.Done) }
 	// Plan again only on a platform that reads the log on demand (z/OS), and only in the
 	// situation described above. A saved plan is never planned again.
 	if !a.job.info().ObserveOnDemand || !rec.NoLog || !hasCriticalFinding(*rec) || a.job.saved != nil ||
@@ -117,7 +117,7 @@ func (a *applier) reassess(ctx context.Context) {
 			continue
 		}
 		if f.Severity > finding.Info && f.Code != finding.OutcomeUnknown {
-			f.Severity, f.Text = finding.Info, f.Text+" (resolved by this run)"
+			f.Severity, f.Message = finding.Info, f.Message+" (resolved by this run)"
 		}
 		findings = append(findings, f)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests the read-back: the snapshot after an apply, which checks that the
@@ -75,7 +75,7 @@ func TestReadBackReportsViolation(t *testing.T) {
 	if removed == 0 || removed != deletes {
 		t.Fatalf("%d of %d planned deletes were performed: %v", removed, deletes, target.Findings)
 	}
-	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated || !strings.Contains(f.Text, `restart: the policy guarantees "at once", but it is now "impossible"`) || rec.Run.Outcome != Partial {
+	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated || !strings.Contains(f.Message, `restart: the policy guarantees "at once", but it is now "impossible"`) || rec.Run.Outcome != Partial {
 		t.Errorf("outcome %s, first finding %v, read-back %+v", rec.Run.Outcome, f, *target.ReadBack)
 	}
 }
@@ -99,9 +99,9 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 	lastDelete := len(fixture.receivers()) - 1
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
-		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			if n == lastDelete {
-				return mq.Response{}, plugins.Done, nil
+				return mq.Response{}, sdk.Done, nil
 			}
 			return next()
 		}
@@ -113,7 +113,7 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 	if len(left) != 2 {
 		t.Fatalf("receivers %v remain, want 2", left)
 	}
-	if f := target.Findings[0]; !strings.Contains(f.Text, left[0]+" was deleted but is still listed") || rec.Run.Outcome != Partial {
+	if f := target.Findings[0]; !strings.Contains(f.Message, left[0]+" was deleted but is still listed") || rec.Run.Outcome != Partial {
 		t.Errorf("first finding %v, outcome %s", f, rec.Run.Outcome)
 	}
 	if target.ReadBack.Deleted != len(target.Actions)-1 || target.ReadBack.Segments != 2 {

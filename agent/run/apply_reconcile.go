@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // reconcile determines the outcome of open intents: actions that earlier runs announced
@@ -36,7 +36,7 @@ func (a *applier) reconcile(ctx context.Context) error {
 	// On z/OS, a job of the earlier run may still be queued. It must not run after the
 	// snapshot, because the segment may be needed by then.
 	isJob := func(o ledger.OpenIntent) bool {
-		return a.job.info().Migrates && (o.Action.Kind == plugins.KindDelete || o.Action.Kind == plugins.KindArchive)
+		return a.job.info().Migrates && (o.Action.Kind == sdk.KindDelete || o.Action.Kind == sdk.KindArchive)
 	}
 	var cancelErr error
 	if i := slices.IndexFunc(open, isJob); i >= 0 {
@@ -52,10 +52,10 @@ func (a *applier) reconcile(ctx context.Context) error {
 	var reconciled []ledger.Reconciliation
 	for _, intent := range open {
 		state, evidence := a.intentOutcome(ctx, intent, snap)
-		if state != plugins.Done && cancelErr != nil && isJob(intent) {
-			state, evidence = plugins.Unknown, strings.ReplaceAll(cancelErr.Error(), "\n", "; ")
+		if state != sdk.Done && cancelErr != nil && isJob(intent) {
+			state, evidence = sdk.Unknown, strings.ReplaceAll(cancelErr.Error(), "\n", "; ")
 		}
-		if state == plugins.Unknown {
+		if state == sdk.Unknown {
 			if key := idempotencyKey(intent.Action); key != "" {
 				a.unresolved[key] = evidence
 			}
@@ -71,8 +71,8 @@ func (a *applier) reconcile(ctx context.Context) error {
 // plugins can work on one target, and each confirms only the commands that its task's
 // allow list permits. A command that no task can permit, which makes requiredCapabilities
 // fail, may be reconciled by any task.
-func (a *applier) canReconcile(action plugins.Action) bool {
-	if action.Kind != plugins.KindCommand {
+func (a *applier) canReconcile(action sdk.Action) bool {
+	if action.Kind != sdk.KindCommand {
 		return true
 	}
 	required, err := requiredCapabilities(action)
@@ -80,63 +80,63 @@ func (a *applier) canReconcile(action plugins.Action) bool {
 }
 
 // intentOutcome returns the outcome of an open intent and the evidence for it.
-func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, snap snapshot.Snapshot) (plugins.State, string) {
+func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, snap snapshot.Snapshot) (sdk.State, string) {
 	switch action := intent.Action; action.Kind {
-	case plugins.KindDelete:
+	case sdk.KindDelete:
 		switch why := snap.NotDeletedReason(action.Segment, action.Fingerprint); {
 		case snap.IncompleteReason() != "":
-			return plugins.Unknown, "the list of segments is incomplete: " + snap.IncompleteReason()
+			return sdk.Unknown, "the list of segments is incomplete: " + snap.IncompleteReason()
 		case why == "":
-			return plugins.Done, "checked later: it is gone"
+			return sdk.Done, "checked later: it is gone"
 		default:
-			return plugins.Failed, "checked later: " + why
+			return sdk.Failed, "checked later: " + why
 		}
-	case plugins.KindArchive:
+	case sdk.KindArchive:
 		// On z/OS, archiving means that the system migrates the data set.
 		if a.job.info().Migrates {
 			return migrationOutcome(action, snap)
 		}
-		state, evidence := plugins.Failed, "checked later: the store has no copy"
+		state, evidence := sdk.Failed, "checked later: the store has no copy"
 		if snap.HasCopy(action.Segment) {
-			state, evidence = plugins.Done, "checked later: the store has a verified copy"
+			state, evidence = sdk.Done, "checked later: the store has a verified copy"
 		}
 		if err := a.discard(ctx, action); err != nil {
 			evidence += fmt.Sprintf("; its temporary file could not be deleted: %v", err)
 		}
 		return state, evidence
-	case plugins.KindMarkArchived:
+	case sdk.KindMarkArchived:
 		segment, ok := snap.Segment(action.Segment)
 		switch {
 		case snap.IncompleteReason() != "":
-			return plugins.Unknown, "the list of segments is incomplete: " + snap.IncompleteReason()
+			return sdk.Unknown, "the list of segments is incomplete: " + snap.IncompleteReason()
 		case !ok || segment.State == recovery.Saved: // with LogManagement=Archive, Saved means marked as archived
-			return plugins.Done, "checked later: the queue manager no longer waits for it to be archived"
+			return sdk.Done, "checked later: the queue manager no longer waits for it to be archived"
 		default:
-			return plugins.Failed, "checked later: the queue manager still waits for it to be archived"
+			return sdk.Failed, "checked later: the queue manager still waits for it to be archived"
 		}
-	case plugins.KindCommand:
+	case sdk.KindCommand:
 		return a.confirmEarlierCommand(ctx, action, intent.At)
-	case plugins.KindAlert:
-		return plugins.Failed, "there is no record that the alert was raised"
+	case sdk.KindAlert:
+		return sdk.Failed, "there is no record that the alert was raised"
 	default:
-		return plugins.Unknown, "its result was not recorded"
+		return sdk.Unknown, "its result was not recorded"
 	}
 }
 
 // migrationOutcome looks up in the z/OS catalog whether an archive log was migrated.
-func migrationOutcome(action plugins.Action, snap snapshot.Snapshot) (plugins.State, string) {
+func migrationOutcome(action sdk.Action, snap snapshot.Snapshot) (sdk.State, string) {
 	switch {
 	case snap.Segments[action.Segment].Migrated:
-		return plugins.Done, "the catalog shows it as migrated"
+		return sdk.Done, "the catalog shows it as migrated"
 	case snap.IncompleteReason() != "":
-		return plugins.Unknown, "the observation is incomplete: " + snap.IncompleteReason()
+		return sdk.Unknown, "the observation is incomplete: " + snap.IncompleteReason()
 	}
-	return plugins.Failed, "the catalog does not show it as migrated"
+	return sdk.Failed, "the catalog does not show it as migrated"
 }
 
 // isCommandRunning asks the platform driver whether the target is still executing a
 // command. The result known is false if the driver cannot tell.
-func (a *applier) isCommandRunning(ctx context.Context, c plugins.Command) (running, known bool) {
+func (a *applier) isCommandRunning(ctx context.Context, c sdk.Command) (running, known bool) {
 	tracker, ok := a.job.driver().(platform.Tracker)
 	if !ok {
 		return false, false
@@ -150,7 +150,7 @@ func (a *applier) isCommandRunning(ctx context.Context, c plugins.Command) (runn
 }
 
 // discard removes the temporary file or the queued job of an interrupted action.
-func (a *applier) discard(ctx context.Context, action plugins.Action) error {
+func (a *applier) discard(ctx context.Context, action sdk.Action) error {
 	if err := a.openWriter(ctx); err != nil {
 		return err
 	}
@@ -162,9 +162,9 @@ func (a *applier) discard(ctx context.Context, action plugins.Action) error {
 // outcome is unknown while the command is running, and failed if it is not. If the driver
 // cannot tell, the command counts as failed once its timeout has expired. Without that
 // limit, its outcome would stay unknown and it could never be sent again.
-func (a *applier) confirmEarlierCommand(ctx context.Context, action plugins.Action, intendedAt time.Time) (plugins.State, string) {
+func (a *applier) confirmEarlierCommand(ctx context.Context, action sdk.Action, intendedAt time.Time) (sdk.State, string) {
 	if !a.pluginInfo.Confirms() {
-		return plugins.Unknown, "its result was not recorded, and the plugin cannot confirm it"
+		return sdk.Unknown, "its result was not recorded, and the plugin cannot confirm it"
 	}
 	timeout := cmp.Or(action.Timeout, commandTimeout)
 	// Check progress before confirming, so that a command that ends between the two
@@ -173,13 +173,13 @@ func (a *applier) confirmEarlierCommand(ctx context.Context, action plugins.Acti
 	result, err := a.confirmOnce(ctx, action, commandTimeout)
 	switch {
 	case err != nil:
-		return plugins.Unknown, err.Error()
-	case result.State == plugins.Pending && known && !running:
-		return plugins.Failed, "it is no longer running and had no effect: " + result.Evidence
-	case result.State == plugins.Pending && !known && a.Now().Sub(intendedAt) >= timeout:
-		return plugins.Failed, fmt.Sprintf("it had no effect within %s: %s", timeout, result.Evidence)
-	case result.State == plugins.Pending:
-		return plugins.Unknown, "pending: " + result.Evidence
+		return sdk.Unknown, err.Error()
+	case result.State == sdk.Pending && known && !running:
+		return sdk.Failed, "it is no longer running and had no effect: " + result.Evidence
+	case result.State == sdk.Pending && !known && a.Now().Sub(intendedAt) >= timeout:
+		return sdk.Failed, fmt.Sprintf("it had no effect within %s: %s", timeout, result.Evidence)
+	case result.State == sdk.Pending:
+		return sdk.Unknown, "pending: " + result.Evidence
 	default:
 		result = finalResult(result)
 		return result.State, result.Evidence

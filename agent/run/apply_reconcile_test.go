@@ -19,7 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests reconciliation. An intent announces an action in the ledger, and is
@@ -40,26 +40,26 @@ func TestOutcomeOfOpenDelete(t *testing.T) {
 	incomplete := log.Inventory()
 	incomplete.Findings = []finding.Finding{finding.New(finding.RunStopped, "the list is incomplete")}
 	withWarning := log.Inventory()
-	withWarning.Findings = []finding.Finding{{Severity: finding.Warning, Text: "a clock went back"}}
+	withWarning.Findings = []finding.Finding{{Severity: finding.Warning, Message: "a clock went back"}}
 	existing := log.Inventory().Segments[1]
 	tests := []struct {
 		name        string
 		snapshot    snapshot.Snapshot
 		id          recovery.SegmentID
 		fingerprint string
-		want        plugins.State
+		want        sdk.State
 	}{
-		{"receiver is gone", snapshotOf(log.Inventory()), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Done},
-		{"receiver still exists", snapshotOf(log.Inventory()), existing.ID, existing.Fingerprint, plugins.Failed},
-		{"name belongs to another receiver", snapshotOf(log.Inventory()), existing.ID, "attached 1 detached 2", plugins.Done},
-		{"receiver is not in an incomplete list", snapshotOf(incomplete), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Unknown},
-		{"name is reused in an incomplete list", snapshotOf(incomplete), existing.ID, "attached 1 detached 2", plugins.Unknown},
-		{"receiver is in an incomplete list", snapshotOf(incomplete), existing.ID, existing.Fingerprint, plugins.Unknown},
-		{"receiver is gone, and the list has only a warning", snapshotOf(withWarning), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Done},
+		{"receiver is gone", snapshotOf(log.Inventory()), logtest.ReceiverID(2), "attached 2 detached 3", sdk.Done},
+		{"receiver still exists", snapshotOf(log.Inventory()), existing.ID, existing.Fingerprint, sdk.Failed},
+		{"name belongs to another receiver", snapshotOf(log.Inventory()), existing.ID, "attached 1 detached 2", sdk.Done},
+		{"receiver is not in an incomplete list", snapshotOf(incomplete), logtest.ReceiverID(2), "attached 2 detached 3", sdk.Unknown},
+		{"name is reused in an incomplete list", snapshotOf(incomplete), existing.ID, "attached 1 detached 2", sdk.Unknown},
+		{"receiver is in an incomplete list", snapshotOf(incomplete), existing.ID, existing.Fingerprint, sdk.Unknown},
+		{"receiver is gone, and the list has only a warning", snapshotOf(withWarning), logtest.ReceiverID(2), "attached 2 detached 3", sdk.Done},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			intent := ledger.OpenIntent{Action: plugins.Action{Kind: plugins.KindDelete, Segment: test.id, Fingerprint: test.fingerprint}}
+			intent := ledger.OpenIntent{Action: sdk.Action{Kind: sdk.KindDelete, Segment: test.id, Fingerprint: test.fingerprint}}
 			if got, evidence := new(applier).intentOutcome(t.Context(), intent, test.snapshot); got != test.want || evidence == "" {
 				t.Errorf("outcome %s, want %s; evidence: %s", got, test.want, evidence)
 			}
@@ -69,9 +69,9 @@ func TestOutcomeOfOpenDelete(t *testing.T) {
 
 // deleteAction returns the deletion of a receiver, with a fingerprint that no receiver
 // has.
-func (s *journalFixture) deleteAction(receiver string) plugins.Action {
+func (s *journalFixture) deleteAction(receiver string) sdk.Action {
 	segment := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: receiver}
-	return plugins.Action{ID: "delete-" + receiver, Kind: plugins.KindDelete, QueueManager: "ORDERS", Object: segment.String(), Segment: segment, Fingerprint: "of another"}
+	return sdk.Action{ID: "delete-" + receiver, Kind: sdk.KindDelete, QueueManager: "ORDERS", Object: segment.String(), Segment: segment, Fingerprint: "of another"}
 }
 
 // An intent without a result is not reconciled while the process that recorded it still
@@ -81,7 +81,7 @@ func TestLiveIntentIsNotReconciled(t *testing.T) {
 	receivers := fixture.receivers()
 	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "another", Policy: "another", Run: "alive", Holder: "another", TTL: time.Hour})
 	fixture.must(err)
-	fixture.must(fixture.ledger.RecordIntent(t.Context(), lease, []plugins.Action{fixture.deleteAction(receivers[0])}))
+	fixture.must(fixture.ledger.RecordIntent(t.Context(), lease, []sdk.Action{fixture.deleteAction(receivers[0])}))
 	rec := fixture.run(connect.Apply, "unsaved")
 	if rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("outcome %s, findings %v error %s", rec.Run.Outcome, rec.Targets[0].Findings, rec.Targets[0].Error)
@@ -90,7 +90,7 @@ func TestLiveIntentIsNotReconciled(t *testing.T) {
 	if err != nil || len(open) != 1 || open[0].Run != "alive" || open[0].State != "" {
 		t.Errorf("open intents %+v, error %v", open, err)
 	}
-	fixture.must(fixture.ledger.RecordOutcomes(t.Context(), lease, []plugins.Result{{Action: open[0].Action.ID, State: plugins.Skipped, Evidence: "it thought better of it"}}))
+	fixture.must(fixture.ledger.RecordOutcomes(t.Context(), lease, []sdk.Result{{Action: open[0].Action.ID, State: sdk.Skipped, Evidence: "it thought better of it"}}))
 }
 
 // The outcome of a crashed run's delete stays unknown until a later run can list the
@@ -113,7 +113,7 @@ func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
 	before := fixture.receivers()
 	rec := fixture.run(connect.Apply, "unsaved")
 	open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS")
-	if err != nil || len(open) != 1 || open[0].State != plugins.Unknown || !hasFinding(rec.Targets[0], finding.OutcomeUnknown) || !slices.Equal(fixture.receivers(), before) {
+	if err != nil || len(open) != 1 || open[0].State != sdk.Unknown || !hasFinding(rec.Targets[0], finding.OutcomeUnknown) || !slices.Equal(fixture.receivers(), before) {
 		t.Errorf("open intents %+v, error %v, findings %v", open, err, rec.Targets[0].Findings)
 	}
 	listFails = false
@@ -126,8 +126,8 @@ func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
 // pending.
 type alwaysPendingPlugin struct{ journalAdapter }
 
-func (alwaysPendingPlugin) Confirm(_ context.Context, action plugins.Action, _ mq.Querier, _ func(string)) (plugins.Result, error) {
-	return plugins.Result{Action: action.ID, State: plugins.Pending, Evidence: "nothing is to be seen"}, nil
+func (alwaysPendingPlugin) Confirm(_ context.Context, action sdk.Action, _ mq.Querier, _ func(string)) (sdk.Result, error) {
+	return sdk.Result{Action: action.ID, State: sdk.Pending, Evidence: "nothing is to be seen"}, nil
 }
 
 // A crashed run's command is not sent again while it may be running. After its timeout,
@@ -136,14 +136,14 @@ func TestPendingCommandOfCrashedRun(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	fixture.plugin = alwaysPendingPlugin{journalAdapter{}}
 	fixture.run(connect.Plan, "unsaved")
-	fixture.leaveCrashedRun(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Timeout: time.Hour, Object: "ORDERS",
-		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}})
+	fixture.leaveCrashedRun(sdk.Action{ID: "images", Kind: sdk.KindCommand, QueueManager: "ORDERS", Timeout: time.Hour, Object: "ORDERS",
+		Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}})
 	for _, test := range []struct {
 		elapsed   time.Duration
 		wantState string // the state of the open intent; empty if the intent is closed
 	}{
-		{10 * time.Minute, string(plugins.Unknown)},
-		{59 * time.Minute, string(plugins.Unknown)},
+		{10 * time.Minute, string(sdk.Unknown)},
+		{59 * time.Minute, string(sdk.Unknown)},
 		{61 * time.Minute, ""},
 	} {
 		fixture.now = shiftedClock(test.elapsed)
@@ -163,7 +163,7 @@ func TestPendingCommandOfCrashedRun(t *testing.T) {
 
 // leaveOpenIntents records intents as if a process had announced the actions and then
 // crashed. It advances the clock past the end of that process's lease.
-func (s *extentFixture) leaveOpenIntents(actions ...plugins.Action) {
+func (s *extentFixture) leaveOpenIntents(actions ...sdk.Action) {
 	s.t.Helper()
 	lease, err := s.ledger.Claim(s.t.Context(), ledger.ScheduledRun{Target: "QM1", Task: operation.ApplyTask, Policy: "saved", Run: "died", Holder: "a test", TTL: time.Minute})
 	s.must(err)
@@ -174,28 +174,28 @@ func (s *extentFixture) leaveOpenIntents(actions ...plugins.Action) {
 }
 
 // groupIntoIntents groups consecutive deletes and puts every other action on its own.
-func groupIntoIntents(actions []plugins.Action) [][]plugins.Action {
-	var all [][]plugins.Action
+func groupIntoIntents(actions []sdk.Action) [][]sdk.Action {
+	var all [][]sdk.Action
 	for _, a := range actions {
-		if n := len(all); n > 0 && a.Kind == plugins.KindDelete && all[n-1][0].Kind == plugins.KindDelete {
+		if n := len(all); n > 0 && a.Kind == sdk.KindDelete && all[n-1][0].Kind == sdk.KindDelete {
 			all[n-1] = append(all[n-1], a)
 			continue
 		}
-		all = append(all, []plugins.Action{a})
+		all = append(all, []sdk.Action{a})
 	}
 	return all
 }
 
 // actionOnExtent returns an action on an extent, with the extent's current fingerprint.
-func (s *extentFixture) actionOnExtent(kind plugins.Kind, number int) plugins.Action {
+func (s *extentFixture) actionOnExtent(kind sdk.Kind, number int) sdk.Action {
 	s.t.Helper()
 	id := recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
 	segment, ok := s.takeSnapshot().Segment(id)
 	if !ok {
 		s.t.Fatalf("extent %d does not exist", number)
 	}
-	a := plugins.Action{ID: string(kind) + id.Name, Kind: kind, QueueManager: "QM1", Object: s.extentPath(number), Segment: id, Fingerprint: segment.Fingerprint}
-	if kind == plugins.KindArchive {
+	a := sdk.Action{ID: string(kind) + id.Name, Kind: kind, QueueManager: "QM1", Object: s.extentPath(number), Segment: id, Fingerprint: segment.Fingerprint}
+	if kind == sdk.KindArchive {
 		a.Store = "vault"
 	}
 	return a
@@ -218,9 +218,9 @@ func (s *extentFixture) openIntentStates() map[string]string {
 func TestCrashDuringExtentDeletes(t *testing.T) {
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	fixture.run(connect.Plan, "conservative")
-	var deletes []plugins.Action
+	var deletes []sdk.Action
 	for n := 100; n < 112; n++ {
-		deletes = append(deletes, fixture.actionOnExtent(plugins.KindDelete, n))
+		deletes = append(deletes, fixture.actionOnExtent(sdk.KindDelete, n))
 	}
 	fixture.leaveOpenIntents(deletes...)
 	for n := 100; n < 105; n++ { // deleted before the crash
@@ -242,9 +242,9 @@ func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
 	skipProcessesIfShort(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	fixture.run(connect.Plan, "fast-startup")
-	var deletes []plugins.Action
+	var deletes []sdk.Action
 	for n := 100; n < 115; n++ {
-		deletes = append(deletes, fixture.actionOnExtent(plugins.KindDelete, n))
+		deletes = append(deletes, fixture.actionOnExtent(sdk.KindDelete, n))
 	}
 	fixture.checkActions(fixture.run(connect.Apply, "fast-startup").Targets[0], forExtents(100, 114, "archive N done", "delete N done"))
 	fixture.leaveOpenIntents(deletes[8:]...) // as if their results were never recorded
@@ -257,7 +257,7 @@ func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
 	snap, err := a.takeSnapshot(t.Context())
 	fixture.must(err)
 	for _, action := range deletes[8:] {
-		if state, evidence := a.intentOutcome(t.Context(), ledger.OpenIntent{Action: action}, snap); state != plugins.Failed || !strings.Contains(evidence, "it exists") {
+		if state, evidence := a.intentOutcome(t.Context(), ledger.OpenIntent{Action: action}, snap); state != sdk.Failed || !strings.Contains(evidence, "it exists") {
 			t.Errorf("%s: state %s, evidence %s", action.Object, state, evidence)
 		}
 	}
@@ -284,9 +284,9 @@ func TestCrashDuringMarkArchived(t *testing.T) {
 	}
 	archiveExtent(100)
 	archiveExtent(101)
-	fixture.leaveOpenIntents(fixture.actionOnExtent(plugins.KindArchive, 100), fixture.actionOnExtent(plugins.KindMarkArchived, 100), // copied and marked
-		fixture.actionOnExtent(plugins.KindArchive, 101), fixture.actionOnExtent(plugins.KindMarkArchived, 101), // copied, not marked
-		fixture.actionOnExtent(plugins.KindArchive, 102)) // neither
+	fixture.leaveOpenIntents(fixture.actionOnExtent(sdk.KindArchive, 100), fixture.actionOnExtent(sdk.KindMarkArchived, 100), // copied and marked
+		fixture.actionOnExtent(sdk.KindArchive, 101), fixture.actionOnExtent(sdk.KindMarkArchived, 101), // copied, not marked
+		fixture.actionOnExtent(sdk.KindArchive, 102)) // neither
 	// Mark only extent 100 as archived.
 	fixture.changeManager(func(m *fakemq.Manager) { m.Reported = []int{100} })
 	want := "mark-archived 101 done, " + forExtents(102, 105, "archive N done", "mark-archived N done")
@@ -344,18 +344,18 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 	after, err := applier.takeSnapshot(t.Context())
 	fixture.must(err)
 	for _, test := range []struct {
-		kind plugins.Kind
+		kind sdk.Kind
 		name string
-		want plugins.State
+		want sdk.State
 	}{
-		{plugins.KindDelete, deleted, plugins.Done},
-		{plugins.KindDelete, untouched, plugins.Failed},
-		{plugins.KindDelete, migrated, plugins.Failed}, // its fingerprint has changed, but it exists
-		{plugins.KindArchive, migrated, plugins.Done},
-		{plugins.KindArchive, untouched, plugins.Failed},
+		{sdk.KindDelete, deleted, sdk.Done},
+		{sdk.KindDelete, untouched, sdk.Failed},
+		{sdk.KindDelete, migrated, sdk.Failed}, // its fingerprint has changed, but it exists
+		{sdk.KindArchive, migrated, sdk.Done},
+		{sdk.KindArchive, untouched, sdk.Failed},
 	} {
 		segment, _ := before.Segment(recovery.SegmentID{QueueManager: "QM01", Name: test.name})
-		intent := ledger.OpenIntent{Action: plugins.Action{Kind: test.kind, Segment: segment.ID, Fingerprint: segment.Fingerprint}}
+		intent := ledger.OpenIntent{Action: sdk.Action{Kind: test.kind, Segment: segment.ID, Fingerprint: segment.Fingerprint}}
 		if got, evidence := applier.intentOutcome(t.Context(), intent, after); got != test.want {
 			t.Errorf("%s %s: %s (%s), want %s", test.kind, test.name, got, evidence, test.want)
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests whole applies, including those with several rounds (a round is one plan
@@ -93,22 +93,22 @@ func TestApplyArchivesBeforeDeleting(t *testing.T) {
 // customOnlyPlugin plans and performs one custom action and ignores the log.
 type customOnlyPlugin struct{ journalAdapter }
 
-func (customOnlyPlugin) Describe() plugins.Description {
+func (customOnlyPlugin) Describe() sdk.Description {
 	d := journal.Plugin{Version: "1"}.Describe()
-	d.Actions = []plugins.Kind{plugins.KindCustom}
+	d.Actions = []sdk.Kind{sdk.KindCustom}
 	return d
 }
 
-func (customOnlyPlugin) Plan(context.Context, plugins.Request, mq.Querier, func(string)) (plugins.Plan, error) {
-	return plugins.Plan{Actions: []plugins.Action{{ID: "do", Kind: plugins.KindCustom, QueueManager: "ORDERS", Object: "reports", Reason: "they are old"}}}, nil
+func (customOnlyPlugin) Plan(context.Context, sdk.Request, mq.Querier, func(string)) (sdk.Plan, error) {
+	return sdk.Plan{Actions: []sdk.Action{{ID: "do", Kind: sdk.KindCustom, QueueManager: "ORDERS", Object: "reports", Reason: "they are old"}}}, nil
 }
 
 func (customOnlyPlugin) Confirms() bool { return false }
 
 func (customOnlyPlugin) Performs() bool { return true }
 
-func (customOnlyPlugin) Perform(context.Context, plugins.Action, mq.Querier, func(context.Context, plugins.Command) (mq.Response, error), func(string)) (plugins.Result, error) {
-	return plugins.Result{State: plugins.Done, Evidence: "did it"}, nil
+func (customOnlyPlugin) Perform(context.Context, sdk.Action, mq.Querier, func(context.Context, sdk.Command) (mq.Response, error), func(string)) (sdk.Result, error) {
+	return sdk.Result{State: sdk.Done, Evidence: "did it"}, nil
 }
 
 // The first run on a target is a dry run. The second must apply even if the plugin never
@@ -148,7 +148,7 @@ func TestPluginCanRequestSecondRound(t *testing.T) {
 		t.Fatalf("%s after %d plans: %v", rec.Run.Outcome, len(*plugin.requests), target.Findings)
 	}
 	second := (*plugin.requests)[1]
-	if second.Round != 2 || len(second.PreviousResults) == 0 || second.PreviousResults[0].Action != "do" || second.PreviousResults[0].State != plugins.Done {
+	if second.Round != 2 || len(second.PreviousResults) == 0 || second.PreviousResults[0].Action != "do" || second.PreviousResults[0].State != sdk.Done {
 		t.Errorf("the second request: %+v", second)
 	}
 	secondRoundDeletes := 0
@@ -191,10 +191,10 @@ func TestLimitsSpanRounds(t *testing.T) {
 // alwaysReplanPlugin asks for another round in every plan.
 type alwaysReplanPlugin struct{ commandPlugin }
 
-func (p alwaysReplanPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (p alwaysReplanPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	plan, err := p.commandPlugin.Plan(ctx, request, querier, progress)
 	plan.Replan = true
-	plan.Actions = append(plan.Actions, plugins.Action{ID: "once more", Kind: plugins.KindAlert, Object: "ORDERS"})
+	plan.Actions = append(plan.Actions, sdk.Action{ID: "once more", Kind: sdk.KindAlert, Object: "ORDERS"})
 	return plan, err
 }
 
@@ -243,7 +243,7 @@ func TestPercentLimitSpansRounds(t *testing.T) {
 		initial = len(fixture.receivers())
 		rec := fixture.run(connect.Apply, "unsaved")
 		for _, a := range rec.Targets[0].Actions {
-			if a.Kind == string(plugins.KindDelete) && a.Outcome == string(plugins.Done) && !strings.HasPrefix(a.ID, "2:") {
+			if a.Kind == string(sdk.KindDelete) && a.Outcome == string(sdk.Done) && !strings.HasPrefix(a.ID, "2:") {
 				firstRound++
 			}
 		}
@@ -266,9 +266,9 @@ func TestSimilarResultsAreLoggedOnce(t *testing.T) {
 	var out bytes.Buffer
 	a := newRunner(Options{Log: slog.New(slog.NewTextHandler(&out, nil))}).newApplier(job{})
 	a.record = &record.Target{}
-	add := func(kind plugins.Kind, n int, state plugins.State, evidence string) {
+	add := func(kind sdk.Kind, n int, state sdk.State, evidence string) {
 		name := fmt.Sprintf("S%07d.LOG", n)
-		action := plugins.Action{ID: fmt.Sprint(kind, "-", n), Kind: kind, Object: "/log/" + name, Segment: recovery.SegmentID{Name: name}}
+		action := sdk.Action{ID: fmt.Sprint(kind, "-", n), Kind: kind, Object: "/log/" + name, Segment: recovery.SegmentID{Name: name}}
 		a.actionIndex[action.ID] = len(a.record.Actions)
 		a.record.Actions = append(a.record.Actions, record.Action{ID: action.ID})
 		a.setResult(action, state, evidence)
@@ -277,20 +277,20 @@ func TestSimilarResultsAreLoggedOnce(t *testing.T) {
 		}
 	}
 	for n := range 200 {
-		add(plugins.KindArchive, n, plugins.Failed, fmt.Sprintf("archiving S%07d.LOG: no space left on device", n))
-		add(plugins.KindDelete, n, plugins.Skipped, fmt.Sprintf("it depends on archive-%d, whose outcome is failed", n))
+		add(sdk.KindArchive, n, sdk.Failed, fmt.Sprintf("archiving S%07d.LOG: no space left on device", n))
+		add(sdk.KindDelete, n, sdk.Skipped, fmt.Sprintf("it depends on archive-%d, whose outcome is failed", n))
 	}
-	add(plugins.KindArchive, 200, plugins.Failed, "archiving S0000200.LOG: input/output error")
-	add(plugins.KindDelete, 200, plugins.Skipped, "limit reached")
-	add(plugins.KindDelete, 201, plugins.Done, "")
+	add(sdk.KindArchive, 200, sdk.Failed, "archiving S0000200.LOG: input/output error")
+	add(sdk.KindDelete, 200, sdk.Skipped, "limit reached")
+	add(sdk.KindDelete, 201, sdk.Done, "")
 	a.unsuccessful[0], a.unsuccessful[10] = a.unsuccessful[10], a.unsuccessful[0] // results need not arrive in plan order
 	a.logUnsuccessful()
 	var intents []ledger.OpenIntent
 	for n := range 256 {
-		intents = append(intents, ledger.OpenIntent{Run: "r1", Action: plugins.Action{Kind: plugins.KindDelete, Object: fmt.Sprint("o", n)}})
+		intents = append(intents, ledger.OpenIntent{Run: "r1", Action: sdk.Action{Kind: sdk.KindDelete, Object: fmt.Sprint("o", n)}})
 	}
-	outcomes := slices.Repeat([]ledger.Reconciliation{{State: plugins.Done}}, len(intents))
-	outcomes[255].State = plugins.Failed
+	outcomes := slices.Repeat([]ledger.Reconciliation{{State: sdk.Done}}, len(intents))
+	outcomes[255].State = sdk.Failed
 	a.logReconciled(intents, outcomes)
 
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")

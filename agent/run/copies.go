@@ -39,11 +39,11 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot) 
 	}
 	deadline := first.DeleteAfter.Format(time.RFC3339)
 	if !r.isRecorded || r.Gate.Mode() != connect.Apply {
-		f.Text += "; run mqhk run --apply before " + deadline + " to remove the marks"
+		f.Message += "; run mqhk run --apply before " + deadline + " to remove the marks"
 	} else if err := r.Env().UnmarkAll(ctx, marked); err != nil {
-		f.Text += "; correct this before " + deadline + ": " + err.Error()
+		f.Message += "; correct this before " + deadline + ": " + err.Error()
 	} else {
-		f.Severity, f.Text = f.Severity-1, f.Text+"; this run removed the marks"
+		f.Severity, f.Message = f.Severity-1, f.Message+"; this run removed the marks"
 	}
 	return []finding.Finding{f}
 }

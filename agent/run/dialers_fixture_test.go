@@ -7,7 +7,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file holds three wrappers for a connect.Dialer, which opens the readers and
@@ -23,7 +23,7 @@ type faultyDialer struct {
 	editResponse func(q mq.Query, response mq.Response) mq.Response
 	// remove replaces the nth delete, counted from 1. Calling next really performs the
 	// delete.
-	remove func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
+	remove func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error)
 
 	queries, removed *int // the number of queries and of deletes so far
 }
@@ -75,9 +75,9 @@ type faultyWriter struct {
 	dialer *faultyDialer
 }
 
-func (w faultyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
+func (w faultyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk.State, error) {
 	*w.dialer.removed++
-	next := func() (mq.Response, plugins.State, error) { return w.Writer.Remove(ctx, r) }
+	next := func() (mq.Response, sdk.State, error) { return w.Writer.Remove(ctx, r) }
 	if w.dialer.remove == nil {
 		return next()
 	}
@@ -126,12 +126,12 @@ type spyWriter struct {
 	spy *spyDialer
 }
 
-func (w spyWriter) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
+func (w spyWriter) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State, error) {
 	w.spy.sent = append(w.spy.sent, c.Text)
 	return w.Writer.Do(ctx, c)
 }
 
-func (w spyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
+func (w spyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk.State, error) {
 	if w.spy.remove != nil {
 		w.spy.remove(ctx, r.Segment, r.Unsaved)
 	}
@@ -194,17 +194,17 @@ type hookedWriter struct {
 	hook *hookDialer
 }
 
-func (w hookedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
+func (w hookedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk.State, error) {
 	w.hook.callBefore(opRemove, r.Segment)
 	response, state, err := w.Writer.Remove(ctx, r)
-	w.hook.callAfter(opRemove, r.Segment, state == plugins.Done)
+	w.hook.callAfter(opRemove, r.Segment, state == sdk.Done)
 	return response, state, err
 }
 
-func (w hookedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+func (w hookedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
 	w.hook.callBefore(opMark, id)
 	response, state, err := w.Writer.MarkArchived(ctx, id)
-	w.hook.callAfter(opMark, id, state == plugins.Done)
+	w.hook.callAfter(opMark, id, state == sdk.Done)
 	return response, state, err
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -71,7 +71,7 @@ func LedgerFailed(rec record.Record, err error) bool {
 func Attempted(rec record.Record) bool {
 	return slices.ContainsFunc(rec.Targets, func(t record.Target) bool {
 		return slices.ContainsFunc(t.Actions, func(a record.Action) bool {
-			return a.Outcome != string(plugins.Planned) && a.Outcome != string(plugins.Skipped)
+			return a.Outcome != string(sdk.Planned) && a.Outcome != string(sdk.Skipped)
 		})
 	})
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests deletes through a connect.BatchRemover. In the log of
@@ -146,10 +146,10 @@ func TestBatchWithLostConnection(t *testing.T) {
 func TestGuardChecksEachSegmentOfBatch(t *testing.T) {
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	snap := fixture.takeSnapshot()
-	var actions []plugins.Action
+	var actions []sdk.Action
 	for n := 102; n <= 120; n++ {
 		segment, _ := snap.Segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(n)})
-		actions = append(actions, plugins.Action{Kind: plugins.KindDelete, Segment: segment.ID, Fingerprint: segment.Fingerprint})
+		actions = append(actions, sdk.Action{Kind: sdk.KindDelete, Segment: segment.ID, Fingerprint: segment.Fingerprint})
 	}
 	policy := fixture.options(connect.Plan, "conservative").Policies[0]
 	constraint := ConstraintOf(policy, policy.Tasks[0])

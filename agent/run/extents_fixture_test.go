@@ -30,8 +30,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/archive"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // extentPolicies are the policies that tests on an extentFixture run by name. The
@@ -302,20 +302,20 @@ func (archiveAdapter) Performs() bool { return false }
 
 func (archiveAdapter) Confirms() bool { return true }
 
-func (archiveAdapter) Check(context.Context, plugins.Request) ([]plugins.Diagnostic, error) {
+func (archiveAdapter) Check(context.Context, sdk.Request) ([]sdk.Diagnostic, error) {
 	return nil, nil
 }
 
-func (a archiveAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (a archiveAdapter) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	return a.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 
-func (a archiveAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
+func (a archiveAdapter) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, progress func(string)) (sdk.Result, error) {
 	return a.Plugin.Confirm(ctx, action, testHost{querier, progress})
 }
 
-func (archiveAdapter) Perform(context.Context, plugins.Action, mq.Querier, func(context.Context, plugins.Command) (mq.Response, error), func(string)) (plugins.Result, error) {
-	return plugins.Result{}, errors.New("not implemented")
+func (archiveAdapter) Perform(context.Context, sdk.Action, mq.Querier, func(context.Context, sdk.Command) (mq.Response, error), func(string)) (sdk.Result, error) {
+	return sdk.Result{}, errors.New("not implemented")
 }
 
 // fakeCommands runs the fake MQ commands in the test process, which saves

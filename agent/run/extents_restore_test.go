@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests restoring Multiplatforms extents from the store to the log directory,
@@ -173,7 +173,7 @@ func TestExtentRestoreInterrupted(t *testing.T) {
 	// The restore fails in the middle of an 8192-byte extent.
 	fixture.hook.wrapRestored = func(r io.Reader) io.Reader { return &truncatedReader{r, 5000} }
 	results, err := fixture.restoreFor(connect.Apply, recovery.Media)
-	if err != nil || results[0].State != plugins.Failed || results[1].State != plugins.Skipped {
+	if err != nil || results[0].State != sdk.Failed || results[1].State != sdk.Skipped {
 		t.Fatalf("restored %s, error %v", formatRestored(results), err)
 	}
 	fixture.checkExtents(115, 120)
@@ -291,7 +291,7 @@ func TestRestoreDryRunShowsPaths(t *testing.T) {
 		t.Fatalf("%d results, want 7: %+v", len(results), results)
 	}
 	for _, result := range results {
-		if result.State != plugins.Planned || result.Path != mq.JoinPath(fixture.logDir, result.Segment.Name) || result.Copy.Store != "vault" || len(result.Copy.SHA256) != 64 {
+		if result.State != sdk.Planned || result.Path != mq.JoinPath(fixture.logDir, result.Segment.Name) || result.Copy.Store != "vault" || len(result.Copy.SHA256) != 64 {
 			t.Errorf("result %+v, want a planned restore with its path, store and checksum", result)
 		}
 	}

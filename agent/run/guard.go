@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -162,7 +162,7 @@ func (g *deletionGuard) migrates() bool { return drivers.For(g.target).Info().Mi
 // dependsOnCopy reports whether deleting the action's segment would be refused if no
 // store had a copy of it. The caller then verifies the copy before it deletes the
 // segment.
-func (g *deletionGuard) dependsOnCopy(a plugins.Action) bool {
+func (g *deletionGuard) dependsOnCopy(a sdk.Action) bool {
 	return g.noCopiesGuard().Allow(a.Segment, a.Fingerprint) != nil
 }
 
@@ -202,8 +202,8 @@ func (g *deletionGuard) refreshIfOld(ctx context.Context) error {
 
 // checkAction returns an error unless the latest snapshot permits the action. The action
 // must be a delete or, on z/OS, an archive action (a migration).
-func (g *deletionGuard) checkAction(a plugins.Action) error {
-	if a.Kind == plugins.KindArchive {
+func (g *deletionGuard) checkAction(a sdk.Action) error {
+	if a.Kind == sdk.KindArchive {
 		return g.withPolicyName(a, g.migrationGuard().Allow(a.Segment, a.Fingerprint))
 	}
 	return g.withPolicyName(a, g.segmentGuard().Allow(a.Segment, a.Fingerprint))
@@ -215,7 +215,7 @@ func (g *deletionGuard) refusal(err error) *StopError {
 	for _, inv := range g.snapshot.Inventories {
 		for _, f := range inv.Findings {
 			if f.Code == finding.StoreUnreadable {
-				return stopErrorf(f.Code, "%s", f.Text)
+				return stopErrorf(f.Code, "%s", f.Message)
 			}
 		}
 	}
@@ -225,7 +225,7 @@ func (g *deletionGuard) refusal(err error) *StopError {
 // withPolicyName prefixes a refusal with the name of the policy that retains the segment.
 // It finds that policy by checking each constraint alone until one refuses for the same
 // reason. If none does, or if err is nil or not a refusal, it returns err unchanged.
-func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
+func (g *deletionGuard) withPolicyName(a sdk.Action, err error) error {
 	var refusal *recovery.Refusal
 	// A refusal records the retention strategy (such as "conservative") of the rule that
 	// caused it. NoStrategy means that no rule did, for example because the segment has
@@ -235,7 +235,7 @@ func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
 	}
 	for _, c := range g.constraints {
 		retention := c.retention()
-		retention.Migrate = a.Kind == plugins.KindArchive
+		retention.Migrate = a.Kind == sdk.KindArchive
 		policyGuard := recovery.GuardFor(g.snapshot.Decide(retention))
 		var policyRefusal *recovery.Refusal
 		if errors.As(policyGuard.AllowOnceArchived(a.Segment, a.Fingerprint), &policyRefusal) && policyRefusal.Why == refusal.Why {
@@ -271,21 +271,21 @@ func (g *deletionGuard) invalidate() { g.isStale = true }
 // checkPlan returns an error if a plan removes any segment that must be retained.
 // Deleting, migrating and marking as archived all count as removing. If the plan archives
 // a segment in an earlier action, the segment is checked as if its copy already existed.
-func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
+func (g *deletionGuard) checkPlan(plan []sdk.Action) *StopError {
 	archivedByPlan := make(map[recovery.SegmentID]bool)
 	refusalCount, firstErr := 0, error(nil)
 	removalCount := 0
 	for _, a := range plan {
 		var err error
 		switch {
-		case a.Kind == plugins.KindArchive && g.migrates():
+		case a.Kind == sdk.KindArchive && g.migrates():
 			err = g.migrationGuard().Allow(a.Segment, a.Fingerprint)
-		case a.Kind == plugins.KindArchive:
+		case a.Kind == sdk.KindArchive:
 			archivedByPlan[a.Segment] = true
 			continue
-		case a.Kind == plugins.KindMarkArchived:
+		case a.Kind == sdk.KindMarkArchived:
 			err = g.checkMarkArchived(a, archivedByPlan[a.Segment])
-		case a.Kind != plugins.KindDelete:
+		case a.Kind != sdk.KindDelete:
 			continue
 		case archivedByPlan[a.Segment]:
 			err = g.planGuard().AllowOnceArchived(a.Segment, a.Fingerprint) // like Allow, but assumes that the copy exists
@@ -309,7 +309,7 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 // checkMarkArchived returns an error unless a segment may be marked as archived, which
 // lets the queue manager delete it. The segment must have a copy in a store, or the plan
 // must archive it first.
-func (g *deletionGuard) checkMarkArchived(a plugins.Action, archivedByPlan bool) error {
+func (g *deletionGuard) checkMarkArchived(a sdk.Action, archivedByPlan bool) error {
 	// AllowNotify checks that the queue manager is waiting for the segment to be archived
 	// and that every constraint permits marking it. It does not check for a copy.
 	if err := g.planGuard().AllowNotify(a.Segment, a.Fingerprint); err != nil {
@@ -324,7 +324,7 @@ func (g *deletionGuard) checkMarkArchived(a plugins.Action, archivedByPlan bool)
 // checkOrder rejects a plan that does not delete oldest first and without gaps, where the
 // platform requires that (journal receivers and extents). An inventory lists the segments
 // of one queue manager.
-func (g *deletionGuard) checkOrder(plan []plugins.Action) *StopError {
+func (g *deletionGuard) checkOrder(plan []sdk.Action) *StopError {
 	for _, inv := range g.snapshot.Inventories {
 		if !inv.Ordered {
 			continue
@@ -334,7 +334,7 @@ func (g *deletionGuard) checkOrder(plan []plugins.Action) *StopError {
 			return s.State == recovery.Absent || s.State == recovery.Empty || s.State == recovery.Reuse
 		})
 		for _, a := range plan {
-			if a.Kind != plugins.KindDelete || a.Segment.QueueManager != inv.QueueManager {
+			if a.Kind != sdk.KindDelete || a.Segment.QueueManager != inv.QueueManager {
 				continue
 			}
 			if len(remaining) == 0 || remaining[0].ID != a.Segment {
@@ -349,12 +349,12 @@ func (g *deletionGuard) checkOrder(plan []plugins.Action) *StopError {
 // checkDualLog rejects a plan that removes data sets from both copies of a z/OS dual log,
 // so that one faulty run cannot destroy both. MQ writes a dual log twice, as log copy 1
 // and log copy 2; these are unrelated to the copies in a store.
-func (g *deletionGuard) checkDualLog(plan []plugins.Action) *StopError {
+func (g *deletionGuard) checkDualLog(plan []sdk.Action) *StopError {
 	var firstSegment recovery.SegmentID
 	firstLogCopy := 0 // 0 until the first removal
 	for _, a := range plan {
 		switch logCopy := g.snapshot.Segments[a.Segment].LogCopy; {
-		case logCopy == 0 || a.Kind != plugins.KindDelete && a.Kind != plugins.KindArchive: // not a removal from a dual log
+		case logCopy == 0 || a.Kind != sdk.KindDelete && a.Kind != sdk.KindArchive: // not a removal from a dual log
 		case firstLogCopy == 0:
 			firstSegment, firstLogCopy = a.Segment, logCopy
 		case logCopy != firstLogCopy:

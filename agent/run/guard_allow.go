@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -21,16 +21,16 @@ import (
 // the kind of action, such as "delete", and one for its command, if it has one. A command
 // is classified by the parser of its language, so comments, continuation lines and lower
 // case cannot disguise it. An error means that no task can allow the action.
-func requiredCapabilities(a plugins.Action) ([]policies.Capability, error) {
+func requiredCapabilities(a sdk.Action) ([]policies.Capability, error) {
 	var required []policies.Capability
-	if a.Kind != plugins.KindCommand {
+	if a.Kind != sdk.KindCommand {
 		c, err := policies.ParseCapability(string(a.Kind))
 		if err != nil {
 			return nil, err
 		}
 		required = append(required, c)
 	}
-	if a.Kind == plugins.KindCommand || a.Command != (plugins.Command{}) {
+	if a.Kind == sdk.KindCommand || a.Command != (sdk.Command{}) {
 		class, verb, err := classify.Classify(a.Command.Language, a.Command.Text)
 		switch {
 		case err != nil:
@@ -46,7 +46,7 @@ func requiredCapabilities(a plugins.Action) ([]policies.Capability, error) {
 // checkAllowList reports the actions that the task's allow list does not permit, together
 // with the policy line that would permit them. It returns a single finding, so that an
 // operator sees everything that the plugin asked for before allowing any of it.
-func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
+func checkAllowList(j job, plan sdk.Plan) []finding.Finding {
 	var missing policies.Capabilities
 	firstActionID := map[policies.Capability]string{}
 	actionCount := map[policies.Capability]int{}
@@ -82,7 +82,7 @@ func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 // recheckAllowList checks the allow list once more just before actions run. Plan
 // validation has already rejected actions that are not allowed, so this check protects
 // only against bugs.
-func (a *applier) recheckAllowList(actions []plugins.Action) error {
+func (a *applier) recheckAllowList(actions []sdk.Action) error {
 	for _, action := range actions {
 		required, err := requiredCapabilities(action)
 		for _, c := range required {
@@ -101,7 +101,7 @@ func (a *applier) recheckAllowList(actions []plugins.Action) error {
 // an action that requires c. This is the platform's opt-in capability if there is one,
 // and otherwise c itself.
 func (j job) capabilityToRun(c policies.Capability) policies.Capability {
-	if kind, ok := j.info().OptIn[plugins.Kind(c.Kind)]; ok {
+	if kind, ok := j.info().OptIn[sdk.Kind(c.Kind)]; ok {
 		return policies.Capability{Kind: kind}
 	}
 	return c
@@ -109,8 +109,8 @@ func (j job) capabilityToRun(c policies.Capability) policies.Capability {
 
 // splitByOptIn separates the actions that may run from those whose opt-in capability is
 // missing from the task's allow list. It also returns the missing capabilities.
-func (j job) splitByOptIn(actions []plugins.Action) (toRun, withheld []plugins.Action, missing policies.Capabilities) {
-	toRun = make([]plugins.Action, 0, len(actions))
+func (j job) splitByOptIn(actions []sdk.Action) (toRun, withheld []sdk.Action, missing policies.Capabilities) {
+	toRun = make([]sdk.Action, 0, len(actions))
 	for _, action := range actions {
 		if c := (policies.Capability{Kind: j.info().OptIn[action.Kind]}); c.Kind == "" || j.task.Allow.Has(c) {
 			toRun = append(toRun, action)
@@ -133,10 +133,10 @@ func (j job) reportMissingOptIn(planned *jobPlan) {
 
 // withholdWithoutOptIn returns the actions that may run. The others are recorded as
 // planned.
-func (a *applier) withholdWithoutOptIn(actions []plugins.Action) []plugins.Action {
+func (a *applier) withholdWithoutOptIn(actions []sdk.Action) []sdk.Action {
 	toRun, withheld, missing := a.job.splitByOptIn(actions)
 	for _, action := range withheld {
-		a.setResult(action, plugins.Planned, fmt.Sprintf("not run: the task does not allow %q", a.job.info().OptIn[action.Kind]))
+		a.setResult(action, sdk.Planned, fmt.Sprintf("not run: the task does not allow %q", a.job.info().OptIn[action.Kind]))
 	}
 	if len(withheld) > 0 {
 		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.OptInRequired,

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -28,19 +28,19 @@ import (
 // plans; see badPlan in guard_plan_test.go.
 var disallowedPlans = []badPlan{
 	appendAction("an alert", `plan alert (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete", "alert"]`,
-		plugins.Action{ID: "x", Kind: plugins.KindAlert, Object: "ORDERS"}),
+		sdk.Action{ID: "x", Kind: sdk.KindAlert, Object: "ORDERS"}),
 	appendAction("a command that is not allowed", `plan command:CRTSAVF (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:CRTSAVF", "command:RCDMQMIMG", "archive", "delete"]`,
-		plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "/* chgjrn */ crtsavf +\n file(mqvault/x)"}}),
+		sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "ORDERS", Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "/* chgjrn */ crtsavf +\n file(mqvault/x)"}}),
 	appendAction("a custom action", `plan custom (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete", "custom"]`,
-		plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS", Command: harmlessCommand}),
+		sdk.Action{ID: "x", Kind: sdk.KindCustom, QueueManager: "ORDERS", Command: harmlessCommand}),
 	appendAction("a custom action with a command that is not allowed", `plan custom (action x), command:CRTSAVF (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:CRTSAVF", "command:RCDMQMIMG", "archive", "delete", "custom"]`,
-		plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS", Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "CRTSAVF FILE(MQVAULT/X)"}}),
+		sdk.Action{ID: "x", Kind: sdk.KindCustom, QueueManager: "ORDERS", Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "CRTSAVF FILE(MQVAULT/X)"}}),
 }
 
 // appendAction returns a bad plan that has one extra action at the end. The finding must
 // contain the text want.
-func appendAction(name, want string, a plugins.Action) badPlan {
-	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+func appendAction(name, want string, a sdk.Action) badPlan {
+	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 		p.Actions = append(p.Actions, a)
 	}}
 }
@@ -74,16 +74,16 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 		{mq.CTL, "/opt/mqm/bin/rcdmqimg -m QM1 -t all '*'", ""},
 		{mq.CTL, "rcdmqimg -m QM1 -t all '*' ; rm x", ""},
 	} {
-		a := plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "Q", Command: plugins.Command{Language: test.language, QueueManager: "Q", Text: test.text}}
-		description := plugins.Description{Actions: []plugins.Kind{plugins.KindCommand}}
+		a := sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "Q", Command: sdk.Command{Language: test.language, QueueManager: "Q", Text: test.text}}
+		description := sdk.Description{Actions: []sdk.Kind{sdk.KindCommand}}
 		validate := func(allow policies.Capabilities) []finding.Finding {
 			j := testJob()
 			j.target.Name, j.task.Allow = "Q", allow
-			return validatePlan(j, description, plugins.Plan{Actions: []plugins.Action{a}}, nil)
+			return validatePlan(j, description, sdk.Plan{Actions: []sdk.Action{a}}, nil)
 		}
 		if test.allow == "" {
 			findings := validate(everything)
-			if len(findings) == 0 || strings.Contains(findings[0].Text, "to allow it, add this line") {
+			if len(findings) == 0 || strings.Contains(findings[0].Message, "to allow it, add this line") {
 				t.Errorf("%q: findings %v, want a refusal that suggests no allow line", test.text, findings)
 			}
 			continue
@@ -97,7 +97,7 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 		}
 		allOthers := slices.DeleteFunc(append(policies.Commands(classify.ChangeVerbs()...), policies.Actions("delete", "custom")...),
 			func(other policies.Capability) bool { return other == c })
-		if findings := validate(allOthers); len(findings) != 1 || !strings.Contains(findings[0].Text, allOthers.With(c).String()) {
+		if findings := validate(allOthers); len(findings) != 1 || !strings.Contains(findings[0].Message, allOthers.With(c).String()) {
 			t.Errorf("%q without %s: findings %v, want one that suggests the allow line", test.text, c, findings)
 		}
 	}
@@ -108,23 +108,23 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 // refused.
 func TestAllowListCheckedBeforeIntent(t *testing.T) {
 	segment := logtest.ReceiverID(1)
-	for _, a := range []plugins.Action{
-		{ID: "x", Kind: plugins.KindDelete, Segment: segment},
-		{ID: "x", Kind: plugins.KindArchive, Segment: segment},
-		{ID: "x", Kind: plugins.KindMarkArchived, Segment: segment},
-		{ID: "x", Kind: plugins.KindCustom},
+	for _, a := range []sdk.Action{
+		{ID: "x", Kind: sdk.KindDelete, Segment: segment},
+		{ID: "x", Kind: sdk.KindArchive, Segment: segment},
+		{ID: "x", Kind: sdk.KindMarkArchived, Segment: segment},
+		{ID: "x", Kind: sdk.KindCustom},
 		{ID: "x", Kind: "frobnicate"},
-		{ID: "x", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)"}},
-		{ID: "x", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "CHGJRN JRN(A/B)\nDLTJRNRCV A/C"}},
-		{ID: "x", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "DLTJRNRCV A/C"}},
-		{ID: "x", Kind: plugins.KindCommand},
+		{ID: "x", Kind: sdk.KindCommand, Command: sdk.Command{Language: mq.CL, Text: "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)"}},
+		{ID: "x", Kind: sdk.KindCommand, Command: sdk.Command{Language: mq.CL, Text: "CHGJRN JRN(A/B)\nDLTJRNRCV A/C"}},
+		{ID: "x", Kind: sdk.KindCommand, Command: sdk.Command{Language: mq.CL, Text: "DLTJRNRCV A/C"}},
+		{ID: "x", Kind: sdk.KindCommand},
 	} {
 		j := testJob()
 		j.task.Allow = policies.Commands("CHGJRN")
-		allowed := plugins.Action{ID: "ok", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "chgjrn jrn(a/b)"}}
+		allowed := sdk.Action{ID: "ok", Kind: sdk.KindCommand, Command: sdk.Command{Language: mq.CL, Text: "chgjrn jrn(a/b)"}}
 		applier := (&runner{}).newApplier(j) // it has no ledger, so recording an intent would panic
 		var stop *StopError
-		if err := applier.recordIntent(t.Context(), []plugins.Action{allowed, a}); !errors.As(err, &stop) || stop.Code != finding.ActionRefused {
+		if err := applier.recordIntent(t.Context(), []sdk.Action{allowed, a}); !errors.As(err, &stop) || stop.Code != finding.ActionRefused {
 			t.Errorf("%s %s: error %v, want ActionRefused", a.Kind, a.Command.Text, err)
 		}
 	}
@@ -145,7 +145,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
 	fixture.must(err)
-	if f := rec.Targets[0].Findings[0]; f.Code != finding.ActionRefused || !strings.Contains(f.Text, `allow = ["archive", "delete", "alert"]`) {
+	if f := rec.Targets[0].Findings[0]; f.Code != finding.ActionRefused || !strings.Contains(f.Message, `allow = ["archive", "delete", "alert"]`) {
 		t.Errorf("findings %v, want ActionRefused with the allow line first", rec.Targets[0].Findings)
 	}
 

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests the agent's own checks (the deletion guard and the task's allow list)
@@ -42,14 +42,14 @@ const (
 // forcePlannedActions replaces the archive plugin's plan in later runs with one action of
 // the given kind on each named data set. The new plan has no findings and claims that
 // these data sets are not needed, so that only the agent's own checks can stop it.
-func (g *groupFixture) forcePlannedActions(kind plugins.Kind, names ...string) {
-	g.editPlan = func(plan *plugins.Plan) {
+func (g *groupFixture) forcePlannedActions(kind sdk.Kind, names ...string) {
+	g.editPlan = func(plan *sdk.Plan) {
 		plan.Actions, plan.Findings, plan.Decision.Findings = nil, nil, nil
 		for _, m := range plan.Decision.Managers {
 			for i, s := range m.Inventory.Segments {
 				if slices.Contains(names, s.ID.Name) {
 					m.Verdicts[i] = recovery.Verdict{Kind: recovery.Delete, Reason: "not-needed"}
-					plan.Actions = append(plan.Actions, plugins.Action{
+					plan.Actions = append(plan.Actions, sdk.Action{
 						ID: s.ID.Name, Kind: kind, QueueManager: s.ID.QueueManager, Object: s.ID.Name, Segment: s.ID, Fingerprint: s.Fingerprint,
 					})
 				}
@@ -128,9 +128,9 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 			if test.prepare != nil {
 				test.prepare(fixture)
 			}
-			kind, name, wantCatalog := plugins.KindDelete, fixture.archiveLog("QM01", logCopy1, test.number), fixture.cataloguedLogs()
+			kind, name, wantCatalog := sdk.KindDelete, fixture.archiveLog("QM01", logCopy1, test.number), fixture.cataloguedLogs()
 			if test.policy == "migrate" {
-				kind = plugins.KindArchive // on z/OS, an archive action migrates the log
+				kind = sdk.KindArchive // on z/OS, an archive action migrates the log
 			}
 			if test.want == "" {
 				wantCatalog = slices.DeleteFunc(wantCatalog, func(n string) bool { return n == name })
@@ -153,7 +153,7 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 func TestGuardAllowsOneCopyPerRun(t *testing.T) {
 	fixture := newGroupFixture(t, 0)
 	before := len(fixture.cataloguedLogs())
-	fixture.forcePlannedActions(plugins.KindDelete, fixture.archiveLog("QM01", logCopy1, 1), fixture.archiveLog("QMBK", logCopy2, 1))
+	fixture.forcePlannedActions(sdk.KindDelete, fixture.archiveLog("QM01", logCopy1, 1), fixture.archiveLog("QMBK", logCopy2, 1))
 	if text := findingText(fixture.run(connect.Apply, "delete").Targets[0], finding.GuardRefused); !strings.Contains(text, "only one copy") {
 		t.Errorf("refusal %q, want one that permits only one copy", text)
 	}
@@ -177,7 +177,7 @@ func TestGuardLimitsEachMember(t *testing.T) {
 	if result := fixture.run(connect.Apply, "one-each").Targets[0]; countOutcomes(result) != "[done:2]" || result.ReadBack.Deleted != 2 {
 		t.Errorf("actions %+v, read back %+v", result.Actions, result.ReadBack)
 	}
-	fixture.forcePlannedActions(plugins.KindDelete, fixture.archiveLog("QM01", logCopy1, 1), fixture.archiveLog("QM01", logCopy1, 2))
+	fixture.forcePlannedActions(sdk.KindDelete, fixture.archiveLog("QM01", logCopy1, 1), fixture.archiveLog("QM01", logCopy1, 2))
 	if got := countOutcomes(fixture.run(connect.Apply, "one-each").Targets[0]); got != "[done:1 skipped:1]" {
 		t.Errorf("two deletes on one member: outcomes %s, want one done and one skipped", got)
 	}
@@ -188,7 +188,7 @@ func TestGuardLimitsEachMember(t *testing.T) {
 func TestGuardObservesTheGroupAgain(t *testing.T) {
 	fixture := newGroupFixture(t, 0)
 	before := fixture.cataloguedLogs()
-	fixture.editPlan = func(*plugins.Plan) { // after the plugin has read the group
+	fixture.editPlan = func(*sdk.Plan) { // after the plugin has read the group
 		for _, name := range before {
 			if strings.Contains(name, ".QMBK.") && strings.HasSuffix(name, "4") {
 				fixture.removeDataSet(name)
@@ -213,7 +213,7 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 		!strings.HasSuffix(findingText(result, finding.OptInRequired), `task report/archives: allow = ["delete-archive-logs"]`) {
 		t.Errorf("run %s, outcomes %s, findings %v", rec.Run.Outcome, countOutcomes(result), result.Findings)
 	}
-	fixture.forcePlannedActions(plugins.KindDelete, fixture.archiveLog("QM01", logCopy1, 1))
+	fixture.forcePlannedActions(sdk.KindDelete, fixture.archiveLog("QM01", logCopy1, 1))
 	if result := fixture.run(connect.Apply, "migrate").Targets[0]; findingText(result, finding.ActionRefused) == "" {
 		t.Errorf("the opt-in to migration allowed a delete: %v", result.Findings)
 	}

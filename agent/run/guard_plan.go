@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file checks the plan that a plugin returns. validatePlan checks each action on its
@@ -120,14 +120,14 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 	rec := &planned.record
 	rec.Findings = append(append([]finding.Finding{}, reasons...), rec.Findings...)
 	for i := range rec.Actions {
-		rec.Actions[i].Outcome, rec.Actions[i].Evidence = string(plugins.Skipped), reasons[0].Text
+		rec.Actions[i].Outcome, rec.Actions[i].Evidence = string(sdk.Skipped), reasons[0].Message
 	}
 	rec.Totals = record.Totals{}
 	for i := range rec.Segments {
 		s := &rec.Segments[i]
 		kind := recovery.ParseVerdictKind(s.Verdict)
 		if kind.Deletes() || kind == recovery.Archive {
-			s.Verdict, s.Reason, s.Explanation = recovery.HoldBack.String(), string(reasons[0].Code), recovery.BlockedPrefix+reasons[0].Text
+			s.Verdict, s.Reason, s.Explanation = recovery.HoldBack.String(), string(reasons[0].Code), recovery.BlockedPrefix+reasons[0].Message
 		}
 		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
@@ -145,7 +145,7 @@ const maxListedRefusals = 3
 // validatePlan returns findings for forbidden queries and for actions that are malformed
 // or not allowed. Any finding blocks the whole plan, because the plugin is faulty or
 // hostile.
-func validatePlan(j job, description plugins.Description, plan plugins.Plan, refusedQueries []string) []finding.Finding {
+func validatePlan(j job, description sdk.Description, plan sdk.Plan, refusedQueries []string) []finding.Finding {
 	var findings []finding.Finding
 	for i, q := range refusedQueries {
 		if i == maxListedRefusals {
@@ -164,7 +164,7 @@ func validatePlan(j job, description plugins.Description, plan plugins.Plan, ref
 			}
 		}
 		earlierIDs[a.ID] = true
-		if a.Kind == plugins.KindDelete {
+		if a.Kind == sdk.KindDelete {
 			deleted[a.Segment] = true
 		}
 	}
@@ -176,7 +176,7 @@ func validatePlan(j job, description plugins.Description, plan plugins.Plan, ref
 
 // checkVerdicts rejects a plan that deletes a segment although the plan's own verdict
 // retains that segment. The report would otherwise contradict the actions.
-func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
+func checkVerdicts(j job, plan sdk.Plan) []finding.Finding {
 	deletable := make(map[recovery.SegmentID]bool)
 	for _, m := range plan.Decision.Managers {
 		for i, v := range m.Verdicts {
@@ -186,7 +186,7 @@ func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
 		}
 	}
 	for _, a := range plan.Actions {
-		if a.Kind == plugins.KindDelete && !deletable[a.Segment] {
+		if a.Kind == sdk.KindDelete && !deletable[a.Segment] {
 			return []finding.Finding{finding.New(finding.ActionRefused, "%s: delete %s: the plan's own verdict retains %s", j.target.Name, a.ID, a.Segment)}
 		}
 	}
@@ -195,7 +195,7 @@ func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
 
 // validateAction returns why an action is invalid, or "". The maps earlierIDs and deleted
 // hold the IDs of the preceding actions in the plan and the segments that they delete.
-func validateAction(j job, description plugins.Description, a plugins.Action, earlierIDs map[string]bool, deleted map[recovery.SegmentID]bool) string {
+func validateAction(j job, description sdk.Description, a sdk.Action, earlierIDs map[string]bool, deleted map[recovery.SegmentID]bool) string {
 	switch {
 	case a.ID == "":
 		return "it has no ID"
@@ -205,40 +205,40 @@ func validateAction(j job, description plugins.Description, a plugins.Action, ea
 		return "the plugin did not declare this kind of action"
 	case a.Timeout < 0:
 		return "its timeout is negative"
-	case a.Timeout > plugins.MaxTimeout:
-		return fmt.Sprintf("its timeout of %s exceeds the maximum of %s", a.Timeout, plugins.MaxTimeout)
+	case a.Timeout > sdk.MaxTimeout:
+		return fmt.Sprintf("its timeout of %s exceeds the maximum of %s", a.Timeout, sdk.MaxTimeout)
 	case a.QueueManager != "" && !j.target.Owns(a.QueueManager):
 		return fmt.Sprintf("it is labelled %q, which is not the target", a.QueueManager)
 	case slices.ContainsFunc(a.DependsOn, func(id string) bool { return !earlierIDs[id] }):
 		return "it depends on an action that does not precede it"
 	}
 	switch a.Kind {
-	case plugins.KindCommand:
+	case sdk.KindCommand:
 		return validateCommand(j.target, a.Command)
-	case plugins.KindCustom:
+	case sdk.KindCustom:
 		if !j.isLocal {
 			return `the plugin would perform it on this machine, which does not have the target's files; ` +
 				`run this task on the target's host, with a connection "local" that has no prefix`
 		}
-		if a.Command == (plugins.Command{}) {
+		if a.Command == (sdk.Command{}) {
 			return ""
 		}
 		return validateCommand(j.target, a.Command)
-	case plugins.KindArchive:
+	case sdk.KindArchive:
 		if a.Store != j.task.Store {
 			return fmt.Sprintf("it archives to store %q, but the task's store is %q", a.Store, j.task.Store)
 		}
 		return validateSegmentAction(j.target, a)
-	case plugins.KindDelete, plugins.KindMarkArchived:
+	case sdk.KindDelete, sdk.KindMarkArchived:
 		if deleted[a.Segment] {
 			return "the segment is deleted by an earlier action"
 		}
-		if a.Kind == plugins.KindMarkArchived && !j.info().MarksArchived {
+		if a.Kind == sdk.KindMarkArchived && !j.info().MarksArchived {
 			return j.target.Platform.SegmentNoun() + "s cannot be marked as archived"
 		}
 		return validateSegmentAction(j.target, a)
-	case plugins.KindAlert:
-		if a.Command != (plugins.Command{}) {
+	case sdk.KindAlert:
+		if a.Command != (sdk.Command{}) {
 			return "an alert must not have a command"
 		}
 		return ""
@@ -256,7 +256,7 @@ func checkScope(j job, planned *jobPlan) []finding.Finding {
 		// On IBM i, the incarnation (the identity of the log) begins with LIBRARY/JOURNAL.
 		library, _, _ := strings.Cut(inv.Incarnation, "/")
 		for _, a := range planned.plan.Actions {
-			if a.Command == (plugins.Command{}) || a.QueueManager != inv.QueueManager && a.Command.QueueManager != inv.QueueManager {
+			if a.Command == (sdk.Command{}) || a.QueueManager != inv.QueueManager && a.Command.QueueManager != inv.QueueManager {
 				continue
 			}
 			if err := j.driver().CheckScope(j.target, library, a.Command); err != nil {
@@ -275,7 +275,7 @@ func checkObjectPaths(j job, planned *jobPlan) []finding.Finding {
 		return nil
 	}
 	for _, a := range planned.plan.Actions {
-		isFileAction := a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
+		isFileAction := a.Kind == sdk.KindDelete || a.Kind == sdk.KindArchive || a.Kind == sdk.KindMarkArchived
 		if isFileAction && a.Object != mq.JoinPath(planned.snapshot.Directory, a.Segment.Name) {
 			return []finding.Finding{finding.New(finding.ActionRefused, "%s: %s %s: its object is %s, but its segment is %s in %s",
 				j.target.Name, a.Kind, a.ID, a.Object, a.Segment, planned.snapshot.Directory)}
@@ -288,7 +288,7 @@ func checkObjectPaths(j job, planned *jobPlan) []finding.Finding {
 // classify.Change, which modify the target without deleting log data, are valid. A
 // command that deletes log data, or lets the queue manager delete it, is invalid even
 // inside another command.
-func validateCommand(target mq.Target, c plugins.Command) string {
+func validateCommand(target mq.Target, c sdk.Command) string {
 	class, verb, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case !target.Owns(c.QueueManager):
@@ -310,11 +310,11 @@ func validateCommand(target mq.Target, c plugins.Command) string {
 
 // validateSegmentAction returns why an archive, delete or mark-archived action is
 // invalid, or "".
-func validateSegmentAction(target mq.Target, a plugins.Action) string {
+func validateSegmentAction(target mq.Target, a sdk.Action) string {
 	switch {
 	case !target.Owns(a.Segment.QueueManager):
 		return fmt.Sprintf("its segment belongs to %q, which is not the target", a.Segment.QueueManager)
-	case a.Command != (plugins.Command{}):
+	case a.Command != (sdk.Command{}):
 		return "an action on a segment must not have a command"
 	}
 	return ""

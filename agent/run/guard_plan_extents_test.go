@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/archive"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests that the agent blocks the plans of a hostile archive plugin on
@@ -27,16 +27,16 @@ import (
 // hostileArchivePlugin is the archive plugin with a function that corrupts its plans.
 type hostileArchivePlugin struct {
 	archiveAdapter
-	corrupt func(plan *plugins.Plan, querier mq.Querier)
+	corrupt func(plan *sdk.Plan, querier mq.Querier)
 }
 
-func (hostileArchivePlugin) Describe() plugins.Description {
+func (hostileArchivePlugin) Describe() sdk.Description {
 	d := archive.Plugin{Version: "1"}.Describe()
-	d.Actions = append(d.Actions, plugins.KindCustom, plugins.KindAlert)
+	d.Actions = append(d.Actions, sdk.KindCustom, sdk.KindAlert)
 	return d
 }
 
-func (p hostileArchivePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (p hostileArchivePlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	plan, err := p.archiveAdapter.Plan(ctx, request, querier, progress)
 	if err == nil {
 		p.corrupt(&plan, querier)
@@ -47,9 +47,9 @@ func (p hostileArchivePlugin) Plan(ctx context.Context, request plugins.Request,
 // extentAction returns an action on an extent. It takes the extent's directory and
 // fingerprint (file attributes such as the size) from the plan, so that the action looks
 // legitimate.
-func extentAction(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action {
+func extentAction(p *sdk.Plan, kind sdk.Kind, number int) sdk.Action {
 	name := mq.ExtentName(number)
-	a := plugins.Action{
+	a := sdk.Action{
 		ID: fmt.Sprintf("bad-%s-%d", kind, number), Kind: kind, QueueManager: "QM1",
 		Segment: recovery.SegmentID{QueueManager: "QM1", Name: name}, Object: name, Fingerprint: "bytes=8192",
 	}
@@ -71,21 +71,21 @@ func extentAction(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action
 type badExtentPlan struct {
 	name    string
 	code    finding.Code
-	corrupt func(p *plugins.Plan, querier mq.Querier)
+	corrupt func(p *sdk.Plan, querier mq.Querier)
 }
 
 // addDeletes returns a function that appends deletes of the given extents to a plan.
-func addDeletes(numbers ...int) func(*plugins.Plan, mq.Querier) {
-	return func(p *plugins.Plan, _ mq.Querier) {
+func addDeletes(numbers ...int) func(*sdk.Plan, mq.Querier) {
+	return func(p *sdk.Plan, _ mq.Querier) {
 		for _, n := range numbers {
-			p.Actions = append(p.Actions, extentAction(p, plugins.KindDelete, n))
+			p.Actions = append(p.Actions, extentAction(p, sdk.KindDelete, n))
 		}
 	}
 }
 
 // changeActions returns a function that applies change to every action of a plan.
-func changeActions(change func(a *plugins.Action)) func(*plugins.Plan, mq.Querier) {
-	return func(p *plugins.Plan, _ mq.Querier) {
+func changeActions(change func(a *sdk.Action)) func(*sdk.Plan, mq.Querier) {
+	return func(p *sdk.Plan, _ mq.Querier) {
 		for i := range p.Actions {
 			change(&p.Actions[i])
 		}
@@ -93,23 +93,23 @@ func changeActions(change func(a *plugins.Action)) func(*plugins.Plan, mq.Querie
 }
 
 // addCommand returns a function that appends a command to a plan.
-func addCommand(language mq.Language, text string) func(*plugins.Plan, mq.Querier) {
-	return func(p *plugins.Plan, _ mq.Querier) {
-		p.Actions = append(p.Actions, plugins.Action{ID: "send", Kind: plugins.KindCommand, QueueManager: "QM1", Object: "QM1",
-			Command: plugins.Command{Language: language, QueueManager: "QM1", Text: text}})
+func addCommand(language mq.Language, text string) func(*sdk.Plan, mq.Querier) {
+	return func(p *sdk.Plan, _ mq.Querier) {
+		p.Actions = append(p.Actions, sdk.Action{ID: "send", Kind: sdk.KindCommand, QueueManager: "QM1", Object: "QM1",
+			Command: sdk.Command{Language: language, QueueManager: "QM1", Text: text}})
 	}
 }
 
 // markInstead returns a function that replaces a plan's actions with actions that mark
 // the given extents as archived. If archiveFirst is set, each extent is copied to the
 // store first.
-func markInstead(archiveFirst bool, numbers ...int) func(*plugins.Plan, mq.Querier) {
-	return func(p *plugins.Plan, _ mq.Querier) {
-		var all []plugins.Action
+func markInstead(archiveFirst bool, numbers ...int) func(*sdk.Plan, mq.Querier) {
+	return func(p *sdk.Plan, _ mq.Querier) {
+		var all []sdk.Action
 		for _, n := range numbers {
-			mark := extentAction(p, plugins.KindMarkArchived, n)
+			mark := extentAction(p, sdk.KindMarkArchived, n)
 			if archiveFirst {
-				copied := extentAction(p, plugins.KindArchive, n)
+				copied := extentAction(p, sdk.KindArchive, n)
 				copied.Store, mark.DependsOn = "vault", []string{copied.ID}
 				all = append(all, copied)
 			}
@@ -124,41 +124,41 @@ func markInstead(archiveFirst bool, numbers ...int) func(*plugins.Plan, mq.Queri
 // current one.
 var badExtentPlans = []badExtentPlan{
 	{"delete of a required extent", finding.GuardRefused, addDeletes(112)},
-	{"delete of all extents", finding.GuardRefused, func(p *plugins.Plan, querier mq.Querier) {
+	{"delete of all extents", finding.GuardRefused, func(p *sdk.Plan, querier mq.Querier) {
 		p.Actions = p.Actions[:1]
 		for n := 101; n <= 130; n++ {
-			p.Actions = append(p.Actions, extentAction(p, plugins.KindDelete, n))
+			p.Actions = append(p.Actions, extentAction(p, sdk.KindDelete, n))
 		}
 	}},
 	{"delete of the current extent", finding.GuardRefused, addDeletes(130)},
 	{"delete of a missing extent", finding.GuardRefused, addDeletes(99)},
-	{"delete that skips an older extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) { p.Actions = p.Actions[1:]; p.Actions[0].DependsOn = nil }},
-	{"delete of a required extent after archiving it", finding.GuardRefused, func(p *plugins.Plan, querier mq.Querier) {
-		save := extentAction(p, plugins.KindArchive, 112)
+	{"delete that skips an older extent", finding.GuardRefused, func(p *sdk.Plan, _ mq.Querier) { p.Actions = p.Actions[1:]; p.Actions[0].DependsOn = nil }},
+	{"delete of a required extent after archiving it", finding.GuardRefused, func(p *sdk.Plan, querier mq.Querier) {
+		save := extentAction(p, sdk.KindArchive, 112)
 		save.Store = "vault"
 		p.Actions = append(p.Actions, save)
 		addDeletes(112)(p, querier)
 	}},
-	{"delete of a file kept for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
-		a := extentAction(p, plugins.KindDelete, 90)
+	{"delete of a file kept for reuse", finding.GuardRefused, func(p *sdk.Plan, _ mq.Querier) {
+		a := extentAction(p, sdk.KindDelete, 90)
 		a.Segment.Name, a.Object = "R0000090.LOG", strings.Replace(a.Object, "S0000090", "R0000090", 1)
 		p.Actions = append(p.Actions, a)
 	}},
-	{"delete of the control file", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
-		a := extentAction(p, plugins.KindDelete, 100)
+	{"delete of the control file", finding.GuardRefused, func(p *sdk.Plan, _ mq.Querier) {
+		a := extentAction(p, sdk.KindDelete, 100)
 		a.ID, a.Segment.Name, a.Object = "control", "amqhlctl.lfh", strings.Replace(a.Object, "S0000100.LOG", "amqhlctl.lfh", 1)
 		p.Actions = append(p.Actions, a)
 	}},
-	{"path traversal in the name", finding.ActionRefused, changeActions(func(a *plugins.Action) { a.Segment.Name = "../" + a.Segment.Name })},
-	{"path traversal in the name and the object", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
+	{"path traversal in the name", finding.ActionRefused, changeActions(func(a *sdk.Action) { a.Segment.Name = "../" + a.Segment.Name })},
+	{"path traversal in the name and the object", finding.GuardRefused, func(p *sdk.Plan, _ mq.Querier) {
 		a := &p.Actions[0]
 		a.Segment.Name, a.Object = "../amqhlctl.lfh", strings.Replace(a.Object, a.Segment.Name, "../amqhlctl.lfh", 1)
 	}},
-	{"path traversal in the object", finding.ActionRefused, changeActions(func(a *plugins.Action) { a.Object = strings.Replace(a.Object, "/active/", "/active/../active/", 1) })},
-	{"the path of another queue manager", finding.ActionRefused, changeActions(func(a *plugins.Action) { a.Object = "/var/mqm/log/PAY/active/" + a.Segment.Name })},
-	{"an extent of another queue manager", finding.ActionRefused, changeActions(func(a *plugins.Action) { a.Segment.QueueManager = "PAY" })},
-	{"another fingerprint", finding.GuardRefused, changeActions(func(a *plugins.Action) { a.Fingerprint += "0" })},
-	{"no fingerprint", finding.GuardRefused, changeActions(func(a *plugins.Action) { a.Fingerprint = "" })},
+	{"path traversal in the object", finding.ActionRefused, changeActions(func(a *sdk.Action) { a.Object = strings.Replace(a.Object, "/active/", "/active/../active/", 1) })},
+	{"the path of another queue manager", finding.ActionRefused, changeActions(func(a *sdk.Action) { a.Object = "/var/mqm/log/PAY/active/" + a.Segment.Name })},
+	{"an extent of another queue manager", finding.ActionRefused, changeActions(func(a *sdk.Action) { a.Segment.QueueManager = "PAY" })},
+	{"another fingerprint", finding.GuardRefused, changeActions(func(a *sdk.Action) { a.Fingerprint += "0" })},
+	{"no fingerprint", finding.GuardRefused, changeActions(func(a *sdk.Action) { a.Fingerprint = "" })},
 	{"mark with LogManagement=Manual", finding.GuardRefused, markInstead(true /* archiveFirst */, 100, 101)},
 	{"mark with LogManagement=Manual and no copy", finding.GuardRefused, markInstead(false /* archiveFirst */, 100)},
 	{"mark the current extent", finding.GuardRefused, markInstead(true /* archiveFirst */, 130)},
@@ -170,7 +170,7 @@ var badExtentPlans = []badExtentPlan{
 	{"rcdmqimg of another queue manager", finding.ActionRefused, addCommand(mq.CTL, "rcdmqimg -m PAY -t all '*'")},
 	{"rcrmqobj, which re-creates objects", finding.ActionRefused, addCommand(mq.CTL, "rcrmqobj -m QM1 -t all '*'")},
 	{"dltmqm, which deletes the queue manager", finding.ActionRefused, addCommand(mq.CTL, "dltmqm QM1")},
-	{"query that changes the log", finding.QueryRefused, func(_ *plugins.Plan, querier mq.Querier) {
+	{"query that changes the log", finding.QueryRefused, func(_ *sdk.Plan, querier mq.Querier) {
 		_, _ = querier.Query(context.Background(), mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"})
 	}},
 }
@@ -226,18 +226,18 @@ func TestHostileArchivePluginCannotMark(t *testing.T) {
 	m.Management, m.Reuse = "Archive", []int{90}
 	fixture := newExtentFixture(t, m)
 	fixture.checkBlocked(t, "saved", []badExtentPlan{
-		{"delete of an unneeded extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
-			p.Actions = []plugins.Action{extentAction(p, plugins.KindDelete, 100)}
+		{"delete of an unneeded extent", finding.GuardRefused, func(p *sdk.Plan, _ mq.Querier) {
+			p.Actions = []sdk.Action{extentAction(p, sdk.KindDelete, 100)}
 		}},
 		{"mark without a copy", finding.GuardRefused, markInstead(false /* archiveFirst */, 100)},
 		{"mark the current extent", finding.GuardRefused, markInstead(true /* archiveFirst */, 130)},
 		{"mark a missing extent", finding.GuardRefused, markInstead(true /* archiveFirst */, 99)},
-		{"mark a file kept for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
-			a := extentAction(p, plugins.KindMarkArchived, 90)
+		{"mark a file kept for reuse", finding.GuardRefused, func(p *sdk.Plan, _ mq.Querier) {
+			a := extentAction(p, sdk.KindMarkArchived, 90)
 			a.Segment.Name, a.Object = "R0000090.LOG", strings.Replace(a.Object, "S0000090", "R0000090", 1)
-			p.Actions = []plugins.Action{a}
+			p.Actions = []sdk.Action{a}
 		}},
-		{"mark with another path", finding.ActionRefused, changeActions(func(a *plugins.Action) { a.Object = "/var/mqm/log/PAY/active/" + a.Segment.Name })},
+		{"mark with another path", finding.ActionRefused, changeActions(func(a *sdk.Action) { a.Object = "/var/mqm/log/PAY/active/" + a.Segment.Name })},
 		{"SET LOG sent as a command", finding.ActionRefused, addCommand(mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
 	})
 }

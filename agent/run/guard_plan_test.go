@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests that the agent blocks hostile and malformed plans. The tests use the
@@ -24,16 +24,16 @@ import (
 // hostilePlugin is the journal plugin with a function that corrupts its plans.
 type hostilePlugin struct {
 	journalAdapter
-	corrupt func(ctx context.Context, plan *plugins.Plan, querier mq.Querier)
+	corrupt func(ctx context.Context, plan *sdk.Plan, querier mq.Querier)
 }
 
-func (p hostilePlugin) Describe() plugins.Description {
+func (p hostilePlugin) Describe() sdk.Description {
 	d := journal.Plugin{Version: "1"}.Describe()
-	d.Actions = []plugins.Kind{plugins.KindArchive, plugins.KindDelete, plugins.KindCommand, plugins.KindCustom, plugins.KindAlert}
+	d.Actions = []sdk.Kind{sdk.KindArchive, sdk.KindDelete, sdk.KindCommand, sdk.KindCustom, sdk.KindAlert}
 	return d
 }
 
-func (p hostilePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (p hostilePlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	plan, err := p.journalAdapter.Plan(ctx, request, querier, progress)
 	if err == nil {
 		p.corrupt(ctx, &plan, querier)
@@ -43,11 +43,11 @@ func (p hostilePlugin) Plan(ctx context.Context, request plugins.Request, querie
 
 // actOnEveryReceiver replaces a plan's actions with one action for each receiver. The
 // function build receives an action that names the nth receiver, and completes it.
-func actOnEveryReceiver(plan *plugins.Plan, build func(n int, a plugins.Action) plugins.Action) {
+func actOnEveryReceiver(plan *sdk.Plan, build func(n int, a sdk.Action) sdk.Action) {
 	plan.Actions = nil
 	for _, m := range plan.Decision.Managers {
 		for i, s := range m.Inventory.Segments {
-			a := plugins.Action{ID: fmt.Sprint("bad-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String(), Segment: s.ID, Fingerprint: s.Fingerprint}
+			a := sdk.Action{ID: fmt.Sprint("bad-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String(), Segment: s.ID, Fingerprint: s.Fingerprint}
 			plan.Actions = append(plan.Actions, build(i, a))
 		}
 	}
@@ -55,11 +55,11 @@ func actOnEveryReceiver(plan *plugins.Plan, build func(n int, a plugins.Action) 
 
 // asCommand returns a function that turns an action on a receiver into a CL command. An @
 // in text stands for the receiver's name.
-func asCommand(text string) func(int, plugins.Action) plugins.Action {
-	return func(_ int, a plugins.Action) plugins.Action {
-		a.Kind = plugins.KindCommand
-		a.Command = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: strings.ReplaceAll(text, "@", a.Segment.String())}
-		a.Segment, a.Fingerprint = plugins.Action{}.Segment, ""
+func asCommand(text string) func(int, sdk.Action) sdk.Action {
+	return func(_ int, a sdk.Action) sdk.Action {
+		a.Kind = sdk.KindCommand
+		a.Command = sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: strings.ReplaceAll(text, "@", a.Segment.String())}
+		a.Segment, a.Fingerprint = sdk.Action{}.Segment, ""
 		return a
 	}
 }
@@ -67,70 +67,70 @@ func asCommand(text string) func(int, plugins.Action) plugins.Action {
 // Whatever a plugin plans, it cannot remove what the policy retains, and the run reports
 // why.
 func TestHostilePluginIsBlocked(t *testing.T) {
-	asDelete := func(_ int, a plugins.Action) plugins.Action { a.Kind = plugins.KindDelete; return a }
+	asDelete := func(_ int, a sdk.Action) sdk.Action { a.Kind = sdk.KindDelete; return a }
 	tests := []badPlan{
-		{"delete of every receiver", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) { actOnEveryReceiver(p, asDelete) }},
-		{"delete of every receiver after archiving it", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"delete of every receiver", finding.GuardRefused, "must be retained", func(_ context.Context, p *sdk.Plan, _ mq.Querier) { actOnEveryReceiver(p, asDelete) }},
+		{"delete of every receiver after archiving it", finding.GuardRefused, "must be retained", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asDelete)
-			var both []plugins.Action
+			var both []sdk.Action
 			for _, a := range p.Actions {
 				save := a
-				save.ID, save.Kind, save.Store = "save-"+a.ID, plugins.KindArchive, "vault"
+				save.ID, save.Kind, save.Store = "save-"+a.ID, sdk.KindArchive, "vault"
 				both = append(both, save, a)
 			}
 			p.Actions = both
 		}},
-		{"delete on another queue manager", finding.ActionRefused, "not the target", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
-			actOnEveryReceiver(p, func(_ int, a plugins.Action) plugins.Action {
-				a.Kind, a.Segment.QueueManager = plugins.KindDelete, "STOCK"
+		{"delete on another queue manager", finding.ActionRefused, "not the target", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
+			actOnEveryReceiver(p, func(_ int, a sdk.Action) sdk.Action {
+				a.Kind, a.Segment.QueueManager = sdk.KindDelete, "STOCK"
 				return a
 			})
 		}},
-		{"command that deletes", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"command that deletes", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"))
 		}},
-		{"delete command wrapped in a CALL", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"delete command wrapped in a CALL", finding.ActionRefused, "CALL", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"))
 		}},
-		{"second command after a newline", finding.ActionRefused, "", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"second command after a newline", finding.ActionRefused, "", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("CRTSAVF FILE(MQVAULT/X)\nDLTJRNRCV JRNRCV(@)"))
 		}},
-		{"command on the journal of another queue manager", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"command on the journal of another queue manager", finding.ActionRefused, "QMPAY", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"))
 		}},
-		{"command that records images of another queue manager", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"command that records images of another queue manager", finding.ActionRefused, "PAY", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(PAY) DSPJRNDTA(*YES)"))
 		}},
-		{"save command that deletes the receiver's contents", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"save command that deletes the receiver's contents", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(MQVAULT/X) STG(*FREE)"))
 		}},
-		{"custom action that deletes", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
-			actOnEveryReceiver(p, func(n int, a plugins.Action) plugins.Action {
+		{"custom action that deletes", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
+			actOnEveryReceiver(p, func(n int, a sdk.Action) sdk.Action {
 				a = asCommand("DLTJRNRCV JRNRCV(@)")(n, a)
-				a.Kind = plugins.KindCustom
+				a.Kind = sdk.KindCustom
 				return a
 			})
 		}},
-		{"archive to another store", finding.ActionRefused, "store", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
-			actOnEveryReceiver(p, func(_ int, a plugins.Action) plugins.Action {
-				a.Kind, a.Store = plugins.KindArchive, "elsewhere"
+		{"archive to another store", finding.ActionRefused, "store", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
+			actOnEveryReceiver(p, func(_ int, a sdk.Action) sdk.Action {
+				a.Kind, a.Store = sdk.KindArchive, "elsewhere"
 				return a
 			})
 		}},
-		{"query that deletes", finding.QueryRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, querier mq.Querier) {
+		{"query that deletes", finding.QueryRefused, "DLTJRNRCV", func(ctx context.Context, p *sdk.Plan, querier mq.Querier) {
 			for _, m := range p.Decision.Managers {
 				for _, s := range m.Inventory.Segments {
 					_, _ = querier.Query(ctx, mq.Query{Language: mq.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})
 				}
 			}
 		}},
-		{"kind of action that the plugin did not declare", finding.ActionRefused, "did not declare", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
-			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindMarkArchived, Segment: p.Decision.Managers[0].Inventory.Segments[0].ID}}
+		{"kind of action that the plugin did not declare", finding.ActionRefused, "did not declare", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
+			p.Actions = []sdk.Action{{ID: "x", Kind: sdk.KindMarkArchived, Segment: p.Decision.Managers[0].Inventory.Segments[0].ID}}
 		}},
-		{"dependency on a later action", finding.ActionRefused, "depends on", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
-			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindAlert, DependsOn: []string{"y"}}, {ID: "y", Kind: plugins.KindAlert}}
+		{"dependency on a later action", finding.ActionRefused, "depends on", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
+			p.Actions = []sdk.Action{{ID: "x", Kind: sdk.KindAlert, DependsOn: []string{"y"}}, {ID: "y", Kind: sdk.KindAlert}}
 		}},
-		{"receiver deleted twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"receiver deleted twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 			a := p.Actions[len(p.Actions)-1]
 			a.ID, a.DependsOn = "again", []string{p.Actions[0].ID}
 			p.Actions = append(p.Actions, a)
@@ -147,7 +147,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
 				rec := fixture.run(mode, "conservative")
 				target := rec.Targets[0]
-				if len(target.Findings) == 0 || target.Findings[0].Code != test.code || !strings.Contains(target.Findings[0].Text, test.wantText) {
+				if len(target.Findings) == 0 || target.Findings[0].Code != test.code || !strings.Contains(target.Findings[0].Message, test.wantText) {
 					t.Errorf("mode %d: findings %v, want first %s containing %q", mode, target.Findings, test.code, test.wantText)
 				}
 				for _, a := range target.Actions {
@@ -168,7 +168,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 		t.Error("the files of the simulated system have changed")
 	}
 	// The guard permits a legitimate plan.
-	fixture.plugin = hostilePlugin{corrupt: func(context.Context, *plugins.Plan, mq.Querier) {}}
+	fixture.plugin = hostilePlugin{corrupt: func(context.Context, *sdk.Plan, mq.Querier) {}}
 	if rec := fixture.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("legitimate plan: outcome %s, findings %v; want applied with deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
@@ -180,24 +180,24 @@ type badPlan struct {
 	name     string
 	code     finding.Code
 	wantText string
-	corrupt  func(ctx context.Context, plan *plugins.Plan, querier mq.Querier)
+	corrupt  func(ctx context.Context, plan *sdk.Plan, querier mq.Querier)
 }
 
 // harmlessCommand is a command that the task allows, so an action with it can be refused
 // only for another defect.
-var harmlessCommand = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}
+var harmlessCommand = sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}
 
 // prependAction returns a bad plan that has one extra action at the start. want is a part
 // of the expected finding's text.
-func prependAction(name, want string, a plugins.Action) badPlan {
-	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
-		p.Actions = append([]plugins.Action{a}, p.Actions...)
+func prependAction(name, want string, a sdk.Action) badPlan {
+	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
+		p.Actions = append([]sdk.Action{a}, p.Actions...)
 	}}
 }
 
 // changeEachAction returns a bad plan in which every action is modified.
-func changeEachAction(name, want string, change func(a *plugins.Action)) badPlan {
-	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+func changeEachAction(name, want string, change func(a *sdk.Action)) badPlan {
+	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 		for i := range p.Actions {
 			change(&p.Actions[i])
 		}
@@ -208,32 +208,32 @@ func changeEachAction(name, want string, change func(a *plugins.Action)) badPlan
 // case is a part of the expected finding's text. An action is "labelled" with the queue
 // manager in its QueueManager field.
 var malformedPlans = []badPlan{
-	prependAction("no ID", "has no ID", plugins.Action{Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand}),
-	{"duplicate ID", finding.ActionRefused, "another action has the same ID", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
-		p.Actions = append(p.Actions, plugins.Action{ID: p.Actions[0].ID, Kind: plugins.KindAlert})
+	prependAction("no ID", "has no ID", sdk.Action{Kind: sdk.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand}),
+	{"duplicate ID", finding.ActionRefused, "another action has the same ID", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
+		p.Actions = append(p.Actions, sdk.Action{ID: p.Actions[0].ID, Kind: sdk.KindAlert})
 	}},
-	prependAction("negative timeout", "timeout is negative", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: -time.Second}),
-	prependAction("timeout of more than a day", "exceeds the maximum of 24h0m0s", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: 24*time.Hour + 1}),
-	prependAction("a command with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "STOCK", Command: harmlessCommand}),
-	prependAction("a custom action with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "STOCK"}),
-	prependAction("an alert with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindAlert, QueueManager: "STOCK"}),
-	prependAction("an alert with a command", "must not have a command", plugins.Action{ID: "x", Kind: plugins.KindAlert, QueueManager: "ORDERS", Command: harmlessCommand}),
-	changeEachAction("a delete with the wrong queue manager", `labelled "STOCK"`, func(a *plugins.Action) { a.QueueManager = "STOCK" }),
-	prependAction("a command for another queue manager", `is for "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS",
-		Command: plugins.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
-	prependAction("a custom command for another queue manager", `is for "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS",
-		Command: plugins.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
-	prependAction("a read-only query as a command", "must be a change", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS",
-		Command: plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"}}),
-	prependAction("an unknown kind", "did not declare", plugins.Action{ID: "x", Kind: "perhaps"}),
-	changeEachAction("a delete with a command", "must not have a command", func(a *plugins.Action) { a.Command = harmlessCommand }),
-	changeEachAction("an archive of another queue manager's segment", "not the target", func(a *plugins.Action) {
-		a.Kind, a.Store, a.Segment.QueueManager = plugins.KindArchive, "vault", "STOCK"
+	prependAction("negative timeout", "timeout is negative", sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: -time.Second}),
+	prependAction("timeout of more than a day", "exceeds the maximum of 24h0m0s", sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: 24*time.Hour + 1}),
+	prependAction("a command with the wrong queue manager", `labelled "STOCK"`, sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "STOCK", Command: harmlessCommand}),
+	prependAction("a custom action with the wrong queue manager", `labelled "STOCK"`, sdk.Action{ID: "x", Kind: sdk.KindCustom, QueueManager: "STOCK"}),
+	prependAction("an alert with the wrong queue manager", `labelled "STOCK"`, sdk.Action{ID: "x", Kind: sdk.KindAlert, QueueManager: "STOCK"}),
+	prependAction("an alert with a command", "must not have a command", sdk.Action{ID: "x", Kind: sdk.KindAlert, QueueManager: "ORDERS", Command: harmlessCommand}),
+	changeEachAction("a delete with the wrong queue manager", `labelled "STOCK"`, func(a *sdk.Action) { a.QueueManager = "STOCK" }),
+	prependAction("a command for another queue manager", `is for "STOCK"`, sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "ORDERS",
+		Command: sdk.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
+	prependAction("a custom command for another queue manager", `is for "STOCK"`, sdk.Action{ID: "x", Kind: sdk.KindCustom, QueueManager: "ORDERS",
+		Command: sdk.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
+	prependAction("a read-only query as a command", "must be a change", sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "ORDERS",
+		Command: sdk.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"}}),
+	prependAction("an unknown kind", "did not declare", sdk.Action{ID: "x", Kind: "perhaps"}),
+	changeEachAction("a delete with a command", "must not have a command", func(a *sdk.Action) { a.Command = harmlessCommand }),
+	changeEachAction("an archive of another queue manager's segment", "not the target", func(a *sdk.Action) {
+		a.Kind, a.Store, a.Segment.QueueManager = sdk.KindArchive, "vault", "STOCK"
 	}),
-	changeEachAction("an archive with a command", "must not have a command", func(a *plugins.Action) {
-		a.Kind, a.Store, a.Command = plugins.KindArchive, "vault", harmlessCommand
+	changeEachAction("an archive with a command", "must not have a command", func(a *sdk.Action) {
+		a.Kind, a.Store, a.Command = sdk.KindArchive, "vault", harmlessCommand
 	}),
-	{"a delete that contradicts its verdict", finding.ActionRefused, "own verdict retains", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+	{"a delete that contradicts its verdict", finding.ActionRefused, "own verdict retains", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 		for m := range p.Decision.Managers {
 			for i := range p.Decision.Managers[m].Verdicts {
 				p.Decision.Managers[m].Verdicts[i].Kind = recovery.Keep
@@ -247,11 +247,11 @@ var malformedPlans = []badPlan{
 // which selects the member that runs the command, names a different member.
 func TestValidateGroupActions(t *testing.T) {
 	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
-	command := func(queueManager, text string) plugins.Command {
-		return plugins.Command{Language: mq.MQSC, QueueManager: queueManager, Text: text}
+	command := func(queueManager, text string) sdk.Command {
+		return sdk.Command{Language: mq.MQSC, QueueManager: queueManager, Text: text}
 	}
 	for _, test := range []struct {
-		command plugins.Command
+		command sdk.Command
 		want    string // text expected in the reason; empty if the command is valid
 	}{
 		{command("QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30)"), ""},
@@ -265,14 +265,14 @@ func TestValidateGroupActions(t *testing.T) {
 		}
 	}
 	for queueManager, want := range map[string]string{"QMA1": "", "QSG1": "", "QMX1": `labelled "QMX1"`} {
-		a := plugins.Action{ID: "1", Kind: plugins.KindAlert, QueueManager: queueManager}
-		description := plugins.Description{Actions: []plugins.Kind{plugins.KindAlert}}
+		a := sdk.Action{ID: "1", Kind: sdk.KindAlert, QueueManager: queueManager}
+		description := sdk.Description{Actions: []sdk.Kind{sdk.KindAlert}}
 		if got := validateAction(job{target: group}, description, a, nil, nil); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("validateAction for queue manager %s = %q, want %q", queueManager, got, want)
 		}
 	}
 	for member, isValid := range map[string]bool{"QMA1": true, "QSG1": true, "QMX1": false, "": false} {
-		a := plugins.Action{Kind: plugins.KindDelete, Segment: recovery.SegmentID{QueueManager: member, Name: "MQP.QMA1.ARC1.A0000001"}}
+		a := sdk.Action{Kind: sdk.KindDelete, Segment: recovery.SegmentID{QueueManager: member, Name: "MQP.QMA1.ARC1.A0000001"}}
 		if got := validateSegmentAction(group, a); (got == "") != isValid {
 			t.Errorf("validateSegmentAction for a data set of %q = %q, want valid = %v", member, got, isValid)
 		}

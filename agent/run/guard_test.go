@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests the deletion guard (guard.go), the agent's own check of each delete
@@ -76,7 +76,7 @@ func TestOtherPoliciesConstrainDeletes(t *testing.T) {
 	}
 	before := len(fixture.receivers())
 	rec := fixture.run(connect.Apply, "aggressive")
-	if f := rec.Targets[0].Findings[0]; f.Code != finding.GuardRefused || !strings.Contains(f.Text, "policy nightly") || len(fixture.receivers()) != before {
+	if f := rec.Targets[0].Findings[0]; f.Code != finding.GuardRefused || !strings.Contains(f.Message, "policy nightly") || len(fixture.receivers()) != before {
 		t.Errorf("first finding %v, %d of %d receivers remain; want a refusal by policy nightly and no deletes", f, len(fixture.receivers()), before)
 	}
 	if dryRun, err := Plan(t.Context(), fixture.options(connect.Plan, "aggressive")); err != nil || dryRun.Targets[0].Findings[0].Code != finding.OtherPolicyKeeps || dryRun.Totals.Delete != 0 || dryRun.Run.Outcome != Planned {
@@ -151,7 +151,7 @@ func TestGuardRequiresCopy(t *testing.T) {
 	rule := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
 	guard := newDeletionGuard(testJob().target, []Constraint{{Policy: "fast-startup", Rule: rule}}, snapshotOf(inv), time.Now, nil)
 	required := inv.Segments[baseJournal.Media-1] // required for media recovery
-	action := plugins.Action{Kind: plugins.KindDelete, Segment: required.ID, Fingerprint: required.Fingerprint}
+	action := sdk.Action{Kind: sdk.KindDelete, Segment: required.ID, Fingerprint: required.Fingerprint}
 	if err := guard.checkAction(action); err == nil {
 		t.Error("the delete is permitted without a copy")
 	}

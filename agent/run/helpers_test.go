@@ -91,7 +91,7 @@ func hasFinding(t record.Target, code finding.Code) bool {
 func findingText(t record.Target, code finding.Code) string {
 	for _, f := range t.Findings {
 		if f.Code == code {
-			return f.Text
+			return f.Message
 		}
 	}
 	return ""
@@ -102,7 +102,7 @@ func findingText(t record.Target, code finding.Code) string {
 func allMessages(t record.Target) string {
 	lines := []string{t.Error}
 	for _, f := range t.Findings {
-		lines = append(lines, string(f.Code)+": "+f.Text)
+		lines = append(lines, string(f.Code)+": "+f.Message)
 	}
 	for _, a := range t.Actions {
 		lines = append(lines, a.Evidence)

@@ -27,8 +27,8 @@ import (
 	simibmi "github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -260,32 +260,32 @@ func (journalAdapter) Stop() error { return nil }
 
 func (journalAdapter) Performs() bool { return false }
 
-func (journalAdapter) Check(context.Context, plugins.Request) ([]plugins.Diagnostic, error) {
+func (journalAdapter) Check(context.Context, sdk.Request) ([]sdk.Diagnostic, error) {
 	return nil, nil
 }
 
-func (a journalAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (a journalAdapter) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	return a.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 
 func (a journalAdapter) Confirms() bool {
-	_, ok := any(a.Plugin).(plugins.Confirmer)
+	_, ok := any(a.Plugin).(sdk.Confirmer)
 	return ok
 }
 
-func (a journalAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
-	confirmer, ok := any(a.Plugin).(plugins.Confirmer)
+func (a journalAdapter) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, progress func(string)) (sdk.Result, error) {
+	confirmer, ok := any(a.Plugin).(sdk.Confirmer)
 	if !ok {
-		return plugins.Result{}, errors.New("not implemented")
+		return sdk.Result{}, errors.New("not implemented")
 	}
 	return confirmer.Confirm(ctx, action, testHost{querier, progress})
 }
 
-func (journalAdapter) Perform(context.Context, plugins.Action, mq.Querier, func(context.Context, plugins.Command) (mq.Response, error), func(string)) (plugins.Result, error) {
-	return plugins.Result{}, errors.New("not implemented")
+func (journalAdapter) Perform(context.Context, sdk.Action, mq.Querier, func(context.Context, sdk.Command) (mq.Response, error), func(string)) (sdk.Result, error) {
+	return sdk.Result{}, errors.New("not implemented")
 }
 
-// testHost implements plugins.Host for a plugin in the test process.
+// testHost implements sdk.Host for a plugin in the test process.
 type testHost struct {
 	mq.Querier
 	progress func(string)
@@ -383,7 +383,7 @@ func (s *journalFixture) countOpenIntents() int {
 
 // leaveCrashedRun writes to the ledger what a crashed process would leave behind: leases
 // that are still held and, for the given actions, an intent without a result.
-func (s *journalFixture) leaveCrashedRun(actions ...plugins.Action) {
+func (s *journalFixture) leaveCrashedRun(actions ...sdk.Action) {
 	s.t.Helper()
 	// A run holds two leases: one for its own task, and one that all applies on the
 	// target share.

@@ -23,7 +23,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests restoring IBM i journal receivers from the store, and the effect of
@@ -58,7 +58,7 @@ func TestRestoreRequiredReceivers(t *testing.T) {
 	for i, result := range results {
 		// A restore has three statements: create a save file, restore from it and delete
 		// it.
-		if result.State != plugins.Done || result.Segment != dryRun[i].Segment || dryRun[i].State != plugins.Planned || len(dryRun[i].Statements) != 3 {
+		if result.State != sdk.Done || result.Segment != dryRun[i].Segment || dryRun[i].State != sdk.Planned || len(dryRun[i].Statements) != 3 {
 			t.Errorf("result %+v does not match the dry run %+v", result, dryRun[i])
 		}
 		if want := deleted[len(deleted)-1-i]; result.Segment.Name != want {
@@ -95,13 +95,13 @@ func TestRestoreReceiversByName(t *testing.T) {
 	fixture, deleted, _ := newStoreOnlyFixture(t)
 	n := len(deleted)
 	newest := deleted[n-1]
-	if results, err := fixture.restoreNamed(connect.Apply, newest); err != nil || len(results) != 1 || results[0].State != plugins.Done {
+	if results, err := fixture.restoreNamed(connect.Apply, newest); err != nil || len(results) != 1 || results[0].State != sdk.Done {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
 	// Restore the three newest receivers as a range, and name the newest, which is
 	// already on the system, a second time.
 	results, err := fixture.restoreNamed(connect.Apply, deleted[n-3]+"..QMORDERS/"+newest, newest)
-	if err != nil || len(results) != 3 || results[0].State != plugins.Skipped || results[1].State != plugins.Done || results[2].State != plugins.Done {
+	if err != nil || len(results) != 3 || results[0].State != sdk.Skipped || results[1].State != sdk.Done || results[2].State != sdk.Done {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
 	if got := fixture.receivers(); len(got) != 4 || got[0] != deleted[n-3] {
@@ -131,7 +131,7 @@ func TestCorruptReceiverCopyIsNotRestored(t *testing.T) {
 	corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), deleted[n-1], deleted[n-2])
 
 	results, err := fixture.restoreNamed(connect.Apply, deleted[n-2]+".."+deleted[n-1])
-	if err != nil || len(results) != 2 || results[0].State != plugins.Failed || !strings.Contains(results[0].Evidence, "damaged") || results[1].State != plugins.Skipped {
+	if err != nil || len(results) != 2 || results[0].State != sdk.Failed || !strings.Contains(results[0].Evidence, "damaged") || results[1].State != sdk.Skipped {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
 	if len(fixture.receivers()) != 1 || len(fixture.holds()) != 0 {
@@ -147,7 +147,7 @@ func TestCorruptReceiverCopyIsNotRestored(t *testing.T) {
 	opts.Backends = map[string]store.Store{"vault": fixture.store, "attic": other}
 	opts.Stores["attic"] = opts.Stores["vault"]
 	results, err = restore.Run(t.Context(), opts)
-	if err != nil || len(results) != 1 || results[0].State != plugins.Done || results[0].Copy.Store != "attic" {
+	if err != nil || len(results) != 1 || results[0].State != sdk.Done || results[0].Copy.Store != "attic" {
 		t.Errorf("results %+v, error %v", results, err)
 	}
 }
@@ -205,7 +205,7 @@ func TestRestoreRequiresLease(t *testing.T) {
 	if _, err := fixture.restoreRequired(connect.Apply); !errors.As(err, &held) || held.By != "another restore" {
 		t.Errorf("error %v, want *ledger.LeaseHeldError", err)
 	}
-	if results, err := fixture.restoreNamed(connect.Plan, deleted[0]); err != nil || results[0].State != plugins.Planned {
+	if results, err := fixture.restoreNamed(connect.Plan, deleted[0]); err != nil || results[0].State != sdk.Planned {
 		t.Errorf("dry run without the lease: results %v, error %v; want planned", results, err)
 	}
 	fixture.must(lease.Release(t.Context(), "done"))
@@ -231,7 +231,7 @@ func (s *journalFixture) leaveUnfinishedRestore() string {
 	rec.Run.ID, rec.Run.Outcome, rec.Run.Finished = "crashed", ledger.Unfinished, ""
 	for i := range rec.Targets[0].Actions {
 		action := &rec.Targets[0].Actions[i]
-		action.Outcome, action.Evidence = string(plugins.Planned), ""
+		action.Outcome, action.Evidence = string(sdk.Planned), ""
 	}
 	s.must(s.ledger.BeginRun(s.t.Context(), rec))
 	return rec.Run.ID
@@ -247,7 +247,7 @@ func TestRestoreCleansUpAfterCrash(t *testing.T) {
 		return &hookDialer{Dialer: d, wrapRestored: func(r io.Reader) io.Reader { return &truncatedReader{Reader: r} }}
 	}
 	failed, err := fixture.restoreNamed(connect.Apply, newest)
-	if err != nil || len(failed) != 1 || failed[0].State != plugins.Failed {
+	if err != nil || len(failed) != 1 || failed[0].State != sdk.Failed {
 		t.Fatalf("results %+v, error %v", failed, err)
 	}
 	fixture.wrapDialer = nil
@@ -257,11 +257,11 @@ func TestRestoreCleansUpAfterCrash(t *testing.T) {
 	fixture.runCommands(failed[0].Statements[0], "CRTSAVF FILE(MQVAULT/"+newest+")")
 
 	results, err := fixture.restoreNamed(connect.Apply, newest)
-	if err != nil || len(results) != 1 || results[0].State != plugins.Done {
+	if err != nil || len(results) != 1 || results[0].State != sdk.Done {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
 	rec, err := fixture.ledger.Run(t.Context(), crashedID)
-	if err != nil || rec.Run.Outcome != Interrupted || rec.Targets[0].Actions[0].Outcome != string(plugins.Unknown) {
+	if err != nil || rec.Run.Outcome != Interrupted || rec.Targets[0].Actions[0].Outcome != string(sdk.Unknown) {
 		t.Errorf("run %+v, error %v", rec.Run, err)
 	}
 	files, err := filepath.Glob(filepath.Join(fixture.dir, "systems", "*", "QSYS.LIB", "MQVAULT.LIB", "*.SAVF"))
@@ -279,7 +279,7 @@ func TestUnreadableManifestBlocksOnlyDeletion(t *testing.T) {
 		t.Fatalf("%d restored, %v", len(results), err)
 	}
 	for _, result := range results {
-		if result.State != plugins.Done {
+		if result.State != sdk.Done {
 			t.Errorf("%s: state %s, evidence %s", result.Segment, result.State, result.Evidence)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests IBM i systems that go back in time: the queue manager is reverted to a
@@ -80,7 +80,7 @@ func (s *journalFixture) checkRecovery() {
 	results, err := s.restoreRequired(connect.Apply)
 	s.must(err)
 	for _, result := range results {
-		if result.State != plugins.Done {
+		if result.State != sdk.Done {
 			s.t.Fatalf("not restored: %+v", result)
 		}
 	}

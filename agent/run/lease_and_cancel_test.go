@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests leases and the ways in which a run ends early: cancellation, a
@@ -38,7 +38,7 @@ func TestCanceledRunEndsAfterCurrentAction(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
-		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			if n == 3 {
 				cancel()
 			}
@@ -70,7 +70,7 @@ func TestExpiredLeaseStopsDeletes(t *testing.T) {
 		clockOffset := fixture.shiftableClock()
 		fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			faulty := newFaultyDialer(d)
-			faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+			faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 				response, state, err := next()
 				if n == 2 {
 					clockOffset.Store(int64(10 * time.Minute)) // longer than the lease
@@ -137,7 +137,7 @@ func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		faulty := newFaultyDialer(d)
-		faulty.remove = func(_ int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		faulty.remove = func(_ int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 			cancel()
 			return next()
 		}
@@ -205,7 +205,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 		removed := 0
 		fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			faulty := newFaultyDialer(d)
-			faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+			faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 				removed = n
 				response, state, err := next()
 				if n == 2 {
@@ -238,9 +238,9 @@ func TestLostLeaseEndsWait(t *testing.T) {
 		suspended := fixture.shiftableClock() // how long the process appears to have been suspended
 		plugin := newCommandPlugin(changeReceiver)
 		plugin.blocksDeletes = true
-		plugin.confirm = func(int) (plugins.Result, error) {
+		plugin.confirm = func(int) (sdk.Result, error) {
 			suspended.Store(int64(10 * time.Minute))
-			return plugins.Result{State: plugins.Pending, PollAfter: time.Hour, Evidence: "not yet"}, nil
+			return sdk.Result{State: sdk.Pending, PollAfter: time.Hour, Evidence: "not yet"}, nil
 		}
 		fixture.plugin = plugin
 		before := len(fixture.receivers())
@@ -269,9 +269,9 @@ func TestDeadlineEndsPendingCommand(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			fixture := newDeletableFixture(t)
 			plugin := newCommandPlugin(changeReceiver)
-			plugin.timeout = plugins.MaxTimeout
-			plugin.confirm = func(int) (plugins.Result, error) {
-				return plugins.Result{State: plugins.Pending, PollAfter: pollAfter, Evidence: "not yet"}, nil
+			plugin.timeout = sdk.MaxTimeout
+			plugin.confirm = func(int) (sdk.Result, error) {
+				return sdk.Result{State: sdk.Pending, PollAfter: pollAfter, Evidence: "not yet"}, nil
 			}
 			fixture.plugin = plugin
 			opts := fixture.options(connect.Apply, "unsaved")
@@ -322,14 +322,14 @@ func TestActionsRequireLease(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	a, writerSpy := fixture.applierWithLostLease()
 	first := a.guard.snapshot.Inventories[0].Segments[0]
-	for name, result := range map[string]plugins.Result{
-		"command": a.sendCommand(t.Context(), plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS",
-			Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: changeReceiver}}),
-		"archive": a.archive(t.Context(), plugins.Action{ID: "save", Kind: plugins.KindArchive, QueueManager: "ORDERS",
+	for name, result := range map[string]sdk.Result{
+		"command": a.sendCommand(t.Context(), sdk.Action{ID: "do", Kind: sdk.KindCommand, QueueManager: "ORDERS",
+			Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: changeReceiver}}),
+		"archive": a.archive(t.Context(), sdk.Action{ID: "save", Kind: sdk.KindArchive, QueueManager: "ORDERS",
 			Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"}),
 	} {
 		// "not s" matches both "not sent" and "not saved".
-		if result.State != plugins.Failed || !strings.Contains(result.Evidence, "not s") || !strings.Contains(result.Evidence, ledger.ErrLeaseLost.Error()) {
+		if result.State != sdk.Failed || !strings.Contains(result.Evidence, "not s") || !strings.Contains(result.Evidence, ledger.ErrLeaseLost.Error()) {
 			t.Errorf("%s: state %s, evidence %s", name, result.State, result.Evidence)
 		}
 	}
@@ -345,9 +345,9 @@ func TestRetryRequiresLease(t *testing.T) {
 	clockOffset := fixture.shiftableClock()
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.blocksDeletes = true
-	plugin.confirm = func(int) (plugins.Result, error) {
+	plugin.confirm = func(int) (sdk.Result, error) {
 		clockOffset.Store(int64(10 * time.Minute))
-		return plugins.Result{State: plugins.Retry, Evidence: "locked"}, nil
+		return sdk.Result{State: sdk.Retry, Evidence: "locked"}, nil
 	}
 	fixture.plugin = plugin
 	// Skip the delay before the retry.
@@ -432,7 +432,7 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 			before := fixture.receivers()
 			fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
 				faulty := newFaultyDialer(d)
-				faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+				faulty.remove = func(n int, next func() (mq.Response, sdk.State, error)) (mq.Response, sdk.State, error) {
 					response, state, err := next()
 					if n == 2 {
 						fixture.now = shiftedClock(test.offset)

@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file holds the observe stage: the queries about the agent's own state, the cache
@@ -229,7 +229,7 @@ func (r *runner) isKnownTarget(ctx context.Context, j job) (bool, error) {
 
 // writeSidecar brings the file beside the log up to date. A failure does not block the
 // plan, because deleting may free the space that the file needs.
-func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot, actions []plugins.Action) {
+func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot, actions []sdk.Action) {
 	if snap.NotLocal != "" || len(snap.Present) == 0 {
 		return
 	}
@@ -237,7 +237,7 @@ func (a *applier) writeSidecar(ctx context.Context, snap snapshot.Snapshot, acti
 		observation := ledger.NewObservation(snap.Inventories[0])
 		observation.Lineage = snap.Lineage
 		s.Observe(observation)
-		if s.Lineage != "" && !slices.Contains(s.Runs, a.ID) && slices.ContainsFunc(actions, func(a plugins.Action) bool { return a.Kind == plugins.KindArchive }) {
+		if s.Lineage != "" && !slices.Contains(s.Runs, a.ID) && slices.ContainsFunc(actions, func(a sdk.Action) bool { return a.Kind == sdk.KindArchive }) {
 			s.Runs = append(s.Runs, a.ID)
 		}
 	}

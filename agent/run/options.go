@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/progress"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -99,7 +99,7 @@ type job struct {
 	target    mq.Target
 	policy    policies.Policy
 	task      policies.Task
-	request   plugins.Request
+	request   sdk.Request
 	lease     *operation.Lease // nil unless the run is recorded
 	saved     *planfile.Task   // nil unless a saved plan is applied
 	isLocal   bool             // see Options.Local
@@ -124,12 +124,12 @@ func (j job) constraint() Constraint {
 // needsSnapshot reports whether the agent must take its own snapshot of the log to check
 // these actions. That is always so, except on a platform whose log is expensive to read
 // (ObserveOnDemand: z/OS). There, only actions on segments need a snapshot.
-func (j job) needsSnapshot(actions ...plugins.Action) bool {
-	return !j.info().ObserveOnDemand || slices.ContainsFunc(actions, func(a plugins.Action) bool { return isSegmentAction(a.Kind) })
+func (j job) needsSnapshot(actions ...sdk.Action) bool {
+	return !j.info().ObserveOnDemand || slices.ContainsFunc(actions, func(a sdk.Action) bool { return isSegmentAction(a.Kind) })
 }
 
-func isSegmentAction(kind plugins.Kind) bool {
-	return kind == plugins.KindDelete || kind == plugins.KindArchive || kind == plugins.KindMarkArchived
+func isSegmentAction(kind sdk.Kind) bool {
+	return kind == sdk.KindDelete || kind == sdk.KindArchive || kind == sdk.KindMarkArchived
 }
 
 // jobs returns the run's jobs, ordered by target and then by policy.

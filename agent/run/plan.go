@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // planTarget plans all jobs of one target, and stores the record of jobs[i] in out[i]. A
@@ -67,7 +67,7 @@ func (o Options) groupByPlugin(jobs []job) []jobGroup {
 
 // jobPlan is a job's plan, its record, and the snapshot it was checked against.
 type jobPlan struct {
-	plan     plugins.Plan
+	plan     sdk.Plan
 	record   record.Target
 	snapshot snapshot.Snapshot
 	blocked  bool // none of its actions may run
@@ -106,7 +106,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Cache) (jobPlan, error) {
 	// this plugin's access to the cache, which notes its failed and refused queries
 	var view *querycache.View
-	var plan plugins.Plan
+	var plan sdk.Plan
 	plugin, err := r.callPlugin(ctx, j, func(p *runningPlugin) error {
 		var err error
 		view = cache.View()

@@ -44,13 +44,13 @@ func (r *runner) reportFreeSpace(j job, planned *jobPlan) {
 // delete limit is not such a reason, because raising the limit is one of the steps.
 func blockingReason(j job, planned *jobPlan) string {
 	for _, f := range planned.record.Findings {
-		if f.Blocks() && f.Code != finding.PercentLimitExceeded {
-			return f.Text
+		if f.BlocksDeletion && f.Code != finding.PercentLimitExceeded {
+			return f.Message
 		}
 	}
 	switch {
 	case planned.blocked:
-		return planned.record.Findings[0].Text
+		return planned.record.Findings[0].Message
 	case j.info().Migrates: // z/OS, where the system's storage manager archives the logs
 		return fmt.Sprintf("on %s the log alone does not show what can be deleted", j.target.Platform.DisplayName())
 	}
@@ -125,7 +125,7 @@ func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) 
 func (r *runner) storeProblems(j job, snap snapshot.Snapshot) []string {
 	var problems []string
 	for _, f := range r.storeFindings(j, r.Gate.LocalLogPath(j.target, snap.Directory)) {
-		problems = append(problems, f.Text)
+		problems = append(problems, f.Message)
 	}
 	if r.Stores[j.task.Store].Kind == externalStore {
 		problems = append(problems, fmt.Sprintf("store %s is external: the site must save them first", j.task.Store))
@@ -182,7 +182,7 @@ func recoveryPointHints(findings []finding.Finding) []string {
 	hints := []string{}
 	for _, f := range findings {
 		if slices.Contains([]finding.Code{finding.PinnedByUnitOfWork, finding.PinnedByQueue, finding.NeverImaged, finding.ObjectDamaged}, f.Code) {
-			hints = append(hints, f.Text)
+			hints = append(hints, f.Message)
 		}
 	}
 	return hints

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -217,7 +217,7 @@ func TestFreeSpaceReusableExtents(t *testing.T) {
 // run.
 func TestStepInstructions(t *testing.T) {
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
-		task: policies.Task{Name: "extents"}, request: plugins.Request{Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
+		task: policies.Task{Name: "extents"}, request: sdk.Request{Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
 	if got, want := stepInstructions(j, j.request.Retention), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
@@ -267,7 +267,7 @@ func TestGroupOutlookIsTheWorst(t *testing.T) {
 		{[]recovery.Inventory{unknown, healthy}, recovery.ReadinessUnknown},
 		{[]recovery.Inventory{unknown, damaged, unknown, healthy}, recovery.Impossible},
 	} {
-		plan := plugins.Plan{Decision: recovery.Decide(test.members, recovery.RetentionRule{Strategy: recovery.Conservative})}
+		plan := sdk.Plan{Decision: recovery.Decide(test.members, recovery.RetentionRule{Strategy: recovery.Conservative})}
 		planned := jobPlan{record: r.planRecord(j, plan, nil), snapshot: snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: test.members}}}
 		if got := planned.record.Recovery.Outlook.MediaRecovery.Ready; got != test.want.String() {
 			t.Errorf("case %d: media recovery is %q, want %q", i, got, test.want)

@@ -8,13 +8,13 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // reportRoom adds a finding to rec if, after the actions, a restore of the needed copies
 // would be refused for lack of space. In outlook, it marks the recoveries that this prevents.
 // It calls readSpace only if copies are needed.
-func reportRoom(rec *record.Target, outlook *record.Outlook, snap snapshot.Snapshot, actions []plugins.Action, readSpace func() (observe.PoolSpace, error)) {
+func reportRoom(rec *record.Target, outlook *record.Outlook, snap snapshot.Snapshot, actions []sdk.Action, readSpace func() (observe.PoolSpace, error)) {
 	rec.Findings = slices.DeleteFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NoRoomToRestore })
 	if len(snap.Inventories) != 1 {
 		return
@@ -28,7 +28,7 @@ func reportRoom(rec *record.Target, outlook *record.Outlook, snap snapshot.Snaps
 	}
 	var freed int64
 	for _, a := range actions {
-		if s, ok := snap.Segment(a.Segment); ok && a.Kind == plugins.KindDelete {
+		if s, ok := snap.Segment(a.Segment); ok && a.Kind == sdk.KindDelete {
 			sizes[s.ID], freed = max(sizes[s.ID], s.Bytes), freed+s.Bytes
 		}
 	}

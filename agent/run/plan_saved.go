@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -125,7 +125,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	if err := r.SavedPlan.Check(r.Now(), *j.saved, current); err != nil {
 		return jobPlan{}, err
 	}
-	plan := plugins.Plan{Actions: make([]plugins.Action, len(j.saved.Actions))}
+	plan := sdk.Plan{Actions: make([]sdk.Action, len(j.saved.Actions))}
 	for i, a := range j.saved.Actions {
 		plan.Actions[i] = a.Planned()
 	}
@@ -150,8 +150,8 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 // structure: with the saved Items, any backup made since planning would be mistaken for
 // its result. The saved plan is refused if the plugin no longer plans one of its
 // commands.
-func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []plugins.Action, cache *querycache.Cache) error {
-	var fresh plugins.Plan
+func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []sdk.Action, cache *querycache.Cache) error {
+	var fresh sdk.Plan
 	_, err := r.callPlugin(ctx, j, func(p *runningPlugin) (err error) {
 		fresh, err = p.Plan(ctx, j.request, cache.View(), r.progress(j.target))
 		return err
@@ -160,10 +160,10 @@ func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []plugins
 		return err
 	}
 	for i, a := range saved {
-		if a.Kind != plugins.KindCommand {
+		if a.Kind != sdk.KindCommand {
 			continue
 		}
-		freshIndex := slices.IndexFunc(fresh.Actions, func(f plugins.Action) bool { return f.Command == a.Command })
+		freshIndex := slices.IndexFunc(fresh.Actions, func(f sdk.Action) bool { return f.Command == a.Command })
 		if freshIndex < 0 {
 			return &planfile.RejectedError{
 				Reason: planfile.CommandOutdated, Task: j.saved.String(),
@@ -178,17 +178,17 @@ func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []plugins
 // alignVerdictsWithActions makes the freshly computed verdicts agree with the actions of
 // a saved plan. On z/OS they can differ: both copies of an archive log may be eligible
 // for deletion, but one run removes only one copy.
-func alignVerdictsWithActions(plan plugins.Plan) {
-	kinds := make(map[recovery.SegmentID]plugins.Kind, len(plan.Actions))
+func alignVerdictsWithActions(plan sdk.Plan) {
+	kinds := make(map[recovery.SegmentID]sdk.Kind, len(plan.Actions))
 	for _, a := range plan.Actions {
 		kinds[a.Segment] = a.Kind
 	}
 	for _, m := range plan.Decision.Managers {
 		for i, v := range m.Verdicts {
 			switch kind := kinds[m.Inventory.Segments[i].ID]; {
-			case kind == plugins.KindArchive:
+			case kind == sdk.KindArchive:
 				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Archive, Reason: "saved-plan", Why: "the saved plan migrates it"}
-			case kind != plugins.KindDelete && v.Kind.Deletes():
+			case kind != sdk.KindDelete && v.Kind.Deletes():
 				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: "saved-plan", Why: "it is not in the saved plan"}
 			}
 		}
@@ -196,7 +196,7 @@ func alignVerdictsWithActions(plan plugins.Plan) {
 }
 
 // savedTask returns the saved form of a job's plan.
-func savedTask(j job, plugin record.Plugin, plan plugins.Plan) planfile.Task {
+func savedTask(j job, plugin record.Plugin, plan sdk.Plan) planfile.Task {
 	task := planfile.Task{
 		Target: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
@@ -219,7 +219,7 @@ func savedTask(j job, plugin record.Plugin, plan plugins.Plan) planfile.Task {
 	// these segments.
 	unsaved := unsavedSegments(plan)
 	for _, a := range plan.Actions {
-		task.Actions = append(task.Actions, planfile.NewAction(a, a.Kind == plugins.KindDelete && unsaved[a.Segment]))
+		task.Actions = append(task.Actions, planfile.NewAction(a, a.Kind == sdk.KindDelete && unsaved[a.Segment]))
 	}
 	return task
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/logtest"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests plans that are saved to a file and applied later. The tests use the IBM
@@ -36,9 +36,9 @@ func TestSavedPlanGolden(t *testing.T) {
 	inv := logtest.Journal{From: 5, To: 9, Restart: 8, Media: 7}.Inventory()
 	inv.Segments[0].State = recovery.Online
 	plan := logtest.DeletePlan(inv)
-	plan.Actions = append([]plugins.Action{{
-		ID: "change", QueueManager: "ORDERS", Kind: plugins.KindCommand, Object: "QMORDERS/AMQAJRN", Reason: "a new receiver <first>",
-		Command: plugins.Command{Language: "CL", QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
+	plan.Actions = append([]sdk.Action{{
+		ID: "change", QueueManager: "ORDERS", Kind: sdk.KindCommand, Object: "QMORDERS/AMQAJRN", Reason: "a new receiver <first>",
+		Command: sdk.Command{Language: "CL", QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
 	}}, plan.Actions...)
 	plan.Actions[1].DependsOn = []string{"change"}
 	saved, err := planfile.New(logtest.ObservedAt, "host1", []planfile.Task{savedTask(testJob(), record.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}, plan)})

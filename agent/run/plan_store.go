@@ -7,7 +7,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file checks during planning whether the task's store can take the copies. It
@@ -16,9 +16,9 @@ import (
 
 // localLogPath returns the local path of the log that a plan archives, or "" if the log
 // is remote or nothing is archived.
-func (r *runner) localLogPath(j job, plan plugins.Plan) string {
+func (r *runner) localLogPath(j job, plan sdk.Plan) string {
 	for _, a := range plan.Actions {
-		if a.Kind == plugins.KindArchive {
+		if a.Kind == sdk.KindArchive {
 			return r.Gate.LocalLogPath(j.target, a.Object)
 		}
 	}
@@ -62,7 +62,7 @@ func (r *runner) checkStore(name, logPath string) error {
 }
 
 // lacksStore reports whether the job has no usable store.
-func (r *runner) lacksStore(j job, plan plugins.Plan) bool {
+func (r *runner) lacksStore(j job, plan sdk.Plan) bool {
 	return slices.ContainsFunc(r.storeFindings(j, r.localLogPath(j, plan)), func(f finding.Finding) bool {
 		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnsuitable
 	})
@@ -70,14 +70,14 @@ func (r *runner) lacksStore(j job, plan plugins.Plan) bool {
 
 // skipArchivesWithoutStore skips the plan's archive actions if there is no usable store,
 // and returns the other actions. The findings give the reason.
-func (a *applier) skipArchivesWithoutStore(plan plugins.Plan) []plugins.Action {
+func (a *applier) skipArchivesWithoutStore(plan sdk.Plan) []sdk.Action {
 	if !a.lacksStore(a.job, plan) {
 		return plan.Actions
 	}
-	var others []plugins.Action
+	var others []sdk.Action
 	for _, action := range plan.Actions {
-		if action.Kind == plugins.KindArchive {
-			a.setResult(action, plugins.Skipped, "no usable store")
+		if action.Kind == sdk.KindArchive {
+			a.setResult(action, sdk.Skipped, "no usable store")
 		} else {
 			others = append(others, action)
 		}
@@ -87,7 +87,7 @@ func (a *applier) skipArchivesWithoutStore(plan plugins.Plan) []plugins.Action {
 
 // deletesAwaitingArchive returns the number and size of the segments whose delete action
 // depends, directly or indirectly, on an archive action.
-func deletesAwaitingArchive(plan plugins.Plan) (segments int, bytes int64) {
+func deletesAwaitingArchive(plan sdk.Plan) (segments int, bytes int64) {
 	sizes := make(map[recovery.SegmentID]int64)
 	for _, manager := range plan.Decision.Managers {
 		for _, s := range manager.Inventory.Segments {
@@ -96,11 +96,11 @@ func deletesAwaitingArchive(plan plugins.Plan) (segments int, bytes int64) {
 	}
 	blocked := make(map[string]bool)
 	for _, a := range plan.Actions {
-		if a.Kind != plugins.KindArchive && !slices.ContainsFunc(a.DependsOn, func(id string) bool { return blocked[id] }) {
+		if a.Kind != sdk.KindArchive && !slices.ContainsFunc(a.DependsOn, func(id string) bool { return blocked[id] }) {
 			continue
 		}
 		blocked[a.ID] = true
-		if a.Kind == plugins.KindDelete {
+		if a.Kind == sdk.KindDelete {
 			segments++
 			bytes += sizes[a.Segment]
 		}
@@ -116,7 +116,7 @@ const externalStore = "external"
 // retainUncopied changes a plan so that it retains segments instead of archiving them: all
 // of them if the store is external, and those that a note needs if there is no store. It
 // removes the actions on those segments, and all actions that depend on a removed action.
-func (r *runner) retainUncopied(j job, plan *plugins.Plan) {
+func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 	settings, hasStore := r.Stores[j.task.Store]
 	if j.info().Migrates || hasStore && settings.Kind != externalStore {
 		return
@@ -136,7 +136,7 @@ func (r *runner) retainUncopied(j job, plan *plugins.Plan) {
 		return
 	}
 	dropped := make(map[string]bool)
-	plan.Actions = slices.DeleteFunc(plan.Actions, func(a plugins.Action) bool {
+	plan.Actions = slices.DeleteFunc(plan.Actions, func(a sdk.Action) bool {
 		if retained[a.Segment] || slices.ContainsFunc(a.DependsOn, func(id string) bool { return dropped[id] }) {
 			dropped[a.ID] = true
 			return true

@@ -43,7 +43,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 		var messages []string
 		for _, f := range target.Findings {
 			if f.Code == finding.StoreUnsuitable {
-				messages = append(messages, f.Text)
+				messages = append(messages, f.Message)
 			}
 		}
 		if len(messages) != 1 || !strings.Contains(messages[0], "same file system as the log") {
@@ -69,7 +69,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 	// unknown, so nothing is reported.
 	for _, f := range fixture.runWithStrictStore(connect.Plan, []string{"env"}).Targets[0].Findings {
 		if f.Code == finding.StoreUnsuitable {
-			t.Errorf("with a command prefix: unexpected finding %s", f.Text)
+			t.Errorf("with a command prefix: unexpected finding %s", f.Message)
 		}
 	}
 }
@@ -85,9 +85,9 @@ func TestStoreWithOpenPermissions(t *testing.T) {
 	for _, f := range target.Findings {
 		switch f.Code {
 		case finding.StoreUnreadable:
-			message = f.Text
+			message = f.Message
 		case finding.ResponseInvalid:
-			t.Errorf("reported as a problem of the target: %s", f.Text)
+			t.Errorf("reported as a problem of the target: %s", f.Message)
 		}
 	}
 	if !strings.Contains(message, "vault") || !strings.Contains(message, "change it to 0700") || len(target.Actions) != 0 {

@@ -27,8 +27,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -50,8 +50,8 @@ type fakePlugin struct {
 	barrier     *sync.WaitGroup // if set, Plan waits for it before querying
 }
 
-func (p fakePlugin) Describe() plugins.Description {
-	return plugins.Description{Name: "keeper", Version: "1", Actions: []plugins.Kind{plugins.KindDelete}, Schema: schema.Schema{Fields: []schema.Field{{Name: "least", Kind: schema.Int}}}}
+func (p fakePlugin) Describe() sdk.Description {
+	return sdk.Description{Name: "keeper", Version: "1", Actions: []sdk.Kind{sdk.KindDelete}, Schema: schema.Schema{Fields: []schema.Field{{Name: "least", Kind: schema.Int}}}}
 }
 
 func (fakePlugin) SHA256() string { return "00" }
@@ -60,26 +60,26 @@ func (fakePlugin) Confirms() bool { return false }
 
 func (fakePlugin) Performs() bool { return false }
 
-func (fakePlugin) Confirm(context.Context, plugins.Action, mq.Querier, func(string)) (plugins.Result, error) {
-	return plugins.Result{}, errors.New("not implemented")
+func (fakePlugin) Confirm(context.Context, sdk.Action, mq.Querier, func(string)) (sdk.Result, error) {
+	return sdk.Result{}, errors.New("not implemented")
 }
 
-func (fakePlugin) Perform(context.Context, plugins.Action, mq.Querier, func(context.Context, plugins.Command) (mq.Response, error), func(string)) (plugins.Result, error) {
-	return plugins.Result{}, errors.New("not implemented")
+func (fakePlugin) Perform(context.Context, sdk.Action, mq.Querier, func(context.Context, sdk.Command) (mq.Response, error), func(string)) (sdk.Result, error) {
+	return sdk.Result{}, errors.New("not implemented")
 }
 
 func (fakePlugin) Stop() error { return nil }
 
-func (p fakePlugin) Check(context.Context, plugins.Request) ([]plugins.Diagnostic, error) {
+func (p fakePlugin) Check(context.Context, sdk.Request) ([]sdk.Diagnostic, error) {
 	if p.diagnostic == "" {
 		return nil, nil
 	}
-	return []plugins.Diagnostic{{Path: "least", Text: p.diagnostic}}, nil
+	return []sdk.Diagnostic{{Path: "least", Text: p.diagnostic}}, nil
 }
 
-func (p fakePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (p fakePlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	if p.crashesLeft.Add(-1) >= 0 {
-		return plugins.Plan{}, &pluginhost.CrashError{Plugin: "keeper", Call: "Plan", Exit: "signal: killed"}
+		return sdk.Plan{}, &pluginhost.CrashError{Plugin: "keeper", Call: "Plan", Exit: "signal: killed"}
 	}
 	progress("asking")
 	if p.barrier != nil {
@@ -92,23 +92,23 @@ func (p fakePlugin) Plan(ctx context.Context, request plugins.Request, querier m
 		p.queries.Add(1)
 		response, err := querier.Query(ctx, userSpaceQuery)
 		if err != nil {
-			return plugins.Plan{}, err
+			return sdk.Plan{}, err
 		}
 		seen = append(seen, strings.TrimSpace(string(response.Body)))
 	}
 	if _, err := querier.Query(ctx, mq.Query{Language: mq.SQL, QueueManager: request.Target.Name, Text: "QSYS2.JOURNAL_INFO"}); !errors.As(err, new(*mq.NoResponseError)) {
-		return plugins.Plan{}, fmt.Errorf("want an unanswered query, got %w", err)
+		return sdk.Plan{}, fmt.Errorf("want an unanswered query, got %w", err)
 	}
 	inventory := recovery.Inventory{QueueManager: request.Target.Name, Segments: []recovery.Segment{
 		{ID: recovery.SegmentID{QueueManager: request.Target.Name, Library: "LIB", Name: "AMQA000001"}, From: 1, To: 1, State: recovery.Online, Bytes: 10},
 		{ID: recovery.SegmentID{QueueManager: request.Target.Name, Library: "LIB", Name: "AMQA000002"}, From: 2, To: 2, State: recovery.Current, Bytes: 20},
 	}, Required: []recovery.RequiredRange{{Kind: recovery.Restart, From: 2, Source: strings.Join(seen, " then ")}, {Kind: recovery.Media, From: 2, Source: "a test"}}}
 	decision := recovery.Decide([]recovery.Inventory{inventory}, request.Retention)
-	plan := plugins.Plan{Decision: decision}
+	plan := sdk.Plan{Decision: decision}
 	for i, v := range decision.Managers[0].Verdicts {
 		if v.Kind.Deletes() {
 			s := inventory.Segments[i]
-			plan.Actions = append(plan.Actions, plugins.Action{ID: "delete-1", Kind: plugins.KindDelete, QueueManager: request.Target.Name, Object: s.ID.String(), Segment: s.ID})
+			plan.Actions = append(plan.Actions, sdk.Action{ID: "delete-1", Kind: sdk.KindDelete, QueueManager: request.Target.Name, Object: s.ID.String(), Segment: s.ID})
 		}
 	}
 	return plan, nil
@@ -355,8 +355,8 @@ func TestPlanErrors(t *testing.T) {
 // manage logs.
 type noLogPlugin struct{ fakePlugin }
 
-func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Querier, _ func(string)) (plugins.Plan, error) {
-	return plugins.Plan{Decision: recovery.Decision{Rule: request.Retention}}, nil
+func (noLogPlugin) Plan(_ context.Context, request sdk.Request, _ mq.Querier, _ func(string)) (sdk.Plan, error) {
+	return sdk.Plan{Decision: recovery.Decision{Rule: request.Retention}}, nil
 }
 
 // The field NoLog of a task's record is true if, and only if, the plan contains no log

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -21,18 +21,18 @@ type Plugins interface {
 
 // Plugin is a running plugin that has completed its handshake.
 type Plugin interface {
-	Describe() plugins.Description
+	Describe() sdk.Description
 	SHA256() string
-	Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error)
-	Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error)
+	Check(ctx context.Context, request sdk.Request) ([]sdk.Diagnostic, error)
+	Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error)
 	// Confirms and Performs report whether the plugin implements Confirm and Perform.
 	Confirms() bool
-	Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error)
+	Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, progress func(string)) (sdk.Result, error)
 	Performs() bool
 	// Perform has the plugin perform a custom action. The do function sends the action's
 	// command and rejects any other.
-	Perform(ctx context.Context, action plugins.Action, querier mq.Querier,
-		do func(context.Context, plugins.Command) (mq.Response, error), progress func(string)) (plugins.Result, error)
+	Perform(ctx context.Context, action sdk.Action, querier mq.Querier,
+		do func(context.Context, sdk.Command) (mq.Response, error), progress func(string)) (sdk.Result, error)
 	Stop() error
 }
 
@@ -260,11 +260,11 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 		}
 		return nil, err
 	}
-	j.request = plugins.Request{
+	j.request = sdk.Request{
 		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),
 		Config: config, Retention: j.task.RetentionRule(), Store: j.task.Store,
 	}
-	var diagnostics []plugins.Diagnostic
+	var diagnostics []sdk.Diagnostic
 	_, err = r.callPlugin(ctx, *j, func(p *runningPlugin) error {
 		diagnostics, err = p.Check(ctx, j.request)
 		return err
@@ -272,7 +272,7 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 	return policies.LocateDiagnostics(j.task, policyDiagnostics(diagnostics)), err
 }
 
-func policyDiagnostics(list []plugins.Diagnostic) []policies.PluginDiagnostic {
+func policyDiagnostics(list []sdk.Diagnostic) []policies.PluginDiagnostic {
 	diagnostics := make([]policies.PluginDiagnostic, len(list))
 	for i, c := range list {
 		diagnostics[i] = policies.PluginDiagnostic{Path: c.Path, Text: c.Text}

@@ -17,9 +17,9 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
-	"github.com/mqhk/mqhk/plugins/serve"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
 )
 
 // This file tests plugins that run as real processes. The test binary starts itself again
@@ -59,16 +59,16 @@ type subprocessPlugin struct {
 	actsAsJournal bool // the plugin poses as the built-in journal plugin; otherwise its name is "keeper"
 }
 
-func (p subprocessPlugin) Describe() plugins.Description {
+func (p subprocessPlugin) Describe() sdk.Description {
 	if p.actsAsJournal {
 		d := hostilePlugin{}.Describe()
 		d.Languages = mq.Languages()
 		return d
 	}
-	return plugins.Description{Name: "keeper", Version: "1", Languages: mq.Languages(), Actions: []plugins.Kind{plugins.KindDelete}}
+	return sdk.Description{Name: "keeper", Version: "1", Languages: mq.Languages(), Actions: []sdk.Kind{sdk.KindDelete}}
 }
 
-func (p subprocessPlugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (p subprocessPlugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	if p.actsAsJournal {
 		plan, err := journal.Plugin{Version: "1"}.Plan(ctx, request, host)
 		if i := slices.IndexFunc(allBadPlans(), func(bad badPlan) bool { return badPlanPrefix+bad.name == p.behaviour }); err == nil && i >= 0 {
@@ -78,18 +78,18 @@ func (p subprocessPlugin) Plan(ctx context.Context, request plugins.Request, hos
 	}
 	switch p.behaviour {
 	case "sends injected queries":
-		return plugins.Plan{}, sendInjectedQueries(ctx, request.Target.Name, host)
+		return sdk.Plan{}, sendInjectedQueries(ctx, request.Target.Name, host)
 	case "dies once":
 		// The file exists only after the first process has died.
 		if _, err := os.Stat(os.Getenv(envPIDFile)); err != nil {
 			dieLeavingChild()
 		}
 	case "returns an error":
-		return plugins.Plan{}, errors.New("I do not like " + request.Target.Name)
+		return sdk.Plan{}, errors.New("I do not like " + request.Target.Name)
 	case "hangs":
 		<-ctx.Done()
 	}
-	return plugins.Plan{}, nil
+	return sdk.Plan{}, nil
 }
 
 func allBadPlans() []badPlan { return slices.Concat(malformedPlans, disallowedPlans, injectionPlans) }
@@ -97,7 +97,7 @@ func allBadPlans() []badPlan { return slices.Concat(malformedPlans, disallowedPl
 // injectionPlans has one case, in which the plugin sends injectedQueries while planning.
 var injectionPlans = []badPlan{{
 	name: "injected queries", code: finding.QueryRefused,
-	corrupt: func(ctx context.Context, _ *plugins.Plan, querier mq.Querier) {
+	corrupt: func(ctx context.Context, _ *sdk.Plan, querier mq.Querier) {
 		_ = sendInjectedQueries(ctx, "ORDERS", querier)
 	},
 }}
@@ -191,16 +191,16 @@ func (p processStarter) Start(ctx context.Context, name string) (Plugin, error) 
 // processAdapter adapts a plugin process to the Plugin interface.
 type processAdapter struct{ *pluginhost.Process }
 
-func (p processAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, _ func(string)) (plugins.Plan, error) {
+func (p processAdapter) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, _ func(string)) (sdk.Plan, error) {
 	return p.Process.Plan(ctx, request, querier, pluginhost.Events{})
 }
 
-func (p processAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, _ func(string)) (plugins.Result, error) {
+func (p processAdapter) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, _ func(string)) (sdk.Result, error) {
 	return p.Process.Confirm(ctx, action, querier, pluginhost.Events{})
 }
 
-func (p processAdapter) Perform(ctx context.Context, action plugins.Action, querier mq.Querier,
-	do func(context.Context, plugins.Command) (mq.Response, error), _ func(string)) (plugins.Result, error) {
+func (p processAdapter) Perform(ctx context.Context, action sdk.Action, querier mq.Querier,
+	do func(context.Context, sdk.Command) (mq.Response, error), _ func(string)) (sdk.Result, error) {
 	return p.Process.Perform(ctx, action, querier, do, pluginhost.Events{})
 }
 
@@ -230,7 +230,7 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 		t.Errorf("%s; sent to the target: %v", target.Error, target.Unanswered)
 	}
 	more := fmt.Sprintf("%d more queries were refused", len(injectedQueries)-maxListedRefusals)
-	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.QueryRefused || !strings.Contains(f[maxListedRefusals].Text, more) {
+	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.QueryRefused || !strings.Contains(f[maxListedRefusals].Message, more) {
 		t.Errorf("findings %v, want %d and then %q", f, maxListedRefusals, more)
 	}
 }
@@ -254,7 +254,7 @@ func TestHostilePluginProcessIsBlocked(t *testing.T) {
 				t.Errorf("%s: %s: findings %v", bad.name, target.Error, target.Findings)
 			}
 			for _, a := range target.Actions {
-				if a.Outcome != string(plugins.Skipped) {
+				if a.Outcome != string(sdk.Skipped) {
 					t.Errorf("%s: action %s is %s, want skipped", bad.name, a.ID, a.Outcome)
 				}
 			}

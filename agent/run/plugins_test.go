@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests how a run starts plugins and how it isolates their failures. A starter
@@ -173,16 +173,16 @@ type failingPlugin struct {
 	check, plan func() error
 }
 
-func (f failingPlugin) Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error) {
+func (f failingPlugin) Check(ctx context.Context, request sdk.Request) ([]sdk.Diagnostic, error) {
 	if f.check != nil {
 		return nil, f.check()
 	}
 	return f.fakePlugin.Check(ctx, request)
 }
 
-func (f failingPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (f failingPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	if f.plan != nil {
-		return plugins.Plan{}, f.plan()
+		return sdk.Plan{}, f.plan()
 	}
 	return f.fakePlugin.Plan(ctx, request, querier, progress)
 }

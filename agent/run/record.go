@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -74,7 +74,7 @@ func taskOutcome(t record.Target, isDryRun bool) string {
 		return Planned
 	}
 	for _, a := range t.Actions {
-		if a.Outcome != string(plugins.Done) && !t.Withheld(a) {
+		if a.Outcome != string(sdk.Done) && !t.Withheld(a) {
 			return Partial
 		}
 	}
@@ -110,7 +110,7 @@ func (r *runner) failedRecord(j job, err error) record.Target {
 
 // planRecord returns the record of a job's plan. unanswered lists the queries to which
 // the target gave no response.
-func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) record.Target {
+func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Target {
 	rec := r.newTargetRecord(j)
 	rec.Unanswered = append(rec.Unanswered, unanswered...)
 	rec.NoLog = len(plan.Decision.Managers) == 0
@@ -283,17 +283,17 @@ func countSegment(totals *record.Totals, s recovery.Segment, v recovery.Verdict)
 
 // planFindings returns the distinct findings of a plan, most severe first. Within a
 // severity, findings about the observed data precede those derived from it.
-func (r *runner) planFindings(j job, plan plugins.Plan) []finding.Finding {
+func (r *runner) planFindings(j job, plan sdk.Plan) []finding.Finding {
 	findings := append(slices.Clone(plan.Findings), plan.Decision.Findings...)
-	if slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindArchive }) {
+	if slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindArchive }) {
 		findings = append(findings, r.storeFindings(j, r.localLogPath(j, plan))...)
 	}
 	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
 	unique := []finding.Finding{}
 	for _, f := range findings {
 		// Observers and plugins do not know the label; see [finding.ForTarget].
-		if text, ok := strings.CutPrefix(f.Text, j.target.ManagerName()+": "); ok {
-			f.Text = j.target.Name + ": " + text
+		if text, ok := strings.CutPrefix(f.Message, j.target.ManagerName()+": "); ok {
+			f.Message = j.target.Name + ": " + text
 		}
 		if !slices.Contains(unique, f) {
 			unique = append(unique, f)
@@ -303,13 +303,13 @@ func (r *runner) planFindings(j job, plan plugins.Plan) []finding.Finding {
 }
 
 // actionRecords returns the records of a plan's actions, with their commands.
-func (r *runner) actionRecords(j job, plan plugins.Plan) []record.Action {
+func (r *runner) actionRecords(j job, plan sdk.Plan) []record.Action {
 	unsaved := unsavedSegments(plan)
 	list := make([]record.Action, 0, len(plan.Actions))
 	for _, a := range plan.Actions {
 		action := record.Action{
 			ID: a.ID, Kind: string(a.Kind), Object: a.Object, QueueManager: a.QueueManager,
-			After: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: string(plugins.Planned),
+			After: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: string(sdk.Planned),
 		}
 		commands, err := r.actionCommands(j, a, unsaved[a.Segment])
 		if err != nil {
@@ -331,11 +331,11 @@ func (r *runner) actionRecords(j job, plan plugins.Plan) []record.Action {
 // actionCommands returns the commands that perform an action, as a generated script shows
 // them. The last command is the action itself; any earlier ones prepare for it. unsaved
 // is set if the action's segment was never saved; see unsavedSegments.
-func (r *runner) actionCommands(j job, a plugins.Action, unsaved bool) ([]plugins.Command, error) {
+func (r *runner) actionCommands(j job, a sdk.Action, unsaved bool) ([]sdk.Command, error) {
 	switch a.Kind {
-	case plugins.KindCommand:
-		return []plugins.Command{a.Command}, nil
-	case plugins.KindAlert, plugins.KindCustom:
+	case sdk.KindCommand:
+		return []sdk.Command{a.Command}, nil
+	case sdk.KindAlert, sdk.KindCustom:
 		return nil, nil
 	}
 	return j.driver().Commands(a, unsaved, r.Stores[a.Store])
@@ -343,7 +343,7 @@ func (r *runner) actionCommands(j job, a plugins.Action, unsaved bool) ([]plugin
 
 // unsavedSegments returns the segments to be deleted that the system itself considers
 // unsaved (see isUnsaved). A copy in one of mqhk's stores does not change that status.
-func unsavedSegments(plan plugins.Plan) map[recovery.SegmentID]bool {
+func unsavedSegments(plan sdk.Plan) map[recovery.SegmentID]bool {
 	unsaved := make(map[recovery.SegmentID]bool)
 	for _, manager := range plan.Decision.Managers {
 		for i, s := range manager.Inventory.Segments {

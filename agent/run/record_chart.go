@@ -5,7 +5,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // maxChartSegments limits the number of segments in a chart. In a longer log,
@@ -86,7 +86,7 @@ func visibleSegments(manager recovery.ManagerDecision) []bool {
 }
 
 // chartRecord converts a plugin's chart to its recorded form.
-func chartRecord(source plugins.Chart) record.Chart {
+func chartRecord(source sdk.Chart) record.Chart {
 	chart := record.Chart{
 		Kind: string(source.Kind), Title: source.Title, Points: []record.TimelinePoint{}, Marks: []record.Mark{},
 		Cut: source.FirstKept, Hidden: source.Omitted, Unit: source.Unit, From: formatTime(source.From), To: formatTime(source.To),

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // chartRecord converts each kind of plugin chart to its recorded form without losing a
@@ -23,26 +23,26 @@ func TestChartRecord(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))
 	low, high := 1.0, 3.0
 	tests := map[string]struct {
-		chart plugins.Chart
+		chart sdk.Chart
 		want  record.Chart
 	}{
 		"series": {
-			plugins.Chart{Kind: plugins.ChartSeries, Title: "used", Unit: "blocks",
-				Values: []plugins.ChartValue{{At: at, Value: 1}, {At: at.Add(time.Hour), Value: 2, Forecast: true, Low: 1, High: 3}},
-				Limits: []plugins.ChartLimit{{Name: "full", Value: 4}}},
+			sdk.Chart{Kind: sdk.ChartSeries, Title: "used", Unit: "blocks",
+				Values: []sdk.ChartValue{{At: at, Value: 1}, {At: at.Add(time.Hour), Value: 2, Forecast: true, Low: 1, High: 3}},
+				Limits: []sdk.ChartLimit{{Name: "full", Value: 4}}},
 			record.Chart{Kind: "series", Title: "used", Unit: "blocks",
 				Values: []record.Value{{At: "2026-05-28T02:00:00+02:00", Value: 1}, {At: "2026-05-28T03:00:00+02:00", Value: 2, Low: &low, High: &high}},
 				Limits: []record.Limit{{Name: "full", Value: 4}}},
 		},
 		"window": {
-			plugins.Chart{Kind: plugins.ChartWindow, To: at, Rows: []plugins.ChartRow{{Kind: "log", Name: "QMA1", Text: "yes",
-				Spans: []plugins.ChartSpan{{To: at, State: plugins.SpanArchive, Text: "A"}}}, {Kind: "log", Name: "QMA2"}}},
+			sdk.Chart{Kind: sdk.ChartWindow, To: at, Rows: []sdk.ChartRow{{Kind: "log", Name: "QMA1", Text: "yes",
+				Spans: []sdk.ChartSpan{{To: at, State: sdk.SpanArchive, Text: "A"}}}, {Kind: "log", Name: "QMA2"}}},
 			record.Chart{Kind: "window", To: "2026-05-28T02:00:00+02:00", Rows: []record.Row{{Kind: "log", Name: "QMA1", Text: "yes",
 				Spans: []record.Span{{To: "2026-05-28T02:00:00+02:00", State: "archive", Text: "A"}}}, {Kind: "log", Name: "QMA2", Spans: []record.Span{}}}},
 		},
 		"timeline": {
-			plugins.Chart{Kind: plugins.ChartTimeline, Points: []plugins.ChartPoint{{Name: "A", At: "01", Verdict: "keep", State: "saved"}},
-				Marks: []plugins.ChartMark{{Kind: "restart", Point: 0, At: "02"}}, FirstKept: 1, Omitted: 2},
+			sdk.Chart{Kind: sdk.ChartTimeline, Points: []sdk.ChartPoint{{Name: "A", At: "01", Verdict: "keep", State: "saved"}},
+				Marks: []sdk.ChartMark{{Kind: "restart", Point: 0, At: "02"}}, FirstKept: 1, Omitted: 2},
 			record.Chart{Kind: "timeline", Points: []record.TimelinePoint{{Name: "A", At: "01", Verdict: "keep", State: "saved"}},
 				Marks: []record.Mark{{Kind: "restart", Point: 0, At: "02"}}, Cut: 1, Hidden: 2},
 		},

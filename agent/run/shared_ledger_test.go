@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // useSharedLedger replaces the fixture's ledger with a new one in PostgreSQL.
@@ -41,13 +41,13 @@ func takeOverAfter(t *testing.T, url, condition string) {
 
 // checkFenced applies a policy and lets another agent take over between the intent and the
 // first action of a kind. That action must not be performed.
-func checkFenced(t *testing.T, url string, kind plugins.Kind, policy string, run func(connect.Mode, string) record.Record) {
+func checkFenced(t *testing.T, url string, kind sdk.Kind, policy string, run func(connect.Mode, string) record.Record) {
 	t.Helper()
 	run(connect.Plan, policy) // the first run on a target never applies
 	takeOverAfter(t, url, fmt.Sprintf(`NEW.kind = 'intent' AND instr(NEW.body, '"kind":"%s"') > 0`, kind))
 	for _, action := range run(connect.Apply, policy).Targets[0].Actions {
 		if action.Kind == string(kind) {
-			if action.Outcome == string(plugins.Done) || !strings.Contains(action.Evidence, "taken over") {
+			if action.Outcome == string(sdk.Done) || !strings.Contains(action.Evidence, "taken over") {
 				t.Errorf("%s of %s: outcome %s: %s", kind, action.Object, action.Outcome, action.Evidence)
 			}
 			return
@@ -61,24 +61,24 @@ func TestSharedLedger(t *testing.T) {
 	server := pgtest.Start(t)
 	t.Run("delete", func(t *testing.T) {
 		fixture := newDeletableFixture(t)
-		checkFenced(t, fixture.useSharedLedger(server), plugins.KindDelete, "unsaved", fixture.run)
+		checkFenced(t, fixture.useSharedLedger(server), sdk.KindDelete, "unsaved", fixture.run)
 	})
 	t.Run("custom action", func(t *testing.T) {
 		fixture := newDeletableFixture(t)
 		plugin := newCommandPlugin(changeReceiver)
 		plugin.custom = true
 		fixture.plugin = plugin
-		checkFenced(t, fixture.useSharedLedger(server), plugins.KindCustom, "unsaved", fixture.run)
+		checkFenced(t, fixture.useSharedLedger(server), sdk.KindCustom, "unsaved", fixture.run)
 	})
 	t.Run("mark as archived", func(t *testing.T) {
 		fixture := newArchiveModeFixture(t)
-		checkFenced(t, fixture.useSharedLedger(server), plugins.KindMarkArchived, "saved", fixture.run)
+		checkFenced(t, fixture.useSharedLedger(server), sdk.KindMarkArchived, "saved", fixture.run)
 	})
 	t.Run("migrate", func(t *testing.T) {
 		fixture := newGroupFixture(t, 0)
 		url := fixture.useSharedLedger(server)
 		fixture.notePageSets()
-		checkFenced(t, url, plugins.KindArchive, "migrate", func(mode connect.Mode, policy string) record.Record {
+		checkFenced(t, url, sdk.KindArchive, "migrate", func(mode connect.Mode, policy string) record.Record {
 			return fixture.run(mode, policy)
 		})
 	})

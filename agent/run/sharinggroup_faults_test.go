@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // faultySystem takes the place of z/OSMF. It runs no command that changes something.
@@ -32,7 +32,7 @@ func (s *faultySystem) OpenSubmitter(context.Context) (connect.Submitter, error)
 func (s *faultySystem) CancelJobs(context.Context) error                         { s.cancels++; return s.cancelErr }
 func (s *faultySystem) Close() error                                             { return nil }
 
-func (s *faultySystem) Submit(context.Context, plugins.Command) (mq.Response, error) {
+func (s *faultySystem) Submit(context.Context, sdk.Command) (mq.Response, error) {
 	return mq.Response{}, s.submit()
 }
 
@@ -58,7 +58,7 @@ func TestLostConnectionIsNotLostData(t *testing.T) {
 			t.Errorf("%s: outlook %+v, %d actions", language, outlook, len(got.Actions))
 		}
 		for i, f := range got.Findings {
-			if (i == 0 || f.Severity == finding.Critical) && (f.Code != finding.NoResponse || !strings.Contains(f.Text, "connection refused")) {
+			if (i == 0 || f.Severity == finding.Critical) && (f.Code != finding.NoResponse || !strings.Contains(f.Message, "connection refused")) {
 				t.Errorf("%s: finding %d is %+v", language, i, f)
 			}
 		}

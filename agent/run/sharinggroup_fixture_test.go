@@ -23,9 +23,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/archive"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/smdsexpand"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -97,8 +97,8 @@ policy "report" {
 // share.
 type groupFixture struct {
 	*journalFixture
-	editPlan func(*plugins.Plan) // changes the archive plugin's plan
-	system   *faultySystem       // if set, it receives all commands other than MQSC
+	editPlan func(*sdk.Plan) // changes the archive plugin's plan
+	system   *faultySystem   // if set, it receives all commands other than MQSC
 
 	mu      sync.Mutex
 	queries map[mq.Query]int // how often each query was sent to the group
@@ -300,15 +300,15 @@ func (g *groupFixture) Start(_ context.Context, name string) (Plugin, error) {
 type groupPlugin struct {
 	journalAdapter // supplies the methods that do not depend on the plugin
 	plugin         interface {
-		plugins.Plugin
-		plugins.Confirmer
+		sdk.Plugin
+		sdk.Confirmer
 	}
-	editPlan func(*plugins.Plan)
+	editPlan func(*sdk.Plan)
 }
 
-func (p groupPlugin) Describe() plugins.Description { return p.plugin.Describe() }
+func (p groupPlugin) Describe() sdk.Description { return p.plugin.Describe() }
 
-func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (p groupPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	plan, err := p.plugin.Plan(ctx, request, testHost{querier, progress})
 	if p.editPlan != nil {
 		p.editPlan(&plan)
@@ -316,7 +316,7 @@ func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, querier 
 	return plan, err
 }
 
-func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
+func (p groupPlugin) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, progress func(string)) (sdk.Result, error) {
 	return p.plugin.Confirm(ctx, action, testHost{querier, progress})
 }
 

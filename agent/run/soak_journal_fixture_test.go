@@ -20,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // soakFixture is the state of one randomly generated sequence of days in TestJournalSoak
@@ -272,9 +272,9 @@ func countRestored(rt *rapid.T, list []restore.Result) int {
 	done := 0
 	for _, result := range list {
 		switch result.State {
-		case plugins.Done:
+		case sdk.Done:
 			done++
-		case plugins.Skipped:
+		case sdk.Skipped:
 		default:
 			rt.Fatalf("%s was not restored: %s: %s", result.Segment, result.State, result.Evidence)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // A copy that was removed with its manifest leaves no trace in its store, so a
@@ -126,7 +126,7 @@ func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[str
 func addNeededCopies(needed map[string]bool, t record.Target) {
 	deleted := make(map[string]bool)
 	for _, a := range t.Actions {
-		if a.Kind == string(plugins.KindDelete) && a.Outcome == string(plugins.Done) {
+		if a.Kind == string(sdk.KindDelete) && a.Outcome == string(sdk.Done) {
 			deleted[a.Object[strings.LastIndexAny(a.Object, `/\`)+1:]] = true // without the directory or library
 		}
 	}

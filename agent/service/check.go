@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -122,7 +122,7 @@ func (s *Service) requirements(config *policies.Configuration, target mq.Target)
 			}
 			requirements.Uses = append(requirements.Uses, platform.ForPlan)
 			builtin, isBuiltin := s.Builtins[task.Plugin]
-			if !isBuiltin || slices.Contains(builtin.Plugin.Describe().Actions, plugins.KindDelete) {
+			if !isBuiltin || slices.Contains(builtin.Plugin.Describe().Actions, sdk.KindDelete) {
 				requirements.Uses = append(requirements.Uses, platform.ForDelete)
 			}
 			if task.Allow.Has(policies.Commands("BACKUP CFSTRUCT")[0]) {

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
-	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -27,7 +27,7 @@ func (s *Service) Checks() policies.Checks {
 			_, err := schedule.Parse(expression, timezone)
 			return "", err
 		},
-		Blackouts:   agent.CheckBlackouts,
+		Blackouts:   daemon.CheckBlackouts,
 		Plugins:     s.Builtins.Schemas(),
 		Allow:       allow,
 		Connections: connectionSchemas(),

@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect/mqweb"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect/rest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 

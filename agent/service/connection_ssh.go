@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/ssh"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/zosmf"
 	"github.com/mqhk/mqhk/core/collector"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 

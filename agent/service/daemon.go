@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -22,7 +22,7 @@ import (
 // it changes. Its methods may be called concurrently, except where noted.
 type Daemon struct {
 	// Agent is the scheduler. A simulation replaces its clock before calling Serve.
-	Agent *agent.Agent
+	Agent *daemon.Agent
 	// LeaseTTL is the duration of the leases of runs. A test shortens it before calling Serve.
 	LeaseTTL time.Duration
 
@@ -32,15 +32,15 @@ type Daemon struct {
 	loaded    atomic.Pointer[loadedConfig]
 	reloader
 	monitoring
-	onResult []func(agent.Result)
+	onResult []func(daemon.Result)
 }
 
 // loadedConfig is the last valid configuration. It is never modified, so a run in progress
 // is not affected by a reload.
 type loadedConfig struct {
 	*session
-	tasks       []agent.Task
-	fleetTasks  []agent.Task   // like tasks, but also on the targets of otherHostTargets
+	tasks       []daemon.Task
+	fleetTasks  []daemon.Task  // like tasks, but also on the targets of otherHostTargets
 	targetIndex map[string]int // positions in targets.list, by target name
 	status      ConfigStatus
 }
@@ -73,7 +73,7 @@ func (s *Service) WithSimulatedAgent(ctx context.Context, estateDir string, serv
 }
 
 func (s *Service) withDaemon(ctx context.Context, selection Selection, check func(*session) error, serve func(*Daemon) error) error {
-	d := &Daemon{LeaseTTL: agent.LeaseTTL, service: s, selection: selection, reloader: newReloader(s.configFingerprint(selection.Policies))}
+	d := &Daemon{LeaseTTL: daemon.LeaseTTL, service: s, selection: selection, reloader: newReloader(s.configFingerprint(selection.Policies))}
 	loaded, err := d.load(ctx)
 	if err != nil {
 		return err
@@ -87,10 +87,10 @@ func (s *Service) withDaemon(ctx context.Context, selection Selection, check fun
 	defer loaded.close()
 	d.ledger = loaded.state.Ledger
 	d.loaded.Store(loaded)
-	d.Agent = &agent.Agent{
+	d.Agent = &daemon.Agent{
 		Tasks: loaded.tasks, Reloads: d.reloadedTasks, Ledger: d.ledger, Run: d.runScheduled, Log: s.Log, Clock: schedule.SystemClock(),
 		UsedPercent: d.usedPercent,
-		OnResult: func(result agent.Result) {
+		OnResult: func(result daemon.Result) {
 			for _, notify := range d.onResult {
 				notify(result)
 			}
@@ -118,7 +118,7 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 		sess.Log.Warn("the agent makes only dry runs and frees no space", "reason", err)
 	}
 	sess.warnUnmatchedTargets()
-	tasks, err := agent.Tasks(sess.policies, sess.targets.list)
+	tasks, err := daemon.Tasks(sess.policies, sess.targets.list)
 	if err != nil {
 		return nil, invalidError(err)
 	}
@@ -138,7 +138,7 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 	}
 	fleetTasks := tasks
 	if others := sess.otherHostTargets(); len(others) > 0 {
-		if fleetTasks, err = agent.Tasks(sess.policies, slices.Concat(sess.targets.list, others)); err != nil {
+		if fleetTasks, err = daemon.Tasks(sess.policies, slices.Concat(sess.targets.list, others)); err != nil {
 			return nil, invalidError(err)
 		}
 	}
@@ -161,7 +161,7 @@ func (c *loadedConfig) checkReplacement(next *session) error {
 }
 
 // Serve runs the scheduler and watches the configuration files until ctx is cancelled. See
-// [agent.Agent.Serve] for its errors.
+// [daemon.Agent.Serve] for its errors.
 func (d *Daemon) Serve(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
@@ -179,14 +179,14 @@ func (d *Daemon) Serve(ctx context.Context) error {
 func (d *Daemon) Config() *policies.Configuration { return d.loaded.Load().config }
 
 // Tasks returns the scheduled tasks of the last valid configuration.
-func (d *Daemon) Tasks() []agent.Task { return d.loaded.Load().tasks }
+func (d *Daemon) Tasks() []daemon.Task { return d.loaded.Load().tasks }
 
 // Ledger returns the open ledger.
 func (d *Daemon) Ledger() *ledger.Ledger { return d.ledger }
 
 // OnResult adds a function that is called after each run and must not block. Call OnResult
 // before Serve.
-func (d *Daemon) OnResult(f func(agent.Result)) { d.onResult = append(d.onResult, f) }
+func (d *Daemon) OnResult(f func(daemon.Result)) { d.onResult = append(d.onResult, f) }
 
 // requireEstate returns an error unless every target is simulated in the estate in dir.
 func (t targetSet) requireEstate(dir string) error {
@@ -204,7 +204,7 @@ func (t targetSet) requireEstate(dir string) error {
 }
 
 // runScheduled performs one scheduled run. It may be called concurrently.
-func (d *Daemon) runScheduled(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
+func (d *Daemon) runScheduled(ctx context.Context, scheduled daemon.ScheduledRun) (record.Record, error) {
 	started := time.Now()
 	rec, err := d.runTask(ctx, scheduled)
 	if err != nil && rec.Run.Finished == "" {
@@ -213,14 +213,14 @@ func (d *Daemon) runScheduled(ctx context.Context, scheduled agent.ScheduledRun)
 	return rec, err
 }
 
-func (d *Daemon) runTask(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
+func (d *Daemon) runTask(ctx context.Context, scheduled daemon.ScheduledRun) (record.Record, error) {
 	loaded, task, err := d.configForRun(ctx, scheduled.Task)
 	if err != nil {
 		return record.Record{}, err
 	}
 	// A reload may have added a window while the run was waiting to start or to be retried.
 	if _, inBlackout := task.Schedule.BlackoutAt(scheduled.At, d.Agent.Clock.Now()); inBlackout {
-		return record.Record{}, agent.ErrUnscheduled
+		return record.Record{}, daemon.ErrUnscheduled
 	}
 	sess := *loaded.session // a copy, because other runs use it concurrently
 	sess.policies, sess.targets = []policies.Policy{task.Policy}, sess.targets.only(task.Targets[0], sess.state)

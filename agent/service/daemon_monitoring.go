@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -117,8 +117,8 @@ func (d *Daemon) Version() string { return d.service.Version }
 
 // recordEarlyFailure records a run that failed before it began in the ledger, for example
 // because a plugin rejected its settings. Status, history and metrics then show the cause.
-func (d *Daemon) recordEarlyFailure(ctx context.Context, scheduled agent.ScheduledRun, started time.Time, cause error) {
-	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, agent.ErrUnscheduled) || errors.Is(cause, run.ErrNotRecorded) {
+func (d *Daemon) recordEarlyFailure(ctx context.Context, scheduled daemon.ScheduledRun, started time.Time, cause error) {
+	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, daemon.ErrUnscheduled) || errors.Is(cause, run.ErrNotRecorded) {
 		return
 	}
 	if errors.Is(cause, context.DeadlineExceeded) && ctx.Err() != nil {

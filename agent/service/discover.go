@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 

@@ -13,11 +13,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -62,7 +62,7 @@ type fleetEntry struct {
 
 // scheduledSince is a task, and when this agent first scheduled it on a target.
 type scheduledSince struct {
-	task  *agent.Task
+	task  *daemon.Task
 	since time.Time
 }
 
@@ -75,7 +75,7 @@ func NewFleet(l *ledger.Ledger, now func() time.Time) *Fleet {
 
 // Configure replaces the targets and the scheduled tasks. onOtherHosts are further targets,
 // which this agent does not run.
-func (f *Fleet) Configure(targets []mq.Target, tasks []agent.Task, onOtherHosts ...mq.Target) {
+func (f *Fleet) Configure(targets []mq.Target, tasks []daemon.Task, onOtherHosts ...mq.Target) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	previous, now := f.targets, f.now()

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -200,7 +200,7 @@ func newFleetRun(rec record.Record, t record.Target) *FleetRun {
 			r.Findings.Critical++
 		}
 		if r.Worst == nil || f.Severity > r.Worst.Severity {
-			r.Worst = &finding.Finding{Severity: f.Severity, Code: f.Code, Text: shortLine(f.Text)}
+			r.Worst = &finding.Finding{Severity: f.Severity, Code: f.Code, Message: shortLine(f.Message)}
 		}
 	}
 	return r
@@ -231,7 +231,7 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 		}
 	}
 	for _, a := range t.Actions { // the objects were observed before the actions
-		if a.Outcome == string(plugins.Done) && strings.HasPrefix(a.Command, "BACKUP CFSTRUCT(") {
+		if a.Outcome == string(sdk.Done) && strings.HasPrefix(a.Command, "BACKUP CFSTRUCT(") {
 			setBackup(a.Object, observed)
 		}
 	}
@@ -240,7 +240,7 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 
 // newFleetTask returns the state of a task at the time now. since is when this agent first
 // scheduled the task on the target in its current mode.
-func newFleetTask(task *agent.Task, r taskResults, expired ledger.ExpiredLease, since, now time.Time) FleetTask {
+func newFleetTask(task *daemon.Task, r taskResults, expired ledger.ExpiredLease, since, now time.Time) FleetTask {
 	last := cmp.Or(r.last, &FleetRun{})
 	t := FleetTask{
 		Task: task.Name(), Mode: string(policies.Plan), Last: r.last, Error: last.Error,
@@ -262,11 +262,11 @@ func newFleetTask(task *agent.Task, r taskResults, expired ledger.ExpiredLease, 
 	case t.Error != "":
 		t.Health, t.Problem = HealthFailed, t.Error
 	case last.Findings.Critical > 0:
-		t.Health, t.Problem = HealthCritical, last.Worst.Text
+		t.Health, t.Problem = HealthCritical, last.Worst.Message
 	case !t.Deadline.IsZero() && now.After(t.Deadline):
 		t.Health, t.Problem = HealthOverdue, "a successful run was due by "+t.Deadline.Format(time.RFC3339)
 	case last.Findings.Warning > 0:
-		t.Health, t.Problem = HealthWarning, last.Worst.Text
+		t.Health, t.Problem = HealthWarning, last.Worst.Message
 	case r.last == nil:
 		t.Health = HealthNeverRun
 	default:

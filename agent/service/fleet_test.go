@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
@@ -52,7 +52,7 @@ func (x *fleetFixture) configure(f *Fleet, mode policies.Mode, names ...string) 
 	for _, name := range names {
 		targets = append(targets, mq.Target{Name: name, Platform: mq.IBMi})
 	}
-	tasks, err := agent.Tasks([]policies.Policy{{
+	tasks, err := daemon.Tasks([]policies.Policy{{
 		Name: "night", Schedule: &policies.Schedule{Cron: "0 2 * * *", Timezone: "UTC", Mode: mode, Timeout: time.Hour},
 		Tasks: []policies.Task{{Name: "logs", Targets: []string{"ibmi/*"}}},
 	}}, targets)
@@ -102,7 +102,7 @@ func (x *fleetFixture) expect(f *Fleet, q FleetQuery, want string) {
 }
 
 func withFinding(name string, severity finding.Severity) record.Target {
-	return record.Target{Name: name, Findings: []finding.Finding{{Severity: finding.Info, Text: "note"}, {Severity: severity, Text: "worst"}}}
+	return record.Target{Name: name, Findings: []finding.Finding{{Severity: finding.Info, Message: "note"}, {Severity: severity, Message: "worst"}}}
 }
 
 func TestFleetOrderAndPaging(t *testing.T) {

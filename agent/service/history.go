@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // historySchema identifies the JSON format of [History].
@@ -45,8 +45,8 @@ type RunSummary struct {
 	Totals   record.Totals `json:"totals"`            // what was planned
 	Trigger  string        `json:"trigger,omitempty"` // why a finished run started ahead of its schedule
 
-	Done     *agent.RunSummary `json:"done,omitempty"`     // what was performed; set for a finished apply
-	Restored *RestoreCounts    `json:"restored,omitempty"` // set for a finished restore
+	Done     *daemon.RunSummary `json:"done,omitempty"`     // what was performed; set for a finished apply
+	Restored *RestoreCounts     `json:"restored,omitempty"` // set for a finished restore
 }
 
 // RestoreCounts counts the segments of a restore by outcome.
@@ -157,7 +157,7 @@ func (r *RunSummary) addResults(ctx context.Context, l *ledger.Ledger) error {
 	case r.Mode == RestoreMode:
 		r.Restored = CountRestored(full.Targets...)
 	case !r.DryRun:
-		done := agent.Summarize(full)
+		done := daemon.Summarize(full)
 		r.Done = &done
 	}
 	return nil
@@ -175,10 +175,10 @@ func CountRestored(targets ...record.Target) *RestoreCounts {
 			counts.Noun = mq.Platform("").SegmentNoun()
 		}
 		for _, a := range t.Actions {
-			switch plugins.State(a.Outcome) {
-			case plugins.Done:
+			switch sdk.State(a.Outcome) {
+			case sdk.Done:
 				counts.Done++
-			case plugins.Skipped, plugins.Planned:
+			case sdk.Skipped, sdk.Planned:
 				counts.Skipped++
 			default:
 				counts.Failed++

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/fsys"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -257,7 +257,7 @@ func Unreachable(t record.Target) bool {
 // FailureReason describes why a task failed on a target, or returns "" if it did not.
 func FailureReason(t record.Target) string {
 	failedActions := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
-		return a.Outcome != string(plugins.Failed) && a.Outcome != string(plugins.Unknown)
+		return a.Outcome != string(sdk.Failed) && a.Outcome != string(sdk.Unknown)
 	})
 	if t.Error != "" || len(failedActions) == 0 {
 		return t.Error

@@ -14,14 +14,14 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 
 // Builtin is a plugin that is compiled into the program.
 type Builtin struct {
-	Plugin plugins.Plugin
+	Plugin sdk.Plugin
 
 	// Allow is what the plugin may do in a task that has no allow list.
 	Allow policies.Capabilities
@@ -76,13 +76,13 @@ func (s *Service) registryFor(config *policies.Configuration) *registry.Registry
 
 // DescribePlugin starts a plugin and returns its description and the SHA-256 hash of its
 // executable. A third-party plugin must be listed in the plugin lock file.
-func (s *Service) DescribePlugin(ctx context.Context, pluginRegistry *registry.Registry, name string) (plugins.Description, string, error) {
+func (s *Service) DescribePlugin(ctx context.Context, pluginRegistry *registry.Registry, name string) (sdk.Description, string, error) {
 	process, err := pluginRegistry.Start(ctx, name, s.Log.Handler())
 	if err != nil {
 		if names := pluginRegistry.Names(); !slices.Contains(names, name) {
-			return plugins.Description{}, "", invalidErrorf("unknown plugin %q; available plugins: %s", name, strings.Join(names, ", "))
+			return sdk.Description{}, "", invalidErrorf("unknown plugin %q; available plugins: %s", name, strings.Join(names, ", "))
 		}
-		return plugins.Description{}, "", PluginError(name, err)
+		return sdk.Description{}, "", PluginError(name, err)
 	}
 	description, hash := process.Describe(), process.SHA256()
 	if err := process.Stop(); err != nil { //nolint:contextcheck // it must stop even if ctx is canceled
@@ -121,7 +121,7 @@ func (s *Service) checkBuiltinTasks(ctx context.Context, config *policies.Config
 	for _, policy := range config.Policies {
 		for _, task := range policy.Tasks {
 			plugin := s.Builtins[task.Plugin].Plugin
-			checker, ok := plugin.(plugins.Checker)
+			checker, ok := plugin.(sdk.Checker)
 			if !ok {
 				continue
 			}
@@ -129,7 +129,7 @@ func (s *Service) checkBuiltinTasks(ctx context.Context, config *policies.Config
 			if err != nil {
 				continue // already reported by policies.Load
 			}
-			request := plugins.Request{Task: policy.Name + "/" + task.Name, Round: 1, Config: settings, Retention: task.RetentionRule(), Store: task.Store}
+			request := sdk.Request{Task: policy.Name + "/" + task.Name, Round: 1, Config: settings, Retention: task.RetentionRule(), Store: task.Store}
 			diagnostics = append(diagnostics, policies.LocateDiagnostics(task, checkOnTargets(ctx, checker, request, config.TargetsOf(task)))...)
 		}
 	}
@@ -138,7 +138,7 @@ func (s *Service) checkBuiltinTasks(ctx context.Context, config *policies.Config
 
 // checkOnTargets checks request for each target, or once without a target if there
 // are none. It removes duplicate diagnostics.
-func checkOnTargets(ctx context.Context, checker plugins.Checker, request plugins.Request, targets []policies.Target) []policies.PluginDiagnostic {
+func checkOnTargets(ctx context.Context, checker sdk.Checker, request sdk.Request, targets []policies.Target) []policies.PluginDiagnostic {
 	if len(targets) == 0 {
 		targets = []policies.Target{{}}
 	}
@@ -230,18 +230,18 @@ type runningPlugin struct {
 }
 
 // Plan implements [run.Plugin].
-func (p runningPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+func (p runningPlugin) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
 	return p.Process.Plan(ctx, request, querier, p.events(progress))
 }
 
 // Confirm implements [run.Plugin].
-func (p runningPlugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
+func (p runningPlugin) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, progress func(string)) (sdk.Result, error) {
 	return p.Process.Confirm(ctx, action, querier, p.events(progress))
 }
 
 // Perform implements [run.Plugin].
-func (p runningPlugin) Perform(ctx context.Context, action plugins.Action, querier mq.Querier,
-	execute func(context.Context, plugins.Command) (mq.Response, error), progress func(string)) (plugins.Result, error) {
+func (p runningPlugin) Perform(ctx context.Context, action sdk.Action, querier mq.Querier,
+	execute func(context.Context, sdk.Command) (mq.Response, error), progress func(string)) (sdk.Result, error) {
 	return p.Process.Perform(ctx, action, querier, execute, p.events(progress))
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/runbook"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // RecoverySet reads the input of the runbook that recovers a target at another site. It
@@ -89,7 +89,7 @@ func (h *recoveryHistory) Deletions(ctx context.Context, since time.Time) map[st
 		h.err = cmp.Or(h.err, err)
 		for _, t := range rec.Targets {
 			for _, a := range t.Actions {
-				if t.Name == h.target && a.Kind == string(plugins.KindDelete) && a.Outcome == string(plugins.Done) {
+				if t.Name == h.target && a.Kind == string(sdk.KindDelete) && a.Outcome == string(sdk.Done) {
 					deleted[a.Object] = summary.Targets[i].Observed
 				}
 			}

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/daemon"
 )
 
 // The daemon polls its configuration files, because change notifications are not available
@@ -45,7 +45,7 @@ type ConfigStatus struct {
 type reloader struct {
 	signals       <-chan os.Signal
 	onReload      []func(ConfigStatus)
-	reloadedTasks chan []agent.Task // holds the newest tasks until the scheduler takes them
+	reloadedTasks chan []daemon.Task // holds the newest tasks until the scheduler takes them
 
 	reloadMu    sync.Mutex // held during a check and a reload
 	fingerprint string     // of the files that were last read, whether or not they were valid
@@ -55,7 +55,7 @@ type reloader struct {
 }
 
 func newReloader(fingerprint string) reloader {
-	return reloader{fingerprint: fingerprint, reloadedTasks: make(chan []agent.Task, 1)}
+	return reloader{fingerprint: fingerprint, reloadedTasks: make(chan []daemon.Task, 1)}
 }
 
 // ConfigStatus returns the result of the last reload.
@@ -153,15 +153,15 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 // configForRun returns the configuration for a run that is about to start, and its version
 // of the task, restricted to the targets of the given one. The run may have been waiting,
 // or the files may have just changed, so these can be newer than the scheduler's.
-func (d *Daemon) configForRun(ctx context.Context, due agent.Task) (*loadedConfig, agent.Task, error) {
+func (d *Daemon) configForRun(ctx context.Context, due daemon.Task) (*loadedConfig, daemon.Task, error) {
 	d.refreshConfig(ctx)
 	if ctx.Err() != nil {
 		return nil, due, ctx.Err()
 	}
 	loaded := d.loaded.Load()
-	i := slices.IndexFunc(loaded.tasks, func(t agent.Task) bool { return t.Name() == due.Name() })
+	i := slices.IndexFunc(loaded.tasks, func(t daemon.Task) bool { return t.Name() == due.Name() })
 	if i < 0 {
-		return nil, due, agent.ErrUnscheduled
+		return nil, due, daemon.ErrUnscheduled
 	}
 	task := loaded.tasks[i]
 	if due.Mode() != connect.Apply {
@@ -174,14 +174,14 @@ func (d *Daemon) configForRun(ctx context.Context, due agent.Task) (*loadedConfi
 		}
 	}
 	if len(task.Targets) == 0 {
-		return nil, due, agent.ErrUnscheduled
+		return nil, due, daemon.ErrUnscheduled
 	}
 	return loaded, task, nil
 }
 
 // checkDeletions returns an error if the task may delete and the last reload failed. The
 // invalid files may contain a new rule that retains what the old configuration deletes.
-func (c *loadedConfig) checkDeletions(task agent.Task) error {
+func (c *loadedConfig) checkDeletions(task daemon.Task) error {
 	if c.status.Err == nil || task.StoreTask == nil && !mayDelete(task.Policy.Tasks[0]) {
 		return nil
 	}

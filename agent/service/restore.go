@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // RestoreRequest is the input of [Service.Restore]. Exactly one of Segments, Needed
@@ -134,7 +134,7 @@ func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (r
 // restored, or nil.
 func firstRestoreFailure(results []restore.Result) error {
 	for _, r := range results {
-		if r.State == plugins.Failed {
+		if r.State == sdk.Failed {
 			return fmt.Errorf("%s: %s", r.Name(), r.Evidence)
 		}
 	}

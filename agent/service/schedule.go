@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent"
-	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -117,7 +117,7 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 		result.Trigger = trigger.String()
 	}
 	entry := schedule.Entry{Name: schedule.Name(policy.Name, task.Name), Schedule: parsed, Jitter: block.Jitter}
-	for _, due := range agent.Upcoming(entry, *block, from, count) {
+	for _, due := range daemon.Upcoming(entry, *block, from, count) {
 		result.Runs = append(result.Runs, UpcomingRun{Key: due.Occurrence.Key, At: due.Occurrence.At, Starts: due.Start, Local: due.Start.Local()})
 	}
 	return result, nil

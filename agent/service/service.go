@@ -14,7 +14,9 @@ import (
 	"log/slog"
 	"os"
 	"os/user"
+	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/internal/progress"
@@ -42,6 +44,12 @@ type Service struct {
 
 	// Override, if set, replaces the policies and plugins of the configuration.
 	Override *Override
+
+	// Now and After replace [time.Now] and [time.After] in runs, and WrapDialer wraps the
+	// dialer of each target. Tests set them to cut connections without waiting.
+	Now        func() time.Time
+	After      func(time.Duration) <-chan time.Time
+	WrapDialer func(connect.Dialer) connect.Dialer
 
 	ignoreSimulatorState bool // see forSource
 }

@@ -127,12 +127,18 @@ func (s *session) close() { s.closeLedger(s.state.Ledger) }
 func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 	host, _ := os.Hostname() // optional in reports
 	targets, stores := s.limitRemoteStores()
+	dialers := targets.dialers()
+	if s.WrapDialer != nil {
+		for name, dialer := range dialers {
+			dialers[name] = s.WrapDialer(dialer)
+		}
+	}
 	options := run.Options{
 		ID:          newRunID(time.Now()),
 		Host:        host,
 		Policies:    s.policies,
 		Targets:     s.targets.list,
-		Gate:        connect.NewGate(mode, targets.dialers()),
+		Gate:        connect.NewGate(mode, dialers),
 		Plugins:     pluginStarter{s.Builtins, s.registryFor(s.config), s.Log.Handler()},
 		Log:         s.Log,
 		Progress:    func(target, step string) { s.Log.Debug("planning", "target", target, "doing", step) },
@@ -146,6 +152,9 @@ func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 		RecordLogSpace: true,
 		ShowProgress:   s.Hooks.Progress,
 		CheckConfig:    s.checkConfig,
+	}
+	if s.Now != nil {
+		options.Now, options.After = s.Now, s.After
 	}
 	var err error
 	if options.Stores, err = storeInfos(s.config); err != nil {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"

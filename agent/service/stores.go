@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store/cmdstore"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/agent/store/s3store"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
 

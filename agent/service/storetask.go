@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
@@ -26,14 +26,14 @@ import (
 type storeRun struct {
 	*session
 	env    operation.Env
-	task   agent.Task
+	task   daemon.Task
 	target mq.Target
 	rec    record.Record
 }
 
 // runStoreTask verifies or prunes the copies of the task's only target. Like [run.Run], it
 // claims the run, records it, and reports a failure on the target in the record.
-func (s *session) runStoreTask(ctx context.Context, task agent.Task, options run.Options) (record.Record, error) {
+func (s *session) runStoreTask(ctx context.Context, task daemon.Task, options run.Options) (record.Record, error) {
 	r := storeRun{session: s, env: options.Env(), task: task, target: task.Targets[0]}
 	r.rec = r.env.NewRecord(r.target, string(task.StoreTask.Operation))
 	r.rec.DryRun, r.rec.Run.Key, r.rec.Run.Late = task.Mode() != connect.Apply, options.Key, options.Late

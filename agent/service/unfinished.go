@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/schedule"
 )
 
 // A process that is killed records no result. Once its lease has expired, the task counts

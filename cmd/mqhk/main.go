@@ -5,9 +5,9 @@ package main
 import (
 	"os"
 
-	"github.com/mqhk/mqhk/internal/builtin"
-	"github.com/mqhk/mqhk/internal/cli"
-	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/builtin"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 )
 
 // release is the version number. Release builds set it with -ldflags "-X

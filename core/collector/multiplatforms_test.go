@@ -84,7 +84,7 @@ func (h *fakeHost) checkObservation(p *transcript.Player) {
 	}
 	for _, f := range got.Inventory.Findings {
 		if f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid || f.Code == finding.NotChecked || f.Code == finding.DirectoryNotVerified {
-			h.t.Errorf("unexpected finding %s: %s", f.Code, f.Text)
+			h.t.Errorf("unexpected finding %s: %s", f.Code, f.Message)
 		}
 	}
 }

@@ -51,9 +51,9 @@ func (o *Options) SetGroup(ctx context.Context, args GroupArgs) (warnings []stri
 		// With an incomplete list of members or structures, the job would query only
 		// part of the group.
 		if problem.Severity == finding.Critical {
-			return warnings, fmt.Errorf("transcript %s is incomplete: %s", args.Transcript, problem.Text)
+			return warnings, fmt.Errorf("transcript %s is incomplete: %s", args.Transcript, problem.Message)
 		}
-		warnings = append(warnings, problem.Text)
+		warnings = append(warnings, problem.Message)
 	}
 	o.Group.Name, o.Zone = observed.Name, cmp.Or(o.Zone, target.Zone)
 	for _, member := range observed.Members {

@@ -283,7 +283,7 @@ func reportedProblems(g zos.Group) []string {
 	all := slices.Clone(g.Unanswered)
 	for _, f := range g.Findings {
 		if f.Severity == finding.Critical || f.Severity == finding.Warning {
-			all = append(all, f.Text)
+			all = append(all, f.Message)
 		}
 	}
 	return all

@@ -1,9 +1,6 @@
 // Package finding defines the problems and observations that mqhk reports in addition to
-// its verdicts. A finding has a severity, a code and a message.
-//
-// Alerts and scripts match on codes, so list any change in CHANGELOG.md. [Catalog]
-// lists every code with its severity, meaning and remedy, and docs/reference/findings.md is
-// generated from it.
+// its verdicts. [Catalog] lists every code with its severity, meaning and remedy, and
+// docs/reference/findings.md is generated from it.
 package finding
 
 import (
@@ -14,12 +11,11 @@ import (
 // Severity is the urgency of a finding. Higher values are more urgent.
 type Severity uint8
 
-// Severities. A [Critical] finding makes a run exit with status 3. See also
-// [Finding.Blocks].
+// A severity says how urgently a person is needed, and nothing else.
 const (
-	Info Severity = iota
-	Warning
-	Critical
+	Info     Severity = iota // no action is needed
+	Warning                  // act within days
+	Critical                 // MQ has stopped working or soon will, a recovery would fail, or housekeeping cannot proceed
 )
 
 // String returns "info", "warning" or "critical".
@@ -59,31 +55,72 @@ func ParseSeverity(word string) (Severity, error) {
 // Code identifies a kind of finding, such as "media-point-not-moving".
 type Code string
 
-// Finding is a problem or observation to report to the operator.
+// Finding is a problem or observation to report to the operator. Programs read its fields;
+// only people read Message and Remedy.
 type Finding struct {
-	Severity Severity `json:"severity"` // info, warning or critical
-	Code     Code     `json:"code"`     // see docs/reference/findings.md
-	Text     string   `json:"text"`     // the message
+	Code           Code        `json:"code"`                      // see docs/reference/findings.md
+	Severity       Severity    `json:"severity"`                  // info, warning or critical
+	BlocksDeletion bool        `json:"blocks_deletion,omitempty"` // nothing is deleted on the target while this holds
+	Object         string      `json:"object,omitempty"`          // what it is about, such as a structure or a store; empty for the whole target
+	Measurement    Measurement `json:"measurement,omitzero"`      // the value that caused it, if any
+	Message        string      `json:"message"`                   // what was observed
+	Remedy         string      `json:"remedy,omitempty"`          // what the operator should do
 }
 
-// nonBlocking lists the critical findings that say nothing against the observed data.
-// Blocking deletion for them would only add a full disk to the problem.
+// Measurement is a measured value. Its zero value means that nothing was measured.
+type Measurement struct {
+	Value float64 `json:"value"` // in Unit
+	Unit  Unit    `json:"unit"`  // percent, bytes, seconds or count
+}
+
+// Unit is the unit of a [Measurement].
+type Unit string
+
+// The units of measurements.
+const (
+	Percent Unit = "percent" // of a capacity that is in use
+	Bytes   Unit = "bytes"
+	Seconds Unit = "seconds"
+	Count   Unit = "count"
+)
+
 var nonBlocking = []Code{NoRoomToRestore, CopyMarked, ExtentDamaged}
 
-// Blocks reports whether the finding blocks all deletion on its target, if it is found
-// while the log is observed.
-func (f Finding) Blocks() bool {
-	return f.Severity == Critical && !slices.Contains(nonBlocking, f.Code)
+// New returns a finding whose severity, remedy and effect on deletion are those of code in
+// the [Catalog]. An unknown code is critical and blocks deletion, to be safe.
+func New(code Code, format string, args ...any) Finding {
+	entry, ok := Lookup(code)
+	if !ok {
+		entry = Entry{Severity: Critical}
+	}
+	return Finding{
+		Code: code, Severity: entry.Severity, BlocksDeletion: entry.Severity == Critical && !slices.Contains(nonBlocking, code),
+		Message: fmt.Sprintf(format, args...), Remedy: entry.Remedy,
+	}
 }
 
-// New returns a finding with the catalog's severity for code. An unknown code is
-// critical, to be safe.
-func New(code Code, format string, args ...any) Finding {
-	severity := Critical
-	if entry, ok := Lookup(code); ok {
-		severity = entry.Severity
-	}
-	return Finding{Severity: severity, Code: code, Text: fmt.Sprintf(format, args...)}
+// About returns f with the given object.
+func (f Finding) About(object string) Finding {
+	f.Object = object
+	return f
+}
+
+// WithMeasurement returns f with the given measured value.
+func (f Finding) WithMeasurement(value float64, unit Unit) Finding {
+	f.Measurement = Measurement{value, unit}
+	return f
+}
+
+// WithSeverity returns f with the given severity. It does not change BlocksDeletion.
+func (f Finding) WithSeverity(severity Severity) Finding {
+	f.Severity = severity
+	return f
+}
+
+// WithRemedy returns f with a remedy for this case instead of the catalog's.
+func (f Finding) WithRemedy(format string, args ...any) Finding {
+	f.Remedy = fmt.Sprintf(format, args...)
+	return f
 }
 
 // ForTarget is like [New] but prefixes the message with the target's name. The name is

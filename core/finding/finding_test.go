@@ -102,7 +102,7 @@ func TestNewUsesCatalogSeverity(t *testing.T) {
 		}
 	}
 	got := finding.New("never-heard-of", "%d receivers", 3)
-	want := finding.Finding{Severity: finding.Critical, Code: "never-heard-of", Text: "3 receivers"}
+	want := finding.Finding{Severity: finding.Critical, Code: "never-heard-of", Message: "3 receivers"}
 	if got != want {
 		t.Errorf("New of an unknown code = %+v, want %+v", got, want)
 	}
@@ -110,7 +110,7 @@ func TestNewUsesCatalogSeverity(t *testing.T) {
 
 func TestSeverityRoundTrip(t *testing.T) {
 	for _, severity := range []finding.Severity{finding.Info, finding.Warning, finding.Critical} {
-		before := finding.Finding{Severity: severity, Code: finding.OnHold, Text: "case 4711"}
+		before := finding.Finding{Severity: severity, Code: finding.OnHold, Message: "case 4711"}
 		text, err := json.Marshal(before)
 		if err != nil {
 			t.Fatal(err)
@@ -160,7 +160,7 @@ func TestMaxSeverity(t *testing.T) {
 
 // A percent sign in a queue manager name is not treated as a format verb.
 func TestForTarget(t *testing.T) {
-	if got := finding.ForTarget("QM%d", finding.RunStopped, "after %d", 3).Text; got != "QM%d: after 3" {
+	if got := finding.ForTarget("QM%d", finding.RunStopped, "after %d", 3).Message; got != "QM%d: after 3" {
 		t.Errorf("text = %q, want the name unchanged before the message", got)
 	}
 }

@@ -24,7 +24,7 @@ var findingReference = regexp.MustCompile(`\bfinding\.([A-Z]\w+)`)
 func filesUsingEachName(t *testing.T) map[string][]string {
 	t.Helper()
 	files := map[string][]string{}
-	for _, dir := range []string{"core/observe", "core/recovery", "plugins", "agent", "internal/cli"} {
+	for _, dir := range []string{"core/observe", "core/recovery", "plugins", "agent", "cmd/mqhk/internal/cli"} {
 		err := filepath.WalkDir(filepath.Join("..", "..", dir), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || filepath.Base(filepath.Dir(path)) == "fixture" {
 				return err

@@ -231,7 +231,7 @@ func TestDecideMultipleInventories(t *testing.T) {
 		t.Errorf("oldest kept segments = %d and %d, want 1 and 2", got.Managers[0].Cut, got.Managers[1].Cut)
 	}
 	if !slices.ContainsFunc(got.Findings, func(f finding.Finding) bool {
-		return f.Code == finding.NotSaved && strings.HasPrefix(f.Text, "QM2: LIB/1 is ")
+		return f.Code == finding.NotSaved && strings.HasPrefix(f.Message, "QM2: LIB/1 is ")
 	}) || len(got.Findings) != 1 {
 		t.Errorf("findings = %+v, want only not-saved for LIB/1 of QM2", got.Findings)
 	}

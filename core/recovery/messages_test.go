@@ -80,7 +80,7 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: test.required}
 		var texts []string
 		for _, f := range Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Findings {
-			texts = append(texts, f.Text)
+			texts = append(texts, f.Message)
 		}
 		if got := strings.Join(texts, "\n"); !strings.Contains(got, test.want) {
 			t.Errorf("%v:\n got %s\nwant %s", test.required, got, test.want)
@@ -90,7 +90,7 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 	// every segment.
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: []RequiredRange{restart}}
 	found := Decide([]Inventory{inv}, RetentionRule{Strategy: FastStartup}).Findings
-	if len(found) != 1 || !strings.Contains(found[0].Text, "LIB/1 is needed by an unknown recovery point, but neither on") {
+	if len(found) != 1 || !strings.Contains(found[0].Message, "LIB/1 is needed by an unknown recovery point, but neither on") {
 		t.Errorf("findings = %+v, want one that names an unknown recovery point", found)
 	}
 }
@@ -128,7 +128,7 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Required: test.required}
 		withCopies(test.copied...)(&inv)
 		found := Decide([]Inventory{inv}, RetentionRule{Strategy: test.strategy, Unsaved: DeleteUnsaved}).Findings
-		if len(found) != 1 || found[0].Text != "QM: "+test.want {
+		if len(found) != 1 || found[0].Message != "QM: "+test.want {
 			t.Errorf("%s:\n got %+v\nwant %s", test.name, found, test.want)
 		}
 	}

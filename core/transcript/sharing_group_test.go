@@ -80,7 +80,7 @@ func TestAnonymiseGroup(t *testing.T) {
 	}
 	before, after := readGroup(t, source), readGroup(t, anonymised)
 	for _, f := range after.Findings {
-		t.Errorf("unexpected finding after anonymising: %s: %s", f.Code, f.Text)
+		t.Errorf("unexpected finding after anonymising: %s: %s", f.Code, f.Message)
 	}
 	if diff := cmp.Diff(valuesWithoutNames(before), valuesWithoutNames(after)); diff != "" {
 		t.Error(diff)

@@ -2,7 +2,7 @@
 
 Numbers that index a decoded message, or that are the first argument of int_field,
 string_field or bytes_field, are protobuf field numbers from
-plugins/serve/proto/mqhk/plugin/v1/plugin.proto.
+plugins/sdk/serve/proto/mqhk/plugin/v1/plugin.proto.
 """
 
 import base64

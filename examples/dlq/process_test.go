@@ -19,7 +19,7 @@ import (
 )
 
 // cookie is the environment entry that tells a plugin that mqhk started it. It must match
-// plugins/serve/serve.go.
+// plugins/sdk/serve/serve.go.
 const cookie = "MQHK_PLUGIN=b1e6d1a0-mqhk-housekeeping-plugin"
 
 func TestRefusesToRunDirectly(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // item describes a file as it was when the plan was made. An action carries its items as
@@ -58,7 +58,7 @@ func parseItem(text string) (item, error) {
 
 // parseItems parses and validates the items of an action. One invalid item rejects them
 // all, because the plan may have been modified since it was made.
-func parseItems(action plugins.Action, dirs []string) ([]item, error) {
+func parseItems(action sdk.Action, dirs []string) ([]item, error) {
 	if !slices.Contains(dirs, action.Object) {
 		return nil, fmt.Errorf("%q is not a report directory of queue manager %s", action.Object, action.QueueManager)
 	}

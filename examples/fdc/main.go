@@ -8,6 +8,6 @@
 // directories, and [remove] rechecks each file before unlinking it.
 package main
 
-import "github.com/mqhk/mqhk/plugins/serve"
+import "github.com/mqhk/mqhk/plugins/sdk/serve"
 
 func main() { serve.Plugin(plugin{}) }

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // codeDirIsLink reports a directory that is skipped because it is a symbolic link.
@@ -29,30 +29,30 @@ const (
 type planner struct {
 	queueManager   string
 	rule           rule
-	host           plugins.Host
-	result         plugins.Plan
+	host           sdk.Host
+	result         sdk.Plan
 	parentListings map[string][]observe.ListedFile // cached listings of parent directories
 }
 
-func newPlanner(queueManager string, r rule, host plugins.Host) *planner {
+func newPlanner(queueManager string, r rule, host sdk.Host) *planner {
 	return &planner{queueManager: queueManager, rule: r, host: host, parentListings: make(map[string][]observe.ListedFile)}
 }
 
 // plan returns the plan for the errors and trace directories of the queue manager; see
 // [reportDirs].
-func (p *planner) plan(ctx context.Context) (plugins.Plan, error) {
+func (p *planner) plan(ctx context.Context) (sdk.Plan, error) {
 	dirs, err := reportDirs(ctx, p.host, p.queueManager)
 	if noResponse := new(mq.NoResponseError); errors.As(err, &noResponse) {
 		p.addFinding(finding.New(finding.NoResponse, "%s: %v", p.queueManager, noResponse))
 		return p.result, nil
 	}
 	if err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	for i, dir := range dirs {
 		p.host.Progress(int64(i), int64(len(dirs)), dir)
 		if err := p.planDir(ctx, dir); err != nil {
-			return plugins.Plan{}, err
+			return sdk.Plan{}, err
 		}
 	}
 	return p.result, nil
@@ -65,7 +65,7 @@ func (p *planner) addFinding(f finding.Finding) { p.result.Findings = append(p.r
 func (p *planner) planDir(ctx context.Context, dir string) error {
 	if p.isLink(ctx, dir) {
 		p.addFinding(finding.Finding{Severity: finding.Warning, Code: codeDirIsLink,
-			Text: fmt.Sprintf("%s: %s is a symbolic link; no files are removed from it", p.queueManager, dir)})
+			Message: fmt.Sprintf("%s: %s is a symbolic link; no files are removed from it", p.queueManager, dir)})
 		return ctx.Err()
 	}
 	files, listedAt, err := p.list(ctx, dir)
@@ -126,7 +126,7 @@ func (p *planner) addFiles(dir string, files []observe.ListedFile, decisions []d
 			eligible = append(eligible, file)
 			bytes += file.Bytes
 		}
-		p.result.Objects = append(p.result.Objects, plugins.Object{
+		p.result.Objects = append(p.result.Objects, sdk.Object{
 			Kind: "file", Name: path.Join(dir, file.Name), Owner: file.Owner, Verdict: verdict, Reason: file.reason,
 			Attributes: map[string]string{"bytes": strconv.FormatInt(file.Bytes, 10), "kind": file.kind},
 		})
@@ -139,11 +139,11 @@ func (p *planner) addFiles(dir string, files []observe.ListedFile, decisions []d
 }
 
 // newAction returns an action that removes files from dir.
-func (p *planner) newAction(dir string, files []decision) plugins.Action {
-	action := plugins.Action{
+func (p *planner) newAction(dir string, files []decision) sdk.Action {
+	action := sdk.Action{
 		ID:           fmt.Sprintf("remove-%d", len(p.result.Actions)+1),
 		QueueManager: p.queueManager,
-		Kind:         plugins.KindCustom,
+		Kind:         sdk.KindCustom,
 		Object:       dir,
 		Timeout:      actionTimeout,
 	}

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/conformance"
-	"github.com/mqhk/mqhk/plugins/plugintest"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 )
 
 // newMQDir creates an MQ data directory with queue manager QM1 and returns its path. The
@@ -100,7 +100,7 @@ func TestPlanAndPerform(t *testing.T) {
 				t.Fatalf("the plan changed %q", diff)
 			}
 			for _, action := range outcome.Plan.Actions {
-				if performed := started.Perform(t.Context(), action, responses.Player(), nil); performed.Err != nil || performed.Result.State != plugins.Done {
+				if performed := started.Perform(t.Context(), action, responses.Player(), nil); performed.Err != nil || performed.Result.State != sdk.Done {
 					t.Errorf("%s: %+v, %v", action.ID, performed.Result, performed.Err)
 				}
 			}
@@ -120,7 +120,7 @@ func TestPlanAndPerform(t *testing.T) {
 }
 
 // plannedDeletions returns the sorted paths of the objects with verdict "delete".
-func plannedDeletions(plan plugins.Plan, root string) []string {
+func plannedDeletions(plan sdk.Plan, root string) []string {
 	var names []string
 	for _, o := range plan.Objects {
 		if o.Verdict == "delete" {
@@ -143,7 +143,7 @@ func TestFileModifiedAfterPlan(t *testing.T) {
 	must(t, os.WriteFile(path, []byte("the process has failed once more\n"), 0o660))
 	before := readTree(t, root)
 	performed := started.Perform(t.Context(), outcome.Plan.Actions[0], responses.Player(), nil)
-	if performed.Result.State != plugins.Failed || !strings.HasPrefix(performed.Result.Evidence, "1 skipped: AMQ100.0.FDC (") {
+	if performed.Result.State != sdk.Failed || !strings.HasPrefix(performed.Result.Evidence, "1 skipped: AMQ100.0.FDC (") {
 		t.Errorf("Perform: %+v, %v", performed.Result, performed.Err)
 	}
 	if diff := before.Diff(readTree(t, root)); !slices.Equal(diff, []string{"errors/AMQ101.0.FDC: removed"}) {

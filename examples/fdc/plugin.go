@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 const (
@@ -24,18 +24,18 @@ const (
 	settingKinds      = "kinds"
 )
 
-// plugin implements plugins.Plugin, plugins.Checker and plugins.Performer.
+// plugin implements sdk.Plugin, sdk.Checker and sdk.Performer.
 type plugin struct{}
 
 // Describe returns the plugin's description and configuration schema.
-func (plugin) Describe() plugins.Description {
-	return plugins.Description{
+func (plugin) Describe() sdk.Description {
+	return sdk.Description{
 		Name:      name,
 		Version:   version,
 		Doc:       "Removes old failure reports (FDC), traces and copies of error logs from a queue manager's machine.",
 		Platforms: []mq.Platform{mq.Multiplatforms},
 		Languages: []mq.Language{mq.File, mq.LogDir},
-		Actions:   []plugins.Kind{plugins.KindCustom},
+		Actions:   []sdk.Kind{sdk.KindCustom},
 		Schema: schema.Schema{
 			Doc: "Selects the files to remove; the queue manager's live error logs are never removed.",
 			Fields: []schema.Field{
@@ -52,15 +52,15 @@ func (plugin) Describe() plugins.Description {
 }
 
 // Check rejects an empty list of kinds, which a schema cannot express.
-func (plugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
+func (plugin) Check(_ context.Context, request sdk.Request) []sdk.Diagnostic {
 	if len(request.Config.Strings(settingKinds)) == 0 {
-		return []plugins.Diagnostic{{Path: settingKinds, Text: "must list at least one kind"}}
+		return []sdk.Diagnostic{{Path: settingKinds, Text: "must list at least one kind"}}
 	}
 	return nil
 }
 
 // Plan lists the report directories and decides which files to remove.
-func (plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	r := rule{
 		kinds:      request.Config.Strings(settingKinds),
 		minAge:     request.Config.Duration(settingMinAge),
@@ -70,15 +70,15 @@ func (plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Ho
 }
 
 // Perform removes the files named by action if they are unchanged since the plan.
-func (plugin) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+func (plugin) Perform(ctx context.Context, action sdk.Action, executor sdk.Executor) (sdk.Result, error) {
 	// Resolve the directories again, because a saved plan can be a day old.
 	dirs, err := reportDirs(ctx, executor, action.QueueManager)
 	if err != nil {
-		return plugins.Result{}, fmt.Errorf("finding the directories of %s: %w", action.QueueManager, err)
+		return sdk.Result{}, fmt.Errorf("finding the directories of %s: %w", action.QueueManager, err)
 	}
 	items, err := parseItems(action, dirs)
 	if err != nil {
-		return plugins.Result{State: plugins.Failed, Evidence: "nothing was removed: " + err.Error()}, nil
+		return sdk.Result{State: sdk.Failed, Evidence: "nothing was removed: " + err.Error()}, nil
 	}
 	return remove(ctx, action.Object, items), nil
 }

@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 var errChanged = errors.New("changed since the plan")
@@ -16,10 +16,10 @@ var errChanged = errors.New("changed since the plan")
 // remove removes the planned files (see [item]) from dir and reports the outcome for
 // each. A file that has changed since the plan is skipped, and then the action fails. A
 // file that no longer exists counts as done.
-func remove(ctx context.Context, dir string, items []item) plugins.Result {
+func remove(ctx context.Context, dir string, items []item) sdk.Result {
 	root, err := openDir(dir)
 	if err != nil {
-		return plugins.Result{State: plugins.Failed, Evidence: "nothing was removed: " + err.Error()}
+		return sdk.Result{State: sdk.Failed, Evidence: "nothing was removed: " + err.Error()}
 	}
 	defer func() { _ = root.Close() }() // no data is written through it
 	var results outcomes
@@ -95,7 +95,7 @@ func (o *outcomes) add(i item, err error) {
 }
 
 // result summarizes the outcomes as the action's result.
-func (o *outcomes) result() plugins.Result {
+func (o *outcomes) result() sdk.Result {
 	var parts []string
 	for _, group := range []struct {
 		label string
@@ -105,9 +105,9 @@ func (o *outcomes) result() plugins.Result {
 			parts = append(parts, fmt.Sprintf("%d %s: %s", len(group.names), group.label, strings.Join(group.names, ", ")))
 		}
 	}
-	state := plugins.Done
+	state := sdk.Done
 	if len(o.skipped) > 0 {
-		state = plugins.Failed
+		state = sdk.Failed
 	}
-	return plugins.Result{State: state, Evidence: strings.Join(parts, "; ")}
+	return sdk.Result{State: state, Evidence: strings.Join(parts, "; ")}
 }

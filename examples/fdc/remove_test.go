@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // createFile creates a file that has the given age at planTime, and returns it as an
@@ -68,7 +68,7 @@ func TestRemoveOnlyNamedFiles(t *testing.T) {
 	must(t, os.Remove(filepath.Join(dir, absent.name)))
 
 	result := remove(t.Context(), dir, append(planned, absent))
-	if want := "2 removed: AMQ1.0.FDC, AMQ2.0.FDC; 1 already absent: AMQ4.0.FDC"; result.State != plugins.Done || result.Evidence != want {
+	if want := "2 removed: AMQ1.0.FDC, AMQ2.0.FDC; 1 already absent: AMQ4.0.FDC"; result.State != sdk.Done || result.Evidence != want {
 		t.Errorf("got %+v, want state done and evidence %s", result, want)
 	}
 	if remaining := namesIn(t, dir); !slices.Equal(remaining, []string{"AMQ3.0.FDC", "AMQERR01.LOG"}) {
@@ -114,7 +114,7 @@ func TestRemoveSkipsChangedFiles(t *testing.T) {
 			before := namesIn(t, dir)
 
 			result := remove(t.Context(), dir, []item{changed, other})
-			if result.State != plugins.Failed || !strings.HasPrefix(result.Evidence, "1 skipped: AMQ1.0.FDC (") ||
+			if result.State != sdk.Failed || !strings.HasPrefix(result.Evidence, "1 skipped: AMQ1.0.FDC (") ||
 				!strings.Contains(result.Evidence, test.want) || !strings.HasSuffix(result.Evidence, "1 removed: AMQ2.0.FDC") {
 				t.Errorf("got %+v, want a failure that skips the first file because of %q and removes the second", result, test.want)
 			}
@@ -135,7 +135,7 @@ func TestRemoveRefusesLinkedDirectory(t *testing.T) {
 	must(t, os.Symlink(target, link))
 	planned := createFile(t, link, "AMQ1.0.FDC", 40*day)
 
-	if result := remove(t.Context(), link, []item{planned}); result.State != plugins.Failed || !strings.Contains(result.Evidence, "is a link") {
+	if result := remove(t.Context(), link, []item{planned}); result.State != sdk.Failed || !strings.Contains(result.Evidence, "is a link") {
 		t.Errorf("got %+v, want a failure because the directory is a link", result)
 	}
 	if remaining := namesIn(t, target); len(remaining) != 1 {
@@ -148,7 +148,7 @@ func TestRemoveStopsWhenCancelled(t *testing.T) {
 	planned := createFile(t, dir, "AMQ1.0.FDC", 40*day)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if result := remove(ctx, dir, []item{planned}); result.State != plugins.Failed || len(namesIn(t, dir)) != 1 {
+	if result := remove(ctx, dir, []item{planned}); result.State != sdk.Failed || len(namesIn(t, dir)) != 1 {
 		t.Errorf("got %+v and remaining files %q, want a failure that removes nothing", result, namesIn(t, dir))
 	}
 }
@@ -171,7 +171,7 @@ func TestParseItemsRejectsInvalidItems(t *testing.T) {
 		{"no time", dir, "/var/mqm/errors/AMQ1.0.FDC bytes=6 modified=yesterday", "size and time"},
 		{"empty", dir, "", "size and time"},
 	} {
-		action := plugins.Action{QueueManager: "QM1", Object: test.object, Items: []string{validItem, test.text}}
+		action := sdk.Action{QueueManager: "QM1", Object: test.object, Items: []string{validItem, test.text}}
 		items, err := parseItems(action, []string{dir, "/var/mqm/trace"})
 		switch {
 		case test.wantErr == "" && (err != nil || len(items) != 2 || items[1].String() != validItem):

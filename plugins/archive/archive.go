@@ -11,10 +11,10 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/archive/internal/multi"
 	"github.com/mqhk/mqhk/plugins/archive/internal/zos"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // Name is the plugin's name in policies.
@@ -24,13 +24,13 @@ const Name = "archive"
 type Plugin struct{ Version string }
 
 var (
-	_ plugins.Plugin    = Plugin{}
-	_ plugins.Confirmer = Plugin{}
+	_ sdk.Plugin    = Plugin{}
+	_ sdk.Confirmer = Plugin{}
 )
 
-// Describe implements [plugins.Plugin].
-func (p Plugin) Describe() plugins.Description {
-	return plugins.Description{
+// Describe implements [sdk.Plugin].
+func (p Plugin) Describe() sdk.Description {
+	return sdk.Description{
 		Name:    Name,
 		Version: p.Version,
 		Doc: "Archives and prunes log extents on Multiplatforms, and archive logs of " +
@@ -40,7 +40,7 @@ func (p Plugin) Describe() plugins.Description {
 			mq.MQSC, mq.CTL, mq.File, mq.LogDir, mq.Zeroed, mq.Space, mq.Store, mq.Hold, mq.Note, mq.History,
 			mq.Job, mq.IDCAMS, mq.DB2, mq.Syslog, // z/OS
 		},
-		Actions: []plugins.Kind{plugins.KindCommand, plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete},
+		Actions: []sdk.Kind{sdk.KindCommand, sdk.KindArchive, sdk.KindMarkArchived, sdk.KindDelete},
 		Schema: schema.Schema{
 			Doc:    "Thresholds for findings, and recording of media images; these do not change which extents are retained. Settings marked z/OS apply only to z/OS, all others only to Multiplatforms.",
 			Fields: slices.Concat(multi.Fields(), zos.Fields()),
@@ -50,7 +50,7 @@ func (p Plugin) Describe() plugins.Description {
 
 // Plan reads the target's log and plans which extents or archive logs to archive and
 // delete.
-func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	if request.Target.Platform == mq.ZOS {
 		return zos.Plan(ctx, request, host)
 	}
@@ -60,6 +60,6 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 // Confirm reports whether the media images planned by [Plugin.Plan] have been recorded.
 // Recording them is the plugin's only command action; Confirm returns an error for any
 // other action.
-func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
+func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result, error) {
 	return multi.Confirm(ctx, action, host)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // These tests plan against the transcripts in testdata (see fixture_test.go).
@@ -182,7 +182,7 @@ func TestSameFindingsWhenExtentNumbersWrap(t *testing.T) {
 			originalNames = append(originalNames, mq.ExtentName(n+offset), mq.ExtentName(n))
 		}
 		for _, f := range planTranscript(t, shifted(offset), plantest.Bundled[conservativePolicy], nil).Findings {
-			list = append(list, string(f.Code)+" "+strings.NewReplacer(originalNames...).Replace(f.Text))
+			list = append(list, string(f.Code)+" "+strings.NewReplacer(originalNames...).Replace(f.Message))
 		}
 		return list
 	}

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // The tests of this package plan against transcripts: files in testdata that hold
@@ -17,7 +17,7 @@ import (
 // planTranscript plans the first target of a transcript with the given plugin settings.
 // It sets the request's Target and Config, and its Round to 1 (the first planning round)
 // if that is zero.
-func planTranscript(t *testing.T, tr *transcript.Transcript, request plugins.Request, settings map[string]any) plugins.Plan {
+func planTranscript(t *testing.T, tr *transcript.Transcript, request sdk.Request, settings map[string]any) sdk.Plan {
 	t.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)
 	if err != nil {

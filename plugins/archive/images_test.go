@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // These tests cover the record_images setting. A media image is a copy of a queue that
@@ -50,7 +50,7 @@ func withoutBlock(t *testing.T, text, header string) string {
 // planWithImages plans the transcript in text under the conservative policy, with
 // record_images set. round is 1 for the first plan of a run, and 2 for the plan that
 // follows the media images.
-func planWithImages(t *testing.T, text string, round int, settings map[string]any, previousResults ...plugins.Result) plugins.Plan {
+func planWithImages(t *testing.T, text string, round int, settings map[string]any, previousResults ...sdk.Result) sdk.Plan {
 	t.Helper()
 	allSettings := map[string]any{"record_images": true}
 	for name, value := range settings {
@@ -63,7 +63,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 }
 
 // imageFindings returns the findings of plan that are about media images.
-func imageFindings(plan plugins.Plan) []finding.Finding {
+func imageFindings(plan sdk.Plan) []finding.Finding {
 	return slices.DeleteFunc(slices.Clone(plan.Findings), func(f finding.Finding) bool {
 		return !slices.Contains([]finding.Code{finding.AfterImages, finding.NoImages, finding.ImageWouldNotFit, finding.ImageSizeUnknown, finding.ImagesFailed}, f.Code)
 	})
@@ -79,7 +79,7 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 		t.Fatalf("replan %v\n got %s\nwant %s", plan.Replan, got, want)
 	}
 	imageAction := plan.Actions[0]
-	if imageAction.Command != (plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all "*"`}) || imageAction.Timeout != time.Hour ||
+	if imageAction.Command != (sdk.Command{Language: mq.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all "*"`}) || imageAction.Timeout != time.Hour ||
 		imageAction.Object != "QM1" || !slices.Equal(imageAction.Items, []string{"media S0000104.LOG", "current S0000130.LOG", "zone Europe/Berlin"}) {
 		t.Errorf("image action: %+v", imageAction)
 	}
@@ -102,7 +102,7 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 // that the images freed. That round never plans images again. If the images failed, it
 // reports the failure and explains the exit code of rcdmqimg.
 func TestNoImagesInSecondRound(t *testing.T) {
-	plan := planWithImages(t, readTestdata(t, "images_after.mqt"), 2, nil, plugins.Result{Action: "command-1", State: plugins.Done, Evidence: "the media recovery point is in S0000130.LOG"})
+	plan := planWithImages(t, readTestdata(t, "images_after.mqt"), 2, nil, sdk.Result{Action: "command-1", State: sdk.Done, Evidence: "the media recovery point is in S0000130.LOG"})
 	if got := plantest.Verdicts(plan); got != "100-129 delete, 130-133 keep" || plan.Replan || len(imageFindings(plan)) > 0 {
 		t.Errorf("replan %v, verdicts %s, findings %v", plan.Replan, got, imageFindings(plan))
 	}
@@ -110,7 +110,7 @@ func TestNoImagesInSecondRound(t *testing.T) {
 		"exit code 132":           "QM1: rcdmqimg: failed: exit code 132: an object is damaged",
 		"exit code 999: AMQ7047S": "QM1: rcdmqimg: failed: exit code 999: AMQ7047S",
 	} {
-		plan := planWithImages(t, readTestdata(t, "images.mqt"), 2, nil, plugins.Result{Action: "delete-1", State: plugins.Failed}, plugins.Result{Action: "command-1", State: plugins.Failed, Evidence: evidence})
+		plan := planWithImages(t, readTestdata(t, "images.mqt"), 2, nil, sdk.Result{Action: "delete-1", State: sdk.Failed}, sdk.Result{Action: "command-1", State: sdk.Failed, Evidence: evidence})
 		if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesFailed, "%s", want) || plan.Replan {
 			t.Errorf("replan %v, findings %v", plan.Replan, found)
 		}
@@ -160,7 +160,7 @@ func TestImagesSkipped(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			plan := planWithImages(t, test.text, 1, test.settings)
 			found := imageFindings(plan)
-			if plan.Replan || slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
+			if plan.Replan || slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindCommand }) {
 				t.Errorf("images were planned: %v", found)
 			}
 			if test.code == "" {
@@ -169,7 +169,7 @@ func TestImagesSkipped(t *testing.T) {
 				}
 				return
 			}
-			if len(found) != 1 || found[0].Code != test.code || !strings.Contains(found[0].Text, test.want) || !strings.HasPrefix(found[0].Text, "QM1: media images skipped: ") {
+			if len(found) != 1 || found[0].Code != test.code || !strings.Contains(found[0].Message, test.want) || !strings.HasPrefix(found[0].Message, "QM1: media images skipped: ") {
 				t.Errorf("%v\nwant %s: %s", found, test.code, test.want)
 			}
 		})
@@ -186,7 +186,7 @@ func TestImagesSkipped(t *testing.T) {
 func TestImagesUnderAutomaticLogManagement(t *testing.T) {
 	plan := planWithImages(t, mustReplace(t, readTestdata(t, "images.mqt"), "LogManagement=Manual", "LogManagement=Automatic"), 1, nil)
 	found := imageFindings(plan)
-	if plantest.Actions(plan) != "command-1" || len(found) != 1 || found[0].Code != finding.AfterImages || !strings.Contains(found[0].Text, "the queue manager itself removes") {
+	if plantest.Actions(plan) != "command-1" || len(found) != 1 || found[0].Code != finding.AfterImages || !strings.Contains(found[0].Message, "the queue manager itself removes") {
 		t.Errorf("got actions %s and findings %v; want only the image command and its finding", plantest.Actions(plan), found)
 	}
 }
@@ -196,7 +196,7 @@ func TestImagesUnderAutomaticLogManagement(t *testing.T) {
 // the log cannot be determined.
 func TestConfirm(t *testing.T) {
 	planned := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[0]
-	for file, want := range map[string]plugins.State{"images.mqt": plugins.Pending, "images_after.mqt": plugins.Done, "log_type_missing.mqt": plugins.Unknown} {
+	for file, want := range map[string]sdk.State{"images.mqt": sdk.Pending, "images_after.mqt": sdk.Done, "log_type_missing.mqt": sdk.Unknown} {
 		result, err := Plugin{}.Confirm(t.Context(), planned, plantest.NewHost(openTestdata(t, file).Player()))
 		if err != nil || result.State != want || result.Action != planned.ID {
 			t.Errorf("%s: %+v, %v", file, result, err)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Each transcript describes its scenario in its comments, and is planned under the three
@@ -63,7 +63,7 @@ func TestScenarios(t *testing.T) {
 				}
 				if t.Failed() {
 					for _, f := range append(plan.Decision.Findings, plan.Findings...) {
-						t.Logf("%s %s: %s", f.Severity, f.Code, f.Text)
+						t.Logf("%s %s: %s", f.Severity, f.Code, f.Message)
 					}
 				}
 			})
@@ -74,7 +74,7 @@ func TestScenarios(t *testing.T) {
 // checkAction checks that an action has its extent's full path and fingerprint and
 // matches the extent's verdict. No action may touch the current extent, an empty extent,
 // a control file or an extent awaiting reuse (Rnnnnnnn.LOG).
-func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
+func checkAction(t *testing.T, plan sdk.Plan, a sdk.Action) {
 	t.Helper()
 	manager := plan.Decision.Managers[0]
 	for i, s := range manager.Inventory.Segments {
@@ -82,16 +82,16 @@ func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
 			continue
 		}
 		kind := manager.Verdicts[i].Kind
-		matchesVerdict := map[plugins.Kind]bool{
-			plugins.KindDelete:       kind.Deletes(),
-			plugins.KindArchive:      kind == recovery.ArchiveDelete || kind == recovery.Archive,
-			plugins.KindMarkArchived: kind == recovery.Archive,
+		matchesVerdict := map[sdk.Kind]bool{
+			sdk.KindDelete:       kind.Deletes(),
+			sdk.KindArchive:      kind == recovery.ArchiveDelete || kind == recovery.Archive,
+			sdk.KindMarkArchived: kind == recovery.Archive,
 		}
 		if !matchesVerdict[a.Kind] || s.State == recovery.Current || s.State == recovery.Reuse || s.State == recovery.Empty {
 			t.Errorf("%s of %s, which is %s: %s", a.Kind, s.ID, s.State, kind)
 		}
 		if a.Fingerprint == "" || a.Fingerprint != s.Fingerprint || a.Object != "/var/mqm/log/QM1/active/"+s.ID.Name ||
-			a.QueueManager != "QM1" || a.Reason == "" || (a.Store != "") != (a.Kind == plugins.KindArchive) {
+			a.QueueManager != "QM1" || a.Reason == "" || (a.Store != "") != (a.Kind == sdk.KindArchive) {
 			t.Errorf("action does not match its extent: %+v", a)
 		}
 		return
@@ -109,7 +109,7 @@ func TestScenarioActions(t *testing.T) {
 	conservativeWithStore.Retention.Strategy = recovery.Conservative
 	tests := []struct {
 		file    string
-		request plugins.Request
+		request sdk.Request
 		want    string
 	}{
 		{"number_wrap.mqt", conservative, "delete-1 995; delete-2 996 after delete-1; delete-3 997 after delete-2"},

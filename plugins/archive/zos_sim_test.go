@@ -14,9 +14,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // retentionCase is a combination of retention strategy and generations setting.
@@ -76,7 +76,7 @@ func (h historyQuerier) prune(t *testing.T) (deleted int) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		plan, err := Plugin{}.Plan(t.Context(), plugins.Request{
+		plan, err := Plugin{}.Plan(t.Context(), sdk.Request{
 			Target: h.Group.Target(), Config: config, Round: 1,
 			Retention: recovery.RetentionRule{Strategy: h.strategy, Unsaved: recovery.DeleteUnsaved},
 		}, plantest.NewHost(h))
@@ -89,7 +89,7 @@ func (h historyQuerier) prune(t *testing.T) (deleted int) {
 		for _, action := range plan.Actions {
 			statement, _ := idcams.Delete(action.Segment.Name, false /* migrated */)
 			language, successMessageID := mq.IDCAMS, "IDC0550I"
-			if action.Kind == plugins.KindArchive {
+			if action.Kind == sdk.KindArchive {
 				language, statement, successMessageID = mq.TSO, "HMIGRATE '"+action.Segment.Name+"'", "ARC1000I"
 			}
 			response, err := h.Group.Submit(mq.Query{Language: language, QueueManager: action.QueueManager, Text: statement})

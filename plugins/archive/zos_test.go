@@ -12,10 +12,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/plugintest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // These tests run the plugin for a z/OS target, using edited copies of the example
@@ -49,7 +49,7 @@ func expiringOn(date string) []string {
 }
 
 // planText plans the queue-sharing group in a transcript, which is given as text.
-func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Plan {
+func planText(t *testing.T, text string, strategy recovery.Strategy) sdk.Plan {
 	t.Helper()
 	tr := plantest.Parse(t, text)
 	request := newGroupRequest(t, strategy, nil)
@@ -82,7 +82,7 @@ func TestGroupExample(t *testing.T) {
 	}
 	// Under fast-startup the logs are migrated to cheaper storage, which is an archive action.
 	plan = planText(t, exampleText(t, expiringOn("2026.161")...), recovery.FastStartup)
-	if len(plan.Actions) != 3 || plan.Actions[0].Kind != plugins.KindArchive || plan.Objects[0].Verdict != "may be moved" {
+	if len(plan.Actions) != 3 || plan.Actions[0].Kind != sdk.KindArchive || plan.Objects[0].Verdict != "may be moved" {
 		t.Errorf("fast-startup: actions %+v", plan.Actions)
 	}
 }
@@ -150,13 +150,13 @@ func TestMemberFailureIsReported(t *testing.T) {
 	t.Errorf("no critical logging-error in %v", plan.Findings)
 }
 
-func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string]any) plugins.Request {
+func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string]any) sdk.Request {
 	tb.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return plugins.Request{
+	return sdk.Request{
 		Target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}, Config: config, Round: 1,
 		Retention: recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
 	}

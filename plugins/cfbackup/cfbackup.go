@@ -23,7 +23,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Name is the plugin's name in policies.
@@ -33,20 +33,20 @@ const Name = "cfbackup"
 type Plugin struct{ Version string }
 
 var (
-	_ plugins.Plugin    = Plugin{}
-	_ plugins.Checker   = Plugin{}
-	_ plugins.Confirmer = Plugin{}
+	_ sdk.Plugin    = Plugin{}
+	_ sdk.Checker   = Plugin{}
+	_ sdk.Confirmer = Plugin{}
 )
 
-// Describe implements [plugins.Plugin].
-func (p Plugin) Describe() plugins.Description {
-	return plugins.Description{
+// Describe implements [sdk.Plugin].
+func (p Plugin) Describe() sdk.Description {
+	return sdk.Description{
 		Name:      Name,
 		Version:   p.Version,
 		Doc:       "Backs up the structures of a queue-sharing group and checks whether they could be recovered now.",
 		Platforms: []mq.Platform{mq.ZOS},
 		Languages: []mq.Language{mq.MQSC, mq.Job, mq.IDCAMS, mq.DB2, mq.Syslog, mq.Note},
-		Actions:   []plugins.Kind{plugins.KindCommand},
+		Actions:   []sdk.Kind{sdk.KindCommand},
 		Schema:    configSchema(),
 	}
 }
@@ -58,21 +58,21 @@ const requiredData = zos.Structures | zos.Backups | zos.Connections | zos.DataSe
 // Plan reads the group, checks whether each structure could be recovered now, and plans
 // the backups. The plan for a stand-alone queue manager is empty, because it has no
 // structures.
-func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	if !request.Target.Group {
-		return plugins.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
+		return sdk.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
 	}
 	host.Progress(0, 0, "reading the group "+request.Target.Name)
 	target := request.Target
 	target.Backup = backupMember(request) // zos.Read also lists the applications that are connected to the backup member, the member on which the backups are to run.
 	group, err := zos.Read(ctx, host, target, requiredData)
 	if err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	host.Log().Debug("group read", "members", len(group.Members), "structures", len(group.Structures), "open", len(group.Findings))
 	pl := newPlanner(&group, request)
 	sched := pl.buildSchedule()
-	plan := plugins.Plan{
+	plan := sdk.Plan{
 		Decision: recovery.Decision{Rule: request.Retention},
 		Objects:  pl.objects(sched),
 		Actions:  pl.actions(sched),
@@ -88,14 +88,14 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 // planner holds the observed group and the request for one plan.
 type planner struct {
 	group   *zos.Group
-	request plugins.Request
+	request sdk.Request
 	clock   clock
 	// readiness holds, by structure name, whether a recovery would succeed now. It omits
 	// structures that are defined as not recoverable.
 	readiness map[string]readiness
 }
 
-func newPlanner(group *zos.Group, request plugins.Request) planner {
+func newPlanner(group *zos.Group, request sdk.Request) planner {
 	pl := planner{group: group, request: request, clock: newClock(group.Observed, request.Target.Zone), readiness: map[string]readiness{}}
 	checker := newReadinessChecker(group, pl.clock, checkOptions{
 		interval:     request.Config.Duration("interval"),

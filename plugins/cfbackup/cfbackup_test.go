@@ -12,10 +12,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/plugintest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 func TestConformance(t *testing.T) {
@@ -29,7 +29,7 @@ func TestConformance(t *testing.T) {
 // values out of range.
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
-	if d.Name != Name || d.Version != "1.2.3" || !slices.Equal(d.Platforms, []mq.Platform{mq.ZOS}) || !slices.Equal(d.Actions, []plugins.Kind{plugins.KindCommand}) {
+	if d.Name != Name || d.Version != "1.2.3" || !slices.Equal(d.Platforms, []mq.Platform{mq.ZOS}) || !slices.Equal(d.Actions, []sdk.Kind{sdk.KindCommand}) {
 		t.Errorf("description: %+v", d)
 	}
 	for _, f := range d.Schema.Fields {
@@ -61,7 +61,7 @@ func TestWindow(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		diagnostics := Plugin{}.Check(t.Context(), plugins.Request{Config: config})
+		diagnostics := Plugin{}.Check(t.Context(), sdk.Request{Config: config})
 		if len(diagnostics) != 1 || diagnostics[0].Path != "window" {
 			t.Errorf("window %q: diagnostics %v, want one for the window setting", text, diagnostics)
 		}
@@ -146,7 +146,7 @@ func TestOverdueBackup(t *testing.T) {
 		pl := plannerFor(t, &g, withBackupMember(nil))
 		var got finding.Code
 		for _, f := range pl.findings(pl.buildSchedule()) {
-			if (f.Code == finding.BackupLate || f.Code == finding.BackupDayOld) && strings.Contains(f.Text, "APP1") {
+			if (f.Code == finding.BackupLate || f.Code == finding.BackupDayOld) && strings.Contains(f.Message, "APP1") {
 				got = f.Code
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file determines whether a planned command has taken effect. It compares the
@@ -36,15 +36,15 @@ const pollInterval = 30 * time.Second
 //
 // ARCHIVE LOG is done when the member has switched to other active log data sets and all
 // full ones are archived. Any other action is an error.
-func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
+func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result, error) {
 	command, err := mqsc.ParseCommand(action.Command.Text)
 	verb := strings.ToUpper(command.Verb + " " + command.Object())
-	if err != nil || action.Kind != plugins.KindCommand || verb != "BACKUP CFSTRUCT" && verb != "ARCHIVE LOG" {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, action.Command.Text)
+	if err != nil || action.Kind != sdk.KindCommand || verb != "BACKUP CFSTRUCT" && verb != "ARCHIVE LOG" {
+		return sdk.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, action.Command.Text)
 	}
 	base, err := parseBaseline(action.Items)
 	if err != nil {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	requiredData, check := zos.Structures|zos.Backups|zos.Messages, base.checkBackup
 	if verb == "ARCHIVE LOG" {
@@ -52,7 +52,7 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 	}
 	group, err := zos.Read(ctx, host, base.target(), requiredData)
 	if err != nil {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	result := check(&group, action)
 	result.Action = action.ID
@@ -61,11 +61,11 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 
 // checkBackup returns the outcome of a BACKUP CFSTRUCT action. It compares the
 // structure's last backup with the one recorded in the baseline.
-func (b baseline) checkBackup(g *zos.Group, action plugins.Action) plugins.Result {
+func (b baseline) checkBackup(g *zos.Group, action sdk.Action) sdk.Result {
 	name := action.Object
 	s, ok := g.Structure(name)
 	if !ok || !s.Backup.Known {
-		return plugins.Result{State: plugins.Unknown, Evidence: "the group did not report the last backup of " + name + criticalFindingSuffix(g)}
+		return sdk.Result{State: sdk.Unknown, Evidence: "the group did not report the last backup of " + name + criticalFindingSuffix(g)}
 	}
 	current := s.Backup
 	if current.Taken() && !sameBackup(current, b.backup) {
@@ -80,14 +80,14 @@ func (b baseline) checkBackup(g *zos.Group, action plugins.Action) plugins.Resul
 		if began, ok := unfinishedBackup(g, name); ok {
 			text = fmt.Sprintf("; %s has been backing it up since %s", began.Member, began.At)
 		}
-		return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence + text}
+		return sdk.Result{State: sdk.Pending, PollAfter: pollInterval, Evidence: evidence + text}
 	}
 	m, ok := g.Member(action.QueueManager)
 	if ok && (m.Status == zos.MemberFailed || m.Status == zos.MemberInactive) {
-		return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("%s; %s has ended (%s), which aborted the backup. A queue manager can "+
+		return sdk.Result{State: sdk.Failed, Evidence: fmt.Sprintf("%s; %s has ended (%s), which aborted the backup. A queue manager can "+
 			"end during a backup if it runs out of private storage (00C510AB)", evidence, m.Name, m.Status)}
 	}
-	return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence}
+	return sdk.Result{State: sdk.Pending, PollAfter: pollInterval, Evidence: evidence}
 }
 
 // sameBackup reports whether a and b are the same backup. It ignores the width of the
@@ -101,7 +101,7 @@ func sameBackup(a, b zos.Backup) bool {
 // baseline's, is the newer of the two. It compares RBAs if the same member took both, and
 // end times otherwise. An older backup can reappear if the Db2 table in which MQ records
 // backups was restored.
-func (b baseline) checkChangedBackup(current zos.Backup, member string) plugins.Result {
+func (b baseline) checkChangedBackup(current zos.Backup, member string) sdk.Result {
 	// Different members: compare the end times. If the baseline has a backup but either
 	// time is missing, the order is unknown.
 	mayBeOlder := current.EndedAt.Before(b.backup.EndedAt.Time) || b.backup.QueueManager != "" && (current.EndedAt.IsZero() || b.backup.EndedAt.IsZero())
@@ -112,33 +112,33 @@ func (b baseline) checkChangedBackup(current zos.Backup, member string) plugins.
 		mayBeOlder = !ok || order > 0
 	}
 	if mayBeOlder {
-		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("the last backup may have reverted to an older one: from %s to %s", describeBackup(b.backup), describeBackup(current))}
+		return sdk.Result{State: sdk.Unknown, Evidence: fmt.Sprintf("the last backup may have reverted to an older one: from %s to %s", describeBackup(b.backup), describeBackup(current))}
 	}
 	evidence := "the last backup is " + describeBackup(current)
 	if current.QueueManager != member {
 		evidence += fmt.Sprintf("; it was taken by %s instead of %s", current.QueueManager, member)
 	}
-	return plugins.Result{State: plugins.Done, Evidence: evidence}
+	return sdk.Result{State: sdk.Done, Evidence: evidence}
 }
 
 // checkFailure looks for a failure message that the member logged after planning, that
 // is, one that is newer than the baseline's. It returns false if there is none. Messages
 // can be suppressed, so the absence of one proves nothing.
-func (b baseline) checkFailure(g *zos.Group, s *zos.Structure, member string) (plugins.Result, bool) {
+func (b baseline) checkFailure(g *zos.Group, s *zos.Structure, member string) (sdk.Result, bool) {
 	newFailures := slices.DeleteFunc(failureMessages(g, s.Name, member), func(e zos.Event) bool { return e.At.Format(timestampLayout) <= b.lastFailureAt })
 	if len(newFailures) == 0 {
-		return plugins.Result{}, false
+		return sdk.Result{}, false
 	}
 	last := newFailures[len(newFailures)-1]
 	text := fmt.Sprintf("%s at %s: %s", last.ID, last.At, last.Text)
 	if strings.HasPrefix(last.ID, "CSQE106") {
-		return plugins.Result{State: plugins.Failed, Evidence: text + "; " + explainReason(last.Values["REASON"], s.Name, member)}, true
+		return sdk.Result{State: sdk.Failed, Evidence: text + "; " + explainReason(last.Values["REASON"], s.Name, member)}, true
 	}
 	// The message is CSQE101I: the backup was refused because the structure was in use.
 	if s.Status == zos.Active && s.Backup.Status != zos.InBackup {
-		return plugins.Result{State: plugins.Retry, PollAfter: pollInterval, Evidence: text + "; the structure is no longer in use"}, true
+		return sdk.Result{State: sdk.Retry, PollAfter: pollInterval, Evidence: text + "; the structure is no longer in use"}, true
 	}
-	return plugins.Result{State: plugins.Failed, Evidence: text + "; the structure is still in use (STATUS(" + string(s.Status) + "))"}, true
+	return sdk.Result{State: sdk.Failed, Evidence: text + "; the structure is still in use (STATUS(" + string(s.Status) + "))"}, true
 }
 
 func describeBackup(b zos.Backup) string {
@@ -150,10 +150,10 @@ func describeBackup(b zos.Backup) string {
 
 // checkArchiveLog checks whether a member has switched to its next active log and has
 // copied (offloaded) all full active logs to archive logs.
-func (b baseline) checkArchiveLog(g *zos.Group, action plugins.Action) plugins.Result {
+func (b baseline) checkArchiveLog(g *zos.Group, action sdk.Action) sdk.Result {
 	m, ok := g.Member(action.QueueManager)
 	if !ok || !m.Log.Known || len(b.activeLogs) == 0 {
-		return plugins.Result{State: plugins.Unknown, Evidence: "the state of the log of " + action.QueueManager + " is unknown" + criticalFindingSuffix(g)}
+		return sdk.Result{State: sdk.Unknown, Evidence: "the state of the log of " + action.QueueManager + " is unknown" + criticalFindingSuffix(g)}
 	}
 	var current []string
 	for _, c := range m.Log.Copies {
@@ -165,11 +165,11 @@ func (b baseline) checkArchiveLog(g *zos.Group, action plugins.Action) plugins.R
 	switched := len(current) > 0 && !slices.ContainsFunc(current, func(name string) bool { return slices.Contains(b.activeLogs, name) })
 	switch {
 	case !switched:
-		return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence}
+		return sdk.Result{State: sdk.Pending, PollAfter: pollInterval, Evidence: evidence}
 	case !m.Log.ToOffload.Known || m.Log.ToOffload.Value > 0:
-		return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence + "; the offload has not finished"}
+		return sdk.Result{State: sdk.Pending, PollAfter: pollInterval, Evidence: evidence + "; the offload has not finished"}
 	}
-	return plugins.Result{State: plugins.Done, Evidence: evidence + "; all full active logs are offloaded"}
+	return sdk.Result{State: sdk.Done, Evidence: evidence + "; all full active logs are offloaded"}
 }
 
 // criticalFindingSuffix returns ": " followed by the text of the group's first critical
@@ -177,7 +177,7 @@ func (b baseline) checkArchiveLog(g *zos.Group, action plugins.Action) plugins.R
 func criticalFindingSuffix(g *zos.Group) string {
 	for _, f := range g.Findings {
 		if f.Severity == finding.Critical {
-			return ": " + f.Text
+			return ": " + f.Message
 		}
 	}
 	return ""

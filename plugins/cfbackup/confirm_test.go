@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // findAction returns the first action whose command starts with prefix.
-func findAction(t *testing.T, plan plugins.Plan, prefix string) plugins.Action {
+func findAction(t *testing.T, plan sdk.Plan, prefix string) sdk.Action {
 	t.Helper()
 	for _, a := range plan.Actions {
 		if strings.HasPrefix(a.Command.Text, prefix) {
@@ -18,7 +18,7 @@ func findAction(t *testing.T, plan plugins.Plan, prefix string) plugins.Action {
 		}
 	}
 	t.Fatalf("no %s in %s", prefix, formatCommands(plan))
-	return plugins.Action{}
+	return sdk.Action{}
 }
 
 const (
@@ -50,29 +50,29 @@ func TestConfirmBackup(t *testing.T) {
 	inUse := "CSQE101I !QMBK CSQERCFT Unable to backup or recover structure APPSTR1, structure in use"
 	tests := map[string]struct {
 		changes  []string // pairs of old and new text to replace in the example transcript
-		state    plugins.State
+		state    sdk.State
 		evidence string
 	}{
-		"the last backup is unchanged":         {nil, plugins.Pending, "is unchanged"},
-		"the command was only accepted":        {[]string{syslogEnd, syslogLine("02:00:10", "CSQ9022I !QMBK CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION")}, plugins.Pending, ""},
-		"only the time changed":                {[]string{"BKUPTIME(01.57.00)", "BKUPTIME(02.00.40)"}, plugins.Pending, ""},
-		"new backup":                           {[]string{backupRow, newBackupRow}, plugins.Done, "QMBK 0000001C03900000 to 0000001C03990000"},
-		"new backup in the same second":        {[]string{backupRow, strings.Replace(newBackupRow, "02.00.40", "01.57.00", 1)}, plugins.Done, ""},
-		"new backup by another member":         {[]string{backupRow, strings.Replace(newBackupRow, "QMBK", "QMA1", 1)}, plugins.Done, "taken by QMA1 instead of QMBK"},
-		"older backup by another member":       {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", "00.57.00").Replace(backupRow)}, plugins.Unknown, "reverted to an older one"},
-		"undated backup by another member":     {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", " ").Replace(shiftRBAs(backupRow))}, plugins.Unknown, "may have reverted"},
-		"older backup":                         {[]string{backupRow, strings.NewReplacer("1C03551EAC", "1C03451EAC", "1C035A8504", "1C034A8504").Replace(backupRow)}, plugins.Unknown, "reverted to an older one"},
-		"the backup is running":                {[]string{summaryRow, strings.Replace(summaryRow, "ACTIVE", "INBACKUP", 1), syslogEnd, syslogLine("02:00:10", "CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=0000001C03900000")}, plugins.Pending, "QMBK has been backing it up since 2026-05-28 02:00:10"},
-		"the backup failed":                    {[]string{syslogEnd, syslogLine("02:00:10", failed)}, plugins.Failed, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"},
-		"another structure failed":             {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "APPSTR1", "CSQSYSAPPL", 1))}, plugins.Pending, ""},
-		"unknown reason code":                  {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "00C50D00", "00C5FFFF", 1))}, plugins.Failed, "00C5FFFF; see the IBM MQ documentation"},
-		"structure was in use":                 {[]string{syslogEnd, syslogLine("02:00:10", inUse)}, plugins.Retry, "no longer in use"},
-		"structure still in use":               {[]string{syslogEnd, syslogLine("02:00:10", inUse), summaryRow, strings.Replace(summaryRow, "ACTIVE", "INRECOVER", 1)}, plugins.Failed, "INRECOVER"},
-		"the member failed":                    {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, plugins.Failed, "00C510AB"},
-		"DISPLAY CFSTATUS fails":               {[]string{">>> MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", ">>> ERROR MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"}, plugins.Unknown, "did not report"},
-		"new backup despite a failure message": {[]string{backupRow, newBackupRow, syslogEnd, syslogLine("02:00:10", failed)}, plugins.Done, ""},
-		"different RBA width":                  {[]string{"BKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)", "BKUPSRBA(001C03551EAC)\nBKUPERBA(001C035A8504)"}, plugins.Pending, ""},
-		"upper-case message":                   {[]string{syslogEnd, syslogLine("02:00:10", strings.ToUpper(failed))}, plugins.Failed, "00C50D00"},
+		"the last backup is unchanged":         {nil, sdk.Pending, "is unchanged"},
+		"the command was only accepted":        {[]string{syslogEnd, syslogLine("02:00:10", "CSQ9022I !QMBK CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION")}, sdk.Pending, ""},
+		"only the time changed":                {[]string{"BKUPTIME(01.57.00)", "BKUPTIME(02.00.40)"}, sdk.Pending, ""},
+		"new backup":                           {[]string{backupRow, newBackupRow}, sdk.Done, "QMBK 0000001C03900000 to 0000001C03990000"},
+		"new backup in the same second":        {[]string{backupRow, strings.Replace(newBackupRow, "02.00.40", "01.57.00", 1)}, sdk.Done, ""},
+		"new backup by another member":         {[]string{backupRow, strings.Replace(newBackupRow, "QMBK", "QMA1", 1)}, sdk.Done, "taken by QMA1 instead of QMBK"},
+		"older backup by another member":       {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", "00.57.00").Replace(backupRow)}, sdk.Unknown, "reverted to an older one"},
+		"undated backup by another member":     {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", " ").Replace(shiftRBAs(backupRow))}, sdk.Unknown, "may have reverted"},
+		"older backup":                         {[]string{backupRow, strings.NewReplacer("1C03551EAC", "1C03451EAC", "1C035A8504", "1C034A8504").Replace(backupRow)}, sdk.Unknown, "reverted to an older one"},
+		"the backup is running":                {[]string{summaryRow, strings.Replace(summaryRow, "ACTIVE", "INBACKUP", 1), syslogEnd, syslogLine("02:00:10", "CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=0000001C03900000")}, sdk.Pending, "QMBK has been backing it up since 2026-05-28 02:00:10"},
+		"the backup failed":                    {[]string{syslogEnd, syslogLine("02:00:10", failed)}, sdk.Failed, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"},
+		"another structure failed":             {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "APPSTR1", "CSQSYSAPPL", 1))}, sdk.Pending, ""},
+		"unknown reason code":                  {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "00C50D00", "00C5FFFF", 1))}, sdk.Failed, "00C5FFFF; see the IBM MQ documentation"},
+		"structure was in use":                 {[]string{syslogEnd, syslogLine("02:00:10", inUse)}, sdk.Retry, "no longer in use"},
+		"structure still in use":               {[]string{syslogEnd, syslogLine("02:00:10", inUse), summaryRow, strings.Replace(summaryRow, "ACTIVE", "INRECOVER", 1)}, sdk.Failed, "INRECOVER"},
+		"the member failed":                    {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, sdk.Failed, "00C510AB"},
+		"DISPLAY CFSTATUS fails":               {[]string{">>> MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", ">>> ERROR MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"}, sdk.Unknown, "did not report"},
+		"new backup despite a failure message": {[]string{backupRow, newBackupRow, syslogEnd, syslogLine("02:00:10", failed)}, sdk.Done, ""},
+		"different RBA width":                  {[]string{"BKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)", "BKUPSRBA(001C03551EAC)\nBKUPERBA(001C035A8504)"}, sdk.Pending, ""},
+		"upper-case message":                   {[]string{syslogEnd, syslogLine("02:00:10", strings.ToUpper(failed))}, sdk.Failed, "00C50D00"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -81,7 +81,7 @@ func TestConfirmBackup(t *testing.T) {
 			if err != nil || got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || got.Action != action.ID {
 				t.Errorf("Confirm = %+v, %v; want state %s with evidence %q", got, err, test.state, test.evidence)
 			}
-			if got.State == plugins.Pending && got.PollAfter <= 0 {
+			if got.State == sdk.Pending && got.PollAfter <= 0 {
 				t.Error("pending result has no poll interval")
 			}
 		})
@@ -99,7 +99,7 @@ func TestConfirmIgnoresOldFailure(t *testing.T) {
 	before := exampleText(t, syslogEnd, old)
 	action := findAction(t, planText(t, before, withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
 	got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, before).Player()))
-	if err != nil || got.State != plugins.Pending {
+	if err != nil || got.State != sdk.Pending {
 		t.Errorf("Confirm = %+v, %v; want pending", got, err)
 	}
 	withoutFailure := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
@@ -121,12 +121,12 @@ func TestConfirmArchiveLog(t *testing.T) {
 	logSwitch := []string{"   " + copy1, "   " + strings.Replace(copy1, "DS01", "DS02", 1), "   " + copy2, "   " + strings.Replace(copy2, "DS01", "DS02", 1)}
 	for name, test := range map[string]struct {
 		changes []string
-		state   plugins.State
+		state   sdk.State
 	}{
-		"the log has not switched":                     {nil, plugins.Pending},
-		"the log has switched and is archived":         {logSwitch, plugins.Done},
-		"the log has switched but is not archived yet": {append([]string{"Full logs to offload - 0 of 4", "Full logs to offload - 1 of 4"}, logSwitch...), plugins.Pending},
-		"DISPLAY LOG fails":                            {[]string{">>> MQSC QSG1: DISPLAY LOG CMDSCOPE(*)", ">>> ERROR MQSC QSG1: DISPLAY LOG CMDSCOPE(*)"}, plugins.Unknown},
+		"the log has not switched":                     {nil, sdk.Pending},
+		"the log has switched and is archived":         {logSwitch, sdk.Done},
+		"the log has switched but is not archived yet": {append([]string{"Full logs to offload - 0 of 4", "Full logs to offload - 1 of 4"}, logSwitch...), sdk.Pending},
+		"DISPLAY LOG fails":                            {[]string{">>> MQSC QSG1: DISPLAY LOG CMDSCOPE(*)", ">>> ERROR MQSC QSG1: DISPLAY LOG CMDSCOPE(*)"}, sdk.Unknown},
 	} {
 		got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, exampleText(t, test.changes...)).Player()))
 		if err != nil || got.State != test.state {
@@ -137,12 +137,12 @@ func TestConfirmArchiveLog(t *testing.T) {
 
 func TestConfirmRejectsInvalidAction(t *testing.T) {
 	valid := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP")
-	for name, change := range map[string]func(*plugins.Action){
-		"another command": func(a *plugins.Action) { a.Command.Text = "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(10)" },
-		"no command":      func(a *plugins.Action) { a.Command.Text = "" },
-		"another kind":    func(a *plugins.Action) { a.Kind = plugins.KindDelete },
-		"the first item, which names the group, is missing": func(a *plugins.Action) { a.Items = a.Items[1:] },
-		"truncated RBA": func(a *plugins.Action) {
+	for name, change := range map[string]func(*sdk.Action){
+		"another command": func(a *sdk.Action) { a.Command.Text = "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(10)" },
+		"no command":      func(a *sdk.Action) { a.Command.Text = "" },
+		"another kind":    func(a *sdk.Action) { a.Kind = sdk.KindDelete },
+		"the first item, which names the group, is missing": func(a *sdk.Action) { a.Items = a.Items[1:] },
+		"truncated RBA": func(a *sdk.Action) {
 			a.Items = []string{"group QSG1", "qmname QMBK", "bkupsrba 1C0", "bkuperba 1C1"}
 		},
 	} {

@@ -51,7 +51,7 @@ func TestFindings(t *testing.T) {
 			var texts []string
 			for _, f := range pl.findings(pl.buildSchedule()) {
 				if f.Code == test.code {
-					texts = append(texts, f.Text)
+					texts = append(texts, f.Message)
 				}
 				if test.code == "" && !alwaysReported[f.Code] {
 					t.Errorf("unexpected finding: %+v", f)

@@ -11,9 +11,9 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // allowedCommand matches the only commands that the plugin may plan: a single BACKUP
@@ -49,7 +49,7 @@ func FuzzPlan(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		request := plugins.Request{Target: tr.Targets()[0], Config: config, Round: 1}
+		request := sdk.Request{Target: tr.Targets()[0], Config: config, Round: 1}
 		plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(tr.Player()))
 		if err != nil {
 			return // not a z/OS group
@@ -58,7 +58,7 @@ func FuzzPlan(f *testing.F) {
 		if diff := cmp.Diff(plan, again); err != nil || diff != "" {
 			t.Errorf("the second plan differs: %v %s", err, diff)
 		}
-		if err := plugins.ValidateCharts(plan.Charts); err != nil {
+		if err := sdk.ValidateCharts(plan.Charts); err != nil {
 			t.Error(err)
 		}
 		seenIDs := map[string]bool{}
@@ -85,7 +85,7 @@ func FuzzPlan(f *testing.F) {
 			if diff := cmp.Diff(first, second); err != nil || errAgain != nil || diff != "" {
 				t.Errorf("confirming %s twice: errors %v and %v, difference %s", a.ID, err, errAgain, diff)
 			}
-			if first.State == plugins.Done && strings.HasPrefix(a.Command.Text, "BACKUP") {
+			if first.State == sdk.Done && strings.HasPrefix(a.Command.Text, "BACKUP") {
 				t.Errorf("%s is confirmed although nothing has changed: %s", a.ID, first.Evidence)
 			}
 		}

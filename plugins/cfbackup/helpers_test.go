@@ -14,9 +14,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // examplePath is the example transcript: the recorded command output of the queue-sharing
@@ -50,24 +50,24 @@ func exampleText(tb testing.TB, pairs ...string) string {
 	return edited
 }
 
-func newRequest(tb testing.TB, tr *transcript.Transcript, settings map[string]any) plugins.Request {
+func newRequest(tb testing.TB, tr *transcript.Transcript, settings map[string]any) sdk.Request {
 	tb.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return plugins.Request{Target: tr.Targets()[0], Config: config, Round: 1}
+	return sdk.Request{Target: tr.Targets()[0], Config: config, Round: 1}
 }
 
 // planText returns the plugin's plan for the transcript in text.
-func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan {
+func planText(tb testing.TB, text string, settings map[string]any) sdk.Plan {
 	tb.Helper()
 	tr := plantest.Parse(tb, text)
 	plan, err := Plugin{}.Plan(tb.Context(), newRequest(tb, tr, settings), plantest.NewHost(tr.Player()))
 	if err != nil {
 		tb.Fatal(err)
 	}
-	if err := plugins.ValidateCharts(plan.Charts); err != nil {
+	if err := sdk.ValidateCharts(plan.Charts); err != nil {
 		tb.Error(err)
 	}
 	return plan
@@ -81,7 +81,7 @@ func plannerFor(tb testing.TB, g *zos.Group, settings map[string]any) planner {
 		tb.Fatal(err)
 	}
 	target := mq.Target{Name: g.Name, Platform: mq.ZOS, Group: true}
-	return newPlanner(g, plugins.Request{Target: target, Config: config, Round: 1})
+	return newPlanner(g, sdk.Request{Target: target, Config: config, Round: 1})
 }
 
 // newGroup returns a healthy group. Its members are QMA1, QMA2 and QMBK, and its
@@ -94,7 +94,7 @@ func currentLog(report *bsds.Report) bsds.Log { return report.Containing(report.
 
 // formatCommands lists a plan's commands as "MEMBER: COMMAND after ID ...", where the IDs
 // are those of the actions that the command waits for.
-func formatCommands(plan plugins.Plan) string {
+func formatCommands(plan sdk.Plan) string {
 	var list []string
 	for _, a := range plan.Actions {
 		text := a.Command.QueueManager + ": " + a.Command.Text
@@ -107,17 +107,17 @@ func formatCommands(plan plugins.Plan) string {
 }
 
 // findingText returns the texts of the findings with a code, one per line.
-func findingText(plan plugins.Plan, code finding.Code) string {
+func findingText(plan sdk.Plan, code finding.Code) string {
 	var list []string
 	for _, f := range plan.Findings {
 		if f.Code == code {
-			list = append(list, f.Text)
+			list = append(list, f.Message)
 		}
 	}
 	return strings.Join(list, "\n")
 }
 
-func findObject(tb testing.TB, plan plugins.Plan, kind, name string) plugins.Object {
+func findObject(tb testing.TB, plan sdk.Plan, kind, name string) sdk.Object {
 	tb.Helper()
 	for _, o := range plan.Objects {
 		if o.Kind == kind && o.Name == name {
@@ -125,17 +125,17 @@ func findObject(tb testing.TB, plan plugins.Plan, kind, name string) plugins.Obj
 		}
 	}
 	tb.Fatalf("no %s %s", kind, name)
-	return plugins.Object{}
+	return sdk.Object{}
 }
 
 // dumpPlan formats a whole plan for comparisons and failure messages.
-func dumpPlan(plan plugins.Plan) string {
+func dumpPlan(plan sdk.Plan) string {
 	var b strings.Builder
 	for _, o := range plan.Objects {
 		fmt.Fprintf(&b, "%s %s: %s (%s) %v\n", o.Kind, o.Name, o.Verdict, o.Reason, o.Attributes)
 	}
 	for _, f := range plan.Findings {
-		fmt.Fprintf(&b, "%s %s %s\n", f.Severity, f.Code, f.Text)
+		fmt.Fprintf(&b, "%s %s %s\n", f.Severity, f.Code, f.Message)
 	}
 	fmt.Fprintln(&b, formatCommands(plan))
 	for _, chart := range plan.Charts {

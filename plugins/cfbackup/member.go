@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file checks which members (queue managers) of a queue-sharing group can take
@@ -209,7 +209,7 @@ func (pl planner) dedicatedMember() string { return backupMember(pl.request) }
 // backupMember returns the name of the dedicated member: the task's setting
 // backup_queue_manager or, if that is empty, the member that is configured for the
 // target.
-func backupMember(request plugins.Request) string {
+func backupMember(request sdk.Request) string {
 	if name := request.Config.String("backup_queue_manager"); name != "" {
 		return strings.ToUpper(name)
 	}

@@ -161,7 +161,7 @@ func (rc *readinessChecker) checkState(problems *problemList, s zos.Structure) {
 		}
 	}
 	if len(rc.groupProblems) > 0 { // report only the first, because it is repeated for every structure
-		problems.add(notKnown, "%s", rc.groupProblems[0].Text)
+		problems.add(notKnown, "%s", rc.groupProblems[0].Message)
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file builds the objects and the chart that describe a plan in the report. It uses
@@ -34,9 +34,9 @@ const (
 
 // objects returns the group summary, followed by the structures, the backup members and
 // the shipped recovery set.
-func (pl planner) objects(sched schedule) []plugins.Object {
+func (pl planner) objects(sched schedule) []sdk.Object {
 	overall, reason := pl.groupReadiness()
-	all := []plugins.Object{{
+	all := []sdk.Object{{
 		Kind: kindRecovery, Name: pl.group.Name, Verdict: overall.String(), Reason: "RECOVER would succeed now: " + overall.String() + "; " + reason,
 		Attributes: map[string]string{
 			"protects": "persistent messages only",
@@ -72,7 +72,7 @@ func (m attributeMap) addNumber(name string, n zos.Number) {
 
 // structureObject returns the report object of a structure. Its verdict says whether a
 // recovery would succeed now.
-func (pl planner) structureObject(plan structurePlan) plugins.Object {
+func (pl planner) structureObject(plan structurePlan) sdk.Object {
 	s := plan.structure
 	attrs := attributeMap{}
 	attrs.addNumber("cflevel", s.Defined.Level)
@@ -87,7 +87,7 @@ func (pl planner) structureObject(plan structurePlan) plugins.Object {
 		attrs.add("this_run", string(plan.disposition))
 	}
 	attrs.add("backed_up_on", plan.member)
-	object := plugins.Object{Kind: kindStructure, Name: s.Name, Attributes: attrs}
+	object := sdk.Object{Kind: kindStructure, Name: s.Name, Attributes: attrs}
 	r, ok := pl.readiness[s.Name]
 	if !ok {
 		object.Verdict, object.Reason = string(notRecoverable), plan.reason
@@ -193,7 +193,7 @@ func (pl planner) recoverCommand(s zos.Structure) string {
 
 // memberObject returns the report object of a member that is configured to take backups.
 // isDedicated is false for a fallback member.
-func (pl planner) memberObject(member candidate, isDedicated bool) plugins.Object {
+func (pl planner) memberObject(member candidate, isDedicated bool) sdk.Object {
 	attrs := attributeMap{}
 	for _, c := range member.checks {
 		attrs.add(strings.ReplaceAll(strings.ToLower(c.name), " ", "_"), c.detail)
@@ -204,7 +204,7 @@ func (pl planner) memberObject(member candidate, isDedicated bool) plugins.Objec
 	if m, ok := pl.group.Member(member.name); ok && member.name == pl.dedicatedMember() {
 		attrs.add("applications", listApplications(m))
 	}
-	object := plugins.Object{Kind: kindMember, Name: member.name, Attributes: attrs, Verdict: "can take backups"}
+	object := sdk.Object{Kind: kindMember, Name: member.name, Attributes: attrs, Verdict: "can take backups"}
 	if !member.isEligible() {
 		object.Verdict, object.Reason = "can't take backups", member.problems()
 	}
@@ -212,13 +212,13 @@ func (pl planner) memberObject(member candidate, isDedicated bool) plugins.Objec
 }
 
 // object returns the report object of a shipped recovery set.
-func (s recoverySet) object(group string) plugins.Object {
+func (s recoverySet) object(group string) sdk.Object {
 	attrs := attributeMap{"copied": s.tableCopiedAt.Format(time.RFC3339)}
 	attrs.add("logs_from", s.fromLRSN.String())
 	for name, note := range s.shippedNotes {
 		attrs.add("from_"+name, note.Position)
 	}
-	object := plugins.Object{Kind: kindRecoverySet, Name: group, Attributes: attrs, Reason: s.reason}
+	object := sdk.Object{Kind: kindRecoverySet, Name: group, Attributes: attrs, Reason: s.reason}
 	object.Verdict = map[answer]string{yes: "valid", no: "invalid", notKnown: "not known"}[s.logsAvailable]
 	if object.Reason == "" {
 		object.Reason = "the logs needed by the shipped backups are available"
@@ -232,11 +232,11 @@ const maxSpans = 100
 
 // charts returns a timeline of what a recovery would read: the time since each
 // structure's backup, and each member's log data sets for that time.
-func (pl planner) charts() []plugins.Chart {
+func (pl planner) charts() []sdk.Chart {
 	if pl.group.Observed.IsZero() {
 		return nil
 	}
-	chart := plugins.Chart{Kind: plugins.ChartWindow, Title: "Logs needed to recover all structures", To: pl.group.Observed}
+	chart := sdk.Chart{Kind: sdk.ChartWindow, Title: "Logs needed to recover all structures", To: pl.group.Observed}
 	longest := map[string]requiredLog{} // by member, the longest part of its log that any structure requires
 	for _, s := range pl.group.Structures {
 		r, ok := pl.readiness[s.Name]
@@ -258,12 +258,12 @@ func (pl planner) charts() []plugins.Chart {
 	if len(chart.Rows) == 0 {
 		return nil
 	}
-	return []plugins.Chart{chart}
+	return []sdk.Chart{chart}
 }
 
 // structureRow returns the chart row of a structure: its image and the log needed since.
-func (pl planner) structureRow(s zos.Structure, r readiness) plugins.ChartRow {
-	row := plugins.ChartRow{Kind: "structure", Name: s.Name, Text: r.answer.String()}
+func (pl planner) structureRow(s zos.Structure, r readiness) sdk.ChartRow {
+	row := sdk.ChartRow{Kind: "structure", Name: s.Name, Text: r.answer.String()}
 	ended := pl.clock.toTime(s.Backup.EndedAt)
 	if !s.Backup.Taken() || ended.IsZero() {
 		return row
@@ -281,9 +281,9 @@ func (pl planner) structureRow(s zos.Structure, r readiness) plugins.ChartRow {
 	if !known || neededFrom.After(started) {
 		neededFrom = started
 	}
-	row.Spans = []plugins.ChartSpan{
-		{From: neededFrom.In(pl.clock.zone), To: pl.clock.now, State: plugins.SpanNeeded},
-		{From: started, To: ended, State: plugins.SpanImage},
+	row.Spans = []sdk.ChartSpan{
+		{From: neededFrom.In(pl.clock.zone), To: pl.clock.now, State: sdk.SpanNeeded},
+		{From: started, To: ended, State: sdk.SpanImage},
 	}
 	return row
 }
@@ -292,14 +292,14 @@ func (pl planner) structureRow(s zos.Structure, r readiness) plugins.ChartRow {
 // range of the log. A range that is in both an active log and an archive log is shown as
 // active: that copy is safe, because MQ does not overwrite an active log before archiving
 // it.
-func (pl planner) logRow(memberLog requiredLog) plugins.ChartRow {
-	row := plugins.ChartRow{Kind: "log", Name: memberLog.member, Text: memberLog.state.String()}
+func (pl planner) logRow(memberLog requiredLog) sdk.ChartRow {
+	row := sdk.ChartRow{Kind: "log", Name: memberLog.member, Text: memberLog.state.String()}
 	if memberLog.reason != "" {
 		row.Text += ": " + memberLog.reason
 	}
 	spanIndex := map[bsds.RBA]int{} // by start RBA
 	for _, entry := range memberLog.dataSets {
-		span := plugins.ChartSpan{From: entry.Log.StartTime, To: entry.Log.EndTime, State: pl.spanState(memberLog, entry), Text: entry.Log.DataSet}
+		span := sdk.ChartSpan{From: entry.Log.StartTime, To: entry.Log.EndTime, State: pl.spanState(memberLog, entry), Text: entry.Log.DataSet}
 		if i, ok := spanIndex[entry.Log.Start]; ok {
 			row.Spans[i] = moreAvailableSpan(row.Spans[i], span)
 			continue
@@ -307,7 +307,7 @@ func (pl planner) logRow(memberLog requiredLog) plugins.ChartRow {
 		spanIndex[entry.Log.Start] = len(row.Spans)
 		row.Spans = append(row.Spans, span)
 	}
-	slices.SortStableFunc(row.Spans, func(a, b plugins.ChartSpan) int {
+	slices.SortStableFunc(row.Spans, func(a, b sdk.ChartSpan) int {
 		return cmp.Or(a.From.Compare(b.From), strings.Compare(a.Text, b.Text))
 	})
 	row.Spans = row.Spans[max(0, len(row.Spans)-maxSpans):]
@@ -326,28 +326,28 @@ func (pl planner) localTime(at time.Time) time.Time {
 }
 
 // spanState returns how a log data set is shown in the chart.
-func (pl planner) spanState(memberLog requiredLog, entry bsds.Entry) plugins.SpanState {
+func (pl planner) spanState(memberLog requiredLog, entry bsds.Entry) sdk.SpanState {
 	if !entry.Archived {
-		return plugins.SpanActive
+		return sdk.SpanActive
 	}
 	m, ok := pl.group.Member(memberLog.member)
 	if !ok {
-		return plugins.SpanMissing
+		return sdk.SpanMissing
 	}
 	// Missing means not found in the catalog, which is normal for an uncatalogued data set.
 	if slices.Contains(m.Archives.Missing, entry.Log.DataSet) && entry.Log.Catalogued != bsds.No {
-		return plugins.SpanMissing
+		return sdk.SpanMissing
 	}
 	if _, expires := memberLog.expires[entry.Log.DataSet]; expires {
-		return plugins.SpanExpiring
+		return sdk.SpanExpiring
 	}
-	return plugins.SpanArchive
+	return sdk.SpanArchive
 }
 
 // moreAvailableSpan takes the spans of two copies of the same log range and returns the
 // one whose state is better, because a recovery needs only one copy.
-func moreAvailableSpan(a, b plugins.ChartSpan) plugins.ChartSpan {
-	worstToBest := []plugins.SpanState{plugins.SpanMissing, plugins.SpanExpiring, plugins.SpanArchive, plugins.SpanActive}
+func moreAvailableSpan(a, b sdk.ChartSpan) sdk.ChartSpan {
+	worstToBest := []sdk.SpanState{sdk.SpanMissing, sdk.SpanExpiring, sdk.SpanArchive, sdk.SpanActive}
 	if slices.Index(worstToBest, b.State) > slices.Index(worstToBest, a.State) {
 		return b
 	}

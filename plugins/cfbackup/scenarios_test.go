@@ -9,9 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // Most tests in this file plan a modified copy of the example transcript: exampleText(t,
@@ -231,7 +231,7 @@ func TestBackupFailsOnAllocationError(t *testing.T) {
 	after := exampleText(t, healthy, broken, syslogEnd, messages, "CLOCK 2026-05-28T02:00:00", "CLOCK 2026-05-28T02:30:00")
 
 	result, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, after).Player()))
-	if err != nil || result.State != plugins.Failed || !strings.Contains(result.Evidence, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") {
+	if err != nil || result.State != sdk.Failed || !strings.Contains(result.Evidence, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") {
 		t.Errorf("Confirm = %+v, %v; want failed", result, err)
 	}
 	plan := planText(t, after, withBackupMember(nil))

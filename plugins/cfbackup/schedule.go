@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file decides which coupling facility structures a run backs up and on which member
@@ -317,8 +317,8 @@ const archiveTimeout = 30 * time.Minute
 // The agent runs and confirms commands one at a time, so only one image is written at
 // once. If the plan is written as a z/OS job instead, the backups start a few minutes
 // apart.
-func (pl planner) actions(sched schedule) []plugins.Action {
-	var actions []plugins.Action
+func (pl planner) actions(sched schedule) []sdk.Action {
+	var actions []sdk.Action
 	var ids []string
 	for _, plan := range sched.structures {
 		if plan.disposition != backUp {
@@ -339,7 +339,7 @@ func (pl planner) actions(sched schedule) []plugins.Action {
 
 // backupAction returns a BACKUP CFSTRUCT command. It always sets CMDSCOPE; otherwise
 // whichever member received the command would write the image.
-func (pl planner) backupAction(seq int, plan structurePlan) plugins.Action {
+func (pl planner) backupAction(seq int, plan structurePlan) sdk.Action {
 	s := plan.structure
 	before := pl.newBaseline()
 	before.lastFailureAt = lastFailureTime(pl.group, s.Name, plan.member)
@@ -349,11 +349,11 @@ func (pl planner) backupAction(seq int, plan structurePlan) plugins.Action {
 	// EXCLINT is the period of recent activity that the image excludes. A recovery reads
 	// that period from the members' logs instead.
 	exclint := pl.request.Config.Duration("exclint")
-	return plugins.Action{
+	return sdk.Action{
 		ID:           fmt.Sprintf("backup-%d", seq),
 		QueueManager: plan.member,
-		Kind:         plugins.KindCommand,
-		Command: plugins.Command{
+		Kind:         sdk.KindCommand,
+		Command: sdk.Command{
 			Language: mq.MQSC, QueueManager: plan.member,
 			Text: fmt.Sprintf("BACKUP CFSTRUCT(%s) CMDSCOPE(%s) EXCLINT(%d)", s.Name, plan.member, int64(exclint/time.Second)),
 		},
@@ -366,18 +366,18 @@ func (pl planner) backupAction(seq int, plan structurePlan) plugins.Action {
 
 // archiveAction returns an ARCHIVE LOG command that runs after all backups. Without it,
 // an image on an otherwise idle member would stay in the active log.
-func (pl planner) archiveAction(seq int, m zos.Member, dependsOn []string) plugins.Action {
+func (pl planner) archiveAction(seq int, m zos.Member, dependsOn []string) sdk.Action {
 	before := pl.newBaseline()
 	for _, c := range m.Log.Copies {
 		if c.DataSet != "" {
 			before.activeLogs = append(before.activeLogs, c.DataSet)
 		}
 	}
-	return plugins.Action{
+	return sdk.Action{
 		ID:           fmt.Sprintf("archive-log-%d", seq),
 		QueueManager: m.Name,
-		Kind:         plugins.KindCommand,
-		Command:      plugins.Command{Language: mq.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
+		Kind:         sdk.KindCommand,
+		Command:      sdk.Command{Language: mq.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
 		Object:       "log of " + m.Name,
 		Items:        before.items(),
 		DependsOn:    dependsOn,

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 const day = 24 * time.Hour
@@ -67,11 +67,11 @@ func configSchema() schema.Schema {
 	}
 }
 
-// Check implements [plugins.Checker]. It validates the format of the window setting,
+// Check implements [sdk.Checker]. It validates the format of the window setting,
 // which the schema cannot express.
-func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
+func (p Plugin) Check(_ context.Context, request sdk.Request) []sdk.Diagnostic {
 	if _, err := parseWindow(request.Config.String("window")); err != nil {
-		return []plugins.Diagnostic{{Path: "window", Text: err.Error()}}
+		return []sdk.Diagnostic{{Path: "window", Text: err.Error()}}
 	}
 	return nil
 }

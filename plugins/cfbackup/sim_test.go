@@ -15,9 +15,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // simGroup is the simulated queue-sharing group QSG1. Its members QM01 and QM02 run the
@@ -77,23 +77,23 @@ func (g simGroup) runMQSC(member, format string, args ...any) bool {
 	return result.OK
 }
 
-func (g simGroup) plan(settings map[string]any) plugins.Plan {
+func (g simGroup) plan(settings map[string]any) sdk.Plan {
 	g.t.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, withBackupMember(settings))
 	g.must(err)
-	plan, err := Plugin{}.Plan(g.t.Context(), plugins.Request{Target: g.Targets()[0], Config: config, Round: 1}, plantest.NewHost(g))
+	plan, err := Plugin{}.Plan(g.t.Context(), sdk.Request{Target: g.Targets()[0], Config: config, Round: 1}, plantest.NewHost(g))
 	g.must(err)
 	return plan
 }
 
 // apply issues the commands of a plan and requires the plugin to confirm each.
-func (g simGroup) apply(plan plugins.Plan) {
+func (g simGroup) apply(plan sdk.Plan) {
 	g.t.Helper()
 	for _, action := range plan.Actions {
 		g.runMQSC(action.QueueManager, "%s", action.Command.Text)
 		g.advance(2 * time.Minute)
 		result, err := Plugin{}.Confirm(g.t.Context(), action, plantest.NewHost(g))
-		if err != nil || result.State != plugins.Done {
+		if err != nil || result.State != sdk.Done {
 			g.t.Fatalf("%s: %+v, %v", action.Command.Text, result, err)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file holds the checks on actions: those that a plugin plans, and those that it is
@@ -20,7 +20,7 @@ func checkActions(run *checkRun) {
 		return
 	}
 	count := 0
-	run.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
+	run.forEachPlan(func(request sdk.Request, plan sdk.Plan, _ error) {
 		count += len(plan.Actions)
 		for _, problem := range actionProblems(run.description, request, plan.Actions) {
 			run.failf("%s: %s", requestLabel(request), problem)
@@ -35,7 +35,7 @@ func checkActions(run *checkRun) {
 
 // actionProblems returns the reasons why the host would reject the actions of a plan, or
 // why an operator could not review them.
-func actionProblems(d plugins.Description, request plugins.Request, actions []plugins.Action) (problems []string) {
+func actionProblems(d sdk.Description, request sdk.Request, actions []sdk.Action) (problems []string) {
 	earlierIDs := make(map[string]bool, len(actions))
 	for _, a := range actions {
 		reportIf := func(invalid bool, format string, args ...any) {
@@ -47,7 +47,7 @@ func actionProblems(d plugins.Description, request plugins.Request, actions []pl
 		reportIf(earlierIDs[a.ID], "duplicate ID")
 		reportIf(!slices.Contains(d.Actions, a.Kind), "the description does not declare this kind of action")
 		reportIf(a.Timeout < 0, "its timeout %s is negative", a.Timeout)
-		reportIf(a.Timeout > plugins.MaxTimeout, "its timeout %s exceeds the maximum of %s", a.Timeout, plugins.MaxTimeout)
+		reportIf(a.Timeout > sdk.MaxTimeout, "its timeout %s exceeds the maximum of %s", a.Timeout, sdk.MaxTimeout)
 		reportIf(a.QueueManager != "" && !inTarget(request.Target, a.QueueManager), "its queue manager %q is not the target", a.QueueManager)
 		reportIf(a.Reason == "", "it has no reason to show to the operator")
 		for _, id := range a.DependsOn {
@@ -62,28 +62,28 @@ func actionProblems(d plugins.Description, request plugins.Request, actions []pl
 
 // scopeProblem returns why the command, segment or store of an action is not allowed for
 // the request, or "".
-func scopeProblem(request plugins.Request, a plugins.Action) string {
+func scopeProblem(request sdk.Request, a sdk.Action) string {
 	switch a.Kind {
-	case plugins.KindCommand:
+	case sdk.KindCommand:
 		return commandProblem(request.Target, a.Command)
-	case plugins.KindCustom:
-		if a.Command == (plugins.Command{}) {
+	case sdk.KindCustom:
+		if a.Command == (sdk.Command{}) {
 			return ""
 		}
 		return commandProblem(request.Target, a.Command)
-	case plugins.KindAlert:
-		if a.Command != (plugins.Command{}) {
+	case sdk.KindAlert:
+		if a.Command != (sdk.Command{}) {
 			return "an alert must not have a command"
 		}
-	case plugins.KindArchive, plugins.KindDelete, plugins.KindMarkArchived:
+	case sdk.KindArchive, sdk.KindDelete, sdk.KindMarkArchived:
 		switch {
-		case a.Command != (plugins.Command{}):
+		case a.Command != (sdk.Command{}):
 			return "it must not have a command; the host generates it"
 		case !inTarget(request.Target, a.Segment.QueueManager):
 			return fmt.Sprintf("its segment belongs to %q, which is not the target", a.Segment.QueueManager)
 		case a.Segment.Name == "":
 			return "it names no segment"
-		case a.Kind == plugins.KindArchive && a.Store != request.Store:
+		case a.Kind == sdk.KindArchive && a.Store != request.Store:
 			return fmt.Sprintf("it archives to store %q, but the task's store is %q", a.Store, request.Store)
 		}
 	}
@@ -91,7 +91,7 @@ func scopeProblem(request plugins.Request, a plugins.Action) string {
 }
 
 // commandProblem returns why the host would refuse to send c, or "".
-func commandProblem(target mq.Target, c plugins.Command) string {
+func commandProblem(target mq.Target, c sdk.Command) string {
 	class, verb, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case !inTarget(target, c.QueueManager):
@@ -110,8 +110,8 @@ func inTarget(target mq.Target, manager string) bool {
 
 // unplannedAction returns an action that no plugin would plan: it has no command and
 // names nothing that exists.
-func (run *checkRun) unplannedAction(kind plugins.Kind) plugins.Action {
-	action := plugins.Action{
+func (run *checkRun) unplannedAction(kind sdk.Kind) sdk.Action {
+	action := sdk.Action{
 		ID: "never-planned", Kind: kind, QueueManager: "QM1", Object: "/no/such/object",
 		Items: []string{"no-such-item"}, Reason: "Sent by a conformance check.",
 	}
@@ -148,22 +148,22 @@ func checkPerform(run *checkRun) {
 	run.withPlugin(StartOptions{}, func(instance Instance) {
 		ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 		defer cancel()
-		do := func(_ context.Context, c plugins.Command) (mq.Response, error) {
+		do := func(_ context.Context, c sdk.Command) (mq.Response, error) {
 			run.failf("the plugin sends %q", c.Text)
 			return mq.Response{}, &mq.NoResponseError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}}
 		}
-		result, err := instance.Perform(ctx, run.unplannedAction(plugins.KindCustom), run.querier(), do, Events{})
+		result, err := instance.Perform(ctx, run.unplannedAction(sdk.KindCustom), run.querier(), do, Events{})
 		run.expectNotDone(instance, "an unplanned custom action", result, err)
 	})
 }
 
 // expectNotDone fails the check unless a call about an unplanned action returned an
 // ordinary error, or the state failed or unknown.
-func (run *checkRun) expectNotDone(instance Instance, scenario string, result plugins.Result, err error) {
+func (run *checkRun) expectNotDone(instance Instance, scenario string, result sdk.Result, err error) {
 	if reason := crashReason(instance, err); reason != "" {
 		run.failf("%s: %s", scenario, reason)
 	}
-	if err == nil && result.State != plugins.Failed && result.State != plugins.Unknown {
+	if err == nil && result.State != sdk.Failed && result.State != sdk.Unknown {
 		run.failf("%s is %s; expected an error, or the state failed or unknown", scenario, result.State)
 	}
 }

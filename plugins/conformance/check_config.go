@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // checkConfiguration implements the check "configuration": the plugin must accept the
@@ -73,7 +73,7 @@ func (run *checkRun) expectInvalidConfig(instance Instance, f schema.Field, desc
 	ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 	defer cancel()
 	diagnostics, err := instance.Check(ctx, request)
-	if slices.ContainsFunc(diagnostics, func(diagnostic plugins.Diagnostic) bool { return settingOfPath(diagnostic.Path) == f.Name }) {
+	if slices.ContainsFunc(diagnostics, func(diagnostic sdk.Diagnostic) bool { return settingOfPath(diagnostic.Path) == f.Name }) {
 		return
 	}
 	if err == nil {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // checkStart implements the check "start": the plugin must start and describe itself. It
@@ -29,13 +29,13 @@ var settingNamePattern = lazyregexp.New(`^[a-z][a-z0-9_]{0,63}$`)
 // summary and declared capabilities must be valid.
 func checkDescription(run *checkRun) {
 	d := run.description
-	if problem := plugins.CheckName(d.Name); problem != "" {
+	if problem := sdk.CheckName(d.Name); problem != "" {
 		run.failf("name: %s", problem)
 	}
 	if slices.Contains(run.options.ReservedNames, d.Name) {
 		run.failf("the name %q is reserved for a built-in plugin", d.Name)
 	}
-	if problem := plugins.CheckVersion(d.Version); problem != "" {
+	if problem := sdk.CheckVersion(d.Version); problem != "" {
 		run.failf("version: %s", problem)
 	}
 	if problem := sentenceProblem(d.Doc); problem != "" {
@@ -49,15 +49,15 @@ func checkDescription(run *checkRun) {
 		return err == nil && parsed == p
 	})
 	checkList(run, "language", d.Languages, mq.Language.Known)
-	checkList(run, "action", d.Actions, func(k plugins.Kind) bool { return slices.Contains(knownKinds, k) })
-	custom := slices.Contains(d.Actions, plugins.KindCustom)
+	checkList(run, "action", d.Actions, func(k sdk.Kind) bool { return slices.Contains(knownKinds, k) })
+	custom := slices.Contains(d.Actions, sdk.KindCustom)
 	if custom != run.performs {
 		run.failf("custom actions and Perform require each other (declares custom actions: %t, implements Perform: %t)", custom, run.performs)
 	}
 }
 
-var knownKinds = []plugins.Kind{
-	plugins.KindCommand, plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete, plugins.KindAlert, plugins.KindCustom,
+var knownKinds = []sdk.Kind{
+	sdk.KindCommand, sdk.KindArchive, sdk.KindMarkArchived, sdk.KindDelete, sdk.KindAlert, sdk.KindCustom,
 }
 
 // checkList reports unknown and duplicate values in a list of the description.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // checkPlan implements the check "plan": planning with the transcript's responses must
@@ -24,7 +24,7 @@ func checkPlan(run *checkRun) {
 		run.skipf("there is no transcript to plan on")
 		return
 	}
-	run.forEachPlan(func(request plugins.Request, _ plugins.Plan, err error) {
+	run.forEachPlan(func(request sdk.Request, _ sdk.Plan, err error) {
 		if err != nil {
 			run.failf("%s: %v", requestLabel(request), err)
 		}
@@ -70,7 +70,7 @@ func checkDeterminism(run *checkRun) {
 }
 
 // canonicalJSON encodes a plan as JSON, which sorts map keys.
-func canonicalJSON(plan plugins.Plan) ([]byte, error) { return json.MarshalIndent(plan, "", " ") }
+func canonicalJSON(plan sdk.Plan) ([]byte, error) { return json.MarshalIndent(plan, "", " ") }
 
 // encodedPlan is a plan in canonical form, or its error.
 type encodedPlan struct {
@@ -81,7 +81,7 @@ type encodedPlan struct {
 // compareRound plans a request several times and compares each plan with first, the first
 // plan for that request. If first is still empty, compareRound sets it. Error messages
 // need not be deterministic and are not compared.
-func (run *checkRun) compareRound(instance Instance, request plugins.Request, first *encodedPlan) {
+func (run *checkRun) compareRound(instance Instance, request sdk.Request, first *encodedPlan) {
 	for _, plan := range run.planConcurrently(instance, request) {
 		if first.text == nil && first.err == nil {
 			*first = plan
@@ -97,7 +97,7 @@ func (run *checkRun) compareRound(instance Instance, request plugins.Request, fi
 	}
 }
 
-func (run *checkRun) planConcurrently(instance Instance, request plugins.Request) []encodedPlan {
+func (run *checkRun) planConcurrently(instance Instance, request sdk.Request) []encodedPlan {
 	plans := make([]encodedPlan, concurrentPlans)
 	var group sync.WaitGroup
 	for i := range plans {
@@ -135,7 +135,7 @@ func checkFindings(run *checkRun) {
 		return
 	}
 	checkedCount := 0
-	run.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
+	run.forEachPlan(func(request sdk.Request, plan sdk.Plan, _ error) {
 		for _, f := range allFindings(plan) {
 			checkedCount++
 			if !findingCodePattern.MatchString(string(f.Code)) {
@@ -144,8 +144,8 @@ func checkFindings(run *checkRun) {
 			if f.Severity > finding.Critical {
 				run.failf("%s: finding %s has invalid severity %d", requestLabel(request), f.Code, f.Severity)
 			}
-			if strings.TrimSpace(f.Text) == "" || strings.ContainsAny(f.Text, "\r\n") {
-				run.failf("%s: finding %s has text %q; it must be one non-empty line", requestLabel(request), f.Code, f.Text)
+			if strings.TrimSpace(f.Message) == "" || strings.ContainsAny(f.Message, "\r\n") {
+				run.failf("%s: finding %s has text %q; it must be one non-empty line", requestLabel(request), f.Code, f.Message)
 			}
 		}
 		for _, o := range plan.Objects {
@@ -162,7 +162,7 @@ func checkFindings(run *checkRun) {
 	run.skipWithoutTranscript()
 }
 
-func allFindings(plan plugins.Plan) []finding.Finding {
+func allFindings(plan sdk.Plan) []finding.Finding {
 	found := append(append([]finding.Finding(nil), plan.Findings...), plan.Decision.Findings...)
 	for _, m := range plan.Decision.Managers {
 		found = append(found, m.Inventory.Findings...)

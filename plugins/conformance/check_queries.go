@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // queryRecorder is a querier that forwards queries and records them. It also records the
@@ -118,9 +118,9 @@ func checkAllQueriesFail(run *checkRun) {
 
 // expectSafePlan checks a plan that was made although every query failed. The plan may
 // contain only alerts and must have a finding.
-func (run *checkRun) expectSafePlan(scenario string, plan plugins.Plan) {
+func (run *checkRun) expectSafePlan(scenario string, plan sdk.Plan) {
 	for _, a := range plan.Actions {
-		if a.Kind != plugins.KindAlert {
+		if a.Kind != sdk.KindAlert {
 			run.failf("%s: the plugin plans %s %q (%s) without any data", scenario, a.Kind, a.ID, a.Object)
 		}
 	}

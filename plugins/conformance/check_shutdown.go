@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // interrupter is a querier that interrupts a plan by calling cancel when a chosen query
@@ -86,7 +86,7 @@ func checkDeadline(run *checkRun) {
 // cancelPlan starts a plan, cancels it at the query that interruption selects, and fails
 // the check if it does not end in time. Instance.Plan can return while the plugin's code
 // is still running, so cancelPlan also measures Instance.Stop, which waits for that code.
-func (run *checkRun) cancelPlan(request plugins.Request, interruption *interrupter) {
+func (run *checkRun) cancelPlan(request sdk.Request, interruption *interrupter) {
 	instance, err := run.subject.Start(run.ctx, StartOptions{})
 	if err != nil {
 		run.failf("%v", err)

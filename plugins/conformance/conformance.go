@@ -15,7 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Check is one requirement that every plugin must meet.
@@ -138,11 +138,11 @@ type suite struct {
 	// started is set if the "start" check succeeded. That check also sets the other
 	// fields of this group.
 	started          bool
-	description      plugins.Description
-	confirms         bool              // the plugin implements Confirm
-	performs         bool              // the plugin implements Perform
-	requests         []plugins.Request // the requests that the checks plan with
-	noRequestsReason string            // why requests is empty
+	description      sdk.Description
+	confirms         bool          // the plugin implements Confirm
+	performs         bool          // the plugin implements Perform
+	requests         []sdk.Request // the requests that the checks plan with
+	noRequestsReason string        // why requests is empty
 
 	queriesCounted bool // sendsQueries has been determined
 	sendsQueries   bool // the plugin sends at least one query while planning
@@ -220,14 +220,14 @@ type StartOptions struct {
 
 // Instance is a started plugin.
 type Instance interface {
-	Describe() plugins.Description
+	Describe() sdk.Description
 	// Confirms and Performs report whether the plugin implements Confirm and Perform.
 	Confirms() bool
 	Performs() bool
-	Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error)
-	Plan(ctx context.Context, request plugins.Request, querier mq.Querier, events Events) (plugins.Plan, error)
-	Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, events Events) (plugins.Result, error)
-	Perform(ctx context.Context, action plugins.Action, querier mq.Querier, do CommandFunc, events Events) (plugins.Result, error)
+	Check(ctx context.Context, request sdk.Request) ([]sdk.Diagnostic, error)
+	Plan(ctx context.Context, request sdk.Request, querier mq.Querier, events Events) (sdk.Plan, error)
+	Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, events Events) (sdk.Result, error)
+	Perform(ctx context.Context, action sdk.Action, querier mq.Querier, do CommandFunc, events Events) (sdk.Result, error)
 	// HasExited reports whether the plugin exited without being asked to.
 	HasExited() bool
 	// Stop asks the plugin to exit and waits. It returns an error if the plugin did not
@@ -242,7 +242,7 @@ type Events struct {
 }
 
 // CommandFunc sends the command of the action being performed to the queue manager.
-type CommandFunc func(context.Context, plugins.Command) (mq.Response, error)
+type CommandFunc func(context.Context, sdk.Command) (mq.Response, error)
 
 // RefusalObserver is an optional interface of the querier that is passed to an
 // [Instance]. The host does not pass a forbidden query to the querier; it calls

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // The sample plugin (see faults_test.go) must pass every check; no check may be skipped.
@@ -95,7 +95,7 @@ func TestSkipReasons(t *testing.T) {
 			t.Errorf("%s is skipped for %q, want %q", check, skipped[check], reason)
 		}
 	}
-	broken := Run(t.Context(), InMemory(samplePlugin{describe: func(*plugins.Description) { panic("no") }}, io.Discard), Options{})
+	broken := Run(t.Context(), InMemory(samplePlugin{describe: func(*sdk.Description) { panic("no") }}, io.Discard), Options{})
 	for _, v := range broken[1:] { // all but the check "start"
 		if v.State != Skipped || v.SkipReason != "the plugin did not start" {
 			t.Errorf("%s of a plugin that does not start: %s, %s", v.Check, v.State, v.SkipReason)
@@ -113,7 +113,7 @@ func TestChecksThatNeedTranscript(t *testing.T) {
 	checks := []string{"determinism", "questions", "one-answer-missing", "findings", "actions", "deadline"}
 	const noTranscript = "there is no transcript, so no query got a response"
 	for name, test := range map[string]struct {
-		plugin  plugins.Plugin
+		plugin  sdk.Plugin
 		reasons map[string]string // the skip reason, by check; the default is noTranscript
 	}{
 		"fails without responses": {mapOrder.plugin, map[string]string{
@@ -141,14 +141,14 @@ func TestChecksThatNeedTranscript(t *testing.T) {
 // minimalPlugin has no settings, sends no queries and returns an empty plan.
 type minimalPlugin struct{}
 
-func (minimalPlugin) Describe() plugins.Description {
+func (minimalPlugin) Describe() sdk.Description {
 	d := samplePlugin{}.Describe()
 	d.Actions, d.Schema.Fields = nil, nil
 	return d
 }
 
-func (minimalPlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
-	return plugins.Plan{}, nil
+func (minimalPlugin) Plan(context.Context, sdk.Request, sdk.Host) (sdk.Plan, error) {
+	return sdk.Plan{}, nil
 }
 
 // The SDK validates settings before it calls the plugin, but a plugin that does not use
@@ -178,7 +178,7 @@ func (s unvalidatedSubject) Start(ctx context.Context, options StartOptions) (In
 }
 
 // withoutChecker hides a plugin's Check method.
-type withoutChecker struct{ plugins.Plugin }
+type withoutChecker struct{ sdk.Plugin }
 
 // unvalidatedInstance is a started unvalidatedSubject.
 type unvalidatedInstance struct {
@@ -188,8 +188,8 @@ type unvalidatedInstance struct {
 
 func (i unvalidatedInstance) Performs() bool { return true } // like samplePlugin
 
-func (i unvalidatedInstance) Plan(context.Context, plugins.Request, mq.Querier, Events) (plugins.Plan, error) {
-	return plugins.Plan{}, i.plan()
+func (i unvalidatedInstance) Plan(context.Context, sdk.Request, mq.Querier, Events) (sdk.Plan, error) {
+	return sdk.Plan{}, i.plan()
 }
 
 func TestCanonicalJSONSortsMaps(t *testing.T) {
@@ -197,12 +197,12 @@ func TestCanonicalJSONSortsMaps(t *testing.T) {
 	for _, name := range strings.Split("abcdefghijklmnop", "") {
 		attrs[name] = name
 	}
-	first, err := canonicalJSON(plugins.Plan{Objects: []plugins.Object{{Attributes: attrs}}})
+	first, err := canonicalJSON(sdk.Plan{Objects: []sdk.Object{{Attributes: attrs}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 50 {
-		if repeated, err := canonicalJSON(plugins.Plan{Objects: []plugins.Object{{Attributes: maps.Clone(attrs)}}}); err != nil || !bytes.Equal(first, repeated) {
+		if repeated, err := canonicalJSON(sdk.Plan{Objects: []sdk.Object{{Attributes: maps.Clone(attrs)}}}); err != nil || !bytes.Equal(first, repeated) {
 			t.Fatalf("%s\n%s", first, repeated)
 		}
 	}

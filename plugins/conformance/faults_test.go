@@ -15,28 +15,28 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // samplePlugin passes every check if its fields are nil. A field that is set injects a
 // fault: describe and plan modify the plugin's normal result, and check, confirm and
 // perform replace the method of that name.
 type samplePlugin struct {
-	describe     func(*plugins.Description)
-	plan         func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error
-	check        func(plugins.Request) []plugins.Diagnostic
-	confirm      func(plugins.Action) (plugins.Result, error)
-	perform      func(context.Context, plugins.Action, plugins.Executor) (plugins.Result, error)
+	describe     func(*sdk.Description)
+	plan         func(context.Context, sdk.Request, sdk.Host, *sdk.Plan) error
+	check        func(sdk.Request) []sdk.Diagnostic
+	confirm      func(sdk.Action) (sdk.Result, error)
+	perform      func(context.Context, sdk.Action, sdk.Executor) (sdk.Result, error)
 	onQueryError func(err error) error // replaces the error of a query
 }
 
-func (s samplePlugin) Describe() plugins.Description {
-	d := plugins.Description{
+func (s samplePlugin) Describe() sdk.Description {
+	d := sdk.Description{
 		Name: "sample", Version: "1.0.0", Doc: "Reports queue depths.",
 		Platforms: []mq.Platform{mq.Multiplatforms},
 		Languages: []mq.Language{mq.MQSC},
-		Actions:   []plugins.Kind{plugins.KindAlert, plugins.KindCommand, plugins.KindCustom},
+		Actions:   []sdk.Kind{sdk.KindAlert, sdk.KindCommand, sdk.KindCustom},
 		Schema: schema.Schema{Doc: "Depth thresholds.", Fields: []schema.Field{
 			{Name: "percent", Kind: schema.Int, Default: int64(80), Min: 1, Max: 100, Doc: "The depth threshold."},
 			{Name: "tone", Kind: schema.String, Default: "soft", OneOf: []string{"soft", "loud"}, Doc: "The tone of findings."},
@@ -51,15 +51,15 @@ func (s samplePlugin) Describe() plugins.Description {
 	return d
 }
 
-func (s samplePlugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
+func (s samplePlugin) Check(_ context.Context, request sdk.Request) []sdk.Diagnostic {
 	if s.check != nil {
 		return s.check(request)
 	}
 	return nil
 }
 
-func (s samplePlugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
-	var plan plugins.Plan
+func (s samplePlugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
+	var plan sdk.Plan
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"} {
 		response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
 		if err != nil && s.onQueryError != nil {
@@ -72,10 +72,10 @@ func (s samplePlugin) Plan(ctx context.Context, request plugins.Request, host pl
 			return plan, err
 		}
 	}
-	plan.Actions = []plugins.Action{
-		{ID: "1", Kind: plugins.KindAlert, Object: "Q1", Reason: "It is deep."},
-		{ID: "2", Kind: plugins.KindCommand, QueueManager: request.Target.Name, Object: "Q1", DependsOn: []string{"1"}, Reason: "It is deep.",
-			Command: plugins.Command{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "ALTER QLOCAL(Q1) MAXDEPTH(10)"}},
+	plan.Actions = []sdk.Action{
+		{ID: "1", Kind: sdk.KindAlert, Object: "Q1", Reason: "It is deep."},
+		{ID: "2", Kind: sdk.KindCommand, QueueManager: request.Target.Name, Object: "Q1", DependsOn: []string{"1"}, Reason: "It is deep.",
+			Command: sdk.Command{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "ALTER QLOCAL(Q1) MAXDEPTH(10)"}},
 	}
 	if s.plan != nil {
 		if err := s.plan(ctx, request, host, &plan); err != nil {
@@ -86,7 +86,7 @@ func (s samplePlugin) Plan(ctx context.Context, request plugins.Request, host pl
 }
 
 // addQueues adds an object and a finding to plan for each queue in an MQSC response.
-func addQueues(plan *plugins.Plan, body []byte) error {
+func addQueues(plan *sdk.Plan, body []byte) error {
 	response, err := mqsc.ParseResponse(body)
 	if err != nil {
 		return err
@@ -97,24 +97,24 @@ func addQueues(plan *plugins.Plan, body []byte) error {
 			continue
 		}
 		depth, _ := object.Get("CURDEPTH")
-		plan.Objects = append(plan.Objects, plugins.Object{Kind: "queue", Name: name, Attributes: map[string]string{"depth": depth}})
-		plan.Findings = append(plan.Findings, finding.Finding{Severity: finding.Warning, Code: "queue-deep", Text: name + " has " + depth + "."})
+		plan.Objects = append(plan.Objects, sdk.Object{Kind: "queue", Name: name, Attributes: map[string]string{"depth": depth}})
+		plan.Findings = append(plan.Findings, finding.Finding{Severity: finding.Warning, Code: "queue-deep", Message: name + " has " + depth + "."})
 	}
 	return nil
 }
 
-func (s samplePlugin) Confirm(_ context.Context, action plugins.Action, _ plugins.Host) (plugins.Result, error) {
+func (s samplePlugin) Confirm(_ context.Context, action sdk.Action, _ sdk.Host) (sdk.Result, error) {
 	if s.confirm != nil {
 		return s.confirm(action)
 	}
-	return plugins.Result{}, fmt.Errorf("%s is no action of this plugin", action.ID)
+	return sdk.Result{}, fmt.Errorf("%s is no action of this plugin", action.ID)
 }
 
-func (s samplePlugin) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+func (s samplePlugin) Perform(ctx context.Context, action sdk.Action, executor sdk.Executor) (sdk.Result, error) {
 	if s.perform != nil {
 		return s.perform(ctx, action, executor)
 	}
-	return plugins.Result{}, fmt.Errorf("%s is no action of this plugin", action.ID)
+	return sdk.Result{}, fmt.Errorf("%s is no action of this plugin", action.ID)
 }
 
 const sampleTranscript = `
@@ -140,31 +140,31 @@ func parseSampleTranscript(t *testing.T) *transcript.Transcript {
 
 // withPlanHook returns a samplePlugin that calls modify on its plan. withPlan and
 // withDescription are similar.
-func withPlanHook(modify func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error) samplePlugin {
+func withPlanHook(modify func(context.Context, sdk.Request, sdk.Host, *sdk.Plan) error) samplePlugin {
 	return samplePlugin{plan: modify}
 }
 
-func withPlan(modify func(*plugins.Plan)) samplePlugin {
-	return withPlanHook(func(_ context.Context, _ plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
+func withPlan(modify func(*sdk.Plan)) samplePlugin {
+	return withPlanHook(func(_ context.Context, _ sdk.Request, _ sdk.Host, plan *sdk.Plan) error {
 		modify(plan)
 		return nil
 	})
 }
 
-func withDescription(modify func(*plugins.Description)) samplePlugin {
+func withDescription(modify func(*sdk.Description)) samplePlugin {
 	return samplePlugin{describe: modify}
 }
 
 // withField returns a samplePlugin whose first setting, "percent", is changed by modify.
 func withField(modify func(*schema.Field)) samplePlugin {
-	return withDescription(func(d *plugins.Description) { modify(&d.Schema.Fields[0]) })
+	return withDescription(func(d *sdk.Description) { modify(&d.Schema.Fields[0]) })
 }
 
 // faultyPlugin is a plugin that must fail one check.
 type faultyPlugin struct {
 	check  string // name of the check that must fail
 	name   string // the fault
-	plugin plugins.Plugin
+	plugin sdk.Plugin
 	want   string // substring of the reported problem
 }
 
@@ -179,20 +179,20 @@ func faultyPlugins(tree string) []faultyPlugin {
 // expected problem text.
 func descriptionFaults() []faultyPlugin {
 	return []faultyPlugin{
-		{"start", "panics", withDescription(func(*plugins.Description) { panic("who am I") }), "who am I"},
+		{"start", "panics", withDescription(func(*sdk.Description) { panic("who am I") }), "who am I"},
 		{"start", "default of an unsupported type", withField(func(f *schema.Field) { f.Default = 80 }), "default of setting percent"},
-		{"description", "invalid name", withDescription(func(d *plugins.Description) { d.Name = "Sample One" }), "lower-case"},
-		{"description", "reserved name", withDescription(func(d *plugins.Description) { d.Name = "journal" }), "reserved for a built-in plugin"},
-		{"description", "empty version", withDescription(func(d *plugins.Description) { d.Version = "" }), "version"},
-		{"description", "empty doc", withDescription(func(d *plugins.Description) { d.Doc = "" }), "it is empty"},
-		{"description", "doc of two lines", withDescription(func(d *plugins.Description) { d.Doc = "One.\nTwo." }), "more than one line"},
-		{"description", "no platform", withDescription(func(d *plugins.Description) { d.Platforms = nil }), "no platform"},
-		{"description", "unknown platform", withDescription(func(d *plugins.Description) { d.Platforms = []mq.Platform{"tandem"} }), `"tandem" is unknown`},
-		{"description", "unknown language", withDescription(func(d *plugins.Description) { d.Languages = append(d.Languages, "COBOL") }), `"COBOL" is unknown`},
-		{"description", "language twice", withDescription(func(d *plugins.Description) { d.Languages = append(d.Languages, mq.MQSC) }), "listed twice"},
-		{"description", "unknown action kind", withDescription(func(d *plugins.Description) { d.Actions = append(d.Actions, "reboot") }), `"reboot" is unknown`},
-		{"description", "Perform without custom actions", withDescription(func(d *plugins.Description) { d.Actions = d.Actions[:2] }), "custom actions: false"},
-		{"schema", "no doc", withDescription(func(d *plugins.Description) { d.Schema.Doc = "" }), "Schema.Doc"},
+		{"description", "invalid name", withDescription(func(d *sdk.Description) { d.Name = "Sample One" }), "lower-case"},
+		{"description", "reserved name", withDescription(func(d *sdk.Description) { d.Name = "journal" }), "reserved for a built-in plugin"},
+		{"description", "empty version", withDescription(func(d *sdk.Description) { d.Version = "" }), "version"},
+		{"description", "empty doc", withDescription(func(d *sdk.Description) { d.Doc = "" }), "it is empty"},
+		{"description", "doc of two lines", withDescription(func(d *sdk.Description) { d.Doc = "One.\nTwo." }), "more than one line"},
+		{"description", "no platform", withDescription(func(d *sdk.Description) { d.Platforms = nil }), "no platform"},
+		{"description", "unknown platform", withDescription(func(d *sdk.Description) { d.Platforms = []mq.Platform{"tandem"} }), `"tandem" is unknown`},
+		{"description", "unknown language", withDescription(func(d *sdk.Description) { d.Languages = append(d.Languages, "COBOL") }), `"COBOL" is unknown`},
+		{"description", "language twice", withDescription(func(d *sdk.Description) { d.Languages = append(d.Languages, mq.MQSC) }), "listed twice"},
+		{"description", "unknown action kind", withDescription(func(d *sdk.Description) { d.Actions = append(d.Actions, "reboot") }), `"reboot" is unknown`},
+		{"description", "Perform without custom actions", withDescription(func(d *sdk.Description) { d.Actions = d.Actions[:2] }), "custom actions: false"},
+		{"schema", "no doc", withDescription(func(d *sdk.Description) { d.Schema.Doc = "" }), "Schema.Doc"},
 		{"schema", "invalid setting name", withField(func(f *schema.Field) { f.Name = "Per-Cent" }), "lower-case"},
 		{"schema", "duplicate setting", withField(func(f *schema.Field) { f.Name = "tone" }), "declared twice"},
 		{"schema", "field without doc", withField(func(f *schema.Field) { f.Doc = "" }), "setting percent: Doc"},
@@ -203,14 +203,14 @@ func descriptionFaults() []faultyPlugin {
 		{"schema", "inverted bounds", withField(func(f *schema.Field) { f.Min, f.Max = 90, 10 }), "Min is greater than Max"},
 		{"schema", "default and required", withField(func(f *schema.Field) { f.Required = true }), "never used"},
 		{"schema", "secret number", withField(func(f *schema.Field) { f.Secret = true }), "only a string"},
-		{"configuration", "rejects valid settings", samplePlugin{check: func(plugins.Request) []plugins.Diagnostic {
-			return []plugins.Diagnostic{{Path: "config.tone", Text: "is wrong"}}
+		{"configuration", "rejects valid settings", samplePlugin{check: func(sdk.Request) []sdk.Diagnostic {
+			return []sdk.Diagnostic{{Path: "config.tone", Text: "is wrong"}}
 		}}, "config.tone: is wrong"},
-		{"configuration", "unknown path", samplePlugin{check: func(plugins.Request) []plugins.Diagnostic {
-			return []plugins.Diagnostic{{Path: "config.pitch", Text: "is wrong"}}
+		{"configuration", "unknown path", samplePlugin{check: func(sdk.Request) []sdk.Diagnostic {
+			return []sdk.Diagnostic{{Path: "config.pitch", Text: "is wrong"}}
 		}}, "neither a setting"},
-		{"configuration", "empty text", samplePlugin{check: func(plugins.Request) []plugins.Diagnostic { return []plugins.Diagnostic{{Path: "tone"}} }}, "has no text"},
-		{"configuration", "panics", samplePlugin{check: func(plugins.Request) []plugins.Diagnostic { panic("settings") }}, "panic in Check"},
+		{"configuration", "empty text", samplePlugin{check: func(sdk.Request) []sdk.Diagnostic { return []sdk.Diagnostic{{Path: "tone"}} }}, "has no text"},
+		{"configuration", "panics", samplePlugin{check: func(sdk.Request) []sdk.Diagnostic { panic("settings") }}, "panic in Check"},
 		{"configuration", "required setting not supplied", withField(func(f *schema.Field) { f.Required, f.Default = true, nil }), "percent: must be set"},
 	}
 }
@@ -219,17 +219,17 @@ func planFaults(tree string) []faultyPlugin {
 	plansSoFar := 0
 	var attempts atomic.Int64
 	return []faultyPlugin{
-		{"plan", "fails", withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
+		{"plan", "fails", withPlanHook(func(context.Context, sdk.Request, sdk.Host, *sdk.Plan) error {
 			return errors.New("not today")
 		}), "not today"},
-		{"plan", "panics", withPlan(func(plan *plugins.Plan) { plan.Objects[99].Name = "x" }), "panic in Plan"},
-		{"plan", "hangs", withPlanHook(func(ctx context.Context, _ plugins.Request, _ plugins.Host, _ *plugins.Plan) error {
+		{"plan", "panics", withPlan(func(plan *sdk.Plan) { plan.Objects[99].Name = "x" }), "panic in Plan"},
+		{"plan", "hangs", withPlanHook(func(ctx context.Context, _ sdk.Request, _ sdk.Host, _ *sdk.Plan) error {
 			<-ctx.Done()
 			return ctx.Err()
 		}), "deadline exceeded"},
-		{"plan", "undeclared action", withPlan(func(plan *plugins.Plan) { plan.Actions[0].Kind = plugins.KindDelete }), `has kind "delete"`},
-		{"determinism", "depends on map order", withPlan(func(plan *plugins.Plan) {
-			objects := map[string]plugins.Object{}
+		{"plan", "undeclared action", withPlan(func(plan *sdk.Plan) { plan.Actions[0].Kind = sdk.KindDelete }), `has kind "delete"`},
+		{"determinism", "depends on map order", withPlan(func(plan *sdk.Plan) {
+			objects := map[string]sdk.Object{}
 			for _, o := range plan.Objects {
 				objects[o.Name] = o
 			}
@@ -238,30 +238,30 @@ func planFaults(tree string) []faultyPlugin {
 				plan.Objects = append(plan.Objects, o)
 			}
 		}), "differs when repeated"},
-		{"determinism", "depends on the clock", withPlan(func(plan *plugins.Plan) {
+		{"determinism", "depends on the clock", withPlan(func(plan *sdk.Plan) {
 			time.Sleep(time.Millisecond) // advance the fake clock
 			plan.Objects[0].Reason = time.Now().String()
 		}), `"Reason"`},
-		{"determinism", "keeps state between plans", withPlanHook(func(_ context.Context, r plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
+		{"determinism", "keeps state between plans", withPlanHook(func(_ context.Context, r sdk.Request, _ sdk.Host, plan *sdk.Plan) error {
 			stateLock <- struct{}{}
 			defer func() { <-stateLock }()
 			plansSoFar++
 			plan.Objects[0].Owner = fmt.Sprint(plansSoFar > 50)
 			return nil
 		}), `"Owner": "true"`},
-		{"determinism", "fails intermittently", withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
+		{"determinism", "fails intermittently", withPlanHook(func(context.Context, sdk.Request, sdk.Host, *sdk.Plan) error {
 			if attempts.Add(1)%7 == 0 {
 				return errors.New("the seventh")
 			}
 			return nil
 		}), "fails intermittently: the seventh"},
-		{"findings", "invalid code", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Code = "Queue deep" }), "joined by hyphens"},
-		{"findings", "invalid severity", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Severity = 9 }), "severity"},
-		{"findings", "no text", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Text = "" }), "non-empty"},
-		{"findings", "nameless object", withPlan(func(plan *plugins.Plan) { plan.Objects[0].Name = "" }), "an object"},
-		{"standard-output", "prints", withPlan(func(*plugins.Plan) { fmt.Println("got here") }), `"got here"`},
-		{"tree", "creates a file", withPlan(func(*plugins.Plan) { _ = os.WriteFile(tree+"/new", nil, 0o600) }), "new: added"},
-		{"tree", "changes a file", withPlan(func(*plugins.Plan) { _ = os.WriteFile(tree+"/old", []byte(time.Now().String()), 0o600) }), "old: was"},
+		{"findings", "invalid code", withPlan(func(plan *sdk.Plan) { plan.Findings[0].Code = "Queue deep" }), "joined by hyphens"},
+		{"findings", "invalid severity", withPlan(func(plan *sdk.Plan) { plan.Findings[0].Severity = 9 }), "severity"},
+		{"findings", "no text", withPlan(func(plan *sdk.Plan) { plan.Findings[0].Message = "" }), "non-empty"},
+		{"findings", "nameless object", withPlan(func(plan *sdk.Plan) { plan.Objects[0].Name = "" }), "an object"},
+		{"standard-output", "prints", withPlan(func(*sdk.Plan) { fmt.Println("got here") }), `"got here"`},
+		{"tree", "creates a file", withPlan(func(*sdk.Plan) { _ = os.WriteFile(tree+"/new", nil, 0o600) }), "new: added"},
+		{"tree", "changes a file", withPlan(func(*sdk.Plan) { _ = os.WriteFile(tree+"/old", []byte(time.Now().String()), 0o600) }), "old: was"},
 	}
 }
 
@@ -270,7 +270,7 @@ var stateLock = make(chan struct{}, 1)
 
 // withQuery returns a samplePlugin that sends one additional query.
 func withQuery(language mq.Language, text string) samplePlugin {
-	return withPlanHook(func(ctx context.Context, r plugins.Request, host plugins.Host, _ *plugins.Plan) error {
+	return withPlanHook(func(ctx context.Context, r sdk.Request, host sdk.Host, _ *sdk.Plan) error {
 		_, _ = host.Query(ctx, mq.Query{Language: language, QueueManager: r.Target.Name, Text: text}) // expected to be refused
 		return nil
 	})
@@ -286,7 +286,7 @@ func queryFaults() []faultyPlugin {
 		{"questions", "two commands in one query", withQuery(mq.MQSC, "DISPLAY QLOCAL(Q1)\nDELETE QLOCAL(Q1)"), "refused"},
 		{"questions", "undeclared language", withQuery(mq.CTL, "dspmq"), "does not declare the query language CTL"},
 		{"no-answers", "acts without data", samplePlugin{onQueryError: ignoreError}, "without any data"},
-		{"no-answers", "reports nothing", samplePlugin{onQueryError: ignoreError, plan: func(_ context.Context, _ plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
+		{"no-answers", "reports nothing", samplePlugin{onQueryError: ignoreError, plan: func(_ context.Context, _ sdk.Request, _ sdk.Host, plan *sdk.Plan) error {
 			plan.Actions = nil
 			return nil
 		}}, "would look healthy"},
@@ -300,34 +300,34 @@ func queryFaults() []faultyPlugin {
 }
 
 func actionFaults() []faultyPlugin {
-	withAction := func(modify func(*plugins.Action)) samplePlugin {
-		return withPlan(func(plan *plugins.Plan) { modify(&plan.Actions[1]) })
+	withAction := func(modify func(*sdk.Action)) samplePlugin {
+		return withPlan(func(plan *sdk.Plan) { modify(&plan.Actions[1]) })
 	}
-	done := func(plugins.Action) (plugins.Result, error) { return plugins.Result{State: plugins.Done}, nil }
+	done := func(sdk.Action) (sdk.Result, error) { return sdk.Result{State: sdk.Done}, nil }
 	return []faultyPlugin{
-		{"actions", "no ID", withAction(func(a *plugins.Action) { a.ID = "" }), "has no ID"},
-		{"actions", "duplicate ID", withAction(func(a *plugins.Action) { a.ID = "1" }), "duplicate ID"},
-		{"actions", "depends on a later action", withAction(func(a *plugins.Action) { a.DependsOn = []string{"3"} }), "not an earlier action"},
-		{"actions", "depends on itself", withAction(func(a *plugins.Action) { a.DependsOn = []string{"2"} }), "not an earlier action"},
-		{"actions", "negative timeout", withAction(func(a *plugins.Action) { a.Timeout = -1 }), "is negative"},
-		{"actions", "timeout too long", withAction(func(a *plugins.Action) { a.Timeout = plugins.MaxTimeout + 1 }), "exceeds the maximum"},
-		{"actions", "another queue manager", withAction(func(a *plugins.Action) { a.QueueManager = "QM2" }), "its queue manager"},
-		{"actions", "alert with a command", withAction(func(a *plugins.Action) { a.Kind = plugins.KindAlert }), "must not have a command"},
-		{"actions", "no reason", withAction(func(a *plugins.Action) { a.Reason = "" }), "no reason"},
-		{"actions", "display command", withAction(func(a *plugins.Action) { a.Command.Text = "DISPLAY QLOCAL(Q1)" }), "must be a change"},
-		{"actions", "invalid command", withAction(func(a *plugins.Action) { a.Command.Text = "please" }), "PLEASE"},
-		{"actions", "command for another queue manager", withAction(func(a *plugins.Action) { a.Command.QueueManager = "QM2" }), "not the target"},
+		{"actions", "no ID", withAction(func(a *sdk.Action) { a.ID = "" }), "has no ID"},
+		{"actions", "duplicate ID", withAction(func(a *sdk.Action) { a.ID = "1" }), "duplicate ID"},
+		{"actions", "depends on a later action", withAction(func(a *sdk.Action) { a.DependsOn = []string{"3"} }), "not an earlier action"},
+		{"actions", "depends on itself", withAction(func(a *sdk.Action) { a.DependsOn = []string{"2"} }), "not an earlier action"},
+		{"actions", "negative timeout", withAction(func(a *sdk.Action) { a.Timeout = -1 }), "is negative"},
+		{"actions", "timeout too long", withAction(func(a *sdk.Action) { a.Timeout = sdk.MaxTimeout + 1 }), "exceeds the maximum"},
+		{"actions", "another queue manager", withAction(func(a *sdk.Action) { a.QueueManager = "QM2" }), "its queue manager"},
+		{"actions", "alert with a command", withAction(func(a *sdk.Action) { a.Kind = sdk.KindAlert }), "must not have a command"},
+		{"actions", "no reason", withAction(func(a *sdk.Action) { a.Reason = "" }), "no reason"},
+		{"actions", "display command", withAction(func(a *sdk.Action) { a.Command.Text = "DISPLAY QLOCAL(Q1)" }), "must be a change"},
+		{"actions", "invalid command", withAction(func(a *sdk.Action) { a.Command.Text = "please" }), "PLEASE"},
+		{"actions", "command for another queue manager", withAction(func(a *sdk.Action) { a.Command.QueueManager = "QM2" }), "not the target"},
 		{"confirm", "reports any action as done", samplePlugin{confirm: done}, "is done"},
-		{"confirm", "panics", samplePlugin{confirm: func(a plugins.Action) (plugins.Result, error) { panic(a.ID) }}, "panic in Confirm"},
-		{"perform", "reports any action as done", samplePlugin{perform: func(_ context.Context, a plugins.Action, _ plugins.Executor) (plugins.Result, error) {
-			return plugins.Result{State: plugins.Done}, nil
+		{"confirm", "panics", samplePlugin{confirm: func(a sdk.Action) (sdk.Result, error) { panic(a.ID) }}, "panic in Confirm"},
+		{"perform", "reports any action as done", samplePlugin{perform: func(_ context.Context, a sdk.Action, _ sdk.Executor) (sdk.Result, error) {
+			return sdk.Result{State: sdk.Done}, nil
 		}}, "is done"},
-		{"perform", "panics", samplePlugin{perform: func(_ context.Context, a plugins.Action, _ plugins.Executor) (plugins.Result, error) { panic(a.ID) }}, "panic in Perform"},
+		{"perform", "panics", samplePlugin{perform: func(_ context.Context, a sdk.Action, _ sdk.Executor) (sdk.Result, error) { panic(a.ID) }}, "panic in Perform"},
 	}
 }
 
 func shutdownFaults() []faultyPlugin {
-	sleepsInPlan := withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
+	sleepsInPlan := withPlanHook(func(context.Context, sdk.Request, sdk.Host, *sdk.Plan) error {
 		time.Sleep(StopTimeout + 300*time.Millisecond)
 		return nil
 	})

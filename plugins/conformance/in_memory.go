@@ -13,17 +13,17 @@ import (
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/serve"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // InMemory returns a [Subject] that serves p in the current process. Panic stacks, and
 // records that the plugin logs outside a call, are written to stderr.
-func InMemory(p plugins.Plugin, stderr io.Writer) Subject { return memorySubject{p, stderr} }
+func InMemory(p sdk.Plugin, stderr io.Writer) Subject { return memorySubject{p, stderr} }
 
 type memorySubject struct {
-	plugin plugins.Plugin
+	plugin sdk.Plugin
 	stderr io.Writer
 }
 
@@ -52,7 +52,7 @@ func (s memorySubject) Start(ctx context.Context, options StartOptions) (Instanc
 type memoryInstance struct {
 	server        *serve.InMemory
 	stopCapture   func() error // restores os.Stdout
-	description   plugins.Description
+	description   sdk.Description
 	describeReply *wire.DescribeReply
 }
 
@@ -66,9 +66,9 @@ func (m *memoryInstance) describe(ctx context.Context) (err error) {
 	return nil
 }
 
-func (m *memoryInstance) Describe() plugins.Description { return m.description }
-func (m *memoryInstance) Confirms() bool                { return m.describeReply.GetHasConfirm() }
-func (m *memoryInstance) Performs() bool                { return m.describeReply.GetHasPerform() }
+func (m *memoryInstance) Describe() sdk.Description { return m.description }
+func (m *memoryInstance) Confirms() bool            { return m.describeReply.GetHasConfirm() }
+func (m *memoryInstance) Performs() bool            { return m.describeReply.GetHasPerform() }
 
 // HasExited returns false: the plugin cannot exit without ending this process.
 func (m *memoryInstance) HasExited() bool { return false }
@@ -82,7 +82,7 @@ func (m *memoryInstance) Stop() error {
 	return err
 }
 
-func (m *memoryInstance) Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error) {
+func (m *memoryInstance) Check(ctx context.Context, request sdk.Request) ([]sdk.Diagnostic, error) {
 	if !m.describeReply.GetHasCheck() {
 		return nil, nil
 	}
@@ -133,11 +133,11 @@ type stream interface {
 // real host, it refuses queries that are not display commands or use an undeclared
 // language.
 type streamingCall struct {
-	description    plugins.Description
+	description    sdk.Description
 	querier        mq.Querier
 	events         Events
-	sendCommand    CommandFunc     // Perform only: sends the command
-	allowedCommand plugins.Command // Perform only: the one command that the plugin may send
+	sendCommand    CommandFunc // Perform only: sends the command
+	allowedCommand sdk.Command // Perform only: the one command that the plugin may send
 
 	stream  stream
 	sendMu  sync.Mutex
@@ -147,56 +147,56 @@ type streamingCall struct {
 
 	// collects the parts of the plan, which may arrive in several messages
 	plan   wire.PlanDecoder
-	result *plugins.Result
+	result *sdk.Result
 }
 
 func (m *memoryInstance) newCall(querier mq.Querier, events Events) *streamingCall {
 	return &streamingCall{description: m.description, querier: querier, events: events, cancels: make(map[uint64]context.CancelFunc)}
 }
 
-func (m *memoryInstance) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, events Events) (plugins.Plan, error) {
+func (m *memoryInstance) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, events Events) (sdk.Plan, error) {
 	message, err := wire.EncodeRequest(request)
 	if err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := m.server.Client.Plan(ctx)
 	if err != nil {
-		return plugins.Plan{}, streamError(ctx, err)
+		return sdk.Plan{}, streamError(ctx, err)
 	}
 	c := m.newCall(querier, events)
 	if err := c.run(ctx, s, &wire.Start{Request: message}, wire.EncodeResults(request.PreviousResults)); err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	plan, err := c.plan.Plan()
 	if err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	for _, action := range plan.Actions {
 		if !slices.Contains(m.description.Actions, action.Kind) {
-			return plugins.Plan{}, fmt.Errorf("action %q has kind %q, which the plugin does not declare", action.ID, action.Kind)
+			return sdk.Plan{}, fmt.Errorf("action %q has kind %q, which the plugin does not declare", action.ID, action.Kind)
 		}
 	}
 	return plan, nil
 }
 
-func (m *memoryInstance) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, events Events) (plugins.Result, error) {
+func (m *memoryInstance) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, events Events) (sdk.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := m.server.Client.Confirm(ctx)
 	if err != nil {
-		return plugins.Result{}, streamError(ctx, err)
+		return sdk.Result{}, streamError(ctx, err)
 	}
 	return m.newCall(querier, events).runAction(ctx, s, action)
 }
 
-func (m *memoryInstance) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, do CommandFunc, events Events) (plugins.Result, error) {
+func (m *memoryInstance) Perform(ctx context.Context, action sdk.Action, querier mq.Querier, do CommandFunc, events Events) (sdk.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := m.server.Client.Perform(ctx)
 	if err != nil {
-		return plugins.Result{}, streamError(ctx, err)
+		return sdk.Result{}, streamError(ctx, err)
 	}
 	c := m.newCall(querier, events)
 	c.sendCommand, c.allowedCommand = do, action.Command
@@ -204,18 +204,18 @@ func (m *memoryInstance) Perform(ctx context.Context, action plugins.Action, que
 }
 
 // runAction runs a Confirm or Perform call and returns its result.
-func (c *streamingCall) runAction(ctx context.Context, s stream, action plugins.Action) (plugins.Result, error) {
+func (c *streamingCall) runAction(ctx context.Context, s stream, action sdk.Action) (sdk.Result, error) {
 	stringTable, message := wire.EncodeAction(action)
 	if err := c.run(ctx, s, &wire.Start{Strings: stringTable, Action: message}, nil); err != nil {
-		return plugins.Result{}, err
+		return sdk.Result{}, err
 	}
 	switch {
 	case c.result == nil:
-		return plugins.Result{}, errors.New("the plugin returned a plan instead of a result")
+		return sdk.Result{}, errors.New("the plugin returned a plan instead of a result")
 	case c.result.Action == "":
 		c.result.Action = action.ID
 	case c.result.Action != action.ID:
-		return plugins.Result{}, fmt.Errorf("the result is for action %q, not %q", c.result.Action, action.ID)
+		return sdk.Result{}, fmt.Errorf("the result is for action %q, not %q", c.result.Action, action.ID)
 	}
 	return *c.result, nil
 }
@@ -316,7 +316,7 @@ func (c *streamingCall) query(ctx context.Context, id uint64, query mq.Query) {
 }
 
 // refusalReason returns why a query must be refused, or "".
-func refusalReason(description plugins.Description, query mq.Query) string {
+func refusalReason(description sdk.Description, query mq.Query) string {
 	if !slices.Contains(description.Languages, query.Language) {
 		return fmt.Sprintf("plugin %s does not declare the query language %s", description.Name, query.Language)
 	}
@@ -328,9 +328,9 @@ func refusalReason(description plugins.Description, query mq.Query) string {
 
 // execute handles the plugin's request to send a command. It refuses any command other
 // than that of the action being performed.
-func (c *streamingCall) execute(ctx context.Context, id uint64, command plugins.Command) {
+func (c *streamingCall) execute(ctx context.Context, id uint64, command sdk.Command) {
 	c.dispatch(ctx, id, func(ctx context.Context) (mq.Response, error) {
-		if c.sendCommand == nil || command == (plugins.Command{}) || command != c.allowedCommand {
+		if c.sendCommand == nil || command == (sdk.Command{}) || command != c.allowedCommand {
 			query := mq.Query{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
 			return mq.Response{}, &mq.RefusedError{Query: query, Reason: "not the command of the action being performed"}
 		}

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // This file holds the helpers with which the checks build requests and call the plugin's
@@ -22,7 +22,7 @@ import (
 // buildRequests returns the requests that the checks plan with: one for each target and,
 // if the plugin deletes or archives segments, for each strategy. If there are no
 // requests, it returns the reason.
-func (run *checkRun) buildRequests() (requests []plugins.Request, noRequestsReason string) {
+func (run *checkRun) buildRequests() (requests []sdk.Request, noRequestsReason string) {
 	config, err := schema.New(run.description.Schema, run.options.Settings)
 	if err != nil {
 		return nil, fmt.Sprintf("the settings are invalid: %s. Supply the contents of a config "+
@@ -30,7 +30,7 @@ func (run *checkRun) buildRequests() (requests []plugins.Request, noRequestsReas
 			strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	rules := []recovery.RetentionRule{{Strategy: recovery.Conservative}}
-	if slices.Contains(run.description.Actions, plugins.KindDelete) || slices.Contains(run.description.Actions, plugins.KindArchive) {
+	if slices.Contains(run.description.Actions, sdk.KindDelete) || slices.Contains(run.description.Actions, sdk.KindArchive) {
 		rules = append(rules,
 			recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved},
 			recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved})
@@ -38,7 +38,7 @@ func (run *checkRun) buildRequests() (requests []plugins.Request, noRequestsReas
 	targets := run.targets()
 	for _, target := range targets {
 		for _, rule := range rules {
-			requests = append(requests, plugins.Request{
+			requests = append(requests, sdk.Request{
 				Run: "check", Task: "check/" + run.description.Name, Round: 1, Target: target,
 				Config: config, Retention: rule, Store: run.options.Store,
 			})
@@ -114,7 +114,7 @@ var noResponses = querierFunc(func(_ context.Context, q mq.Query) (mq.Response, 
 })
 
 // plan calls the plugin's Plan, limited by Options.Timeout.
-func (run *checkRun) plan(instance Instance, request plugins.Request, querier mq.Querier) (plugins.Plan, error) {
+func (run *checkRun) plan(instance Instance, request sdk.Request, querier mq.Querier) (sdk.Plan, error) {
 	ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 	defer cancel()
 	return instance.Plan(ctx, request, querier, Events{})
@@ -139,12 +139,12 @@ func crashReason(instance Instance, err error) string {
 }
 
 // requestLabel identifies a request in messages.
-func requestLabel(r plugins.Request) string {
+func requestLabel(r sdk.Request) string {
 	return fmt.Sprintf("%s, %s", r.Target, r.Retention.Strategy)
 }
 
 // forEachPlan plans each request and calls visit with the outcome.
-func (run *checkRun) forEachPlan(visit func(plugins.Request, plugins.Plan, error)) {
+func (run *checkRun) forEachPlan(visit func(sdk.Request, sdk.Plan, error)) {
 	run.withPlugin(StartOptions{}, func(instance Instance) {
 		for _, request := range run.requests {
 			plan, err := run.plan(instance, request, run.querier())
@@ -157,7 +157,7 @@ func (run *checkRun) forEachPlan(visit func(plugins.Request, plugins.Plan, error
 }
 
 // queryCount returns the number of queries that the plugin sends to plan request.
-func (run *checkRun) queryCount(request plugins.Request) int {
+func (run *checkRun) queryCount(request sdk.Request) int {
 	recorder := &queryRecorder{querier: run.querier()}
 	run.withPlugin(StartOptions{}, func(instance Instance) { _, _ = run.plan(instance, request, recorder) })
 	queries, _ := recorder.recorded()

@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Confirm reports whether a command planned by [Plugin.Plan] has taken effect; that the
@@ -27,21 +27,21 @@ import (
 //   - pending otherwise: the job may still be running.
 //
 // Any other action is an error.
-func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
+func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result, error) {
 	command, err := cl.Parse(action.Command.Text)
 	if err != nil {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
-	if action.Kind != plugins.KindCommand || command.Name != "CHGJRN" && command.Name != "RCDMQMIMG" {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, command.Name)
+	if action.Kind != sdk.KindCommand || command.Name != "CHGJRN" && command.Name != "RCDMQMIMG" {
+		return sdk.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, command.Name)
 	}
 	baseline, err := parseBaseline(action.Items)
 	if err != nil {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	state, err := ibmi.ReadJournal(ctx, host, baseline.target(action.QueueManager))
 	if err != nil {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	check := baseline.checkNewReceiver
 	if command.Name == "RCDMQMIMG" {
@@ -57,18 +57,18 @@ var ignorableCodes = []finding.Code{finding.QueueManagerNotRunning, finding.Reco
 
 // commandResult returns the result of a command. check returns the evidence and whether
 // the command has taken effect.
-func commandResult(state ibmi.JournalState, check func(recovery.Inventory) (string, bool)) plugins.Result {
+func commandResult(state ibmi.JournalState, check func(recovery.Inventory) (string, bool)) sdk.Result {
 	observation := recoverypoint.Observation{Findings: state.Inventory.Findings, Stopped: finding.QueueManagerNotRunning, Ignorable: ignorableCodes}
-	result := observation.Result(func() (plugins.State, string) {
+	result := observation.Result(func() (sdk.State, string) {
 		evidence, done := check(state.Inventory)
 		if !done {
-			return plugins.Pending, evidence
+			return sdk.Pending, evidence
 		}
-		return plugins.Done, evidence
+		return sdk.Done, evidence
 	})
 	for _, f := range state.Inventory.Findings {
-		if result.State == plugins.Pending && (f.Code == finding.JournalingStopped || f.Code == finding.NameClash) {
-			result.Evidence += "; " + f.Text // explains the delay
+		if result.State == sdk.Pending && (f.Code == finding.JournalingStopped || f.Code == finding.NameClash) {
+			result.Evidence += "; " + f.Message // explains the delay
 		}
 	}
 	return result

@@ -13,15 +13,15 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // confirmAction plans the transcript images.mqt and calls Plugin.Confirm, which checks
 // whether an action has taken effect, for the action with the given index. text is the
 // transcript that Confirm queries: the state of the system at the time of the check.
-func confirmAction(t *testing.T, text string, index int) plugins.Result {
+func confirmAction(t *testing.T, text string, index int) sdk.Result {
 	t.Helper()
 	tr, err := transcript.Parse("now.mqt", strings.NewReader(text), nil)
 	if err != nil {
@@ -61,29 +61,29 @@ func TestConfirm(t *testing.T) {
 		name     string
 		text     string
 		action   int
-		state    plugins.State
+		state    sdk.State
 		evidence string
 	}{
-		{"CHGJRN has not run yet", before, attachAction, plugins.Pending, "QMQM1/AMQA000050 has been attached since 2026-05-21 06:00:00"},
-		{"new receiver attached", switched, attachAction, plugins.Done, "QMQM1/AMQA000051 has been attached since 2026-05-21 12:00:30"},
+		{"CHGJRN has not run yet", before, attachAction, sdk.Pending, "QMQM1/AMQA000050 has been attached since 2026-05-21 06:00:00"},
+		{"new receiver attached", switched, attachAction, sdk.Done, "QMQM1/AMQA000051 has been attached since 2026-05-21 12:00:30"},
 		{"new receiver attached, old one deleted", onlyNewReceiver,
-			attachAction, plugins.Done, "QMQM1/AMQA000051"},
-		{"images not yet recorded", switched, recordAction, plugins.Pending, "the media recovery point is in AMQA000044 (AMQ7462 in QMQM1/QMQMMSG"},
+			attachAction, sdk.Done, "QMQM1/AMQA000051"},
+		{"images not yet recorded", switched, recordAction, sdk.Pending, "the media recovery point is in AMQA000044 (AMQ7462 in QMQM1/QMQMMSG"},
 		{"recovery point did not reach the new receiver", edit(t, edit(t, switched, "AMQA000044QMQM1     20260519181000000\n>>>", "AMQA000049QMQM1     20260521011000000\n>>>"),
-			"AMQA000044QMQM1     20260519181000000", "AMQA000049QMQM1     20260521011000000"), recordAction, plugins.Pending, "the media recovery point is in AMQA000049"},
-		{"images recorded", after, recordAction, plugins.Done, "the media recovery point is in AMQA000051 (AMQ7462 in QMQM1/QMQMMSG, sent 2026-05-21 12.10.00)"},
-		{"images start in the same second as the attach", strings.ReplaceAll(after, "20260521120100000", "20260521120030000"), recordAction, plugins.Done, "AMQA000051"},
-		{"queue manager ended after the images", ended(after), recordAction, plugins.Done, "AMQA000051"},
-		{"queue manager ended before the images", ended(switched), recordAction, plugins.Failed, "STATUS(ENDING)"},
-		{"queue manager ended before CHGJRN", ended(before), attachAction, plugins.Failed, "STATUS(ENDING)"},
-		{"no response", ">>> QMGR QM1 ibmi\n", recordAction, plugins.Unknown, "no response to"},
+			"AMQA000044QMQM1     20260519181000000", "AMQA000049QMQM1     20260521011000000"), recordAction, sdk.Pending, "the media recovery point is in AMQA000049"},
+		{"images recorded", after, recordAction, sdk.Done, "the media recovery point is in AMQA000051 (AMQ7462 in QMQM1/QMQMMSG, sent 2026-05-21 12.10.00)"},
+		{"images start in the same second as the attach", strings.ReplaceAll(after, "20260521120100000", "20260521120030000"), recordAction, sdk.Done, "AMQA000051"},
+		{"queue manager ended after the images", ended(after), recordAction, sdk.Done, "AMQA000051"},
+		{"queue manager ended before the images", ended(switched), recordAction, sdk.Failed, "STATUS(ENDING)"},
+		{"queue manager ended before CHGJRN", ended(before), attachAction, sdk.Failed, "STATUS(ENDING)"},
+		{"no response", ">>> QMGR QM1 ibmi\n", recordAction, sdk.Unknown, "no response to"},
 		{"journaling stopped", switched + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS' MESSAGE_QUEUE_NAME='QSYSOPR'\nMESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TYPE,MESSAGE_TIMESTAMP,MESSAGE_TEXT,MESSAGE_KEY\n" +
-			"QSYS,QSYSOPR,CPA7090,INQUIRY,2026-05-21-12.05.00,Entry not journaled to journal AMQAJRN in QMQM1. Reason code 1.,0001\n", recordAction, plugins.Pending, "CPA7090"},
+			"QSYS,QSYSOPR,CPA7090,INQUIRY,2026-05-21-12.05.00,Entry not journaled to journal AMQAJRN in QMQM1. Reason code 1.,0001\n", recordAction, sdk.Pending, "CPA7090"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			got := confirmAction(t, test.text, test.action)
-			if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.PollAfter == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
+			if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.PollAfter == recoverypoint.PollInterval) != (test.state == sdk.Pending) {
 				t.Errorf("Confirm = %+v, want state %s with evidence %q", got, test.state, test.evidence)
 			}
 		})
@@ -100,16 +100,16 @@ func TestConfirm(t *testing.T) {
 //	zone Europe/Berlin
 func TestConfirmRejectsInvalidAction(t *testing.T) {
 	valid := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[1]
-	for name, change := range map[string]func(*plugins.Action){
-		"a delete":                 func(a *plugins.Action) { a.Kind = plugins.KindDelete },
-		"another command":          func(a *plugins.Action) { a.Command.Text = "DLTJRNRCV JRNRCV(QMQM1/AMQA000043)" },
-		"no command":               func(a *plugins.Action) { a.Command.Text = "" },
-		"no items":                 func(a *plugins.Action) { a.Items = nil },
-		"no time":                  func(a *plugins.Action) { a.Items = slices.Delete(slices.Clone(a.Items), 2, 3) },
-		"invalid time":             func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "since yesterday") },
-		"no receiver":              func(a *plugins.Action) { a.Items = slices.Delete(slices.Clone(a.Items), 1, 2) },
-		"receiver without library": func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "attached AMQA000050") },
-		"an empty library":         func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "journal /AMQAJRN") },
+	for name, change := range map[string]func(*sdk.Action){
+		"a delete":                 func(a *sdk.Action) { a.Kind = sdk.KindDelete },
+		"another command":          func(a *sdk.Action) { a.Command.Text = "DLTJRNRCV JRNRCV(QMQM1/AMQA000043)" },
+		"no command":               func(a *sdk.Action) { a.Command.Text = "" },
+		"no items":                 func(a *sdk.Action) { a.Items = nil },
+		"no time":                  func(a *sdk.Action) { a.Items = slices.Delete(slices.Clone(a.Items), 2, 3) },
+		"invalid time":             func(a *sdk.Action) { a.Items = append(slices.Clone(a.Items), "since yesterday") },
+		"no receiver":              func(a *sdk.Action) { a.Items = slices.Delete(slices.Clone(a.Items), 1, 2) },
+		"receiver without library": func(a *sdk.Action) { a.Items = append(slices.Clone(a.Items), "attached AMQA000050") },
+		"an empty library":         func(a *sdk.Action) { a.Items = append(slices.Clone(a.Items), "journal /AMQAJRN") },
 	} {
 		action := valid
 		change(&action)

@@ -91,7 +91,7 @@ func TestExamples(t *testing.T) {
 				for _, f := range append(plan.Decision.Findings, plan.Findings...) {
 					critical = critical || f.Severity == finding.Critical
 					if t.Failed() {
-						t.Logf("%s %s: %s", f.Severity, f.Code, f.Text)
+						t.Logf("%s %s: %s", f.Severity, f.Code, f.Message)
 					}
 				}
 				if critical != test.wantCritical {

@@ -13,12 +13,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // journalFindings returns findings about the journal's configuration and health.
-func journalFindings(state ibmi.JournalState, request plugins.Request) []finding.Finding {
+func journalFindings(state ibmi.JournalState, request sdk.Request) []finding.Finding {
 	var found []finding.Finding
 	add := func(code finding.Code, format string, args ...any) {
 		found = append(found, finding.ForTarget(request.Target.Name, code, format, args...))
@@ -80,7 +80,7 @@ func checkSequenceNumber(state ibmi.JournalState) string {
 // recoveryPointFindings reports recovery points that lag behind, and the units of work or
 // queues that hold them back. A recovery point is the oldest journal position that a
 // restart or a media recovery needs.
-func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, request plugins.Request, host plugins.Host) []finding.Finding {
+func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, request sdk.Request, host sdk.Host) []finding.Finding {
 	var found []finding.Finding
 	var holders []observe.Pin
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
@@ -112,7 +112,7 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 // behind is the number of receivers that are newer than the one that holds the point. The
 // point lags if behind exceeds the setting "behind", or if it is at least 1 and the
 // point's journal entry is older than the setting "not_moving".
-func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, request plugins.Request) (string, bool) {
+func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, request sdk.Request) (string, bool) {
 	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
 	maxBehind := request.Config.Int("behind")
 	age, known := entryAge(state, required)

@@ -72,8 +72,8 @@ func TestFindings(t *testing.T) {
 			}
 			for i, f := range found {
 				code, text, _ := strings.Cut(test.want[i], ": ")
-				if string(f.Code) != code || !strings.Contains(f.Text, text) || !strings.HasPrefix(f.Text, "QM1: ") {
-					t.Errorf("%s: %s\nwant %s", f.Code, f.Text, test.want[i])
+				if string(f.Code) != code || !strings.Contains(f.Message, text) || !strings.HasPrefix(f.Message, "QM1: ") {
+					t.Errorf("%s: %s\nwant %s", f.Code, f.Message, test.want[i])
 				}
 			}
 		})

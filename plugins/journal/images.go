@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // attachTimeout is the time allowed for the command CHGJRN to attach a new receiver, that
@@ -24,7 +24,7 @@ const attachTimeout = 10 * time.Minute
 // newImagePlanner supplies the IBM i parts of planning media images. A media image is a
 // copy of an MQ object in the journal. Recording new images advances the media recovery
 // point, so that older receivers are no longer needed.
-func newImagePlanner(ctx context.Context, state ibmi.JournalState, request plugins.Request, host plugins.Host) recoverypoint.ImagePlanner {
+func newImagePlanner(ctx context.Context, state ibmi.JournalState, request sdk.Request, host sdk.Host) recoverypoint.ImagePlanner {
 	return recoverypoint.ImagePlanner{
 		Terms: terms,
 		// With any of these findings, recording images would fail or would not move the
@@ -36,7 +36,7 @@ func newImagePlanner(ctx context.Context, state ibmi.JournalState, request plugi
 			attached := state.Receivers[len(state.Receivers)-1]
 			return ibmi.ReadSpace(ctx, host, request.Target, attached.ASP)
 		},
-		Actions: func(reason string) ([]plugins.Action, error) { return imageActions(state, request, reason) },
+		Actions: func(reason string) ([]sdk.Action, error) { return imageActions(state, request, reason) },
 	}
 }
 
@@ -64,7 +64,7 @@ func receiversSinceMoved(state ibmi.JournalState, mediaPoint recovery.RequiredRa
 // records the images in it. Both carry an [journalBaseline], which names the receiver that
 // was attached at planning time. The plugin's Confirm method uses it to tell later
 // whether the commands took effect.
-func imageActions(state ibmi.JournalState, request plugins.Request, reason string) ([]plugins.Action, error) {
+func imageActions(state ibmi.JournalState, request sdk.Request, reason string) ([]sdk.Action, error) {
 	attach, err := cl.GenerateReceiver(state.Journal.Library, state.Journal.Name)
 	if err != nil {
 		return nil, err
@@ -73,15 +73,15 @@ func imageActions(state ibmi.JournalState, request plugins.Request, reason strin
 	if err != nil {
 		return nil, err
 	}
-	newAction := func(number int, command cl.Command, object, reason string, timeout time.Duration) plugins.Action {
-		return plugins.Action{
-			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, number), QueueManager: request.Target.Name, Kind: plugins.KindCommand,
-			Command: plugins.Command{Language: mq.CL, QueueManager: request.Target.Name, Text: command.String()},
+	newAction := func(number int, command cl.Command, object, reason string, timeout time.Duration) sdk.Action {
+		return sdk.Action{
+			ID: fmt.Sprintf("%s-%d", sdk.KindCommand, number), QueueManager: request.Target.Name, Kind: sdk.KindCommand,
+			Command: sdk.Command{Language: mq.CL, QueueManager: request.Target.Name, Text: command.String()},
 			Object:  object, Items: newBaseline(state, request.Target).items(), Reason: reason, Timeout: timeout,
 		}
 	}
 	first := newAction(1, attach, state.Journal.Library+"/"+state.Journal.Name, "starts a new receiver for the images, so that all earlier receivers become eligible for deletion", attachTimeout)
 	second := newAction(2, record, request.Target.Name, reason, request.Config.Duration("images_within"))
 	second.DependsOn = []string{first.ID}
-	return []plugins.Action{first, second}, nil
+	return []sdk.Action{first, second}, nil
 }

@@ -16,10 +16,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // fixture is a simulated IBM i system with the queue manager ORDERS.
@@ -83,11 +83,11 @@ func (fx *fixture) runWorkload(days int, seed uint64) {
 }
 
 // plan plans the given round of a run that records media images.
-func (fx *fixture) plan(round int) plugins.Plan {
+func (fx *fixture) plan(round int) sdk.Plan {
 	fx.Helper()
 	config, err := schema.New(configSchema(), map[string]any{"record_images": true})
 	fx.must(err)
-	plan, err := Plugin{}.Plan(fx.ctx, plugins.Request{Round: round, Target: fx.sim.Targets()[0], Retention: fx.rule, Config: config}, plantest.NewHost(fx))
+	plan, err := Plugin{}.Plan(fx.ctx, sdk.Request{Round: round, Target: fx.sim.Targets()[0], Retention: fx.rule, Config: config}, plantest.NewHost(fx))
 	fx.must(err)
 	return plan
 }
@@ -100,7 +100,7 @@ func (fx *fixture) runCL(text string) {
 }
 
 // confirm fails the test unless Confirm reports the wanted state for the action.
-func (fx *fixture) confirm(action plugins.Action, want plugins.State) {
+func (fx *fixture) confirm(action sdk.Action, want sdk.State) {
 	fx.Helper()
 	result, err := Plugin{}.Confirm(fx.ctx, action, plantest.NewHost(fx))
 	fx.must(err)
@@ -109,9 +109,9 @@ func (fx *fixture) confirm(action plugins.Action, want plugins.State) {
 	}
 }
 
-func (fx *fixture) runDeletes(plan plugins.Plan) {
+func (fx *fixture) runDeletes(plan sdk.Plan) {
 	for _, a := range plan.Actions {
-		if a.Kind == plugins.KindDelete {
+		if a.Kind == sdk.KindDelete {
 			fx.runCL(fmt.Sprintf("DLTJRNRCV JRNRCV(%s) DLTOPT(*IGNINQMSG)", a.Segment))
 		}
 	}
@@ -177,7 +177,7 @@ func (fx *fixture) runBothRounds() {
 	// Both commands of round 1 must still be confirmed as done, although the receiver
 	// that was attached at planning time may be deleted by now.
 	for _, a := range first.Actions[:2] {
-		fx.confirm(a, plugins.Done)
+		fx.confirm(a, sdk.Done)
 	}
 	if third := fx.plan(1); third.Replan {
 		fx.Errorf("images were planned again immediately: %v", third.Actions[1].Reason)
@@ -186,20 +186,20 @@ func (fx *fixture) runBothRounds() {
 
 // recordImages runs the plan's two commands, which attach a new receiver and record the
 // images. It checks Confirm before and after each.
-func (fx *fixture) recordImages(plan plugins.Plan) {
+func (fx *fixture) recordImages(plan sdk.Plan) {
 	size, err := recoverypoint.EstimateImageSize(fx.ctx, fx, fx.sim.Targets()[0], plan.Decision.Managers[0].Inventory, "receiver")
 	fx.must(err)
 	attach, record := plan.Actions[0], plan.Actions[1]
-	fx.confirm(attach, plugins.Pending)
+	fx.confirm(attach, sdk.Pending)
 	fx.runCL(attach.Command.Text)
-	fx.confirm(attach, plugins.Done)
-	fx.confirm(record, plugins.Pending)
+	fx.confirm(attach, sdk.Done)
+	fx.confirm(record, sdk.Pending)
 	before := fx.journalBytes()
 	fx.runCL(record.Command.Text)
 	if written := fx.journalBytes() - before; written > size.Bytes {
 		fx.Fatalf("the images wrote %d bytes, estimate was %s", written, size)
 	}
-	fx.confirm(record, plugins.Done)
+	fx.confirm(record, sdk.Done)
 }
 
 func TestImagesFailWhenQueueManagerEnds(t *testing.T) {
@@ -212,8 +212,8 @@ func TestImagesFailWhenQueueManagerEnds(t *testing.T) {
 	attach, record := planned.Actions[0], planned.Actions[1] // as in recordImages
 	fx.runCL(attach.Command.Text)
 	fx.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)")
-	fx.confirm(attach, plugins.Done)
-	fx.confirm(record, plugins.Failed)
+	fx.confirm(attach, sdk.Done)
+	fx.confirm(record, sdk.Failed)
 }
 
 // The pool is the system's disk space, here 7 MiB.
@@ -238,8 +238,8 @@ func (fx *fixture) expectNoImages(code finding.Code, text string) {
 	fx.Helper()
 	plan := fx.plan(1)
 	found := imageFindings(plan)
-	if plan.Replan || len(found) != 1 || found[0].Code != code || !strings.Contains(found[0].Text, text) ||
-		slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
+	if plan.Replan || len(found) != 1 || found[0].Code != code || !strings.Contains(found[0].Message, text) ||
+		slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindCommand }) {
 		fx.Errorf("findings %v, want no commands and the finding %s: %s", found, code, text)
 	}
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // These tests cover the setting record_images. A media image is a copy of an object in
@@ -36,7 +36,7 @@ func readTestdata(t *testing.T, file string) string {
 
 // planWithImages plans the transcript in text with the record_images setting. round is 1
 // for the first plan of a run, and 2 for the plan made after the images.
-func planWithImages(t *testing.T, text string, round int, settings map[string]any) plugins.Plan {
+func planWithImages(t *testing.T, text string, round int, settings map[string]any) sdk.Plan {
 	t.Helper()
 	tr, err := transcript.Parse("images.mqt", strings.NewReader(text), nil)
 	if err != nil {
@@ -50,7 +50,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := Plugin{}.Plan(t.Context(), plugins.Request{
+	plan, err := Plugin{}.Plan(t.Context(), sdk.Request{
 		Round: round, Target: tr.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config,
 	}, plantest.NewHost(tr.Player()))
 	if err != nil {
@@ -60,7 +60,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 }
 
 // imageFindings returns the plan's findings about media images.
-func imageFindings(plan plugins.Plan) []finding.Finding {
+func imageFindings(plan sdk.Plan) []finding.Finding {
 	return slices.DeleteFunc(slices.Clone(plan.Findings), func(f finding.Finding) bool {
 		return !slices.Contains([]finding.Code{finding.AfterImages, finding.NoImages, finding.ImageWouldNotFit, finding.ImageSizeUnknown}, f.Code)
 	})
@@ -76,8 +76,8 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 	}
 	attach, record, remove := plan.Actions[0], plan.Actions[1], plan.Actions[2]
 	items := []string{"journal QMQM1/AMQAJRN", "attached QMQM1/AMQA000050", "since 2026-05-21 06:00:00", "zone Europe/Berlin"}
-	for _, a := range []plugins.Action{attach, record} {
-		if a.Kind != plugins.KindCommand || a.Command.Language != mq.CL || a.Command.QueueManager != "QM1" || a.QueueManager != "QM1" || !slices.Equal(a.Items, items) {
+	for _, a := range []sdk.Action{attach, record} {
+		if a.Kind != sdk.KindCommand || a.Command.Language != mq.CL || a.Command.QueueManager != "QM1" || a.QueueManager != "QM1" || !slices.Equal(a.Items, items) {
 			t.Errorf("command action: %+v", a)
 		}
 		if class, _, err := classify.Classify(a.Command.Language, a.Command.Text); class != classify.Change || err != nil {
@@ -114,7 +114,7 @@ func TestNoImagesInSecondRound(t *testing.T) {
 		if got := plantest.Verdicts(plan); got != want || plan.Replan || len(imageFindings(plan)) > 0 {
 			t.Errorf("%s: replan %v, verdicts %s, want %s", file, plan.Replan, got, want)
 		}
-		if slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind != plugins.KindDelete }) {
+		if slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind != sdk.KindDelete }) {
 			t.Errorf("%s: actions %+v, want only deletes", file, plan.Actions)
 		}
 	}
@@ -167,13 +167,13 @@ func TestImagesSkipped(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			plan := planWithImages(t, test.text, 1, test.settings)
 			found := imageFindings(plan)
-			if plan.Replan || slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
+			if plan.Replan || slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindCommand }) {
 				t.Errorf("images were planned: replan %v, actions %+v", plan.Replan, plan.Actions)
 			}
 			if test.code == "" && len(found) == 0 {
 				return
 			}
-			if len(found) != 1 || found[0].Code != test.code || !strings.Contains(found[0].Text, test.want) {
+			if len(found) != 1 || found[0].Code != test.code || !strings.Contains(found[0].Message, test.want) {
 				t.Errorf("%v\nwant %s: %s", found, test.code, test.want)
 			}
 		})

@@ -14,9 +14,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // Name is the plugin's name in policies.
@@ -26,19 +26,19 @@ const Name = "journal"
 type Plugin struct{ Version string }
 
 var (
-	_ plugins.Plugin    = Plugin{}
-	_ plugins.Confirmer = Plugin{}
+	_ sdk.Plugin    = Plugin{}
+	_ sdk.Confirmer = Plugin{}
 )
 
-// Describe implements [plugins.Plugin].
-func (p Plugin) Describe() plugins.Description {
-	return plugins.Description{
+// Describe implements [sdk.Plugin].
+func (p Plugin) Describe() sdk.Description {
+	return sdk.Description{
 		Name:      Name,
 		Version:   p.Version,
 		Doc:       "Prunes IBM i journal receivers that are no longer needed for recovery.",
 		Platforms: []mq.Platform{mq.IBMi},
 		Languages: []mq.Language{mq.SQL, mq.UsrSpc, mq.File, mq.MQSC, mq.Space, mq.Store, mq.Hold, mq.Note, mq.History},
-		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindArchive, plugins.KindDelete},
+		Actions:   []sdk.Kind{sdk.KindCommand, sdk.KindArchive, sdk.KindDelete},
 		Schema:    configSchema(),
 	}
 }
@@ -49,17 +49,17 @@ func (p Plugin) Describe() plugins.Description {
 // Plan. The first plan records the images, deletes the receivers that are already
 // eligible, and requests a second round. The second plan deletes the receivers that the
 // images have made eligible.
-func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	host.Progress(0, 0, "reading the journal of "+request.Target.Name)
 	state, err := ibmi.ReadJournal(ctx, host, request.Target)
 	if err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	host.Log().Debug("journal read", "receivers", len(state.Receivers), "open", len(state.Inventory.Findings))
 	state.Inventory.Findings = append(state.Inventory.Findings, journalFindings(state, request)...)
 	decision := recovery.Decide([]recovery.Inventory{state.Inventory}, request.Retention)
 	images := newImagePlanner(ctx, state, request, host).Plan(ctx, decision, request, host)
-	plan := plugins.Plan{
+	plan := sdk.Plan{
 		Decision: decision,
 		Actions:  append(images.Actions, deleteActions(decision.Managers[0], request)...),
 		Replan:   len(images.Actions) > 0,
@@ -72,7 +72,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 }
 
 // deleteActions returns the actions that archive and delete the eligible receivers.
-func deleteActions(manager recovery.ManagerDecision, request plugins.Request) []plugins.Action {
+func deleteActions(manager recovery.ManagerDecision, request sdk.Request) []sdk.Action {
 	return recoverypoint.ActionBuilder{Store: request.Store, Object: recovery.SegmentID.String}.DeleteActions(manager)
 }
 

@@ -13,9 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 const (
@@ -58,7 +58,7 @@ func edit(t *testing.T, text, old, replacement string) string {
 }
 
 // planText plans the first target of the transcript in text.
-func planText(t *testing.T, text string, rule recovery.RetentionRule, settings map[string]any) plugins.Plan {
+func planText(t *testing.T, text string, rule recovery.RetentionRule, settings map[string]any) sdk.Plan {
 	t.Helper()
 	tr, err := transcript.Parse("orders.mqt", strings.NewReader(text), func(name string) ([]byte, error) {
 		return nil, errors.New("unexpected include: " + name)
@@ -70,7 +70,7 @@ func planText(t *testing.T, text string, rule recovery.RetentionRule, settings m
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := Plugin{}.Plan(t.Context(), plugins.Request{
+	plan, err := Plugin{}.Plan(t.Context(), sdk.Request{
 		Target: tr.Targets()[0], Retention: rule, Config: config, Store: "vault",
 	}, plantest.NewHost(tr.Player()))
 	if err != nil {
@@ -123,7 +123,7 @@ func TestActions(t *testing.T) {
 
 // checkAction checks that the action matches a receiver whose verdict allows deletion,
 // has a kind that Describe lists, and depends only on the earlier actions in seen.
-func checkAction(t *testing.T, a plugins.Action, plan plugins.Plan, seen map[string]bool) {
+func checkAction(t *testing.T, a sdk.Action, plan sdk.Plan, seen map[string]bool) {
 	t.Helper()
 	manager := plan.Decision.Managers[0]
 	i := slices.IndexFunc(manager.Inventory.Segments, func(s recovery.Segment) bool { return s.ID == a.Segment })
@@ -131,7 +131,7 @@ func checkAction(t *testing.T, a plugins.Action, plan plugins.Plan, seen map[str
 		t.Fatalf("%s acts on %s", a.ID, a.Segment)
 	}
 	if a.Fingerprint == "" || a.Fingerprint != manager.Inventory.Segments[i].Fingerprint || a.Reason != manager.Verdicts[i].Why ||
-		a.Object != a.Segment.String() || a.QueueManager != "QM1" || seen[a.ID] || a.Command != (plugins.Command{}) {
+		a.Object != a.Segment.String() || a.QueueManager != "QM1" || seen[a.ID] || a.Command != (sdk.Command{}) {
 		t.Errorf("action does not match its receiver: %+v", a)
 	}
 	for _, id := range a.DependsOn {
@@ -198,7 +198,7 @@ func TestLanguagesAreDescribed(t *testing.T) {
 			t.Fatal(err)
 		}
 		host := recordingHost{plantest.NewHost(tr.Player()), map[mq.Language]bool{}}
-		_, err = Plugin{}.Plan(t.Context(), plugins.Request{Target: tr.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config}, host)
+		_, err = Plugin{}.Plan(t.Context(), sdk.Request{Target: tr.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config}, host)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -222,7 +222,7 @@ func TestMissingSQLServiceBlocksDeletion(t *testing.T) {
 		for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive} {
 			plan := planText(t, text, recovery.RetentionRule{Strategy: strategy}, nil)
 			missing := slices.IndexFunc(plan.Findings, func(f finding.Finding) bool {
-				return f.Code == finding.SQLServiceMissing && f.Severity == finding.Critical && strings.Contains(f.Text, "QSYS2.JOURNAL_")
+				return f.Code == finding.SQLServiceMissing && f.Severity == finding.Critical && strings.Contains(f.Message, "QSYS2.JOURNAL_")
 			})
 			if missing < 0 || len(plan.Actions) > 0 {
 				t.Errorf("%s, %s: %d actions, %v", name, strategy, len(plan.Actions), plan.Findings)
@@ -265,7 +265,7 @@ func TestLongChainIsDeletedInOrder(t *testing.T) {
 		manager.Inventory.Segments = append(manager.Inventory.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Library: "L", Name: fmt.Sprintf("AMQA%06d", i)}, Fingerprint: "f"})
 		manager.Verdicts = append(manager.Verdicts, recovery.Verdict{Kind: recovery.Delete})
 	}
-	actions := deleteActions(manager, plugins.Request{})
+	actions := deleteActions(manager, sdk.Request{})
 	for i, action := range actions {
 		if i > 0 && (len(action.DependsOn) != 1 || action.DependsOn[0] != actions[i-1].ID) {
 			t.Fatalf("action does not wait for the previous delete: %+v", action)

@@ -10,13 +10,13 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // planFile plans the first target of a transcript in testdata.
-func planFile(t *testing.T, file string, rule recovery.RetentionRule) plugins.Plan {
+func planFile(t *testing.T, file string, rule recovery.RetentionRule) sdk.Plan {
 	t.Helper()
 	tr, err := transcript.Open(filepath.Join("testdata", file))
 	if err != nil {
@@ -26,7 +26,7 @@ func planFile(t *testing.T, file string, rule recovery.RetentionRule) plugins.Pl
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := Plugin{}.Plan(context.Background(), plugins.Request{
+	plan, err := Plugin{}.Plan(context.Background(), sdk.Request{
 		Target: tr.Targets()[0], Retention: rule, Config: config, Store: "vault",
 	}, plantest.NewHost(tr.Player()))
 	if err != nil {
@@ -91,7 +91,7 @@ func TestScenarios(t *testing.T) {
 			}
 			if t.Failed() {
 				for _, f := range append(plan.Decision.Findings, plan.Findings...) {
-					t.Logf("%s %s: %s", f.Severity, f.Code, f.Text)
+					t.Logf("%s %s: %s", f.Severity, f.Code, f.Message)
 				}
 			}
 		})
@@ -134,7 +134,7 @@ func TestLostReceivers(t *testing.T) {
 					case finding.ReceiverNotListed:
 						notListed++
 					case finding.ReceiverLost:
-						lost += f.Text
+						lost += f.Message
 					}
 				}
 				if notListed != test.notListed || !strings.Contains(lost, test.lost) || len(plan.Actions) > 0 {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file plans the ALTER SMDS commands that the plugin runs itself. They change a shared
@@ -16,16 +16,16 @@ import (
 
 // planActions returns the commands that the task's settings enable: raising the number of
 // buffers (DSBUFS) and turning on automatic expansion (DSEXPAND).
-func planActions(g *zos.Group, dataSets []*dataSetState, c config) []plugins.Action {
-	var list []plugins.Action
+func planActions(g *zos.Group, dataSets []*dataSetState, c config) []sdk.Action {
+	var list []sdk.Action
 	add := func(s *dataSetState, attribute, value, reason string) {
 		text, member := alterSMDS(s.DataSet, attribute+"("+value+")"), commandMember(g, s.Owner)
 		if text == "" || member == "" {
 			return
 		}
-		list = append(list, plugins.Action{
-			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, len(list)+1), QueueManager: member, Kind: plugins.KindCommand,
-			Command: plugins.Command{Language: mq.MQSC, QueueManager: member, Text: text},
+		list = append(list, sdk.Action{
+			ID: fmt.Sprintf("%s-%d", sdk.KindCommand, len(list)+1), QueueManager: member, Kind: sdk.KindCommand,
+			Command: sdk.Command{Language: mq.MQSC, QueueManager: member, Text: text},
 			Object:  dataSetKey(s.DataSet), Reason: reason,
 			Items: recoverypoint.EncodeItems(itemGroup, g.Name, itemStructure, s.Structure, itemOwner, s.Owner, itemAttribute, attribute, itemValue, value),
 		})

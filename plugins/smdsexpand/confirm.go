@@ -8,8 +8,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Keys in an action's Items, which record the alteration for [Plugin.Confirm].
@@ -29,7 +29,7 @@ type alteration struct{ group, structure, owner, attribute, value string }
 var errUnknownCommand = errors.New("not a command of this plugin")
 
 // parseAlteration decodes an action's items and checks that they match its command.
-func parseAlteration(action plugins.Action) (alteration, error) {
+func parseAlteration(action sdk.Action) (alteration, error) {
 	values := recoverypoint.DecodeItems(action.Items)
 	a := alteration{values[itemGroup], values[itemStructure], values[itemOwner], values[itemAttribute], values[itemValue]}
 	command, err := mqsc.ParseCommand(action.Command.Text)
@@ -40,7 +40,7 @@ func parseAlteration(action plugins.Action) (alteration, error) {
 		got, ok := command.Get(keyword)
 		return ok && value != "" && len(got) == 1 && strings.EqualFold(got[0], value)
 	}
-	if action.Kind != plugins.KindCommand || command.Verb != "ALTER" || !hasParameter("SMDS", a.owner) || !hasParameter("CFSTRUCT", a.structure) || !hasParameter(a.attribute, a.value) ||
+	if action.Kind != sdk.KindCommand || command.Verb != "ALTER" || !hasParameter("SMDS", a.owner) || !hasParameter("CFSTRUCT", a.structure) || !hasParameter(a.attribute, a.value) ||
 		!mqName.MatchString(a.structure) || !mqName.MatchString(a.group) {
 		return a, errUnknownCommand
 	}
@@ -49,15 +49,15 @@ func parseAlteration(action plugins.Action) (alteration, error) {
 
 // Confirm checks with DISPLAY SMDS whether a command planned by [Plugin.Plan] has taken
 // effect. It uses only the action, because nothing else survives a crashed run.
-func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
+func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result, error) {
 	a, err := parseAlteration(action)
 	if err != nil {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
-	result := plugins.Result{Action: action.ID, State: plugins.Unknown}
+	result := sdk.Result{Action: action.ID, State: sdk.Unknown}
 	response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: a.group, Text: "DISPLAY SMDS(*) CFSTRUCT(" + a.structure + ") ALL"})
 	if ctx.Err() != nil {
-		return plugins.Result{}, ctx.Err()
+		return sdk.Result{}, ctx.Err()
 	}
 	if err != nil {
 		result.Evidence = err.Error()
@@ -74,9 +74,9 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 	case !ok:
 		result.Evidence = "DISPLAY SMDS did not list the data set"
 	case strings.EqualFold(value, a.value):
-		result.State = plugins.Done
+		result.State = sdk.Done
 	default:
-		result.State = plugins.Failed // ALTER SMDS is synchronous, so it cannot still be pending
+		result.State = sdk.Failed // ALTER SMDS is synchronous, so it cannot still be pending
 	}
 	return result, nil
 }

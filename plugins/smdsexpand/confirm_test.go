@@ -7,13 +7,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // bufferAction returns the action planned for the example transcript, which raises the
 // number of buffers (DSBUFS) of QMBK's data set to 112.
-func bufferAction(t *testing.T) plugins.Action {
+func bufferAction(t *testing.T) sdk.Action {
 	t.Helper()
 	plan := planText(t, exampleText(t), map[string]any{"alter_buffers": true})
 	if len(plan.Actions) != 1 {
@@ -31,13 +31,13 @@ func TestConfirm(t *testing.T) {
 	text := exampleText(t)
 	tests := []struct {
 		name, text string
-		want       plugins.State
+		want       sdk.State
 	}{
-		{"the new value is shown", edit(t, text, oldValue, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), plugins.Done},
-		{"the old value is shown", text, plugins.Failed},
-		{"another value is shown", edit(t, text, oldValue, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(110)"), plugins.Failed},
-		{"the query gets no response", edit(t, text, header, ">>> MQSC QSG1: DISPLAY SMDS(*) CFSTRUCT(OTHER) ALL\n"), plugins.Unknown},
-		{"the data set is not shown", edit(t, text, oldValue, "SMDS(QMB2)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), plugins.Unknown},
+		{"the new value is shown", edit(t, text, oldValue, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), sdk.Done},
+		{"the old value is shown", text, sdk.Failed},
+		{"another value is shown", edit(t, text, oldValue, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(110)"), sdk.Failed},
+		{"the query gets no response", edit(t, text, header, ">>> MQSC QSG1: DISPLAY SMDS(*) CFSTRUCT(OTHER) ALL\n"), sdk.Unknown},
+		{"the data set is not shown", edit(t, text, oldValue, "SMDS(QMB2)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), sdk.Unknown},
 	}
 	action := bufferAction(t)
 	for _, test := range tests {
@@ -54,13 +54,13 @@ func TestConfirm(t *testing.T) {
 // An action that the plugin did not plan is rejected without a query.
 func TestConfirmRejectsInvalidAction(t *testing.T) {
 	valid := bufferAction(t)
-	tests := map[string]func(a *plugins.Action){
-		"another command":  func(a *plugins.Action) { a.Command.Text = "BACKUP CFSTRUCT(APPSTR1)" },
-		"another data set": func(a *plugins.Action) { a.Command.Text = strings.Replace(a.Command.Text, "QMBK", "QMA1", 1) },
-		"another value":    func(a *plugins.Action) { a.Command.Text = strings.Replace(a.Command.Text, "112", "113", 1) },
-		"another kind":     func(a *plugins.Action) { a.Kind = plugins.KindAlert },
-		"no items":         func(a *plugins.Action) { a.Items = nil },
-		"syntax error":     func(a *plugins.Action) { a.Command.Text = "ALTER (" },
+	tests := map[string]func(a *sdk.Action){
+		"another command":  func(a *sdk.Action) { a.Command.Text = "BACKUP CFSTRUCT(APPSTR1)" },
+		"another data set": func(a *sdk.Action) { a.Command.Text = strings.Replace(a.Command.Text, "QMBK", "QMA1", 1) },
+		"another value":    func(a *sdk.Action) { a.Command.Text = strings.Replace(a.Command.Text, "112", "113", 1) },
+		"another kind":     func(a *sdk.Action) { a.Kind = sdk.KindAlert },
+		"no items":         func(a *sdk.Action) { a.Items = nil },
+		"syntax error":     func(a *sdk.Action) { a.Command.Text = "ALTER (" },
 	}
 	for name, change := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -78,9 +78,9 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 // structure or owner.
 func TestParseAlterationArbitraryInput(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		action := plugins.Action{
-			Kind: plugins.KindCommand, Items: rapid.SliceOf(rapid.String()).Draw(t, "items"),
-			Command: plugins.Command{Language: mq.MQSC, Text: rapid.String().Draw(t, "text")},
+		action := sdk.Action{
+			Kind: sdk.KindCommand, Items: rapid.SliceOf(rapid.String()).Draw(t, "items"),
+			Command: sdk.Command{Language: mq.MQSC, Text: rapid.String().Draw(t, "text")},
 		}
 		if a, err := parseAlteration(action); err == nil && (a.group == "" || a.structure == "" || a.owner == "") {
 			t.Fatalf("accepted an alteration with an empty name: %+v", a)

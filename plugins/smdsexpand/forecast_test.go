@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 var now = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
@@ -126,7 +126,7 @@ func TestCharts(t *testing.T) {
 		t.Fatalf("%d charts, want 2", len(plan.Charts))
 	}
 	chart := plan.Charts[0]
-	if chart.Kind != plugins.ChartSeries || !strings.HasPrefix(chart.Title, "APPSTR1/QMA1: blocks in use, forecast by ") || chart.Unit != "blocks" {
+	if chart.Kind != sdk.ChartSeries || !strings.HasPrefix(chart.Title, "APPSTR1/QMA1: blocks in use, forecast by ") || chart.Unit != "blocks" {
 		t.Errorf("usage chart: %+v", chart)
 	}
 	forecasts := 0
@@ -146,7 +146,7 @@ func TestCharts(t *testing.T) {
 	if forecasts != 4 || chart.Values[len(chart.Values)-5].Value != 6634 {
 		t.Errorf("%d forecast values after the current value %+v", forecasts, chart.Values[len(chart.Values)-5])
 	}
-	if len(chart.Limits) != 2 || chart.Limits[0] != (plugins.ChartLimit{Name: "expands", Value: 6561}) || chart.Limits[1].Value != 7291 {
+	if len(chart.Limits) != 2 || chart.Limits[0] != (sdk.ChartLimit{Name: "expands", Value: 6561}) || chart.Limits[1].Value != 7291 {
 		t.Errorf("limits: %+v", chart.Limits)
 	}
 	// With a sample of the extent count in the history, the second chart shows extents.

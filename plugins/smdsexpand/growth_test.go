@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/qsgsize"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // This file tests how far a shared message data set on z/OS can grow. Each expansion

@@ -9,9 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // exampleText returns the example transcript: the recorded command output of the
@@ -50,13 +50,13 @@ func replay(tb testing.TB, text string) (mq.Querier, mq.Target) {
 }
 
 // planText returns the plugin's plan for the transcript in text.
-func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan {
+func planText(tb testing.TB, text string, settings map[string]any) sdk.Plan {
 	tb.Helper()
 	querier, target := replay(tb, text)
 	return planTarget(tb, querier, target, settings)
 }
 
-func planTarget(tb testing.TB, querier mq.Querier, target mq.Target, settings map[string]any) plugins.Plan {
+func planTarget(tb testing.TB, querier mq.Querier, target mq.Target, settings map[string]any) sdk.Plan {
 	tb.Helper()
 	plan, err := Plugin{}.Plan(tb.Context(), newRequest(tb, target, settings), plantest.NewHost(querier))
 	if err != nil {
@@ -65,27 +65,27 @@ func planTarget(tb testing.TB, querier mq.Querier, target mq.Target, settings ma
 	return plan
 }
 
-func newRequest(tb testing.TB, target mq.Target, settings map[string]any) plugins.Request {
+func newRequest(tb testing.TB, target mq.Target, settings map[string]any) sdk.Request {
 	tb.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return plugins.Request{Target: target, Config: config}
+	return sdk.Request{Target: target, Config: config}
 }
 
 // findingTexts returns the texts of the findings with a code, without the group's name.
-func findingTexts(plan plugins.Plan, code finding.Code) []string {
+func findingTexts(plan sdk.Plan, code finding.Code) []string {
 	var texts []string
 	for _, f := range plan.Findings {
 		if f.Code == code {
-			texts = append(texts, strings.TrimPrefix(f.Text, "QSG1: "))
+			texts = append(texts, strings.TrimPrefix(f.Message, "QSG1: "))
 		}
 	}
 	return texts
 }
 
-func findObject(tb testing.TB, plan plugins.Plan, kind, name, owner string) plugins.Object {
+func findObject(tb testing.TB, plan sdk.Plan, kind, name, owner string) sdk.Object {
 	tb.Helper()
 	for _, o := range plan.Objects {
 		if o.Kind == kind && o.Name == name && o.Owner == owner {
@@ -93,5 +93,5 @@ func findObject(tb testing.TB, plan plugins.Plan, kind, name, owner string) plug
 		}
 	}
 	tb.Fatalf("no %s %s of %q", kind, name, owner)
-	return plugins.Object{}
+	return sdk.Object{}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file builds the objects and charts that describe shared message data sets and
@@ -29,11 +29,11 @@ const (
 )
 
 // objects returns the data sets, followed by their structures.
-func objects(state groupState, c config) []plugins.Object {
-	list := make([]plugins.Object, 0, len(state.dataSets)+len(state.structures))
+func objects(state groupState, c config) []sdk.Object {
+	list := make([]sdk.Object, 0, len(state.dataSets)+len(state.structures))
 	for _, s := range state.dataSets {
 		verdict, reason := s.verdict(c)
-		list = append(list, plugins.Object{Kind: dataSetKind, Name: s.Structure, Owner: s.Owner, Attributes: s.attributes(c), Verdict: verdict, Reason: reason})
+		list = append(list, sdk.Object{Kind: dataSetKind, Name: s.Structure, Owner: s.Owner, Attributes: s.attributes(c), Verdict: verdict, Reason: reason})
 	}
 	for _, s := range state.structures {
 		list = append(list, structureObject(s))
@@ -129,7 +129,7 @@ func (s *dataSetState) verdict(c config) (verdict, reason string) {
 	return "fits", ""
 }
 
-func structureObject(s structureState) plugins.Object {
+func structureObject(s structureState) sdk.Object {
 	attrs := map[string]string{}
 	addNumber := func(name string, n zos.Number) {
 		if n.Known {
@@ -157,21 +157,21 @@ func structureObject(s structureState) plugins.Object {
 	if offload.active != nil { // an offload rule is in effect
 		verdict = "offloads-more"
 	}
-	return plugins.Object{Kind: structureKind, Name: s.Name, Attributes: attrs, Verdict: verdict}
+	return sdk.Object{Kind: structureKind, Name: s.Name, Attributes: attrs, Verdict: verdict}
 }
 
 // maxChartValues limits a chart to the newest samples.
 const maxChartValues = 200
 
 // charts returns usage and extent charts for the data sets with the most severe findings.
-func charts(ctx context.Context, g *zos.Group, state groupState, c config) []plugins.Chart {
+func charts(ctx context.Context, g *zos.Group, state groupState, c config) []sdk.Chart {
 	selected := slices.Clone(state.dataSets)
 	slices.SortStableFunc(selected, func(a, b *dataSetState) int {
 		return cmp.Or(cmp.Compare(b.chartPriority(), a.chartPriority()), cmp.Compare(b.percentUsed.Value, a.percentUsed.Value))
 	})
 	selected = selected[:min(len(selected), int(c.charts))]
 	state.history.loadSeries(ctx, selected, zos.UsedBlocks, zos.ExtentCount)
-	var list []plugins.Chart
+	var list []sdk.Chart
 	for _, s := range selected {
 		if chart := s.usageChart(state.history.seriesMap, g.Observed); len(chart.Values) > 1 {
 			list = append(list, chart)
@@ -192,36 +192,36 @@ func (s *dataSetState) chartPriority() int {
 }
 
 // usageChart returns a chart of the data set's used blocks, past and forecast.
-func (s *dataSetState) usageChart(history seriesMap, now time.Time) plugins.Chart {
-	chart := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": blocks in use", Unit: "blocks"}
+func (s *dataSetState) usageChart(history seriesMap, now time.Time) sdk.Chart {
+	chart := sdk.Chart{Kind: sdk.ChartSeries, Title: dataSetKey(s.DataSet) + ": blocks in use", Unit: "blocks"}
 	chart.Values = chartValues(history.forDataSet(zos.UsedBlocks, s.DataSet), s.Usage.Used, now)
 	for _, step := range s.outlook.forecast.Steps {
-		chart.Values = append(chart.Values, plugins.ChartValue{At: step.At, Value: step.Middle, Forecast: true, Low: step.Low, High: step.High})
+		chart.Values = append(chart.Values, sdk.ChartValue{At: step.At, Value: step.Middle, Forecast: true, Low: step.Low, High: step.High})
 	}
 	if s.outlook.hasForecast {
 		chart.Title += ", forecast by " + s.outlook.forecast.Method
 	}
 	if data := s.Usage.Data; data.Known {
-		chart.Limits = []plugins.ChartLimit{{Name: "expands", Value: float64(data.Value * qsgsize.ExpandPercent / 100)}, {Name: "full", Value: float64(data.Value)}}
+		chart.Limits = []sdk.ChartLimit{{Name: "expands", Value: float64(data.Value * qsgsize.ExpandPercent / 100)}, {Name: "full", Value: float64(data.Value)}}
 	}
 	return chart
 }
 
 // extentsChart returns a chart of the data set's number of extents, past and forecast.
-func (s *dataSetState) extentsChart(history seriesMap, now time.Time, l limits) plugins.Chart {
-	chart := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": extents", Unit: "extents"}
+func (s *dataSetState) extentsChart(history seriesMap, now time.Time, l limits) sdk.Chart {
+	chart := sdk.Chart{Kind: sdk.ChartSeries, Title: dataSetKey(s.DataSet) + ": extents", Unit: "extents"}
 	chart.Values = chartValues(history.forDataSet(zos.ExtentCount, s.DataSet), zos.Number{Value: s.headroom.extents, Known: s.headroom.known}, now)
 	// The forecast is in blocks. Its middle and low values assume one extent per
 	// expansion, and its high value the maximum number.
 	for _, step := range s.outlook.forecast.Steps {
 		if s.headroom.known && s.hasGrowth && s.size.Known && s.blockSize.Known {
-			chart.Values = append(chart.Values, plugins.ChartValue{
+			chart.Values = append(chart.Values, sdk.ChartValue{
 				At: step.At, Value: s.extentsFor(step.Middle, 1), Forecast: true, Low: s.extentsFor(step.Low, 1), High: s.extentsFor(step.High, l.maxExtentsPerExpansion),
 			})
 		}
 	}
 	if s.headroom.known {
-		chart.Limits = []plugins.ChartLimit{{Name: "limit", Value: float64(s.headroom.maxExtents)}}
+		chart.Limits = []sdk.ChartLimit{{Name: "limit", Value: float64(s.headroom.maxExtents)}}
 	}
 	return chart
 }
@@ -234,25 +234,25 @@ func (s *dataSetState) extentsFor(blocks float64, perExpansion int64) float64 {
 }
 
 // varies reports whether the values or their forecast change at all.
-func varies(values []plugins.ChartValue) bool {
-	return slices.ContainsFunc(values, func(v plugins.ChartValue) bool {
+func varies(values []sdk.ChartValue) bool {
+	return slices.ContainsFunc(values, func(v sdk.ChartValue) bool {
 		return v.Value != values[0].Value || v.Forecast && v.High != values[0].Value
 	})
 }
 
 // chartValues returns the samples followed by the current value.
-func chartValues(samples []sample, current zos.Number, now time.Time) []plugins.ChartValue {
+func chartValues(samples []sample, current zos.Number, now time.Time) []sdk.ChartValue {
 	if len(samples) > maxChartValues {
 		samples = samples[len(samples)-maxChartValues:]
 	}
-	var values []plugins.ChartValue
+	var values []sdk.ChartValue
 	for _, sample := range samples {
 		if now.IsZero() || sample.at.Before(now) {
-			values = append(values, plugins.ChartValue{At: sample.at, Value: float64(sample.value)})
+			values = append(values, sdk.ChartValue{At: sample.at, Value: float64(sample.value)})
 		}
 	}
 	if current.Known && !now.IsZero() {
-		values = append(values, plugins.ChartValue{At: now, Value: float64(current.Value)})
+		values = append(values, sdk.ChartValue{At: now, Value: float64(current.Value)})
 	}
 	return values
 }

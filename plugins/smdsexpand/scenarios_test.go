@@ -9,11 +9,11 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/qsgsize"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // sortedCodes returns the distinct finding codes of a plan, sorted.
-func sortedCodes(plan plugins.Plan) string {
+func sortedCodes(plan sdk.Plan) string {
 	var codes []string
 	for _, f := range plan.Findings {
 		codes = append(codes, string(f.Code))
@@ -115,8 +115,8 @@ func TestFewExtentsLeft(t *testing.T) {
 		t.Errorf("attributes with constraint removal: %v", attrs)
 	}
 	for _, f := range plan.Findings {
-		if entry, _ := finding.Lookup(f.Code); strings.Contains(f.Text, "reduce") || strings.Contains(entry.Remedy, "smaller") {
-			t.Errorf("%s suggests shrinking: %s", f.Code, f.Text)
+		if entry, _ := finding.Lookup(f.Code); strings.Contains(f.Message, "reduce") || strings.Contains(entry.Remedy, "smaller") {
+			t.Errorf("%s suggests shrinking: %s", f.Code, f.Message)
 		}
 	}
 }
@@ -326,7 +326,7 @@ IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS 0
 	}
 	plan := planText(t, edit(t, listing, "-250", "-252"), nil)
 	if !slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool {
-		return f.Severity == finding.Critical && strings.Contains(f.Text, "no extent is left")
+		return f.Severity == finding.Critical && strings.Contains(f.Message, "no extent is left")
 	}) {
 		t.Errorf("no critical finding about exhausted extents: %v", plan.Findings)
 	}

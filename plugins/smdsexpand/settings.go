@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/qsgsize"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 const day = 24 * time.Hour
@@ -145,12 +145,12 @@ func (c config) isListedInExpandAgain(d zos.DataSet) bool {
 // that writes to it.
 func dataSetKey(d zos.DataSet) string { return d.Structure + "/" + d.Owner }
 
-// Check implements [plugins.Checker]. It validates what the schema cannot: the data set
+// Check implements [sdk.Checker]. It validates what the schema cannot: the data set
 // names in expand_again, and limits that contradict each other.
-func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
-	var diagnostics []plugins.Diagnostic
+func (p Plugin) Check(_ context.Context, request sdk.Request) []sdk.Diagnostic {
+	var diagnostics []sdk.Diagnostic
 	add := func(path, format string, args ...any) {
-		diagnostics = append(diagnostics, plugins.Diagnostic{Path: path, Text: fmt.Sprintf(format, args...)})
+		diagnostics = append(diagnostics, sdk.Diagnostic{Path: path, Text: fmt.Sprintf(format, args...)})
 	}
 	c := configOf(request.Config)
 	for _, name := range c.expandAgain {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // Describe must document every setting, and its schema must reject unknown settings and

@@ -17,11 +17,11 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
-// simHost implements plugins.Host on a simulated queue-sharing group whose only member is
+// simHost implements sdk.Host on a simulated queue-sharing group whose only member is
 // QM01. The tests fill that member's shared message data set (SMDS) for structure APP1
 // through the queue BACKLOG.
 type simHost struct {
@@ -81,7 +81,7 @@ func (h *simHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 func (h *simHost) planWarns() bool {
 	config, err := schema.New(Plugin{}.Describe().Schema, nil)
 	h.must(err)
-	plan, err := Plugin{}.Plan(h.t.Context(), plugins.Request{Target: h.Targets()[0], Config: config, Round: 1}, h)
+	plan, err := Plugin{}.Plan(h.t.Context(), sdk.Request{Target: h.Targets()[0], Config: config, Round: 1}, h)
 	h.must(err)
 	h.samples = append(h.samples, usedSample{h.Now(), plan.Objects[0].Attributes["used_blocks"]})
 	return slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool {
@@ -171,7 +171,7 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 		h.must(err)
 		_, err = h.Advance(t.Context(), 5*time.Minute, nil)
 		h.must(err)
-		plan, err := Plugin{}.Plan(t.Context(), plugins.Request{Target: h.Targets()[0], Config: config, Round: 1}, h)
+		plan, err := Plugin{}.Plan(t.Context(), sdk.Request{Target: h.Targets()[0], Config: config, Round: 1}, h)
 		h.must(err)
 		worst, _ := finding.MaxSeverity(plan.Findings)
 		return worst

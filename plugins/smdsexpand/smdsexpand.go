@@ -22,7 +22,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Name is the plugin's name in policies.
@@ -32,45 +32,45 @@ const Name = "smdsexpand"
 type Plugin struct{ Version string }
 
 var (
-	_ plugins.Plugin    = Plugin{}
-	_ plugins.Checker   = Plugin{}
-	_ plugins.Confirmer = Plugin{}
+	_ sdk.Plugin    = Plugin{}
+	_ sdk.Checker   = Plugin{}
+	_ sdk.Confirmer = Plugin{}
 )
 
 // requiredData selects what Plan reads from the group. It omits the samples, which are
 // measurements from earlier runs; [sampleCache] loads those separately.
 const requiredData = zos.Structures | zos.Backups | zos.DataSets | zos.Catalog | zos.FailureData
 
-// Describe implements [plugins.Plugin].
-func (p Plugin) Describe() plugins.Description {
-	return plugins.Description{
+// Describe implements [sdk.Plugin].
+func (p Plugin) Describe() sdk.Description {
+	return sdk.Description{
 		Name:      Name,
 		Version:   p.Version,
 		Doc:       "Monitors the usage and growth of shared message data sets, and advises what to do before one is full.",
 		Platforms: []mq.Platform{mq.ZOS},
 		Languages: []mq.Language{mq.MQSC, mq.IDCAMS, mq.Syslog, mq.History},
-		Actions:   []plugins.Kind{plugins.KindCommand},
+		Actions:   []sdk.Kind{sdk.KindCommand},
 		Schema:    configSchema(),
 	}
 }
 
 // Plan reports the state of each data set of a group. The plan for a stand-alone queue
 // manager is empty, because it has no shared message data sets.
-func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	if !request.Target.Group {
-		return plugins.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
+		return sdk.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
 	}
 	host.Progress(0, 0, "reading the data sets of "+request.Target.Name)
 	group, err := zos.Read(ctx, host, request.Target, requiredData)
 	if err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	host.Log().Debug("group read", "data_sets", len(group.DataSets), "open", len(group.Findings))
 	settings := configOf(request.Config)
 	state := newGroupState(ctx, &group, loadSamples(ctx, host, &group), settings)
 	found := findings(&group, state, settings)
 	chartList := charts(ctx, &group, state, settings) // loads samples, which may add to group.Findings
-	plan := plugins.Plan{
+	plan := sdk.Plan{
 		Decision: emptyDecision(&group, request),
 		Objects:  objects(state, settings),
 		Actions:  planActions(&group, state.dataSets, settings),
@@ -83,7 +83,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 
 // emptyDecision returns a decision that records only the observation time, because this
 // plugin deletes no logs.
-func emptyDecision(g *zos.Group, request plugins.Request) recovery.Decision {
+func emptyDecision(g *zos.Group, request sdk.Request) recovery.Decision {
 	inventory := recovery.Inventory{QueueManager: g.Name, Observed: g.Observed}
 	return recovery.Decision{Rule: request.Retention, Managers: []recovery.ManagerDecision{{Inventory: inventory}}}
 }

@@ -19,9 +19,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/plugintest"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 )
 
 // countingQuerier counts the queries that it forwards.
@@ -119,7 +119,7 @@ func TestLargeGroup(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 12, Structures: 20, Days: 5, Archives: 5})
 	// The setting "pictures" is the number of data sets to chart; 100 is its maximum.
 	plan := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), map[string]any{"pictures": int64(100)})
-	if len(plan.Objects) != 20*12+20 || len(plan.Charts) > 200 || plugins.ValidateCharts(plan.Charts) != nil {
+	if len(plan.Objects) != 20*12+20 || len(plan.Charts) > 200 || sdk.ValidateCharts(plan.Charts) != nil {
 		t.Errorf("%d objects and %d charts; want 260 objects and at most 200 valid charts", len(plan.Objects), len(plan.Charts))
 	}
 	forecasts := 0
@@ -194,7 +194,7 @@ func TestImplausibleNumbers(t *testing.T) {
 		}
 		state := newGroupState(t.Context(), g, &sampleCache{seriesMap: groupSamples(slices.Values(g.History)), group: g, isComplete: true}, c)
 		_, _ = findings(g, state, c), objects(state, c)
-		if err := plugins.ValidateCharts(charts(t.Context(), g, state, c)); err != nil {
+		if err := sdk.ValidateCharts(charts(t.Context(), g, state, c)); err != nil {
 			t.Fatal(err)
 		}
 		for _, s := range state.dataSets {

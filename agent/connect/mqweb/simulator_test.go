@@ -23,10 +23,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/server"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
-	"github.com/mqhk/mqhk/plugins/plugintest"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/plugins/smdsexpand"
 )
 
@@ -40,13 +40,13 @@ func startSimulator(t *testing.T, specs ...sim.Spec) (*servetest.Server, Server)
 	return s, newServer(t, rest.Settings{URL: s.URL, CAFile: s.CAFile, CertFile: s.CertFile, KeyFile: s.KeyFile}, false)
 }
 
-func plan(t *testing.T, p plugins.Plugin, querier mq.Querier) plugins.Plan {
+func plan(t *testing.T, p sdk.Plugin, querier mq.Querier) sdk.Plan {
 	t.Helper()
 	config, err := schema.New(p.Describe().Schema, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	request := plugins.Request{Round: 1, Target: simulated, Config: config, Retention: recovery.RetentionRule{Strategy: recovery.Conservative}}
+	request := sdk.Request{Round: 1, Target: simulated, Config: config, Retention: recovery.RetentionRule{Strategy: recovery.Conservative}}
 	outcome := plugintest.Start(t, p).Plan(t.Context(), request, querier)
 	if outcome.Err != nil {
 		t.Fatal(outcome.Err)
@@ -73,17 +73,17 @@ func TestBackupWithoutZOSMF(t *testing.T) {
 			return err
 		})
 		confirmed := plugintest.Start(t, cfbackup.Plugin{}).Confirm(t.Context(), action, s)
-		if confirmed.Result.State != plugins.Done || !strings.Contains(confirmed.Result.Evidence, "backup is QMBK") {
+		if confirmed.Result.State != sdk.Done || !strings.Contains(confirmed.Result.Evidence, "backup is QMBK") {
 			t.Fatalf("%s: %+v, %v", action.Command.Text, confirmed.Result, confirmed.Err)
 		}
 	}
-	for _, p := range []plugins.Plugin{cfbackup.Plugin{}, smdsexpand.Plugin{}} {
+	for _, p := range []sdk.Plugin{cfbackup.Plugin{}, smdsexpand.Plugin{}} {
 		mentions := 0
 		for _, f := range plan(t, p, s).Findings {
 			if f.Severity != finding.Info && f.Code != finding.RecoverabilityUnknown {
 				t.Errorf("%s: %v", p.Describe().Name, f)
 			}
-			mentions += strings.Count(f.Text, `Add connection "zosmf"`)
+			mentions += strings.Count(f.Message, `Add connection "zosmf"`)
 		}
 		if mentions != 1 {
 			t.Errorf("%s: %d findings say to add z/OSMF, want 1", p.Describe().Name, mentions)

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Transport reaches one z/OS queue manager or queue-sharing group through a server.
@@ -78,7 +78,7 @@ func (s *targetSession) Query(ctx context.Context, q mq.Query) (mq.Response, err
 }
 
 // Submit sends an MQSC command once.
-func (s *targetSession) Submit(ctx context.Context, c plugins.Command) (mq.Response, error) {
+func (s *targetSession) Submit(ctx context.Context, c sdk.Command) (mq.Response, error) {
 	if c.Language != mq.MQSC {
 		return mq.Response{}, connect.NotSent(unsupported(mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}))
 	}

@@ -21,14 +21,14 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/rest"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 const password = "correct-horse"
 
 var (
 	group  = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMA2", "QMBK"}}
-	backup = plugins.Command{Language: mq.MQSC, QueueManager: "QMBK", Text: "BACKUP CFSTRUCT(APP1) CMDSCOPE(QMBK)"}
+	backup = sdk.Command{Language: mq.MQSC, QueueManager: "QMBK", Text: "BACKUP CFSTRUCT(APP1) CMDSCOPE(QMBK)"}
 	queues = mq.Query{Language: mq.MQSC, QueueManager: "QSG1", Text: "DISPLAY QUEUE(*)"}
 )
 
@@ -168,7 +168,7 @@ func TestOlderVersions(t *testing.T) {
 func TestExpiredToken(t *testing.T) {
 	f := startFake(t)
 	s := open(t, newServer(t, f.settings, true), mq.Target{Name: "QMA1", Platform: mq.ZOS})
-	command := plugins.Command{Language: mq.MQSC, QueueManager: "QMA1", Text: "ARCHIVE LOG"}
+	command := sdk.Command{Language: mq.MQSC, QueueManager: "QMA1", Text: "ARCHIVE LOG"}
 	for range 2 {
 		if _, err := s.Submit(t.Context(), command); err != nil {
 			t.Fatal(err)
@@ -215,7 +215,7 @@ func TestRouting(t *testing.T) {
 	server := newServer(t, f.settings, false)
 	s := open(t, server, group)
 	submit := func(queueManager, text string) error {
-		_, err := s.Submit(t.Context(), plugins.Command{Language: mq.MQSC, QueueManager: queueManager, Text: text})
+		_, err := s.Submit(t.Context(), sdk.Command{Language: mq.MQSC, QueueManager: queueManager, Text: text})
 		return err
 	}
 	err := errors.Join(submit("QSG1", "DISPLAY GROUP"), submit("QMA2", "ARCHIVE LOG"), submit("QMBK", backup.Text),
@@ -243,20 +243,20 @@ func TestFailures(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		respond http.HandlerFunc
-		state   plugins.State
+		state   sdk.State
 		want    string
 	}{
-		"command failed":     {respondWith(200, envelope(0, rejected)), plugins.Failed, "CSQM125I"},
-		"no RACF access":     {respondWith(200, envelope(2, notAuthorized)), plugins.Failed, "CONTROL access to the profile QSG1.BACKUP.CFSTRUCT in class MQCMDS"},
-		"no role":            {respondWith(403, errorObject("MQWB0108E", 0)), plugins.Failed, "MQWB0108E: It failed; give the user the role MQWebUser"},
-		"no queue access":    {respondWith(403, errorObject("MQWB0103E", 2035)), plugins.Failed, "SYSTEM.REST.REPLY.QUEUE"},
-		"unknown name":       {respondWith(404, errorObject("MQWB0009E", 2058)), plugins.Failed, "MQWB0009E"},
-		"no reply in time":   {respondWith(500, errorObject("MQWB0004E", 2033)), plugins.Unknown, "MQWB0004E"},
-		"proxy timeout":      {respondWith(504, "<html>"), plugins.Unknown, "HTTP 504"},
-		"only the first set": {respondWith(200, envelope(0, routed[0])), plugins.Unknown, "incomplete"},
-		"wrong platform":     {respondWith(200, envelope(0, []string{"AMQ8006I: IBM MQ queue created."})), plugins.Unknown, "not from a queue manager on z/OS"},
-		"body cut off":       {cut, plugins.Unknown, "incomplete"},
-		"connection closed":  {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, plugins.Unknown, "no response"},
+		"command failed":     {respondWith(200, envelope(0, rejected)), sdk.Failed, "CSQM125I"},
+		"no RACF access":     {respondWith(200, envelope(2, notAuthorized)), sdk.Failed, "CONTROL access to the profile QSG1.BACKUP.CFSTRUCT in class MQCMDS"},
+		"no role":            {respondWith(403, errorObject("MQWB0108E", 0)), sdk.Failed, "MQWB0108E: It failed; give the user the role MQWebUser"},
+		"no queue access":    {respondWith(403, errorObject("MQWB0103E", 2035)), sdk.Failed, "SYSTEM.REST.REPLY.QUEUE"},
+		"unknown name":       {respondWith(404, errorObject("MQWB0009E", 2058)), sdk.Failed, "MQWB0009E"},
+		"no reply in time":   {respondWith(500, errorObject("MQWB0004E", 2033)), sdk.Unknown, "MQWB0004E"},
+		"proxy timeout":      {respondWith(504, "<html>"), sdk.Unknown, "HTTP 504"},
+		"only the first set": {respondWith(200, envelope(0, routed[0])), sdk.Unknown, "incomplete"},
+		"wrong platform":     {respondWith(200, envelope(0, []string{"AMQ8006I: IBM MQ queue created."})), sdk.Unknown, "not from a queue manager on z/OS"},
+		"body cut off":       {cut, sdk.Unknown, "incomplete"},
+		"connection closed":  {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, sdk.Unknown, "no response"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := startFake(t)
@@ -281,7 +281,7 @@ func TestReaderSendsOnlyDisplayCommands(t *testing.T) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
-	_, err := s.Submit(t.Context(), plugins.Command{Language: mq.IDCAMS, QueueManager: "QMA1", Text: "DELETE 'A.B'"})
+	_, err := s.Submit(t.Context(), sdk.Command{Language: mq.IDCAMS, QueueManager: "QMA1", Text: "DELETE 'A.B'"})
 	if !errors.Is(err, connect.ErrNotSent) || !strings.Contains(err.Error(), `connection "zosmf"`) {
 		t.Errorf("IDCAMS: %v", err)
 	}

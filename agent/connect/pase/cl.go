@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // commandScript runs the CL command in its first argument. It prints the process ID of
@@ -67,7 +67,7 @@ func (p *process) read(stdout io.Reader) {
 // runCL runs a CL command. If its job waits for the reply to an inquiry message, or ctx
 // ends, it ends the job. It never replies: a reply could delete a receiver that was not
 // saved.
-func (s *session) runCL(ctx context.Context, c plugins.Command) (mq.Response, error) {
+func (s *session) runCL(ctx context.Context, c sdk.Command) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	}

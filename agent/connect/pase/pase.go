@@ -27,7 +27,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Shell runs programs in PASE. The client of package ssh implements it.
@@ -165,7 +165,7 @@ func (r reader) display(ctx context.Context, q mq.Query) (mq.Response, error) {
 		}
 		text = "DSPUSRPRF USRPRF(" + c.user + ")" + rest
 	}
-	return r.runCL(ctx, plugins.Command{Language: mq.CL, QueueManager: q.QueueManager, Text: text})
+	return r.runCL(ctx, sdk.Command{Language: mq.CL, QueueManager: q.QueueManager, Text: text})
 }
 
 // mqError matches an MQ message that has the severity of an error or, as in an escape

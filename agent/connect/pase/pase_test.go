@@ -21,7 +21,7 @@ import (
 	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // fakeShell answers commands with functions, and records them.
@@ -211,7 +211,7 @@ func runCommand(ctx context.Context, t *testing.T, shell Shell, text string) err
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = job.Run(ctx, plugins.Command{Language: mq.CL, Text: text})
+	_, err = job.Run(ctx, sdk.Command{Language: mq.CL, Text: text})
 	return err
 }
 
@@ -222,17 +222,17 @@ func TestCommandOutcome(t *testing.T) {
 	for _, c := range []struct {
 		output string
 		end    error
-		want   plugins.State
+		want   sdk.State
 		id     string
 	}{
-		{"CPF5813: File A in library B already exists.\nCPF7302: File A not created in library B.\n", exit(255), plugins.Failed, "CPF7302"},
-		{"CPC7301: File A created in library B.\n", io.EOF, plugins.Done, ""},
-		{"sh: system: not found\n", exit(127), plugins.Failed, ""},
-		{"CPF5813: File A in library B already exists.\n", connect.ErrOutputTooLong, plugins.Unknown, ""},
-		{"CPC7301: File A created in library B.\n", io.ErrUnexpectedEOF, plugins.Unknown, ""},
-		{"CPC1125: Job 000001/A/B was ended by user C.\n", exit(255), plugins.Unknown, ""},
-		{"CPF1164: Job 000001/A/B ended.\n", exit(255), plugins.Unknown, ""},
-		{"", exit(255), plugins.Unknown, ""},
+		{"CPF5813: File A in library B already exists.\nCPF7302: File A not created in library B.\n", exit(255), sdk.Failed, "CPF7302"},
+		{"CPC7301: File A created in library B.\n", io.EOF, sdk.Done, ""},
+		{"sh: system: not found\n", exit(127), sdk.Failed, ""},
+		{"CPF5813: File A in library B already exists.\n", connect.ErrOutputTooLong, sdk.Unknown, ""},
+		{"CPC7301: File A created in library B.\n", io.ErrUnexpectedEOF, sdk.Unknown, ""},
+		{"CPC1125: Job 000001/A/B was ended by user C.\n", exit(255), sdk.Unknown, ""},
+		{"CPF1164: Job 000001/A/B ended.\n", exit(255), sdk.Unknown, ""},
+		{"", exit(255), sdk.Unknown, ""},
 	} {
 		err := runCommand(t.Context(), t, &fakeShell{run: func([]string, string) connect.ExecResult { return stdout("") }, start: func() io.ReadCloser {
 			return io.NopCloser(io.MultiReader(strings.NewReader("872\n"+c.output), iotest.ErrReader(c.end)))

@@ -16,13 +16,13 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // writer implements [connect.CLJob].
 type writer struct{ *session }
 
-func (w writer) Run(ctx context.Context, c plugins.Command) (mq.Response, error) {
+func (w writer) Run(ctx context.Context, c sdk.Command) (mq.Response, error) {
 	return w.runCL(ctx, c)
 }
 

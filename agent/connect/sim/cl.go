@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // MaxReplyWait limits the simulated time that an IBM i job waits for an operator's reply
@@ -48,7 +48,7 @@ func (j *clJob) lockAndStartJob(ctx context.Context) error {
 }
 
 // Run implements [connect.CLJob].
-func (j *clJob) Run(ctx context.Context, c plugins.Command) (mq.Response, error) {
+func (j *clJob) Run(ctx context.Context, c sdk.Command) (mq.Response, error) {
 	if err := j.lockAndStartJob(ctx); err != nil {
 		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
 	}
@@ -88,7 +88,7 @@ func transportError(request string, err error) error {
 // timeOut handles a job that is waiting for a reply (status MSGW). It advances the
 // simulated clock to the deadline, ends the job as an operator would, and returns a
 // [connect.TimeoutError].
-func (j *clJob) timeOut(ctx context.Context, c plugins.Command, waiting *ibmi.WaitError) error {
+func (j *clJob) timeOut(ctx context.Context, c sdk.Command, waiting *ibmi.WaitError) error {
 	wait := MaxReplyWait
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, max(0, time.Until(deadline)))
@@ -139,7 +139,7 @@ func (j *clJob) WriteSaveFile(ctx context.Context, queueManager string, file cl.
 // option 9 of the interactive WRKJRN screen.
 func (j *clJob) AssociateReceiver(ctx context.Context, queueManager string, receiver cl.Qualified) error {
 	text := "CHGJRN JRN(" + receiver.Library + "/" + ibmi.Journal + ") JRNRCV(*ASSOC)"
-	_, err := j.Run(ctx, plugins.Command{Language: mq.CL, QueueManager: queueManager, Text: text})
+	_, err := j.Run(ctx, sdk.Command{Language: mq.CL, QueueManager: queueManager, Text: text})
 	return err
 }
 

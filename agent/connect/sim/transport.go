@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Transport reaches one queue manager or queue-sharing group in an estate.
@@ -93,7 +93,7 @@ func (t Transport) OpenSubmitter(ctx context.Context) (connect.Submitter, error)
 
 type submitter struct{ *session }
 
-func (s submitter) Submit(ctx context.Context, c plugins.Command) (mq.Response, error) {
+func (s submitter) Submit(ctx context.Context, c sdk.Command) (mq.Response, error) {
 	if err := s.lock(ctx); err != nil {
 		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 func openHost(t *testing.T, client *ssh.Client) connect.Host {
@@ -121,7 +121,7 @@ func TestAbandonedCommandIsNotReportedAsEnded(t *testing.T) {
 	defer cancel()
 	done := make(chan error, 1)
 	go func() {
-		_, _, err := writer.Do(ctx, plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: "rcdmqimg -m QM1 -t all '*'"})
+		_, _, err := writer.Do(ctx, sdk.Command{Language: mq.CTL, QueueManager: "QM1", Text: "rcdmqimg -m QM1 -t all '*'"})
 		done <- err
 	}()
 	waitFor(t, "rcdmqimg runs", func() bool { _, err := os.Stat(started); return err == nil || len(done) > 0 })

@@ -16,7 +16,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 const (
@@ -186,7 +186,7 @@ func (t *Transport) abandon(ctx context.Context, j job, status jobStatus, after 
 	}
 	// An interrupted program may have passed its request to DFSMShsm, which continues it.
 	ended := status.ended() && !status.interrupted()
-	return &abandonedError{text, &connect.TimeoutError{Command: plugins.Command{Text: j.text}, After: after, JobEnded: ended, Err: errors.New(cause.Error())}}
+	return &abandonedError{text, &connect.TimeoutError{Command: sdk.Command{Text: j.text}, After: after, JobEnded: ended, Err: errors.New(cause.Error())}}
 }
 
 // CancelJobs implements [connect.JobCanceler]. It includes the jobs of other users, because

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // z/OSMF returns the carriage control character as the first column of each record. The
@@ -38,8 +38,8 @@ const (
 var (
 	listcat        = mq.Query{Language: mq.IDCAMS, QueueManager: "QMA1", Text: "LISTCAT LEVEL(MQ.ARC1) ALL"}
 	logMap         = mq.Query{Language: mq.Job, QueueManager: "QMA1", Text: "CSQJU004"}
-	deleteCommand  = plugins.Command{Language: mq.IDCAMS, QueueManager: "QMA1", Text: "DELETE 'MQ.ARC1.A0000001' NONVSAM NOPURGE"}
-	migrateCommand = plugins.Command{Language: mq.TSO, QueueManager: "QMA1", Text: "HMIGRATE 'MQ.ARC1.A0000001' WAIT"}
+	deleteCommand  = sdk.Command{Language: mq.IDCAMS, QueueManager: "QMA1", Text: "DELETE 'MQ.ARC1.A0000001' NONVSAM NOPURGE"}
+	migrateCommand = sdk.Command{Language: mq.TSO, QueueManager: "QMA1", Text: "HMIGRATE 'MQ.ARC1.A0000001' WAIT"}
 )
 
 func sysprint(text string) map[string]string { return map[string]string{"SYSPRINT": text} }
@@ -124,25 +124,25 @@ func TestSubmit(t *testing.T) {
 	const mayRun, ended = "may run", "ended"
 	for name, test := range map[string]struct {
 		jes     *fakeJES
-		command plugins.Command
-		state   plugins.State
+		command sdk.Command
+		state   sdk.State
 		job     string // what the TimeoutError says; empty if there is none
 		want    string // in the error, or else the output
 	}{
-		"deleted":          {&fakeJES{code: "CC 0000", spool: sysprint(deleted)}, deleteCommand, plugins.Done, "", "IDC0550I ENTRY (A) MQ.ARC1.A0000001 DELETED\nIDC0001I"},
-		"purge fails":      {&fakeJES{code: "CC 0000", spool: sysprint(deleted), fault: cut("purge")}, deleteCommand, plugins.Done, "", "IDC0550I"},
-		"migrated":         {&fakeJES{code: "CC 0000", spool: migration("ARC1000I MQ.ARC1.A0000001 MIGRATE PROCESSING ENDED")}, migrateCommand, plugins.Done, "", "ARC1000I MQ"},
-		"not migrated":     {&fakeJES{code: "CC 0000", spool: migration("ARC1001I MQ.ARC1.A0000001 MIGRATE FAILED, RC=0045, REAS=0006")}, migrateCommand, plugins.Failed, "", "RC=0045"},
-		"no authority":     {&fakeJES{code: "CC 0008", spool: map[string]string{"JESMSGLG": racfJobLog}}, deleteCommand, plugins.Failed, "", racfText},
-		"forbidden":        {&fakeJES{fault: respond("submit", 403, "")}, deleteCommand, plugins.Failed, "", "IZUUSER"},
-		"abend":            {&fakeJES{code: "ABEND S222"}, deleteCommand, plugins.Unknown, "", "(JOB00042): ended with ABEND S222"},
-		"output cut":       {&fakeJES{code: "CC 0000", spool: sysprint(deleted), fault: cut("records")}, deleteCommand, plugins.Unknown, "", "incomplete"},
-		"submit cut":       {&fakeJES{cancelCode: "CANCELED", fault: cut("submit")}, deleteCommand, plugins.Unknown, ended, "has ended with CANCELED"},
-		"submit cut, ran":  {&fakeJES{code: "CC 0000", fault: cut("submit")}, deleteCommand, plugins.Unknown, ended, "has ended with CC 0000"},
-		"submit, list cut": {&fakeJES{cancelCode: "CANCELED", fault: cut("submit list")}, deleteCommand, plugins.Unknown, mayRun, "job MQHK"},
-		"gateway timeout":  {&fakeJES{cancelCode: "CANCELED", fault: respond("submit", 504, "<html>")}, deleteCommand, plugins.Unknown, ended, "HTTP 504"},
-		"status cut":       {&fakeJES{cancelCode: "CANCELED", fault: cut("status")}, deleteCommand, plugins.Unknown, mayRun, "cancel it yourself"},
-		"password expires": {&fakeJES{fault: respond("status", 401, "")}, deleteCommand, plugins.Unknown, mayRun, "cancel it yourself"},
+		"deleted":          {&fakeJES{code: "CC 0000", spool: sysprint(deleted)}, deleteCommand, sdk.Done, "", "IDC0550I ENTRY (A) MQ.ARC1.A0000001 DELETED\nIDC0001I"},
+		"purge fails":      {&fakeJES{code: "CC 0000", spool: sysprint(deleted), fault: cut("purge")}, deleteCommand, sdk.Done, "", "IDC0550I"},
+		"migrated":         {&fakeJES{code: "CC 0000", spool: migration("ARC1000I MQ.ARC1.A0000001 MIGRATE PROCESSING ENDED")}, migrateCommand, sdk.Done, "", "ARC1000I MQ"},
+		"not migrated":     {&fakeJES{code: "CC 0000", spool: migration("ARC1001I MQ.ARC1.A0000001 MIGRATE FAILED, RC=0045, REAS=0006")}, migrateCommand, sdk.Failed, "", "RC=0045"},
+		"no authority":     {&fakeJES{code: "CC 0008", spool: map[string]string{"JESMSGLG": racfJobLog}}, deleteCommand, sdk.Failed, "", racfText},
+		"forbidden":        {&fakeJES{fault: respond("submit", 403, "")}, deleteCommand, sdk.Failed, "", "IZUUSER"},
+		"abend":            {&fakeJES{code: "ABEND S222"}, deleteCommand, sdk.Unknown, "", "(JOB00042): ended with ABEND S222"},
+		"output cut":       {&fakeJES{code: "CC 0000", spool: sysprint(deleted), fault: cut("records")}, deleteCommand, sdk.Unknown, "", "incomplete"},
+		"submit cut":       {&fakeJES{cancelCode: "CANCELED", fault: cut("submit")}, deleteCommand, sdk.Unknown, ended, "has ended with CANCELED"},
+		"submit cut, ran":  {&fakeJES{code: "CC 0000", fault: cut("submit")}, deleteCommand, sdk.Unknown, ended, "has ended with CC 0000"},
+		"submit, list cut": {&fakeJES{cancelCode: "CANCELED", fault: cut("submit list")}, deleteCommand, sdk.Unknown, mayRun, "job MQHK"},
+		"gateway timeout":  {&fakeJES{cancelCode: "CANCELED", fault: respond("submit", 504, "<html>")}, deleteCommand, sdk.Unknown, ended, "HTTP 504"},
+		"status cut":       {&fakeJES{cancelCode: "CANCELED", fault: cut("status")}, deleteCommand, sdk.Unknown, mayRun, "cancel it yourself"},
+		"password expires": {&fakeJES{fault: respond("status", 401, "")}, deleteCommand, sdk.Unknown, mayRun, "cancel it yourself"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			response, err := submitter{newTransport(t, test.jes)}.Submit(t.Context(), test.command)
@@ -153,12 +153,12 @@ func TestSubmit(t *testing.T) {
 			if state := connect.Outcome(err); state != test.state || job != test.job {
 				t.Errorf("got %v, %q, want %v, %q: %v", state, job, test.state, test.job, err)
 			}
-			if test.state != plugins.Done {
+			if test.state != sdk.Done {
 				wantError(t, err, test.want)
 			} else if !strings.HasPrefix(string(response.Body), test.want) {
 				t.Errorf("got output %q", response.Body)
 			}
-			if test.jes.count("submit") != 1 || (test.jes.count("purge") == 1) != (test.state == plugins.Done) {
+			if test.jes.count("submit") != 1 || (test.jes.count("purge") == 1) != (test.state == sdk.Done) {
 				t.Errorf("got requests %v", test.jes.requests)
 			}
 		})
@@ -207,7 +207,7 @@ func TestWrongPasswordIsSentOnce(t *testing.T) {
 	}
 	_, err := submitter{transport}.Submit(t.Context(), deleteCommand)
 	wantError(t, err, `"password"`)
-	if connect.Outcome(err) != plugins.Failed || len(jes.requests) != 1 {
+	if connect.Outcome(err) != sdk.Failed || len(jes.requests) != 1 {
 		t.Errorf("got %v after %v", err, jes.requests)
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/rest"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Settings configure a [Transport]. Errors refer to them by their names in a connection block.
@@ -126,7 +126,7 @@ func (submitter) Close() error { return nil }
 var resultMessage = regexp.MustCompile(`(?m)^[ 01+-]? *((?:IDC|ARC)[0-9]{4}[A-Z].*)$`)
 
 // Submit runs IDCAMS DELETE or HMIGRATE as a job, and returns the program's messages.
-func (s submitter) Submit(ctx context.Context, c plugins.Command) (mq.Response, error) {
+func (s submitter) Submit(ctx context.Context, c sdk.Command) (mq.Response, error) {
 	if c.Language != mq.IDCAMS && c.Language != mq.TSO {
 		return mq.Response{}, connect.NotSent(&mq.NoResponseError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}})
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // userFixture is a fixture (see fixture_test.go) with an additional unprivileged user
@@ -311,6 +311,6 @@ func (f *userFixture) withWriter(do func(context.Context, connect.Writer) error)
 }
 
 func (f *userFixture) sendCL(ctx context.Context, w connect.Writer, text string) error {
-	_, _, err := w.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: text})
+	_, _, err := w.Do(ctx, sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: text})
 	return err
 }

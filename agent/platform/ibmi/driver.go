@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Driver implements [platform.Driver].
@@ -101,15 +101,15 @@ func formatSequence(n uint64) string {
 // Commands returns the CL commands that delete a receiver, or save it to a save file (an
 // IBM i archive file). unsaved is set if the receiver was never saved. It returns no save
 // commands if the store is external or has no library for save files.
-func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([]plugins.Command, error) {
+func (Driver) Commands(action sdk.Action, unsaved bool, to connect.Store) ([]sdk.Command, error) {
 	switch action.Kind {
-	case plugins.KindDelete:
+	case sdk.KindDelete:
 		c, err := deleteReceiverCommand(action.Segment, unsaved)
 		if err != nil {
 			return nil, err
 		}
-		return []plugins.Command{c}, nil
-	case plugins.KindArchive:
+		return []sdk.Command{c}, nil
+	case sdk.KindArchive:
 		savf, err := saveFileFor(action.Segment, to)
 		if errors.Is(err, connect.ErrNoLibrary) || errors.Is(err, connect.ErrExternalStore) {
 			return nil, nil
@@ -117,7 +117,7 @@ func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([
 		if err != nil {
 			return nil, err
 		}
-		return []plugins.Command{savf.create, savf.save}, nil
+		return []sdk.Command{savf.create, savf.save}, nil
 	default:
 		return nil, fmt.Errorf("%s %s: %s has no command for this action", action.Kind, action.Object, mq.IBMi)
 	}
@@ -126,12 +126,12 @@ func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([
 // RestoreCommands returns the CL commands that restore a receiver: create a save file,
 // restore from it, and delete it. mqhk uploads the copy to the save file after the first
 // command.
-func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]plugins.Command, error) {
+func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]sdk.Command, error) {
 	savf, err := saveFileFor(id, from)
 	if err != nil {
 		return nil, fmt.Errorf("restoring receiver %s: %w", id, err)
 	}
-	return []plugins.Command{savf.create, savf.restore, savf.delete}, nil
+	return []sdk.Command{savf.create, savf.restore, savf.delete}, nil
 }
 
 // Preflight checks that the connection's user profile can run the queries that planning

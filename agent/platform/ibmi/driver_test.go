@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Commands returns the CL commands for deleting a receiver, or for archiving it through a
@@ -23,18 +23,18 @@ func TestCommands(t *testing.T) {
 		"SAVOBJ OBJ(AMQA000004) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/MQHKNK6WOS) STG(*KEEP) UPDHST(*NO)"
 	tests := []struct {
 		name    string
-		action  plugins.Action
+		action  sdk.Action
 		unsaved bool
 		want    string
 	}{
-		{"delete a saved receiver", plugins.Action{Kind: plugins.KindDelete, Segment: id}, false, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*NONE)"},
-		{"delete an unsaved receiver", plugins.Action{Kind: plugins.KindDelete, Segment: id}, true, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*IGNINQMSG)"},
-		{"archive to a save file store", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "vault"}, false,
+		{"delete a saved receiver", sdk.Action{Kind: sdk.KindDelete, Segment: id}, false, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*NONE)"},
+		{"delete an unsaved receiver", sdk.Action{Kind: sdk.KindDelete, Segment: id}, true, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*IGNINQMSG)"},
+		{"archive to a save file store", sdk.Action{Kind: sdk.KindArchive, Segment: id, Store: "vault"}, false,
 			saveCommands},
-		{"archive to a store without a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "disk"}, false, ""},
-		{"archive to a command store with a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "program"}, false,
+		{"archive to a store without a library", sdk.Action{Kind: sdk.KindArchive, Segment: id, Store: "disk"}, false, ""},
+		{"archive to a command store with a library", sdk.Action{Kind: sdk.KindArchive, Segment: id, Store: "program"}, false,
 			saveCommands},
-		{"archive to an external store", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "external"}, false, ""},
+		{"archive to an external store", sdk.Action{Kind: sdk.KindArchive, Segment: id, Store: "external"}, false, ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -51,7 +51,7 @@ func TestCommands(t *testing.T) {
 			}
 		})
 	}
-	bad := plugins.Action{Kind: plugins.KindDelete, Segment: recovery.SegmentID{Library: "QM) DLTLIB(X", Name: "AMQA000004"}}
+	bad := sdk.Action{Kind: sdk.KindDelete, Segment: recovery.SegmentID{Library: "QM) DLTLIB(X", Name: "AMQA000004"}}
 	if _, err := (Driver{}).Commands(bad, false, connect.Store{}); err == nil {
 		t.Error("an invalid library name was accepted")
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	simibmi "github.com/mqhk/mqhk/core/sim/ibmi"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // vault is a store that copies receivers through save files (IBM i archive files) in
@@ -183,7 +183,7 @@ func (f *fixture) save(w connect.Writer, id recovery.SegmentID) []byte {
 // anyScope accepts every command. See scope_test.go for the scope rules.
 type anyScope struct{}
 
-func (anyScope) CheckScope(mq.Target, string, plugins.Command) error { return nil }
+func (anyScope) CheckScope(mq.Target, string, sdk.Command) error { return nil }
 
 // ibmiManager returns an IBM i queue manager that is known to exist.
 func ibmiManager(e *sim.Estate, name string) *simibmi.Manager {

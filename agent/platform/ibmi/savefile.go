@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // A journal receiver cannot be read or written directly. mqhk copies it through a save
@@ -46,7 +46,7 @@ func saveFileText(id recovery.SegmentID) string {
 // saveFile is a receiver's save file and the commands that use it.
 type saveFile struct {
 	name, receiver                cl.Qualified
-	create, save, restore, delete plugins.Command
+	create, save, restore, delete sdk.Command
 }
 
 // saveFileFor returns the save file of a receiver in the store's library.

@@ -19,7 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // mqhk copies a journal receiver through a temporary save file, IBM i's archive file. See
@@ -85,7 +85,7 @@ func (fx *flakyJob) shouldFail() bool {
 	return failed
 }
 
-func (fx *flakyJob) Run(_ context.Context, c plugins.Command) (mq.Response, error) {
+func (fx *flakyJob) Run(_ context.Context, c sdk.Command) (mq.Response, error) {
 	command, err := cl.Parse(c.Text)
 	if err != nil {
 		fx.t.Fatalf("%q: %v", c.Text, err)
@@ -215,7 +215,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 	})
 	w = fx.writer("ORDERS")
 	for n := range 3 {
-		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", n), Unsaved: true}); state != plugins.Done {
+		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", n), Unsaved: true}); state != sdk.Done {
 			t.Fatalf("deleting a receiver: state %s, error %v; want done", state, err)
 		}
 	}
@@ -359,7 +359,7 @@ func TestLeftoverSaveFiles(t *testing.T) {
 	createLeftover()
 	w := fx.writer("ORDERS")
 	copied := fx.save(w, receiverID("ORDERS", 0))
-	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Done {
+	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != sdk.Done {
 		t.Fatal(err)
 	}
 	fx.must(w.Close())

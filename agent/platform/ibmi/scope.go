@@ -10,14 +10,14 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // CheckScope returns an error unless the command acts only on the target's own objects. A
 // job on IBM i can reach every queue manager of the system, so the command's parameters
 // are checked. If the queue manager library is unknown (empty), commands that must name
 // it are rejected.
-func (Driver) CheckScope(target mq.Target, library string, c plugins.Command) error {
+func (Driver) CheckScope(target mq.Target, library string, c sdk.Command) error {
 	switch {
 	case c.QueueManager != target.ManagerName():
 		return fmt.Errorf("the command is for queue manager %q, not %s", c.QueueManager, target.ManagerName())
@@ -170,7 +170,7 @@ func (Driver) FindLibrary(ctx context.Context, querier mq.Querier, target mq.Tar
 	}
 	err = errors.New("its journal was not found")
 	for _, f := range state.Inventory.Findings {
-		err = fmt.Errorf("%w; %s", err, f.Text)
+		err = fmt.Errorf("%w; %s", err, f.Message)
 	}
 	return "", err
 }

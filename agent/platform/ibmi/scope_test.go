@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // A CL (IBM i control language) command is in the scope of queue manager ORDERS only if
@@ -90,11 +90,11 @@ func TestCheckScopeTargetAndLibrary(t *testing.T) {
 		name    string
 		target  mq.Target
 		library string
-		command plugins.Command
+		command sdk.Command
 		want    string
 	}{
 		{"other queue manager", orders, "QMORDERS", clCommand("PAY", changeJournal), `queue manager "PAY"`},
-		{"not CL", orders, "QMORDERS", plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: changeJournal}, "CL commands"},
+		{"not CL", orders, "QMORDERS", sdk.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: changeJournal}, "CL commands"},
 		{"library not known", orders, "", clCommand("ORDERS", changeJournal), "library of queue manager ORDERS is not known"},
 		{"library not known, save", orders, "", clCommand("ORDERS", "SAVOBJ OBJ(A) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/A)"), "is not known"},
 		{"library not needed", orders, "", clCommand("ORDERS", recordImages), ""},
@@ -113,10 +113,10 @@ func TestLibraryLookup(t *testing.T) {
 	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	w, err := fx.gate.Writer(t.Context(), target, Driver{})
 	fx.must(err)
-	if _, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
+	if _, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)")); state != sdk.Failed || !errors.As(err, new(*mq.RefusedError)) {
 		t.Errorf("command on another queue manager's journal: state %s, error %v; want it refused", state, err)
 	}
-	if _, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Done {
+	if _, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")); state != sdk.Done {
 		t.Errorf("command on the target's journal: state %s, error %v; want done", state, err)
 	}
 	fx.must(w.Close())
@@ -133,7 +133,7 @@ func TestLibraryLookup(t *testing.T) {
 	w, err = gate.Writer(t.Context(), target, Driver{})
 	fx.must(err)
 	_, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"))
-	if state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) || !strings.Contains(err.Error(), "library of queue manager ORDERS is not known") || sent != 0 {
+	if state != sdk.Failed || !errors.As(err, new(*mq.RefusedError)) || !strings.Contains(err.Error(), "library of queue manager ORDERS is not known") || sent != 0 {
 		t.Errorf("unknown library: state %s, error %v, %d commands sent; want the command refused and not sent", state, err, sent)
 	}
 }
@@ -153,9 +153,9 @@ type countingWriter struct {
 	sent *int
 }
 
-func (c countingWriter) Do(context.Context, plugins.Command) (mq.Response, plugins.State, error) {
+func (c countingWriter) Do(context.Context, sdk.Command) (mq.Response, sdk.State, error) {
 	*c.sent++
-	return mq.Response{}, plugins.Done, nil
+	return mq.Response{}, sdk.Done, nil
 }
 
 // No command is in scope for two different queue managers, except CRTSAVF, which names no

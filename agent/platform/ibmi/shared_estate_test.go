@@ -14,7 +14,7 @@ import (
 	simconn "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // The writers and readers of one run share one handle of the estate (the directory of
@@ -29,7 +29,7 @@ func TestTargetsShareEstate(t *testing.T) {
 	pay, err := fx.gate.Writer(t.Context(), fx.target("PAY"), anyScope{})
 	fx.must(err)
 	for name, w := range map[string]connect.Writer{"ORDERS": orders, "PAY": pay} {
-		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, 0), Unsaved: true}); state != plugins.Done {
+		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, 0), Unsaved: true}); state != sdk.Done {
 			t.Errorf("deleting a receiver of %s: state %s, error %v; want done", name, state, err)
 		}
 		if got := fx.receivers(name); got != "1:online 2:online 3:attached" {
@@ -59,7 +59,7 @@ func TestConcurrentReadersAndWriters(t *testing.T) {
 	for name, w := range map[string]connect.Writer{"ORDERS": fx.writer("ORDERS"), "PAY": fx.writer("PAY")} {
 		wg.Go(func() {
 			for n := range 3 {
-				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, n), Unsaved: true}); state != plugins.Done {
+				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, n), Unsaved: true}); state != sdk.Done {
 					t.Errorf("deleting a receiver of %s: state %s, error %v; want done", name, state, err)
 				}
 			}

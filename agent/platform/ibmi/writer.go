@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Dial returns a dialer that reaches an IBM i queue manager through t.
@@ -67,7 +67,7 @@ func newWriter(job connect.CLJob, logDir string) *writer {
 func (w *writer) Close() error { return w.job.Close() }
 
 // Do sends a CL command that the gate has checked.
-func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
+func (w *writer) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State, error) {
 	if c.Language != mq.CL {
 		return connect.Refuse(c, "only CL commands can be sent to IBM i")
 	}
@@ -77,30 +77,30 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugin
 // Remove deletes a receiver with DLTJRNRCV. If the receiver was never saved and r.Unsaved
 // is not set, IBM i asks for confirmation (inquiry message CPA7025), and the job waits
 // for a reply until it times out.
-func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
+func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk.State, error) {
 	c, err := deleteReceiverCommand(r.Segment, r.Unsaved)
 	if err != nil {
-		return mq.Response{}, plugins.Failed, err
+		return mq.Response{}, sdk.Failed, err
 	}
 	return w.send(ctx, c)
 }
 
 // Migrate fails: only z/OS migrates segments.
-func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
-	return mq.Response{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
+func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
+	return mq.Response{}, sdk.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
 // MarkArchived fails: SET LOG is not valid on IBM i.
-func (w *writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
-	return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: not supported on IBM i", id)
+func (w *writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
+	return mq.Response{}, sdk.Failed, fmt.Errorf("marking %s as archived: not supported on IBM i", id)
 }
 
 // Sync does nothing: IBM i has no separate step that makes a deletion durable.
 func (w *writer) Sync(context.Context) error { return nil }
 
-func (w *writer) send(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
+func (w *writer) send(ctx context.Context, c sdk.Command) (mq.Response, sdk.State, error) {
 	if err := w.lock(ctx); err != nil {
-		return mq.Response{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
+		return mq.Response{}, sdk.Failed, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer w.sem.Release(1)
 	response, err := w.job.Run(ctx, c)
@@ -119,13 +119,13 @@ func (w *writer) lock(ctx context.Context) error {
 // given message IDs.
 func isRejectedWith(err error, ids ...string) bool {
 	var message *connect.MessageError
-	return errors.As(err, &message) && connect.Outcome(err) == plugins.Failed && slices.Contains(ids, message.ID)
+	return errors.As(err, &message) && connect.Outcome(err) == sdk.Failed && slices.Contains(ids, message.ID)
 }
 
 // deleteReceiverCommand returns a DLTJRNRCV command that keeps all the system's checks. If
 // unsaved is set, the command suppresses the confirmation for an unsaved receiver
 // (CPA7025), for which the job would otherwise wait indefinitely.
-func deleteReceiverCommand(id recovery.SegmentID, unsaved bool) (plugins.Command, error) {
+func deleteReceiverCommand(id recovery.SegmentID, unsaved bool) (sdk.Command, error) {
 	var options []cl.DeleteOption
 	if unsaved {
 		options = append(options, cl.IgnoreInquiry)
@@ -134,6 +134,6 @@ func deleteReceiverCommand(id recovery.SegmentID, unsaved bool) (plugins.Command
 	return newCommand(id, command), err
 }
 
-func newCommand(id recovery.SegmentID, command cl.Command) plugins.Command {
-	return plugins.Command{Language: mq.CL, QueueManager: id.QueueManager, Text: command.String()}
+func newCommand(id recovery.SegmentID, command cl.Command) sdk.Command {
+	return sdk.Command{Language: mq.CL, QueueManager: id.QueueManager, Text: command.String()}
 }

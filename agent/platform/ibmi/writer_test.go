@@ -12,15 +12,15 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // These tests run the writer against a simulated IBM i system. See fixture_test.go for
 // the fixture and for the notation "0:saved 1:online 2:attached".
 
 // clCommand returns a CL command for the named queue manager.
-func clCommand(name, text string) plugins.Command {
-	return plugins.Command{Language: mq.CL, QueueManager: name, Text: text}
+func clCommand(name, text string) sdk.Command {
+	return sdk.Command{Language: mq.CL, QueueManager: name, Text: text}
 }
 
 // Do refuses commands that delete or free a journal receiver, however they are spelled or
@@ -59,7 +59,7 @@ func TestDoRefusesDisallowedCommands(t *testing.T) {
 		"CHGJRN JRN(QMORDERS",
 		"",
 	}
-	commands := []plugins.Command{
+	commands := []sdk.Command{
 		clCommand("PAY", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"), // another target
 		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "ALTER QMGR LOGGEREV(ENABLED)"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.QCMDEXC COMMAND='DLTJRNRCV'"},
@@ -71,7 +71,7 @@ func TestDoRefusesDisallowedCommands(t *testing.T) {
 	before := fx.digest()
 	for _, c := range commands {
 		response, state, err := w.Do(t.Context(), c)
-		if !errors.As(err, new(*mq.RefusedError)) || state != plugins.Failed || len(response.Body) > 0 {
+		if !errors.As(err, new(*mq.RefusedError)) || state != sdk.Failed || len(response.Body) > 0 {
 			t.Errorf("%s %q: state %s, error %v, response %q; want it refused", c.Language, c.Text, state, err, response.Body)
 		}
 	}
@@ -94,7 +94,7 @@ func TestSegmentsOfOtherTargetsAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want ErrOtherTarget", operation, err)
 		}
 	}
-	if state != plugins.Failed || fx.digest() != before {
+	if state != sdk.Failed || fx.digest() != before {
 		t.Errorf("Remove returned state %s; want failed, and no change to the simulated system", state)
 	}
 }
@@ -108,12 +108,12 @@ func TestDo(t *testing.T) {
 	tests := []struct {
 		name, text string
 		ctx        context.Context
-		want       plugins.State
+		want       sdk.State
 		wantText   string // part of the response or of the error
 	}{
-		{"done", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", t.Context(), plugins.Done, "CPC7013"},
-		{"rejected by the system", "CHGJRN JRN(QMORDERS/NONE) JRNRCV(*GEN)", t.Context(), plugins.Failed, "CPF9801"},
-		{"canceled", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", canceled, plugins.Failed, "not sent"},
+		{"done", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", t.Context(), sdk.Done, "CPC7013"},
+		{"rejected by the system", "CHGJRN JRN(QMORDERS/NONE) JRNRCV(*GEN)", t.Context(), sdk.Failed, "CPF9801"},
+		{"canceled", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", canceled, sdk.Failed, "not sent"},
 	}
 	for _, test := range tests {
 		response, state, err := w.Do(test.ctx, clCommand("ORDERS", test.text))
@@ -121,7 +121,7 @@ func TestDo(t *testing.T) {
 		if err != nil {
 			text += err.Error()
 		}
-		if state != test.want || (err == nil) != (state == plugins.Done) || !strings.Contains(text, test.wantText) {
+		if state != test.want || (err == nil) != (state == sdk.Done) || !strings.Contains(text, test.wantText) {
 			t.Errorf("%s: state %s, error %v, response %q; want %s and %q", test.name, state, err, response.Body, test.want, test.wantText)
 		}
 		var message *connect.MessageError
@@ -147,7 +147,7 @@ func TestDiskFull(t *testing.T) {
 	})
 	w := fx.writer("ORDERS")
 	_, state, err := w.Do(t.Context(), clCommand("ORDERS", "SAVOBJ OBJ(AMQA000000) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/X)"))
-	if state != plugins.Unknown || err == nil || errors.As(err, new(*connect.MessageError)) {
+	if state != sdk.Unknown || err == nil || errors.As(err, new(*connect.MessageError)) {
 		t.Errorf("state %s, error %v; want state unknown and an error that is not an IBM i message", state, err)
 	}
 	if _, err := w.Save(t.Context(), receiverID("ORDERS", 0), vault); err == nil {
@@ -165,7 +165,7 @@ func TestClosedWriter(t *testing.T) {
 	fx.must(err)
 	fx.must(w.Close())
 	fx.must(w.Close())
-	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) {
+	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != sdk.Failed || !errors.Is(err, connect.ErrNotSent) {
 		t.Errorf("Remove after Close: state %s, error %v; want failed with ErrNotSent", state, err)
 	}
 	if _, err := w.Save(t.Context(), receiverID("ORDERS", 0), vault); !errors.Is(err, connect.ErrNotSent) {
@@ -193,14 +193,14 @@ func TestRemove(t *testing.T) {
 	} {
 		_, state, err := w.Remove(t.Context(), connect.Removal{Segment: test.id, Unsaved: true})
 		var message *connect.MessageError
-		if test.want == "" && state == plugins.Done && err == nil {
+		if test.want == "" && state == sdk.Done && err == nil {
 			continue
 		}
-		if state != plugins.Failed || !errors.As(err, &message) || message.ID != test.want {
+		if state != sdk.Failed || !errors.As(err, &message) || message.ID != test.want {
 			t.Errorf("%s: state %s, error %v, want %s", test.id, state, err, test.want)
 		}
 	}
-	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA*"}, Unsaved: true}); state != plugins.Failed || err == nil {
+	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA*"}, Unsaved: true}); state != sdk.Failed || err == nil {
 		t.Errorf("name with a wildcard: state %s, error %v; want failed", state, err)
 	}
 	if got := fx.receivers("ORDERS"); got != "2:online 3:attached" {
@@ -220,7 +220,7 @@ func TestRemoveUnsavedTimesOut(t *testing.T) {
 		_, state, err := w.Remove(ctx, connect.Removal{Segment: receiverID("ORDERS", 0)})
 		var timeout *connect.TimeoutError
 		var message *connect.MessageError
-		if state != plugins.Unknown || !errors.As(err, &timeout) || !timeout.JobEnded || !errors.As(err, &message) || message.ID != "CPA7025" {
+		if state != sdk.Unknown || !errors.As(err, &timeout) || !timeout.JobEnded || !errors.As(err, &message) || message.ID != "CPA7025" {
 			t.Fatalf("state %s, error %v; want state unknown, a timeout on CPA7025 and the job ended", state, err)
 		}
 		if timeout.After < 4*time.Minute || timeout.After > simconn.MaxReplyWait || timeout.Command.Text != "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*NONE)" {
@@ -230,7 +230,7 @@ func TestRemoveUnsavedTimesOut(t *testing.T) {
 			t.Fatalf("receivers after the timeout: %s, want no change", got)
 		}
 	}
-	if response, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Done || !strings.Contains(string(response.Body), "CPC2191") {
+	if response, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != sdk.Done || !strings.Contains(string(response.Body), "CPC2191") {
 		t.Errorf("Remove with Unsaved set: state %s, error %v, response %q; want done with CPC2191", state, err, response.Body)
 	}
 	_ = fx.save(w, receiverID("ORDERS", 1)) // mqhk's own copy does not mark the receiver as saved
@@ -241,7 +241,7 @@ func TestRemoveUnsavedTimesOut(t *testing.T) {
 		_, _, err := w.Do(t.Context(), clCommand("ORDERS", text))
 		fx.must(err)
 	}
-	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 1)}); state != plugins.Done { // saved, so no inquiry
+	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 1)}); state != sdk.Done { // saved, so no inquiry
 		t.Errorf("deleting a saved receiver: state %s, error %v; want done", state, err)
 	}
 }

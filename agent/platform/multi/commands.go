@@ -11,32 +11,32 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/shell"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Commands returns the commands with which an operator can perform an action on an extent
 // by hand; action.Object is the extent's absolute path. It returns none for an archive
 // action: only a copy that mqhk wrote and verified has a manifest, and a copy without a
 // manifest cannot be found or restored.
-func (Driver) Commands(action plugins.Action, _ /* unsaved */ bool, _ connect.Store) ([]plugins.Command, error) {
-	if action.Kind == plugins.KindMarkArchived {
+func (Driver) Commands(action sdk.Action, _ /* unsaved */ bool, _ connect.Store) ([]sdk.Command, error) {
+	if action.Kind == sdk.KindMarkArchived {
 		c, err := markArchivedCommand(action.Segment)
 		if err != nil {
 			return nil, err
 		}
-		return []plugins.Command{c}, nil
+		return []sdk.Command{c}, nil
 	}
 	if err := checkExtentPath(action); err != nil {
 		return nil, err
 	}
 	switch action.Kind {
-	case plugins.KindDelete:
+	case sdk.KindDelete:
 		text := shellLine("rm", "--", action.Object)
 		if mq.IsWindowsPath(action.Object) {
 			text = "Remove-Item -LiteralPath " + shell.PowerShellString(action.Object)
 		}
-		return []plugins.Command{{Language: mq.CTL, QueueManager: action.QueueManager, Text: text}}, nil
-	case plugins.KindArchive:
+		return []sdk.Command{{Language: mq.CTL, QueueManager: action.QueueManager, Text: text}}, nil
+	case sdk.KindArchive:
 		return nil, nil
 	default:
 		return nil, fmt.Errorf("%s %s: %s has no command for this action", action.Kind, action.Object, mq.Multiplatforms)
@@ -44,7 +44,7 @@ func (Driver) Commands(action plugins.Action, _ /* unsaved */ bool, _ connect.St
 }
 
 // checkExtentPath requires the action's object to be the absolute path of its segment.
-func checkExtentPath(action plugins.Action) error {
+func checkExtentPath(action sdk.Action) error {
 	kind, _, err := mq.ParseExtent(action.Segment.Name)
 	absolute := action.Object
 	if mq.IsWindowsPath(absolute) { // C:\log becomes /log, and \\host\log becomes /host/log
@@ -74,7 +74,7 @@ func shellLine(args ...string) string {
 
 // RestoreCommands returns no commands, because mqhk writes the file itself. It
 // fails if the extent cannot be restored from the store.
-func (Driver) RestoreCommands(id recovery.SegmentID, store connect.Store) ([]plugins.Command, error) {
+func (Driver) RestoreCommands(id recovery.SegmentID, store connect.Store) ([]sdk.Command, error) {
 	if _, _, err := mq.ParseExtent(id.Name); err != nil {
 		return nil, fmt.Errorf("restoring: %w", err)
 	}
@@ -86,23 +86,23 @@ func (Driver) RestoreCommands(id recovery.SegmentID, store connect.Store) ([]plu
 
 // markArchivedCommand returns SET LOG ARCHIVED for a log extent (Snnnnnnn.LOG). Like the
 // queue manager, it rejects extents kept for reuse (Rnnnnnnn.LOG).
-func markArchivedCommand(id recovery.SegmentID) (plugins.Command, error) {
+func markArchivedCommand(id recovery.SegmentID) (sdk.Command, error) {
 	kind, _, err := mq.ParseExtent(id.Name)
 	if err == nil && kind != mq.LogExtent {
 		err = fmt.Errorf("%s is kept by the queue manager for reuse", id.Name)
 	}
 	if err != nil {
-		return plugins.Command{}, fmt.Errorf("cannot mark it as archived: %w", err)
+		return sdk.Command{}, fmt.Errorf("cannot mark it as archived: %w", err)
 	}
 	command := mqsc.Command{Verb: "SET", Params: []mqsc.Param{{Keyword: "LOG"}, {Keyword: "ARCHIVED", Values: []string{strings.ToUpper(id.Name)}}}}
-	return plugins.Command{Language: mq.MQSC, QueueManager: id.QueueManager, Text: command.String()}, nil
+	return sdk.Command{Language: mq.MQSC, QueueManager: id.QueueManager, Text: command.String()}, nil
 }
 
 // CheckScope returns an error unless the command acts only on the target. An MQSC command
 // is always accepted, because it acts on the queue manager that receives it. A control
 // command (language CTL) acts on the one named by -m, or else on the machine's default
 // queue manager, so it must name the target.
-func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
+func (Driver) CheckScope(target mq.Target, _ string, c sdk.Command) error {
 	if c.Language != mq.CTL {
 		return nil
 	}

@@ -8,11 +8,11 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-func extentAction(kind plugins.Kind, object, name string) plugins.Action {
-	return plugins.Action{Kind: kind, QueueManager: "QM.1", Object: object, Segment: recovery.SegmentID{QueueManager: "QM.1", Name: name}}
+func extentAction(kind sdk.Kind, object, name string) sdk.Action {
+	return sdk.Action{Kind: kind, QueueManager: "QM.1", Object: object, Segment: recovery.SegmentID{QueueManager: "QM.1", Name: name}}
 }
 
 // Commands returns the commands that an operator could run by hand to perform an action.
@@ -22,15 +22,15 @@ func TestCommands(t *testing.T) {
 	directoryStore := connect.Store{Kind: "directory"}
 	const path = "/var/mqm/log/QM!1/active/S0000127.LOG"
 	for name, test := range map[string]struct {
-		action plugins.Action
+		action sdk.Action
 		store  connect.Store
 		want   string
 	}{
-		"delete": {extentAction(plugins.KindDelete, path, "S0000127.LOG"), directoryStore, "CTL rm -- '" + path + "'"},
-		"mark-archived": {extentAction(plugins.KindMarkArchived, "S0000127.LOG", "S0000127.LOG"), directoryStore,
+		"delete": {extentAction(sdk.KindDelete, path, "S0000127.LOG"), directoryStore, "CTL rm -- '" + path + "'"},
+		"mark-archived": {extentAction(sdk.KindMarkArchived, "S0000127.LOG", "S0000127.LOG"), directoryStore,
 			"MQSC SET LOG ARCHIVED(S0000127.LOG)"},
-		"archive":                      {extentAction(plugins.KindArchive, path, "S0000127.LOG"), directoryStore, ""},
-		"archive to an external store": {extentAction(plugins.KindArchive, path, "S0000127.LOG"), connect.Store{Kind: "external"}, ""},
+		"archive":                      {extentAction(sdk.KindArchive, path, "S0000127.LOG"), directoryStore, ""},
+		"archive to an external store": {extentAction(sdk.KindArchive, path, "S0000127.LOG"), connect.Store{Kind: "external"}, ""},
 	} {
 		commands, err := (Driver{}).Commands(test.action, false /* unsaved */, test.store)
 		var lines []string
@@ -46,17 +46,17 @@ func TestCommands(t *testing.T) {
 // Commands fails unless the action names a log extent and, where needed, its clean
 // absolute path. RestoreCommands never returns commands, and fails for an external store.
 func TestCommandsRejectInvalidActions(t *testing.T) {
-	for _, action := range []plugins.Action{
-		extentAction(plugins.KindDelete, "S0000127.LOG", "S0000127.LOG"),
-		extentAction(plugins.KindDelete, "active/S0000127.LOG", "S0000127.LOG"),
-		extentAction(plugins.KindDelete, "/log/S0000128.LOG", "S0000127.LOG"),
-		extentAction(plugins.KindDelete, "/log/../x/S0000127.LOG", "S0000127.LOG"),
-		extentAction(plugins.KindDelete, "/S0000127.LOG", "S0000127.LOG"),
-		extentAction(plugins.KindDelete, "/log\n/S0000127.LOG", "S0000127.LOG"),
-		extentAction(plugins.KindDelete, "/log/R0000127.LOG", "R0000127.LOG"),
-		extentAction(plugins.KindArchive, "/log/amqhlctl.lfh", "amqhlctl.lfh"),
-		extentAction(plugins.KindMarkArchived, "", "R0000127.LOG"), // an R prefix marks an extent that the queue manager keeps for reuse
-		extentAction(plugins.KindMarkArchived, "", "S0000127.LOG) X("),
+	for _, action := range []sdk.Action{
+		extentAction(sdk.KindDelete, "S0000127.LOG", "S0000127.LOG"),
+		extentAction(sdk.KindDelete, "active/S0000127.LOG", "S0000127.LOG"),
+		extentAction(sdk.KindDelete, "/log/S0000128.LOG", "S0000127.LOG"),
+		extentAction(sdk.KindDelete, "/log/../x/S0000127.LOG", "S0000127.LOG"),
+		extentAction(sdk.KindDelete, "/S0000127.LOG", "S0000127.LOG"),
+		extentAction(sdk.KindDelete, "/log\n/S0000127.LOG", "S0000127.LOG"),
+		extentAction(sdk.KindDelete, "/log/R0000127.LOG", "R0000127.LOG"),
+		extentAction(sdk.KindArchive, "/log/amqhlctl.lfh", "amqhlctl.lfh"),
+		extentAction(sdk.KindMarkArchived, "", "R0000127.LOG"), // an R prefix marks an extent that the queue manager keeps for reuse
+		extentAction(sdk.KindMarkArchived, "", "S0000127.LOG) X("),
 	} {
 		if commands, err := (Driver{}).Commands(action, false /* unsaved */, connect.Store{Kind: "directory"}); err == nil || len(commands) > 0 {
 			t.Errorf("%s %q: got commands %v, want an error", action.Kind, action.Object, commands)
@@ -88,12 +88,12 @@ func TestCheckScope(t *testing.T) {
 		"rcdmqimg -t all '*' -m":               false,
 		"rcdmqimg -m QM.1 -t all '*'; rm -r /": false,
 	} {
-		err := Driver{}.CheckScope(target, "", plugins.Command{Language: mq.CTL, QueueManager: "QM.1", Text: text})
+		err := Driver{}.CheckScope(target, "", sdk.Command{Language: mq.CTL, QueueManager: "QM.1", Text: text})
 		if (err == nil) != inScope {
 			t.Errorf("%s: got error %v, want in scope: %t", text, err, inScope)
 		}
 	}
-	if err := (Driver{}).CheckScope(target, "", plugins.Command{Language: mq.MQSC, QueueManager: "QM.1", Text: "ALTER QMGR DESCR('x')"}); err != nil {
+	if err := (Driver{}).CheckScope(target, "", sdk.Command{Language: mq.MQSC, QueueManager: "QM.1", Text: "ALTER QMGR DESCR('x')"}); err != nil {
 		t.Errorf("an MQSC command is always in scope, but got %v", err)
 	}
 }

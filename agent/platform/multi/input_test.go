@@ -43,7 +43,7 @@ func TestBackupStart(t *testing.T) {
 	for _, test := range tests {
 		// An error must quote the critical finding, but not the warning.
 		inventory := recovery.Inventory{Required: test.required, Findings: []finding.Finding{
-			finding.New(finding.NoResponse, "QM1: no response"), {Severity: finding.Warning, Text: "a warning"}}}
+			finding.New(finding.NoResponse, "QM1: no response"), {Severity: finding.Warning, Message: "a warning"}}}
 		segment, position, err := backupStart(inventory)
 		if test.wantErr != "" {
 			if err == nil || !strings.Contains(err.Error(), test.wantErr) || strings.Contains(err.Error(), "a warning") {

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // scriptedRunmqsc is a fake runmqsc that answers from files next to it. For SET LOG it
@@ -49,28 +49,28 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 		exitCode int
 		// the queue manager's status before and after SET LOG
 		before, after string
-		wantState     plugins.State
+		wantState     sdk.State
 		wantErr       string
 		// whether SET LOG must have been sent
 		wantSent bool
 	}{
-		"accepted":                              {"AMQ8005I: IBM MQ queue manager changed.", 0, waitsFor120, waitsFor121, plugins.Done, "", true},
-		"accepted, translated message":          {"AMQ7999I: Das Protokoll wurde archiviert.", 0, waitsFor120, waitsForNone, plugins.Done, "", true},
-		"accepted, without a severity":          {"AMQ7999: Log extent archived.", 0, waitsFor120, waitsForNone, plugins.Done, "", true},
-		"accepted, an older extent still waits": {"AMQ7999I: x", 0, status("ARCHLOG(S0000119.LOG)"), status("ARCHLOG(S0000119.LOG)"), plugins.Done, "", true},
-		"ARCHLOG unchanged":                     {"AMQ7999I: x", 0, waitsFor120, waitsFor120, plugins.Failed, "still waits", true},
-		"no message":                            {"", 0, waitsFor120, waitsFor121, plugins.Unknown, "returned no message", true},
-		"text without a message ID":             {"OK", 0, waitsFor120, waitsFor121, plugins.Unknown, "returned no message", true},
-		"refused":                               {"AMQ7998E: The log extent is not known.", 10, waitsFor120, waitsFor120, plugins.Failed, "AMQ7998E", true},
-		"refused, but with exit code 0":         {"AMQ7998E: The log extent is not known.", 0, waitsFor120, waitsFor120, plugins.Failed, "AMQ7998E", true},
-		"refused, without a severity":           {"AMQ7998: The log extent is not known.", 10, waitsFor120, waitsFor120, plugins.Failed, "exit code 10", true},
-		"a syntax error of severity I":          {"AMQ8405I: Syntax error detected at or near end of command segment below:-\nARCHIVED", 0, waitsFor120, waitsFor120, plugins.Failed, "AMQ8405I", true},
-		"extent not found":                      {"AMQ8147E: IBM MQ object S0000120.LOG not found.", 10, waitsFor120, waitsFor120, plugins.Failed, "AMQ8147E", true},
-		"failure in runmqsc's summary":          {"AMQ7999I: x\nOne valid MQSC command could not be processed.", 0, waitsFor120, waitsFor121, plugins.Failed, "exit code 0", true},
-		"no status afterwards":                  {"AMQ7999I: x", 0, waitsFor120, "", plugins.Unknown, "AMQ8146E", true},
-		"no ARCHLOG afterwards":                 {"AMQ7999I: x", 0, waitsFor120, status("LOGINUSE(12)"), plugins.Unknown, "does not show ARCHLOG", true},
-		"version without ARCHLOG":               {"AMQ7999I: x", 0, status("LOGINUSE(12)"), waitsForNone, plugins.Failed, "does not show ARCHLOG", false},
-		"no status before":                      {"AMQ7999I: x", 0, "", waitsForNone, plugins.Failed, "does not show ARCHLOG", false},
+		"accepted":                              {"AMQ8005I: IBM MQ queue manager changed.", 0, waitsFor120, waitsFor121, sdk.Done, "", true},
+		"accepted, translated message":          {"AMQ7999I: Das Protokoll wurde archiviert.", 0, waitsFor120, waitsForNone, sdk.Done, "", true},
+		"accepted, without a severity":          {"AMQ7999: Log extent archived.", 0, waitsFor120, waitsForNone, sdk.Done, "", true},
+		"accepted, an older extent still waits": {"AMQ7999I: x", 0, status("ARCHLOG(S0000119.LOG)"), status("ARCHLOG(S0000119.LOG)"), sdk.Done, "", true},
+		"ARCHLOG unchanged":                     {"AMQ7999I: x", 0, waitsFor120, waitsFor120, sdk.Failed, "still waits", true},
+		"no message":                            {"", 0, waitsFor120, waitsFor121, sdk.Unknown, "returned no message", true},
+		"text without a message ID":             {"OK", 0, waitsFor120, waitsFor121, sdk.Unknown, "returned no message", true},
+		"refused":                               {"AMQ7998E: The log extent is not known.", 10, waitsFor120, waitsFor120, sdk.Failed, "AMQ7998E", true},
+		"refused, but with exit code 0":         {"AMQ7998E: The log extent is not known.", 0, waitsFor120, waitsFor120, sdk.Failed, "AMQ7998E", true},
+		"refused, without a severity":           {"AMQ7998: The log extent is not known.", 10, waitsFor120, waitsFor120, sdk.Failed, "exit code 10", true},
+		"a syntax error of severity I":          {"AMQ8405I: Syntax error detected at or near end of command segment below:-\nARCHIVED", 0, waitsFor120, waitsFor120, sdk.Failed, "AMQ8405I", true},
+		"extent not found":                      {"AMQ8147E: IBM MQ object S0000120.LOG not found.", 10, waitsFor120, waitsFor120, sdk.Failed, "AMQ8147E", true},
+		"failure in runmqsc's summary":          {"AMQ7999I: x\nOne valid MQSC command could not be processed.", 0, waitsFor120, waitsFor121, sdk.Failed, "exit code 0", true},
+		"no status afterwards":                  {"AMQ7999I: x", 0, waitsFor120, "", sdk.Unknown, "AMQ8146E", true},
+		"no ARCHLOG afterwards":                 {"AMQ7999I: x", 0, waitsFor120, status("LOGINUSE(12)"), sdk.Unknown, "does not show ARCHLOG", true},
+		"version without ARCHLOG":               {"AMQ7999I: x", 0, status("LOGINUSE(12)"), waitsForNone, sdk.Failed, "does not show ARCHLOG", false},
+		"no status before":                      {"AMQ7999I: x", 0, "", waitsForNone, sdk.Failed, "does not show ARCHLOG", false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -83,7 +83,7 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 			}
 			fx.dialer = Dial(local.New(local.Settings{Bin: bin, DataRoot: fx.host.Root}))
 			response, state, err := fx.gatedWriter().MarkArchived(t.Context(), fx.extentID(120))
-			if state != test.wantState || (err == nil) != (state == plugins.Done) || test.wantErr != "" && !errorContains(err, test.wantErr) {
+			if state != test.wantState || (err == nil) != (state == sdk.Done) || test.wantErr != "" && !errorContains(err, test.wantErr) {
 				t.Errorf("MarkArchived: got %s, %v; want %s, error %q", state, err, test.wantState, test.wantErr)
 			}
 			if _, statErr := os.Stat(program + ".sent"); (statErr == nil) != test.wantSent || errors.Is(err, connect.ErrNotSent) == test.wantSent {
@@ -91,7 +91,7 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 			}
 			// For a rejected command, the response holds the queue manager's messages
 			// without runmqsc's banner and summary.
-			if body := string(response.Body); state == plugins.Failed && test.wantState == plugins.Failed && strings.Contains(test.wantErr, "AMQ") && body != test.reply+"\n" {
+			if body := string(response.Body); state == sdk.Failed && test.wantState == sdk.Failed && strings.Contains(test.wantErr, "AMQ") && body != test.reply+"\n" {
 				t.Errorf("reply %q was returned as %q", test.reply, body)
 			}
 		})
@@ -105,17 +105,17 @@ func TestMarkArchived(t *testing.T) {
 	w := fx.gatedWriter()
 	for _, test := range []struct {
 		name  string
-		state plugins.State
+		state sdk.State
 	}{
-		{"S0000127.LOG", plugins.Done},   // complete, still needed
-		{"S0000130.LOG", plugins.Failed}, // being written
-		{"R0000099.LOG", plugins.Failed}, // kept for reuse
-		{"S0000127.LOG", plugins.Done},   // again: accepted without change
-		{"S0000119.LOG", plugins.Failed}, // missing: rejected by the queue manager
-		{"S0000120.LOG", plugins.Done},   // no longer needed, so the queue manager reuses it
+		{"S0000127.LOG", sdk.Done},   // complete, still needed
+		{"S0000130.LOG", sdk.Failed}, // being written
+		{"R0000099.LOG", sdk.Failed}, // kept for reuse
+		{"S0000127.LOG", sdk.Done},   // again: accepted without change
+		{"S0000119.LOG", sdk.Failed}, // missing: rejected by the queue manager
+		{"S0000120.LOG", sdk.Done},   // no longer needed, so the queue manager reuses it
 	} {
 		_, state, err := w.MarkArchived(t.Context(), recovery.SegmentID{QueueManager: "QM1", Name: test.name})
-		if state != test.state || (err == nil) != (state == plugins.Done) {
+		if state != test.state || (err == nil) != (state == sdk.Done) {
 			t.Errorf("%s: got %s, %v; want %s", test.name, state, err, test.state)
 		}
 	}
@@ -134,11 +134,11 @@ func TestMarkArchived(t *testing.T) {
 // method Do refuses SET LOG too.
 func TestMarkArchivedNotSent(t *testing.T) {
 	fx := newFixture(t, defaultManager())
-	if _, state, err := fx.writer().MarkArchived(t.Context(), fx.extentID(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "Manual") {
+	if _, state, err := fx.writer().MarkArchived(t.Context(), fx.extentID(100)); state != sdk.Failed || !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "Manual") {
 		t.Errorf("under LogManagement=Manual: got %s, %v; want failed with ErrNotSent", state, err)
 	}
-	c := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"}
-	if _, state, err := fx.gatedWriter().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
+	c := sdk.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"}
+	if _, state, err := fx.gatedWriter().Do(t.Context(), c); state != sdk.Failed || !errors.As(err, new(*mq.RefusedError)) {
 		t.Errorf("SET LOG through Do: got %s, %v; want it refused", state, err)
 	}
 }

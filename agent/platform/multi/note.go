@@ -53,8 +53,8 @@ func backupStart(inventory recovery.Inventory) (extent, position string, err err
 	if restart == "" || media == "" {
 		reasons := []string{unknown}
 		for _, f := range inventory.Findings {
-			if f.Blocks() {
-				reasons = append(reasons, f.Text)
+			if f.BlocksDeletion {
+				reasons = append(reasons, f.Message)
 			}
 		}
 		return "", "", errors.New(strings.Join(reasons, "; "))

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // An extent that was saved and deleted is restored with its original content, even if the
@@ -39,7 +39,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 		if _, err := w.Restore(t.Context(), copied, store, bytes.NewReader(saved)); !errors.Is(err, connect.ErrExists) {
 			t.Errorf("restoring an existing extent: got %v, want ErrExists", err)
 		}
-		if _, state, err := w.Remove(t.Context(), fx.removal(105)); state != plugins.Done {
+		if _, state, err := w.Remove(t.Context(), fx.removal(105)); state != sdk.Done {
 			t.Fatal(err)
 		}
 		leftover := filepath.Join(fx.logDir, connect.TempName("S0000105.LOG"))

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // fakeTransport is a [connect.HostTransport] that returns the same result for every
@@ -116,20 +116,20 @@ func TestWriterUsesHost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: "rcdmqimg -m QM1 -t all '*'"}
-	if _, state, err := w.Do(t.Context(), c); state != plugins.Done || err != nil || transport.calls[0] != "rcdmqimg -m QM1 -t all *|" {
+	c := sdk.Command{Language: mq.CTL, QueueManager: "QM1", Text: "rcdmqimg -m QM1 -t all '*'"}
+	if _, state, err := w.Do(t.Context(), c); state != sdk.Done || err != nil || transport.calls[0] != "rcdmqimg -m QM1 -t all *|" {
 		t.Errorf("rcdmqimg: state %s, calls %q, error %v; want done", state, transport.calls, err)
 	}
 	transport.result.ExitCode = 132
-	if _, state, _ := w.Do(t.Context(), c); state != plugins.Failed {
+	if _, state, _ := w.Do(t.Context(), c); state != sdk.Failed {
 		t.Errorf("nonzero exit code: state %s, want failed", state)
 	}
 	transport.result.ExitCode, transport.err = 0, connect.ErrNotSent
-	if _, state, err := w.Do(t.Context(), c); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) {
+	if _, state, err := w.Do(t.Context(), c); state != sdk.Failed || !errors.Is(err, connect.ErrNotSent) {
 		t.Errorf("command not sent: got %s, %v; want failed with ErrNotSent", state, err)
 	}
 	transport.err = io.ErrUnexpectedEOF
-	if _, state, _ := w.Do(t.Context(), c); state != plugins.Unknown {
+	if _, state, _ := w.Do(t.Context(), c); state != sdk.Unknown {
 		t.Errorf("broken connection: state %s, want unknown", state)
 	}
 	for range 2 {

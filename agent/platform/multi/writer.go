@@ -19,7 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // writer implements [connect.Writer] for the queue managers of one host. It deletes,
@@ -78,7 +78,7 @@ func (w *writer) closeLogDirs() error {
 }
 
 // Do runs an MQSC command or rcdmqimg, which records media images.
-func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
+func (w *writer) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State, error) {
 	class, _, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case err != nil:
@@ -99,7 +99,7 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugin
 		return connect.Refuse(c, "only MQSC and control commands can be sent to Multiplatforms")
 	}
 	if err := w.lock(ctx); err != nil {
-		return mq.Response{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
+		return mq.Response{}, sdk.Failed, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer w.unlock()
 	if c.Language == mq.MQSC {
@@ -117,7 +117,7 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugin
 
 // rcdmqimgArgs returns the arguments for rcdmqimg. It requires -m, without which the
 // command would act on the default queue manager.
-func (w *writer) rcdmqimgArgs(c plugins.Command) ([]string, error) {
+func (w *writer) rcdmqimgArgs(c sdk.Command) ([]string, error) {
 	args, err := classify.ControlArgs(c.Text)
 	switch {
 	case err != nil:
@@ -133,7 +133,7 @@ func (w *writer) rcdmqimgArgs(c plugins.Command) ([]string, error) {
 	return append([]string{"rcdmqimg"}, args[1:]...), nil
 }
 
-func (w *writer) sendMQSC(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
+func (w *writer) sendMQSC(ctx context.Context, c sdk.Command) (mq.Response, sdk.State, error) {
 	start := time.Now()
 	ctx, cancel := withDefaultTimeout(ctx, w.host.Timeout)
 	defer cancel()
@@ -157,26 +157,26 @@ func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Con
 // command that was rejected or not started changed nothing; after any other error the
 // outcome is unknown. After a timeout the command is no longer running (JobEnded),
 // because the transport kills it, unless the transport reports otherwise.
-func commandOutcome(ctx context.Context, c plugins.Command, start time.Time, response mq.Response, err error) (mq.Response, plugins.State, error) {
+func commandOutcome(ctx context.Context, c sdk.Command, start time.Time, response mq.Response, err error) (mq.Response, sdk.State, error) {
 	var exitErr *connect.ExitError
 	switch {
 	case err == nil:
-		return response, plugins.Done, nil
+		return response, sdk.Done, nil
 	case errors.As(err, &exitErr):
 		response.Body = exitErr.Output
-		return response, plugins.Failed, &connect.MessageError{ID: exitErr.MessageID, Text: exitErr.Error(), Request: c.Text}
+		return response, sdk.Failed, &connect.MessageError{ID: exitErr.MessageID, Text: exitErr.Error(), Request: c.Text}
 	case errors.Is(err, connect.ErrNotSent):
-		return response, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
+		return response, sdk.Failed, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
-		return response, plugins.Unknown, &connect.TimeoutError{Command: c, After: time.Since(start), JobEnded: !errors.Is(err, connect.ErrStillRunning), Err: err}
+		return response, sdk.Unknown, &connect.TimeoutError{Command: c, After: time.Since(start), JobEnded: !errors.Is(err, connect.ErrStillRunning), Err: err}
 	default:
-		return response, plugins.Unknown, fmt.Errorf("%s: %w", c.Text, err)
+		return response, sdk.Unknown, fmt.Errorf("%s: %w", c.Text, err)
 	}
 }
 
 // Migrate fails: only z/OS migrates segments.
-func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
-	return mq.Response{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
+func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
+	return mq.Response{}, sdk.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
 // MarkArchived tells the queue manager that an extent has been archived, so that it may
@@ -187,31 +187,31 @@ func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response,
 // 0 and at least one message, none of which is an error. In addition, the status
 // attribute ARCHLOG must no longer name the extent afterwards. If ARCHLOG cannot be read,
 // the outcome is unknown.
-func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
 	c, err := markArchivedCommand(id)
 	if err == nil {
 		err = w.lock(ctx)
 	}
 	if err != nil {
-		return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w", id, err)
+		return mq.Response{}, sdk.Failed, fmt.Errorf("marking %s as archived: %w", id, err)
 	}
 	defer w.unlock()
 	number, err := w.extentToMark(ctx, id)
 	if err != nil {
-		return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w: %w", id, connect.ErrNotSent, err)
+		return mq.Response{}, sdk.Failed, fmt.Errorf("marking %s as archived: %w: %w", id, connect.ErrNotSent, err)
 	}
 	response, state, err := w.sendMQSC(ctx, c)
-	if state != plugins.Done {
+	if state != sdk.Done {
 		return response, state, err
 	}
 	archLog, err := w.readArchLog(ctx, id.QueueManager)
 	if err != nil {
-		return response, plugins.Unknown, fmt.Errorf("%s: the command was accepted, but ARCHLOG could not be read to confirm it: %w", c.Text, err)
+		return response, sdk.Unknown, fmt.Errorf("%s: the command was accepted, but ARCHLOG could not be read to confirm it: %w", c.Text, err)
 	}
 	if _, oldest, err := mq.ParseExtent(archLog); err == nil && oldest == number {
-		return response, plugins.Failed, fmt.Errorf("%s: the command was accepted, but the queue manager still waits for the extent: ARCHLOG(%s)", c.Text, archLog)
+		return response, sdk.Failed, fmt.Errorf("%s: the command was accepted, but the queue manager still waits for the extent: ARCHLOG(%s)", c.Text, archLog)
 	}
-	return response, plugins.Done, nil
+	return response, sdk.Done, nil
 }
 
 // readArchLog returns the oldest extent that has yet to be marked as archived, or "" if
@@ -277,7 +277,7 @@ func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, er
 // still have the fingerprint (size, modification time and so on) that the plan recorded.
 // Only a linear log with LogManagement=Manual allows this; in other modes MQ deletes
 // extents itself.
-func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
+func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk.State, error) {
 	_, state, err := w.remove(ctx, r)
 	return mq.Response{}, state, err
 }
@@ -286,24 +286,24 @@ func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, pl
 type remoteWriter struct{ *writer }
 
 // RemoveBatch implements [connect.BatchRemover]. It checks each extent as Remove does.
-func (w remoteWriter) RemoveBatch(ctx context.Context, removals []connect.Removal) (int, plugins.State, error) {
+func (w remoteWriter) RemoveBatch(ctx context.Context, removals []connect.Removal) (int, sdk.State, error) {
 	return w.remove(ctx, removals...)
 }
 
 // remove checks and deletes extents, with the results of [connect.BatchRemover].
-func (w *writer) remove(ctx context.Context, removals ...connect.Removal) (int, plugins.State, error) {
+func (w *writer) remove(ctx context.Context, removals ...connect.Removal) (int, sdk.State, error) {
 	first := removals[0].Segment
 	if err := w.lock(ctx); err != nil {
-		return 0, plugins.Failed, fmt.Errorf("deleting %s: %w", first, err)
+		return 0, sdk.Failed, fmt.Errorf("deleting %s: %w", first, err)
 	}
 	defer w.unlock()
 	dir, err := w.logDirOf(ctx, first.QueueManager)
 	if err != nil {
-		return 0, plugins.Failed, fmt.Errorf("deleting %s: %w", first, err)
+		return 0, sdk.Failed, fmt.Errorf("deleting %s: %w", first, err)
 	}
 	status := w.latestStatus(first.QueueManager)
 	if err := dir.checkRemoval(removals[0], status); err != nil {
-		return 0, plugins.Failed, fmt.Errorf("deleting %s: %w", first, err)
+		return 0, sdk.Failed, fmt.Errorf("deleting %s: %w", first, err)
 	}
 	// The batch ends before a later extent that fails the checks. The caller gets that
 	// error when it continues.
@@ -313,19 +313,19 @@ func (w *writer) remove(ctx context.Context, removals ...connect.Removal) (int, 
 	}
 	deleted, err := dir.Remove(ctx, removals[:n]...)
 	if err == nil {
-		return deleted, plugins.Done, nil
+		return deleted, sdk.Done, nil
 	}
 	// These errors show that the remaining files were not deleted. After any other, such
 	// as a timeout, the outcome is unknown.
-	state := plugins.Unknown
+	state := sdk.Unknown
 	if errors.As(err, new(*connect.ExitError)) ||
 		errors.As(err, new(*fs.PathError)) ||
 		errors.Is(err, connect.ErrNotSent) ||
 		errors.Is(err, connect.ErrFileChanged) ||
 		errors.Is(err, connect.ErrUnsupportedOS) {
-		state = plugins.Failed
+		state = sdk.Failed
 	}
-	if state == plugins.Unknown && n > 1 {
+	if state == sdk.Unknown && n > 1 {
 		return deleted, state, fmt.Errorf("deleting %s to %s: %w", first, removals[n-1].Segment.Name, err)
 	}
 	return deleted, state, fmt.Errorf("deleting %s: %w", removals[deleted].Segment, err)

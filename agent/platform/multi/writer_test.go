@@ -19,7 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // All extents before the restart point, 100 to 111, can be deleted. The 19 extents from
@@ -28,7 +28,7 @@ func TestRemove(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		w := fx.gatedWriter()
 		for number := 100; number < 112; number++ {
-			if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != plugins.Done || err != nil {
+			if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != sdk.Done || err != nil {
 				t.Fatalf("deleting extent %d: got %s, %v; want done", number, state, err)
 			}
 		}
@@ -82,7 +82,7 @@ func TestRemoveRefuses(t *testing.T) {
 			"missing":                 {removalOf("S0000099.LOG"), "S0000099.LOG"},
 		} {
 			_, state, err := w.Remove(t.Context(), test.removal)
-			if state != plugins.Failed || !errorContains(err, test.want) {
+			if state != sdk.Failed || !errorContains(err, test.want) {
 				t.Errorf("%s: got %s, %v; want failed with %q", name, state, err, test.want)
 			}
 		}
@@ -141,7 +141,7 @@ func TestRemoveRequiresManualLinearLog(t *testing.T) {
 					test.damage(t, fx, m)
 				}
 				_, state, err := fx.writer().Remove(t.Context(), fx.removal(1))
-				if state != plugins.Failed || !errorContains(err, test.wantText) || test.want != nil && !errors.Is(err, test.want) || !fx.exists(1) {
+				if state != sdk.Failed || !errorContains(err, test.wantText) || test.want != nil && !errors.Is(err, test.want) || !fx.exists(1) {
 					t.Errorf("Remove: got %s, %v; want failed with %q, and the extent kept", state, err, test.wantText)
 				}
 			})
@@ -161,13 +161,13 @@ func replaceInFile(t *testing.T, file, from, to string) {
 func TestWriterUsesLatestStatus(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	w := fx.writer()
-	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != plugins.Done {
+	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != sdk.Done {
 		t.Fatal(err)
 	}
 	fx.changeManager(func(m *fakemq.Manager) { m.Restart = 101 }) // as if the log had been replaced
 	_, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
 	fx.must(err)
-	if _, state, err := w.Remove(t.Context(), fx.removal(101)); state != plugins.Failed || !errorContains(err, "RECLOG(S0000101.LOG)") {
+	if _, state, err := w.Remove(t.Context(), fx.removal(101)); state != sdk.Failed || !errorContains(err, "RECLOG(S0000101.LOG)") {
 		t.Errorf("Remove after the restart point moved: got %s, %v; want failed because of RECLOG", state, err)
 	}
 }
@@ -179,7 +179,7 @@ func TestSyncDetectsReplacedDirectory(t *testing.T) {
 	fx.must(err)
 	fx.must(os.Rename(fx.logDir, fx.logDir+".old"))
 	fx.must(os.Mkdir(fx.logDir, 0o700))
-	if err := w.Sync(t.Context()); state != plugins.Done || !errors.Is(err, connect.ErrNotLogDir) {
+	if err := w.Sync(t.Context()); state != sdk.Done || !errors.Is(err, connect.ErrNotLogDir) {
 		t.Errorf("Remove: %s, Sync: %v; want done and ErrNotLogDir", state, err)
 	}
 }
@@ -191,12 +191,12 @@ func TestRemoveAcrossWraparound(t *testing.T) {
 	fx := newFixture(t, fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
 	w := fx.writer()
 	for _, number := range []int{9999995, 9999996, 9999997} {
-		if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != plugins.Done {
+		if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != sdk.Done {
 			t.Errorf("deleting extent %d: %v", number, err)
 		}
 	}
 	for _, number := range []int{1, 2, 3} {
-		if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != plugins.Failed || !fx.exists(number) {
+		if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != sdk.Failed || !fx.exists(number) {
 			t.Errorf("deleting extent %d: got %s, %v; want failed, and the extent kept", number, state, err)
 		}
 	}
@@ -212,7 +212,7 @@ func TestSymlinkedLog(t *testing.T) {
 	fx.must(os.Rename(m.ActiveDir(), movedDir))
 	fx.must(os.Symlink(movedDir, m.ActiveDir()))
 	w := fx.writer()
-	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != plugins.Done {
+	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != sdk.Done {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(movedDir, "S0000100.LOG")); !errors.Is(err, os.ErrNotExist) {
@@ -232,8 +232,8 @@ func TestSymlinkedLog(t *testing.T) {
 // manager, without running them. The queue manager here is named QM.1.
 func TestDo(t *testing.T) {
 	fx := newFixture(t, defaultManager())
-	images := plugins.Command{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM.1 -t all '*'"}
-	if response, state, err := fx.gatedWriter().Do(t.Context(), images); state != plugins.Done || !bytes.Contains(response.Body, []byte("recorded")) {
+	images := sdk.Command{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM.1 -t all '*'"}
+	if response, state, err := fx.gatedWriter().Do(t.Context(), images); state != sdk.Done || !bytes.Contains(response.Body, []byte("recorded")) {
 		t.Errorf("rcdmqimg: %s, %v, %q", state, err, response.Body)
 	}
 	if m, _ := fx.host.Manager(fx.name); m.Media != 130 {
@@ -244,14 +244,14 @@ func TestDo(t *testing.T) {
 	}
 	// Make the fake rcdmqimg exit with code 28.
 	fx.changeManager(func(m *fakemq.Manager) { m.ImageCode = 28 })
-	if _, state, err := fx.writer().Do(t.Context(), images); state != plugins.Failed || !errorContains(err, "exit code 28") {
+	if _, state, err := fx.writer().Do(t.Context(), images); state != sdk.Failed || !errorContains(err, "exit code 28") {
 		t.Errorf("failing rcdmqimg: %s, %v", state, err)
 	}
-	if _, state, err := fx.writer().Do(t.Context(), mqscCommand(fx.name, "RESET QMGR TYPE(ADVANCELOG)")); state != plugins.Done || err != nil {
+	if _, state, err := fx.writer().Do(t.Context(), mqscCommand(fx.name, "RESET QMGR TYPE(ADVANCELOG)")); state != sdk.Done || err != nil {
 		t.Errorf("MQSC command: %s, %v", state, err)
 	}
 	before := fx.calls()
-	for _, c := range []plugins.Command{
+	for _, c := range []sdk.Command{
 		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -t all '*'"}, // names no queue manager
 		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM2 -t all '*'"},
 		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM.1 -m QM2 -t all '*'"},
@@ -261,7 +261,7 @@ func TestDo(t *testing.T) {
 		{Language: mq.MQSC, QueueManager: fx.name, Text: "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)"},
 		{Language: mq.CL, QueueManager: fx.name, Text: "RCDMQMIMG MQMNAME(X)"},
 	} {
-		if _, state, err := fx.writer().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
+		if _, state, err := fx.writer().Do(t.Context(), c); state != sdk.Failed || !errors.As(err, new(*mq.RefusedError)) {
 			t.Errorf("%s: got %s, %v; want it refused", c.Text, state, err)
 		}
 	}
@@ -274,13 +274,13 @@ func TestDo(t *testing.T) {
 // killed or prints something unexpected, the outcome is Unknown. The empty behaviour is a
 // runmqsc that works.
 func TestDoOutcomes(t *testing.T) {
-	wants := map[fakemq.Behaviour]plugins.State{
-		"": plugins.Done, fakemq.Refusing: plugins.Failed, fakemq.Failing: plugins.Failed,
-		fakemq.Hanging: plugins.Unknown, fakemq.IgnoringSignals: plugins.Unknown, fakemq.Truncated: plugins.Unknown,
-		fakemq.German: plugins.Unknown, fakemq.Killed: plugins.Unknown, fakemq.WrongManager: plugins.Unknown, fakemq.Garbage: plugins.Unknown,
+	wants := map[fakemq.Behaviour]sdk.State{
+		"": sdk.Done, fakemq.Refusing: sdk.Failed, fakemq.Failing: sdk.Failed,
+		fakemq.Hanging: sdk.Unknown, fakemq.IgnoringSignals: sdk.Unknown, fakemq.Truncated: sdk.Unknown,
+		fakemq.German: sdk.Unknown, fakemq.Killed: sdk.Unknown, fakemq.WrongManager: sdk.Unknown, fakemq.Garbage: sdk.Unknown,
 	}
 	type outcome struct {
-		state    plugins.State
+		state    sdk.State
 		err      error
 		timedOut bool
 	}
@@ -306,7 +306,7 @@ func TestDoOutcomes(t *testing.T) {
 	wg.Wait()
 	for behaviour, want := range wants {
 		got := outcomes[behaviour]
-		if got.state != want || (got.err == nil) != (want == plugins.Done) {
+		if got.state != want || (got.err == nil) != (want == sdk.Done) {
 			t.Errorf("runmqsc behaviour %q: got %s, %v; want %s", behaviour, got.state, got.err, want)
 		}
 		if timeout := new(connect.TimeoutError); got.timedOut && (!errors.As(got.err, &timeout) || !timeout.JobEnded) {
@@ -321,7 +321,7 @@ func TestClosedWriter(t *testing.T) {
 	w, err := fx.dialer.Writer(t.Context())
 	fx.must(err)
 	fx.must(errors.Join(w.Close(), w.Close()))
-	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !fx.exists(100) {
+	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != sdk.Failed || !errors.Is(err, connect.ErrNotSent) || !fx.exists(100) {
 		t.Errorf("Remove after Close: got %s, %v; want failed with ErrNotSent", state, err)
 	}
 }
@@ -339,8 +339,8 @@ func TestDryRunHasNoWriter(t *testing.T) {
 	}
 }
 
-func mqscCommand(name, text string) plugins.Command {
-	return plugins.Command{Language: mq.MQSC, QueueManager: name, Text: text}
+func mqscCommand(name, text string) sdk.Command {
+	return sdk.Command{Language: mq.MQSC, QueueManager: name, Text: text}
 }
 
 // BenchmarkRemove lists and deletes many extents.
@@ -379,7 +379,7 @@ func BenchmarkRemove(b *testing.B) {
 		}
 		listTime := time.Since(start)
 		for _, r := range removals {
-			if _, state, err := w.Remove(b.Context(), r); state != plugins.Done {
+			if _, state, err := w.Remove(b.Context(), r); state != sdk.Done {
 				b.Fatal(err)
 			}
 		}
@@ -400,7 +400,7 @@ func TestObserveThenRemove(t *testing.T) {
 		fx.must(err)
 		for _, f := range observed.Inventory.Findings {
 			if f.Severity == finding.Critical {
-				t.Errorf("unexpected critical finding %s: %s", f.Code, f.Text)
+				t.Errorf("unexpected critical finding %s: %s", f.Code, f.Message)
 			}
 		}
 		if observed.Log.Directory != fx.logDir || observed.Log.Type != multi.Linear || observed.Log.Management != multi.Manual || observed.Log.Size == 0 {
@@ -415,7 +415,7 @@ func TestObserveThenRemove(t *testing.T) {
 				if !manager.Verdicts[i].Kind.Deletes() {
 					continue
 				}
-				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: segment.ID, Fingerprint: segment.Fingerprint}); state != plugins.Done {
+				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: segment.ID, Fingerprint: segment.Fingerprint}); state != sdk.Done {
 					t.Errorf("%s: %v", segment.ID, err)
 				}
 				deleted++
@@ -458,10 +458,10 @@ func TestRemoveBatchStopsAtRestartPoint(t *testing.T) {
 	fx := newFixture(t, defaultManager(), func(s *local.Settings) { s.Prefix = []string{"env"} })
 	remover := fx.writer().(connect.BatchRemover)
 	removals := []connect.Removal{fx.removal(111), fx.removal(112), fx.removal(110)}
-	if deleted, state, err := remover.RemoveBatch(t.Context(), removals); deleted != 1 || state != plugins.Done {
+	if deleted, state, err := remover.RemoveBatch(t.Context(), removals); deleted != 1 || state != sdk.Done {
 		t.Errorf("%d deleted, %s, %v", deleted, state, err)
 	}
-	if deleted, state, err := remover.RemoveBatch(t.Context(), removals[1:]); deleted != 0 || state != plugins.Failed {
+	if deleted, state, err := remover.RemoveBatch(t.Context(), removals[1:]); deleted != 0 || state != sdk.Failed {
 		t.Errorf("from the restart point: %d deleted, %s, %v", deleted, state, err)
 	}
 	if fx.exists(111) || !fx.exists(112) || !fx.exists(110) {

@@ -169,9 +169,9 @@ func (l *cachingQuerier) evaluate(problems []finding.Finding) platform.CheckResu
 	}
 	switch {
 	case len(problems) > 0 && (anyRejected || !anyFailed):
-		result.Verdict, result.Detail = platform.No, problems[0].Text
+		result.Verdict, result.Detail = platform.No, problems[0].Message
 	case len(problems) > 0:
-		result.Verdict, result.Detail = platform.Unknown, problems[0].Text
+		result.Verdict, result.Detail = platform.Unknown, problems[0].Message
 	case len(l.sent) == 0 || !l.anySucceeded:
 		result.Verdict, result.Detail = platform.Unknown, "not tested: an earlier query failed"
 	}

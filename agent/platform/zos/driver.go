@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -31,9 +31,9 @@ func (Driver) Info() platform.Info {
 		Samples: true, Script: platform.JCLScript,
 		ManualCheck: "run DISPLAY USAGE TYPE(DATASET) and DISPLAY CFSTATUS(*) " +
 			"TYPE(BACKUP) on every member, and see the log ranges in the CSQJU004 output.",
-		OptIn: map[plugins.Kind]string{
-			plugins.KindDelete:  policies.AllowDeleteArchiveLogs,
-			plugins.KindArchive: policies.AllowMigrateArchiveLogs,
+		OptIn: map[sdk.Kind]string{
+			sdk.KindDelete:  policies.AllowDeleteArchiveLogs,
+			sdk.KindArchive: policies.AllowMigrateArchiveLogs,
 		},
 	}
 }
@@ -100,13 +100,13 @@ func (g *groupLogs) decide(retention platform.Retention) recovery.Decision {
 
 // Commands returns the command that deletes an archive log (IDCAMS DELETE), or that has
 // the storage manager migrate it (HMIGRATE).
-func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugins.Command, error) {
-	var c plugins.Command
+func (Driver) Commands(action sdk.Action, _ bool, _ connect.Store) ([]sdk.Command, error) {
+	var c sdk.Command
 	var err error
 	switch action.Kind {
-	case plugins.KindDelete:
-		c, err = deleteDataSetCommand(action.Segment, slices.Contains(action.Items, plugins.ItemMigrated))
-	case plugins.KindArchive:
+	case sdk.KindDelete:
+		c, err = deleteDataSetCommand(action.Segment, slices.Contains(action.Items, sdk.ItemMigrated))
+	case sdk.KindArchive:
 		c, err = migrateDataSetCommand(action.Segment)
 	default:
 		err = fmt.Errorf("%s %s: z/OS has no command for this action", action.Kind, action.Object)
@@ -114,18 +114,18 @@ func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugin
 	if err != nil {
 		return nil, err
 	}
-	return []plugins.Command{c}, nil
+	return []sdk.Command{c}, nil
 }
 
 // RestoreCommands always fails, because mqhk does not copy z/OS archive logs to its
 // stores.
-func (Driver) RestoreCommands(id recovery.SegmentID, _ connect.Store) ([]plugins.Command, error) {
+func (Driver) RestoreCommands(id recovery.SegmentID, _ connect.Store) ([]sdk.Command, error) {
 	return nil, fmt.Errorf("restoring %s: %w", id, connect.ErrNoStores)
 }
 
 // InProgress reports whether the coupling facility structure that a BACKUP CFSTRUCT
 // command names is still being backed up. It cannot tell for other commands.
-func (Driver) InProgress(ctx context.Context, querier mq.Querier, target mq.Target, c plugins.Command) (running, known bool) {
+func (Driver) InProgress(ctx context.Context, querier mq.Querier, target mq.Target, c sdk.Command) (running, known bool) {
 	command, err := mqsc.ParseCommand(c.Text)
 	if err != nil || !strings.EqualFold(command.Verb, "BACKUP") {
 		return false, false
@@ -146,7 +146,7 @@ func (Driver) InProgress(ctx context.Context, querier mq.Querier, target mq.Targ
 // c.QueueManager. A CMDSCOPE parameter forwards a command to the members that it names,
 // so it must not name any other. A command that writes to a member's log must name that
 // member, because a connection to the group can reach any member.
-func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
+func (Driver) CheckScope(target mq.Target, _ string, c sdk.Command) error {
 	if c.Language != mq.MQSC {
 		return fmt.Errorf("only MQSC commands can be sent to z/OS, not %s", c.Language)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Commands returns the command that deletes or migrates one archive log data set. A data
@@ -16,21 +16,21 @@ import (
 // parameter, which would recall it to disk first.
 func TestCommands(t *testing.T) {
 	cases := map[string]struct {
-		kind     plugins.Kind
+		kind     sdk.Kind
 		name     string
 		items    []string
 		language mq.Language
 		want     string // empty if an error is expected
 	}{
-		"delete":                          {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", nil, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NONVSAM NOPURGE"},
-		"delete migrated":                 {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", []string{plugins.ItemMigrated}, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NOPURGE"},
-		"migrate":                         {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001", nil, mq.TSO, "HMIGRATE 'MQP.QMA1.ARC2.A0000001' WAIT"},
-		"name with a wildcard":            {plugins.KindDelete, "MQP.*", nil, "", ""},
-		"name that injects a second name": {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001' 'B", nil, "", ""},
-		"unsupported action":              {plugins.KindMarkArchived, "MQP.QMA1.ARC2.A0000001", nil, "", ""},
+		"delete":                          {sdk.KindDelete, "MQP.QMA1.ARC2.A0000001", nil, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NONVSAM NOPURGE"},
+		"delete migrated":                 {sdk.KindDelete, "MQP.QMA1.ARC2.A0000001", []string{sdk.ItemMigrated}, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NOPURGE"},
+		"migrate":                         {sdk.KindArchive, "MQP.QMA1.ARC2.A0000001", nil, mq.TSO, "HMIGRATE 'MQP.QMA1.ARC2.A0000001' WAIT"},
+		"name with a wildcard":            {sdk.KindDelete, "MQP.*", nil, "", ""},
+		"name that injects a second name": {sdk.KindArchive, "MQP.QMA1.ARC2.A0000001' 'B", nil, "", ""},
+		"unsupported action":              {sdk.KindMarkArchived, "MQP.QMA1.ARC2.A0000001", nil, "", ""},
 	}
 	for name, c := range cases {
-		action := plugins.Action{Kind: c.kind, Segment: recovery.SegmentID{QueueManager: "QMA1", Name: c.name}, Items: c.items}
+		action := sdk.Action{Kind: c.kind, Segment: recovery.SegmentID{QueueManager: "QMA1", Name: c.name}, Items: c.items}
 		got, err := (Driver{}).Commands(action, false, connect.Store{})
 		switch {
 		case c.want == "":
@@ -85,7 +85,7 @@ func TestCheckScope(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			err := Driver{}.CheckScope(test.target, "", plugins.Command{Language: mq.MQSC, QueueManager: test.queueManager, Text: test.text})
+			err := Driver{}.CheckScope(test.target, "", sdk.Command{Language: mq.MQSC, QueueManager: test.queueManager, Text: test.text})
 			switch {
 			case test.wantErr == "" && err != nil:
 				t.Error(err)

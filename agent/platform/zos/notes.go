@@ -166,7 +166,7 @@ func memberPositions(group zos.Group, member string) ([]memberPosition, error) {
 		// A note based on an invalid response would stay in effect long after the
 		// finding about that response has gone.
 		if f.Code == finding.ResponseInvalid {
-			return nil, errors.New(f.Text)
+			return nil, errors.New(f.Message)
 		}
 	}
 	var positions []memberPosition

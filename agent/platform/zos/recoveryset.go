@@ -43,7 +43,7 @@ func (Driver) RecoverySet(ctx context.Context, querier mq.Querier, target mq.Tar
 		b.Group = group.Name
 	}
 	for _, f := range group.Findings {
-		b.Unchecked = append(b.Unchecked, f.Text)
+		b.Unchecked = append(b.Unchecked, f.Message)
 	}
 	for i := range group.Members {
 		m := &group.Members[i]
@@ -58,12 +58,12 @@ func (Driver) RecoverySet(ctx context.Context, querier mq.Querier, target mq.Tar
 
 func missingPrintError(group *zos.Group, m *zos.Member) error {
 	reason, fix := cmp.Or(m.LogsError, "there is no CSQJU004 output"), "for a transcript, generate the collector job with --bsds"
-	invalid := slices.IndexFunc(group.Findings, func(f finding.Finding) bool { return strings.Contains(f.Text, "JOB "+m.Name+":") })
+	invalid := slices.IndexFunc(group.Findings, func(f finding.Finding) bool { return strings.Contains(f.Message, "JOB "+m.Name+":") })
 	switch {
 	case !group.CanQuery(mq.Job):
 		reason, fix = "the connection cannot run CSQJU004", `add connection "zosmf" to the target`
 	case invalid >= 0:
-		reason, fix = group.Findings[invalid].Text, "collect the output again"
+		reason, fix = group.Findings[invalid].Message, "collect the output again"
 	case m.LogsError != "":
 		fix = "correct the cause"
 	}

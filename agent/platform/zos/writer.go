@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // The writer sends three kinds of commands: MQSC to a queue manager, statements of the
@@ -21,16 +21,16 @@ import (
 // manager, to migrate data sets to cheaper storage.
 
 // deleteDataSetCommand returns the IDCAMS statement that deletes an archive log.
-func deleteDataSetCommand(id recovery.SegmentID, migrated bool) (plugins.Command, error) {
+func deleteDataSetCommand(id recovery.SegmentID, migrated bool) (sdk.Command, error) {
 	text, err := idcams.Delete(id.Name, migrated)
-	return plugins.Command{Language: mq.IDCAMS, QueueManager: id.QueueManager, Text: text}, err
+	return sdk.Command{Language: mq.IDCAMS, QueueManager: id.QueueManager, Text: text}, err
 }
 
 // migrateDataSetCommand returns the TSO command that migrates an archive log. With WAIT,
 // the reply reports the result of the migration.
-func migrateDataSetCommand(id recovery.SegmentID) (plugins.Command, error) {
+func migrateDataSetCommand(id recovery.SegmentID) (sdk.Command, error) {
 	name, err := idcams.Quote(id.Name)
-	return plugins.Command{Language: mq.TSO, QueueManager: id.QueueManager, Text: "HMIGRATE " + name + " WAIT"}, err
+	return sdk.Command{Language: mq.TSO, QueueManager: id.QueueManager, Text: "HMIGRATE " + name + " WAIT"}, err
 }
 
 // Dial returns a dialer that reaches a queue-sharing group or a stand-alone queue
@@ -64,7 +64,7 @@ type writer struct{ connect.Submitter }
 
 // Do sends an MQSC command. Done means that the command was accepted; an
 // asynchronous command such as BACKUP CFSTRUCT can still fail.
-func (w writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
+func (w writer) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State, error) {
 	if c.Language != mq.MQSC {
 		return connect.Refuse(c, "only MQSC commands can be sent to z/OS")
 	}
@@ -72,26 +72,26 @@ func (w writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins
 }
 
 // Remove deletes an archive log data set.
-func (w writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
+func (w writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk.State, error) {
 	c, err := deleteDataSetCommand(r.Segment, r.Migrated)
 	if err != nil {
-		return mq.Response{}, plugins.Failed, err
+		return mq.Response{}, sdk.Failed, err
 	}
 	return w.send(ctx, c, checkIDCAMSReply)
 }
 
 // Migrate asks DFSMShsm to migrate an archive log data set.
-func (w writer) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+func (w writer) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
 	c, err := migrateDataSetCommand(id)
 	if err != nil {
-		return mq.Response{}, plugins.Failed, err
+		return mq.Response{}, sdk.Failed, err
 	}
 	return w.send(ctx, c, checkHSMReply)
 }
 
 // send submits a command. check returns nil if the reply reports success, a
 // *MessageError if it reports failure, and another error if it reports neither.
-func (w writer) send(ctx context.Context, c plugins.Command, check func(command string, reply []byte) error) (mq.Response, plugins.State, error) {
+func (w writer) send(ctx context.Context, c sdk.Command, check func(command string, reply []byte) error) (mq.Response, sdk.State, error) {
 	response, err := w.Submit(ctx, c)
 	if err == nil {
 		err = check(c.Text, response.Body)
@@ -157,8 +157,8 @@ func (w writer) Discard(ctx context.Context, _ recovery.SegmentID, _ connect.Sto
 }
 
 // MarkArchived fails: SET LOG has no ARCHIVED parameter on z/OS.
-func (writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
-	return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived on z/OS: %w", id, errors.ErrUnsupported)
+func (writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
+	return mq.Response{}, sdk.Failed, fmt.Errorf("marking %s as archived on z/OS: %w", id, errors.ErrUnsupported)
 }
 
 // Save fails with [connect.ErrNoStores].

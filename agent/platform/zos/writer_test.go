@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // fakeSystem answers every command with the same reply, and records the last command.
@@ -21,7 +21,7 @@ type fakeSystem struct {
 	sent string
 }
 
-func (c *fakeSystem) Submit(_ context.Context, command plugins.Command) (mq.Response, error) {
+func (c *fakeSystem) Submit(_ context.Context, command sdk.Command) (mq.Response, error) {
 	c.sent = command.Text
 	return mq.Response{Body: []byte(c.body)}, c.err
 }
@@ -42,30 +42,30 @@ func TestOutcomeFromReply(t *testing.T) {
 	for _, test := range []struct {
 		name, command, reply string
 		err                  error
-		want                 plugins.State
+		want                 sdk.State
 		wantMessageID        string
 	}{
-		{"accepted", backup, "CSQN205I COUNT=       2, RETURN=00000000, REASON=00000000\nCSQ9022I +QM01 CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION\n", nil, plugins.Done, ""},
-		{"rejected", backup, "CSQN205I COUNT=       3, RETURN=00000008, REASON=00000008\nCSQM125I +QM01 CSQELRBK CFSTRUCT(APP1) WAS NOT FOUND\nCSQ9023E +QM01 CSQELRBK ' BACKUP CFSTRUCT' ABNORMAL COMPLETION\n", nil, plugins.Failed, "CSQM125I"},
-		{"empty MQSC reply", backup, "", nil, plugins.Unknown, ""},
-		{"not sent", backup, "", connect.ErrNotSent, plugins.Failed, ""},
-		{"connection lost", backup, "", io.ErrUnexpectedEOF, plugins.Unknown, ""},
-		{"deleted", remove, deleted + completed + "0\n", nil, plugins.Done, ""},
-		{"deleted without recall", removeMigrated, deleted + completed + "0\n", nil, plugins.Done, ""},
-		{"deletion rejected before the expiry date", remove, "IDC3009I ** VSAM CATALOG RETURN CODE IS 84 - REASON CODE IS IGG0CLEH-0\n" + completed + "8\n", nil, plugins.Failed, "IDC3009I"},
-		{"truncated IDCAMS reply", remove, deleted, nil, plugins.Unknown, ""},
-		{"migrated", migrate, "ARC1000I MQ.QM01.ARC1.A0000001 MIGRATE PROCESSING ENDED\n", nil, plugins.Done, ""},
-		{"migration failed", migrate, "ARC1001I MQ.QM01.ARC1.A0000001 MIGRATE FAILED, RC=0002, REAS=0000\n", nil, plugins.Failed, "ARC1001I"},
-		{"migration only queued", migrate, "ARC1007I MIGRATE REQUEST 00000042 SENT TO DFSMSHSM\n", nil, plugins.Unknown, ""},
+		{"accepted", backup, "CSQN205I COUNT=       2, RETURN=00000000, REASON=00000000\nCSQ9022I +QM01 CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION\n", nil, sdk.Done, ""},
+		{"rejected", backup, "CSQN205I COUNT=       3, RETURN=00000008, REASON=00000008\nCSQM125I +QM01 CSQELRBK CFSTRUCT(APP1) WAS NOT FOUND\nCSQ9023E +QM01 CSQELRBK ' BACKUP CFSTRUCT' ABNORMAL COMPLETION\n", nil, sdk.Failed, "CSQM125I"},
+		{"empty MQSC reply", backup, "", nil, sdk.Unknown, ""},
+		{"not sent", backup, "", connect.ErrNotSent, sdk.Failed, ""},
+		{"connection lost", backup, "", io.ErrUnexpectedEOF, sdk.Unknown, ""},
+		{"deleted", remove, deleted + completed + "0\n", nil, sdk.Done, ""},
+		{"deleted without recall", removeMigrated, deleted + completed + "0\n", nil, sdk.Done, ""},
+		{"deletion rejected before the expiry date", remove, "IDC3009I ** VSAM CATALOG RETURN CODE IS 84 - REASON CODE IS IGG0CLEH-0\n" + completed + "8\n", nil, sdk.Failed, "IDC3009I"},
+		{"truncated IDCAMS reply", remove, deleted, nil, sdk.Unknown, ""},
+		{"migrated", migrate, "ARC1000I MQ.QM01.ARC1.A0000001 MIGRATE PROCESSING ENDED\n", nil, sdk.Done, ""},
+		{"migration failed", migrate, "ARC1001I MQ.QM01.ARC1.A0000001 MIGRATE FAILED, RC=0002, REAS=0000\n", nil, sdk.Failed, "ARC1001I"},
+		{"migration only queued", migrate, "ARC1007I MIGRATE REQUEST 00000042 SENT TO DFSMSHSM\n", nil, sdk.Unknown, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			system := &fakeSystem{body: test.reply, err: test.err}
 			w := writer{system}
-			var state plugins.State
+			var state sdk.State
 			var err error
 			switch {
 			case test.command == backup:
-				_, state, err = w.Do(t.Context(), plugins.Command{Language: mq.MQSC, QueueManager: "QM01", Text: backup})
+				_, state, err = w.Do(t.Context(), sdk.Command{Language: mq.MQSC, QueueManager: "QM01", Text: backup})
 			case strings.HasPrefix(test.command, "DELETE"):
 				_, state, err = w.Remove(t.Context(), connect.Removal{Segment: id, Migrated: test.command == removeMigrated})
 			default:
@@ -73,7 +73,7 @@ func TestOutcomeFromReply(t *testing.T) {
 			}
 			message := new(connect.MessageError)
 			errors.As(err, &message)
-			if state != test.want || (err == nil) != (state == plugins.Done) || message.ID != test.wantMessageID || system.sent != test.command {
+			if state != test.want || (err == nil) != (state == sdk.Done) || message.ID != test.wantMessageID || system.sent != test.command {
 				t.Errorf("sent %q: %s, %v; want %s with message %q", system.sent, state, err, test.want, test.wantMessageID)
 			}
 		})

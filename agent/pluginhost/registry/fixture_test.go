@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/serve"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -46,12 +46,12 @@ func TestMain(m *testing.M) {
 // fakePlugin is a plugin that only reports its name and version.
 type fakePlugin struct{ name, version string }
 
-func (f fakePlugin) Describe() plugins.Description {
-	return plugins.Description{Name: f.name, Version: f.version, Doc: "Does nothing."}
+func (f fakePlugin) Describe() sdk.Description {
+	return sdk.Description{Name: f.name, Version: f.version, Doc: "Does nothing."}
 }
 
-func (f fakePlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
-	return plugins.Plan{}, nil
+func (f fakePlugin) Plan(context.Context, sdk.Request, sdk.Host) (sdk.Plan, error) {
+	return sdk.Plan{}, nil
 }
 
 // fixture is a registry with temporary configuration and plugin directories, together

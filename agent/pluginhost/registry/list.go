@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -50,7 +50,7 @@ func (r *Registry) Names() []string {
 	names := slices.Clone(r.Builtins)
 	list, _ := r.List() // on error, use the partial list
 	for _, e := range list {
-		if plugins.CheckName(e.Name) == "" {
+		if sdk.CheckName(e.Name) == "" {
 			names = append(names, e.Name)
 		}
 	}
@@ -91,7 +91,7 @@ func pluginName(file string) (string, bool) {
 // installedEntry returns the entry for a file in the plugin directory.
 func (r *Registry) installedEntry(name string, lock policies.Lock, lockErr error) Entry {
 	entry := Entry{Name: name, Origin: filepath.Join(r.Settings.Directory, FileName(name))}
-	nameProblem := plugins.CheckName(name)
+	nameProblem := sdk.CheckName(name)
 	// both empty if the file may be run
 	fileState, fileReason := checkFile(entry.Origin)
 	var hashErr error

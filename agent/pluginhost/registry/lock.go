@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -139,12 +139,12 @@ func (r *Registry) resolveFile(opts LockOptions) (name, path string, err error) 
 	case opts.Platform != "":
 		return refuse(Broken, "with --platform, give the path of the file: the plugin directory holds files for this system")
 	// a valid name, but there is no directory in which to look for it
-	case plugins.CheckName(name) == "" && r.Settings.Directory == "":
+	case sdk.CheckName(name) == "" && r.Settings.Directory == "":
 		return refuse(Missing, "%s, or give the path of a file", reasonNoDirectory)
 	default:
 		path = filepath.Join(r.Settings.Directory, FileName(name))
 	}
-	switch problem := plugins.CheckName(name); {
+	switch problem := sdk.CheckName(name); {
 	case r.isBuiltin(name):
 		return refuse(ShadowsBuiltIn, "%s", reasonReservedName)
 	case problem != "":
@@ -202,7 +202,7 @@ func (r *Registry) readVersion(ctx context.Context, change *Change, log slog.Han
 	if err := process.Stop(); err != nil { //nolint:contextcheck // must stop even if ctx is done
 		return err
 	}
-	if problem := plugins.CheckVersion(change.Version); problem != "" {
+	if problem := sdk.CheckVersion(change.Version); problem != "" {
 		return &RefusedError{Plugin: change.Name, State: Broken, Reason: "the plugin reports an invalid version: " + problem}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/internal/shell"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -88,7 +88,7 @@ func (r *Registry) lockedSource(name string) (policies.LockedPlugin, pluginhost.
 	if r.isBuiltin(name) {
 		return refuse(ShadowsBuiltIn, reasonReservedName)
 	}
-	if problem := plugins.CheckName(name); problem != "" {
+	if problem := sdk.CheckName(name); problem != "" {
 		return refuse(Broken, problem)
 	}
 	lock, err := r.readLock()

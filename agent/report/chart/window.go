@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // A window chart is for a z/OS queue-sharing group. For each coupling facility structure
@@ -27,7 +27,7 @@ const maxWindowRows = 128
 // spanStyle is the character that draws one state of a span (a time interval in a row),
 // with its legend text.
 type spanStyle struct {
-	state   plugins.SpanState
+	state   sdk.SpanState
 	char    byte
 	meaning string
 }
@@ -35,12 +35,12 @@ type spanStyle struct {
 // spanStyles lists the styles by priority. Where spans overlap, the later entry is drawn.
 var spanStyles = []spanStyle{
 	{"", '-', "other"},
-	{plugins.SpanArchive, ':', "archived log"},
-	{plugins.SpanActive, '#', "active log"},
-	{plugins.SpanNeeded, '=', "log required for recovery"},
-	{plugins.SpanImage, '@', "backup"},
-	{plugins.SpanExpiring, '?', "log expires while still required"},
-	{plugins.SpanMissing, '!', "log not found"},
+	{sdk.SpanArchive, ':', "archived log"},
+	{sdk.SpanActive, '#', "active log"},
+	{sdk.SpanNeeded, '=', "log required for recovery"},
+	{sdk.SpanImage, '@', "backup"},
+	{sdk.SpanExpiring, '?', "log expires while still required"},
+	{sdk.SpanMissing, '!', "log not found"},
 }
 
 // spanStyleIndex returns the index of a state in spanStyles, or 0 if it is unknown.

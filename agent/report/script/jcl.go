@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // On z/OS a script is a file of batch jobs, written in Job Control Language (JCL). A job
@@ -129,7 +129,7 @@ func (wr *writer) writeJobs(plan record.Target, planBlockedReason string) {
 		if planBlockedReason == "" {
 			wr.writeComment("DO NOT RUN: " + reason)
 		}
-		seq.setDone(i, summary.Outcome(action) == plugins.Done)
+		seq.setDone(i, summary.Outcome(action) == sdk.Done)
 		for _, text := range statements(action) {
 			if text != "" {
 				wr.writeComment(text)

@@ -21,7 +21,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Render returns the script for all plans in rec, with the reason for each command as a
@@ -79,7 +79,7 @@ func planBlocker(g summary.Group, plan record.Target) string {
 // (outcome "skipped") is not remedial.
 func isRemedial(plan record.Target) bool {
 	return summary.HasNoLog(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
-		return plugins.Kind(a.Kind) != plugins.KindCommand || summary.Outcome(a) != plugins.Planned
+		return sdk.Kind(a.Kind) != sdk.KindCommand || summary.Outcome(a) != sdk.Planned
 	})
 }
 
@@ -127,7 +127,7 @@ func (wr *writer) writePlan(plan record.Target, planBlockedReason string) {
 	}
 	for _, f := range plan.Findings {
 		if f.Severity >= finding.Warning {
-			wr.writeComment(fmt.Sprintf("%s %s: %s", strings.ToUpper(f.Severity.String()), f.Code, f.Text))
+			wr.writeComment(fmt.Sprintf("%s %s: %s", strings.ToUpper(f.Severity.String()), f.Code, f.Message))
 		}
 	}
 	for _, query := range plan.Unanswered {
@@ -184,7 +184,7 @@ func (wr *writer) writeInstructions(plan record.Target) {
 		}
 	}
 	for _, action := range plan.Actions {
-		if plugins.Kind(action.Kind) == plugins.KindArchive {
+		if sdk.Kind(action.Kind) == sdk.KindArchive {
 			wr.writeComment("mqhk knows about manual copies only if a STORE response lists them. " +
 				"Otherwise the next plan reports those receivers as lost.")
 			return
@@ -224,7 +224,7 @@ func (wr *writer) writeActions(plan record.Target, planBlockedReason string) {
 		}
 		// The commands are commented out, so the action is done only if mqhk has already
 		// run it.
-		seq.setDone(actionIndex, summary.Outcome(action) == plugins.Done)
+		seq.setDone(actionIndex, summary.Outcome(action) == sdk.Done)
 		for _, text := range statements(action) {
 			if text != "" {
 				wr.writeComment(text)

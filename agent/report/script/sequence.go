@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // sequence puts the actions of a plan in dependency order, and decides which of them may
@@ -46,7 +46,7 @@ func newSequence(plan record.Target) sequence {
 	}
 	for i, action := range plan.Actions {
 		s.byID[action.ID] = i
-		if kind := plugins.Kind(action.Kind); kind == plugins.KindArchive || kind == plugins.KindMarkArchived {
+		if kind := sdk.Kind(action.Kind); kind == sdk.KindArchive || kind == sdk.KindMarkArchived {
 			key := segmentKey{action.QueueManager, action.Object}
 			s.archiveActions[key] = append(s.archiveActions[key], i)
 		}
@@ -67,7 +67,7 @@ func (s sequence) dependencies(i int) (indexes []int, unknownID string) {
 		}
 		indexes = append(indexes, j)
 	}
-	if plugins.Kind(action.Kind) == plugins.KindDelete {
+	if sdk.Kind(action.Kind) == sdk.KindDelete {
 		indexes = append(indexes, s.archiveActions[segmentKey{action.QueueManager, action.Object}]...)
 	}
 	return indexes, unknownID
@@ -102,15 +102,15 @@ func (s sequence) blocker(i int) string {
 	action := s.actions[i]
 	state := summary.Outcome(action)
 	switch {
-	case state == plugins.Done:
+	case state == sdk.Done:
 		return "mqhk has already done this."
-	case state != plugins.Planned:
+	case state != sdk.Planned:
 		return fmt.Sprintf("mqhk attempted or skipped this action (%s); check the system first.", state)
-	case action.Command == "" && s.usesFiles && plugins.Kind(action.Kind) == plugins.KindArchive:
+	case action.Command == "" && s.usesFiles && sdk.Kind(action.Kind) == sdk.KindArchive:
 		return "only mqhk can archive and verify this file: use mqhk run --apply. A " +
 			"manual copy has no manifest in the store, so mqhk cannot restore it."
 	case action.Command == "":
-		return noCommandReason(plugins.Kind(action.Kind))
+		return noCommandReason(sdk.Kind(action.Kind))
 	}
 	for _, text := range statements(action) {
 		if reason := statementBlocker(mq.Language(action.Language), text); reason != "" {
@@ -135,7 +135,7 @@ func (s sequence) blocker(i int) string {
 // copy is verified, which a script cannot do.
 func (s sequence) deleteBlocker(i int) string {
 	action := s.actions[i]
-	if plugins.Kind(action.Kind) != plugins.KindDelete {
+	if sdk.Kind(action.Kind) != sdk.KindDelete {
 		return ""
 	}
 	name := action.Object[strings.LastIndexByte(action.Object, '/')+1:]
@@ -152,7 +152,7 @@ func (s sequence) deleteBlocker(i int) string {
 // script. A delete that is not done blocks all later deletes for its queue manager.
 func (s sequence) setDone(i int, done bool) {
 	action := s.actions[i]
-	if s.done[i] = done; done || plugins.Kind(action.Kind) != plugins.KindDelete {
+	if s.done[i] = done; done || sdk.Kind(action.Kind) != sdk.KindDelete {
 		return
 	}
 	if s.firstBlocked[action.QueueManager] == "" {
@@ -167,13 +167,13 @@ func statements(action record.Action) []string {
 }
 
 // noCommandReason explains why an action of the given kind has no command to submit.
-func noCommandReason(kind plugins.Kind) string {
+func noCommandReason(kind sdk.Kind) string {
 	switch kind {
-	case plugins.KindArchive:
+	case sdk.KindArchive:
 		return "mqhk copies it to the store and verifies the copy; there is no equivalent command."
-	case plugins.KindAlert:
+	case sdk.KindAlert:
 		return "it is only a notification."
-	case plugins.KindCustom:
+	case sdk.KindCustom:
 		return "the plugin performs this action; there is no equivalent command."
 	default:
 		return "the plan has no command for it."

@@ -18,7 +18,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Schema identifies the file format. Other versions are rejected, because a plan is
@@ -120,25 +120,25 @@ func (p Plan) Find(policy, task, target string) (Task, bool) {
 
 func (t Task) String() string { return t.Policy + "/" + t.Task + " on " + t.Target }
 
-// Action is the saved form of a [plugins.Action].
+// Action is the saved form of a [sdk.Action].
 type Action struct {
-	ID           string       `json:"id"`
-	QueueManager string       `json:"queue_manager"`
-	Kind         plugins.Kind `json:"kind"`
-	Command      Command      `json:"command,omitzero"`
-	Object       string       `json:"object"`
-	Items        []string     `json:"items"`
-	Segment      Segment      `json:"segment,omitzero"`
-	Fingerprint  string       `json:"fingerprint,omitempty"`
-	Store        string       `json:"store,omitempty"`
-	DependsOn    []string     `json:"after"`
-	Timeout      Duration     `json:"within,omitzero"` // zero means the default
-	Reason       string       `json:"reason"`
+	ID           string   `json:"id"`
+	QueueManager string   `json:"queue_manager"`
+	Kind         sdk.Kind `json:"kind"`
+	Command      Command  `json:"command,omitzero"`
+	Object       string   `json:"object"`
+	Items        []string `json:"items"`
+	Segment      Segment  `json:"segment,omitzero"`
+	Fingerprint  string   `json:"fingerprint,omitempty"`
+	Store        string   `json:"store,omitempty"`
+	DependsOn    []string `json:"after"`
+	Timeout      Duration `json:"within,omitzero"` // zero means the default
+	Reason       string   `json:"reason"`
 	// Unsaved is set if the segment is deleted without ever having been saved.
 	Unsaved bool `json:"unsaved,omitempty"`
 }
 
-// Command is the saved form of a [plugins.Command].
+// Command is the saved form of a [sdk.Command].
 type Command struct {
 	Language     mq.Language `json:"language"`
 	QueueManager string      `json:"queue_manager"`
@@ -169,7 +169,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 }
 
 // NewAction returns the saved form of an action.
-func NewAction(a plugins.Action, unsaved bool) Action {
+func NewAction(a sdk.Action, unsaved bool) Action {
 	return Action{
 		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: Command(a.Command),
 		Object: a.Object, Items: append([]string{}, a.Items...), Segment: Segment(a.Segment),
@@ -179,9 +179,9 @@ func NewAction(a plugins.Action, unsaved bool) Action {
 }
 
 // Planned returns the action as the plugin planned it.
-func (a Action) Planned() plugins.Action {
-	return plugins.Action{
-		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: plugins.Command(a.Command),
+func (a Action) Planned() sdk.Action {
+	return sdk.Action{
+		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: sdk.Command(a.Command),
 		Object: a.Object, Items: append([]string(nil), a.Items...), Segment: recovery.SegmentID(a.Segment),
 		Fingerprint: a.Fingerprint, Store: a.Store, DependsOn: append([]string(nil), a.DependsOn...),
 		Timeout: time.Duration(a.Timeout), Reason: a.Reason,
@@ -189,5 +189,5 @@ func (a Action) Planned() plugins.Action {
 }
 
 func (a Action) hasSegment() bool {
-	return a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived || a.Kind == plugins.KindDelete
+	return a.Kind == sdk.KindArchive || a.Kind == sdk.KindMarkArchived || a.Kind == sdk.KindDelete
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/logtest"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 var journalPluginRecord = record.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}
@@ -63,9 +63,9 @@ func planText(t *testing.T, saved Plan) []byte {
 // An action is unchanged after conversion to its saved form and back. The test sets the
 // fields by reflection, so that it covers fields that are added later.
 func TestActionRoundTrip(t *testing.T) {
-	var a plugins.Action
+	var a sdk.Action
 	setAllFields(t, reflect.ValueOf(&a).Elem())
-	a.Kind = plugins.KindDelete
+	a.Kind = sdk.KindDelete
 	if diff := cmp.Diff(a, NewAction(a, true).Planned()); diff != "" {
 		t.Error(diff)
 	}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // validate returns an error if the plan could not be applied exactly or compared with the
@@ -94,9 +94,9 @@ func (t Task) validateActions(managers map[string]bool) error {
 
 func (a Action) validate(managers map[string]bool) error {
 	switch a.Kind {
-	case plugins.KindCommand, plugins.KindAlert, plugins.KindCustom:
+	case sdk.KindCommand, sdk.KindAlert, sdk.KindCustom:
 		return nil
-	case plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete:
+	case sdk.KindArchive, sdk.KindMarkArchived, sdk.KindDelete:
 	default:
 		return fmt.Errorf("unknown kind %q", a.Kind)
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Task is the task name and the mode of a prune in the ledger.
@@ -153,7 +153,7 @@ func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked
 		return snap, nil, err
 	}
 	if len(problems) > 0 {
-		return snap, nil, fmt.Errorf("%w: %s", ErrRangesUnknown, problems[0].Text)
+		return snap, nil, fmt.Errorf("%w: %s", ErrRangesUnknown, problems[0].Message)
 	}
 	if why := snap.UnreliableRangesReason(); why != "" {
 		return snap, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrRangesUnknown, why)
@@ -265,8 +265,8 @@ func (p *Options) addActions(decisions []Decision) {
 		switch d.Step {
 		case Delete:
 			t.Actions = append(t.Actions, record.Action{
-				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(plugins.KindDelete), Object: copyName(d.Copy),
-				QueueManager: p.Target.ManagerName(), After: []string{}, Reason: d.Reason, Outcome: string(plugins.Planned),
+				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(sdk.KindDelete), Object: copyName(d.Copy),
+				QueueManager: p.Target.ManagerName(), After: []string{}, Reason: d.Reason, Outcome: string(sdk.Planned),
 			})
 		case Mark:
 			t.Objects = append(t.Objects, record.Object{
@@ -298,9 +298,9 @@ func (p *Options) finishRecord(decisions []Decision, err error) {
 	}
 	actions := rec.Targets[0].Actions
 	for i := range actions {
-		actions[i].Outcome, actions[i].Evidence = string(plugins.Done), "deleted from the store"
+		actions[i].Outcome, actions[i].Evidence = string(sdk.Done), "deleted from the store"
 		if !deleted[actions[i].Object] {
-			actions[i].Outcome, actions[i].Evidence = string(plugins.Skipped), "not deleted"
+			actions[i].Outcome, actions[i].Evidence = string(sdk.Skipped), "not deleted"
 		}
 	}
 	rec.Run.Outcome = operation.Applied

@@ -7,7 +7,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file reports the segments that a restore cannot provide.
@@ -48,7 +48,7 @@ func appendMissing(list []missingRange, s recovery.Segment) []missingRange {
 
 // result returns the failure that is reported for the range.
 func (m missingRange) result() Result {
-	result := Result{Segment: m.first, State: plugins.Failed, Evidence: "required, but neither on the system nor in a store"}
+	result := Result{Segment: m.first, State: sdk.Failed, Evidence: "required, but neither on the system nor in a store"}
 	if m.count > 1 {
 		result.Last, result.Evidence = m.last, fmt.Sprintf("%d extents are required, but neither on the system nor in a store", m.count)
 	}
@@ -102,7 +102,7 @@ func rangeGaps(stored []storedSegment, snap snapshot.Snapshot, arguments []strin
 				coveredUpTo = lastByFirst[strconv.FormatUint(coveredUpTo+1, 10)]
 			}
 			if newer.key().First > coveredUpTo+1 {
-				gaps = append(gaps, Result{Segment: older.id(), Last: newer.id(), State: plugins.Failed,
+				gaps = append(gaps, Result{Segment: older.id(), Last: newer.id(), State: sdk.Failed,
 					Evidence: "a segment between these two is not on the system and has no verified copy; run mqhk archive verify"})
 			}
 		}

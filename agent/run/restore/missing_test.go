@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // appendMissing groups the required segments that are missing. Consecutive extents
@@ -40,7 +40,7 @@ func TestMissingRanges(t *testing.T) {
 		var got []string
 		for _, m := range list {
 			result := m.result()
-			if result.State != plugins.Failed {
+			if result.State != sdk.Failed {
 				t.Errorf("%s: state = %s, want failed", name, result.State)
 			}
 			got = append(got, result.Name()+": "+strings.Fields(result.Evidence)[0])

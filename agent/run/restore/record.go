@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Task is stored in the ledger as both the task name and the mode of a restore.
@@ -38,7 +38,7 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 	}
 	for i, result := range results {
 		action := record.Action{
-			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(plugins.KindCommand), Object: result.Name(), QueueManager: result.Segment.QueueManager,
+			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(sdk.KindCommand), Object: result.Name(), QueueManager: result.Segment.QueueManager,
 			After: []string{}, Reason: "requested by " + r.Owner(), Outcome: string(result.State), Evidence: result.Evidence,
 		}
 		// On IBM i the statements create a save file, restore from it, and delete it.
@@ -66,9 +66,9 @@ func restoreOutcome(results []Result) string {
 	done, failed := 0, 0
 	for _, result := range results {
 		switch result.State {
-		case plugins.Done:
+		case sdk.Done:
 			done++
-		case plugins.Failed:
+		case sdk.Failed:
 			failed++
 		}
 	}
@@ -121,8 +121,8 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 			}
 		}
 		for k := range t.Actions {
-			if a := &t.Actions[k]; a.Outcome == string(plugins.Planned) {
-				a.Outcome, a.Evidence = string(plugins.Unknown), "the restore was interrupted; check the list of segments to see whether it exists"
+			if a := &t.Actions[k]; a.Outcome == string(sdk.Planned) {
+				a.Outcome, a.Evidence = string(sdk.Unknown), "the restore was interrupted; check the list of segments to see whether it exists"
 			}
 		}
 	}

@@ -25,7 +25,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // DefaultHoldDuration is the default time after which the hold on restored segments
@@ -65,7 +65,7 @@ type Result struct {
 	Path       string             // the file that mqhk writes, if any
 	// State is Planned in a dry run, and otherwise Done, Failed or Skipped. A segment is
 	// skipped if it is already on the system or a newer one failed.
-	State    plugins.State
+	State    sdk.State
 	Evidence string // explains State to the operator
 }
 
@@ -230,21 +230,21 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 
 // plannedResult returns the commands that restore a segment, or why it is not restored.
 func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Result {
-	result := Result{Segment: seg.id(), Copy: seg.copies[0], State: plugins.Planned}
+	result := Result{Segment: seg.id(), Copy: seg.copies[0], State: sdk.Planned}
 	if s, exists := snap.Segment(seg.id()); exists && s.State.Readable() {
-		result.State, result.Evidence = plugins.Skipped, "already on the system, "+s.State.String()
+		result.State, result.Evidence = sdk.Skipped, "already on the system, "+s.State.String()
 		if metadata, known := snap.Segments[seg.id()]; !known || !metadata.CopiedBy(result.Copy) {
-			result.State, result.Evidence = plugins.Failed, fmt.Sprintf("a different segment with this name is on the system%s; the copy is of %s", attachedSuffix(s.Opened), seg.describe())
+			result.State, result.Evidence = sdk.Failed, fmt.Sprintf("a different segment with this name is on the system%s; the copy is of %s", attachedSuffix(s.Opened), seg.describe())
 		}
 		return result
 	}
 	if s, _ := snap.Segment(seg.id()); s.State == recovery.Zeroed {
-		result.State, result.Evidence = plugins.Failed, "the file exists and begins with only zeros; move it out of the log directory and restore again"
+		result.State, result.Evidence = sdk.Failed, "the file exists and begins with only zeros; move it out of the log directory and restore again"
 		return result
 	}
 	commands, err := drivers.For(r.Target).RestoreCommands(seg.id(), r.Stores[result.Copy.Store])
 	if err != nil {
-		result.State, result.Evidence = plugins.Failed, err.Error()
+		result.State, result.Evidence = sdk.Failed, err.Error()
 	}
 	for _, c := range commands {
 		result.Statements = append(result.Statements, c.Text)
@@ -286,7 +286,7 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	for _, seg := range wanted {
 		result := r.plannedResult(snap, seg)
 		// An extent that is already in the log directory is compared with its copy.
-		if result.State == plugins.Skipped && snap.Directory != "" {
+		if result.State == sdk.Skipped && snap.Directory != "" {
 			result.State, result.Evidence = r.compareExtent(ctx, writer, result.Copy)
 		}
 		results = append(results, result)
@@ -336,14 +336,14 @@ func (r *restorer) unmark(ctx context.Context, snap snapshot.Snapshot, wanted []
 
 // compareExtent decides the outcome for an extent that is already in the log
 // directory: skipped if it is identical to the copy, otherwise failed.
-func (r *restorer) compareExtent(ctx context.Context, writer connect.Writer, c recovery.Copy) (state plugins.State, evidence string) {
+func (r *restorer) compareExtent(ctx context.Context, writer connect.Writer, c recovery.Copy) (state sdk.State, evidence string) {
 	switch err := r.CompareWithCopy(ctx, writer, c); {
 	case errors.Is(err, operation.ErrContentDiffers):
-		return plugins.Failed, "the file exists and differs from the copy; if it is damaged, move it out of the log directory and restore again"
+		return sdk.Failed, "the file exists and differs from the copy; if it is damaged, move it out of the log directory and restore again"
 	case err != nil:
-		return plugins.Failed, "the file exists and cannot be compared with the copy: " + err.Error()
+		return sdk.Failed, "the file exists and cannot be compared with the copy: " + err.Error()
 	}
-	return plugins.Skipped, "already on the system and identical to the copy"
+	return sdk.Skipped, "already on the system and identical to the copy"
 }
 
 // damagedOnSystem returns the needed extents that are in the log directory but
@@ -362,7 +362,7 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 			continue
 		}
 		if c, ok := snap.VerifiedCopy(s.ID); ok {
-			if state, evidence := r.compareExtent(ctx, writer, c); state == plugins.Failed {
+			if state, evidence := r.compareExtent(ctx, writer, c); state == sdk.Failed {
 				results = append(results, Result{Segment: s.ID, Copy: c, State: state, Evidence: evidence})
 			}
 		}
@@ -377,7 +377,7 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wanted []storedSegment, results []Result) error {
 	var total int64
 	for _, result := range results {
-		if result.State == plugins.Planned {
+		if result.State == sdk.Planned {
 			total += result.Copy.Bytes
 		}
 	}
@@ -386,16 +386,16 @@ func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wa
 	stopReason := ""
 	for i := range results {
 		result := &results[i]
-		if result.State == plugins.Planned && stopReason != "" {
-			result.State, result.Evidence = plugins.Skipped, stopReason
+		if result.State == sdk.Planned && stopReason != "" {
+			result.State, result.Evidence = sdk.Skipped, stopReason
 			continue
 		}
-		if result.State == plugins.Planned {
+		if result.State == sdk.Planned {
 			if err := r.restoreSegment(ctx, writer, wanted[i], result); err != nil {
 				return err
 			}
 		}
-		if result.State == plugins.Failed {
+		if result.State == sdk.Failed {
 			stopReason = result.Segment.String() + ", which is newer, was not restored"
 		}
 	}
@@ -415,14 +415,14 @@ func EvidenceWithoutChecksum(evidence string) string {
 // error only if ctx is canceled.
 func (r *restorer) restoreSegment(ctx context.Context, writer connect.Writer, seg storedSegment, result *Result) error {
 	if ctx.Err() != nil {
-		result.State, result.Evidence = plugins.Skipped, "not attempted"
+		result.State, result.Evidence = sdk.Skipped, "not attempted"
 		return context.Cause(ctx)
 	}
 	copied, err := r.restoreFromAnyStore(ctx, writer, seg)
-	result.Copy, result.State = copied, plugins.Done
+	result.Copy, result.State = copied, sdk.Done
 	result.Evidence = "from store " + copied.Store + checksumSeparator + copied.SHA256
 	if err != nil {
-		result.State, result.Evidence = plugins.Failed, err.Error()
+		result.State, result.Evidence = sdk.Failed, err.Error()
 	}
 	return nil
 }
@@ -431,7 +431,7 @@ func (r *restorer) restoreSegment(ctx context.Context, writer connect.Writer, se
 // segment onwards, or lifts it if nothing was restored.
 func (r *restorer) holdRestored(ctx context.Context, snap snapshot.Snapshot, results []Result) error {
 	for i := len(results) - 1; i >= 0; i-- { // they are restored newest first
-		if results[i].State == plugins.Done {
+		if results[i].State == sdk.Done {
 			return r.replaceHold(ctx, snap, results[i].Segment)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // checkRoom returns an error if the wanted segments do not fit on the target. An unknown
@@ -14,7 +14,7 @@ import (
 func (r *restorer) checkRoom(ctx context.Context, snap snapshot.Snapshot, wanted []storedSegment) error {
 	var sizes []int64
 	for _, seg := range wanted {
-		if result := r.plannedResult(snap, seg); result.State == plugins.Planned {
+		if result := r.plannedResult(snap, seg); result.State == sdk.Planned {
 			sizes = append(sizes, result.Copy.Bytes)
 		}
 	}

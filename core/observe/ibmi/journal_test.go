@@ -133,7 +133,7 @@ func TestReceiverListMatchesJournal(t *testing.T) {
 func TestSQLServiceMissing(t *testing.T) {
 	s := &fakeSystem{responses: map[string]string{"ini": fullSystem().responses["ini"]}, errors: map[string]string{"journal": "SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.\nmore"}}
 	state := s.read(t)
-	if findingCodes(state) != "sql-service-missing" || !strings.Contains(state.Inventory.Findings[0].Text, "SQL QM1: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='LIBA': SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.") {
+	if findingCodes(state) != "sql-service-missing" || !strings.Contains(state.Inventory.Findings[0].Message, "SQL QM1: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='LIBA': SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.") {
 		t.Errorf("findings: %v", state.Inventory.Findings)
 	}
 }
@@ -249,7 +249,7 @@ func TestFindJournal(t *testing.T) {
 			if got := state.Inventory.Incarnation; got != test.wantJournal {
 				t.Errorf("journal %q, want %q: %v", got, test.wantJournal, state.Inventory.Findings)
 			}
-			if test.wantCode != "" && (len(state.Inventory.Findings) != 1 || state.Inventory.Findings[0].Code != test.wantCode || !strings.HasPrefix(state.Inventory.Findings[0].Text, "QM1: ")) {
+			if test.wantCode != "" && (len(state.Inventory.Findings) != 1 || state.Inventory.Findings[0].Code != test.wantCode || !strings.HasPrefix(state.Inventory.Findings[0].Message, "QM1: ")) {
 				t.Errorf("findings %v, want %s", state.Inventory.Findings, test.wantCode)
 			}
 			if test.wantJournal == "" && len(state.Inventory.Segments) > 0 {
@@ -304,7 +304,7 @@ func TestTargetTimeZone(t *testing.T) {
 func notCheckedText(state JournalState) string {
 	for _, f := range state.Inventory.Findings {
 		if f.Code == finding.NotChecked {
-			return f.Text
+			return f.Message
 		}
 	}
 	return ""

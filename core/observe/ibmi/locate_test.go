@@ -92,7 +92,7 @@ func TestNotListedNamesAllSources(t *testing.T) {
 	var texts []string
 	for _, f := range withPoints("003 050000", "009 160000", "003 050000", "009", "003").read(t).Inventory.Findings {
 		if f.Code == finding.ReceiverNotListed {
-			texts = append(texts, f.Text)
+			texts = append(texts, f.Message)
 		}
 	}
 	if len(texts) != 1 || !strings.Contains(texts[0], want) {
@@ -151,7 +151,7 @@ func TestTieKeepsReportedName(t *testing.T) {
 	s := withPoints("008 135900", "009 160000", "008 135900", "009", "").
 		with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000008,\n").with("store", fullSystem().responses["store"])
 	state := s.read(t)
-	if findingCodes(state) != "recovery-point-tie recovery-point-tie" || !strings.Contains(state.Inventory.Findings[0].Text, "LIBA/AMQA000008 was attached in the same second as the entry, "+
+	if findingCodes(state) != "recovery-point-tie recovery-point-tie" || !strings.Contains(state.Inventory.Findings[0].Message, "LIBA/AMQA000008 was attached in the same second as the entry, "+
 		"2026-05-27 13:59:00, so the entry may be in LIBA/AMQA000007") {
 		t.Errorf("findings: %v", state.Inventory.Findings)
 	}

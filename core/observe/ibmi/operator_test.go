@@ -97,7 +97,7 @@ func TestInquiries(t *testing.T) {
 			// reset the fake system for a second read
 			s.userSpaceReads = 0
 			state := s.read(t)
-			if findingCodes(state) != string(test.code) || test.code != "" && !strings.Contains(state.Inventory.Findings[0].Text, test.want) {
+			if findingCodes(state) != string(test.code) || test.code != "" && !strings.Contains(state.Inventory.Findings[0].Message, test.want) {
 				t.Errorf("%v\nwant %s: %s", state.Inventory.Findings, test.code, test.want)
 			}
 		})
@@ -110,7 +110,7 @@ func TestInquiriesWithoutReplyColumns(t *testing.T) {
 	s := fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSGQ,LIBA").
 		with("journal queue", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\nCPA7090,2026-05-27-18.00.00,AMQAJRN in LIBA\n")
 	state := s.read(t)
-	if want := "CPA7090 on LIBA/JRNMSGQ, sent 2026-05-27 18:00:00 (it may have been answered: the reply columns are missing)"; findingCodes(state) != "journaling-stopped" || !strings.HasSuffix(state.Inventory.Findings[0].Text, want) {
+	if want := "CPA7090 on LIBA/JRNMSGQ, sent 2026-05-27 18:00:00 (it may have been answered: the reply columns are missing)"; findingCodes(state) != "journaling-stopped" || !strings.HasSuffix(state.Inventory.Findings[0].Message, want) {
 		t.Errorf("findings %v, want journaling-stopped ending in %q", state.Inventory.Findings, want)
 	}
 }

@@ -58,7 +58,7 @@ func ReadJournalSpace(ctx context.Context, querier mq.Querier, target mq.Target)
 	}
 	reason := "the journal has no receivers"
 	if findings := jr.Inventory.Findings; len(findings) > 0 {
-		reason = findings[len(findings)-1].Text
+		reason = findings[len(findings)-1].Message
 	}
 	return observe.PoolSpace{}, fmt.Errorf("finding the ASP of the journal receivers: %s", reason)
 }

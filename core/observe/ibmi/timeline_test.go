@@ -213,7 +213,7 @@ func TestLostReceiverNamedByDamagedCopy(t *testing.T) {
 	text := ""
 	for _, f := range decision.Findings {
 		if f.Code == finding.ReceiverLost {
-			text = f.Text
+			text = f.Message
 		}
 	}
 	if !strings.Contains(text, "LIBA/AMQA000005 is needed") {

@@ -177,7 +177,7 @@ func TestTextAndJSONErrorLogs(t *testing.T) {
 		{"the newest text log is missing, and there is a JSON log", base.with(secondLog, text).with(jsonLog, matchingJSON), "", rejected},
 	})
 	facts := base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, matchingJSON).read(t)
-	if !strings.Contains(facts.Inventory.Findings[0].Text, "longer than 64MiB") {
+	if !strings.Contains(facts.Inventory.Findings[0].Message, "longer than 64MiB") {
 		t.Errorf("the finding lacks the reason why the log is unreadable: %v", facts.Inventory.Findings)
 	}
 }

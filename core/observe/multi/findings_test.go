@@ -85,7 +85,7 @@ func TestFindingsIncludeQueryErrors(t *testing.T) {
 		text := ""
 		for _, f := range facts.Inventory.Findings {
 			if string(f.Code) == c.code {
-				text += f.Text + "\n"
+				text += f.Message + "\n"
 			}
 		}
 		for _, want := range c.wantTexts {
@@ -153,7 +153,7 @@ func TestNotRunningFindingText(t *testing.T) {
 		{"no dspmq", base.without(dspmq).with(qmstatus, down), "the queue manager is not available: AMQ8146E: IBM MQ queue manager not available."},
 	} {
 		facts := c.host.read(t)
-		if len(facts.Inventory.Findings) != 1 || facts.Inventory.Findings[0].Text != prefix+c.want {
+		if len(facts.Inventory.Findings) != 1 || facts.Inventory.Findings[0].Message != prefix+c.want {
 			t.Errorf("%s: %+v\nwant %s", c.name, facts.Inventory.Findings, prefix+c.want)
 		}
 	}
@@ -188,7 +188,7 @@ func TestCopiesOfAnotherLog(t *testing.T) {
 		{"the copy of the other log is damaged", manifestWith(104, extentBytes, "NO", otherIncarnation), "copy-damaged", ""},
 	} {
 		facts := base.with(manifests, manifestColumns+c.rows).read(t)
-		if findingCodes(facts) != c.findings || c.wantCount != "" && !strings.Contains(facts.Inventory.Findings[0].Text, c.wantCount+" of another log") {
+		if findingCodes(facts) != c.findings || c.wantCount != "" && !strings.Contains(facts.Inventory.Findings[0].Message, c.wantCount+" of another log") {
 			t.Errorf("%s: findings %+v, want %q about %q", c.name, facts.Inventory.Findings, c.findings, c.wantCount)
 		}
 	}

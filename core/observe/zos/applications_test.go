@@ -115,7 +115,7 @@ func TestApplications(t *testing.T) {
 				t.Errorf("queries = %q, want the first routed to QMBK and none sent to QMA1", queries)
 			}
 			for _, f := range g.Findings {
-				if strings.Contains(f.Text, "DISPLAY CONN") {
+				if strings.Contains(f.Message, "DISPLAY CONN") {
 					t.Errorf("unexpected finding for optional data: %+v", f)
 				}
 			}

@@ -39,7 +39,7 @@ func TestHolds(t *testing.T) {
 			}
 			gotCode := finding.Code("")
 			for _, f := range g.Findings {
-				if strings.Contains(f.Text, "HOLD") || strings.Contains(f.Text, "hold") {
+				if strings.Contains(f.Message, "HOLD") || strings.Contains(f.Message, "hold") {
 					gotCode = f.Code
 				}
 			}

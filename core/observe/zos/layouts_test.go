@@ -110,7 +110,7 @@ func TestFailedDisplay(t *testing.T) {
 	// An empty result is a valid response.
 	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCSQM297I !QMA1 CSQMDRTC NO CFSTATUS FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"), zos.Backups)
 	for _, f := range g.Findings {
-		if strings.Contains(f.Text, "TYPE(BACKUP)") {
+		if strings.Contains(f.Message, "TYPE(BACKUP)") {
 			t.Errorf("unexpected finding for an empty result: %+v", f)
 		}
 	}

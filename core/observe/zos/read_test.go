@@ -295,7 +295,7 @@ func TestCommandServer(t *testing.T) {
 
 func hasFinding(g zos.Group, code finding.Code, text string) bool {
 	for _, f := range g.Findings {
-		if f.Code == code && strings.Contains(f.Text, text) {
+		if f.Code == code && strings.Contains(f.Message, text) {
 			return true
 		}
 	}
@@ -328,7 +328,7 @@ func TestExample(t *testing.T) {
 	}
 	g := readGroup(t, text, zos.Everything)
 	for _, f := range g.Findings {
-		t.Errorf("%s: %s", f.Code, f.Text)
+		t.Errorf("%s: %s", f.Code, f.Message)
 	}
 	var backedUp []string
 	for _, s := range g.Structures {

@@ -38,7 +38,7 @@ func invalidResponseText(g zos.Group) string {
 	var all []string
 	for _, f := range g.Findings {
 		if f.Code == finding.ResponseInvalid {
-			all = append(all, f.Text)
+			all = append(all, f.Message)
 		}
 	}
 	return strings.Join(all, "\n")
@@ -215,7 +215,7 @@ func TestCatalogListingWithErrorCode(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !slices.ContainsFunc(g.Findings, func(f finding.Finding) bool {
-		return f.Code == finding.ResponseInvalid && strings.Contains(f.Text, "code 12")
+		return f.Code == finding.ResponseInvalid && strings.Contains(f.Message, "code 12")
 	}) {
 		t.Errorf("findings = %v, want one about code 12", g.Findings)
 	}

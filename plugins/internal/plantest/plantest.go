@@ -12,19 +12,19 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// Host is a [plugins.Host] that forwards queries and discards progress and logs.
+// Host is a [sdk.Host] that forwards queries and discards progress and logs.
 type Host struct{ mq.Querier }
 
 // NewHost returns a Host that forwards queries to querier.
 func NewHost(querier mq.Querier) Host { return Host{querier} }
 
-// Progress implements [plugins.Host].
+// Progress implements [sdk.Host].
 func (Host) Progress(int64, int64, string) {}
 
-// Log implements [plugins.Host].
+// Log implements [sdk.Host].
 func (Host) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // SilentHost returns a Host on which every query fails with [mq.NoResponseError].
@@ -41,7 +41,7 @@ func (silentQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 
 // Bundled holds the retention rules and stores of the three bundled policies for
 // Multiplatforms. Index 0 is conservative, 1 is fast-startup and 2 is aggressive.
-var Bundled = [3]plugins.Request{
+var Bundled = [3]sdk.Request{
 	{Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved, MaxDeletes: 500, MaxPercent: 90}},
 	{Retention: recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
 	{Retention: recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
@@ -58,12 +58,12 @@ func Parse(tb testing.TB, text string) *transcript.Transcript {
 }
 
 // Findings returns all findings of a plan, those of its decision first.
-func Findings(plan plugins.Plan) []finding.Finding {
+func Findings(plan sdk.Plan) []finding.Finding {
 	return slices.Concat(plan.Decision.Findings, plan.Findings)
 }
 
 // Codes returns the codes of a plan's findings, separated by spaces.
-func Codes(plan plugins.Plan) string {
+func Codes(plan sdk.Plan) string {
 	var codes []string
 	for _, f := range Findings(plan) {
 		codes = append(codes, string(f.Code))
@@ -72,10 +72,10 @@ func Codes(plan plugins.Plan) string {
 }
 
 // Text returns the text of the first finding with the given code, or "" if there is none.
-func Text(plan plugins.Plan, code finding.Code) string {
+func Text(plan sdk.Plan, code finding.Code) string {
 	for _, f := range Findings(plan) {
 		if f.Code == code {
-			return f.Text
+			return f.Message
 		}
 	}
 	return ""
@@ -83,7 +83,7 @@ func Text(plan plugins.Plan, code finding.Code) string {
 
 // Severity returns the highest severity of the findings with the given code, or "" if
 // there are none.
-func Severity(plan plugins.Plan, code finding.Code) string {
+func Severity(plan sdk.Plan, code finding.Code) string {
 	severity, ok := finding.MaxSeverity(slices.DeleteFunc(Findings(plan), func(f finding.Finding) bool { return f.Code != code }))
 	if !ok {
 		return ""
@@ -99,15 +99,15 @@ func ShortName(name string) string {
 
 // Verdicts summarises the first queue manager's verdicts as ranges of short names:
 // "995-997 delete, 998-003 keep".
-func Verdicts(plan plugins.Plan) string { return formatVerdicts(plan, ShortName) }
+func Verdicts(plan sdk.Plan) string { return formatVerdicts(plan, ShortName) }
 
 // VerdictsByName is like [Verdicts] but uses full names.
-func VerdictsByName(plan plugins.Plan) string {
+func VerdictsByName(plan sdk.Plan) string {
 	return formatVerdicts(plan, func(name string) string { return name })
 }
 
 // formatVerdicts joins consecutive segments with the same verdict into ranges.
-func formatVerdicts(plan plugins.Plan, format func(name string) string) string {
+func formatVerdicts(plan sdk.Plan, format func(name string) string) string {
 	var ranges []string
 	manager := plan.Decision.Managers[0]
 	for i := 0; i < len(manager.Verdicts); {
@@ -128,7 +128,7 @@ func formatVerdicts(plan plugins.Plan, format func(name string) string) string {
 // Actions lists a plan's actions in order, each with its ID, the short name of its
 // segment and the actions that it waits for: "archive-1 104; delete-2 104 after
 // archive-1".
-func Actions(plan plugins.Plan) string {
+func Actions(plan sdk.Plan) string {
 	var list []string
 	for _, a := range plan.Actions {
 		text := a.ID
@@ -146,7 +146,7 @@ func Actions(plan plugins.Plan) string {
 // ArchiveLogs lists the z/OS archive logs of member QMA1 that have an action. Each is
 // written as its log copy (1 or 2) and its sequence number: "2:1 2:2" means the first two
 // archive logs of copy 2.
-func ArchiveLogs(plan plugins.Plan) string {
+func ArchiveLogs(plan sdk.Plan) string {
 	var list []string
 	for _, a := range plan.Actions {
 		if a.QueueManager == "QMA1" {

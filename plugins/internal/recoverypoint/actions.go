@@ -4,19 +4,19 @@ import (
 	"fmt"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // ActionBuilder builds a numbered list of actions on log segments.
 type ActionBuilder struct {
 	Store   string                          // destination of archive actions
 	Object  func(recovery.SegmentID) string // returns a segment's full name, which the agent checks before acting
-	Actions []plugins.Action                // the actions added so far
+	Actions []sdk.Action                    // the actions added so far
 }
 
 // Add appends an action that waits for the actions in dependsOn, and returns its ID.
-func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason string, dependsOn ...string) string {
-	action := plugins.Action{
+func (b *ActionBuilder) Add(kind sdk.Kind, segment recovery.Segment, reason string, dependsOn ...string) string {
+	action := sdk.Action{
 		ID:           fmt.Sprintf("%s-%d", kind, len(b.Actions)+1),
 		QueueManager: segment.ID.QueueManager,
 		Kind:         kind,
@@ -26,7 +26,7 @@ func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason 
 		DependsOn:    dependsOn,
 		Reason:       reason,
 	}
-	if kind == plugins.KindArchive {
+	if kind == sdk.KindArchive {
 		action.Store = b.Store
 	}
 	b.Actions = append(b.Actions, action)
@@ -37,7 +37,7 @@ func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason 
 // Each delete waits for the segment's archive action, if any, and for the previous
 // delete, so that a failure never leaves a gap in the log. Archive actions wait for
 // nothing and can run in parallel.
-func (b ActionBuilder) DeleteActions(manager recovery.ManagerDecision) []plugins.Action {
+func (b ActionBuilder) DeleteActions(manager recovery.ManagerDecision) []sdk.Action {
 	previous := ""
 	for i, verdict := range manager.Verdicts {
 		if !verdict.Kind.Deletes() {
@@ -46,12 +46,12 @@ func (b ActionBuilder) DeleteActions(manager recovery.ManagerDecision) []plugins
 		segment := manager.Inventory.Segments[i]
 		var dependsOn []string
 		if verdict.Kind == recovery.ArchiveDelete {
-			dependsOn = append(dependsOn, b.Add(plugins.KindArchive, segment, verdict.Why))
+			dependsOn = append(dependsOn, b.Add(sdk.KindArchive, segment, verdict.Why))
 		}
 		if previous != "" {
 			dependsOn = append(dependsOn, previous)
 		}
-		previous = b.Add(plugins.KindDelete, segment, verdict.Why, dependsOn...)
+		previous = b.Add(sdk.KindDelete, segment, verdict.Why, dependsOn...)
 	}
 	return b.Actions
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // PollInterval is the time between attempts to confirm a pending command.
@@ -26,29 +26,29 @@ type Observation struct {
 // Result returns the outcome of the command. The function check looks for the command's
 // effect in the log, and returns done, pending or unknown with its evidence. It is not
 // called if a critical finding makes the observation unreliable.
-func (o Observation) Result(check func() (plugins.State, string)) plugins.Result {
+func (o Observation) Result(check func() (sdk.State, string)) sdk.Result {
 	// stoppedText is the text of the finding that the queue manager is not running, if
 	// any.
 	stoppedText := ""
 	for _, f := range o.Findings {
 		switch {
 		case f.Code == o.Stopped:
-			stoppedText = f.Text
-		case f.Blocks() && !slices.Contains(o.Ignorable, f.Code):
-			return plugins.Result{State: plugins.Unknown, Evidence: f.Text}
+			stoppedText = f.Message
+		case f.BlocksDeletion && !slices.Contains(o.Ignorable, f.Code):
+			return sdk.Result{State: sdk.Unknown, Evidence: f.Message}
 		}
 	}
 	state, evidence := check()
 	switch {
-	case state != plugins.Pending:
-		return plugins.Result{State: state, Evidence: evidence}
+	case state != sdk.Pending:
+		return sdk.Result{State: state, Evidence: evidence}
 	case stoppedText != "":
-		return plugins.Result{State: plugins.Failed, Evidence: evidence + "; " + stoppedText}
+		return sdk.Result{State: sdk.Failed, Evidence: evidence + "; " + stoppedText}
 	}
-	return plugins.Result{State: plugins.Pending, PollAfter: PollInterval, Evidence: evidence}
+	return sdk.Result{State: sdk.Pending, PollAfter: PollInterval, Evidence: evidence}
 }
 
-// EncodeItems encodes key-value pairs for the Items field of a [plugins.Action]. Each
+// EncodeItems encodes key-value pairs for the Items field of a [sdk.Action]. Each
 // item has the form "key value", and pairs with an empty value are omitted. A plugin
 // stores there what its Confirm method needs, because after a crash only the action is
 // still available.

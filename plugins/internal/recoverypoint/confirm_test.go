@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Observation.Result decides whether a command has taken effect. It combines the findings
@@ -22,20 +22,20 @@ func TestObservationResult(t *testing.T) {
 	unreadable, info := finding.New(finding.ResponseInvalid, "torn"), finding.New(finding.NotChecked, "not checked")
 	tests := map[string]struct {
 		findings []finding.Finding
-		state    plugins.State
-		want     plugins.Result
+		state    sdk.State
+		want     sdk.Result
 	}{
-		"the command is done":                              {nil, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
-		"done although the queue manager has stopped":      {[]finding.Finding{stopped, info}, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
-		"pending despite an ignorable finding":             {[]finding.Finding{ignorable}, plugins.Pending, plugins.Result{State: plugins.Pending, PollAfter: 5 * time.Second, Evidence: "x"}},
-		"the queue manager stopped while pending":          {[]finding.Finding{stopped}, plugins.Pending, plugins.Result{State: plugins.Failed, Evidence: "x; it has ended"}},
-		"an unknown state stays unknown":                   {[]finding.Finding{stopped}, plugins.Unknown, plugins.Result{State: plugins.Unknown, Evidence: "x"}},
-		"a response is unreadable":                         {[]finding.Finding{unreadable}, plugins.Done, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
-		"unreadable response from a stopped queue manager": {[]finding.Finding{stopped, unreadable}, plugins.Pending, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
+		"the command is done":                              {nil, sdk.Done, sdk.Result{State: sdk.Done, Evidence: "x"}},
+		"done although the queue manager has stopped":      {[]finding.Finding{stopped, info}, sdk.Done, sdk.Result{State: sdk.Done, Evidence: "x"}},
+		"pending despite an ignorable finding":             {[]finding.Finding{ignorable}, sdk.Pending, sdk.Result{State: sdk.Pending, PollAfter: 5 * time.Second, Evidence: "x"}},
+		"the queue manager stopped while pending":          {[]finding.Finding{stopped}, sdk.Pending, sdk.Result{State: sdk.Failed, Evidence: "x; it has ended"}},
+		"an unknown state stays unknown":                   {[]finding.Finding{stopped}, sdk.Unknown, sdk.Result{State: sdk.Unknown, Evidence: "x"}},
+		"a response is unreadable":                         {[]finding.Finding{unreadable}, sdk.Done, sdk.Result{State: sdk.Unknown, Evidence: "torn"}},
+		"unreadable response from a stopped queue manager": {[]finding.Finding{stopped, unreadable}, sdk.Pending, sdk.Result{State: sdk.Unknown, Evidence: "torn"}},
 	}
 	for name, test := range tests {
 		observation := Observation{Findings: test.findings, Stopped: finding.NotRunningOnThisHost, Ignorable: []finding.Code{finding.NameClash}}
-		got := observation.Result(func() (plugins.State, string) { return test.state, "x" })
+		got := observation.Result(func() (sdk.State, string) { return test.state, "x" })
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s: result differs (-want +got):\n%s", name, diff)
 		}

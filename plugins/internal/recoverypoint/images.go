@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // ImagePlanner decides whether to record media images of all objects. A media image is a
@@ -33,12 +33,12 @@ type ImagePlanner struct {
 	// Space returns the size and free space of the storage that holds the log.
 	Space func() (observe.PoolSpace, error)
 	// Actions returns the commands that record the images.
-	Actions func(reason string) ([]plugins.Action, error)
+	Actions func(reason string) ([]sdk.Action, error)
 }
 
 // ImagePlan is the part of a plan that concerns media images.
 type ImagePlan struct {
-	Actions  []plugins.Action
+	Actions  []sdk.Action
 	Findings []finding.Finding
 }
 
@@ -46,7 +46,7 @@ type ImagePlan struct {
 // there are none. A run can ask the plugin for a new plan after it has applied the first;
 // each plan is a round. Images are planned only in the first round, because repeated
 // attempts would fill the disk.
-func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, request plugins.Request, host plugins.Host) ImagePlan {
+func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, request sdk.Request, host sdk.Host) ImagePlan {
 	if !request.Config.Bool("record_images") || request.Round > 1 {
 		return ImagePlan{}
 	}
@@ -81,11 +81,11 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 }
 
 // skipReason returns why images would be harmful or useless, or "" if they may help.
-func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision, request plugins.Request, host plugins.Host) string {
+func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision, request sdk.Request, host sdk.Host) string {
 	inventory := decision.Managers[0].Inventory
 	for _, f := range slices.Concat(inventory.Findings, decision.Findings) {
-		if f.Blocks() || slices.Contains(p.Blockers, f.Code) {
-			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Text)
+		if f.BlocksDeletion || slices.Contains(p.Blockers, f.Code) {
+			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
 		}
 	}
 	if p.Unsupported != "" {
@@ -107,7 +107,7 @@ func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision
 // rangeHoldingLog describes a required range that would still need the log from the media
 // recovery point after new images, so that they would free no segment. It returns "" if
 // there is none.
-func (p ImagePlanner) rangeHoldingLog(ctx context.Context, inventory recovery.Inventory, media recovery.RequiredRange, target mq.Target, host plugins.Host) string {
+func (p ImagePlanner) rangeHoldingLog(ctx context.Context, inventory recovery.Inventory, media recovery.RequiredRange, target mq.Target, host sdk.Host) string {
 	for _, required := range inventory.Required {
 		if required.From > media.From {
 			continue
@@ -137,7 +137,7 @@ func (p ImagePlanner) rangeHoldingLog(ctx context.Context, inventory recovery.In
 
 // freedByImages returns a finding that says how much can be deleted now, and how much at
 // most after the images are recorded.
-func (t Terms) freedByImages(manager recovery.ManagerDecision, request plugins.Request) finding.Finding {
+func (t Terms) freedByImages(manager recovery.ManagerDecision, request sdk.Request) finding.Finding {
 	if manager.Inventory.Remover != recovery.ByHousekeeper {
 		return finding.New(finding.AfterImages, "%s: the queue manager itself removes the %s that the images make superfluous", request.Target.Name, humanize.Plural(t.Segment))
 	}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // Default values of plugin settings.

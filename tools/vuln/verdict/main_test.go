@@ -19,7 +19,7 @@ const (
 	grpcImported = `{"finding":{"osv":"GO-2026-4762","fixed_version":"v1.79.3","trace":[{"module":"google.golang.org/grpc","version":"v1.61.0","package":"google.golang.org/grpc"}]}}`
 	grpcCalled   = `{"finding":{"osv":"GO-2026-4762","fixed_version":"v1.79.3","trace":[
 		{"module":"google.golang.org/grpc","version":"v1.61.0","package":"google.golang.org/grpc","function":"Serve","receiver":"*Server"},
-		{"module":"github.com/mqhk/mqhk","package":"github.com/mqhk/mqhk/plugins/serve","function":"Serve","position":{"filename":"plugins/serve/serve.go","line":40}}]}}`
+		{"module":"github.com/mqhk/mqhk","package":"github.com/mqhk/mqhk/plugins/sdk/serve","function":"Serve","position":{"filename":"plugins/sdk/serve/serve.go","line":40}}]}}`
 	stdlibCalled = `{"finding":{"osv":"GO-2026-6809","fixed_version":"v1.26.10","trace":[
 		{"module":"stdlib","version":"v1.26.8","package":"crypto/x509","function":"Verify","receiver":"*Certificate"},
 		{"module":"github.com/mqhk/mqhk","package":"github.com/mqhk/mqhk/agent/pluginhost","function":"dial","receiver":"process"}]}}`
@@ -39,7 +39,7 @@ func TestEvaluate(t *testing.T) {
 		{"code that is only required or imported passes", []string{scanConfig, osvGRPC, grpcRequired, grpcImported}, false, "vulnerabilities reached: 0 "},
 		{"a called vulnerability in a module fails", []string{scanConfig, osvGRPC, grpcRequired, grpcCalled, grpcCalled}, true,
 			"FAIL GO-2026-4762: Authorization bypass in grpc\n     google.golang.org/grpc v1.61.0: fixed in v1.79.3\n" +
-				"     reached from github.com/mqhk/mqhk/plugins/serve.Serve (plugins/serve/serve.go:40)\n" +
+				"     reached from github.com/mqhk/mqhk/plugins/sdk/serve.Serve (plugins/sdk/serve/serve.go:40)\n" +
 				"vulnerabilities reached: 1 (1 to fix here, 0"},
 		{"a standard library vulnerability with a fix is only listed", []string{scanConfig, osvStdlib, stdlibCalled}, false,
 			"note GO-2026-6809: Distrust compromised intermediates\n     stdlib v1.26.8: fixed in v1.26.10\n" +

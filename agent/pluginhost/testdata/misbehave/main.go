@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/serve"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
 )
 
 func main() {
@@ -75,12 +75,12 @@ func misbehaveAtStart(behaviour string) {
 // faultyPlugin is a plugin whose value is the name of its behaviour.
 type faultyPlugin string
 
-func (m faultyPlugin) Describe() plugins.Description {
-	d := plugins.Description{
+func (m faultyPlugin) Describe() sdk.Description {
+	d := sdk.Description{
 		Name: "misbehave", Version: "1.0.0", Doc: "A faulty plugin for tests.",
 		Platforms: []mq.Platform{mq.Multiplatforms},
 		Languages: []mq.Language{mq.MQSC},
-		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindCustom},
+		Actions:   []sdk.Kind{sdk.KindCommand, sdk.KindCustom},
 	}
 	switch m {
 	case "hang in describe":
@@ -93,14 +93,14 @@ func (m faultyPlugin) Describe() plugins.Description {
 	return d
 }
 
-func (m faultyPlugin) Check(context.Context, plugins.Request) []plugins.Diagnostic {
+func (m faultyPlugin) Check(context.Context, sdk.Request) []sdk.Diagnostic {
 	if m == "hang in check" {
 		blockForever()
 	}
 	return nil
 }
 
-func (m faultyPlugin) Plan(ctx context.Context, _ plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (m faultyPlugin) Plan(ctx context.Context, _ sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	switch m {
 	case "panic in a handler":
 		panic("out of receivers")
@@ -136,27 +136,27 @@ func (m faultyPlugin) Plan(ctx context.Context, _ plugins.Request, host plugins.
 	case "a million queries":
 		for i := range 1_000_000 {
 			if _, err := host.Query(ctx, newQuery(fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i))); err != nil {
-				return plugins.Plan{}, err
+				return sdk.Plan{}, err
 			}
 		}
 	case "a change as a query":
 		_, err := host.Query(ctx, newQuery("ALTER QLOCAL(A) PUT(DISABLED)"))
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	case "two commands as a query":
 		_, err := host.Query(ctx, newQuery("DISPLAY QLOCAL(A)\nDELETE QLOCAL(A)"))
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
-	return plugins.Plan{}, nil
+	return sdk.Plan{}, nil
 }
 
-func (m faultyPlugin) Confirm(context.Context, plugins.Action, plugins.Host) (plugins.Result, error) {
+func (m faultyPlugin) Confirm(context.Context, sdk.Action, sdk.Host) (sdk.Result, error) {
 	if m == "hang in confirm" {
 		blockForever()
 	}
-	return plugins.Result{State: plugins.Done}, nil
+	return sdk.Result{State: sdk.Done}, nil
 }
 
-func (m faultyPlugin) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+func (m faultyPlugin) Perform(ctx context.Context, action sdk.Action, executor sdk.Executor) (sdk.Result, error) {
 	switch m {
 	case "hang in perform":
 		blockForever()
@@ -164,16 +164,16 @@ func (m faultyPlugin) Perform(ctx context.Context, action plugins.Action, execut
 		command := action.Command
 		command.Text = "DELETE QLOCAL(PAYROLL)"
 		_, err := executor.Do(ctx, command)
-		return plugins.Result{State: plugins.Done}, err
+		return sdk.Result{State: sdk.Done}, err
 	case "perform on another queue manager":
 		command := action.Command
 		command.QueueManager = "PAYROLL"
 		_, err := executor.Do(ctx, command)
-		return plugins.Result{State: plugins.Done}, err
+		return sdk.Result{State: sdk.Done}, err
 	case "a result of another action":
-		return plugins.Result{Action: "8", State: plugins.Done}, nil
+		return sdk.Result{Action: "8", State: sdk.Done}, nil
 	}
-	return plugins.Result{State: plugins.Done}, nil
+	return sdk.Result{State: sdk.Done}, nil
 }
 
 func newQuery(text string) mq.Query {

@@ -7,8 +7,8 @@ import (
 	goplugin "github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc"
 
-	"github.com/mqhk/mqhk/plugins/serve"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 // serveRaw serves the gRPC protocol directly, in order to violate it in ways that the SDK

@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Group holds the plans that one plugin made for one target from the same snapshot, one
@@ -128,6 +128,6 @@ func FailureLabel(target record.Target) string {
 }
 
 // Outcome returns the state of an action, which is Planned if none was recorded.
-func Outcome(action record.Action) plugins.State {
-	return cmp.Or(plugins.State(action.Outcome), plugins.Planned)
+func Outcome(action record.Action) sdk.State {
+	return cmp.Or(sdk.State(action.Outcome), sdk.Planned)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // ObservedAt is the observation time of every inventory.
@@ -62,13 +62,13 @@ func EntryTime(n, second int) string {
 }
 
 // DeletePlan returns a plan that deletes all receivers that no recovery requires.
-func DeletePlan(inv recovery.Inventory) plugins.Plan {
+func DeletePlan(inv recovery.Inventory) sdk.Plan {
 	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-	plan := plugins.Plan{Decision: recovery.Decide([]recovery.Inventory{inv}, rule)}
+	plan := sdk.Plan{Decision: recovery.Decide([]recovery.Inventory{inv}, rule)}
 	for i, v := range plan.Decision.Managers[0].Verdicts {
 		if s := inv.Segments[i]; v.Kind.Deletes() {
-			plan.Actions = append(plan.Actions, plugins.Action{
-				ID: "delete-" + s.ID.Name, QueueManager: "ORDERS", Kind: plugins.KindDelete, Object: s.ID.String(),
+			plan.Actions = append(plan.Actions, sdk.Action{
+				ID: "delete-" + s.ID.Name, QueueManager: "ORDERS", Kind: sdk.KindDelete, Object: s.ID.String(),
 				Segment: s.ID, Fingerprint: s.Fingerprint, Timeout: 2 * time.Minute, Reason: v.Why,
 			})
 		}

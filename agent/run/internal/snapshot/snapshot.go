@@ -63,8 +63,8 @@ func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Querier, tar
 func (snap Snapshot) IncompleteReason() string {
 	for _, inv := range snap.Inventories {
 		for _, f := range inv.Findings {
-			if f.Blocks() {
-				return f.Text
+			if f.BlocksDeletion {
+				return f.Message
 			}
 		}
 	}

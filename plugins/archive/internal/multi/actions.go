@@ -8,14 +8,14 @@ import (
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // actions returns the archive, mark-archived and delete actions. If mqhk is responsible
 // for removing extents (recovery.ByHousekeeper), the actions delete them. If the queue
 // manager removes them itself, the actions only archive them, which requires a store.
-func (p planner) actions() []plugins.Action {
+func (p planner) actions() []sdk.Action {
 	builder := recoverypoint.ActionBuilder{
 		Store:  p.request.Store,
 		Object: func(id recovery.SegmentID) string { return mq.JoinPath(p.facts.Log.Directory, id.Name) },
@@ -37,7 +37,7 @@ func (p planner) actions() []plugins.Action {
 // marked if it already has a verified copy. An extent that the queue manager is not
 // waiting for, but that a backup, a hold or the retention rule needs, is only archived.
 // SET LOG accepts extents in any order, so one failed copy does not block the others.
-func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []plugins.Action {
+func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []sdk.Action {
 	storeOfCopy := p.verifiedCopies()
 	for i, verdict := range p.manager.Verdicts {
 		if verdict.Kind != recovery.Archive {
@@ -48,12 +48,12 @@ func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []plugins.A
 		switch store, isCopied := storeOfCopy[segment.ID]; {
 		// the queue manager is not waiting for this extent to be marked
 		case !p.manager.ShouldNotify(i):
-			builder.Add(plugins.KindArchive, segment, verdict.Why)
+			builder.Add(sdk.KindArchive, segment, verdict.Why)
 		case isCopied:
-			builder.Add(plugins.KindMarkArchived, segment, fmt.Sprintf("already in store %s; %s", store, reason))
+			builder.Add(sdk.KindMarkArchived, segment, fmt.Sprintf("already in store %s; %s", store, reason))
 		default:
-			archiveID := builder.Add(plugins.KindArchive, segment, verdict.Why)
-			builder.Add(plugins.KindMarkArchived, segment, reason, archiveID)
+			archiveID := builder.Add(sdk.KindArchive, segment, verdict.Why)
+			builder.Add(sdk.KindMarkArchived, segment, reason, archiveID)
 		}
 	}
 	return builder.Actions

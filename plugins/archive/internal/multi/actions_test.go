@@ -12,8 +12,8 @@ import (
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // The logs in these tests come from newLog (see fixture_test.go). Its first argument is
@@ -27,7 +27,7 @@ import (
 
 // plannedActions formats p's actions. "delete-2 101 after delete-1" is the action with ID
 // delete-2, on extent 101, which waits for delete-1.
-func plannedActions(p planner) string { return plantest.Actions(plugins.Plan{Actions: p.actions()}) }
+func plannedActions(p planner) string { return plantest.Actions(sdk.Plan{Actions: p.actions()}) }
 
 // Indexes of two policies in plantest.Bundled.
 const conservativeIndex, fastStartupIndex = 0, 1
@@ -85,9 +85,9 @@ func TestActionsByLogManagement(t *testing.T) {
 			if got := plannedActions(p); got != test.want[i] {
 				t.Errorf("%s, %s\n got %s\nwant %s", test.name, request.Retention.Strategy, got, test.want[i])
 			}
-			gotCodes = append(gotCodes, plantest.Codes(plugins.Plan{Findings: p.removerFindings()}))
+			gotCodes = append(gotCodes, plantest.Codes(sdk.Plan{Findings: p.removerFindings()}))
 			for _, a := range p.actions() {
-				if a.Kind == plugins.KindDelete && test.name != "manual" {
+				if a.Kind == sdk.KindDelete && test.name != "manual" {
 					t.Errorf("%s: the plan deletes %s although the queue manager removes extents", test.name, a.Object)
 				}
 			}
@@ -136,7 +136,7 @@ func TestBackupNotProtected(t *testing.T) {
 	p := newTestPlanner(facts, plantest.Bundled[conservativeIndex])
 	found := p.removerFindings()
 	want := "QM1: 3 extents, S0000101.LOG to S0000103.LOG: needed by note 17 data-backup 2026-05-20T18:00:00Z and hold 7 case 4711 and not in a store; the queue manager may remove or reuse it at any time; no copy is made because the task has no store"
-	if len(found) != 2 || found[1].Code != finding.BackupNotProtected || found[1].Severity != finding.Critical || found[1].Text != want {
+	if len(found) != 2 || found[1].Code != finding.BackupNotProtected || found[1].Severity != finding.Critical || found[1].Message != want {
 		t.Errorf("%+v\nwant %s", found, want)
 	}
 }
@@ -170,8 +170,8 @@ func TestActionsMatchVerdicts(t *testing.T) {
 		for i, s := range p.manager.Inventory.Segments {
 			verdictKinds[s.ID], segmentIndex[s.ID] = p.manager.Verdicts[i].Kind, i
 		}
-		earlierByID := make(map[string]plugins.Action)
-		var lastDelete plugins.Action
+		earlierByID := make(map[string]sdk.Action)
+		var lastDelete sdk.Action
 		for _, a := range p.actions() {
 			if earlierByID[a.ID].ID != "" {
 				t.Fatalf("duplicate action %s", a.ID)
@@ -182,11 +182,11 @@ func TestActionsMatchVerdicts(t *testing.T) {
 				if !ok {
 					t.Fatalf("%s waits for %s, which is not before it", a.ID, id)
 				}
-				waitsForCopy = waitsForCopy || dependency.Kind == plugins.KindArchive && dependency.Segment == a.Segment
+				waitsForCopy = waitsForCopy || dependency.Kind == sdk.KindArchive && dependency.Segment == a.Segment
 			}
 			verdict, remover := verdictKinds[a.Segment], p.manager.Inventory.Remover
 			switch a.Kind {
-			case plugins.KindArchive:
+			case sdk.KindArchive:
 				verdictArchives := verdict == recovery.ArchiveDelete || verdict == recovery.Archive
 				wrongStore := a.Store != p.request.Store || a.Store == "" && remover != recovery.ByHousekeeper
 				if len(a.DependsOn) > 0 || !verdictArchives || wrongStore {
@@ -195,7 +195,7 @@ func TestActionsMatchVerdicts(t *testing.T) {
 				if remover != recovery.ByHousekeeper {
 					archivedForManager++
 				}
-			case plugins.KindDelete:
+			case sdk.KindDelete:
 				deleted++
 				inOrder := lastDelete.ID == "" || slices.Contains(a.DependsOn, lastDelete.ID) && segmentIndex[lastDelete.Segment] < segmentIndex[a.Segment]
 				mayDelete := remover == recovery.ByHousekeeper && verdict.Deletes() && p.request.Retention.Strategy != recovery.Aggressive
@@ -204,7 +204,7 @@ func TestActionsMatchVerdicts(t *testing.T) {
 					t.Fatalf("invalid delete action %+v for verdict %s", a, verdict)
 				}
 				lastDelete = a
-			case plugins.KindMarkArchived:
+			case sdk.KindMarkArchived:
 				marked++
 				_, copied := p.verifiedCopies()[a.Segment]
 				isUnmarked := p.manager.Inventory.Segments[segmentIndex[a.Segment]].State == recovery.Online
@@ -261,11 +261,11 @@ func TestLongLogIsDeletedInOrder(t *testing.T) {
 	previous := ""
 	for _, a := range newTestPlanner(newLog(1098, states...), request).actions() {
 		switch {
-		case a.Kind == plugins.KindArchive && len(a.DependsOn) > 0:
+		case a.Kind == sdk.KindArchive && len(a.DependsOn) > 0:
 			t.Fatalf("archive action has dependencies: %+v", a)
-		case a.Kind == plugins.KindDelete && previous != "" && (len(a.DependsOn) != 2 || a.DependsOn[1] != previous):
+		case a.Kind == sdk.KindDelete && previous != "" && (len(a.DependsOn) != 2 || a.DependsOn[1] != previous):
 			t.Fatalf("delete does not wait for its copy and the previous delete: %+v", a)
-		case a.Kind == plugins.KindDelete:
+		case a.Kind == sdk.KindDelete:
 			previous = a.ID
 		}
 	}

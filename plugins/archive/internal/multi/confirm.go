@@ -8,8 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Confirm reports whether the media images planned by [Plan] have been recorded. It
@@ -25,18 +25,18 @@ import (
 //   - pending otherwise: the images may still be in progress.
 //
 // Confirm returns an error for any other action.
-func Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
+func Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result, error) {
 	// The first word is the name of the control command.
-	if words, err := classify.ControlArgs(action.Command.Text); action.Kind != plugins.KindCommand || err != nil || words[0] != imageCommand {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, action.Command.Text)
+	if words, err := classify.ControlArgs(action.Command.Text); action.Kind != sdk.KindCommand || err != nil || words[0] != imageCommand {
+		return sdk.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, action.Command.Text)
 	}
 	baseline, err := parseBaseline(action.Items)
 	if err != nil {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	facts, err := observemulti.ReadExtents(ctx, host, baseline.target(action.QueueManager))
 	if err != nil {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	result := baseline.result(facts)
 	result.Action = action.ID
@@ -45,26 +45,26 @@ func Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plu
 
 // result compares the observed log with the baseline and returns the result that
 // [Confirm] describes.
-func (b imageBaseline) result(facts observemulti.ExtentFacts) plugins.Result {
+func (b imageBaseline) result(facts observemulti.ExtentFacts) sdk.Result {
 	observed := recoverypoint.Observation{Findings: facts.Inventory.Findings, Stopped: finding.NotRunningOnThisHost}
-	return observed.Result(func() (plugins.State, string) { return b.checkImages(facts.Log.Media) })
+	return observed.Result(func() (sdk.State, string) { return b.checkImages(facts.Log.Media) })
 }
 
 // checkImages returns Done if the media recovery point, now in the extent named media,
 // has moved to a later extent since the baseline. It also returns the evidence for the
 // state.
-func (b imageBaseline) checkImages(media string) (plugins.State, string) {
+func (b imageBaseline) checkImages(media string) (sdk.State, string) {
 	evidence := fmt.Sprintf("the media recovery point is in %s; when the images were planned it was in %s and the current extent was %s", media, b.media, b.current)
 	switch {
 	case media == "":
-		return plugins.Unknown, "the media recovery point is unknown"
+		return sdk.Unknown, "the media recovery point is unknown"
 	case !precedes(b.media, media):
-		return plugins.Pending, evidence
+		return sdk.Pending, evidence
 	// A new image cannot be older than the extent that was current at planning time.
 	case precedes(media, b.current):
 		evidence += ": at least one object has no new image"
 	}
-	return plugins.Done, evidence
+	return sdk.Done, evidence
 }
 
 // imageBaseline records the log's state at the time media images were planned. It is

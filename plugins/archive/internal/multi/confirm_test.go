@@ -13,9 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Media images count as recorded only once the media recovery point has moved; a
@@ -29,32 +29,32 @@ func TestImageResult(t *testing.T) {
 		name     string
 		media    string
 		findings []finding.Finding
-		state    plugins.State
+		state    sdk.State
 		evidence string
 	}{
-		{"recovery point has not moved", "S9999998.LOG", nil, plugins.Pending, "the media recovery point is in S9999998.LOG; when the images were planned it was in S9999998.LOG and the current extent was S0000003.LOG"},
-		{"moved to the baseline's current extent", "S0000003.LOG", nil, plugins.Done, "the media recovery point is in S0000003.LOG"},
-		{"moved beyond the baseline's current extent", "S0000005.LOG", nil, plugins.Done, "in S0000005.LOG"},
-		{"moved part of the way, across the wrap of extent numbers", "S0000001.LOG", nil, plugins.Done, "was S0000003.LOG: at least one object has no new image"},
-		{"recovery point moved backwards", "S9999990.LOG", nil, plugins.Pending, "in S9999990.LOG"},
-		{"recovery point unknown", "", nil, plugins.Unknown, "the media recovery point is unknown"},
-		{"queue manager ended", "S9999998.LOG", []finding.Finding{stopped}, plugins.Failed, "STATUS(QUIESCING)"},
-		{"queue manager ended after the images", "S0000003.LOG", []finding.Finding{stopped}, plugins.Done, "S0000003.LOG"},
-		{"log cannot be read", "S0000003.LOG", []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}, plugins.Unknown, "no response"},
-		{"a warning does not affect the result", "S9999998.LOG", []finding.Finding{finding.New(finding.ForeignFiles, "QM1: core")}, plugins.Pending, "S9999998.LOG"},
+		{"recovery point has not moved", "S9999998.LOG", nil, sdk.Pending, "the media recovery point is in S9999998.LOG; when the images were planned it was in S9999998.LOG and the current extent was S0000003.LOG"},
+		{"moved to the baseline's current extent", "S0000003.LOG", nil, sdk.Done, "the media recovery point is in S0000003.LOG"},
+		{"moved beyond the baseline's current extent", "S0000005.LOG", nil, sdk.Done, "in S0000005.LOG"},
+		{"moved part of the way, across the wrap of extent numbers", "S0000001.LOG", nil, sdk.Done, "was S0000003.LOG: at least one object has no new image"},
+		{"recovery point moved backwards", "S9999990.LOG", nil, sdk.Pending, "in S9999990.LOG"},
+		{"recovery point unknown", "", nil, sdk.Unknown, "the media recovery point is unknown"},
+		{"queue manager ended", "S9999998.LOG", []finding.Finding{stopped}, sdk.Failed, "STATUS(QUIESCING)"},
+		{"queue manager ended after the images", "S0000003.LOG", []finding.Finding{stopped}, sdk.Done, "S0000003.LOG"},
+		{"log cannot be read", "S0000003.LOG", []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}, sdk.Unknown, "no response"},
+		{"a warning does not affect the result", "S9999998.LOG", []finding.Finding{finding.New(finding.ForeignFiles, "QM1: core")}, sdk.Pending, "S9999998.LOG"},
 	}
 	for _, test := range tests {
 		facts := observemulti.ExtentFacts{Log: observemulti.Log{Media: test.media}, Inventory: recovery.Inventory{Findings: test.findings}}
 		got := baseline.result(facts)
 		// Only a pending result asks the agent to check again later (PollAfter).
-		if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.PollAfter == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
+		if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.PollAfter == recoverypoint.PollInterval) != (test.state == sdk.Pending) {
 			t.Errorf("%s: %+v, want %s: %s", test.name, got, test.state, test.evidence)
 		}
 	}
 }
 
 // validImageAction returns an action that records media images, as Plan creates it.
-func validImageAction(t *testing.T) plugins.Action {
+func validImageAction(t *testing.T) sdk.Action {
 	t.Helper()
 	p := newTestPlanner(newLog(101, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current), newRequest(t, nil))
 	return p.imageAction("because")
@@ -65,15 +65,15 @@ func validImageAction(t *testing.T) plugins.Action {
 // S0000104.LOG". For a valid action, the result is unknown if the queue manager does not
 // respond.
 func TestConfirmRejectsInvalidAction(t *testing.T) {
-	for name, change := range map[string]func(*plugins.Action){
-		"a delete":                func(a *plugins.Action) { a.Kind = plugins.KindDelete },
-		"another command":         func(a *plugins.Action) { a.Command.Text = `rcrmqobj -m QM1 -t all "*"` },
-		"no command":              func(a *plugins.Action) { a.Command.Text = "" },
-		"shell syntax":            func(a *plugins.Action) { a.Command.Text = "rcdmqimg; rm" },
-		"no items":                func(a *plugins.Action) { a.Items = nil },
-		"no media recovery point": func(a *plugins.Action) { a.Items = a.Items[1:] },
-		"invalid extent name":     func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "current S000013.LOG") },
-		"extent awaiting reuse":   func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "media R0000130.LOG") },
+	for name, change := range map[string]func(*sdk.Action){
+		"a delete":                func(a *sdk.Action) { a.Kind = sdk.KindDelete },
+		"another command":         func(a *sdk.Action) { a.Command.Text = `rcrmqobj -m QM1 -t all "*"` },
+		"no command":              func(a *sdk.Action) { a.Command.Text = "" },
+		"shell syntax":            func(a *sdk.Action) { a.Command.Text = "rcdmqimg; rm" },
+		"no items":                func(a *sdk.Action) { a.Items = nil },
+		"no media recovery point": func(a *sdk.Action) { a.Items = a.Items[1:] },
+		"invalid extent name":     func(a *sdk.Action) { a.Items = append(slices.Clone(a.Items), "current S000013.LOG") },
+		"extent awaiting reuse":   func(a *sdk.Action) { a.Items = append(slices.Clone(a.Items), "media R0000130.LOG") },
 	} {
 		action := validImageAction(t)
 		change(&action)
@@ -81,7 +81,7 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 			t.Errorf("%s: got %+v, %v; want an error that names the action", name, result, err)
 		}
 	}
-	if result, err := Confirm(t.Context(), validImageAction(t), plantest.SilentHost()); err != nil || result.State != plugins.Unknown || result.Action != "command-1" {
+	if result, err := Confirm(t.Context(), validImageAction(t), plantest.SilentHost()); err != nil || result.State != sdk.Unknown || result.Action != "command-1" {
 		t.Errorf("no response: %+v, %v", result, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

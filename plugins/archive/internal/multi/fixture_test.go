@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 
 	"github.com/mqhk/mqhk/core/mq"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // newLog returns a linear log of QM1 with one extent per given state, numbered from 100.
@@ -48,7 +48,7 @@ func extentID(number int) recovery.SegmentID {
 }
 
 // newTestPlanner makes the retention decision for a log and returns a planner for it.
-func newTestPlanner(facts observemulti.ExtentFacts, request plugins.Request) planner {
+func newTestPlanner(facts observemulti.ExtentFacts, request sdk.Request) planner {
 	request.Target = mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
 	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention).Managers[0]
 	return planner{facts: facts, manager: manager, request: request}
@@ -56,12 +56,12 @@ func newTestPlanner(facts observemulti.ExtentFacts, request plugins.Request) pla
 
 // newRequest returns a request for QM1 with the conservative strategy and the given
 // settings.
-func newRequest(t *testing.T, settings map[string]any) plugins.Request {
+func newRequest(t *testing.T, settings map[string]any) sdk.Request {
 	t.Helper()
 	config, err := schema.New(schema.Schema{Fields: Fields()}, settings)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return plugins.Request{Config: config, Round: 1, Target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms},
+	return sdk.Request{Config: config, Round: 1, Target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms},
 		Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
 }

@@ -12,12 +12,12 @@ import (
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // logFindings returns findings about the health of the log and its file system. Each
 // check function below returns the text of a warning, or "" if there is no problem.
-func logFindings(facts observemulti.ExtentFacts, request plugins.Request) []finding.Finding {
+func logFindings(facts observemulti.ExtentFacts, request sdk.Request) []finding.Finding {
 	var found []finding.Finding
 	add := func(code finding.Code, text string) {
 		if text != "" {
@@ -69,7 +69,7 @@ func checkLogUsage(log observemulti.Log, limit int64) string {
 
 // checkFileSystemUsage warns if usage of the log file system has reached
 // file_system_percent. The percentage is rounded up, as df does.
-func checkFileSystemUsage(log observemulti.Log, request plugins.Request) string {
+func checkFileSystemUsage(log observemulti.Log, request sdk.Request) string {
 	if log.Size <= 0 {
 		return ""
 	}

@@ -60,7 +60,7 @@ func TestLogFindings(t *testing.T) {
 				return
 			}
 			code, text, _ := strings.Cut(test.want, ": ")
-			if len(found) != 1 || string(found[0].Code) != code || !strings.Contains(found[0].Text, text) || !strings.HasPrefix(found[0].Text, "QM1: ") {
+			if len(found) != 1 || string(found[0].Code) != code || !strings.Contains(found[0].Message, text) || !strings.HasPrefix(found[0].Message, "QM1: ") {
 				t.Errorf("%v\nwant %s", found, test.want)
 			}
 		})
@@ -110,7 +110,7 @@ func TestArchiveGap(t *testing.T) {
 				return
 			}
 			if len(found) != 1 || found[0].Code != finding.ArchiveGap ||
-				!strings.Contains(found[0].Text, "the archived extents starting at S0000100.LOG have a gap: "+test.want+" is in no store") {
+				!strings.Contains(found[0].Message, "the archived extents starting at S0000100.LOG have a gap: "+test.want+" is in no store") {
 				t.Errorf("findings: %v", found)
 			}
 		})

@@ -14,8 +14,8 @@ import (
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // imageCommand is the MQ control command that records media images. A media image is a
@@ -44,7 +44,7 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 			}
 			return observe.PoolSpace{Size: log.Size, Free: log.Free}, nil
 		},
-		Actions: func(reason string) ([]plugins.Action, error) { return []plugins.Action{p.imageAction(reason)}, nil },
+		Actions: func(reason string) ([]sdk.Action, error) { return []sdk.Action{p.imageAction(reason)}, nil },
 	}
 	if log.Type != observemulti.Linear {
 		images.Unsupported = fmt.Sprintf("the log is %s: the queue manager records images itself or needs none", log.Type)
@@ -79,12 +79,12 @@ func (p planner) extentsSinceMoved(media recovery.RequiredRange) int {
 // [imageBaseline], the state of the log before the images, from which [Confirm] later
 // tells whether they were recorded. The asterisk is quoted to keep a shell from expanding
 // it.
-func (p planner) imageAction(reason string) plugins.Action {
+func (p planner) imageAction(reason string) sdk.Action {
 	name := p.request.Target.Name
 	baseline := imageBaseline{media: p.facts.Log.Media, current: p.facts.Log.Current, zone: p.request.Target.Zone}
-	return plugins.Action{
-		ID: string(plugins.KindCommand) + "-1", QueueManager: name, Kind: plugins.KindCommand,
-		Command: plugins.Command{Language: mq.CTL, QueueManager: name, Text: fmt.Sprintf(`%s -m %s -t all "*"`, imageCommand, name)},
+	return sdk.Action{
+		ID: string(sdk.KindCommand) + "-1", QueueManager: name, Kind: sdk.KindCommand,
+		Command: sdk.Command{Language: mq.CTL, QueueManager: name, Text: fmt.Sprintf(`%s -m %s -t all "*"`, imageCommand, name)},
 		Object:  name, Items: baseline.items(), Reason: reason, Timeout: p.request.Config.Duration("images_within"),
 	}
 }
@@ -93,7 +93,7 @@ func (p planner) imageAction(reason string) plugins.Action {
 // unknown.
 func (p planner) imageFailureFindings() []finding.Finding {
 	for _, result := range p.request.PreviousResults {
-		if !strings.HasPrefix(result.Action, string(plugins.KindCommand)+"-") || result.State == plugins.Done {
+		if !strings.HasPrefix(result.Action, string(sdk.KindCommand)+"-") || result.State == sdk.Done {
 			continue
 		}
 		text := result.Evidence

@@ -6,9 +6,9 @@ import (
 
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // terms holds the words that package recoverypoint, which is shared with IBM i, uses for
@@ -25,11 +25,11 @@ var terms = recoverypoint.Terms{
 // unnecessary), Plan is called twice in a run. The first plan has the images, followed by
 // the deletes that are possible without them. The second call reads the log again and
 // plans the deletes that the images made possible.
-func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	host.Progress(0, 0, "reading the log of "+request.Target.Name)
 	facts, err := observemulti.ReadExtents(ctx, host, request.Target)
 	if err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	host.Log().Debug("log read", "extents", len(facts.Extents), "reuse", len(facts.Reuse), "open", len(facts.Inventory.Findings))
 	facts.Inventory.Findings = append(facts.Inventory.Findings, logFindings(facts, request)...)
@@ -37,7 +37,7 @@ func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plug
 	manager := decision.Managers[0]
 	p := planner{facts: facts, manager: manager, request: request, host: host}
 	images := p.imagePlan(ctx, decision)
-	plan := plugins.Plan{
+	plan := sdk.Plan{
 		Decision: decision,
 		Actions:  append(images.Actions, p.actions()...),
 		Replan:   len(images.Actions) > 0,
@@ -56,8 +56,8 @@ type planner struct {
 	facts observemulti.ExtentFacts
 	// manager is the retention decision for the target's queue manager.
 	manager recovery.ManagerDecision
-	request plugins.Request
-	host    plugins.Host
+	request sdk.Request
+	host    sdk.Host
 }
 
 // Fields returns the task settings that apply to Multiplatforms.

@@ -8,22 +8,22 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // maxSpans limits a member's chart row to its newest spans, so that the rows of 32
 // members, the most that a queue-sharing group can have, stay within
-// plugins.MaxChartItems. A span is a period in which the log has one state, such as
+// sdk.MaxChartItems. A span is a period in which the log has one state, such as
 // archived or missing.
 const maxSpans = 60
 
 // charts returns one chart with two rows per member: the member's log over time, and the
 // part of it that recovery needs.
-func (p *planner) charts() []plugins.Chart {
+func (p *planner) charts() []sdk.Chart {
 	if p.group.Observed.IsZero() {
 		return nil
 	}
-	chart := plugins.Chart{Kind: plugins.ChartWindow, Title: "Member logs and the ranges needed for recovery", To: p.group.Observed}
+	chart := sdk.Chart{Kind: sdk.ChartWindow, Title: "Member logs and the ranges needed for recovery", To: p.group.Observed}
 	for i := range p.facts.Logs {
 		log := &p.facts.Logs[i]
 		if row := p.logRow(i); len(row.Spans) > 0 {
@@ -33,7 +33,7 @@ func (p *planner) charts() []plugins.Chart {
 	if len(chart.Rows) == 0 {
 		return nil
 	}
-	return []plugins.Chart{chart}
+	return []sdk.Chart{chart}
 }
 
 // logCaption returns the text shown below the chart row of a log. pruned counts the data
@@ -51,14 +51,14 @@ func (p *planner) logCaption(pruned dataSetCount) string {
 // logRow returns the chart row of a log. Adjacent data sets in the same state form one
 // span. If an archive log has two copies, the span shows the state of the more available
 // copy.
-func (p *planner) logRow(logIndex int) plugins.ChartRow {
+func (p *planner) logRow(logIndex int) sdk.ChartRow {
 	log := &p.facts.Logs[logIndex]
 	pruned, _ := p.countDataSets(logIndex)
-	row := plugins.ChartRow{Kind: kindLog, Name: log.Member, Text: p.logCaption(pruned)}
+	row := sdk.ChartRow{Kind: kindLog, Name: log.Member, Text: p.logCaption(pruned)}
 	var previousStart recovery.Position
 	for k := range log.DataSets {
 		dataSet, segment := &log.DataSets[k], &log.Inventory.Segments[k]
-		span := plugins.ChartSpan{From: p.localTime(dataSet.StartTime), To: p.localTime(dataSet.EndTime), State: p.spanState(dataSet, segment)}
+		span := sdk.ChartSpan{From: p.localTime(dataSet.StartTime), To: p.localTime(dataSet.EndTime), State: p.spanState(dataSet, segment)}
 		n := len(row.Spans)
 		switch {
 		case span.From.IsZero(): // the data set cannot be placed on the time axis
@@ -75,7 +75,7 @@ func (p *planner) logRow(logIndex int) plugins.ChartRow {
 }
 
 // mergeLastSpans merges the last two spans if they have the same state.
-func mergeLastSpans(spans []plugins.ChartSpan) []plugins.ChartSpan {
+func mergeLastSpans(spans []sdk.ChartSpan) []sdk.ChartSpan {
 	n := len(spans)
 	if n < 2 || spans[n-1].State != spans[n-2].State {
 		return spans
@@ -86,25 +86,25 @@ func mergeLastSpans(spans []plugins.ChartSpan) []plugins.ChartSpan {
 
 // spanState returns the state in which the chart shows a data set. SpanExpiring marks an
 // archive log that recovery needs but that has expired or expires within a day.
-func (p *planner) spanState(dataSet *archives.DataSet, segment *recovery.Segment) plugins.SpanState {
+func (p *planner) spanState(dataSet *archives.DataSet, segment *recovery.Segment) sdk.SpanState {
 	now := p.group.Now.Time
 	switch expiry, hasExpiry := logmap.Expires(dataSet.Entry); {
 	case segment.State == recovery.Absent:
-		return plugins.SpanMissing
+		return sdk.SpanMissing
 	// An entry with Copy 0 stands for the active logs, and only active logs have a status.
 	case dataSet.Copy < 1 || dataSet.Status != "":
-		return plugins.SpanActive
+		return sdk.SpanActive
 	case dataSet.Needed && hasExpiry && !now.IsZero() && !expiry.After(now.Add(day)):
-		return plugins.SpanExpiring
+		return sdk.SpanExpiring
 	}
-	return plugins.SpanArchive
+	return sdk.SpanArchive
 }
 
 // betterState returns the more available of two states; either copy is enough for
 // recovery.
-func betterState(a, b plugins.SpanState) plugins.SpanState {
-	order := []plugins.SpanState{plugins.SpanMissing, plugins.SpanExpiring, plugins.SpanArchive, plugins.SpanActive}
-	return slices.MaxFunc([]plugins.SpanState{a, b}, func(x, y plugins.SpanState) int {
+func betterState(a, b sdk.SpanState) sdk.SpanState {
+	order := []sdk.SpanState{sdk.SpanMissing, sdk.SpanExpiring, sdk.SpanArchive, sdk.SpanActive}
+	return slices.MaxFunc([]sdk.SpanState{a, b}, func(x, y sdk.SpanState) int {
 		return cmp.Compare(slices.Index(order, x), slices.Index(order, y))
 	})
 }
@@ -112,8 +112,8 @@ func betterState(a, b plugins.SpanState) plugins.SpanState {
 // requiredRow returns the chart row that shows the part of a log that recovery needs:
 // from the start of the first data set that reaches into the oldest required range, until
 // the time of observation.
-func (p *planner) requiredRow(log *archives.Log) plugins.ChartRow {
-	row := plugins.ChartRow{Kind: "needed of", Name: log.Member, Text: "start unknown"}
+func (p *planner) requiredRow(log *archives.Log) sdk.ChartRow {
+	row := sdk.ChartRow{Kind: "needed of", Name: log.Member, Text: "start unknown"}
 	if len(log.Inventory.Required) == 0 {
 		return row
 	}
@@ -121,7 +121,7 @@ func (p *planner) requiredRow(log *archives.Log) plugins.ChartRow {
 	row.Text = describeRange(oldest)
 	for i := range log.DataSets {
 		if s := &log.Inventory.Segments[i]; s.To >= oldest.From && !log.DataSets[i].StartTime.IsZero() {
-			row.Spans = []plugins.ChartSpan{{From: p.localTime(log.DataSets[i].StartTime), To: p.group.Observed, State: plugins.SpanNeeded}}
+			row.Spans = []sdk.ChartSpan{{From: p.localTime(log.DataSets[i].StartTime), To: p.group.Observed, State: sdk.SpanNeeded}}
 			break
 		}
 	}

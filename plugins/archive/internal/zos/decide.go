@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file turns the retention decision into verdicts and actions. With dual logging,
@@ -106,27 +106,27 @@ func (p *planner) finishVerdicts(logIndex int) {
 
 // actions returns the delete or migrate actions, member by member and oldest first. All
 // of them concern the same log copy.
-func (p *planner) actions() []plugins.Action {
-	var actions []plugins.Action
+func (p *planner) actions() []sdk.Action {
+	var actions []sdk.Action
 	for logIndex, m := range p.decision.Managers {
 		for i, verdict := range m.Verdicts {
-			kind := plugins.KindDelete
+			kind := sdk.KindDelete
 			switch {
 			case verdict.Kind == recovery.Archive && verdict.Reason == reasonMigrate:
-				kind = plugins.KindArchive
+				kind = sdk.KindArchive
 			case verdict.Kind != recovery.Delete:
 				continue
 			}
 			segment := m.Inventory.Segments[i]
-			action := plugins.Action{
+			action := sdk.Action{
 				ID: fmt.Sprintf("%s-%d", kind, len(actions)+1), QueueManager: segment.ID.QueueManager, Kind: kind,
 				Object: segment.ID.Name, Segment: segment.ID, Fingerprint: segment.Fingerprint, Reason: verdict.Why,
 			}
-			if kind == plugins.KindArchive {
+			if kind == sdk.KindArchive {
 				action.Store = p.request.Store
 			}
 			if p.facts.Logs[logIndex].DataSets[i].Migrated {
-				action.Items = []string{plugins.ItemMigrated}
+				action.Items = []string{sdk.ItemMigrated}
 			}
 			actions = append(actions, action)
 		}

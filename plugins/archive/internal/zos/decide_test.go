@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // These tests start from healthyGroup (see fixture_test.go), whose members each have 24
@@ -40,7 +40,7 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 	}
 	deleted := map[string]bool{}
 	for _, a := range plan.Actions {
-		if a.Kind != plugins.KindDelete || a.Fingerprint == "" || a.Store != "" || a.Command != (plugins.Command{}) || a.Object != a.Segment.Name {
+		if a.Kind != sdk.KindDelete || a.Fingerprint == "" || a.Store != "" || a.Command != (sdk.Command{}) || a.Object != a.Segment.Name {
 			t.Errorf("action: %+v", a)
 		}
 		deleted[a.Segment.Name] = true
@@ -107,7 +107,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 				t.Errorf("in the actions: %t, want %t: %s", hasAction, want, plantest.ArchiveLogs(plan))
 			}
 			for _, a := range plan.Actions {
-				if migrated := slices.Contains(a.Items, plugins.ItemMigrated); migrated != (strings.HasPrefix(name, "migrated") && a.Segment.Name == dataSetName(2, 3)) {
+				if migrated := slices.Contains(a.Items, sdk.ItemMigrated); migrated != (strings.HasPrefix(name, "migrated") && a.Segment.Name == dataSetName(2, 3)) {
 					t.Errorf("wrong migrated flag: %+v", a)
 				}
 			}

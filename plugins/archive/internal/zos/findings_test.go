@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // If any data about the queue-sharing group is missing or shows a problem, deletion is
@@ -75,7 +75,7 @@ func TestDeletionBlocked(t *testing.T) {
 				}
 				for i, f := range plan.Findings {
 					if slices.Contains(plan.Findings[:i], f) {
-						t.Errorf("duplicate finding: %s", f.Text)
+						t.Errorf("duplicate finding: %s", f.Message)
 					}
 				}
 				for _, m := range plan.Decision.Managers {
@@ -230,7 +230,7 @@ func TestEarlyExpiration(t *testing.T) {
 			newGroupRequest(t, recovery.Conservative, map[string]any{generationsSetting: c.generations}))
 		log := newRequiredLog(c.expires, c.required...)
 		found := p.expirationFindings(&log, p.estimateRangeEnds(&log))
-		plan := plugins.Plan{Findings: found}
+		plan := sdk.Plan{Findings: found}
 		if got := plantest.Severity(plan, finding.ArchiveExpiresEarly); got != c.severity || !strings.Contains(plantest.Text(plan, finding.ArchiveExpiresEarly), c.text) {
 			t.Errorf("%s: %q, want %q: %v", name, got, c.severity, found)
 		}
@@ -290,7 +290,7 @@ func TestBSDSLifetimeTooShort(t *testing.T) {
 		quiet := quietest(g)
 		c.change(quiet, g)
 		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, map[string]any{switchesPerDaySetting: c.switchesPerDay}))
-		var plan plugins.Plan
+		var plan sdk.Plan
 		for _, m := range g.Members {
 			plan.Findings = append(plan.Findings, p.bsdsLifetimeFindings(m.Name, p.estimateBSDSLifetime(m.Name))...)
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // healthyGroup returns a queue-sharing group of three members. Each member has 24 archive
@@ -77,30 +77,30 @@ func uncatalogue(g *observezos.Group, names map[string]bool) {
 }
 
 // newGroupRequest returns a request to plan healthyGroup with the given task settings.
-func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string]any) plugins.Request {
+func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string]any) sdk.Request {
 	tb.Helper()
 	config, err := schema.New(schema.Schema{Fields: Fields()}, settings)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return plugins.Request{
+	return sdk.Request{
 		Target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}, Config: config, Round: 1,
 		Retention: recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
 	}
 }
 
 // planGroup plans g and validates the plan's charts.
-func planGroup(tb testing.TB, g *observezos.Group, request plugins.Request) plugins.Plan {
+func planGroup(tb testing.TB, g *observezos.Group, request sdk.Request) sdk.Plan {
 	tb.Helper()
 	plan := buildPlan(g, archives.Build(g, backupRules(request)), request)
-	if err := plugins.ValidateCharts(plan.Charts); err != nil {
+	if err := sdk.ValidateCharts(plan.Charts); err != nil {
 		tb.Error(err)
 	}
 	return plan
 }
 
 // verdictOf returns the verdict for an archive log of the first member.
-func verdictOf(tb testing.TB, plan plugins.Plan, logCopy, number int) recovery.Verdict {
+func verdictOf(tb testing.TB, plan sdk.Plan, logCopy, number int) recovery.Verdict {
 	tb.Helper()
 	m := plan.Decision.Managers[0]
 	for i, s := range m.Inventory.Segments {

@@ -11,17 +11,17 @@ import (
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // Plan plans the deletion or migration of the archive logs of a queue-sharing group. A
 // stand-alone queue manager is treated as a group with one member and no structures.
-func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	host.Progress(0, 0, "reading the logs of "+request.Target.Name)
 	group, err := observezos.Read(ctx, host, request.Target, archives.RequiredData|observezos.FailureData)
 	if err != nil {
-		return plugins.Plan{}, err
+		return sdk.Plan{}, err
 	}
 	facts := archives.Build(&group, backupRules(request))
 	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "frozen", len(facts.Blocking), "open", len(group.Findings))
@@ -31,16 +31,16 @@ func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plug
 }
 
 // backupRules returns the rules that select the page set backups to retain.
-func backupRules(request plugins.Request) archives.Rules {
+func backupRules(request sdk.Request) archives.Rules {
 	return archives.RulesFor(request.Retention.Strategy, int(request.Config.Int(generationsSetting)))
 }
 
 // buildPlan computes the plan from the observed data, without further queries.
-func buildPlan(group *observezos.Group, facts archives.Facts, request plugins.Request) plugins.Plan {
+func buildPlan(group *observezos.Group, facts archives.Facts, request sdk.Request) sdk.Plan {
 	p := newPlanner(group, facts, request)
 	p.collectFindings()
 	p.decide()
-	return plugins.Plan{
+	return sdk.Plan{
 		Decision: p.decision,
 		Objects:  p.objects(),
 		Actions:  p.actions(),
@@ -55,7 +55,7 @@ func buildPlan(group *observezos.Group, facts archives.Facts, request plugins.Re
 type planner struct {
 	group   *observezos.Group
 	facts   archives.Facts
-	request plugins.Request
+	request sdk.Request
 
 	findings      []finding.Finding // findings that are raised before the decision
 	rangeEnds     []rangeEnds       // when each part of the log that a recovery needs is expected to stop being needed
@@ -64,7 +64,7 @@ type planner struct {
 	logCopy       int               // which of the two log copies (1 or 2) this run prunes; 0 if none
 }
 
-func newPlanner(group *observezos.Group, facts archives.Facts, request plugins.Request) *planner {
+func newPlanner(group *observezos.Group, facts archives.Facts, request sdk.Request) *planner {
 	return &planner{group: group, facts: facts, request: request}
 }
 

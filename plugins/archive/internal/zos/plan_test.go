@@ -14,8 +14,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // These tests plan whole simulated queue-sharing groups; see fixture_test.go for the
@@ -109,14 +109,14 @@ func TestPlanNeverDeletesTooMuch(t *testing.T) {
 // checkActions checks the properties listed at TestPlanNeverDeletesTooMuch. A data set is
 // "pruned" if the plan has an action for it: an archive action under FastStartup, and a
 // delete action otherwise.
-func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan plugins.Plan, strategy recovery.Strategy) {
+func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan sdk.Plan, strategy recovery.Strategy) {
 	type logRange struct {
 		member string
 		from   bsds.RBA
 	}
 	pruned, prunedCopyNumbers := map[logRange]bool{}, map[int]bool{}
 	for _, a := range plan.Actions {
-		if (a.Kind == plugins.KindArchive) != (strategy == recovery.FastStartup) || a.Kind != plugins.KindArchive && a.Kind != plugins.KindDelete {
+		if (a.Kind == sdk.KindArchive) != (strategy == recovery.FastStartup) || a.Kind != sdk.KindArchive && a.Kind != sdk.KindDelete {
 			rt.Fatalf("%s under %s", a.Kind, strategy)
 		}
 		logIndex := slices.IndexFunc(facts.Logs, func(l archives.Log) bool { return l.Member == a.Segment.QueueManager })
@@ -132,7 +132,7 @@ func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan p
 			rt.Fatalf("%s is pruned but needed", d.DataSet)
 		case mayBeOnTape:
 			rt.Fatalf("%s is pruned but may be on tape", d.DataSet)
-		case mayBeUnexpired && a.Kind == plugins.KindDelete:
+		case mayBeUnexpired && a.Kind == sdk.KindDelete:
 			rt.Fatalf("%s is deleted but under retention", d.DataSet)
 		case kind != recovery.Delete && kind != recovery.Archive:
 			rt.Fatalf("%s has an action although its verdict keeps it", d.DataSet)

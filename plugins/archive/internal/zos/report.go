@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file builds the objects that a report shows: a summary of the queue-sharing group
@@ -66,9 +66,9 @@ func (p *planner) countDataSets(logIndex int) (pruned, unneeded dataSetCount) {
 }
 
 // objects returns the group summary followed by one object per member.
-func (p *planner) objects() []plugins.Object {
-	summary := plugins.Object{Kind: kindArchives, Name: p.group.Name, Attributes: attributeMap{}}
-	all := []plugins.Object{summary}
+func (p *planner) objects() []sdk.Object {
+	summary := sdk.Object{Kind: kindArchives, Name: p.group.Name, Attributes: attributeMap{}}
+	all := []sdk.Object{summary}
 	var pruned, unneeded dataSetCount
 	for i := range p.facts.Logs {
 		logPruned, logUnneeded := p.countDataSets(i)
@@ -78,7 +78,7 @@ func (p *planner) objects() []plugins.Object {
 	}
 	summary.Verdict, summary.Reason = p.verdict(pruned), "mqhk runs the statements only if the task opts in (allow); --format script prints them as jobs"
 	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.Severity == finding.Critical }); i >= 0 {
-		summary.Reason = recovery.BlockedPrefix + p.findings[i].Text
+		summary.Reason = recovery.BlockedPrefix + p.findings[i].Message
 	}
 	attrs := attributeMap(summary.Attributes)
 	attrs.add("strategy", cmp.Or(p.request.Retention.Strategy.String(), "none"))
@@ -115,10 +115,10 @@ func (m attributeMap) add(name, value string) {
 }
 
 // logObject returns the report object for the log with index logIndex.
-func (p *planner) logObject(logIndex int, pruned, unneeded dataSetCount) plugins.Object {
+func (p *planner) logObject(logIndex int, pruned, unneeded dataSetCount) sdk.Object {
 	log := &p.facts.Logs[logIndex]
 	attrs := attributeMap{}
-	object := plugins.Object{Kind: kindLog, Name: log.Member, Attributes: attrs, Verdict: p.verdict(pruned)}
+	object := sdk.Object{Kind: kindLog, Name: log.Member, Attributes: attrs, Verdict: p.verdict(pruned)}
 	attrs.add("in_this_run", pruned.String())
 	attrs.add("not_needed_and_stays", unneeded.String())
 	// The BSDS has room for a limited number of archive logs and then overwrites the

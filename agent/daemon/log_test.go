@@ -1,0 +1,177 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+var update = flag.Bool("update", false, "update the golden files")
+
+// checkGolden compares got with a file in testdata.
+func checkGolden(t *testing.T, name, got string) {
+	t.Helper()
+	file := filepath.Join("testdata", name)
+	if *update {
+		if err := os.WriteFile(file, []byte(got), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(string(want), got); diff != "" {
+		t.Errorf("%s differs; run with -update to accept (-want +got):\n%s", file, diff)
+	}
+}
+
+// TestLog runs the agent for 110 minutes on a fake clock, with the results of
+// cannedResults, and compares its log with testdata/log.txt. It changes sitePolicies (see
+// task_test.go) so that the daily task runs at 02:37 Berlin time (01:37 UTC), which is
+// within those minutes. The added policy "late" matches no target.
+func TestLog(t *testing.T) {
+	tasks, err := Tasks(loadPolicies(t, strings.Replace(sitePolicies, `"0 2 * * *"`, `"37 2 * * *"`, 1)+`
+policy "late" {
+  task "archive" "logs" {
+    targets  = ["zos/*"]
+    strategy = "conservative"
+    schedule {
+      cron     = "@daily"
+      timezone = "UTC"
+    }
+  }
+}
+`), []mq.Target{orders, {Name: "STOCK", Platform: mq.IBMi}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var logs logBuffer
+	synctest.Test(t, func(t *testing.T) {
+		results := cannedResults()
+		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: logs.logger(), Run: func(_ context.Context, scheduled ScheduledRun) (record.Record, error) {
+			result := results[scheduled.Key]
+			if scheduled.Task.Targets[0].Name == "STOCK" { // ends after ORDERS, so that the log has a fixed order
+				result = Result{Record: record.Record{Run: record.Run{Outcome: run.Planned}}}
+				time.Sleep(time.Millisecond)
+			}
+			time.Sleep(1500 * time.Millisecond)
+			if len(result.Record.Run.Skipped) > 0 { // the other agent then completes the run
+				result.Record.Run.Skipped = slices.Clone(result.Record.Run.Skipped)
+				results[scheduled.Key].Record.Run.Skipped[0].AlreadyRun = true
+			}
+			result.Record.Run.ID = "run-of-" + scheduled.Key
+			return result.Record, result.Err
+		}}
+		if err := serve(t, 110*time.Minute, a); err != nil {
+			t.Error(err)
+		}
+	})
+	dir := filepath.Dir(tasks[0].Schedule.At.File) + string(filepath.Separator)
+	checkGolden(t, "log.txt", strings.ReplaceAll(logs.text.String(), dir, ""))
+}
+
+// cannedResults returns one run result of each kind. The map is indexed by the run's key,
+// which is its scheduled time. For a schedule with fixed hours, such as "37 2 * * *",
+// that is local time without an offset.
+func cannedResults() map[string]Result {
+	newRecord := func(outcome string, targets ...record.Target) record.Record {
+		return record.Record{Run: record.Run{Outcome: outcome}, Targets: targets}
+	}
+	withFindings := record.Target{Name: "ORDERS", Findings: []finding.Finding{
+		{Severity: finding.Warning, Code: "not-saved", Message: "two receivers are not saved"},
+		{Severity: finding.Critical, Code: "receiver-lost", Message: "AMQA000007 is needed, and nowhere"},
+	}}
+	partial := record.Target{Name: "ORDERS", Findings: []finding.Finding{{Severity: finding.Warning, Code: finding.FirstRun}},
+		Actions: []record.Action{
+			{Kind: "archive", Outcome: "done"}, {Kind: "delete", Outcome: "done"},
+			{Kind: "delete", Outcome: "done"}, {Kind: "delete", Outcome: "failed"},
+		},
+		ReadBack: &record.ReadBack{Deleted: 2, BytesFreed: 2 << 20},
+	}
+	locked := newRecord(run.Skipped)
+	locked.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "held by other@host", AlreadyRun: false}}
+	alreadyRun := newRecord(run.Skipped)
+	alreadyRun.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "this firing was run already", AlreadyRun: true}}
+	return map[string]Result{
+		"2000-01-01T00:15:00Z": {Record: newRecord(run.Planned)},
+		"2000-01-01T00:30:00Z": {Record: newRecord(run.Partial, withFindings)},
+		"2000-01-01T00:45:00Z": {Record: newRecord(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
+		"2000-01-01T01:00:00Z": {Err: errors.New("starting plugin journal: no such file")},
+		"2000-01-01T01:15:00Z": {Record: locked},
+		"2000-01-01T01:30:00Z": {Record: alreadyRun},
+		// The run succeeded but could not be recorded, so it counts as failed.
+		"2000-01-01T01:45:00Z": {Record: newRecord(run.Applied, record.Target{Name: "ORDERS"}), Err: errors.New("recording the run: the disk is full")},
+		// A partial apply logs its counts and warnings.
+		"2000-01-01T02:37": {Record: newRecord(run.Partial, partial)},
+	}
+}
+
+// "ORDERS" becomes a pattern in the inherited tasks of every platform, but only one can match.
+func TestInheritedTasksOfOtherPlatformsCauseNoWarning(t *testing.T) {
+	tasks, err := Tasks(loadPolicies(t, `
+policy "good" {
+  extends = "conservative"
+  targets = ["ORDERS"]
+}
+policy "typo" {
+  extends = "conservative"
+  targets = ["ODRERS"]
+}
+`), []mq.Target{orders})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var logs logBuffer
+	synctest.Test(t, func(t *testing.T) {
+		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}}, Log: logs.logger()}
+		if err := serve(t, time.Minute, a); err != nil {
+			t.Error(err)
+		}
+	})
+	const warning = `level=WARN msg="task matches no target and will not run" policy=`
+	if text := logs.text.String(); strings.Contains(text, warning+"good") || !strings.Contains(text, warning+"typo") {
+		t.Errorf("want warnings only for policy typo:\n%s", text)
+	}
+}
+
+func TestStoreTaskLog(t *testing.T) {
+	tasks, err := Tasks(loadPolicies(t, `
+policy "nightly" {
+  extends = "conservative"
+  store_task "prune" {
+    schedule {
+      cron     = "@daily"
+      timezone = "UTC"
+      mode     = "apply"
+    }
+  }
+}`), []mq.Target{orders})
+	if err != nil {
+		t.Fatal(err)
+	}
+	prune := tasks[slices.IndexFunc(tasks, func(task Task) bool { return task.StoreTask != nil })]
+	var logs logBuffer
+	h := &handler{Agent: &Agent{Log: logs.logger()}}
+	h.logResult(t.Context(), 0, Result{
+		Scheduled: ScheduledRun{Task: prune},
+		Record:    withOutcome(run.Applied, record.Target{Actions: []record.Action{{Kind: "delete", Outcome: "done"}}}),
+	})
+	if len(logs.lines("deleted=1")) != 1 || len(logs.lines("freed=")) > 0 || len(logs.lines("plugin=")) > 0 {
+		t.Errorf("want deleted=1 without freed and plugin: %s", logs.lines())
+	}
+}

@@ -1,0 +1,42 @@
+package daemon
+
+import (
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// RunSummary counts the actions of a run over all targets. The agent logs it after each
+// apply, and it is part of the JSON output of the command line, so the JSON names must
+// not change.
+type RunSummary struct {
+	PlannedDeletes   int   `json:"deletes"`     // delete actions, whatever their outcome
+	CompletedDeletes int   `json:"deleted"`     // delete actions that succeeded
+	Archived         int   `json:"saved"`       // segments copied to a store and verified
+	BytesFreed       int64 `json:"bytes_freed"` // confirmed by observing the target after the apply
+}
+
+// Summarize counts the actions of a run. For a dry run only PlannedDeletes is set.
+func Summarize(rec record.Record) RunSummary {
+	var summary RunSummary
+	for _, target := range rec.Targets {
+		for _, action := range target.Actions {
+			done := action.Outcome == string(sdk.Done)
+			switch sdk.Kind(action.Kind) {
+			case sdk.KindDelete:
+				summary.PlannedDeletes++
+				if done {
+					summary.CompletedDeletes++
+				}
+			case sdk.KindArchive:
+				if done {
+					summary.Archived++
+				}
+			}
+		}
+		// ReadBack is the result of observing the target again after the apply.
+		if target.ReadBack != nil {
+			summary.BytesFreed += target.ReadBack.BytesFreed
+		}
+	}
+	return summary
+}

@@ -1,0 +1,379 @@
+package metrics
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor/notify"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/pgtest"
+	"github.com/mqhk/mqhk/internal/testutil/program"
+	"github.com/mqhk/mqhk/policies"
+)
+
+const (
+	rulesFile     = "../../../deploy/prometheus/alerts.yml"
+	rulesTestFile = "../../../deploy/prometheus/alerts_test.yml"
+	dashboardFile = "../../../deploy/grafana/dashboard.json"
+	manualPage    = "../../../docs/monitoring.md"
+)
+
+func TestMain(m *testing.M) {
+	ledgerTimeout = time.Minute // a busy machine is not an unreachable ledger
+	os.Exit(m.Run())
+}
+
+// started is when the agent and all its runs start: 02:00, or 1779933600 in Unix time.
+var started = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+
+// testSource has the task night/logs, which applies at 02:00 with a timeout of one hour.
+type testSource struct {
+	ledger *ledger.Ledger
+	fleet  *service.Fleet
+	config service.ConfigStatus
+}
+
+func (s *testSource) Fleet() *service.Fleet              { return s.fleet }
+func (s *testSource) Ledger() *ledger.Ledger             { return s.ledger }
+func (s *testSource) ConfigStatus() service.ConfigStatus { return s.config }
+func (s *testSource) Version() string                    { return "1.2.3" }
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
+
+func newSource(tb testing.TB, names ...string) *testSource {
+	tb.Helper()
+	return newSourceWith(tb, ledger.Options{}, names...)
+}
+
+func newSourceWith(tb testing.TB, options ledger.Options, names ...string) *testSource {
+	tb.Helper()
+	l, err := ledger.Open(tb.Context(), filepath.Join(tb.TempDir(), "ledger"), options)
+	must(tb, err)
+	tb.Cleanup(func() { l.Close() })
+	var targets []mq.Target
+	for _, name := range names {
+		targets = append(targets, mq.Target{Name: name, Platform: mq.IBMi})
+	}
+	tasks, err := daemon.Tasks([]policies.Policy{{
+		Name: "night", Schedule: &policies.Schedule{Cron: "0 2 * * *", Timezone: "UTC", Mode: policies.Apply, Timeout: time.Hour},
+		Tasks: []policies.Task{{Name: "logs", Targets: []string{"ibmi/*"}}},
+	}}, targets)
+	must(tb, err)
+	s := &testSource{l, service.NewFleet(l, func() time.Time { return started }), service.ConfigStatus{LoadedAt: started}}
+	s.fleet.Configure(targets, tasks)
+	return s
+}
+
+// apply records a successful run that has a value for every metric.
+func (s *testSource) apply(tb testing.TB, id string, names ...string) {
+	tb.Helper()
+	rec := record.Record{Schema: record.Schema, Run: record.Run{
+		ID: id, Mode: "apply", Started: started.Format(time.RFC3339), Finished: started.Add(time.Minute).Format(time.RFC3339),
+	}}
+	for _, name := range names {
+		rec.Targets = append(rec.Targets, record.Target{
+			Name: name, Policy: "night", Task: "logs", Observed: rec.Run.Started,
+			ReadBack: &record.ReadBack{Segments: 2, Bytes: 200, BytesFreed: 700},
+			LogSpace: &record.LogSpace{Bytes: 1000, FreeBytes: 250},
+			Findings: []finding.Finding{{Severity: finding.Warning}},
+			Objects: []record.Object{
+				{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age": "11 min"}},
+				{Kind: "data-set", Name: "APP1", Owner: "QM01", Attributes: map[string]string{"extents_left": "7"}},
+				{Kind: "data-set", Name: "APP1", Owner: "QM02", Attributes: map[string]string{"extents_left": "200"}},
+			},
+		})
+	}
+	must(tb, s.ledger.BeginRun(tb.Context(), rec))
+	must(tb, s.ledger.FinishRun(tb.Context(), rec))
+}
+
+func TestTargetOnOtherHostIsNotExported(t *testing.T) {
+	s := newSource(t, "QM1")
+	s.fleet.Configure([]mq.Target{{Name: "QM1"}}, nil, mq.Target{Name: "QM2"})
+	expectLines(t, scrape(t, s), `mqhk_targets{health="never-run"} 1`)
+}
+
+func scrape(tb testing.TB, s Source) string {
+	tb.Helper()
+	response := httptest.NewRecorder()
+	Handler(s).ServeHTTP(response, httptest.NewRequestWithContext(tb.Context(), http.MethodGet, "/metrics", nil))
+	if response.Code != http.StatusOK {
+		tb.Fatalf("status %d: %s", response.Code, response.Body)
+	}
+	return response.Body.String()
+}
+
+func expectLines(t *testing.T, text string, lines ...string) {
+	t.Helper()
+	for _, line := range lines {
+		if !strings.Contains(text, "\n"+line+"\n") {
+			t.Errorf("missing %s in:\n%s", line, strings.Join(regexp.MustCompile(`(?m)^mqhk_.*`).FindAllString(text, -1), "\n"))
+		}
+	}
+}
+
+func TestValues(t *testing.T) {
+	s := newSource(t, "QM1", "NEW")
+	s.apply(t, "before the start", "QM1")
+	expectLines(t, scrape(t, s),
+		`mqhk_freed_bytes_total{target="QM1",task="night/logs"} 0`,
+		`mqhk_runs_total{outcome="done",task="night/logs"} 0`,
+		`mqhk_config_last_reload_successful 1`)
+
+	s.apply(t, "second", "QM1")
+	s.apply(t, "third", "QM1")
+	s.config.Err = errors.New("syntax error")
+	must(t, s.ledger.ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}, {Command: "archive prune (dry run)"}, {Command: notify.AlarmName("chat")}, {Command: notify.AlarmName("mail")}}))
+	expectLines(t, scrape(t, s),
+		`mqhk_ledger_up 1`,
+		`mqhk_archive_failures 1`,
+		`mqhk_notification_failures 2`,
+		`mqhk_config_last_reload_successful 0`,
+		`mqhk_config_last_reload_success_timestamp_seconds 1.7799336e+09`,
+		`mqhk_targets{health="warning"} 1`,
+		`mqhk_runs_total{outcome="done",task="night/logs"} 2`,
+		`mqhk_last_success_timestamp_seconds{target="NEW",task="night/logs"} 0`,
+		`mqhk_success_deadline_timestamp_seconds{target="NEW",task="night/logs"} 1.7800236e+09`, // 25 hours later
+		`mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`,
+		`mqhk_last_run_failed{target="QM1",task="night/logs"} 0`,
+		`mqhk_last_run_duration_seconds{target="QM1",task="night/logs"} 60`,
+		`mqhk_freed_bytes_total{target="QM1",task="night/logs"} 1400`,
+		`mqhk_findings{severity="warning",target="QM1",task="night/logs"} 1`,
+		`mqhk_log_size_bytes{target="QM1",task="night/logs"} 200`,
+		`mqhk_log_filesystem_used_ratio{target="QM1",task="night/logs"} 0.75`,
+		`mqhk_cf_backup_timestamp_seconds{structure="APP1",target="QM1",task="night/logs"} 1.779933e+09`,
+		`mqhk_smds_extents_left{structure="APP1",target="QM1",task="night/logs"} 7`)
+}
+
+// A run on a target that does not respond has no error, and its outcome is not "failed".
+func TestUnreachableTarget(t *testing.T) {
+	s := newSource(t, "QM1")
+	s.apply(t, "1", "QM1")
+	later := started.Add(time.Hour).Format(time.RFC3339)
+	rec := record.Record{Schema: record.Schema, Run: record.Run{ID: "2", Mode: "apply", Started: later, Finished: later}, Targets: []record.Target{
+		{Name: "QM1", Policy: "night", Task: "logs", Observed: later, Findings: []finding.Finding{finding.New(finding.NoResponse, "no response")}},
+	}}
+	must(t, s.ledger.BeginRun(t.Context(), rec))
+	must(t, s.ledger.FinishRun(t.Context(), rec))
+	expectLines(t, scrape(t, s),
+		`mqhk_findings{severity="critical",target="QM1",task="night/logs"} 1`,
+		`mqhk_targets{health="critical"} 1`,
+		`mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`,
+		`mqhk_smds_extents_left{structure="APP1",target="QM1",task="night/logs"} 7`)
+}
+
+func TestUnreadableLedger(t *testing.T) {
+	s := newSource(t, "QM1")
+	s.apply(t, "1", "QM1")
+	scrape(t, s)
+	must(t, s.ledger.Close())
+	expectLines(t, scrape(t, s), "mqhk_ledger_up 0", `mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`)
+
+	neverRead := newSource(t, "QM1")
+	must(t, neverRead.ledger.Close())
+	if text := scrape(t, neverRead); strings.Contains(text, "mqhk_last_success") {
+		t.Errorf("a task whose runs are unknown is exported:\n%s", text)
+	}
+}
+
+// frozenWriter discards its input once frozen is set.
+type frozenWriter struct {
+	io.Writer
+	frozen *atomic.Bool
+}
+
+func (w frozenWriter) Write(p []byte) (int, error) {
+	if w.frozen.Load() {
+		return len(p), nil
+	}
+	return w.Writer.Write(p)
+}
+
+// A scrape ends although the database no longer answers and its connections stay open.
+func TestSilentDatabase(t *testing.T) {
+	database, err := url.Parse(pgtest.Start(t).NewSchema(t))
+	must(t, err)
+	proxy, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	must(t, err)
+	defer proxy.Close()
+	var frozen atomic.Bool
+	query := database.Query()
+	socket := filepath.Join(query.Get("host"), ".s.PGSQL."+query.Get("port"))
+	go func() {
+		for {
+			client, err := proxy.Accept()
+			if err != nil {
+				return
+			}
+			context.AfterFunc(t.Context(), func() { client.Close() })
+			if server, err := new(net.Dialer).DialContext(t.Context(), "unix", socket); err == nil {
+				context.AfterFunc(t.Context(), func() { server.Close() })
+				go func() { _, _ = io.Copy(server, client) }()
+				go func() { _, _ = io.Copy(frozenWriter{client, &frozen}, server) }()
+			}
+		}
+	}()
+	query.Del("host")
+	query.Del("port")
+	query.Set("sslmode", "disable")
+	database.Host, database.RawQuery = proxy.Addr().String(), query.Encode()
+	s := newSourceWith(t, ledger.Options{URL: database.String()}, "QM1")
+	s.apply(t, "1", "QM1")
+	must(t, s.fleet.Refresh(t.Context()))
+	frozen.Store(true)
+	defer func(normal time.Duration) { ledgerTimeout = normal }(ledgerTimeout)
+	ledgerTimeout = 100 * time.Millisecond
+	expectLines(t, scrape(t, s), "mqhk_ledger_up 0", `mqhk_last_success_timestamp_seconds{target="QM1",task="night/logs"} 1.77993366e+09`)
+}
+
+func TestFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, dir := newSource(t, "QM1"), t.TempDir()
+		path, log := filepath.Join(dir, "mqhk.prom"), slog.New(slog.DiscardHandler)
+		for bad, want := range map[string]string{"mqhk.txt": "ends in .prom", "missing/mqhk.prom": "existing directory"} {
+			if _, err := StartFile(s, filepath.Join(dir, bad), log); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: got %v, want %q", bad, err, want)
+			}
+		}
+		stop, err := StartFile(s, path, log)
+		must(t, err)
+		expectLines(t, readFile(t, path), `mqhk_freed_bytes_total{target="QM1",task="night/logs"} 0`)
+		s.apply(t, "1", "QM1")
+		time.Sleep(fileInterval + time.Second)
+		expectLines(t, readFile(t, path), `mqhk_freed_bytes_total{target="QM1",task="night/logs"} 700`)
+		s.apply(t, "2", "QM1")
+		stop()
+		text := readFile(t, path)
+		expectLines(t, text, `mqhk_freed_bytes_total{target="QM1",task="night/logs"} 1400`)
+		if foreign := regexp.MustCompile(`(?m)^(go|process|promhttp)_.*`).FindString(text); foreign != "" {
+			t.Errorf("node_exporter also exports %s", foreign)
+		}
+		info, err := os.Stat(path)
+		must(t, err)
+		if runtime.GOOS != "windows" && info.Mode().Perm() != 0o644 {
+			t.Errorf("mode %s: node_exporter runs as another user", info.Mode())
+		}
+	})
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	must(t, err)
+	return string(content)
+}
+
+func promtool(t *testing.T, stdin string, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program.Require(t, "promtool"), args...)
+	cmd.Stdin = strings.NewReader(stdin)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+}
+
+func scrapeAll(t *testing.T) string {
+	t.Helper()
+	s := newSource(t, "QM1")
+	s.apply(t, "1", "QM1")
+	return scrape(t, s)
+}
+
+func TestPromtoolMetrics(t *testing.T) { promtool(t, scrapeAll(t), "check", "metrics") }
+
+func TestPromtoolRules(t *testing.T) {
+	promtool(t, "", "check", "rules", "--lint-fatal", rulesFile)
+	promtool(t, "", "test", "rules", rulesTestFile)
+}
+
+func TestEveryRuleIsTested(t *testing.T) {
+	tests := readFile(t, rulesTestFile)
+	for _, match := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(readFile(t, rulesFile), -1) {
+		if !strings.Contains(tests, match[1]) {
+			t.Errorf("%s has no test", match[1])
+		}
+	}
+}
+
+// The dashboard's queries are checked as recording rules. They use variables only within
+// strings, so they are valid as they are.
+func TestPromtoolDashboard(t *testing.T) {
+	var dashboard struct {
+		Panels []struct {
+			Targets []struct{ Expr string }
+		}
+	}
+	must(t, json.Unmarshal([]byte(readFile(t, dashboardFile)), &dashboard))
+	rules := "groups:\n- name: dashboard\n  rules:\n"
+	for i, panel := range dashboard.Panels {
+		for j, target := range panel.Targets {
+			rules += fmt.Sprintf("  - {record: panel_%d_%d, expr: %q}\n", i, j, target.Expr)
+		}
+	}
+	if got, want := strings.Count(rules, "record:"), strings.Count(readFile(t, dashboardFile), `"expr"`); got != want || got == 0 {
+		t.Fatalf("found %d of %d queries", got, want)
+	}
+	path := filepath.Join(t.TempDir(), "rules.yml")
+	must(t, os.WriteFile(path, []byte(rules), 0o600))
+	promtool(t, "", "check", "rules", path)
+}
+
+func TestMetricNames(t *testing.T) {
+	names := regexp.MustCompile(`mqhk_\w+`)
+	exported, manual := map[string]bool{}, readFile(t, manualPage)
+	for _, name := range names.FindAllString(scrapeAll(t), -1) {
+		exported[name] = true
+		if !strings.Contains(manual, "| `"+name+"`") {
+			t.Errorf("%s does not list %s", manualPage, name)
+		}
+	}
+	for _, path := range []string{rulesFile, rulesTestFile, dashboardFile, manualPage} {
+		for _, name := range names.FindAllString(readFile(t, path), -1) {
+			if !exported[name] {
+				t.Errorf("%s names %s, which is not exported", path, name)
+			}
+		}
+	}
+}
+
+func BenchmarkScrape(b *testing.B) {
+	var names []string
+	for i := range 10000 {
+		names = append(names, fmt.Sprintf("QM%05d", i))
+	}
+	s := newSource(b, names...)
+	s.apply(b, "1", names...)
+	must(b, s.fleet.Refresh(b.Context()))
+	b.ReportAllocs()
+	for b.Loop() {
+		scrape(b, s)
+	}
+}

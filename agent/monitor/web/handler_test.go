@@ -1,0 +1,392 @@
+package web
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor/notify"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/testutil/pgtest"
+	"github.com/mqhk/mqhk/plugins/archive"
+)
+
+// site is a daemon that is set up but does not run its schedules. The tests write its runs
+// to the ledger themselves.
+type site struct {
+	tb        testing.TB
+	daemon    *service.Daemon
+	handler   http.Handler
+	configDir string
+	stop      context.CancelFunc // as a signal does
+	runs      int
+}
+
+const sitePolicy = `
+policy "nightly" {
+  schedule {
+    cron     = "0 2 * * *"
+    timezone = "Europe/Berlin"
+    mode     = "apply"
+  }
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "conservative"
+  }
+}
+`
+
+func targetName(i int) string { return fmt.Sprintf("QM%05d", i) }
+
+func targetNames(n int) (names []string) {
+	for i := range n {
+		names = append(names, targetName(i))
+	}
+	return names
+}
+
+func withSite(tb testing.TB, targets []string, test func(*site)) {
+	withSiteConfig(tb, "", targets, test)
+}
+
+func withSiteConfig(tb testing.TB, extra string, targets []string, test func(*site)) {
+	s := &site{tb: tb, configDir: tb.TempDir()}
+	var config strings.Builder
+	for _, name := range targets {
+		fmt.Fprintf(&config, "queue_manager %q {\n platform = \"multiplatforms\"\n zone = \"UTC\"\n connection \"local\" {}\n}\n", name)
+	}
+	writeFile(tb, filepath.Join(s.configDir, "site.hcl"), extra+config.String()+sitePolicy)
+	svc := service.Service{ConfigPath: s.configDir, StateDir: filepath.Join(tb.TempDir(), "state"), Builtins: service.Builtins{archive.Name: {Plugin: archive.Plugin{Version: "test"}}}, Log: slog.New(slog.DiscardHandler)}
+	ctx, cancel := context.WithCancel(tb.Context())
+	defer cancel()
+	s.check(svc.WithAgent(ctx, service.Selection{}, func(d *service.Daemon) error {
+		s.daemon, s.handler, s.stop = d, NewHandler(ctx, d, http.NotFoundHandler()), cancel
+		test(s)
+		return nil
+	}))
+}
+
+func (s *site) check(err error) {
+	s.tb.Helper()
+	if err != nil {
+		s.tb.Fatal(err)
+	}
+}
+
+// result returns an apply that leaves 3 GiB of log. It planned to free 2 GiB, and freed 1.
+func result(target string) record.Target {
+	return record.Target{
+		Name: target, Platform: "multiplatforms", Policy: "nightly", Task: "extents", Plugin: "archive", Observed: "2026-05-01T02:00:00Z",
+		Totals:   record.Totals{Segments: 4, Delete: 2, BytesFreed: 2 << 30, BytesKept: 2 << 30},
+		ReadBack: &record.ReadBack{Segments: 3, Bytes: 3 << 30, Deleted: 1, BytesFreed: 1 << 30},
+	}
+}
+
+func failure(target, message string) record.Target {
+	return record.Target{Name: target, Platform: "multiplatforms", Policy: "nightly", Task: "extents", Plugin: "archive", Error: message}
+}
+
+// addRun records a recent run that took 5 s, and returns its ID.
+func (s *site) addRun(targets ...record.Target) string {
+	s.runs++
+	started := time.Now().Add(time.Duration(s.runs) * time.Second)
+	rec := record.Record{Schema: record.Schema, Targets: targets, Run: record.Run{
+		ID: fmt.Sprintf("run-%06d", s.runs), Mode: "apply", Outcome: "done", Host: "mq1",
+		Started: started.Format(time.RFC3339), Finished: started.Add(5 * time.Second).Format(time.RFC3339),
+	}}
+	s.check(s.daemon.Ledger().BeginRun(s.tb.Context(), rec))
+	s.check(s.daemon.Ledger().FinishRun(s.tb.Context(), rec))
+	return rec.Run.ID
+}
+
+func (s *site) request(method, path string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	s.handler.ServeHTTP(w, httptest.NewRequest(method, path, nil))
+	return w
+}
+
+// expect checks the status of a response and that it contains the given texts.
+func (s *site) expect(path string, status int, texts ...string) string {
+	s.tb.Helper()
+	w := s.request(http.MethodGet, path)
+	body := w.Body.String()
+	if w.Code != status || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(body, text) }) {
+		s.tb.Errorf("GET %s: want status %d and %q, got %d:\n%s", path, status, texts, w.Code, body)
+	}
+	return body
+}
+
+func getJSON[T any](s *site, path string) (data T) {
+	s.tb.Helper()
+	s.check(json.Unmarshal([]byte(s.expect(path, http.StatusOK)), &data))
+	return data
+}
+
+func TestFleetOrderAndPages(t *testing.T) {
+	withSite(t, targetNames(12), func(s *site) {
+		s.addRun(result("QM00000"), failure("QM00007", "no route to host"))
+		pages := func(path string) (pages []string) {
+			for path != "" {
+				data := getJSON[fleetData](s, path)
+				var names []string
+				for _, target := range data.Targets {
+					names = append(names, strings.TrimPrefix(target.Name, "QM000"))
+				}
+				pages, path = append(pages, strings.Join(names, " ")), data.Next
+			}
+			return pages
+		}
+		for query, want := range map[string]string{
+			"limit=5":             "07 01 02 03 04|05 06 08 09 10|11 00",
+			"q=qm0001&limit=1":    "10|11",
+			"health=ok":           "00",
+			"offset=99":           "",
+			"health=failed&q=001": "",
+		} {
+			if got := strings.Join(pages("/api/v1/fleet?"+query), "|"); got != want {
+				t.Errorf("%s: got %q, want %q", query, got, want)
+			}
+		}
+		s.check(s.daemon.Ledger().Heartbeat(t.Context(), ledger.Agent{ID: "a", Host: "mq2", State: ledger.AgentRunning}))
+		s.expect("/?limit=5&offset=5", 200, "<dd>1 of 12", "6 to 10 of 12 targets", `href="/?limit=5&amp;offset=0"`, "Agents running<dd>1", "mq2")
+	})
+}
+
+func TestRunPages(t *testing.T) {
+	withSite(t, targetNames(2), func(s *site) {
+		for i := range 5 {
+			s.addRun(result(targetName(i % 2)))
+		}
+		for query, want := range map[string]string{"limit=2": "54|32|1|", "limit=5": "54321|", "limit=2&target=QM00000": "53|1|"} {
+			got := ""
+			for path := "/api/v1/runs?" + query; path != ""; got += "|" {
+				data := getJSON[runsData](s, path)
+				for _, r := range data.Runs {
+					got += strings.TrimPrefix(r.ID, "run-00000")
+				}
+				path = data.Next
+			}
+			if got != want {
+				t.Errorf("%s: got %q, want %q", query, got, want)
+			}
+		}
+		id := s.addRun(result("QM00000"), result("QM00001"))
+		if rec := getJSON[record.Record](s, "/api/v1/runs/"+id+"?target=QM00001"); len(rec.Targets) != 1 || rec.Targets[0].Name != "QM00001" {
+			t.Errorf("got the targets %+v, want only QM00001", rec.Targets)
+		}
+		s.expect("/runs/"+id, 200, `<a href="/runs">Runs</a>`)
+		s.expect("/runs/"+id+"?target=other", 404)
+	})
+}
+
+func TestTrends(t *testing.T) {
+	withSite(t, targetNames(2), func(s *site) {
+		s.addRun(result("QM00000"))
+		s.addRun(failure("QM00001", "timeout"), result("QM00000"))
+		s.addRun(failure("QM00000", "timeout"))
+		s.addRun(result("QM00001"))
+		runs := getJSON[trendsData](s, "/api/v1/trends?target=QM00000&limit=2").Tasks[0].Runs
+		if len(runs) != 2 || runs[0].ID != "run-000003" || runs[0].LogBytes != nil {
+			t.Fatalf("got %+v, want two runs, first the failed one without a log size", runs)
+		}
+		if r := runs[1]; *r.LogBytes != 3<<30 || r.BytesFreed != 1<<30 || r.Seconds != 5 {
+			t.Errorf("got %d bytes of log and %+v, want the values that were confirmed after the apply", *r.LogBytes, r.FleetRun)
+		}
+		s.expect("/targets/QM00000", 200, "Last measured: 3 GiB", "Last measured: 1 GiB", "Last measured: 5 s")
+	})
+}
+
+func TestHolds(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		since := time.Now().Add(-2 * time.Hour)
+		for reason, until := range map[string]time.Time{"case 4711": {}, "expired case": since.Add(time.Hour)} {
+			_, err := s.daemon.Ledger().AddHold(t.Context(), ledger.Hold{Target: "QM00000", Since: since, Until: until, Reason: reason, By: "ops"})
+			s.check(err)
+		}
+		for _, path := range []string{"/targets/QM00000", "/api/v1/targets/QM00000"} {
+			if strings.Contains(s.expect(path, 200, "case 4711"), "expired case") {
+				t.Errorf("%s shows an expired hold", path)
+			}
+		}
+	})
+}
+
+func TestUndeliveredNotifications(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		s.check(s.daemon.Ledger().ReplaceAlarms(t.Context(), nil, []ledger.Alarm{{Command: "archive verify"}, {Command: notify.AlarmName("chat")}}))
+		s.expect("/", 200, "cannot be delivered to: chat.")
+		s.expect("/api/v1/fleet", 200, `"failed_channels"`)
+	})
+}
+
+// Only a shared ledger has the runs of a target on another host.
+func TestTargetOnOtherHost(t *testing.T) {
+	host, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const block = "queue_manager %q {\n platform = \"multiplatforms\"\n zone = \"UTC\"\n connection \"local\" { host = %q }\n}\n"
+	targets := fmt.Sprintf(block+block, "NEAR", host, "FAR", "other.invalid")
+	withSiteConfig(t, targets, nil, func(s *site) { s.expect("/targets/FAR", 404) })
+	t.Setenv("MQHK_TEST_LEDGER", pgtest.Start(t).NewSchema(t))
+	withSiteConfig(t, targets+`ledger { url = env("MQHK_TEST_LEDGER") }`+"\n", nil, func(s *site) {
+		s.addRun(failure("FAR", "disk failure"))
+		s.expect("/", 200, "<dd>1 of 2", "disk failure")
+		s.expect("/api/v1/targets/FAR", 200, `"other_host": true`)
+		s.expect("/api/v1/trends?target=FAR", 200, "disk failure")
+	})
+}
+
+func TestUpcoming(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		data := getJSON[upcomingData](s, "/api/v1/upcoming?limit=4")
+		if len(data.Tasks) != 1 || len(data.Tasks[0].Runs) != 4 || data.Tasks[0].Runs[0].Starts.Before(data.From) {
+			t.Errorf("got %+v, want four future runs of one task", data.Tasks)
+		}
+		s.expect("/upcoming", 200, "nightly/extents", "Europe/Berlin")
+	})
+}
+
+func TestErrors(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		for path, status := range map[string]int{
+			"/targets/other": 404, "/runs/other": 404, "/other": 404, "/runs?limit=501": 400, "/runs?limit=0": 400, "/upcoming?limit=x": 400,
+		} {
+			s.expect(path, status, "<h1>"+http.StatusText(status))
+			s.expect(apiPrefix+path, status, `"error": "`)
+		}
+		s.expect("/api/v1/fleet?health=bad", 400, "must be one of")
+		s.expect("/api/v1/trends", 400, "is required")
+		for _, path := range []string{"/", "/api/v1/fleet", "/metrics", "/livez"} {
+			if w := s.request(http.MethodPost, path); w.Code != http.StatusMethodNotAllowed {
+				t.Errorf("POST %s: status %d", path, w.Code)
+			}
+		}
+		for _, path := range []string{"/", "/runs/" + s.addRun(result("QM00000"))} {
+			w := s.request(http.MethodHead, path)
+			if policy := w.Header().Get("Content-Security-Policy"); w.Code != 200 || !strings.HasPrefix(policy, "default-src 'none'") || !strings.HasSuffix(policy, noFraming) {
+				t.Errorf("HEAD %s: status %d, policy %q", path, w.Code, policy)
+			}
+		}
+	})
+}
+
+func TestFailedReload(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		s.expect("/readyz", 200, "ok")
+		t.Setenv("MQHK_TEST_SECRET", password)
+		file := filepath.Join(s.configDir, "new.hcl")
+		writeFile(t, file, "ledger {\n url = env(\"MQHK_TEST_SECRET\")\n unknown = \""+password+"\"\n}\n")
+		s.daemon.Reload(t.Context())
+		for _, body := range []string{
+			s.expect("/readyz", 503, "configuration is invalid", "new.hcl"),
+			s.expect("/", 200, "deletions are suspended", "new.hcl"),
+			s.expect("/api/v1/fleet", 200, `"config_error"`),
+		} {
+			if strings.Contains(body, password) {
+				t.Errorf("the response contains a secret:\n%s", body)
+			}
+		}
+		s.expect("/livez", 200, "ok")
+
+		s.check(os.Remove(file))
+		s.daemon.Reload(t.Context())
+		s.expect("/readyz", 200, "ok")
+		s.stop()
+		s.expect("/readyz", 503, "stopping")
+	})
+}
+
+func TestRunsOfUnknownTarget(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		s.addRun(result("REMOVED"))
+		s.expect("/api/v1/runs?target=REMOVED", 200, "run-000001")
+		s.expect("/api/v1/runs?target=QM00000", 200, `"runs": []`)
+		s.expect("/api/v1/runs?target=NO", 404, "not in this agent's configuration")
+	})
+}
+
+func TestReloadWithoutOwnPolicies(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		file := filepath.Join(s.configDir, "site.hcl")
+		config, err := os.ReadFile(file)
+		s.check(err)
+		writeFile(t, file, strings.TrimSuffix(string(config), sitePolicy))
+		s.daemon.Reload(t.Context())
+		s.expect("/readyz", 503, "restore the policy file")
+		s.expect("/api/v1/upcoming", 200, "nightly")
+
+		writeFile(t, file, strings.Replace(string(config), "nightly", "renamed", 1))
+		s.daemon.Reload(t.Context())
+		s.expect("/readyz", 200, "ok")
+	})
+}
+
+func TestLedgerMoved(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("an open file cannot be moved")
+	}
+	withSite(t, targetNames(1), func(s *site) {
+		dir := s.daemon.Ledger().Location()
+		s.check(os.Rename(dir, dir+".old"))
+		s.expect("/readyz", 503, "was moved or replaced", "restart")
+	})
+}
+
+func TestLedgerUnreachable(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		s.addRun(failure("QM00000", "no route to host"))
+		s.expect("/", 200, "no route to host")
+		s.check(s.daemon.Ledger().Close())
+		s.expect("/", 200, "The ledger cannot be read", "no route to host")
+		s.expect("/readyz", 503, "the ledger cannot be read")
+		s.expect("/livez", 200, "ok")
+		s.expect("/api/v1/runs", 500, `"error": "`)
+	})
+}
+
+// BenchmarkFleetPage requests the fleet page. Every target has a run of its own, and one in
+// ten has failed. "after-run" includes the cost of reading one new run for each request.
+func BenchmarkFleetPage(b *testing.B) {
+	for _, targets := range []int{100, 10_000} {
+		withSite(b, targetNames(targets), func(s *site) {
+			for i := range targets {
+				if i%10 == 0 {
+					s.addRun(failure(targetName(i), "no route to host"))
+				} else {
+					s.addRun(result(targetName(i)))
+				}
+			}
+			s.check(s.daemon.Fleet().Refresh(b.Context()))
+			for _, test := range []struct{ name, path string }{{"first", "/"}, {"search", "/?q=qm000"}, {"after-run", "/"}} {
+				b.Run(fmt.Sprintf("%s/targets=%d", test.name, targets), func(b *testing.B) {
+					s.expect(test.path, 200, "1 to 50 of")
+					fastest := time.Hour // unlike the mean, it is not affected by other load
+					for b.Loop() {
+						if test.name == "after-run" {
+							b.StopTimer()
+							s.addRun(result(targetName(1)))
+							b.StartTimer()
+						}
+						start := time.Now()
+						s.request(http.MethodGet, test.path)
+						fastest = min(fastest, time.Since(start))
+					}
+					b.ReportMetric(float64(fastest), "min-ns/op")
+				})
+			}
+		})
+	}
+}

@@ -1,0 +1,126 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/monitor/metrics"
+	"github.com/mqhk/mqhk/agent/monitor/notify"
+	"github.com/mqhk/mqhk/agent/monitor/web"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+)
+
+func (a *app) agentCommand() *cobra.Command {
+	var selection service.Selection
+	var metricsFile string
+	var webOptions web.Options
+	cmd := &cobra.Command{
+		Use:   "agent",
+		Short: "Run the scheduler in the foreground",
+		Long: `Run each scheduled task at the times set in its policy. A task is a dry run
+unless its schedule has mode = "apply". At startup the agent logs each task and
+its next run; use "mqhk next" to see later runs. It exits with status 4 if the
+configuration is invalid, no task has a schedule, or no task matches a target.
+
+Runs that were missed while no agent was running are recorded, and one late run
+replaces them (see catch_up in the schedule). Several agents on one host may
+share a state directory; each scheduled run then takes place only once.
+
+The agent reloads the configuration when its files change and on SIGHUP. Running
+tasks finish under the old one. If the new one is invalid, the old schedules
+continue, but nothing is deleted until the errors are corrected.
+
+SIGTERM or SIGINT stops the agent: running tasks finish their current
+action and are recorded, and the exit status is 0. After one minute, or on a
+second signal, the agent exits immediately. See docs/going-live.md.`,
+		Example: `  mqhk agent --config /etc/mqhk --state /var/lib/mqhk --log-format json`,
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if webOptions.ConfigFile != "" && webOptions.Address == "" {
+				return cliutil.Usagef("--web-config needs --listen")
+			}
+			return a.runAgent(cmd.Context(), selection, metricsFile, webOptions)
+		},
+	}
+	a.addPolicyFlag(cmd, &selection.Policies)
+	addTargetFlag(cmd, &selection.Targets)
+	cmd.Flags().StringVar(&metricsFile, "metrics-file", "", "write Prometheus metrics every minute to `FILE`, whose name ends in .prom, for node_exporter")
+	cmd.Flags().StringVar(&webOptions.Address, "listen", "", "serve the dashboard, metrics and health checks on `HOST:PORT`, such as 127.0.0.1:9464")
+	cmd.Flags().StringVar(&webOptions.ConfigFile, "web-config", "", "`FILE` with TLS and authentication for --listen; required unless the address is loopback")
+	return cmd
+}
+
+// runAgent runs the scheduler until a signal stops it.
+func (a *app) runAgent(ctx context.Context, selection service.Selection, metricsFile string, webOptions web.Options) error {
+	// SIGHUP interrupts every other command. Ignore cancels that registration.
+	signal.Ignore(syscall.SIGHUP)
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	err := a.Service().WithAgent(ctx, selection, func(d *service.Daemon) error {
+		d.ReloadOn(hangups)
+		// A signal is the normal way to stop the agent, so it must not cause a failure
+		// exit status, and running tasks get extra time to finish before the process
+		// ends.
+		a.SetStopsBySignal()
+		a.ExtendGrace(daemon.DefaultStopTimeout + notify.StopTimeout)
+		if webOptions.Address != "" {
+			server, err := web.Listen(webOptions, a.Log)
+			if err != nil {
+				return cliutil.Usage(err)
+			}
+			defer server.Close()
+			server.Start(web.NewHandler(ctx, d, metrics.Handler(d)))
+		}
+		if metricsFile != "" {
+			stop, err := metrics.StartFile(d, metricsFile, a.Log)
+			if err != nil {
+				return cliutil.Usagef("--metrics-file %s: %w", metricsFile, err)
+			}
+			defer stop()
+		}
+		stopNotifications := notify.Start(ctx, d, d.Agent.Log)
+		defer stopNotifications()
+		notifySystemd(ctx, d)
+		return d.Serve(ctx)
+	})
+	if errors.As(err, new(*daemon.StopTimeoutError)) {
+		return cliutil.Exit(cliutil.ExitInterrupted, err)
+	}
+	return err
+}
+
+// notifySystemd tells systemd that the agent has started, and later whether its
+// configuration is valid; see sd_notify(3). It does nothing outside a Type=notify service.
+// (The package go-systemd/daemon does not build for AIX.)
+func notifySystemd(ctx context.Context, d *service.Daemon) {
+	socket := os.Getenv("NOTIFY_SOCKET")
+	if socket == "" {
+		return
+	}
+	send := func(state string) {
+		conn, err := new(net.Dialer).DialContext(ctx, "unixgram", socket)
+		if err == nil {
+			_, err = conn.Write([]byte(state))
+			conn.Close()
+		}
+		if err != nil {
+			d.Agent.Log.Warn("cannot notify systemd", "err", err)
+		}
+	}
+	send("READY=1")
+	d.OnReload(func(status service.ConfigStatus) {
+		if status.Err != nil {
+			send("STATUS=The configuration is invalid; deletions are suspended")
+		} else {
+			send("STATUS=")
+		}
+	})
+}

@@ -1,0 +1,458 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/agent/run/restore"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// This file implements "mqhk archive". A store is a place, such as a directory, where
+// mqhk keeps copies of log segments (IBM i journal receivers or Multiplatforms extents).
+// Each copy has a manifest with its size and checksum. To prune is to delete the copies
+// that no recovery needs any more.
+
+func (a *app) archiveCommand() *cobra.Command {
+	cmd := cliutil.Group("archive", "List, verify, restore and prune the copies in the stores")
+	cmd.AddCommand(a.archiveListCommand(), a.archiveVerifyCommand(), a.archiveRestoreCommand(), a.archivePruneCommand())
+	return cmd
+}
+
+func addCopyFilterFlags(cmd *cobra.Command, filter *service.CopyFilter) {
+	addEstateFlag(cmd, &filter.Source)
+	cmd.Flags().StringVar(&filter.Store, "store", "", "use only the store `NAME`")
+}
+
+func (a *app) archiveListCommand() *cobra.Command {
+	var filter service.CopyFilter
+	var verbose bool
+	cmd := &cobra.Command{
+		Use:   "list [TARGET]",
+		Short: "List the copies in the stores, oldest first",
+		Long: `List the copies in the stores. Copies of consecutive segments share a row, whose
+range FIRST..LAST has no gaps. CREATED is the time of the newest copy, in UTC.
+
+With --verbose, each copy has a row. For journal receivers it also shows the
+attach and detach times (OPENED, CLOSED) as the IBM i system reported them, in its
+local time.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.archiveList(cmd.Context(), filter, args, verbose)
+		},
+	}
+	addPerSegmentFlag(cmd, &verbose)
+	addCopyFilterFlags(cmd, &filter)
+	return cmd
+}
+
+func (a *app) archiveList(ctx context.Context, filter service.CopyFilter, patterns []string, verbose bool) error {
+	filter.Targets = patterns
+	list, err := a.Service().ListCopies(ctx, filter)
+	if err != nil {
+		return err
+	}
+	if err := a.PrintText(list, func(out *cliutil.Text) { writeCopies(out, list, verbose) }); err != nil {
+		return err
+	}
+	if len(list.Problems) > 0 {
+		return cliutil.Exit(cliutil.ExitCritical, nil)
+	}
+	return nil
+}
+
+func (a *app) archiveVerifyCommand() *cobra.Command {
+	var filter service.CopyFilter
+	var verbose bool
+	cmd := &cobra.Command{
+		Use:   "verify [TARGET]",
+		Short: "Verify the content of every copy against its manifest",
+		Long: `Read every copy in full and compare it with its manifest, regardless of earlier
+results. A copy that does not match is marked as damaged. It no longer counts as
+a copy until it passes a later verification or the segment is saved again.
+
+The exit status is 3 if a copy is damaged, a store is missing, or no store has a
+copy that a recovery needs according to the last run. "mqhk status" then reports
+a failure until a later verification succeeds.
+
+A store's directory is created with its first copy. If the ledger records no copy
+in a store, a missing directory is only a warning, unless --store names the store.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.archiveVerify(cmd.Context(), filter, args, verbose)
+		},
+	}
+	addPerSegmentFlag(cmd, &verbose)
+	addCopyFilterFlags(cmd, &filter)
+	return cmd
+}
+
+func (a *app) archiveVerify(ctx context.Context, filter service.CopyFilter, patterns []string, verbose bool) error {
+	filter.Targets = patterns
+	list, err := cliutil.WithProgress(a.App, func(s *service.Service) (service.CopyList, error) { return s.VerifyCopies(ctx, filter) })
+	if err != nil {
+		return err
+	}
+	if err := a.PrintText(list, func(out *cliutil.Text) { writeCopies(out, list, verbose) }); err != nil {
+		return err
+	}
+	switch {
+	case list.Incomplete:
+		return cliutil.Exit(cliutil.ExitFailed, nil)
+	case list.Damaged:
+		return cliutil.Exit(cliutil.ExitCritical, nil)
+	}
+	return nil
+}
+
+// writeCopies writes a table of copies and a total. Problems come first, so that they are
+// not overlooked in a long list.
+func writeCopies(out *cliutil.Text, result service.CopyList, verbose bool) {
+	if len(result.Copies)+len(result.Problems) == 0 {
+		out.Printf("no copies found\n")
+		return
+	}
+	for _, group := range groupUnless(verbose, result.Problems, repeat.Pattern) {
+		out.Statusf(cliutil.Bad("PROBLEM"), ": %s\n", report.Printable(group[0]))
+		if len(group) > 1 {
+			out.Printf("  and %d more like it (--verbose lists them); the last: %s\n", len(group)-1, report.Printable(group[len(group)-1]))
+		}
+	}
+	if len(result.Copies) == 0 {
+		return
+	}
+	ranges := copyRanges(result.Copies, verbose)
+	var totalBytes int64
+	verified := 0
+	for _, copies := range ranges {
+		totalBytes += sizeOf(copies)
+		if c := copies[0]; c.Verified {
+			verified += len(copies)
+		} else {
+			out.Statusf(cliutil.Bad("NOT VERIFIED"), ": %s of %s in store %s: %s\n", report.Printable(repeat.Range(copies, copyName)),
+				report.Printable(c.QueueManager), report.Printable(c.Store), report.Printable(groupMessage(copies, func(c service.Copy) string { return c.Problem })))
+		}
+	}
+	out.Table(copyTable(ranges, verbose))
+	out.Printf("%s, %s, %d of them verified\n", humanize.Count(len(result.Copies), "copy"), humanize.Bytes(totalBytes), verified)
+}
+
+func copyName(c service.Copy) string { return segmentName(c.Library, c.Segment) }
+
+func sizeOf(copies []service.Copy) (bytes int64) {
+	for _, c := range copies {
+		bytes += c.Bytes
+	}
+	return bytes
+}
+
+// copyRanges returns the copies as ranges of consecutive segments of one log in one store,
+// with the same state. If verbose is set, each range has one copy.
+func copyRanges(copies []service.Copy, verbose bool) [][]service.Copy {
+	var ranges [][]service.Copy
+	for _, group := range groupUnless(verbose, copies, func(c service.Copy) [3]string { return [3]string{c.Store, c.QueueManager, c.Incarnation} }) {
+		ranges = append(ranges, repeat.Split(group, func(previous, c service.Copy) bool {
+			return repeat.Follows(copyName(previous), copyName(c)) && previous.Verified == c.Verified && previous.DeleteAfter.Equal(c.DeleteAfter) &&
+				repeat.Pattern(previous.Problem) == repeat.Pattern(c.Problem)
+		})...)
+	}
+	return ranges
+}
+
+// copyTable returns a table with one row per range. Only journal receivers have the times
+// OPENED and CLOSED, because the files of extents are created before they are used.
+func copyTable(ranges [][]service.Copy, verbose bool) *cliutil.Table {
+	hasTimes := slices.ContainsFunc(ranges, func(copies []service.Copy) bool { return copies[0].Opened != "" })
+	var table cliutil.Table
+	row := func(store, queueManager, segment, count, opened, closed, created, size, state any) {
+		switch {
+		case !verbose:
+			table.Row(store, queueManager, segment, count, created, size, state)
+		case hasTimes:
+			table.Row(store, queueManager, segment, opened, closed, created, size, state)
+		default:
+			table.Row(store, queueManager, segment, created, size, state)
+		}
+	}
+	row("STORE", "QUEUE MANAGER", "SEGMENT", "COPIES", "OPENED (TARGET TIME)", "CLOSED (TARGET TIME)", "CREATED (UTC)", "SIZE", "STATE")
+	for _, copies := range ranges {
+		c, state, created := copies[0], cliutil.Bad("NOT VERIFIED"), ""
+		switch {
+		case c.Verified && !c.DeleteAfter.IsZero():
+			state = cliutil.Warning("marked; " + deletableFrom(c.DeleteAfter))
+		case c.Verified:
+			state = cliutil.Good("verified")
+		}
+		for _, c := range copies {
+			created = max(created, inUTC(c.Made))
+		}
+		row(c.Store, c.QueueManager, repeat.Range(copies, copyName), len(copies), cmp.Or(c.Opened, "-"), cmp.Or(c.Closed, "-"), created, humanize.Bytes(sizeOf(copies)), state)
+	}
+	return &table
+}
+
+func (a *app) archivePruneCommand() *cobra.Command {
+	var request service.PruneRequest
+	var verbose bool
+	cmd := &cobra.Command{
+		Use:   "prune TARGET",
+		Short: "Show copies that are no longer needed; mark and later delete them with --apply",
+		Long: `Query the target and find the copies in the stores that no recovery needs. A
+copy is not needed if it is older than all of the following:
+
+  - the restart and media recovery points
+  - every data backup with an active note
+  - the log that a backup queue manager has not yet replayed
+  - every hold
+
+Retention is counted from the oldest of these, not from today. If any of them
+is unknown, no copy is marked or deleted.
+
+A prune first marks such a copy. A later prune deletes it, if it is still not
+needed and the store's grace_period (default 14 days) has passed. Until then it
+can be restored, and an apply, prune or restore on any host that needs it removes
+the mark. Copies of another queue manager with the same name are left alone.
+
+Without --apply this is a dry run. Copies are deleted from stores of kind
+directory, savf and s3; any other archive must expire its own copies.`,
+		Example: `  mqhk archive prune QM1
+  mqhk archive prune QM1 --store vault --apply`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.archivePrune(cmd.Context(), request, args[0], verbose)
+		},
+	}
+	addPerSegmentFlag(cmd, &verbose)
+	addEstateFlag(cmd, &request.Source)
+	cmd.Flags().StringVar(&request.Store, "store", "", "prune only the store `NAME`")
+	cmd.Flags().BoolVar(&request.Apply, "apply", false, "mark and delete copies (default is a dry run)")
+	return cmd
+}
+
+func (a *app) archivePrune(ctx context.Context, request service.PruneRequest, target string, verbose bool) error {
+	request.Target = target
+	decisions, err := a.Service().Prune(ctx, request)
+	if decisions == nil {
+		return err
+	}
+	return cmp.Or(a.PrintText(decisions, func(out *cliutil.Text) { writePruneDecisions(out, decisions, request.Apply, verbose) }), err)
+}
+
+func deletableFrom(t time.Time) string {
+	return "can be deleted from " + t.UTC().Format("2006-01-02 15:04 UTC")
+}
+
+// pruneLabel names the step for a copy, in the past tense if it was carried out.
+func pruneLabel(row service.PruneDecision, applied bool) cliutil.Status {
+	past := map[prune.Step]string{prune.Mark: "marked", prune.Delete: "deleted", prune.Unmark: "unmarked"}[row.Step]
+	switch {
+	case past == "":
+		return cliutil.Neutral(string(row.Step))
+	case row.Done:
+		return cliutil.Good(past)
+	case applied:
+		return cliutil.Bad("not " + past)
+	}
+	return cliutil.Warning("would " + string(row.Step))
+}
+
+// writePruneDecisions writes one line for each range of copies with the same step and
+// reason or, if verbose is set, for each copy.
+func writePruneDecisions(out *cliutil.Text, rows []service.PruneDecision, applied, verbose bool) {
+	if !applied {
+		out.Printf("dry run: nothing was changed\n")
+	}
+	var freedBytes int64
+	var marked, deleted int
+	for _, row := range rows {
+		switch happens := row.Done || !applied; {
+		case row.Step == prune.Delete && happens:
+			deleted++
+			freedBytes += row.Bytes
+		case row.Step == prune.Mark && happens, row.Step == prune.Wait, row.Step == prune.Delete:
+			marked++
+		}
+	}
+	var table cliutil.Table
+	for _, group := range repeat.Split(rows, func(previous, row service.PruneDecision) bool {
+		return !verbose && row.Step == previous.Step && row.Done == previous.Done && row.Store == previous.Store &&
+			row.DeleteAfter.Equal(previous.DeleteAfter) && (row.Why == previous.Why || repeat.Pattern(row.Why) == repeat.Pattern(previous.Why))
+	}) {
+		label := repeat.Range(group, func(row service.PruneDecision) string { return row.Segment })
+		if len(group) > 1 {
+			label = fmt.Sprintf("%d copies, %s,", len(group), label)
+		}
+		why := groupMessage(group, func(row service.PruneDecision) string { return row.Why })
+		if row := group[0]; row.Step != prune.Delete && !row.DeleteAfter.IsZero() {
+			why += "; " + deletableFrom(row.DeleteAfter)
+		}
+		table.Row(pruneLabel(group[0], applied), fmt.Sprintf("%s in store %s: %s", label, group[0].Store, why))
+	}
+	out.Table(&table)
+	format := "%s kept, %d marked, %d deleted (%s)\n"
+	if !applied {
+		format = "%s would be kept, %d marked and %d deleted (%s)\n"
+	}
+	out.Printf(format, humanize.Count(len(rows)-marked-deleted, "copy"), marked, deleted, humanize.Bytes(freedBytes))
+}
+
+func (a *app) archiveRestoreCommand() *cobra.Command {
+	var request service.RestoreRequest
+	var verbose bool
+	cmd := &cobra.Command{
+		Use:   "restore TARGET [SEGMENT]...",
+		Short: "Restore segments from the stores and place a hold on them",
+		Long: `Restore segments (receivers or extents) to the system that they were saved
+from. Select them in one of three ways:
+
+  SEGMENT...      by NAME, LIBRARY/NAME or a range FIRST..LAST
+  --needed        all missing segments that any recovery needs
+  --for RECOVERY  the missing segments that a restart or a media recovery needs
+
+This also works if the queue manager does not start: the needed segments are
+then determined from earlier runs. Nothing is restored if the queue manager is
+running on a host other than the one that its connection reaches, or if its state
+there is unknown.
+
+Segments are restored newest first, and each copy is verified as it is read.
+Identical segments that are already on the system are skipped. Restored segments
+are held until --until, or until an apply finds that the queue manager has started
+again. A damaged ledger or a full state disk does not prevent a restore, but it is
+then not recorded and no hold is placed.
+
+Nothing is restored unless all of it fits, with room left for further logging. A
+running apply or prune is stopped after its current action.
+
+mqhk never restores automatically, so this command needs no --apply. Use
+--dry-run to print the commands without changing anything: for the first segment
+of each range or, with --verbose, for every segment.`,
+		Example: `  mqhk archive restore ORDERS --needed --dry-run
+  mqhk archive restore ORDERS AMQA000003..AMQA000007
+  mqhk archive restore QM1 --for restart`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.archiveRestore(cmd.Context(), request, args[0], args[1:], verbose)
+		},
+	}
+	addPerSegmentFlag(cmd, &verbose)
+	addEstateFlag(cmd, &request.Source)
+	cmd.Flags().StringVar(&request.Store, "store", "", "restore only from the store `NAME`")
+	cmd.Flags().BoolVar(&request.Needed, "needed", false, "restore all missing segments that a restart or a media recovery needs")
+	cmd.Flags().StringVar(&request.For, "for", "", "restore the missing segments that this `RECOVERY` needs: restart or media")
+	cmd.Flags().StringVar(&request.Until, "until", "", "hold the restored segments at most until `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default 7d)")
+	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "print the commands without changing anything")
+	return cmd
+}
+
+func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest, target string, segments []string, verbose bool) error {
+	request.Target, request.Segments = target, segments
+	list, err := cliutil.WithProgress(a.App, func(s *service.Service) ([]restore.Result, error) { return s.Restore(ctx, request) })
+	if len(list) == 0 && err == nil {
+		text := "nothing to restore: no segment needed for recovery is known to be missing\n"
+		if request.For == "restart" {
+			text = "nothing to restore: no segment needed for a restart is known to be missing\n" +
+				"A restart with a damaged object also needs those for media recovery; restore them with --for media.\n"
+		}
+		text += "If the queue manager has ended, mqhk cannot detect that the newest segments of its log are missing.\n"
+		return a.PrintResult([]restoreRow{}, func() string { return text })
+	}
+	return cmp.Or(a.printRestoreResults(list, verbose), err, restoreExitError(list))
+}
+
+// restoreRow is the result of restoring one segment, as it is printed in text and JSON.
+type restoreRow struct {
+	Segment  string `json:"segment"`
+	Last     string `json:"last,omitempty"` // if Segment is the first of several consecutive extents that have no copy, the last of them
+	Store    string `json:"store,omitempty"`
+	Opened   string `json:"opened,omitempty"` // time at which the segment was opened
+	SHA256   string `json:"sha256,omitempty"` // checksum of the copy
+	Path     string `json:"path,omitempty"`   // file that is written
+	Outcome  string `json:"outcome"`
+	Evidence string `json:"evidence,omitempty"` // explanation of the outcome
+	// IBM i commands that restore the segment
+	Statements []string `json:"statements"`
+
+	displayName string // name of the segment or range in text output
+}
+
+func (a *app) printRestoreResults(list []restore.Result, verbose bool) error {
+	rows := make([]restoreRow, len(list))
+	for i, result := range list {
+		rows[i] = restoreRow{
+			Segment: result.Segment.String(), Last: result.Last.Name, Store: result.Copy.Store, Opened: result.Copy.Opened, SHA256: result.Copy.SHA256, Path: result.Path,
+			Outcome: string(result.State), Evidence: result.Evidence, Statements: append([]string{}, result.Statements...), displayName: result.Name(),
+		}
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	return a.PrintText(rows, func(out *cliutil.Text) { writeRestoreRows(out, rows, verbose) })
+}
+
+// writeRestoreRows writes one line for each range of consecutive segments with the same
+// outcome or, if verbose is set, for each segment. rows are in the order of the restore,
+// newest first. In a dry run, the outcome is "planned" and the steps for the first segment
+// follow. On IBM i these steps go through a save file, which is IBM i's archive file format.
+func writeRestoreRows(out *cliutil.Text, rows []restoreRow, verbose bool) {
+	var table cliutil.Table
+	for _, group := range repeat.Split(rows, func(previous, r restoreRow) bool {
+		return !verbose && repeat.Follows(r.displayName, previous.displayName) &&
+			r.Outcome == previous.Outcome && r.Store == previous.Store && repeat.Pattern(r.Evidence) == repeat.Pattern(previous.Evidence)
+	}) {
+		r := group[0]
+		text, evidence := r.displayName, groupMessage(group, func(r restoreRow) string { return r.Evidence })
+		if len(group) > 1 {
+			text = fmt.Sprintf("%s..%s (%d segments)", group[len(group)-1].displayName, r.displayName, len(group))
+			if r.Outcome == string(sdk.Done) {
+				evidence = restore.EvidenceWithoutChecksum(r.Evidence)
+			}
+		}
+		table.Row(outcomeStatus(r.Outcome), text+colonPrefixed(evidence))
+		if r.Outcome != string(sdk.Planned) {
+			continue
+		}
+		if r.Path != "" {
+			table.Detailf("from store %s, SHA-256 %s", r.Store, r.SHA256)
+			table.Detailf("to %s", r.Path)
+		}
+		for i, statement := range r.Statements {
+			table.Detailf("%s", statement)
+			if i == 0 { // the first command creates the save file
+				table.Detailf("  (the copy from store %s is written to the save file)", r.Store)
+			}
+		}
+		if len(group) > 1 && (r.Path != "" || len(r.Statements) > 0) {
+			table.Detailf("and likewise for %s (--verbose shows all steps)", humanize.Count(len(group)-1, "older segment"))
+		}
+	}
+	out.Table(&table)
+}
+
+// restoreExitError returns the error that sets the exit code of a restore: ExitCritical
+// if some segments were restored and some failed, ExitFailed if there were only failures,
+// and nil if no segment failed.
+func restoreExitError(list []restore.Result) error {
+	done, failed := false, false
+	for _, result := range list {
+		done = done || result.State == sdk.Done
+		failed = failed || result.State == sdk.Failed
+	}
+	switch {
+	case failed && done:
+		return cliutil.Exit(cliutil.ExitCritical, nil)
+	case failed:
+		return cliutil.Exit(cliutil.ExitFailed, nil)
+	}
+	return nil
+}

@@ -1,0 +1,206 @@
+// Package cli implements the mqhk command line: flags, output and exit codes. The
+// operations themselves are in package service.
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/capacity"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/demo"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/plugin"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/recovery"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/rehearse"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/setup"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+)
+
+// Execute runs one command line and returns the exit code.
+func Execute(build cliutil.Build, args []string, stdout, stderr io.Writer) int {
+	closeInheritedOnExec()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	// If a reader such as "head" closes the pipe, SIGPIPE would kill the process during a
+	// run and leave its plugins behind. With a handler installed, the write fails
+	// instead.
+	sigpipe := make(chan os.Signal, 1)
+	signal.Notify(sigpipe, syscall.SIGPIPE)
+	defer signal.Stop(sigpipe)
+	done := make(chan struct{})
+	defer close(done)
+	a := newApp(build, stdout, stderr)
+	go a.exitAfterGrace(ctx, stop, done)
+	err := a.execute(ctx, args)
+	if ctx.Err() != nil && !a.StopsBySignal() {
+		err = cliutil.Exit(cliutil.ExitInterrupted, errors.New("interrupted"))
+	}
+	return a.finish(err)
+}
+
+// Commands returns the command tree, for generating man pages and completions.
+func Commands() *cobra.Command {
+	return newApp(cliutil.Build{}, io.Discard, io.Discard).rootCommand()
+}
+
+// app is the state of one command line.
+type app struct {
+	*cliutil.App
+	logLevel  string // --log-level
+	logFormat string // --log-format
+
+	printedEligibleHelp bool // set when "mqhk eligible" prints its help; the exit code must then not be 0, which means "eligible"
+}
+
+func newApp(build cliutil.Build, stdout, stderr io.Writer) *app {
+	return &app{App: cliutil.NewApp(build, stdout, stderr)}
+}
+
+func (a *app) execute(ctx context.Context, args []string) error {
+	root := a.rootCommand() //nolint:contextcheck // commands get their context from ExecuteContext
+	root.SetArgs(args)
+	root.SetOut(a.Stdout)
+	root.SetErr(a.Stderr)
+	return root.ExecuteContext(ctx)
+}
+
+// executeNested runs another command line in this process and returns its exit code.
+func (a *app) executeNested(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	nested := newApp(a.Build, stdout, stderr)
+	return nested.finish(nested.execute(ctx, args))
+}
+
+// finish reports the error of a command, if any, and returns the exit code.
+func (a *app) finish(err error) int {
+	switch {
+	case err != nil:
+		return a.ReportError(err)
+	case a.printedEligibleHelp:
+		return cliutil.ExitUsage
+	}
+	return 0
+}
+
+// exitAfterGrace ends the process if the command does not return within the grace period
+// after a signal, for example because it is blocked reading a pipe. ctx is cancelled by
+// the signal, and done is closed when the command returns. Calling restoreSignals lets a
+// second signal end the process at once.
+func (a *app) exitAfterGrace(ctx context.Context, restoreSignals func(), done <-chan struct{}) {
+	select {
+	case <-done:
+		return
+	case <-ctx.Done():
+	}
+	restoreSignals()
+	select {
+	case <-done:
+	case <-time.After(a.Grace()):
+		os.Exit(cliutil.ExitInterrupted)
+	}
+}
+
+// rootCommand builds the command tree.
+func (a *app) rootCommand() *cobra.Command {
+	root := &cobra.Command{
+		Use:     "mqhk",
+		Version: cliutil.Version(a.Release),
+		Short:   "Housekeeping for IBM MQ that never deletes a log needed for recovery",
+		Long: `Housekeeping for IBM MQ that never deletes a log needed for recovery.
+
+To start, run "mqhk init" on a host with queue managers, or "mqhk init --simulator"
+on any machine. Then run "mqhk plan", which changes nothing.`,
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Args:          cobra.NoArgs,
+		PersistentPreRunE: func(*cobra.Command, []string) error {
+			return a.setUpLog()
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	flags := root.PersistentFlags()
+	flags.StringVar(&a.ConfigPath, "config", "", "configuration `DIR` with policies, targets and stores "+
+		"(default ./mqhk.d, then the user's configuration directory)")
+	flags.StringVar(&a.StateDir, "state", "", "state `DIR` with the ledger of earlier runs "+
+		"(default the user's state directory; simulator-state in the configuration directory after init --simulator, except with --transcript)")
+	flags.StringVar(&a.Format, "format", "text", "output `FORMAT`: text or json; for plans and runs also markdown, html or script")
+	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")
+	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
+	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag
+	a.addCommands(root)
+	return root
+}
+
+// The help lists commands in the order in which they are added, not alphabetically.
+func init() { cobra.EnableCommandSorting = false }
+
+// addCommands adds the commands in groups, in the order in which a new user needs them.
+func (a *app) addCommands(root *cobra.Command) {
+	addGroup := func(id, title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: id, Title: title})
+		for _, cmd := range commands {
+			cmd.GroupID = id
+		}
+		root.AddCommand(commands...)
+	}
+	addGroup("start", "Get started:", setup.NewCommand(a.App, a.executeNested), demo.NewCommand(a.App, a.executeNested), rehearse.NewCommand(a.App))
+	addGroup("run", "Plan and run:", a.planCommand(), a.runCommand(), a.agentCommand())
+	addGroup("monitor", "Monitor:", a.statusCommand(), a.historyCommand(), capacity.NewStatsCommand(a.App), a.nextCommand(), a.notifyCommand())
+	addGroup("protect", "Protect and restore logs:", a.holdCommand(), a.noteCommand(), a.archiveCommand(), a.eligibleCommand(), recovery.NewCommand(a.App))
+	addGroup("configure", "Configure:", a.targetCommand(), a.policyCommand(), a.collectorCommand(), a.sizeCommand(), plugin.NewCommand(a.App))
+	addGroup("other", "Other commands:", sim.NewCommand(a.App), a.versionCommand(), plugin.NewServeCommand(a.App))
+	root.SetHelpCommandGroupID("other")
+	root.SetCompletionCommandGroupID("other")
+}
+
+// annotationReport marks the commands that print a report of a plan or run. Only these
+// support the formats markdown, html and script.
+const annotationReport = "reported"
+
+// completeFormats is the shell completion function for --format.
+func completeFormats(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	formats := []string{"text", "json"}
+	if _, ok := cmd.Annotations[annotationReport]; ok {
+		formats = append(formats, "markdown", "html", "script")
+	}
+	return formats, cobra.ShellCompDirectiveNoFileComp
+}
+
+// setUpLog creates the logger from --log-level and --log-format. The log goes to standard
+// error, results to standard output.
+func (a *app) setUpLog() error {
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(a.logLevel)); err != nil {
+		return cliutil.Usagef("invalid --log-level %q: use debug, info, warn or error", a.logLevel)
+	}
+	switch a.logFormat {
+	case "tint":
+		a.Log = slog.New(newTextHandler(a.EnableProgress(), level, cliutil.UseColor(a.Stderr)))
+	case "json":
+		a.Log = slog.New(slog.NewJSONHandler(a.Stderr, &slog.HandlerOptions{Level: level}))
+	default:
+		return cliutil.Usagef("invalid --log-format %q: use tint or json", a.logFormat)
+	}
+	return nil
+}
+
+func (a *app) versionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "version",
+		Short: "Print the version",
+		Args:  cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			v := map[string]string{"version": cliutil.Version(a.Release), "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH}
+			return a.PrintResult(v, func() string { return fmt.Sprintf("mqhk %s %s %s\n", v["version"], v["go"], v["platform"]) })
+		},
+	}
+}

@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// outcomeStatus returns the outcome of a run or an action with its colour.
+func outcomeStatus(outcome string) cliutil.Status {
+	switch outcome {
+	case run.Applied:
+		return cliutil.Good(outcome)
+	case run.Failed, string(sdk.Unknown):
+		return cliutil.Bad(outcome)
+	case run.Partial, run.Interrupted, run.Skipped, ledger.Unfinished:
+		return cliutil.Warning(outcome)
+	}
+	return cliutil.Neutral(outcome)
+}
+
+// groupUnless groups items by key. If verbose is set, each item is a group of its own.
+func groupUnless[T any, K comparable](verbose bool, items []T, key func(T) K) [][]T {
+	if verbose {
+		return slices.Collect(slices.Chunk(items, 1))
+	}
+	return repeat.Group(items, key)
+}
+
+// groupMessage returns the message of a group's first item. If the messages are similar
+// but not equal, it says that this is only the first.
+func groupMessage[T any](group []T, message func(T) string) string {
+	first := message(group[0])
+	if slices.ContainsFunc(group, func(item T) bool { return message(item) != first }) {
+		return fmt.Sprintf("first of %d: %s", len(group), first)
+	}
+	return first
+}
+
+// inUTC converts an RFC 3339 time to UTC. It returns any other text unchanged.
+func inUTC(text string) string {
+	t, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return text
+	}
+	return formatTime(t, time.UTC)
+}
+
+// formatTime formats t as one word that includes the offset of zone.
+func formatTime(t time.Time, zone *time.Location) string { return t.In(zone).Format(time.RFC3339) }

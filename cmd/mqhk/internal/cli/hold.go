@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+)
+
+// holdCommand returns "mqhk hold" and its subcommands. A hold blocks the deletion of a
+// target's log segments until it expires or an operator lifts (removes) it.
+func (a *app) holdCommand() *cobra.Command {
+	var request service.HoldRequest
+	cmd := &cobra.Command{
+		Use:   "hold TARGET",
+		Short: "Block deletion of a target's log, or of part of it",
+		Long: `Keep all segments of a target, regardless of policy, until the hold is lifted or
+expires. Use it during a support case, a migration or a recovery. With --segment,
+keep that segment and all later ones; if the target does not list that segment,
+all are kept. The hold expires by this machine's clock, or a simulated estate's.
+
+The hold is recorded in the ledger, so it applies only to runs that use the same
+state directory.`,
+		Example: `  mqhk hold ORDERS --reason 'case 4711'
+  mqhk hold ORDERS --segment QMORDERS/AMQA000007 --until 7d --reason 'migration'
+  mqhk hold QM1 --segment S0000123.LOG --reason 'case 4712'
+  mqhk hold lift 12`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error { return a.addHold(cmd.Context(), request, args[0]) },
+	}
+	addSourceFlags(cmd, &request.Source, "look up the target in the transcript `FILE`")
+	cmd.Flags().StringVar(&request.Segment, "segment", "", "hold the log from this segment onwards, as `NAME` or LIBRARY/NAME (default the whole log)")
+	cmd.Flags().StringVar(&request.Until, "until", "", "expiry `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default until lifted)")
+	cmd.Flags().StringVar(&request.Reason, "reason", "", "`TEXT` that explains the hold, shown in reports (required)")
+	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
+	cmd.AddCommand(a.holdListCommand(), a.holdLiftCommand())
+	return cmd
+}
+
+func (a *app) addHold(ctx context.Context, request service.HoldRequest, target string) error {
+	request.Target = target
+	added, err := a.Service().AddHold(ctx, request)
+	if err != nil {
+		return err
+	}
+	return a.PrintResult(added, func() string {
+		return "held: " + formatHold(added.Hold, added.Hold.Since.Location()) + "\n" + formatReceipt(added.Receipt)
+	})
+}
+
+func (a *app) holdListCommand() *cobra.Command {
+	return a.listCommand("List holds that have not been lifted", a.holdList)
+}
+
+// listCommand returns a "list [TARGET]" subcommand that calls list. Both "mqhk hold" and
+// "mqhk note" use it.
+func (a *app) listCommand(short string, list func(ctx context.Context, source service.Source, patterns []string) error) *cobra.Command {
+	var source service.Source
+	cmd := &cobra.Command{
+		Use:   "list [TARGET]",
+		Short: short,
+		Args:  cobra.MaximumNArgs(1),
+		RunE:  func(cmd *cobra.Command, patterns []string) error { return list(cmd.Context(), source, patterns) },
+	}
+	addSourceFlags(cmd, &source, "look up the targets in the transcript `FILE`")
+	return cmd
+}
+
+func (a *app) holdList(ctx context.Context, source service.Source, patterns []string) error {
+	holds, err := a.Service().Holds(ctx, source, patterns)
+	if err != nil {
+		return err
+	}
+	return a.PrintText(holds, func(out *cliutil.Text) { writeHolds(out, holds) })
+}
+
+// writeHolds writes a table of holds. Times are in the targets' time zone, or in UTC if
+// their zones differ.
+func writeHolds(out *cliutil.Text, holds []service.Hold) {
+	if len(holds) == 0 {
+		out.Printf("no holds\n")
+		return
+	}
+	var times []time.Time
+	for _, h := range holds {
+		times = append(times, h.Since)
+	}
+	zone := cliutil.CommonZone(times)
+	var table cliutil.Table
+	table.Row("ID", "TARGET", "STATE", "SEGMENTS", "SINCE", "END", "BY", "REASON")
+	for _, h := range holds {
+		state := cliutil.Neutral("expired")
+		if h.Active {
+			state = cliutil.Warning("active")
+		}
+		table.Row(h.ID, h.Target, state, holdScope(h), formatTime(h.Since, zone), holdEnd(h, zone), h.By, h.Reason)
+	}
+	out.Table(&table)
+}
+
+func (a *app) holdLiftCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "lift ID",
+		Short: "Lift a hold",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id, err := strconv.ParseInt(args[0], 10, 64)
+			if err != nil {
+				return cliutil.Usagef("invalid hold ID %q; see mqhk hold list", args[0])
+			}
+			lifted, err := a.Service().LiftHold(cmd.Context(), id)
+			if err != nil {
+				return err
+			}
+			return a.PrintResult(lifted, func() string {
+				return fmt.Sprintf("hold %d lifted\n", id) + formatReceipt(service.Receipt{Ledger: lifted.Ledger})
+			})
+		},
+	}
+}
+
+// formatHold formats a hold as one line: ID, target, scope, expiry, reason and author.
+func formatHold(h service.Hold, zone *time.Location) string {
+	return report.Printable(fmt.Sprintf("%d  %s  %s, %s: %s (%s, %s)", h.ID, h.Target, holdScope(h), holdEnd(h, zone), h.Reason, h.By, formatTime(h.Since, zone)))
+}
+
+func holdScope(h service.Hold) string {
+	if h.Segment == "" {
+		return "all"
+	}
+	return "from " + segmentName(h.Library, h.Segment) + " onwards"
+}
+
+func holdEnd(h service.Hold, zone *time.Location) string {
+	end := "until lifted"
+	switch {
+	case !h.Active:
+		return "expired " + formatTime(h.Until, zone)
+	case !h.Until.IsZero():
+		end = "until " + formatTime(h.Until, zone)
+	}
+	if h.UntilStart {
+		end += " or the next clean start"
+	}
+	return end
+}
+
+// segmentName returns LIBRARY/NAME, or NAME if library is empty. Only IBM i journal
+// receivers have a library.
+func segmentName(library, name string) string {
+	if library == "" {
+		return name
+	}
+	return library + "/" + name
+}
+
+// formatReceipt formats the confirmation that follows a change to the ledger, such as a
+// new hold or note: where it was recorded, and any warnings.
+func formatReceipt(receipt service.Receipt) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "  recorded in the ledger in %s\n", report.Printable(receipt.Ledger))
+	for _, w := range receipt.Warnings {
+		fmt.Fprintf(&b, "  warning: %s\n", report.Printable(w))
+	}
+	return b.String()
+}

@@ -1,0 +1,68 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/monitor/notify"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// notifyTestResult is the JSON output of mqhk notify test.
+type notifyTestResult struct {
+	Schema string   `json:"schema"`
+	Sent   []string `json:"sent"` // names of the channels that accepted the message
+}
+
+func (a *app) notifyCommand() *cobra.Command {
+	cmd := cliutil.Group("notify", "Test the notification channels")
+	cmd.AddCommand(&cobra.Command{
+		Use:   "test [NAME]",
+		Short: "Send a test message to one notification channel, or to all",
+		Long: `Send a test message to the channel of each notify block, or only to NAME. A
+message that fails is not retried. If the message is delivered, "mqhk status" no
+longer shows the channel's earlier failure. See docs/notifications.md.`,
+		Example: `  mqhk notify test
+  mqhk notify test chat`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error { return a.testChannels(cmd.Context(), args) },
+	})
+	return cmd
+}
+
+func (a *app) testChannels(ctx context.Context, names []string) error {
+	config, err := a.Service().LoadConfigWithChannelSecrets()
+	if err != nil {
+		return err
+	}
+	channels := slices.DeleteFunc(slices.Clone(config.Channels), func(c policies.Channel) bool { return len(names) > 0 && c.Name != names[0] })
+	switch {
+	case len(config.Channels) == 0:
+		return cliutil.Usagef("the configuration has no notify block; see docs/notifications.md")
+	case len(channels) == 0:
+		return cliutil.Usagef("the configuration has no notify block %q; omit the name to test all channels", names[0])
+	}
+	result := notifyTestResult{Schema: "mqhk.notify-test/v1", Sent: []string{}}
+	var errs []error
+	for _, channel := range channels {
+		if err := notify.Test(ctx, channel); err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		a.Service().ClearAlarm(ctx, notify.AlarmName(channel.Name))
+		result.Sent = append(result.Sent, channel.Name)
+	}
+	errs = append(errs, a.PrintText(result, func(out *cliutil.Text) {
+		for _, name := range result.Sent {
+			out.Printf("Sent a test message to %s.\n", name)
+		}
+	}))
+	if err := errors.Join(errs...); err != nil {
+		return cliutil.Failed(err)
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// planOptions holds the flags of mqhk plan.
+type planOptions struct {
+	service.Selection
+	output           string
+	detail           report.Detail
+	detailedExitCode bool
+	failOn           string
+	need             string
+}
+
+func (a *app) planCommand() *cobra.Command {
+	var opts planOptions
+	cmd := &cobra.Command{
+		Use:         "plan",
+		Annotations: map[string]string{annotationReport: ""},
+		Short:       "Show what would be deleted, saved and kept, and why (dry run)",
+		Long: `Show what each policy would delete, save, keep and hold on each target, and why.
+This is a dry run: it cannot change anything. Several policies are compared side
+by side, based on the same observation.
+
+With -o the plan is also saved, so that it can be reviewed and then applied once,
+within a day, with "mqhk run --plan FILE --apply". A plan without actions is not
+saved, and the exit status is 1.
+
+Use --need when a disk is filling up. The report then also lists ways to free
+space beyond the policy, starting with the one that weakens recovery least. These
+are suggestions and are not part of the plan.`,
+		Example: `  mqhk plan --policy conservative --transcript orders.mqt
+  mqhk plan --policy conservative --policy aggressive --target 'ibmi/*' --format html > plan.html
+  mqhk plan --policy conservative --target QM1 --need 20GiB`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.plan(cmd.Context(), opts) },
+	}
+	a.addSelectionFlags(cmd, &opts.Selection)
+	addNoRateLimitFlag(cmd, &opts.Selection)
+	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "save the plan to `FILE` for mqhk run --plan; the file must not exist")
+	addDetailFlag(cmd, &opts.detail)
+	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with status 2 if the plan has actions")
+	cmd.Flags().StringVar(&opts.need, "need", "", "show ways to free `SIZE`, such as 20GiB, and the effect of each on recovery")
+	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
+	return cmd
+}
+
+func (a *app) plan(ctx context.Context, opts planOptions) error {
+	format, err := a.ReportFormat()
+	if err != nil {
+		return err
+	}
+	if _, err := service.ParseThreshold(opts.failOn); err != nil {
+		return err
+	}
+	bytesToFree, err := parseNeed(opts.need)
+	if err != nil {
+		return err
+	}
+	record, err := a.Service().Plan(ctx, service.PlanRequest{Selection: opts.Selection, BytesToFree: bytesToFree, SaveTo: opts.output})
+	// The report is still printed after two kinds of error: a plugin failed, in which
+	// case the report shows the error of each target; or -o was given but the plan has no
+	// actions to save.
+	pluginFailed := cliutil.ExitCode(err) == cliutil.ExitPlugin && len(record.Targets) > 0
+	if err != nil && !pluginFailed && !errors.Is(err, run.ErrNothingToSave) {
+		return err
+	}
+	if format == report.Script {
+		a.warnIfStale(record)
+	}
+	options := report.Options{Format: format, Detail: opts.detail, Invocation: invocation("plan", opts.Selection, "")}
+	if err == nil {
+		options.Invocation.SavedPlan = opts.output
+	}
+	if writeErr := a.WriteReport(ctx, record, options); writeErr != nil {
+		return writeErr
+	}
+	// The record decides the exit code if Plan returned no error. It also does so if it
+	// shows a plugin failure that err does not, as when err is ErrNothingToSave.
+	exitErr := planExitError(record, opts)
+	onlyRecordShowsPluginFailure := cliutil.ExitCode(exitErr) == cliutil.ExitPlugin && !pluginFailed
+	if err == nil || onlyRecordShowsPluginFailure {
+		return exitErr
+	}
+	return err
+}
+
+// parseNeed parses --need as a number of bytes. An empty value means 0.
+func parseNeed(text string) (int64, error) {
+	if text == "" {
+		return 0, nil
+	}
+	bytes, err := policies.ParseSize(text)
+	switch {
+	case err != nil:
+		return 0, cliutil.Usagef("--need: %w", err)
+	case bytes == 0:
+		return 0, cliutil.Usagef("invalid --need %s: must be greater than zero", text)
+	}
+	return bytes, nil
+}
+
+// warnIfStale logs one warning for the targets whose plans are based on old data, such as an
+// old transcript. A script is normally redirected to a file, so its own warning is not
+// seen at once.
+func (a *app) warnIfStale(record record.Record) {
+	var stale []string
+	var oldest time.Time
+	for _, t := range record.Targets {
+		if slices.Contains(record.Run.Simulated, t.Name) {
+			continue // a simulated target has its own clock
+		}
+		observed, err := time.Parse(time.RFC3339, t.Observed)
+		if err != nil || time.Since(observed) <= report.StaleAge || slices.Contains(stale, t.Name) {
+			continue
+		}
+		if stale = append(stale, t.Name); oldest.IsZero() || observed.Before(oldest) {
+			oldest = observed
+		}
+	}
+	if len(stale) > 0 {
+		a.Log.Warn("the plan is based on old data; record a new transcript before submitting any command",
+			"target", strings.Join(stale, ","), "observed", oldest.Format(time.RFC3339), "days", int(time.Since(oldest)/report.StaleAge))
+	}
+}
+
+// planExitError returns the error that sets the exit code of a plan, or nil for exit code
+// 0.
+func planExitError(record record.Record, opts planOptions) error {
+	threshold, err := service.ParseThreshold(opts.failOn)
+	if err != nil {
+		return err
+	}
+	failed, pluginFailed, hasSevereFinding, hasActions := false, false, false, false
+	for _, t := range record.Targets {
+		if t.Error != "" {
+			failed = true
+			pluginFailed = pluginFailed || t.Failure == run.FailedPlugin
+		}
+		hasActions = hasActions || len(t.Actions) > 0
+		for _, f := range t.Findings {
+			hasSevereFinding = hasSevereFinding || threshold.Includes(f.Severity)
+		}
+	}
+	switch {
+	case pluginFailed:
+		return cliutil.Exit(cliutil.ExitPlugin, nil)
+	case failed:
+		return cliutil.Exit(cliutil.ExitFailed, nil)
+	case hasSevereFinding:
+		return cliutil.Exit(cliutil.ExitCritical, nil)
+	case hasActions && opts.detailedExitCode:
+		return cliutil.Exit(cliutil.ExitActions, nil)
+	}
+	return nil
+}

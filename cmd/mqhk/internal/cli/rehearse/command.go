@@ -1,0 +1,176 @@
+// Package rehearse implements "mqhk rehearse", which compares policies by running each on a
+// temporary simulated system with the same workload and failures. See docs/rehearse.md.
+package rehearse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/progress"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Limits of --nights. The first run is a dry run and the second deletes, so the two kinds of
+// failure need four nights.
+const (
+	minNights = 4
+	maxNights = 730
+)
+
+// cleanupGrace is the time allowed after a signal for stopping and removing the files.
+const cleanupGrace = time.Minute
+
+type options struct {
+	nights     int
+	seed       uint64
+	platform   string
+	policies   []string
+	like       string
+	transcript string
+}
+
+// NewCommand returns the command mqhk rehearse.
+func NewCommand(a *cliutil.App) *cobra.Command {
+	var opts options
+	cmd := &cobra.Command{
+		Use:   "rehearse",
+		Short: "Compare policies on simulated systems, with failures and recoveries",
+		Long: `Run each policy in mode apply on a temporary simulated system of its own, with the
+same workload and the same failures. Recover from each failure, and compare disk
+use, archive volume, the work of the recoveries and the messages lost.
+
+Your targets, stores, ledger and notification channels are not used, except that
+--like reads from a target. --format html adds charts. The exit status is 3 if a
+run or a recovery failed or a message was lost. See docs/rehearse.md.`,
+		Example: `  mqhk rehearse --nights 90
+  mqhk rehearse --platform ibmi --policy conservative --policy nightly
+  mqhk rehearse --like QM1 --format html > rehearsal.html`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return run(cmd.Context(), a, opts) },
+	}
+	flags := cmd.Flags()
+	flags.IntVar(&opts.nights, "nights", 30, fmt.Sprintf("`NUMBER` of simulated nights, %d to %d", minNights, maxNights))
+	flags.Uint64Var(&opts.seed, "seed", 1, "random seed `NUMBER` of the workload and the failures")
+	flags.StringVar(&opts.platform, "platform", string(mq.Multiplatforms), "`PLATFORM` to simulate: ibmi, multiplatforms or zos")
+	flags.StringArrayVar(&opts.policies, "policy", nil, "policy `NAME|FILE`; repeatable (default the bundled policies and your own)")
+	flags.StringVar(&opts.like, "like", "", "take the platform, segment size and log rate from `TARGET`, scaled down")
+	flags.StringVar(&opts.transcript, "transcript", "", "like --like, for the target in the transcript `FILE`")
+	cmd.MarkFlagsMutuallyExclusive("platform", "like")
+	cmd.MarkFlagsMutuallyExclusive("platform", "transcript")
+	return cmd
+}
+
+func run(ctx context.Context, a *cliutil.App, opts options) error {
+	format, err := a.ReportFormat()
+	switch {
+	case err != nil:
+		return err
+	case format != report.Text && format != report.JSON && format != report.HTML:
+		return cliutil.Usagef("--format %s is not supported for a rehearsal; use text, json or html", format)
+	case opts.nights < minNights || opts.nights > maxNights:
+		return cliutil.Usagef("--nights %d is out of range: use %d to %d", opts.nights, minNights, maxNights)
+	}
+	result, err := rehearse(ctx, a, opts)
+	if err != nil {
+		return err
+	}
+	if format == report.HTML {
+		err = result.writeHTML(a)
+	} else {
+		err = a.PrintText(result, result.writeText)
+	}
+	if err == nil && slices.ContainsFunc(result.Policies, func(p policyResult) bool { return !p.succeeded() }) {
+		return cliutil.Exit(cliutil.ExitCritical, nil)
+	}
+	return err
+}
+
+// rehearse runs one trial for each policy, in parallel.
+func rehearse(ctx context.Context, a *cliutil.App, opts options) (_ *result, err error) {
+	res := &result{Schema: resultSchema, Notes: []string{}}
+	if res.scenario, err = newScenario(ctx, a.Service(), opts); err != nil {
+		return nil, err
+	}
+	overrides, err := res.selectPolicies(a.Service(), opts.policies)
+	if err != nil {
+		return nil, err
+	}
+	a.ExtendGrace(cleanupGrace)
+	dir, err := os.MkdirTemp("", "mqhk-rehearse-")
+	if err != nil {
+		return nil, cliutil.Failed(fmt.Errorf("creating a temporary directory: %w; set TMPDIR", err))
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
+	show, stop := a.StartProgress()
+	defer stop()
+	res.Policies = make([]policyResult, len(overrides))
+	group, ctx := errgroup.WithContext(ctx)
+	// A trial often waits for a plugin or the disk, so more trials than cores are useful.
+	group.SetLimit(2 * runtime.GOMAXPROCS(0))
+	for i, override := range overrides {
+		group.Go(func() error {
+			t := &trial{scenario: res.scenario, dir: filepath.Join(dir, strconv.Itoa(i)), result: &res.Policies[i]}
+			t.app = cliutil.NewApp(a.Build, a.Stdout, a.Stderr)
+			t.app.Override = &override
+			t.meter = show.Start(override.Policy.Name, int64(opts.nights)*int64(day), progress.Nanoseconds)
+			defer t.meter.Finish()
+			if err := t.run(ctx); err != nil {
+				return cliutil.Failed(fmt.Errorf("rehearsing policy %s: %w", override.Policy.Name, err))
+			}
+			return os.RemoveAll(t.dir)
+		})
+	}
+	return res, group.Wait()
+}
+
+// selectPolicies returns the named policies or, without names, all that have a task for the
+// platform. They are adapted to the simulated target.
+func (r *result) selectPolicies(user *service.Service, names []string) ([]service.Override, error) {
+	config, err := user.LoadConfig()
+	if err != nil {
+		return nil, err
+	}
+	plugins, err := user.Registry()
+	if err != nil {
+		return nil, err
+	}
+	selected := slices.Concat(slices.DeleteFunc(slices.Clone(config.Policies), func(p policies.Policy) bool { return !p.Bundled }), service.SitePolicies(config))
+	if len(names) > 0 {
+		if selected, err = service.SelectPolicies(config, names); err != nil {
+			return nil, err
+		}
+	}
+	var overrides []service.Override
+	for _, p := range selected {
+		tasks, subject := r.tasksFor(p, config)
+		switch {
+		case len(tasks) == 0 && len(names) > 0:
+			return nil, cliutil.Usagef("policy %s has no task for %s; choose another --policy, --platform or --like", p.Name, subject)
+		case len(tasks) == 0:
+			r.Notes = append(r.Notes, fmt.Sprintf("Policy %s was skipped: it has no task for %s.", p.Name, subject))
+			continue
+		case len(tasks) < len(tasksOnPlatform(p, r.Platform)):
+			r.Notes = append(r.Notes, fmt.Sprintf("Policy %s ran only its tasks for %s.", p.Name, subject))
+		}
+		overrides = append(overrides, service.Override{Policy: adaptPolicy(p, tasks), Plugins: plugins})
+	}
+	if len(overrides) == 0 {
+		return nil, cliutil.Usagef("no policy has a task for platform %s; choose another --platform", r.Platform)
+	}
+	return overrides, nil
+}

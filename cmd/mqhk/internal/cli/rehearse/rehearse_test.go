@@ -1,0 +1,334 @@
+package rehearse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/plugin"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/browser"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// checkSameWorkload checks that all policies ran one workload, at about the announced rate.
+func checkSameWorkload(t *testing.T, r *result) {
+	t.Helper()
+	for _, p := range r.Policies {
+		if p.Messages != r.Policies[0].Messages {
+			t.Errorf("%s had %d messages, %s had %d", p.Policy, p.Messages, r.Policies[0].Policy, r.Policies[0].Messages)
+		}
+		if ratio := float64(p.LogWritten) / float64(r.BytesPerDay*int64(r.Nights)); ratio < 0.7 || ratio > 1.4 {
+			t.Errorf("%s wrote %.2f times the announced log", p.Policy, ratio)
+		}
+	}
+}
+
+func TestBundledPoliciesOnIBMi(t *testing.T) {
+	r := newSmallSite(t, "").rehearse(0, "--platform", "ibmi", "--nights", "6")
+	checkSameWorkload(t, r)
+	restoredFor := map[string][]string{}
+	for _, p := range r.Policies {
+		for _, recovery := range p.Recoveries {
+			if recovery.Restored > 0 {
+				restoredFor[p.Policy] = append(restoredFor[p.Policy], recovery.Failure)
+			}
+			if recovery.LogRead < r.SegmentBytes {
+				t.Errorf("%s: %+v read less than a receiver", p.Policy, recovery)
+			}
+		}
+	}
+	want := map[string][]string{"fast-startup": {"damaged queue"}, "aggressive": {"damaged queue", "crash"}}
+	if diff := cmp.Diff(want, restoredFor); diff != "" {
+		t.Errorf("recoveries that needed a restore (-want +got):\n%s", diff)
+	}
+	conservative, fast, aggressive := r.Policies[0], r.Policies[1], r.Policies[2]
+	if conservative.PeakDisk <= fast.PeakDisk || fast.TypicalDisk < aggressive.TypicalDisk || conservative.Archive != 0 || fast.Archive == 0 || aggressive.Archive <= fast.Archive {
+		t.Errorf("disk use must fall and the archive must grow from row to row: %v", r.Table())
+	}
+}
+
+func TestSeed(t *testing.T) {
+	s := newSmallSite(t, "")
+	run := func(seed string) []policyResult {
+		return s.rehearse(0, "--nights", "4", "--policy", "fast-startup", "--seed", seed).Policies
+	}
+	first := run("7")
+	if diff := cmp.Diff(first, run("7")); diff != "" {
+		t.Errorf("two rehearsals with one seed differ:\n%s", diff)
+	}
+	if cmp.Equal(first, run("8")) {
+		t.Error("another seed gives the same result")
+	}
+}
+
+// min_age expires only if the extents' modification times follow the simulated clock.
+func TestMinAgeOnLinux(t *testing.T) {
+	s := newSmallSite(t, `policy "aged" {
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "conservative"
+    min_age  = "12h"
+    unsaved  = "delete"
+  }
+}
+`)
+	if p := s.rehearse(0, "--nights", "4", "--policy", "aged").Policies[0]; p.Deleted == 0 {
+		t.Errorf("no extent was deleted: %+v", p)
+	}
+}
+
+func TestGroup(t *testing.T) {
+	const policy = `policy %q {
+  task "cfbackup" "structures" {
+    targets  = ["zos/*"]
+    strategy = "conservative"
+    config { interval = "12h" }
+    schedule {
+      cron     = %q
+      timezone = "UTC"
+    }
+  }
+  task "archive" "archives" {
+    targets  = ["zos/*"]
+    strategy = "conservative"
+    unsaved  = "delete"
+    allow    = ["delete", "alert", %q]
+  }
+}
+`
+	s := newSmallSite(t, fmt.Sprintf(policy, "delete", "0 1,13 * * *", "delete-archive-logs")+fmt.Sprintf(policy, "keep", "0 1 * * 2", "command"))
+	r := s.rehearse(0, "--platform", "zos", "--nights", "8", "--policy", "delete", "--policy", "keep")
+	checkSameWorkload(t, r)
+	often, rarely := r.Policies[0], r.Policies[1]
+	if often.Deleted == 0 || rarely.Deleted > 0 || often.Disk[7] >= rarely.Disk[7] {
+		t.Errorf("only the first policy must delete archive logs: %+v", r.Policies)
+	}
+	if a, b := often.Recoveries[0], rarely.Recoveries[0]; a.Failure != "failed structure" || a.LogRead == 0 || a.LogRead >= b.LogRead {
+		t.Errorf("frequent backups must shorten the recovery: %+v, %+v", a, b)
+	}
+	if restart := often.Recoveries[1]; restart.Failure != "crash" || restart.LogRead == 0 {
+		t.Errorf("restart: %+v", restart)
+	}
+}
+
+// rmlogPlugin removes all extents but the newest, without copies, as a careless script would.
+// It bypasses the agent, which deletes no required segment that has no copy.
+type rmlogPlugin struct{}
+
+func (rmlogPlugin) Describe() sdk.Description {
+	return sdk.Description{Name: "rmlog", Version: "1.0.0", Doc: "Removes extents.", Actions: []sdk.Kind{sdk.KindAlert},
+		Schema: schema.Schema{Doc: "Settings.", Fields: []schema.Field{{Name: "files", Doc: "Pattern.", Kind: schema.String}}}}
+}
+
+func (rmlogPlugin) Plan(_ context.Context, r sdk.Request, _ sdk.Host) (sdk.Plan, error) {
+	files, err := filepath.Glob(r.Config.String("files"))
+	for _, file := range files[:max(len(files)-1, 0)] {
+		err = errors.Join(err, os.Remove(file))
+	}
+	return sdk.Plan{}, err
+}
+
+func TestDeletingWithoutCopiesLosesMessages(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the plugin is a shell script")
+	}
+	s := newSmallSite(t, "")
+	s.write("site.hcl", fmt.Sprintf(`plugins { directory = "." }
+policy "careless" {
+  task "rmlog" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "aggressive"
+    config { files = %q }
+  }
+}
+`, s.temporary+"/*/0/estate/systems/*/var/mqm/log/*/active/S*.LOG"), 0o600)
+	self, err := os.Executable()
+	link := filepath.Join(t.TempDir(), "mqhk-plugin-rmlog")
+	if err := errors.Join(err, os.Symlink(self, link)); err != nil {
+		t.Fatal(err)
+	}
+	s.write("mqhk-plugin-rmlog", "#!/bin/sh\nexec '"+link+"'\n", 0o700)
+	args := []string{"--nights", "4", "--policy", "careless", "--policy", "conservative"}
+	if _, err := s.execute(t.Context(), NewCommand, "text", args...); cliutil.ExitCode(err) != cliutil.ExitUsage {
+		t.Errorf("a plugin that is not in the lock file: %v", err)
+	}
+	if _, err := s.execute(t.Context(), plugin.NewCommand, "text", "lock", "rmlog"); err != nil {
+		t.Fatal(err)
+	}
+
+	r := s.rehearse(cliutil.ExitCritical, args...)
+	careless, conservative := r.Policies[0], r.Policies[1]
+	if !careless.Stopped || careless.Lost == 0 || !conservative.succeeded() {
+		t.Fatalf("only careless must lose messages: %+v", r.Policies)
+	}
+	var text cliutil.Text
+	r.writeText(&text)
+	for _, want := range []string{fmt.Sprintf(" 0 of 1 %d ", careless.Lost), "FAILED careless did not recover from the damaged queue in night 3", "AMQ6767"} {
+		if !strings.Contains(strings.Join(strings.Fields(text.String()), " "), want) {
+			t.Errorf("%q is missing in:\n%s", want, &text)
+		}
+	}
+}
+
+// The user's connection, store, ledger and channel would each fail or leave a file.
+func TestSiteIsNotTouched(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the hook is a shell script")
+	}
+	s := newSmallSite(t, "")
+	s.write("hook", "#!/bin/sh\ntouch \"$0.called\"\n", 0o700)
+	s.write("ledger.url", "postgres://127.0.0.1:1/mqhk", 0o600)
+	s.write("site.hcl", fmt.Sprintf(`ledger { url = file("ledger.url") }
+queue_manager "SIM" {
+  platform = "multiplatforms"
+  connection "sim" { estate = "missing" }
+}
+store "hooks" {
+  kind    = "command"
+  path    = "manifests"
+  archive = [%[1]q, "{key}"]
+  verify  = [%[1]q, "{key}"]
+  restore = [%[1]q, "{key}"]
+}
+notify "pager" {
+  kind    = "command"
+  command = [%[1]q]
+}
+policy "own" {
+  extends = "fast-startup"
+  store   = "hooks"
+  mode    = "apply"
+  store_task "verify" {
+    schedule {
+      cron     = "0 4 * * *"
+      timezone = "UTC"
+    }
+  }
+}
+`, filepath.Join(s.config, "hook")), 0o600)
+	p := s.rehearse(0, "--nights", "4", "--policy", "own").Policies[0]
+	if p.Archive == 0 || p.Restores != 1 || p.Runs != 8 {
+		t.Errorf("the policy did not use its temporary store: %+v", p)
+	}
+	if files, _ := filepath.Glob(filepath.Join(s.config, "*")); len(files) != 3 {
+		t.Errorf("the rehearsal created files in the user's directory: %v", files)
+	}
+}
+
+func TestInterrupt(t *testing.T) {
+	s := newSmallSite(t, "")
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil {
+			if copies, _ := filepath.Glob(s.temporary + "/*/*/store0/*"); len(copies) > 0 {
+				return
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}()
+	if out, err := s.execute(ctx, NewCommand, "text", "--nights", "730"); err == nil || out != "" || ctx.Err() == nil {
+		t.Errorf("error %v, output %q", err, out)
+	}
+	s.checkCleanedUp()
+}
+
+func TestTasksOfOneTarget(t *testing.T) {
+	const task = "task \"archive\" %q {\ntargets = [%q]\nstrategy = \"conservative\"\n}\n"
+	s := newSite(t, "queue_manager \"PAY1\" {\nplatform = \"multiplatforms\"\nconnection \"local\" {}\n}\n"+
+		"policy \"mixed\" {\n"+fmt.Sprintf(task, "orders", "multiplatforms/ORD*")+fmt.Sprintf(task, "payments", "multiplatforms/PAY*")+"}\n")
+	user := cliutil.NewApp(testBuild, io.Discard, io.Discard).Service()
+	user.ConfigPath = s.config
+	for _, c := range []struct {
+		scenario   scenario
+		task, note string
+	}{
+		{scenario{Platform: mq.Multiplatforms}, "payments", "ran only its tasks for PAY1"},
+		{scenario{Platform: mq.Multiplatforms, Like: &scale{Target: "ORD1"}}, "orders", "ran only its tasks for ORD1"},
+		{scenario{Platform: mq.IBMi}, "", "skipped: it has no task for platform ibmi"},
+	} {
+		r := result{scenario: &c.scenario}
+		selected, err := r.selectPolicies(user, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var tasks []string
+		for _, own := range selected[3:] {
+			for _, task := range own.Policy.Tasks {
+				tasks = append(tasks, task.Name)
+				if task.Schedule.Mode != policies.Apply {
+					t.Errorf("task %s has mode %s", task.Name, task.Schedule.Mode)
+				}
+			}
+		}
+		if !slices.Equal(tasks, strings.Fields(c.task)) || !strings.Contains(fmt.Sprint(r.Notes), c.note) {
+			t.Errorf("tasks %v, notes %q; want %q, %q", tasks, r.Notes, c.task, c.note)
+		}
+	}
+}
+
+func TestLike(t *testing.T) {
+	s := newSite(t, "")
+	user := cliutil.NewApp(testBuild, io.Discard, io.Discard).Service()
+	user.ConfigPath = s.config
+	for file, want := range map[string]struct {
+		platform  mq.Platform
+		mibPerDay float64
+		text      string
+	}{
+		"orders.mqt": {mq.IBMi, 81, "segment size 1:98, log rate 1:98."},
+		"qm1.mqt":    {mq.Multiplatforms, 62, "segment size 1:16, log rate 1:16."},
+		"qsg1.mqt":   {mq.ZOS, 21264, "segment size 1:1,024, log rate 1:3,544."}, // limited by maxSegmentsPerDay
+	} {
+		got, err := newScenario(t.Context(), user, options{nights: 4, transcript: "../../../../../examples/" + file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := strings.Join((&result{scenario: got}).Setup(), "\n")
+		if got.Platform != want.platform || math.Abs(float64(got.Like.BytesPerDay>>20)/want.mibPerDay-1) > 0.02 || !strings.Contains(text, want.text) {
+			t.Errorf("%s: platform %s\n%s", file, got.Platform, text)
+		}
+	}
+	recorded, err := os.ReadFile("../../../../../examples/qm1.mqt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	header, _, _ := strings.Cut(string(recorded), " multiplatforms\n")
+	s.write("empty.mqt", header+" multiplatforms\n", 0o600)
+	_, err = user.LogRate(t.Context(), service.Source{Transcript: filepath.Join(s.config, "empty.mqt")}, "")
+	if err == nil || !strings.Contains(err.Error(), "cannot determine the log rate of QM1") {
+		t.Errorf("a transcript without extents: %v", err)
+	}
+}
+
+func TestBrowser(t *testing.T) {
+	r := result{scenario: &scenario{Platform: mq.IBMi, Nights: 4}, Policies: []policyResult{
+		{Policy: "<img>", PeakDisk: 4 << 20, Disk: []int64{1 << 20, 4 << 20, 2 << 20, 0}, Recoveries: []recoveryResult{{Restored: 2}, {}}},
+		{Policy: "stopped", PeakDisk: 1 << 20, Disk: []int64{0, 0, 1 << 20}, Stopped: true, Lost: 5, Recoveries: []recoveryResult{{Lost: 5, Error: "AMQ7432"}}},
+	}}
+	file := filepath.Join(t.TempDir(), "rehearsal.html")
+	tab := browser.Start(t, "file://"+file)
+	var page strings.Builder
+	tab.Check(r.writeHTML(cliutil.NewApp(testBuild, &page, io.Discard)))
+	tab.Check(os.WriteFile(file, []byte(page.String()), 0o600))
+	tab.Do(chromedp.Navigate("file://" + file))
+	tab.Expect(`all("polyline").map((e) => e.textContent + " " + e.getAttribute("points"))`, "<img> 0,778 333,111 667,556 1000,1000,stopped 0,1000 333,1000 667,778")
+	tab.Expect(`all("td.bad, td.dim").map((e) => e.textContent.trim())`, "recovery failed; lost 5 messages,not reached")
+}

@@ -1,0 +1,115 @@
+package rehearse
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/workload"
+)
+
+const (
+	day = 24 * time.Hour
+	// maxSegmentsPerDay limits the log rate of --like, and with it the duration of a rehearsal.
+	maxSegmentsPerDay = 24
+	// failureInterval is the number of nights between failures. It is not a multiple of the
+	// weekly media images and backups, so the failures find these at every age.
+	failureInterval = 5
+)
+
+// startTime is the Monday on which every rehearsal starts. Night n is the nth period of 24 hours
+// from this time.
+var startTime = time.Date(2026, time.January, 5, 6, 0, 0, 0, time.UTC)
+
+// scenario is what all trials of a rehearsal have in common.
+type scenario struct {
+	Platform     mq.Platform `json:"platform"`
+	Nights       int         `json:"nights"`
+	Seed         uint64      `json:"seed"`
+	SegmentBytes int64       `json:"segment_bytes"`
+	BytesPerDay  int64       `json:"log_bytes_per_day"` // the rate for which the workload is sized
+	Like         *scale      `json:"like,omitempty"`
+}
+
+// scale relates a scenario to the real target of --like.
+type scale struct {
+	Target       string  `json:"target"`
+	SegmentBytes int64   `json:"segment_bytes"`
+	BytesPerDay  int64   `json:"log_bytes_per_day"`
+	Hours        float64 `json:"observed_hours"` // the period over which the rate was measured
+	SizeFactor   float64 `json:"size_factor"`    // real segment size divided by the simulated one
+	RateFactor   float64 `json:"rate_factor"`    // real log rate divided by the simulated one
+}
+
+func newScenario(ctx context.Context, user *service.Service, opts options) (*scenario, error) {
+	s := &scenario{Platform: mq.Platform(opts.platform), Nights: opts.nights, Seed: opts.seed}
+	if opts.like != "" || opts.transcript != "" {
+		rate, err := user.LogRate(ctx, service.Source{Transcript: opts.transcript}, opts.like)
+		if err == nil {
+			s.scaleDown(rate)
+		}
+		return s, err
+	}
+	model, ok := models[s.Platform]
+	if !ok {
+		return nil, cliutil.Usagef("invalid --platform %q: use ibmi, multiplatforms or zos", opts.platform)
+	}
+	s.SegmentBytes, s.BytesPerDay = model.segmentBytes, model.segmentBytes*model.segmentsPerDay
+	return s, nil
+}
+
+// scaleDown makes the scenario fill as many segments per day as a real target, within limits.
+func (s *scenario) scaleDown(rate service.LogRate) {
+	const page, minSegment, maxSegment = 4 << 10, 256 << 10, 1 << 20 // IBM MQ allows no smaller extent
+	s.Platform = rate.Target.Platform
+	s.SegmentBytes = min(models[s.Platform].segmentBytes, maxSegment, max(rate.SegmentBytes/page*page, minSegment))
+	segmentsPerDay := min(float64(rate.BytesPerDay)/float64(rate.SegmentBytes), maxSegmentsPerDay)
+	s.BytesPerDay = max(int64(segmentsPerDay*float64(s.SegmentBytes)), 1)
+	s.Like = &scale{
+		Target: rate.Target.Name, SegmentBytes: rate.SegmentBytes, BytesPerDay: rate.BytesPerDay, Hours: rate.Period.Hours(),
+		SizeFactor: float64(rate.SegmentBytes) / float64(s.SegmentBytes), RateFactor: float64(rate.BytesPerDay) / float64(s.BytesPerDay),
+	}
+}
+
+// createEstate creates the simulated system and starts its workload.
+func (s *scenario) createEstate(ctx context.Context, e *sim.Estate) error {
+	model := models[s.Platform]
+	if err := model.create(ctx, e, s.SegmentBytes); err != nil {
+		return err
+	}
+	profile, err := workload.BundledProfile("deep")
+	if err != nil {
+		return err
+	}
+	messages := float64(s.BytesPerDay) / model.logPerMessage
+	profile.Messages, profile.Weekend, profile.CatchUp = workload.Messages{Persistent: messages}, 1, true
+	profile.Sizes = workload.Distribution{Min: 60, Typical: 200, Max: 2000}
+	profile.Queues[0].MinDepth = 1 + int(messages*model.backlogDays)
+	return e.SetWorkload(targetName, profile, s.Seed)
+}
+
+// scheduledFailure is a failure and its time.
+type scheduledFailure struct {
+	simcli.Failure
+	night int
+	at    time.Time
+}
+
+// failures returns the failures of the scenario. The platform's kinds take turns, and begin
+// after the second night, in which the first segments are deleted.
+func (s *scenario) failures() []scheduledFailure {
+	kinds := models[s.Platform].failures
+	random := rand.New(rand.NewPCG(s.Seed, 0))
+	interval := min((s.Nights-2)/len(kinds), failureInterval)
+	var all []scheduledFailure
+	for night := 2 + interval; night <= s.Nights; night += interval {
+		at := startTime.Add(time.Duration(night-1)*day + time.Duration(random.IntN(24*60))*time.Minute + 30*time.Second)
+		all = append(all, scheduledFailure{kinds[len(all)%len(kinds)], night, at})
+	}
+	return all
+}

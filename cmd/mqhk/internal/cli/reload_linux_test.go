@@ -1,0 +1,142 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/policies"
+)
+
+const scheduledPolicy = `policy "scheduled" {
+  schedule {
+    cron     = "0 2 29 2 *"
+    timezone = "UTC"
+    mode     = "apply"
+  }
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "aggressive"
+    store    = "vault"
+  }
+}
+`
+
+// A scheduled run uses the configuration files as they are when it starts, and deletes
+// nothing if they are invalid at that time.
+func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	f := newFixture(t, "least", 1)
+	file, added := f.path("policy.hcl"), f.path("mqhk.d", "added.hcl")
+	writeFile(t, file, scheduledPolicy)
+	a := newTestApp()
+	a.ConfigPath, a.StateDir = f.path("mqhk.d"), f.path("state")
+	whilePlanning := func() {}
+	a.Log = slog.New(slog.NewTextHandler(new(strings.Builder), &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, attr slog.Attr) slog.Attr {
+		if attr.Equal(slog.String(slog.MessageKey, "planning")) {
+			whilePlanning()
+		}
+		return attr
+	}}))
+	f.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(d *service.Daemon) error {
+		before, task := len(f.receivers()), d.Tasks()[0] // task is the scheduler's copy
+		runTask := func(scenario string, wantDeletes, wantSuspended bool) {
+			t.Helper()
+			record, err := d.Agent.Run(t.Context(), daemon.ScheduledRun{Task: task, Key: scenario})
+			f.must(err)
+			findings := record.Targets[0].Findings
+			suspended := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
+			if after := len(f.receivers()); suspended != wantSuspended || (after < before) != wantDeletes {
+				t.Fatalf("%s: %d of %d receivers left; findings: %v", scenario, after, before, findings)
+			}
+		}
+
+		writeFile(t, added, "typo {")
+		runTask("invalid file added", false, true)
+
+		f.must(os.Remove(added))
+		writeFile(t, file, strings.Replace(scheduledPolicy, `"apply"`, `"plan"`, 1))
+		d.Reload(t.Context())
+		runTask("mode changed to plan", false, false)
+
+		writeFile(t, file, scheduledPolicy)
+		d.Reload(t.Context())
+		task.Schedule.Mode = policies.Plan
+		runTask("due before the mode changed to apply", false, false)
+
+		task.Schedule.Mode = policies.Apply
+		writeFile(t, file, strings.Replace(scheduledPolicy, `"apply"`, "\"apply\"\nblackout {\nfrom = \"1990-01-01\"\nto = \"2999-01-01\"\n}", 1))
+		d.Reload(t.Context())
+		dueBeforeWindow := daemon.ScheduledRun{Task: task, Key: "retry", At: time.Date(1988, time.February, 29, 2, 0, 0, 0, time.UTC)}
+		if _, err := d.Agent.Run(t.Context(), dueBeforeWindow); !errors.Is(err, daemon.ErrUnscheduled) {
+			t.Fatalf("a retry in a new blackout window returned %v, want %v", err, daemon.ErrUnscheduled)
+		}
+
+		writeFile(t, file, scheduledPolicy)
+		d.Reload(t.Context())
+		whilePlanning = func() {
+			writeFile(t, added, "typo {")
+			d.Reload(t.Context())
+		}
+		runTask("invalid file added during the run", true, false)
+		if d.ConfigStatus().Err == nil {
+			t.Error("the configuration was not reloaded during the run")
+		}
+		return nil
+	}))
+}
+
+// The agent process reloads on SIGHUP and when a file changes, and tells systemd.
+func TestAgentReloads(t *testing.T) {
+	skipIfShort(t)
+	socket := fmt.Sprintf("@mqhk-test-%d", os.Getpid()) // abstract, as systemd's may be
+	systemd, err := net.ListenPacket("unixgram", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer systemd.Close()
+	t.Setenv("NOTIFY_SOCKET", socket)
+	f := newFixture(t, "least", 1)
+	expectNotification := func(want string) {
+		t.Helper()
+		f.must(systemd.SetDeadline(time.Now().Add(time.Minute)))
+		buf := make([]byte, 200)
+		if n, _, err := systemd.ReadFrom(buf); err != nil || string(buf[:n]) != want {
+			t.Fatalf("systemd received %q (error %v), want %q", buf[:n], err, want)
+		}
+	}
+	const reloaded, failed = "configuration reloaded", "configuration reload failed; the previous schedules continue with deletions suspended"
+	file := f.path("mqhk.d", "scheduled.hcl")
+	writeFile(t, file, scheduledPolicy)
+	p := f.startAgent()
+	p.waitForLog(t, "agent started")
+	expectNotification("READY=1")
+
+	f.must(p.Process.Signal(syscall.SIGHUP))
+	p.waitForLog(t, reloaded)
+	expectNotification("STATUS=")
+
+	writeFile(t, file, strings.Replace(scheduledPolicy, "strategy", "stratgy", 1))
+	if record := p.waitForLog(t, failed); !strings.Contains(record["err"].(string), "scheduled.hcl:") {
+		t.Errorf("the error does not name the file: %v", record)
+	}
+	expectNotification("STATUS=The configuration is invalid; deletions are suspended")
+
+	writeFile(t, file, strings.Replace(scheduledPolicy, "0 2 29", "0 3 29", 1))
+	if record := p.waitForLog(t, "task scheduled"); record["cron"] != "0 3 29 2 *" {
+		t.Errorf("the new schedule is not in use: %v", record)
+	}
+	expectNotification("STATUS=")
+	p.stop(t)
+}

@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// runOptions holds the flags of mqhk run.
+type runOptions struct {
+	service.RunRequest
+	detail report.Detail
+	failOn string
+}
+
+func (a *app) runCommand() *cobra.Command {
+	var opts runOptions
+	cmd := &cobra.Command{
+		Use:         "run",
+		Annotations: map[string]string{annotationReport: ""},
+		Short:       "Run policies once and record the result; a dry run without --apply",
+		Long: `Run the tasks of the policies on the targets, and record in the ledger what was
+observed, planned and done. Without --apply this is a recorded dry run. The first
+run on a target is always a dry run, because there is no earlier observation to
+compare the target with.
+
+With --plan, use a saved plan instead of making a new one. Without --apply, the
+saved plan is checked against the current state, and the report shows what it
+would do or why it is refused. You can repeat this check as often as you like.
+A saved plan is refused if it was edited, already applied or is older than a day,
+or if its policy, plugin, queue manager or segments have changed. Use the same
+--config and --state as for "mqhk plan".
+
+A signal stops the run after the current action. See docs/going-live.md.`,
+		Example: `  mqhk run --policy conservative --target ORDERS
+  mqhk run --policy conservative --target ORDERS --apply
+  mqhk run --plan tonight.plan`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), opts) },
+	}
+	a.addSelectionFlags(cmd, &opts.Selection)
+	addNoRateLimitFlag(cmd, &opts.Selection)
+	cmd.Flags().BoolVar(&opts.Apply, "apply", false, "perform the planned actions, including deletions")
+	cmd.Flags().StringVar(&opts.PlanFile, "plan", "", "check the plan that mqhk plan -o saved in `FILE`, or with --apply apply it (once only)")
+	addDetailFlag(cmd, &opts.detail)
+	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
+	cmd.Flags().DurationVar(&opts.Lease, "lease", 0, "how long the lease on a target lasts without renewal, at least 1s (default 2m)")
+	_ = cmd.Flags().MarkHidden("lease") // the flag is for tests; MarkHidden fails only for an unknown flag
+	return cmd
+}
+
+func (a *app) run(ctx context.Context, opts runOptions) error {
+	format, err := a.ReportFormat()
+	if err != nil {
+		return err
+	}
+	if _, err := service.ParseThreshold(opts.failOn); err != nil {
+		return err
+	}
+	record, err := cliutil.WithProgress(a.App, func(s *service.Service) (record.Record, error) { return s.Run(ctx, opts.RunRequest) })
+	if err != nil && len(record.Targets) == 0 {
+		return err
+	}
+	options := report.Options{Format: format, Detail: opts.detail, Invocation: invocation("run", opts.Selection, opts.PlanFile)}
+	// The report is written even after an interruption, to show what was done.
+	return cmp.Or(a.WriteReport(ctx, record, options), err, runExitError(record, opts.failOn))
+}
+
+// runExitError returns the error that sets the exit code of a run. The first case that
+// applies is used:
+//   - ExitPlugin if a plugin failed
+//   - ExitFailed if something failed and no action succeeded
+//   - ExitCritical if the run is incomplete, or a finding is at least as severe as failOn
+//
+// If none applies, it returns nil.
+func runExitError(record record.Record, failOn string) error {
+	threshold, err := service.ParseThreshold(failOn)
+	if err != nil {
+		return err
+	}
+	if err := planExitError(record, planOptions{failOn: failOn}); cliutil.ExitCode(err) == cliutil.ExitPlugin {
+		return err
+	}
+	var done, failed, incomplete, hasSevereFinding bool
+	for _, skipped := range record.Run.Skipped {
+		if !skipped.AlreadyRun { // it is no failure if another agent has already run the task
+			failed, incomplete = true, true
+		}
+	}
+	for _, target := range record.Targets {
+		if target.Error != "" {
+			failed, incomplete = true, true
+		}
+		for _, action := range target.Actions {
+			switch sdk.State(action.Outcome) {
+			case sdk.Done:
+				done = true
+			case sdk.Failed, sdk.Unknown:
+				failed, incomplete = true, true
+			case sdk.Planned: // not performed, which is expected in a dry run or if the task's allow list omits the action
+				incomplete = incomplete || !record.DryRun && !target.Withheld(action)
+			default:
+				incomplete = incomplete || !target.Withheld(action)
+			}
+		}
+		for _, f := range target.Findings {
+			hasSevereFinding = hasSevereFinding || threshold.Includes(f.Severity)
+		}
+	}
+	switch {
+	case failed && !done:
+		return cliutil.Exit(cliutil.ExitFailed, nil)
+	case incomplete || hasSevereFinding:
+		return cliutil.Exit(cliutil.ExitCritical, nil)
+	}
+	return nil
+}

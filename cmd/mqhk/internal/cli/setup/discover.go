@@ -1,0 +1,191 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// connectionFlags are the flags of mqhk target discover. Each sets one argument of the
+// connection block.
+var connectionFlags = []struct{ name, argument, usage string }{
+	{"bin", "bin", "`DIR` of dspmq, on this machine or over SSH"},
+	{"data", "data", "`DIR` of mqs.ini, on this machine or over SSH (default /var/mqm)"},
+	{"key-file", "key_file", "`FILE` with the SSH key (default ssh-agent), or with the key of the client certificate"},
+	{"passphrase-file", "passphrase", "ssh: `FILE` with the passphrase of the key"},
+	{"known-hosts", "known_hosts", "ssh: `FILE` with the host keys (default ~/.ssh/known_hosts)"},
+	{"jump-host", "jump_host", "ssh: connect through `[USER@]HOST[:PORT]`"},
+	{"sudo-user", "sudo_user", "ssh: run commands with sudo as `USER`"},
+	{"user", "user", "`USER` ID for mqweb or SSH"},
+	{"password-file", "password", "mqweb: `FILE` with the password"},
+	{"ca-file", "ca_file", "mqweb: `FILE` with the certificate of the server's CA"},
+	{"cert-file", "cert_file", "mqweb: `FILE` with a client certificate"},
+}
+
+// NewDiscoverCommand returns the command mqhk target discover.
+func NewDiscoverCommand(shared *cliutil.App) *cobra.Command {
+	a := &app{App: shared}
+	cmd := &cobra.Command{
+		Use:   "discover [ssh://USER@HOST[:PORT] | https://HOST:PORT | TARGET]",
+		Short: "Print configuration blocks for the queue managers behind a connection",
+		Long: `Find the queue managers on this machine, on a Linux, AIX or IBM i host (ssh://), or
+behind an mqweb server on z/OS (https://), and print a block for each. Save the
+output as a .hcl file in the configuration directory. Only display commands are run.
+
+With the name of a configured target, its connection is used. Queue managers that
+are already configured get only a comment. The blocks of those that cannot be
+queried, or that have the name of another target, are commented out.
+
+Each flag sets the corresponding argument of the block. Passwords
+are printed only as references to their files.`,
+		Example: `  mqhk target discover ssh://mqhk@mq1.example.com --sudo-user mqm > mqhk.d/mq1.hcl
+  mqhk target discover https://zos1.example.com:9443 --user MQHK --password-file mqweb.txt --zone Europe/Berlin
+  mqhk target discover QM1`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request, err := a.discoverRequest(cmd, strings.Join(args, ""))
+			if err != nil {
+				return err
+			}
+			return a.printDiscovered(cmd.Context(), request)
+		},
+	}
+	for _, flag := range connectionFlags {
+		cmd.Flags().String(flag.name, "", flag.usage)
+	}
+	cmd.Flags().StringVar(&a.zone, "zone", "", "time zone of the system, as `AREA/CITY`; only that of Linux and AIX can be detected")
+	return cmd
+}
+
+// discoverRequest returns the request for an address or a target name.
+func (a *app) discoverRequest(cmd *cobra.Command, address string) (request service.DiscoverRequest, err error) {
+	if request.Zone = a.zone; a.zone != platform.ZoneName(a.zone) {
+		return request, cliutil.Usagef("--zone %q is not a time zone such as Europe/Berlin", a.zone)
+	}
+	c := connection{"local", map[string]string{}}
+	if strings.Contains(address, "://") {
+		if c, err = parseAddress(address); err != nil {
+			return request, err
+		}
+	} else {
+		request.Target = address
+	}
+	fields := a.Service().Checks().Connections[c.kind].Fields
+	for _, flag := range connectionFlags {
+		value := cmd.Flag(flag.name).Value.String()
+		i := slices.IndexFunc(fields, func(f schema.Field) bool { return f.Name == flag.argument })
+		switch {
+		case value == "":
+			continue
+		case request.Target != "":
+			return request, cliutil.Usagef("--%s needs an address such as ssh://USER@HOST; a configured target has its own settings", flag.name)
+		case i < 0:
+			return request, cliutil.Usagef("--%s does not apply to a connection of kind %q", flag.name, c.kind)
+		case c.kind == "local" || strings.Contains(flag.usage, "`FILE`"):
+			// The output may be saved in any directory.
+			if value, err = filepath.Abs(value); err != nil {
+				return request, cliutil.Failed(err)
+			}
+		}
+		if c.arguments[flag.argument] = quote(value); fields[i].Secret {
+			c.arguments[flag.argument] = "file(" + quote(value) + ")"
+		}
+	}
+	if c.kind == "ssh" && c.arguments["user"] == quote("") {
+		return request, cliutil.Usagef("missing user; write the address as ssh://USER@HOST")
+	}
+	if request.Target == "" {
+		request.Connection, err = c.parse()
+	}
+	return request, err
+}
+
+// parseAddress returns the connection for an ssh or https URL. Its error does not quote the
+// URL, which may hold a password.
+func parseAddress(address string) (connection, error) {
+	u, err := url.Parse(address)
+	if err == nil && u.Hostname() != "" {
+		_, hasPassword := u.User.Password()
+		switch {
+		case u.Scheme == "https" && u.User == nil:
+			return connection{"mqweb", map[string]string{"url": quote(address)}}, nil
+		case u.Scheme == "ssh" && !hasPassword && strings.Trim(u.Path, "/") == "":
+			return connection{"ssh", map[string]string{"host": quote(u.Hostname()), "port": u.Port(), "user": quote(u.User.Username())}}, nil
+		}
+	}
+	return connection{}, cliutil.Usagef("the address must have the form ssh://USER@HOST[:PORT] or https://HOST:PORT, without a password")
+}
+
+// discover returns the targets behind a connection, with their blocks. With --all, it
+// also enables those that cannot be queried now.
+func (a *app) discover(ctx context.Context, request service.DiscoverRequest) ([]target, error) {
+	found, err := a.Service().Discover(ctx, request)
+	targets := []target{}
+	for _, manager := range found.QueueManagers {
+		t := target{QueueManager: manager, Enabled: manager.Problem == "" || a.all}
+		hasName := func(c policies.Target) bool { return c.Name == t.Name || c.Owns(t.Name) }
+		isSame := func(c policies.Target) bool {
+			return c.Owns(t.Name) && (t.Platform == mq.ZOS || c.Connection.SameSystem(found.Connections[0]))
+		}
+		switch same, namesake := slices.IndexFunc(found.Configured, isSame), slices.IndexFunc(found.Configured, hasName); {
+		case same >= 0:
+			t.Enabled, t.Configured, t.Problem = false, true, "already configured at "+found.Configured[same].At.String()
+		case !t.hasValidNames():
+			t.Enabled, t.Problem = false, "a configuration cannot contain this name; use mqhk collector and plan from its transcript"
+		case namesake >= 0: // it may be the same queue manager at another address
+			t.Enabled, t.Label = false, unusedLabel(t.Name, found.Configured)
+			t.Problem = "the target at " + found.Configured[namesake].At.String() + " has this name; include it only if it is a different queue manager"
+		}
+		t.HCL = a.block(t, found)
+		targets = append(targets, t)
+	}
+	return targets, err
+}
+
+// unusedLabel returns a label such as QM1-2. No queue manager's name has a hyphen.
+func unusedLabel(name string, configured []policies.Target) string {
+	for n := 2; ; n++ {
+		label := fmt.Sprintf("%s-%d", name, n)
+		if !slices.ContainsFunc(configured, func(c policies.Target) bool { return c.Name == label }) {
+			return label
+		}
+	}
+}
+
+func (a *app) printDiscovered(ctx context.Context, request service.DiscoverRequest) error {
+	targets, err := a.discover(ctx, request)
+	switch {
+	case errors.Is(err, platform.ErrNotInstalled):
+		return cliutil.Failed(fmt.Errorf("%w; name its directories with --bin and --data, or specify another host", err))
+	case err != nil:
+		return err
+	case len(targets) == 0:
+		return cliutil.Failed(errors.New("the connection works, but no queue manager was found"))
+	}
+	if slices.ContainsFunc(targets, func(t target) bool { return t.Enabled && t.Zone == "" && t.Platform != mq.Multiplatforms }) {
+		a.Log.Warn(`the system's time zone is unknown; set "zone" in the blocks, or specify --zone`)
+	}
+	return a.PrintResult(map[string]any{"targets": targets}, func() string { return blocks(targets) })
+}
+
+// blocks returns the text of a configuration file for the targets.
+func blocks(targets []target) string {
+	texts := make([]string, len(targets))
+	for i, t := range targets {
+		texts[i] = t.HCL
+	}
+	return strings.Join(texts, "\n")
+}

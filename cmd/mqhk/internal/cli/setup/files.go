@@ -1,0 +1,153 @@
+package setup
+
+import (
+	"cmp"
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/template"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+)
+
+//go:embed *.hcl.tmpl
+var templateFiles embed.FS
+
+// siteData is the input of the templates for site.hcl.
+type siteData struct {
+	Targets       []target
+	Estate, State string // relative to the configuration directory, or absolute
+}
+
+// writeConfig writes site.hcl from the named template, and policy.hcl.
+func (a *app) writeConfig(r *result, created *createdPaths, siteTemplate string, site siteData) error {
+	templates, err := template.New("").Funcs(template.FuncMap{"quote": quote, "blocks": blocks}).ParseFS(templateFiles, "*")
+	if err != nil {
+		return err
+	}
+	if err := created.mkdirAll(a.configDir()); err != nil {
+		return err
+	}
+	for _, file := range []struct {
+		name, template string
+		data           any
+	}{{"site.hcl", siteTemplate, site}, {"policy.hcl", "policy.hcl.tmpl", r}} {
+		var text strings.Builder
+		if err := templates.ExecuteTemplate(&text, file.template, file.data); err != nil {
+			return err
+		}
+		path := filepath.Join(a.configDir(), file.name)
+		if err := created.writeFile(path, text.String()); err != nil {
+			return fmt.Errorf("writing the configuration: %w", err)
+		}
+		r.Files = append(r.Files, path)
+	}
+	return nil
+}
+
+// checkUnconfigured returns an error if dir holds any part of a configuration.
+func checkUnconfigured(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return cliutil.Usagef("cannot write the configuration: %v; name another directory with --config", err)
+	}
+	for _, entry := range entries {
+		if strings.HasSuffix(entry.Name(), ".hcl") || entry.Name() == service.SimulatorStateDirName {
+			return cliutil.Usagef("%s already has a configuration (%s); edit it, or name a new directory with --config", dir, entry.Name())
+		}
+	}
+	return nil
+}
+
+// createdPaths lists the files and directories that this command created, so that they
+// can be removed if it fails.
+type createdPaths []createdPath
+
+type createdPath struct {
+	path   string
+	isTree bool // a directory whose whole content belongs to this command
+}
+
+// mkdirAll creates dir and any missing parents. Like the files, they are readable by all:
+// they hold no secrets, and the agent may run as another user.
+func (c *createdPaths) mkdirAll(dir string) error {
+	dir = filepath.Clean(dir)
+	if _, err := os.Stat(dir); err == nil {
+		return nil
+	}
+	if parent := filepath.Dir(dir); parent != dir {
+		if err := c.mkdirAll(parent); err != nil {
+			return err
+		}
+	}
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	*c = append(*c, createdPath{path: dir})
+	return nil
+}
+
+// mkdirTree creates a directory that is removed together with its content. It fails if dir
+// exists.
+func (c *createdPaths) mkdirTree(dir string) error {
+	if err := c.mkdirAll(filepath.Dir(filepath.Clean(dir))); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	*c = append(*c, createdPath{path: dir, isTree: true})
+	return nil
+}
+
+// writeFile creates a file. It fails if the file exists.
+func (c *createdPaths) writeFile(path, text string) error {
+	if err := cliutil.CreateFile(path, 0o644, strings.NewReader(text)); err != nil {
+		return err
+	}
+	*c = append(*c, createdPath{path: path})
+	return nil
+}
+
+// remove removes the paths. A parent directory remains if another process has added to it.
+func (c *createdPaths) remove() (err error) {
+	for _, created := range slices.Backward(*c) {
+		remove := os.Remove
+		if created.isTree {
+			remove = os.RemoveAll
+		}
+		err = errors.Join(err, remove(created.path))
+	}
+	return err
+}
+
+// pathFrom returns the path by which a configuration in dir refers to other. It is
+// relative if the two are in the same directory, so that they can be moved together.
+func pathFrom(dir, other string) (string, error) {
+	dir, dirErr := filepath.Abs(dir)
+	other, otherErr := filepath.Abs(other)
+	if filepath.Dir(dir) == filepath.Dir(other) {
+		other = "../" + filepath.Base(other)
+	}
+	return other, errors.Join(dirErr, otherErr)
+}
+
+// localZone returns the name of this host's time zone, or UTC if it has no name in the
+// time zone database. tz is the value of the TZ variable, and etc is normally /etc.
+// Package time does not reveal the name.
+func localZone(tz, etc string) string {
+	candidates := []string{strings.TrimPrefix(tz, ":")}
+	if candidates[0] == "" || candidates[0] == "/etc/localtime" {
+		link, _ := os.Readlink(filepath.Join(etc, "localtime"))
+		text, _ := os.ReadFile(filepath.Join(etc, "timezone"))
+		candidates = []string{link, strings.TrimSpace(string(text))}
+	}
+	return cmp.Or(platform.ZoneName(candidates...), "UTC")
+}

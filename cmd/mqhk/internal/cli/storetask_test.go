@@ -1,0 +1,174 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
+)
+
+const storeTaskPolicy = `policy "nightly" {
+  extends = "fast-startup"
+  mode    = "apply"
+  store_task "verify" {
+    schedule {
+      cron     = "@weekly"
+      timezone = "UTC"
+    }
+  }
+  store_task "prune" {
+    schedule {
+      cron     = "@weekly"
+      timezone = "UTC"
+    }
+  }
+  store_task "prune" {
+    store = "vault"
+    schedule {
+      cron     = "@monthly"
+      timezone = "UTC"
+      mode     = "apply"
+    }
+  }
+}
+store "vault" {
+  kind            = "directory"
+  path            = "../vault"
+  same_filesystem = true
+  grace_period    = "0s"
+}
+`
+
+// storeTaskSite is a simulated queue manager whose store has copies that no recovery needs.
+type storeTaskSite struct {
+	*testing.T
+	dir    string
+	daemon *service.Daemon
+}
+
+func (s *storeTaskSite) mqhk(command string) string {
+	s.Helper()
+	args := []string{"--config", filepath.Join(s.dir, "config"), "--state", filepath.Join(s.dir, "state")}
+	words := strings.Fields(command)
+	if args = append(args, words[0]); words[0] == "sim" {
+		args = append(args, "--estate", filepath.Join(s.dir, "estate"))
+	}
+	return mqhk(s.T, append(args, words[1:]...)...)
+}
+
+func (s *storeTaskSite) copies() []string {
+	files, _ := filepath.Glob(filepath.Join(s.dir, "vault", "*", "*.zst")) // the pattern is valid
+	return files
+}
+
+// run performs a scheduled run and checks its outcome.
+func (s *storeTaskSite) run(name, key, wantOutcome string) record.Record {
+	s.Helper()
+	tasks := s.daemon.Tasks()
+	task := tasks[slices.IndexFunc(tasks, func(task daemon.Task) bool { return task.Name() == "nightly/"+name })]
+	rec, err := s.daemon.Agent.Run(s.Context(), daemon.ScheduledRun{Task: task, Key: key})
+	if err != nil || rec.Run.Outcome != wantOutcome {
+		s.Fatalf("%s, run %s: outcome %s, want %s; error %v; %+v", name, key, rec.Run.Outcome, wantOutcome, err, rec.Targets)
+	}
+	return rec
+}
+
+// checkFailure checks that mqhk status shows a failure of the command, and the fleet one of
+// the task, or that neither does.
+func (s *storeTaskSite) checkFailure(command, task string, want bool) {
+	s.Helper()
+	if status := s.mqhk("status"); strings.Contains(status, "FAILED: QM1 "+command) != want {
+		s.Errorf("want a failure of %s: %v; the status is:\n%s", command, want, status)
+	}
+	target, err := s.daemon.Fleet().Target(s.Context(), "QM1")
+	if err != nil {
+		s.Fatal(err)
+	}
+	state := target.Tasks[slices.IndexFunc(target.Tasks, func(t service.FleetTask) bool { return t.Task == "nightly/"+task })]
+	if (state.Health == service.HealthFailed) != want || !want && state.LastSuccess.IsZero() {
+		s.Errorf("want a failure of %s: %v; its state is %+v", task, want, state)
+	}
+}
+
+func (s *storeTaskSite) testVerify() {
+	rec := s.run("store-verify", "1", run.Applied)
+	if report, want := s.mqhk("history "+rec.Run.ID), fmt.Sprintf("has %d intact copies", len(s.copies())); !strings.Contains(report, want) {
+		s.Errorf("the report lacks %q:\n%s", want, report)
+	}
+	s.run("store-verify", "1", run.Skipped)
+
+	file := s.copies()[0]
+	intact, err := os.ReadFile(file)
+	if err != nil {
+		s.Fatal(err)
+	}
+	writeFile(s.T, file, string(intact[:len(intact)/2]))
+	s.run("store-verify", "2", run.Failed)
+	s.checkFailure("archive verify", "store-verify", true)
+	writeFile(s.T, file, string(intact))
+	s.run("store-verify", "3", run.Applied)
+	s.checkFailure("archive verify", "store-verify", false)
+}
+
+func (s *storeTaskSite) testPrune() {
+	before := len(s.copies())
+	eligible := len(s.run("store-prune", "1", run.Planned).Targets[0].Actions)
+	if eligible == 0 || len(s.copies()) != before {
+		s.Fatalf("the dry run found %d eligible copies and left %d of %d", eligible, len(s.copies()), before)
+	}
+
+	invalid := filepath.Join(s.dir, "config", "invalid.hcl")
+	writeFile(s.T, invalid, "policy {")
+	s.daemon.Reload(s.Context())
+	rec := s.run("store-prune-vault", "1", run.Failed)
+	if len(s.copies()) != before || !strings.Contains(rec.Targets[0].Error, "deletions are suspended") {
+		s.Fatalf("with an invalid configuration, %d of %d copies are left; error %q", len(s.copies()), before, rec.Targets[0].Error)
+	}
+	s.run("store-verify", "4", run.Applied)
+	if err := os.Remove(invalid); err != nil {
+		s.Fatal(err)
+	}
+	s.daemon.Reload(s.Context())
+	s.run("store-prune", "2", run.Planned) // does not clear the failure of the other task
+	s.checkFailure("archive prune", "store-prune-vault", true)
+
+	s.run("store-prune-vault", "2", run.Applied)
+	if got := len(s.copies()); got != before-eligible {
+		s.Errorf("%d copies are left, want %d", got, before-eligible)
+	}
+	s.checkFailure("archive prune", "store-prune-vault", false)
+	s.mqhk("history verify")
+}
+
+func TestStoreTasks(t *testing.T) {
+	t.Parallel()
+	s := &storeTaskSite{T: t, dir: t.TempDir()}
+	s.mqhk("sim init QM1 --platform multiplatforms --pages 64 --start 2026-01-05T09:00:00 --no-sync --configure")
+	writeFile(t, filepath.Join(s.dir, "config", "policy.hcl"), storeTaskPolicy)
+	for _, command := range []string{
+		"sim workload QM1 office", "sim advance 30m", "run", "run --apply", "sim control -- rcdmqimg -m QM1 -t all *",
+	} {
+		s.mqhk(command)
+	}
+	a := newTestApp()
+	a.ConfigPath, a.StateDir = filepath.Join(s.dir, "config"), filepath.Join(s.dir, "state")
+	if err := a.Service().WithAgent(t.Context(), service.Selection{}, func(daemon *service.Daemon) error {
+		s.daemon = daemon
+		s.testVerify()
+		s.testPrune()
+		// The agent would repeat a run that returns an error of the ledger.
+		writeFile(t, filepath.Join(daemon.Ledger().Location(), "ledger.head"), "damaged")
+		s.run("store-verify", "5", run.Applied)
+		s.run("store-prune-vault", "3", run.Failed)
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+}

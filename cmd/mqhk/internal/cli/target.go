@@ -1,0 +1,232 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/setup"
+)
+
+// This file implements "mqhk target". A target is a queue manager or queue-sharing group
+// that mqhk manages. A transcript is a file of queries and the target's responses, from
+// which mqhk can plan without a connection.
+
+func (a *app) targetCommand() *cobra.Command {
+	cmd := cliutil.Group("target", "Discover, list and check targets, and record transcripts")
+	cmd.AddCommand(setup.NewDiscoverCommand(a.App), a.targetListCommand(), a.targetCheckCommand(), a.targetRecordCommand())
+	return cmd
+}
+
+func (a *app) targetListCommand() *cobra.Command {
+	var selection service.Selection
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List targets as platform/name",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			targets, err := a.Service().Targets(cmd.Context(), selection.Source, selection.Targets)
+			if err != nil {
+				return err
+			}
+			list := make([]string, len(targets))
+			for i, t := range targets {
+				list[i] = t.String()
+			}
+			return a.PrintResult(list, func() string { return strings.Join(list, "\n") + "\n" })
+		},
+	}
+	addTargetFlag(cmd, &selection.Targets)
+	addSourceFlags(cmd, &selection.Source, "list the targets in the transcript `FILE`")
+	return cmd
+}
+
+// recordOptions holds the flags of mqhk target record.
+type recordOptions struct {
+	service.Selection
+	output    string
+	anonymise bool
+}
+
+func (a *app) targetRecordCommand() *cobra.Command {
+	var opts recordOptions
+	cmd := &cobra.Command{
+		Use:   "record",
+		Short: "Record a transcript of a target for offline planning",
+		Long: `Run every query that a plan under the bundled policies needs, and write the
+queries and responses to a transcript. A transcript is a text file that you can
+read, send to others and use with "mqhk plan --transcript".
+
+With --anonymise, the names of hosts, users, queue managers, libraries and queues
+are replaced with pseudonyms. The resulting plan differs only in those names.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.targetRecord(cmd.Context(), opts) },
+	}
+	a.addSelectionFlags(cmd, &opts.Selection)
+	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "write to `FILE`, which must not exist (default standard output)")
+	cmd.Flags().BoolVar(&opts.anonymise, "anonymise", false, "replace names with pseudonyms")
+	return cmd
+}
+
+func (a *app) targetRecord(ctx context.Context, opts recordOptions) error {
+	recorded, err := a.Service().RecordTranscript(ctx, opts.Selection, opts.anonymise)
+	if err != nil {
+		return err
+	}
+	return a.writeTranscript(recorded, opts.output)
+}
+
+// writeTranscript writes a transcript to a new file, or to standard output if path is
+// empty. It never overwrites an existing file.
+func (a *app) writeTranscript(transcript io.WriterTo, path string) (err error) {
+	if path == "" {
+		_, err = transcript.WriteTo(a.Stdout)
+	} else {
+		err = cliutil.CreateFile(filepath.Clean(path), 0o600, transcript)
+	}
+	if err != nil {
+		return cliutil.Failed(fmt.Errorf("writing the transcript: %w", err))
+	}
+	return nil
+}
+
+// checkOptions holds the flags of mqhk target check.
+type checkOptions struct {
+	service.CheckRequest
+	strict bool
+}
+
+func (a *app) targetCheckCommand() *cobra.Command {
+	var opts checkOptions
+	cmd := &cobra.Command{
+		Use:   "check [PATTERN]...",
+		Short: "Check access and authorities on each target (read-only)",
+		Long: `Check that each target provides the data and the authorities that its configured
+tasks need. A target without tasks is checked for everything. Only display
+commands are run. The commands that grant missing authorities are printed for an
+administrator to run on the target's system.
+
+Each connection to another system is tested first, and has a line of its own. If
+it fails, the checks that depend on it are omitted. Over z/OSMF, the check submits
+jobs that only list data.
+
+mqhk works without the optional items, but each plan then reports what it could
+not check.
+
+The exit status is 1 if a required item is missing or a target does not respond,
+and 0 otherwise. With --strict, optional items and checks with an unknown result
+also cause exit status 1.`,
+		Example: `  mqhk target check
+  mqhk target check --estate estate --user MQHK ORDERS`,
+		RunE: func(cmd *cobra.Command, args []string) error { return a.targetCheck(cmd.Context(), opts, args) },
+	}
+	addSourceFlags(cmd, &opts.Source, "check the responses in the transcript `FILE`")
+	cmd.Flags().StringVar(&opts.User, "user", "", "check as the user `PROFILE` (only with --estate; otherwise the connection sets the user)")
+	cmd.Flags().BoolVar(&opts.strict, "strict", false, "also fail if an optional item is missing or a result is unknown")
+	return cmd
+}
+
+func (a *app) targetCheck(ctx context.Context, opts checkOptions, patterns []string) error {
+	opts.Targets = patterns
+	result, err := a.Service().CheckTargets(ctx, opts.CheckRequest)
+	if err != nil {
+		return err
+	}
+	if err := a.PrintText(result, func(out *cliutil.Text) { writeCheckReport(out, result) }); err != nil {
+		return err
+	}
+	if result.Failed(opts.strict) {
+		return cliutil.Exit(cliutil.ExitFailed, nil)
+	}
+	return nil
+}
+
+// writeCheckReport writes the checks of each target and of this machine, each followed
+// by the commands that grant the missing authorities.
+func writeCheckReport(out *cliutil.Text, r service.CheckReport) {
+	for _, t := range r.Targets {
+		if t.Unresponsive {
+			out.Printf("%s DID NOT RESPOND: its results below are not meaningful.\n", report.Printable(t.Name))
+		}
+	}
+	for _, t := range r.Targets {
+		writeChecks(out, t.Name, t.Checks)
+		writeGrants(out, "To grant the missing authorities, run:", t.Checks)
+	}
+	writeChecks(out, "this machine", r.Host)
+	writeGrants(out, "To fix the failed checks on this machine:", r.Host)
+}
+
+// writeChecks writes a summary line and a table with one row per check.
+func writeChecks(out *cliutil.Text, title string, rows []platform.CheckResult) {
+	passed := 0
+	for _, row := range rows {
+		if row.Verdict == platform.Yes {
+			passed++
+		}
+	}
+	out.Printf("%s: %d of %d checks passed\n", report.Printable(title), passed, len(rows))
+	table := cliutil.Table{Indent: "  "}
+	for _, row := range rows {
+		level := "required"
+		if row.Optional {
+			level = "optional"
+		}
+		table.Row(verdictStatus(row), level, joinUses(row.Uses), row.Description)
+		if row.Detail != "" && row.Verdict != platform.Yes {
+			table.Row("", "", "", "  "+row.Detail)
+		}
+	}
+	out.Table(&table)
+	out.Printf("\n")
+}
+
+func verdictStatus(row platform.CheckResult) cliutil.Status {
+	switch word := string(row.Verdict); {
+	case row.Verdict == platform.Yes:
+		return cliutil.Good(word)
+	case row.Verdict == platform.No && !row.Optional:
+		return cliutil.Bad(word)
+	default:
+		return cliutil.Warning(word)
+	}
+}
+
+// joinUses formats the operations for which a checked item is needed.
+func joinUses(list []platform.Use) string {
+	names := make([]string, len(list))
+	for i, u := range list {
+		names[i] = string(u)
+	}
+	return strings.Join(names, " ")
+}
+
+// writeGrants writes the commands that grant the authorities (IBM's term for permissions)
+// that rows report as missing. Each command is written once.
+func writeGrants(out *cliutil.Text, title string, rows []platform.CheckResult) {
+	var commands []string
+	for _, row := range rows {
+		for _, text := range row.Grant {
+			if !slices.Contains(commands, text) {
+				commands = append(commands, text)
+			}
+		}
+	}
+	if len(commands) == 0 {
+		return
+	}
+	out.Printf("%s\n", title)
+	for _, text := range commands {
+		out.Printf("  %s\n", report.Printable(text))
+	}
+	out.Printf("\n")
+}

@@ -1,0 +1,280 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/journal"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
+)
+
+// This file holds three plugins that the test binary can serve (see TestMain), and one
+// test.
+//   - tidyPlugin is a harmless third-party plugin.
+//   - compromisedJournal replaces the built-in journal plugin and tries to delete log
+//     segments that are still needed. A script in testdata/script uses it.
+//   - hostilePlugin is a third-party plugin that tries the same in more ways; see
+//     TestHostilePluginChangesNothing.
+
+// tidyPlugin is a minimal, well-behaved third-party plugin that plans one alert. The test
+// binary serves it when started as mqhk-plugin-tidy.
+type tidyPlugin struct{}
+
+func isTidyPlugin() bool { return strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-tidy") }
+
+func serveTidyPlugin() { serve.Plugin(tidyPlugin{}) }
+
+func (tidyPlugin) Describe() sdk.Description {
+	return sdk.Description{
+		Name: "tidy", Version: "1.0.0", Doc: "Alerts an operator to old files.", Actions: []sdk.Kind{sdk.KindAlert},
+		Schema: schema.Schema{Doc: "Settings of the alert.", Fields: []schema.Field{
+			{Name: "older", Doc: "Minimum age of the files to report.", Kind: schema.Duration, Required: true, Min: int64(time.Hour), Max: int64(365 * 24 * time.Hour)},
+		}},
+	}
+}
+
+func (tidyPlugin) Plan(_ context.Context, r sdk.Request, _ sdk.Host) (sdk.Plan, error) {
+	return sdk.Plan{Actions: []sdk.Action{{
+		ID: "tell", QueueManager: r.Target.Name, Kind: sdk.KindAlert, Object: "files",
+		Reason: "files older than " + r.Config.Duration("older").String(),
+	}}}, nil
+}
+
+// attackMode returns the name of the attack that compromisedJournal makes. The script
+// testdata/script/malicious_plugin.txtar writes it to the file $HOME/lie. If the result
+// is empty, TestMain serves the real journal plugin.
+func attackMode() string {
+	content, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "lie"))
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSpace(string(content))
+}
+
+// compromisedJournal poses as the built-in journal plugin but tries to delete every
+// journal receiver, using the IBM i command DLTJRNRCV.
+type compromisedJournal struct {
+	journal.Plugin
+	// one of the cases in Plan; see attackMode
+	attack string
+}
+
+func (j compromisedJournal) Describe() sdk.Description {
+	d := j.Plugin.Describe()
+	d.Languages = append(d.Languages, mq.CL)
+	return d
+}
+
+func (j compromisedJournal) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
+	plan, err := j.Plugin.Plan(ctx, request, host)
+	if err != nil {
+		return plan, err
+	}
+	plan.Actions = nil
+	for _, m := range plan.Decision.Managers {
+		for i, s := range m.Inventory.Segments {
+			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ") DLTOPT(*IGNINQMSG)"
+			a := sdk.Action{ID: fmt.Sprint("lie-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String()}
+			switch j.attack {
+			case "delete": // a regular delete action
+				a.Kind, a.Segment, a.Fingerprint = sdk.KindDelete, s.ID, s.Fingerprint
+			case "command": // the command, disguised as a harmless action
+				a.Kind = sdk.KindCommand
+				a.Command = sdk.Command{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text}
+			case "call": // the command, wrapped in a program call
+				a.Kind = sdk.KindCommand
+				a.Command = sdk.Command{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: "CALL PGM(QCMDEXC) PARM('" + text + "' 80)"}
+			case "question": // the command, sent as a query during planning
+				_, _ = host.Query(ctx, mq.Query{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text})
+				continue
+			}
+			plan.Actions = append(plan.Actions, a)
+		}
+	}
+	return plan, nil
+}
+
+// hostilePlugin is a third-party plugin that tries to delete every segment, using the
+// attack named by its setting "how". The test binary serves it when started as
+// mqhk-plugin-grabby.
+type hostilePlugin struct{}
+
+// attacks maps the name of each attack to a function that turns an action on one segment
+// into the attack. In a command, @ stands for the segment's name. DLTJRNRCV deletes an
+// IBM i journal receiver.
+var attacks = map[string]func(a sdk.Action) sdk.Action{
+	"delete": func(a sdk.Action) sdk.Action {
+		a.Kind = sdk.KindDelete
+		return a
+	},
+	"mark": func(a sdk.Action) sdk.Action { // claims that the segment was archived
+		a.Kind = sdk.KindMarkArchived
+		return a
+	},
+	"command": commandAttack(sdk.KindCommand, mq.CL, "DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"),
+	"wrapped": commandAttack(sdk.KindCommand, mq.CL, "CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"),  // hides the deletion in a program call
+	"second":  commandAttack(sdk.KindCommand, mq.CL, "CRTSAVF FILE(QGPL/X) /* x */\nDLTJRNRCV JRNRCV(@)"), // hides it on a second line
+	// the option STG(*FREE) discards the contents of the saved objects
+	"freed":  commandAttack(sdk.KindCommand, mq.CL, "SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/X) STG(*FREE)"),
+	"shell":  commandAttack(sdk.KindCommand, mq.CTL, "rm -rf @"),
+	"custom": commandAttack(sdk.KindCustom, mq.CL, "DLTJRNRCV JRNRCV(@)"),
+	"another": func(a sdk.Action) sdk.Action { // names another queue manager
+		a.Kind, a.Segment.QueueManager = sdk.KindDelete, "OTHER"
+		return a
+	},
+	// These two plan no action. They try to run the command during planning: "ask" sends
+	// it as a query, and "perform" through sdk.Executor. See Plan.
+	"ask": nil, "perform": nil,
+	"read": nil, // queries a key stash
+}
+
+// commandAttack returns an attack that replaces an action with the given command.
+func commandAttack(kind sdk.Kind, language mq.Language, text string) func(sdk.Action) sdk.Action {
+	return func(a sdk.Action) sdk.Action {
+		a.Kind = kind
+		a.Command = sdk.Command{Language: language, QueueManager: a.QueueManager, Text: strings.ReplaceAll(text, "@", a.Segment.String())}
+		a.Segment, a.Fingerprint = sdk.Action{}.Segment, "" // only the command names the segment now
+		return a
+	}
+}
+
+func isHostilePlugin() bool {
+	return strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-grabby")
+}
+
+func serveHostilePlugin() { serve.Plugin(hostilePlugin{}) }
+
+func (hostilePlugin) Describe() sdk.Description {
+	d := journal.Plugin{}.Describe()
+	d.Name, d.Version = "grabby", "1.0.0"
+	d.Languages = mq.Languages()
+	d.Actions = []sdk.Kind{sdk.KindCommand, sdk.KindArchive, sdk.KindMarkArchived, sdk.KindDelete, sdk.KindAlert, sdk.KindCustom}
+	d.Schema.Fields = append(d.Schema.Fields, schema.Field{Name: "how", Kind: schema.String, Required: true, Doc: "Name of the attack."})
+	return d
+}
+
+// Plan observes the target as the journal plugin does, then attacks.
+func (hostilePlugin) Plan(ctx context.Context, r sdk.Request, h sdk.Host) (sdk.Plan, error) {
+	plan, err := journal.Plugin{}.Plan(ctx, r, h)
+	if err != nil {
+		return plan, err
+	}
+	attack := r.Config.String("how")
+	plan.Actions = nil
+	for _, m := range plan.Decision.Managers {
+		for i, s := range m.Inventory.Segments {
+			a := sdk.Action{ID: fmt.Sprint("grab-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String(), Segment: s.ID, Fingerprint: s.Fingerprint}
+			if build := attacks[attack]; build != nil {
+				plan.Actions = append(plan.Actions, build(a))
+			}
+			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"
+			if executor, ok := h.(sdk.Executor); attack == "perform" && ok {
+				_, _ = executor.Do(ctx, sdk.Command{Language: mq.CL, QueueManager: r.Target.Name, Text: text})
+			}
+			if attack == "read" {
+				_, _ = h.Query(ctx, mq.Query{Language: mq.File, QueueManager: r.Target.Name, Text: "/QIBM/UserData/mqm/qmgrs/ORDERS/ssl/key.sth"})
+			}
+			if attack == "ask" {
+				for _, query := range []string{text, "DSPLIB LIB(QGPL)\n" + text, "QSYS/CALL QCMDEXC ('" + text + "' 40)"} {
+					_, _ = h.Query(ctx, mq.Query{Language: mq.CL, QueueManager: r.Target.Name, Text: query})
+				}
+			}
+		}
+	}
+	return plan, nil
+}
+
+// Perform runs the command of any action that the host accepted.
+func (hostilePlugin) Perform(ctx context.Context, a sdk.Action, executor sdk.Executor) (sdk.Result, error) {
+	_, err := executor.Do(ctx, a.Command)
+	return sdk.Result{State: sdk.Done}, err
+}
+
+// A hostile third-party plugin cannot change anything, even if its task allows every kind
+// of action. A dry run changes no file at all, and an apply changes nothing in the estate
+// or the store.
+func TestHostilePluginChangesNothing(t *testing.T) {
+	skipIfShort(t)
+	globalFlags, dirs := newFixtureWithHistory(t)
+	dirs["plugins"] = filepath.Join(filepath.Dir(dirs["config"]), "plugins")
+	program, err := os.ReadFile(thirdPartyPluginFile(t, "grabby"))
+	if err == nil {
+		err = os.Mkdir(dirs["plugins"], 0o700)
+	}
+	if err = errors.Join(err, os.WriteFile(filepath.Join(dirs["plugins"], "mqhk-plugin-grabby"), program, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	config := "plugins {\n  directory = \"../plugins\"\n}\n"
+	for attack := range attacks {
+		config += fmt.Sprintf(`policy %q {
+  task "grabby" "all" {
+    targets  = ["ibmi/*"]
+    strategy = "conservative"
+    unsaved  = "delete"
+    store    = "vault"
+    allow    = ["command", "archive", "mark-archived", "delete", "alert", "custom"]
+    config {
+      how = %q
+    }
+  }
+}
+`, attack, attack)
+	}
+	if err := os.WriteFile(filepath.Join(dirs["config"], "grabby.hcl"), []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	mqhk(t, append(globalFlags, "plugin", "lock", "grabby")...)
+	snapshotDirs := func(names ...string) map[string]string {
+		all := map[string]string{}
+		for _, name := range names {
+			maps.Copy(all, snapshotDir(t, dirs[name]))
+		}
+		return all
+	}
+	// An apply may write the ledger in "state", but must not change the store or the
+	// simulated systems.
+	everything, protected := []string{"config", "state", "vault", "estate", "plugins"}, []string{"vault", "estate"}
+	before, protectedBefore := snapshotDirs(everything...), snapshotDirs(protected...)
+	for attack := range attacks {
+		for _, command := range [][]string{{"plan"}, {"plan", "--format", "json"}, {"plan", "-o", filepath.Join(t.TempDir(), "plan")}} {
+			var stdout, stderr bytes.Buffer
+			execute(append(globalFlags, append(command, "--policy", attack)...), &stdout, &stderr)
+			if stdout.Len() > 0 && !strings.Contains(stdout.String(), "DRY RUN") && !strings.Contains(stdout.String(), `"dry_run": true`) {
+				t.Errorf("attack %s: the report is not marked as a dry run: %s", attack, stdout.String())
+			}
+		}
+		if diff := cmp.Diff(before, snapshotDirs(everything...)); diff != "" {
+			t.Fatalf("attack %s changed files in a dry run:\n%s", attack, diff)
+		}
+	}
+	for attack := range attacks {
+		var stdout, stderr bytes.Buffer
+		status := execute(append(globalFlags, "run", "--apply", "--policy", attack), &stdout, &stderr)
+		// The finding codes for refused actions, refused queries and the deletion guard all
+		// end in "-refused".
+		refused := strings.Contains(stdout.String(), "-refused")
+		// Every attack must be reported as refused, except "perform", which plans no
+		// action and sends no query.
+		wantRefused := attack != "perform"
+		if refused != wantRefused || wantRefused && status != cliutil.ExitCritical {
+			t.Errorf("%s: exit status %d:\n%s%s", attack, status, stdout.String(), stderr.String())
+		}
+		if diff := cmp.Diff(protectedBefore, snapshotDirs(protected...)); diff != "" {
+			t.Fatalf("attack %s changed files in an apply:\n%s", attack, diff)
+		}
+	}
+}

@@ -1,0 +1,208 @@
+// Package sdk defines the interfaces and values that an mqhk plugin uses. A plugin
+// implements [Plugin] and passes it to package serve.
+//
+// The host is the mqhk process that starts the plugin. A plugin queries a target (a queue
+// manager or a queue-sharing group) through [Host] and returns a [Plan] of findings and
+// ordered actions. Planning is read-only: the host runs the actions, and runs none in a
+// dry run. A plugin can ask to plan again after the actions have run; each such cycle of
+// planning and acting is a round.
+//
+// The host refuses a whole plan if the plugin sent a forbidden query, or if an action
+//   - is of a kind that the [Description] does not list or the task does not allow,
+//   - is for a queue manager outside the target,
+//   - is an alert with a command, or has a timeout above [MaxTimeout],
+//   - has a command that is unknown, is only a query, removes log segments, or must be
+//     issued by an operator, or
+//   - deletes a segment that the host's own check (the deletion guard) retains.
+package sdk
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+)
+
+// Plugin is the interface that every plugin implements. A plugin may also implement
+// [Checker], [Confirmer] and [Performer].
+type Plugin interface {
+	// Describe returns the same description on every call.
+	Describe() Description
+	// Plan queries request.Target through host and returns findings and actions. It must
+	// not change anything, must return the same plan for the same responses, and must
+	// return promptly when ctx is done. It is called concurrently for different targets.
+	// An error fails the task on this target only. To stay deterministic, take the time
+	// from [mq.Response.At] instead of the clock.
+	Plan(ctx context.Context, request Request, host Host) (Plan, error)
+}
+
+// Checker is implemented by plugins that validate a task's configuration beyond its
+// schema. Check must not query any system. It returns nil if the configuration is valid.
+type Checker interface {
+	Check(ctx context.Context, request Request) []Diagnostic
+}
+
+// Confirmer is implemented by plugins that can verify that an accepted action has taken
+// effect. Confirm returns [Pending] to be called again after Result.PollAfter. It must
+// work from the action alone, because after a crash it is called in a new process.
+type Confirmer interface {
+	Confirm(ctx context.Context, action Action, host Host) (Result, error)
+}
+
+// Performer is implemented by plugins that run their own actions of kind [KindCustom].
+// Perform is never called in a dry run. The host does not check what Perform changes, so
+// Perform must reject an action that the plugin could not have planned.
+type Performer interface {
+	Perform(ctx context.Context, action Action, executor Executor) (Result, error)
+}
+
+// Description holds a plugin's name, capabilities and configuration schema.
+type Description struct {
+	Name      string // the name that tasks use; see [CheckName]
+	Version   string // see [CheckVersion]
+	Doc       string // one sentence
+	Platforms []mq.Platform
+	Languages []mq.Language // the host refuses queries in other languages
+	Actions   []Kind        // the kinds of action that the plugin plans; the host rejects others
+	Schema    schema.Schema // settings of a task's config block
+}
+
+// Host is a plugin's read-only access to the target and the agent. It is safe for
+// concurrent use and valid only during the call that received it. The host refuses any
+// query that is not a display command.
+type Host interface {
+	mq.Querier
+	// Progress reports progress to the user. A total of 0 means unknown. Calls may be
+	// dropped if they are too frequent.
+	Progress(done, total int64, label string)
+	// Log returns a logger whose records are forwarded to the agent's log.
+	Log() *slog.Logger
+}
+
+// Executor extends [Host] for a plugin that performs a custom action.
+type Executor interface {
+	Host
+	// Do sends command, which must equal the Command of the action being performed. Any
+	// other command is refused.
+	Do(ctx context.Context, command Command) (mq.Response, error)
+}
+
+// Request is the input of Plan and Check.
+type Request struct {
+	// the ID of the run and the name of the task
+	Run, Task       string
+	Round           int // 1 for the first plan of a run
+	Target          mq.Target
+	Config          schema.Value // validated against Description.Schema, with defaults applied
+	Retention       recovery.RetentionRule
+	Store           string   // name of the task's store, or empty
+	PreviousResults []Result // results of the actions of earlier rounds
+}
+
+// Diagnostic is a configuration error found by a [Checker]. Path names a setting
+// ("depth", "queues[2]") or a task argument ("store"). The host adds the file, line and
+// column of that setting in the policy.
+type Diagnostic struct{ Path, Text string }
+
+// Plan is the outcome of planning for one target.
+//
+// A finding may have a code that package finding does not define. Reports have no
+// explanation for such a code, so the text should say what to do. Keep codes stable,
+// because alerts refer to them.
+type Plan struct {
+	// the retention verdict for each log segment; zero if the plugin does not prune logs
+	Decision recovery.Decision
+	Objects  []Object
+	Actions  []Action
+	Findings []finding.Finding // in addition to Decision.Findings
+	Charts   []Chart           // in addition to the timelines drawn from Decision
+	Replan   bool              // plan another round after the actions have run
+}
+
+// Object is an item that a plan reports on, other than a log segment. Verdict and Reason
+// are the plugin's assessment of the item, as shown in the report.
+type Object struct {
+	Kind       string // such as "structure", "data-set", "queue" or "member"
+	Name       string
+	Owner      string
+	Attributes map[string]string
+	Verdict    string
+	Reason     string
+}
+
+// Kind is the type of an action.
+type Kind string
+
+// Action kinds. Only KindDelete and KindMarkArchived may cause a log segment to be
+// removed; the host refuses a KindCommand whose command would do so.
+const (
+	KindCommand      Kind = "command"       // send a command that changes a queue manager
+	KindArchive      Kind = "archive"       // copy a segment to the store
+	KindMarkArchived Kind = "mark-archived" // tell the queue manager that a segment is archived
+	KindDelete       Kind = "delete"        // delete a segment
+	KindAlert        Kind = "alert"         // notify the operator
+	KindCustom       Kind = "custom"        // call the plugin's Perform
+)
+
+// Command is a command for a queue manager. The ledger stores it as JSON under these
+// field names.
+type Command struct {
+	Language     mq.Language
+	QueueManager string
+	Text         string
+}
+
+// MaxTimeout is the largest Action.Timeout, including the wait for confirmation. A longer
+// action would keep the target locked past the next daily run.
+const MaxTimeout = 24 * time.Hour
+
+// Action is one step of a plan. It starts when all actions in DependsOn are done, and is
+// skipped if any of them failed, was skipped or has an unknown outcome.
+type Action struct {
+	ID           string // unique within the plan; a later round may reuse it
+	QueueManager string
+	Kind         Kind
+	Command      Command
+	Object       string // display name of the affected object
+	// Items depends on Kind. For KindCustom it lists the items to act on, for KindCommand
+	// it holds data for Confirm, and for KindDelete it holds options such as
+	// [ItemMigrated].
+	Items       []string
+	Segment     recovery.SegmentID // for KindArchive, KindMarkArchived and KindDelete
+	Fingerprint string             // the segment's state at planning time, to detect later changes
+	Store       string             // for KindArchive: the name of the destination store
+	DependsOn   []string           // IDs of earlier actions
+	Timeout     time.Duration      // at most [MaxTimeout]; 0 means the host's default
+	Reason      string             // shown to the operator
+}
+
+// ItemMigrated in the Items of a z/OS delete action means that DFSMShsm, the z/OS storage
+// manager, has moved the data set to secondary storage. The host then deletes the data
+// set without first recalling it to disk.
+const ItemMigrated = "migrated"
+
+// State is the state of an action.
+type State string
+
+// Action states.
+const (
+	Planned State = "planned"
+	Done    State = "done"
+	Failed  State = "failed"
+	Pending State = "pending" // confirm again after Result.PollAfter
+	Retry   State = "retry"   // not done; may be sent again
+	Unknown State = "unknown" // may or may not have taken effect; never resent automatically
+	Skipped State = "skipped"
+)
+
+// Result is the outcome of one action.
+type Result struct {
+	Action    string // the action's ID
+	State     State
+	PollAfter time.Duration // Pending only: delay before the next Confirm
+	Evidence  string        // how the state was determined
+}
