@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
@@ -104,10 +104,10 @@ func (s *dataSetState) bufferAdvice(resize poolResize) string {
 // threshold moves fewer. It returns "" if no rule is active or the structure itself is
 // nearly full.
 func (o offloadState) raiseThresholdAdvice(structure string) string {
-	if o.active == nil || o.percentUsed.Value >= qsgsize.ExpandPercent || !mqName.MatchString(structure) {
+	if o.active == nil || o.percentUsed.Value >= sizing.ExpandPercent || !mqName.MatchString(structure) {
 		return ""
 	}
-	threshold := int64(qsgsize.ExpandPercent)
+	threshold := int64(sizing.ExpandPercent)
 	if o.next != nil {
 		threshold = o.next.threshold
 	}

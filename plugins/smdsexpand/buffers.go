@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 )
 
 // bufferPool describes a queue manager's buffers for one coupling facility structure,
@@ -48,7 +48,7 @@ func (p bufferPool) storage() zos.Number {
 // poolResize is a recommended number of buffers.
 type poolResize struct {
 	buffers   int64
-	shortfall int64 // buffers that are needed but would exceed qsgsize.MaxBuffers or the storage limit
+	shortfall int64 // buffers that are needed but would exceed sizing.MaxBuffers or the storage limit
 }
 
 // recommendResize recommends one more buffer for each request that was waiting at the
@@ -63,7 +63,7 @@ func (p bufferPool) recommendResize(maxStorage int64) (poolResize, bool) {
 	if wanted <= p.buffers.Value {
 		return poolResize{}, false
 	}
-	resize := poolResize{buffers: max(p.buffers.Value, min(wanted, qsgsize.MaxBuffers, maxStorage/p.blockSize.Value))}
+	resize := poolResize{buffers: max(p.buffers.Value, min(wanted, sizing.MaxBuffers, maxStorage/p.blockSize.Value))}
 	resize.shortfall = wanted - resize.buffers
 	return resize, true
 }
@@ -72,5 +72,5 @@ func (p bufferPool) recommendResize(maxStorage int64) (poolResize, bool) {
 // block for its space map, which records the blocks in use. In that situation a defect in
 // old MQ releases overwrote messages.
 func exceedsOneMapBlock(blockSize zos.Number, dataBlocks zos.Number) bool {
-	return blockSize.Known && dataBlocks.Known && blockSize.Value < qsgsize.MinRecommendedBlockSize && totalSize(dataBlocks.Value, blockSize.Value).Value > qsgsize.MapBlockCoverage(blockSize.Value)
+	return blockSize.Known && dataBlocks.Known && blockSize.Value < sizing.MinRecommendedBlockSize && totalSize(dataBlocks.Value, blockSize.Value).Value > sizing.MapBlockCoverage(blockSize.Value)
 }

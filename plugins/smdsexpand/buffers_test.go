@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 )
 
 // A member accesses the shared message data sets through a pool of buffers. The pool is
@@ -71,7 +71,7 @@ func TestPoolOf(t *testing.T) {
 // blocks, that is 4096 data blocks.
 func TestMapBlockCoverage(t *testing.T) {
 	for block, want := range map[int64]int64{8: 32 << 20, 16: 192 << 20, 32: 896 << 20, 64: 3840 << 20, 128: 15872 << 20, 256: 63 << 30, 512: 254 << 30, 1024: 1020 << 30} {
-		if got := qsgsize.MapBlockCoverage(block << 10); got != want {
+		if got := sizing.MapBlockCoverage(block << 10); got != want {
 			t.Errorf("MapBlockCoverage(%d KB) = %d, want %d", block, got, want)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
@@ -111,7 +111,7 @@ func (fl *findingList) checkUsage(s *dataSetState, c config) {
 		advice = offloadStateOf(*s.structure).raiseThresholdAdvice(s.Structure)
 	}
 	for _, e := range s.events.full {
-		if s.percentUsed.Known && s.percentUsed.Value < qsgsize.ExpandPercent {
+		if s.percentUsed.Known && s.percentUsed.Value < sizing.ExpandPercent {
 			fl.addResolved(finding.DataSetFull, dataSetKey(s.DataSet), "it became full %s (CSQE239I); now %d%% is in use", formatEventTime(e), s.percentUsed.Value)
 			continue
 		}
@@ -120,7 +120,7 @@ func (fl *findingList) checkUsage(s *dataSetState, c config) {
 	blocker := s.expansionBlocker()
 	switch {
 	case !s.percentUsed.Known:
-	case s.percentUsed.Value >= qsgsize.ExpandPercent && blocker != "":
+	case s.percentUsed.Value >= sizing.ExpandPercent && blocker != "":
 		fl.add(finding.DataSetFull, dataSetKey(s.DataSet), "%s", joinClauses(fmt.Sprintf("%d%% is in use, and it cannot expand: %s", s.percentUsed.Value, blocker), advice))
 		return
 	case s.percentUsed.Value >= c.fullPercent:
@@ -141,7 +141,7 @@ func (s *dataSetState) describeNextExpansion() string {
 		return ""
 	}
 	increment := s.growth.NextIncrement(s.size.Value)
-	text := fmt.Sprintf("the next expansion, at %d%%, adds %s", qsgsize.ExpandPercent, humanize.Bytes(increment))
+	text := fmt.Sprintf("the next expansion, at %d%%, adds %s", sizing.ExpandPercent, humanize.Bytes(increment))
 	if s.growth.Secondary == 0 { // the secondary quantity is the configured size of an expansion
 		text += ", a tenth of its size, since it has no secondary quantity"
 	}
@@ -290,12 +290,12 @@ func structureStates(dataSets []*dataSetState, history seriesMap, now time.Time,
 // checkStructure reports a block size that is too small, offload rules that are or will
 // soon be in effect, and data sets that are large enough to need more frequent backups.
 func (fl *findingList) checkStructure(s structureState, c config) {
-	if block := s.Defined.DSBlock; block.Known && block.Value < qsgsize.MinRecommendedBlockSize {
+	if block := s.Defined.DSBlock; block.Known && block.Value < sizing.MinRecommendedBlockSize {
 		text := "DSBLOCK(%dK) is below the recommended minimum of %dK; it cannot be changed once a data set has been opened"
 		if s.hasLargeSpaceMap {
 			text += "; the space map of one of its data sets exceeds one block"
 		}
-		fl.add(finding.BlockSizeSmall, s.Name, text, block.Value>>10, qsgsize.MinRecommendedBlockSize>>10)
+		fl.add(finding.BlockSizeSmall, s.Name, text, block.Value>>10, sizing.MinRecommendedBlockSize>>10)
 	}
 	offload := offloadStateOf(*s.Structure)
 	switch {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
@@ -23,21 +23,21 @@ const maxPlausibleSize = 1 << 50
 
 // growthOf returns the growth defined by a catalog entry, or false if its secondary
 // quantity is unknown.
-func growthOf(c *idcams.Cluster) (qsgsize.Growth, bool) {
-	g := qsgsize.Growth{Unit: qsgsize.Track}
-	if c == nil || !c.Secondary.Known || c.Secondary.Value < 0 || c.Secondary.Value > maxPlausibleSize/qsgsize.Cylinder {
+func growthOf(c *idcams.Cluster) (sizing.Growth, bool) {
+	g := sizing.Growth{Unit: sizing.Track}
+	if c == nil || !c.Secondary.Known || c.Secondary.Value < 0 || c.Secondary.Value > maxPlausibleSize/sizing.Cylinder {
 		return g, false
 	}
 	switch kind := strings.ToUpper(c.SpaceType); {
 	case strings.HasPrefix(kind, "CYL"):
-		g.Unit = qsgsize.Cylinder
-		g.Secondary = c.Secondary.Value * qsgsize.Cylinder
+		g.Unit = sizing.Cylinder
+		g.Secondary = c.Secondary.Value * sizing.Cylinder
 	case strings.HasPrefix(kind, "TRACK"), strings.HasPrefix(kind, "TRK"):
-		g.Secondary = c.Secondary.Value * qsgsize.Track
+		g.Secondary = c.Secondary.Value * sizing.Track
 	case strings.HasPrefix(kind, "MEG"):
-		g.Secondary = qsgsize.RoundUp(c.Secondary.Value<<20, qsgsize.Track)
+		g.Secondary = sizing.RoundUp(c.Secondary.Value<<20, sizing.Track)
 	case strings.HasPrefix(kind, "KILO"):
-		g.Secondary = qsgsize.RoundUp(c.Secondary.Value<<10, qsgsize.Track)
+		g.Secondary = sizing.RoundUp(c.Secondary.Value<<10, sizing.Track)
 	// The unit is unknown, which does not matter if the quantity is 0.
 	default:
 		return g, c.Secondary.Value == 0
@@ -138,12 +138,12 @@ func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, opts allocationOptions) 
 // guaranteedSize returns the size that a data set can reach even if every expansion takes
 // the maximum number of extents. It assumes that the volumes have enough free space,
 // which the plugin does not observe.
-func (h headroom) guaranteedSize(l limits, g qsgsize.Growth, size int64) int64 {
+func (h headroom) guaranteedSize(l limits, g sizing.Growth, size int64) int64 {
 	return g.SizeAfter(size, h.minExpansions(l), h.maxBytes)
 }
 
 // firstLimit describes the limit that the data set reaches first.
-func (h headroom) firstLimit(l limits, g qsgsize.Growth, size int64) string {
+func (h headroom) firstLimit(l limits, g sizing.Growth, size int64) string {
 	if g.SizeAfter(size, h.maxExpansions(l), h.maxBytes) < h.maxBytes {
 		return h.extentLimitText
 	}
@@ -194,7 +194,7 @@ func (s *dataSetState) expectedDemand(c config) (demand, bool) {
 	if d.bytes <= 0 || d.bytes > maxPlausibleSize || !s.size.Known || s.size.Value <= 0 {
 		return demand{}, false
 	}
-	wanted := qsgsize.SizeToHold(d.bytes)
+	wanted := sizing.SizeToHold(d.bytes)
 	if s.size.Value >= wanted {
 		return demand{}, false
 	}

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -24,18 +24,18 @@ func TestGrowthOf(t *testing.T) {
 	tests := []struct {
 		kind      string
 		secondary idcams.Number
-		want      qsgsize.Growth
+		want      sizing.Growth
 		known     bool
 	}{
-		{"CYLINDER", number(100), qsgsize.Growth{Unit: qsgsize.Cylinder, Secondary: 100 * 737280}, true},
-		{"CYLINDER", number(0), qsgsize.Growth{Unit: qsgsize.Cylinder, Secondary: 0}, true},
-		{"TRACK", number(3), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 3 * 49152}, true},
-		{"MEGABYTE", number(1), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 22 * 49152}, true},
-		{"KILOBYTE", number(1), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 49152}, true},
-		{"RECORD", number(0), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 0}, true},
-		{"RECORD", number(10), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 0}, false},
-		{"CYLINDER", idcams.Number{}, qsgsize.Growth{Unit: qsgsize.Track, Secondary: 0}, false},
-		{"CYLINDER", number(-1), qsgsize.Growth{Unit: qsgsize.Track, Secondary: 0}, false},
+		{"CYLINDER", number(100), sizing.Growth{Unit: sizing.Cylinder, Secondary: 100 * 737280}, true},
+		{"CYLINDER", number(0), sizing.Growth{Unit: sizing.Cylinder, Secondary: 0}, true},
+		{"TRACK", number(3), sizing.Growth{Unit: sizing.Track, Secondary: 3 * 49152}, true},
+		{"MEGABYTE", number(1), sizing.Growth{Unit: sizing.Track, Secondary: 22 * 49152}, true},
+		{"KILOBYTE", number(1), sizing.Growth{Unit: sizing.Track, Secondary: 49152}, true},
+		{"RECORD", number(0), sizing.Growth{Unit: sizing.Track, Secondary: 0}, true},
+		{"RECORD", number(10), sizing.Growth{Unit: sizing.Track, Secondary: 0}, false},
+		{"CYLINDER", idcams.Number{}, sizing.Growth{Unit: sizing.Track, Secondary: 0}, false},
+		{"CYLINDER", number(-1), sizing.Growth{Unit: sizing.Track, Secondary: 0}, false},
 	}
 	for _, test := range tests {
 		got, known := growthOf(&idcams.Cluster{SpaceType: test.kind, Secondary: test.secondary})

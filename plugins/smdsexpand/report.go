@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -108,14 +108,14 @@ func (s *dataSetState) verdict(c config) (verdict, reason string) {
 		return "failed", "its messages cannot be read"
 	case !s.percentUsed.Known:
 		return "not-known", "usage is unknown"
-	case s.percentUsed.Value >= qsgsize.ExpandPercent && whyCannotExpand != "":
+	case s.percentUsed.Value >= sizing.ExpandPercent && whyCannotExpand != "":
 		return "full", whyCannotExpand
 	// The last expansion failed, or the data set has reached its maximum size.
 	case s.expandStatus() == "FAILED" || s.expandStatus() == "MAXIMUM":
 		return "stuck", whyCannotExpand
 	case mustGrow && s.headroom.known && !expected.fits:
 		return "runs-out", expected.String()
-	case s.percentUsed.Value >= qsgsize.ExpandPercent:
+	case s.percentUsed.Value >= sizing.ExpandPercent:
 		return "expands", s.describeNextExpansion()
 	case s.percentUsed.Value >= c.fullPercent:
 		return "filling", s.describeNextExpansion()
@@ -202,7 +202,7 @@ func (s *dataSetState) usageChart(history seriesMap, now time.Time) sdk.Chart {
 		chart.Title += ", forecast by " + s.outlook.forecast.Method
 	}
 	if data := s.Usage.Data; data.Known {
-		chart.Limits = []sdk.ChartLimit{{Name: "expands", Value: float64(data.Value * qsgsize.ExpandPercent / 100)}, {Name: "full", Value: float64(data.Value)}}
+		chart.Limits = []sdk.ChartLimit{{Name: "expands", Value: float64(data.Value * sizing.ExpandPercent / 100)}, {Name: "full", Value: float64(data.Value)}}
 	}
 	return chart
 }
@@ -229,7 +229,7 @@ func (s *dataSetState) extentsChart(history seriesMap, now time.Time, l limits) 
 // extentsFor returns the number of extents that the data set will have once it holds the
 // given number of blocks, if each expansion takes perExpansion extents.
 func (s *dataSetState) extentsFor(blocks float64, perExpansion int64) float64 {
-	wanted := min(qsgsize.SizeToHold(totalSize(int64(blocks), s.blockSize.Value).Value), s.headroom.maxBytes)
+	wanted := min(sizing.SizeToHold(totalSize(int64(blocks), s.blockSize.Value).Value), s.headroom.maxBytes)
 	return float64(s.headroom.extents + perExpansion*s.growth.ExpansionsToExceed(s.size.Value, wanted-1))
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -126,7 +126,7 @@ func TestFewExtentsLeft(t *testing.T) {
 // cylinders. QMA2's data set has 1000 cylinders and grows by a tenth each time, so that
 // takes 17 expansions.
 func TestExpectSetting(t *testing.T) {
-	plan := planText(t, exampleText(t), map[string]any{"expect": int64(4500 * qsgsize.Cylinder)})
+	plan := planText(t, exampleText(t), map[string]any{"expect": int64(4500 * sizing.Cylinder)})
 	var texts []string
 	for _, text := range findingTexts(plan, finding.ExpansionExpected) {
 		if strings.HasPrefix(text, "APPSTR1/QMA2:") {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
@@ -50,7 +50,7 @@ func limitFields() []schema.Field {
 	return []schema.Field{
 		intField("extents", idcams.MaxExtents, 1, 100000, "Maximum extents per data set without extent constraint removal."),
 		intField("extents_on_volume", idcams.MaxExtentsPerVolume, 1, 100000, "Maximum extents of a data set on one volume."),
-		intField("volumes_at_most", qsgsize.MaxVolumes, 1, 1000, "Maximum volumes per data set. With extent constraint removal, this limits its extents."),
+		intField("volumes_at_most", sizing.MaxVolumes, 1, 1000, "Maximum volumes per data set. With extent constraint removal, this limits its extents."),
 		intField("extents_kept", 4, 0, 1000, "Number of final extents that the system reserves for an expansion that needs several extents."),
 		intField("extents_at_once", 5, 1, 1000, "Maximum extents that one expansion can take."),
 		{Name: "constraint_removed", Kind: schema.Strings, Default: []string{},
@@ -58,8 +58,8 @@ func limitFields() []schema.Field {
 				"does not show. The lower limit is assumed for other classes."},
 		intField("volumes", 0, 0, 1000, "Number of volumes that each data set can use, for example through a dynamic "+
 			"volume count. 0 uses the volumes in its catalog entry, including candidates."),
-		sizeField("largest", qsgsize.MaxSize, 1<<20, 1<<50, "Maximum data set size without extended addressability."),
-		sizeField("largest_extended", qsgsize.MaxExtendedSize, 1<<20, 1<<50, "Maximum data set size with extended addressability."),
+		sizeField("largest", sizing.MaxSize, 1<<20, 1<<50, "Maximum data set size without extended addressability."),
+		sizeField("largest_extended", sizing.MaxExtendedSize, 1<<20, 1<<50, "Maximum data set size with extended addressability."),
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
@@ -198,7 +198,7 @@ func TestImplausibleNumbers(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, s := range state.dataSets {
-			if resize, ok := s.pool.recommendResize(c.bufferStorage); ok && resize.buffers > max(qsgsize.MaxBuffers, s.pool.buffers.Value) {
+			if resize, ok := s.pool.recommendResize(c.bufferStorage); ok && resize.buffers > max(sizing.MaxBuffers, s.pool.buffers.Value) {
 				t.Fatalf("too many buffers requested: %+v", resize)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 )
 
 // dataSetState is an observed shared message data set, together with the values that the
@@ -24,7 +24,7 @@ type dataSetState struct {
 	// how far the data set can still grow
 	headroom headroom
 	// by how much each expansion enlarges it
-	growth    qsgsize.Growth
+	growth    sizing.Growth
 	hasGrowth bool // whether growth is known
 	// the owner's buffers for the data set
 	pool bufferPool

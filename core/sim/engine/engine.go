@@ -33,8 +33,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/logsize"
 	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -186,8 +186,8 @@ const minIntervalOperations = 100
 // minutes with at least 100.
 func (e *Engine) CheckpointDue() bool {
 	n := e.status.Operations
-	return n >= logsize.CheckpointOperations ||
-		n >= minIntervalOperations && e.opts.Platform.Now().Sub(e.status.Checkpoint.Time).Abs() >= logsize.CheckpointTime
+	return n >= sizing.CheckpointOperations ||
+		n >= minIntervalOperations && e.opts.Platform.Now().Sub(e.status.Checkpoint.Time).Abs() >= sizing.CheckpointTime
 }
 
 // write logs a record and applies it. It is durable after the next force.

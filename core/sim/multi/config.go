@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
-	"github.com/mqhk/mqhk/core/logsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -33,7 +33,7 @@ func (h *Host) checkSettings(s LogSettings) error {
 	if s.Type != mqini.Linear && s.Type != mqini.Circular {
 		return fmt.Errorf("%w: log type %q is not simulated; use CIRCULAR or LINEAR", ErrSettings, s.Type)
 	}
-	if err := logsize.LimitsOf(h.release.String(), false).Check(s.Type == mqini.Linear, s.Primary, s.Secondary, s.FilePages); err != nil {
+	if err := sizing.LogLimitsOf(h.release.String(), false).Check(s.Type == mqini.Linear, s.Primary, s.Secondary, s.FilePages); err != nil {
 		return fmt.Errorf("%w: %w", ErrSettings, err)
 	}
 	return nil
@@ -42,7 +42,7 @@ func (h *Host) checkSettings(s LogSettings) error {
 // withDefaults fills the unset settings from the LogDefaults stanza of mqs.ini, or else
 // from the defaults of the release.
 func (h *Host) withDefaults(s LogSettings, ini mqini.File) LogSettings {
-	limits := logsize.LimitsOf(h.release.String(), false)
+	limits := sizing.LogLimitsOf(h.release.String(), false)
 	defaults, _ := ini.Get("LogDefaults")
 	number := func(name string) int {
 		text, _ := defaults.Get(name)
@@ -62,7 +62,7 @@ func (h *Host) withDefaults(s LogSettings, ini mqini.File) LogSettings {
 
 // initialMQSIni returns the mqs.ini of a new installation.
 func (h *Host) initialMQSIni() string {
-	limits := logsize.LimitsOf(h.release.String(), false)
+	limits := sizing.LogLimitsOf(h.release.String(), false)
 	return fmt.Sprintf(`#*******************************************************************#
 #* Module Name: mqs.ini                                            *#
 #* Type       : IBM MQ Machine-wide Configuration File             *#

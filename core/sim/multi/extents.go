@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
-	"github.com/mqhk/mqhk/core/logsize"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/core/sizing"
 )
 
 // controlFile is the content of amqhlctl.lfh.
@@ -43,7 +43,7 @@ func (m *Manager) linear() bool { return m.settings.Type == mqini.Linear }
 func (m *Manager) fileBytes() int64 { return m.extentBytes() + wal.HeaderSize }
 
 // extentBytes returns the capacity of an extent.
-func (m *Manager) extentBytes() int64 { return int64(m.settings.FilePages) * logsize.PageSize }
+func (m *Manager) extentBytes() int64 { return int64(m.settings.FilePages) * sizing.PageSize }
 
 func (m *Manager) activeFile(name string) string { return m.logDir + "/active/" + name }
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
-	"github.com/mqhk/mqhk/core/logsize"
 	"github.com/mqhk/mqhk/core/sim/quota"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -60,7 +60,7 @@ type Host struct {
 	nameInUse func(string) bool
 	state     Settings
 	release   release
-	overhead  logsize.Overhead
+	overhead  sizing.Overhead
 	quota     quota.Disk
 	managers  []*Manager     // in the order of mqs.ini
 	anyRoot   *regexp.Regexp // see readIni
@@ -70,7 +70,7 @@ func newHost(opts Options, settings Settings) (_ *Host, err error) {
 	h := &Host{disk: opts.Disk, root: opts.Root, now: opts.Now, nameInUse: opts.NameInUse, state: settings}
 	h.quota = quota.Disk{Dir: filepath.FromSlash(h.DataRoot()), Size: settings.FileSystem}
 	h.release, err = parseRelease(cmp.Or(settings.Release, "9.4.0.0"))
-	h.overhead = logsize.OverheadOf(h.release.String())
+	h.overhead = sizing.OverheadOf(h.release.String())
 	return h, err
 }
 

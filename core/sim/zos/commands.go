@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
-	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/mqsc"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -182,7 +182,7 @@ func (m *member) applyAttributes(c *mqsc.Call, name string, d Definition) Defini
 		rule.Size = c.Size(fmt.Sprintf("OFFLD%dSZ", i+1), rule.Size, func(n int64) bool { return n <= 64<<10 })
 		rule.Threshold = int64(c.Number(fmt.Sprintf("OFFLD%dTH", i+1), int(rule.Threshold), 0, 100))
 	}
-	d.DSBlock, d.DSBufs = c.Size("DSBLOCK", d.DSBlock, qsgsize.ValidBlockSize), c.Number("DSBUFS", d.DSBufs, 1, 9999)
+	d.DSBlock, d.DSBufs = c.Size("DSBLOCK", d.DSBlock, sizing.ValidBlockSize), c.Number("DSBUFS", d.DSBufs, 1, 9999)
 	switch d.DSGroup = cmp.Or(c.Value("DSGROUP"), d.DSGroup); {
 	case d.DSGroup == "" && d.Offload == "SMDS":
 		c.Fail(mqsc.Errorf("CSQM132I", "OFFLOAD(SMDS) REQUIRES DSGROUP"))

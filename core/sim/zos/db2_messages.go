@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/sqlitedriver"
 )
@@ -156,7 +156,7 @@ func (g *Group) moveToDB2(q *queue, msg *message) error {
 		if _, err := tx.Exec(deleteMessageRows, msg.leid()); err != nil {
 			return err
 		}
-		for i, segment := range slices.Collect(slices.Chunk(msg.Body, qsgsize.DB2SegmentSize)) {
+		for i, segment := range slices.Collect(slices.Chunk(msg.Body, sizing.DB2SegmentSize)) {
 			_, err := tx.Exec(`INSERT INTO "CSQ.ADMIN_B_MESSAGES" (LEID, QSGNAME, SEGMENTNUM, STRUCNUM, LHNUMBER, BASEPART, PERSISTENT, MSG_STAMP)
 				VALUES (?, ?, ?, ?, ?, printf('%04X', ?), ?, ?)`,
 				msg.leid(), g.Spec.Name, i+1, q.structure.Number, q.ListHeader, msg.basePart(), persistent, fmt.Sprintf("%016X", msg.stamp()))

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
@@ -23,7 +23,7 @@ func newDB2Fixture(t *testing.T) (fx *fixture, body []byte) {
 	spec.LogSize = 1 << 20
 	fx = newFixture(t, spec)
 	fx.mustRun("QM01", "ALTER CFSTRUCT(APP1) OFFLOAD(DB2)")
-	body = append(bytes.Repeat([]byte{1}, qsgsize.DB2SegmentSize), "second segment"...)
+	body = append(bytes.Repeat([]byte{1}, sizing.DB2SegmentSize), "second segment"...)
 	fx.check(fx.Connect("QM01").Put(t.Context(), "Q", engine.Message{Persistent: true, Body: body}))
 	return fx, body
 }

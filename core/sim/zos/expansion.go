@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 )
 
 // This file simulates the disk space of a shared message data set (SMDS) and its
@@ -16,11 +16,11 @@ import (
 // volume, not a log file.
 
 const (
-	trackSize  = qsgsize.Track
-	maxVolumes = qsgsize.MaxVolumes
+	trackSize  = sizing.Track
+	maxVolumes = sizing.MaxVolumes
 
 	// An expansion starts when the data set is expansionPercent full.
-	expansionPercent = qsgsize.ExpandPercent
+	expansionPercent = sizing.ExpandPercent
 	// An expansion takes expansionOverhead plus the time to format its pages.
 	expansionOverhead    = 20 * time.Second
 	formatPagesPerSecond = 500
@@ -43,7 +43,7 @@ var (
 	errNoVolume    = errors.New("no space on any volume")
 )
 
-func tracksFor(bytes int64) int64 { return qsgsize.DivideUp(bytes, trackSize) }
+func tracksFor(bytes int64) int64 { return sizing.DivideUp(bytes, trackSize) }
 
 // newAllocation returns an allocation with one extent of at least primaryBytes.
 func newAllocation(primaryBytes int64, spec SMDSSpec) Allocation {
@@ -66,7 +66,7 @@ func (a *Allocation) extentCount() int {
 // increment returns the number of tracks that the next expansion adds: the secondary
 // allocation or, without one, 10% of the current size.
 func (a *Allocation) increment() int64 {
-	return qsgsize.Growth{Unit: trackSize, Secondary: a.Secondary * trackSize}.NextIncrement(a.Tracks*trackSize) / trackSize
+	return sizing.Growth{Unit: trackSize, Secondary: a.Secondary * trackSize}.NextIncrement(a.Tracks*trackSize) / trackSize
 }
 
 // extend adds one extent.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/qsgsize"
 	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sizing"
 )
 
 func TestStorageClassMemory(t *testing.T) {
@@ -72,8 +72,8 @@ func TestStorageClassMemory(t *testing.T) {
 func TestRecommendedPrimaryDoesNotExpand(t *testing.T) {
 	const messages, length = 60, 70 << 10
 	spec := smallSpec()
-	spec.LogSize, spec.SMDS.BlockSize = 2<<20, qsgsize.RecommendedBlockSize(length)
-	spec.SMDS.Primary = qsgsize.PrimarySize(qsgsize.UsedBlocks(messages, length, 1, spec.SMDS.BlockSize), spec.SMDS.BlockSize)
+	spec.LogSize, spec.SMDS.BlockSize = 2<<20, sizing.RecommendedBlockSize(length)
+	spec.SMDS.Primary = sizing.PrimarySize(sizing.UsedBlocks(messages, length, 1, spec.SMDS.BlockSize), spec.SMDS.BlockSize)
 	fx := newFixture(t, spec)
 	fx.putMessages("QM01", messages, length)
 	fx.advanceMinutes(5)

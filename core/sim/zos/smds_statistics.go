@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/qesd"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 )
 
 // This file counts each member's reads and writes of shared message data sets (SMDS), as
@@ -80,7 +80,7 @@ func (s *smds) countRead(reader *member, block, length int) {
 
 // countIO counts one I/O to the data set and returns its duration.
 func (s *smds) countIO(io *qesd.IO, length int) time.Duration {
-	pages := qsgsize.DivideUp(int64(length), pageSize)
+	pages := sizing.DivideUp(int64(length), pageSize)
 	duration := ioBaseTime + time.Duration(pages)*ioPageTime
 	if s.VolumesSlow {
 		duration *= slowVolumeFactor
@@ -100,6 +100,6 @@ func (s *smds) countOwnerIO(r *qesd.Record, io *qesd.IO, length int) {
 		r.FreeWaits++
 		r.MaxFreeWaiters = max(r.MaxFreeWaiters, waiting)
 		// All buffers become free once per I/O time.
-		io.Wait += time.Duration(qsgsize.DivideUp(waiting, r.Buffers)) * duration
+		io.Wait += time.Duration(sizing.DivideUp(waiting, r.Buffers)) * duration
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -49,7 +49,7 @@ type SMDSSpec struct {
 }
 
 const (
-	maxMembers = qsgsize.MaxMembers
+	maxMembers = sizing.MaxMembers
 	pageSize   = 4096
 )
 
@@ -119,7 +119,7 @@ func (s Spec) Validate() error {
 	if s.LogSize%pageSize != 0 {
 		return fmt.Errorf("%w: log size %d is not a multiple of 4 KiB", ErrInvalid, s.LogSize)
 	}
-	if !qsgsize.ValidBlockSize(s.SMDS.BlockSize) {
+	if !sizing.ValidBlockSize(s.SMDS.BlockSize) {
 		return fmt.Errorf("%w: SMDS block size %d: use a power of two from 8 KiB to 1 MiB", ErrInvalid, s.SMDS.BlockSize)
 	}
 	return nil

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 )
 
 // This file simulates a coupling facility structure, which holds shared queues. To
@@ -20,20 +20,20 @@ const (
 	largeMessageCFLevel = 4 // the lowest level that supports messages above maxCFMessageSize
 	maxCFLevel          = 5 // adds offload to an SMDS and the offload rules
 
-	maxStructures         = qsgsize.MaxStructures
-	maxQueuesPerStructure = qsgsize.MaxQueuesPerStructure
-	maxCFMessageSize      = qsgsize.MaxCFMessageSize // a larger message must be offloaded
+	maxStructures         = sizing.MaxStructures
+	maxQueuesPerStructure = sizing.MaxQueuesPerStructure
+	maxCFMessageSize      = sizing.MaxCFMessageSize // a larger message must be offloaded
 	defaultBlockSize      = 256 << 10
 )
 
 // A structure is divided into entries and elements in the ratio 1:6. A message
 // takes one entry, and elements for its headers and body.
 const (
-	elementSize      = qsgsize.ElementSize
-	elementsPerEntry = qsgsize.ElementsPerEntry
+	elementSize      = sizing.ElementSize
+	elementsPerEntry = sizing.ElementsPerEntry
 	// inlineSize is the largest body that is never offloaded. Such a body fits in two
 	// elements, and an offloaded message would take two elements too.
-	inlineSize = qsgsize.OffloadedElements*elementSize - qsgsize.MessageHeaderSize
+	inlineSize = sizing.OffloadedElements*elementSize - sizing.MessageHeaderSize
 )
 
 // Definition holds the attributes of DEFINE CFSTRUCT. It is exported for
@@ -174,9 +174,9 @@ func (s *structure) percentUsed() int64 {
 // elementsOf returns the number of elements that a message takes in the structure.
 func elementsOf(msg *message) int64 {
 	if msg.Offload != notOffloaded {
-		return qsgsize.OffloadedElements
+		return sizing.OffloadedElements
 	}
-	return qsgsize.Elements(int64(msg.Length))
+	return sizing.Elements(int64(msg.Length))
 }
 
 // account counts the space of a message as used if delta is 1, or releases it if

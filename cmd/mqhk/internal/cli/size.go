@@ -10,20 +10,20 @@ import (
 
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/capacity"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
-	"github.com/mqhk/mqhk/core/logsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
 
 // This file implements "mqhk size log", which recommends the log settings of a queue
-// manager for a given workload. Package logsize does the calculation.
+// manager for a given workload. Package sizing does the calculation.
 
 // sizeSchema identifies the JSON format of mqhk size log.
 const sizeSchema = "mqhk.size/v1"
 
 // sizeOptions holds the flags of mqhk size log.
 type sizeOptions struct {
-	workload  logsize.Workload   // set directly by most flags, and completed by parse
+	workload  sizing.Workload    // set directly by most flags, and completed by parse
 	length    string             // the unparsed value of --length
 	logType   string             // the unparsed value of --type
 	durations map[string]*string // the unparsed values of the duration flags, keyed by flag name
@@ -85,7 +85,7 @@ The longest unit of work must then be shortened.`,
 }
 
 // sizeResult is the output of "mqhk size log". The figures are described at
-// [logsize.Size].
+// [sizing.LogSize].
 type sizeResult struct {
 	Schema    string `json:"schema"`
 	Type      string `json:"log_type"`
@@ -93,24 +93,24 @@ type sizeResult struct {
 	Primary   int    `json:"log_primary_files"`
 	Secondary int    `json:"log_secondary_files"`
 
-	AverageRate    int64          `json:"average_bytes_per_second"`
-	PeakRate       int64          `json:"peak_bytes_per_second"`
-	Checkpoint     float64        `json:"checkpoint_seconds"`
-	RestartSpan    int64          `json:"restart_span_bytes"`
-	ActiveLogBytes int64          `json:"active_log_bytes"`
-	ExtentsPerDay  float64        `json:"extents_per_day"`
-	Files          int64          `json:"files"`
-	FileSystem     int64          `json:"file_system_bytes"`
-	Steps          []logsize.Step `json:"steps"`
+	AverageRate    int64         `json:"average_bytes_per_second"`
+	PeakRate       int64         `json:"peak_bytes_per_second"`
+	Checkpoint     float64       `json:"checkpoint_seconds"`
+	RestartSpan    int64         `json:"restart_span_bytes"`
+	ActiveLogBytes int64         `json:"active_log_bytes"`
+	ExtentsPerDay  float64       `json:"extents_per_day"`
+	Files          int64         `json:"files"`
+	FileSystem     int64         `json:"file_system_bytes"`
+	Steps          []sizing.Step `json:"steps"`
 }
 
 func (a *app) sizeLog(opts *sizeOptions) error {
 	if err := opts.parse(); err != nil {
 		return err
 	}
-	size, err := logsize.Calculate(opts.workload)
+	size, err := sizing.CalculateLog(opts.workload)
 	switch {
-	case errors.Is(err, logsize.ErrTooLarge):
+	case errors.Is(err, sizing.ErrTooLarge):
 		return cliutil.Failed(err)
 	case err != nil:
 		return cliutil.Usagef("%w", err)

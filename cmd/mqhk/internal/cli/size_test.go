@@ -21,7 +21,7 @@ func runSizeLog(t *testing.T, wantStatus int, args ...string) (out, stderr strin
 
 // "mqhk size log --format json" reports the recommended log settings and the calculation,
 // for the current release and for an old one. The expected values come from the worked
-// examples of package logsize.
+// examples of package sizing.
 func TestSizeLogJSON(t *testing.T) {
 	out, _ := runSizeLog(t, 0, "--puts", "10", "--length", "2KiB", "--longest", "1m", "--format", "json")
 	var r sizeResult

@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/format/idcams"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
@@ -44,7 +44,7 @@ type growthStep struct {
 	Bytes   int64 `json:"bytes"`
 }
 
-const maxExtentsWithRemoval = idcams.MaxExtentsPerVolume * qsgsize.MaxVolumes
+const maxExtentsWithRemoval = idcams.MaxExtentsPerVolume * sizing.MaxVolumes
 
 // NewSMDSCommand returns the command mqhk size smds.
 func NewSMDSCommand(a *cliutil.App) *cobra.Command {
@@ -79,34 +79,34 @@ The exit status is 1 if one data set cannot hold the messages.`,
 }
 
 func (o *smdsOptions) calculate() (smdsResult, error) {
-	r := smdsResult{Schema: "mqhk.size.smds/v1", RecommendedBlockSize: qsgsize.RecommendedBlockSize(o.length)}
-	if err := cmp.Or(o.validate(), checkRange("buffers", o.buffers, 1, qsgsize.MaxBuffers), checkRange("secondary", o.secondary, 0, qsgsize.MaxExtendedSize)); err != nil {
+	r := smdsResult{Schema: "mqhk.size.smds/v1", RecommendedBlockSize: sizing.RecommendedBlockSize(o.length)}
+	if err := cmp.Or(o.validate(), checkRange("buffers", o.buffers, 1, sizing.MaxBuffers), checkRange("secondary", o.secondary, 0, sizing.MaxExtendedSize)); err != nil {
 		return r, err
 	}
 	blockSize := cmp.Or(o.blockSize, r.RecommendedBlockSize)
-	if !qsgsize.ValidBlockSize(blockSize) {
+	if !sizing.ValidBlockSize(blockSize) {
 		return r, cliutil.Usagef("invalid --dsblock %d: use a power of two from 8KiB to 1MiB", blockSize)
 	}
-	r.blockChoice, r.SecondaryBytes = o.choice(blockSize), qsgsize.RoundUp(o.secondary, qsgsize.Cylinder)
-	if r.PrimaryBytes > qsgsize.MaxExtendedSize {
+	r.blockChoice, r.SecondaryBytes = o.choice(blockSize), sizing.RoundUp(o.secondary, sizing.Cylinder)
+	if r.PrimaryBytes > sizing.MaxExtendedSize {
 		return r, cliutil.Failed(fmt.Errorf("the messages need %s, but a data set holds at most %s; divide them among several structures or members",
-			humanize.Bytes(r.PrimaryBytes), humanize.Bytes(qsgsize.MaxExtendedSize)))
+			humanize.Bytes(r.PrimaryBytes), humanize.Bytes(sizing.MaxExtendedSize)))
 	}
-	for size := int64(qsgsize.MinBlockSize); size <= qsgsize.MaxBlockSize; size *= 2 {
+	for size := int64(sizing.MinBlockSize); size <= sizing.MaxBlockSize; size *= 2 {
 		r.Choices = append(r.Choices, o.choice(size))
 	}
-	growth := qsgsize.Growth{Unit: qsgsize.Cylinder, Secondary: r.SecondaryBytes}
+	growth := sizing.Growth{Unit: sizing.Cylinder, Secondary: r.SecondaryBytes}
 	for _, extents := range []int64{2, 10, 100, idcams.MaxExtents, maxExtentsWithRemoval} {
-		r.Growth = append(r.Growth, growthStep{extents, growth.SizeAfter(r.PrimaryBytes, extents-1, qsgsize.MaxExtendedSize)})
+		r.Growth = append(r.Growth, growthStep{extents, growth.SizeAfter(r.PrimaryBytes, extents-1, sizing.MaxExtendedSize)})
 	}
 	return r, nil
 }
 
 func (o *smdsOptions) choice(blockSize int64) blockChoice {
-	used, perMessage := qsgsize.UsedBlocks(o.messages, o.length, o.queues, blockSize), qsgsize.DivideUp(qsgsize.StoredSize(o.length), blockSize)
+	used, perMessage := sizing.UsedBlocks(o.messages, o.length, o.queues, blockSize), sizing.DivideUp(sizing.StoredSize(o.length), blockSize)
 	return blockChoice{
 		BlockSize: blockSize, BlocksPerMessage: perMessage, UsedBytes: used * blockSize, UnsharedBytes: o.messages * perMessage * blockSize,
-		PrimaryBytes: qsgsize.PrimarySize(used, blockSize), BufferBytes: o.buffers * blockSize,
+		PrimaryBytes: sizing.PrimarySize(used, blockSize), BufferBytes: o.buffers * blockSize,
 	}
 }
 
@@ -125,8 +125,8 @@ func (o *smdsOptions) write(out *cliutil.Text, r smdsResult) {
 		out.Statusf(cliutil.Warning("  WARNING"), " Check real and auxiliary storage with your z/OS systems programmer first.\n")
 	}
 	out.Printf("\nData set: CYLINDERS(%d %d), %s\n  The messages take %s each and %s in all, below the %d%% at which it expands.\n",
-		r.PrimaryBytes/qsgsize.Cylinder, r.SecondaryBytes/qsgsize.Cylinder, humanize.Bytes(r.PrimaryBytes), humanize.Bytes(qsgsize.StoredSize(o.length)), humanize.Bytes(r.UsedBytes), qsgsize.ExpandPercent)
-	out.Printf("  Above %s, it needs a data class with extended addressability.\n\n", humanize.Bytes(qsgsize.MaxSize))
+		r.PrimaryBytes/sizing.Cylinder, r.SecondaryBytes/sizing.Cylinder, humanize.Bytes(r.PrimaryBytes), humanize.Bytes(sizing.StoredSize(o.length)), humanize.Bytes(r.UsedBytes), sizing.ExpandPercent)
+	out.Printf("  Above %s, it needs a data class with extended addressability.\n\n", humanize.Bytes(sizing.MaxSize))
 
 	var choices cliutil.Table
 	choices.Row("DSBLOCK", "BLOCKS/MESSAGE", "USED", "UNSHARED", "PRIMARY", "BUFFERS", "")
@@ -149,7 +149,7 @@ func (o *smdsOptions) write(out *cliutil.Text, r smdsResult) {
 	growth := cliutil.Table{Indent: "  "}
 	for _, step := range r.Growth {
 		size := humanize.Bytes(step.Bytes)
-		if step.Bytes == qsgsize.MaxExtendedSize {
+		if step.Bytes == sizing.MaxExtendedSize {
 			size += " (maximum size)"
 		}
 		growth.Row(humanize.Count(step.Extents, "extent"), size, notes[step.Extents])

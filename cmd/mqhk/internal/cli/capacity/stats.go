@@ -13,7 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/format/qesd"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
@@ -240,7 +240,7 @@ func (t *total) bufferAdvice() string {
 	switch {
 	case t.buffersNeeded <= t.Buffers:
 		return "Requests waited for a free buffer, but DSBUFS has since been raised enough."
-	case t.buffersNeeded > qsgsize.MaxBuffers:
+	case t.buffersNeeded > sizing.MaxBuffers:
 		return "Requests waited for a free buffer, and the highest DSBUFS would not be enough. Spread the work over more members or structures."
 	}
 	return fmt.Sprintf("Requests waited for a free buffer. If %s of memory is available, run ALTER SMDS(%s) CFSTRUCT(%s) DSBUFS(%d)",

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
-	"github.com/mqhk/mqhk/core/qsgsize"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/policies"
@@ -29,7 +29,7 @@ func (p *peak) validate() error {
 	if p.messages == 0 || p.length == 0 {
 		return cliutil.Usagef("give both --messages and --length: the number of messages at the peak and their average size")
 	}
-	return cmp.Or(checkRange("messages", p.messages, 1, 1e9), checkRange("length", p.length, 1, qsgsize.MaxMessageSize), checkRange("queues", p.queues, 1, 1e6))
+	return cmp.Or(checkRange("messages", p.messages, 1, 1e9), checkRange("length", p.length, 1, sizing.MaxMessageSize), checkRange("queues", p.queues, 1, 1e6))
 }
 
 func addSizeFlag(cmd *cobra.Command, bytes *int64, name, usage string) {
@@ -112,7 +112,7 @@ The exit status is 1 if one queue-sharing group cannot hold the messages.`,
 var groupName = lazyregexp.New(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
 
 func (o *structureOptions) calculate() (structureResult, error) {
-	err := cmp.Or(checkRange("members", o.members, 1, qsgsize.MaxMembers), checkRange("cflevel", o.level, 3, 5))
+	err := cmp.Or(checkRange("members", o.members, 1, sizing.MaxMembers), checkRange("cflevel", o.level, 3, 5))
 	switch {
 	case err != nil:
 		return structureResult{}, err
@@ -121,8 +121,8 @@ func (o *structureOptions) calculate() (structureResult, error) {
 	case o.offload != "" && o.offload != "db2" && (o.offload != "smds" || o.level < 5):
 		return structureResult{}, cliutil.Usagef("invalid --offload %q: use db2, or smds with --cflevel 5", o.offload)
 	}
-	r := structureResult{Schema: "mqhk.size.structure/v1", Members: o.members, AdminEntries: o.members * qsgsize.AdminEntriesPerMember, AdminNeeded: qsgsize.AdminSize(o.members)}
-	r.AdminBytes = max(r.AdminNeeded, qsgsize.MinAdminSize)
+	r := structureResult{Schema: "mqhk.size.structure/v1", Members: o.members, AdminEntries: o.members * sizing.AdminEntriesPerMember, AdminNeeded: sizing.AdminSize(o.members)}
+	r.AdminBytes = max(r.AdminNeeded, sizing.MinAdminSize)
 	r.CFRM = o.cfrmStatement("CSQ_ADMIN", r.AdminBytes)
 	if o.peak == (peak{queues: 1}) { // no flag describes messages
 		return r, nil
@@ -141,34 +141,34 @@ func (o *structureOptions) calculateApplication() (*applicationSize, error) {
 		return nil, err
 	}
 	s := &applicationSize{
-		Structures: max(qsgsize.DivideUp(o.queues, qsgsize.MaxQueuesPerStructure), qsgsize.DivideUp(o.messages, qsgsize.MaxMessagesPerStructure)),
-		Elements:   qsgsize.Elements(o.length), BackupBytes: qsgsize.BackupSize(o.messages, o.length),
+		Structures: max(sizing.DivideUp(o.queues, sizing.MaxQueuesPerStructure), sizing.DivideUp(o.messages, sizing.MaxMessagesPerStructure)),
+		Elements:   sizing.Elements(o.length), BackupBytes: sizing.BackupSize(o.messages, o.length),
 	}
 	switch {
-	case s.Structures > qsgsize.MaxStructures:
-		return nil, cliutil.Failed(fmt.Errorf("the queues and messages need %d application structures, but a group can have %d; divide them among several groups", s.Structures, qsgsize.MaxStructures))
+	case s.Structures > sizing.MaxStructures:
+		return nil, cliutil.Failed(fmt.Errorf("the queues and messages need %d application structures, but a group can have %d; divide them among several groups", s.Structures, sizing.MaxStructures))
 	case s.Structures > o.queues:
-		return nil, cliutil.Failed(fmt.Errorf("the messages need %d structures of at most %s messages, but a queue cannot span structures; use --queues %[1]d or more", s.Structures, humanize.Comma(qsgsize.MaxMessagesPerStructure)))
-	case o.length <= qsgsize.MaxCFMessageSize:
+		return nil, cliutil.Failed(fmt.Errorf("the messages need %d structures of at most %s messages, but a queue cannot span structures; use --queues %[1]d or more", s.Structures, humanize.Comma(sizing.MaxMessagesPerStructure)))
+	case o.length <= sizing.MaxCFMessageSize:
 	case o.level == 3:
 		return nil, cliutil.Usagef("--cflevel 3 does not support messages over 63 KB; use 4 or 5")
 	case o.level == 4:
-		s.Elements, s.Offload = qsgsize.Elements(qsgsize.Level4OffloadedSize), "db2"
+		s.Elements, s.Offload = sizing.Elements(sizing.Level4OffloadedSize), "db2"
 	default:
-		s.Elements, s.Offload = qsgsize.OffloadedElements, cmp.Or(o.offload, "smds")
+		s.Elements, s.Offload = sizing.OffloadedElements, cmp.Or(o.offload, "smds")
 	}
 	if s.Offload == "db2" {
-		s.DB2Segments = qsgsize.DB2Segments(o.length)
+		s.DB2Segments = sizing.DB2Segments(o.length)
 		s.DB2Rows = o.messages * s.DB2Segments
 	}
-	s.Messages = qsgsize.DivideUp(o.messages, s.Structures)
-	s.Bytes = qsgsize.RoundUp(qsgsize.StructureSize(s.Messages, s.Elements), 1<<20)
+	s.Messages = sizing.DivideUp(o.messages, s.Structures)
+	s.Bytes = sizing.RoundUp(sizing.StructureSize(s.Messages, s.Elements), 1<<20)
 	return s, nil
 }
 
 // cfrmStatement defines a structure that can grow to twice its initial size.
 func (o *structureOptions) cfrmStatement(name string, bytes int64) string {
-	prefix, mb := o.group+strings.Repeat("@", 4-len(o.group)), qsgsize.DivideUp(bytes, 1<<20)
+	prefix, mb := o.group+strings.Repeat("@", 4-len(o.group)), sizing.DivideUp(bytes, 1<<20)
 	return fmt.Sprintf("  STRUCTURE NAME(%s%s)\n    INITSIZE(%dM) SIZE(%dM)\n    ALLOWAUTOALT(YES) FULLTHRESHOLD(85)\n    PREFLIST(CF01,CF02)\n", prefix, name, mb, 2*mb)
 }
 
@@ -177,7 +177,7 @@ func (o *structureOptions) write(out *cliutil.Text, r structureResult) {
 		humanize.Bytes(r.AdminBytes), humanize.Count(r.Members, "member"), humanize.Comma(r.AdminEntries), r.AdminNeeded>>10)
 	if s := r.Application; s != nil {
 		out.Printf("\nApplication structures: %d of %s\n  Each holds %s messages of 1 entry and %d elements, at %d elements per entry.\n",
-			s.Structures, humanize.Bytes(s.Bytes), humanize.Comma(s.Messages), s.Elements, qsgsize.ElementsPerEntry)
+			s.Structures, humanize.Bytes(s.Bytes), humanize.Comma(s.Messages), s.Elements, sizing.ElementsPerEntry)
 		switch {
 		case s.Offload == "smds":
 			out.Printf("  The bodies are in shared message data sets; size these with mqhk size smds.\n")
@@ -187,10 +187,10 @@ func (o *structureOptions) write(out *cliutil.Text, r structureResult) {
 			out.Printf("  With the default rules, offloading to SMDS starts when a structure is 70%% full.\n")
 		}
 		out.Printf("  Limits: %d queues and %s messages per structure, %d structures per group.\n",
-			qsgsize.MaxQueuesPerStructure, humanize.Comma(qsgsize.MaxMessagesPerStructure), qsgsize.MaxStructures)
+			sizing.MaxQueuesPerStructure, humanize.Comma(sizing.MaxMessagesPerStructure), sizing.MaxStructures)
 		if s.DB2Rows > 0 {
 			out.Printf("\nDb2: %s of up to 511 KB per message\n  %s rows (%s) in CSQ.ADMIN_B_MESSAGES, and %s in its LOB table spaces.\n",
-				humanize.Count(s.DB2Segments, "segment"), humanize.Comma(s.DB2Rows), humanize.Bytes(s.DB2Rows*qsgsize.DB2RowSize), humanize.Bytes(o.messages*o.length))
+				humanize.Count(s.DB2Segments, "segment"), humanize.Comma(s.DB2Rows), humanize.Bytes(s.DB2Rows*sizing.DB2RowSize), humanize.Bytes(o.messages*o.length))
 		}
 		out.Printf("\nBackup: %s\n  BACKUP CFSTRUCT writes this to the active log at the peak, if all messages are persistent.\n", humanize.Bytes(s.BackupBytes))
 	}

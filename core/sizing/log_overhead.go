@@ -1,4 +1,4 @@
-package logsize
+package sizing
 
 // Overhead is the approximate log space that each operation uses, in bytes, from IBM's
 // topic "Calculating the size of the log". A long message is logged in several parts,
@@ -38,18 +38,16 @@ func OverheadOf(release string) Overhead {
 func (o Overhead) PutBytes(length int64) int64 {
 	bytes := o.Put + length
 	if length > o.MaxSegmentLength {
-		bytes += o.PutSegment * ceilDiv(length, o.MaxSegmentLength)
+		bytes += o.PutSegment * DivideUp(length, o.MaxSegmentLength)
 	}
 	return bytes
 }
 
 // ImageBytes returns the log space used by a media image of a queue of the given size.
 func (o Overhead) ImageBytes(bytes int64) int64 {
-	return o.Image + bytes + o.ImagePartOverhead*ceilDiv(bytes, o.ImagePartLength)
+	return o.Image + bytes + o.ImagePartOverhead*DivideUp(bytes, o.ImagePartLength)
 }
 
 // CheckpointBytes returns the log space used by a checkpoint with the given number of
 // active units of work.
 func (o Overhead) CheckpointBytes(units int64) int64 { return o.Checkpoint + o.ActiveUnit*units }
-
-func ceilDiv(bytes, length int64) int64 { return (bytes + length - 1) / length }

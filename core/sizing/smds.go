@@ -1,4 +1,4 @@
-package qsgsize
+package sizing
 
 // Disk allocation units of an IBM 3390. A track of a linear data set holds twelve pages.
 const (

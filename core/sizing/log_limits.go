@@ -1,4 +1,4 @@
-package logsize
+package sizing
 
 import (
 	"errors"
@@ -13,10 +13,10 @@ const PageSize = 4096
 // ErrLimits reports a file count or size outside the limits of the MQ release.
 var ErrLimits = errors.New("not allowed in this MQ release")
 
-// Limits are the log limits and defaults of an MQ release. A log consists of primary
+// LogLimits are the log limits and defaults of an MQ release. A log consists of primary
 // files, which are always allocated, and secondary files, which are added when the
 // primary files are full. Each file has LogFilePages pages.
-type Limits struct {
+type LogLimits struct {
 	MinPrimary, MaxPrimary                         int
 	MinSecondary, MaxSecondary                     int
 	MinSum, MaxSum                                 int  // of primary and secondary files
@@ -25,14 +25,14 @@ type Limits struct {
 	DefaultPrimary, DefaultSecondary, DefaultPages int
 }
 
-// LimitsOf returns the limits of a release such as "9.4.0" or "5.3". An invalid release
+// LogLimitsOf returns the limits of a release such as "9.4.0" or "5.3". An invalid release
 // is treated as the newest.
 //
 // Up to MQ 6.0, circular logs have at most 63 files and linear logs have no limit. Two
 // values have not been checked against IBM's documentation: the minimum of LogFilePages,
 // and its maximum up to MQ 6.0.
-func LimitsOf(release string, windows bool) Limits {
-	l := Limits{MinPrimary: 2, MinSecondary: 1, MinSum: 3, DefaultPrimary: 3, DefaultSecondary: 2, MinPages: 64}
+func LogLimitsOf(release string, windows bool) LogLimits {
+	l := LogLimits{MinPrimary: 2, MinSecondary: 1, MinSum: 3, DefaultPrimary: 3, DefaultSecondary: 2, MinPages: 64}
 	if windows {
 		l.MinPages = 32
 	}
@@ -64,7 +64,7 @@ func majorVersion(release string) int {
 }
 
 // Check returns an error wrapping [ErrLimits] if the settings are outside the limits.
-func (l Limits) Check(linear bool, primary, secondary, pages int) error {
+func (l LogLimits) Check(linear bool, primary, secondary, pages int) error {
 	if err := checkRange("LogFilePages", pages, l.MinPages, l.MaxPages); err != nil {
 		return err
 	}

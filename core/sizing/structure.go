@@ -1,10 +1,10 @@
-// Package qsgsize holds the limits and the space arithmetic of a queue-sharing group: its
-// coupling facility structures, Db2 message rows and shared message data sets (SMDS).
-// The sizing commands, the smdsexpand plugin and the simulator all use it.
+// Package sizing holds MQ's limits and space arithmetic: for the log of a Multiplatforms
+// queue manager, and for the coupling facility structures, Db2 message rows and shared
+// message data sets (SMDS) of a queue-sharing group.
 //
 // Sizes are in bytes. They are estimates, because the real size of a structure depends on
 // the level of the coupling facility.
-package qsgsize
+package sizing
 
 // Limits of a queue-sharing group.
 const (

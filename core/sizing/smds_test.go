@@ -1,4 +1,4 @@
-package qsgsize
+package sizing
 
 import (
 	"testing"

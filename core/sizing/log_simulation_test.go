@@ -1,4 +1,4 @@
-package logsize_test
+package sizing_test
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/logsize"
 	"github.com/mqhk/mqhk/core/sim/wal"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -22,7 +22,7 @@ func TestCalculatedSizeSustainsLoad(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(t *rapid.T) {
 		load := drawLoad(t)
-		size, err := logsize.Calculate(load)
+		size, err := sizing.CalculateLog(load)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -37,8 +37,8 @@ func TestCalculatedSizeSustainsLoad(t *testing.T) {
 }
 
 // drawLoad generates a small workload, with limits that allow one-page files.
-func drawLoad(t *rapid.T) logsize.Workload {
-	l := logsize.Workload{
+func drawLoad(t *rapid.T) sizing.Workload {
+	l := sizing.Workload{
 		Puts:               float64(rapid.IntRange(1, 20).Draw(t, "puts")),
 		Gets:               float64(rapid.IntRange(0, 20).Draw(t, "gets")),
 		CommitsPerSecond:   float64(rapid.IntRange(1, 20).Draw(t, "units")),
@@ -50,8 +50,8 @@ func drawLoad(t *rapid.T) logsize.Workload {
 		Linear:             rapid.Bool().Draw(t, "linear"),
 		Release:            rapid.SampledFrom([]string{"5.3", "9.4.0"}).Draw(t, "release"),
 	}
-	l.Limits = logsize.LimitsOf(l.Release, false)
-	l.Limits.MinPages, l.Limits.DefaultPages = 1, 8
+	l.LogLimits = sizing.LogLimitsOf(l.Release, false)
+	l.LogLimits.MinPages, l.LogLimits.DefaultPages = 1, 8
 	if rapid.Bool().Draw(t, "images") {
 		l.ImageInterval = time.Duration(rapid.IntRange(2, 30).Draw(t, "every")) * time.Second
 		l.QueueDepth = int64(rapid.IntRange(0, 100).Draw(t, "depth"))
@@ -61,9 +61,9 @@ func drawLoad(t *rapid.T) logsize.Workload {
 
 // logDriver writes the records that a queue manager would write under a load.
 type logDriver struct {
-	load      logsize.Workload
-	size      logsize.Size
-	overhead  logsize.Overhead
+	load      sizing.Workload
+	size      sizing.LogSize
+	overhead  sizing.Overhead
 	log       *wal.Log
 	unitStart uint64 // extent in which the long unit of work that is in progress began
 	restart   uint64 // oldest extent that a restart needs
@@ -71,8 +71,8 @@ type logDriver struct {
 	maxRestartExtents int // most extents that a restart has needed
 }
 
-func newLogDriver(t *rapid.T, load logsize.Workload, size logsize.Size) *logDriver {
-	driver := &logDriver{load: load, size: size, overhead: logsize.OverheadOf(load.Release)}
+func newLogDriver(t *rapid.T, load sizing.Workload, size sizing.LogSize) *logDriver {
+	driver := &logDriver{load: load, size: size, overhead: sizing.OverheadOf(load.Release)}
 	var err error
 	if driver.log, err = wal.CreateLog(fsys.NoSync(crashtest.New()), driver, wal.ID{}); err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func (l *logDriver) SegmentFile(number uint64) string { return fmt.Sprint(number
 
 func (l *logDriver) NextSegment(number uint64) (string, int64, error) {
 	l.maxRestartExtents = max(l.maxRestartExtents, int(number-l.restart)+1)
-	return l.SegmentFile(number), int64(l.size.FilePages) * logsize.PageSize, nil
+	return l.SegmentFile(number), int64(l.size.FilePages) * sizing.PageSize, nil
 }
 
 // write appends a record that uses the given number of log bytes, and returns the extent in

@@ -1,28 +1,4 @@
-// Package logsize calculates LogFilePages, LogPrimaryFiles and LogSecondaryFiles for a
-// Multiplatforms queue manager from a description of its workload. It follows IBM's topic
-// "Calculating the size of the log", whose table of approximate record sizes is in
-// [Overhead].
-//
-// Let N be the duration of the longest unit of work in seconds, and B the peak log rate in
-// bytes per second. Two rules apply, and the log must satisfy both:
-//
-//   - A restart reads from the last checkpoint, or from the first record of the oldest unit
-//     of work that was active then. The primary files must therefore hold
-//     (N + checkpoint interval + 1) x B, plus one checkpoint.
-//   - IBM's topic "Calculating the size of the active log" requires 2 x (N + 1) x B for the
-//     primary and secondary files together.
-//
-// Media images are written to the log, so those recorded in that time are added to both
-// amounts, although IBM's formula omits them.
-//
-// Both rules also apply to a linear log. The extents that only media recovery needs do not
-// count against its primary and secondary files, but they do take file system space. They
-// cover the interval between images, plus [Workload.ExtentRetention].
-//
-// IBM recommends a few large files, so LogFilePages is doubled from its default until eight
-// primary files are enough. There are always more primary than secondary files; otherwise
-// the queue manager allocates secondary files before a checkpoint frees the primary ones.
-package logsize
+package sizing
 
 import (
 	"errors"
@@ -36,9 +12,9 @@ import (
 // ErrTooLarge reports a workload that exceeds the largest log of the MQ release.
 var ErrTooLarge = errors.New("no log of this release is large enough")
 
-// Size is the log configuration that a workload requires. The active log is the part of
+// LogSize is the log configuration that a workload requires. The active log is the part of
 // the log that a restart may need; it must fit into the primary and secondary files.
-type Size struct {
+type LogSize struct {
 	// LogFilePages, LogPrimaryFiles and LogSecondaryFiles
 	FilePages, Primary, Secondary int
 
@@ -75,11 +51,34 @@ type Step struct {
 // IBM recommends a few large files rather than many small ones.
 const preferredMaxPrimary = 8
 
-// Calculate returns the log size for a workload. Errors wrap [ErrInvalidWorkload] or [ErrTooLarge].
-func Calculate(load Workload) (Size, error) {
+// CalculateLog returns LogFilePages, LogPrimaryFiles and LogSecondaryFiles for a workload.
+// Errors wrap [ErrInvalidWorkload] or [ErrTooLarge]. It follows IBM's topic
+// "Calculating the size of the log", whose table of approximate record sizes is in
+// [Overhead].
+//
+// Let N be the duration of the longest unit of work in seconds, and B the peak log rate in
+// bytes per second. Two rules apply, and the log must satisfy both:
+//
+//   - A restart reads from the last checkpoint, or from the first record of the oldest unit
+//     of work that was active then. The primary files must therefore hold
+//     (N + checkpoint interval + 1) x B, plus one checkpoint.
+//   - IBM's topic "Calculating the size of the active log" requires 2 x (N + 1) x B for the
+//     primary and secondary files together.
+//
+// Media images are written to the log, so those recorded in that time are added to both
+// amounts, although IBM's formula omits them.
+//
+// Both rules also apply to a linear log. The extents that only media recovery needs do not
+// count against its primary and secondary files, but they do take file system space. They
+// cover the interval between images, plus [Workload.ExtentRetention].
+//
+// IBM recommends a few large files, so LogFilePages is doubled from its default until eight
+// primary files are enough. There are always more primary than secondary files; otherwise
+// the queue manager allocates secondary files before a checkpoint frees the primary ones.
+func CalculateLog(load Workload) (LogSize, error) {
 	l, err := load.withDefaults()
 	if err != nil {
-		return Size{}, err
+		return LogSize{}, err
 	}
 	c := &calculation{load: l, overhead: OverheadOf(l.Release)}
 	c.computeRates()
@@ -91,7 +90,7 @@ func Calculate(load Workload) (Size, error) {
 	return c.size, nil
 }
 
-// calculation holds the state of [Calculate].
+// calculation holds the state of [CalculateLog].
 //
 // In the formulas, a "unit" is a unit of work, an "image" is a media image (a copy of a
 // queue in the log), and a "segment" is one part of a long message or image, which MQ
@@ -99,7 +98,7 @@ func Calculate(load Workload) (Size, error) {
 type calculation struct {
 	load       Workload
 	overhead   Overhead
-	size       Size
+	size       LogSize
 	imageBytes int64 // bytes of one image of all queues
 	// messageRate is the log bytes per second for messages and units of work.
 	messageRate float64
@@ -132,7 +131,7 @@ func (c *calculation) computeRates() {
 	put := overhead.PutBytes(load.MessageLength)
 	if load.MessageLength > overhead.MaxSegmentLength {
 		c.addStep("a put", "put + length + segments x segment", ruleTable, formatBytes(put),
-			"%d + %d + %d x %d", overhead.Put, load.MessageLength, ceilDiv(load.MessageLength, overhead.MaxSegmentLength), overhead.PutSegment)
+			"%d + %d + %d x %d", overhead.Put, load.MessageLength, DivideUp(load.MessageLength, overhead.MaxSegmentLength), overhead.PutSegment)
 	} else {
 		c.addStep("a put", "put + length", ruleTable, formatBytes(put), "%d + %d", overhead.Put, load.MessageLength)
 	}
@@ -152,7 +151,7 @@ func (c *calculation) computeRates() {
 		imageRate = float64(c.imageBytes) / load.ImageInterval.Seconds()
 		c.addStep("an image of all queues", "image + depth x (length + put) + segments x segment, in each interval", ruleTable, formatRate(imageRate),
 			"(%d + %d x (%d + %d) + %d x %d) / %s", overhead.Image, load.QueueDepth, load.MessageLength, overhead.Put,
-			ceilDiv(load.QueueDepth*(overhead.Put+load.MessageLength), overhead.ImagePartLength), overhead.ImagePartOverhead, load.ImageInterval)
+			DivideUp(load.QueueDepth*(overhead.Put+load.MessageLength), overhead.ImagePartLength), overhead.ImagePartOverhead, load.ImageInterval)
 	}
 	c.size.AverageRate = roundUp(c.messageRate + checkpointRate + imageRate)
 	c.size.PeakRate = roundUp(c.messageRate*load.PeakFactor + checkpointRate)
@@ -196,7 +195,7 @@ func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, 
 // doubles the file size until at most preferredMaxPrimary primary files are needed or the
 // size is at its maximum.
 func (c *calculation) chooseFiles() error {
-	limits := c.load.Limits
+	limits := c.load.LogLimits
 	// A record cannot span files, so up to one record's size may stay unused in each file.
 	largestMessageRecord := c.overhead.PutBytes(min(c.load.MessageLength, c.overhead.MaxSegmentLength))
 	largestImageRecord := min(c.imageBytes, c.overhead.ImagePartLength+c.overhead.Image)
@@ -221,7 +220,7 @@ func (c *calculation) chooseFiles() error {
 
 // addFileSteps records how the chosen file size and file counts were calculated.
 func (c *calculation) addFileSteps(pages int, usable int64) {
-	s, limits := &c.size, c.load.Limits
+	s, limits := &c.size, c.load.LogLimits
 	c.addStep("LogFilePages", fmt.Sprintf("the smallest size, from the default up, that needs at most %d primary files", preferredMaxPrimary), ruleLargeFiles,
 		fmt.Sprint(pages), "%s each, of which up to %s at the end may be unused", formatBytes(int64(pages)*PageSize), formatBytes(int64(pages)*PageSize-usable))
 	c.addStep("LogPrimaryFiles", "restart span / file + 1, at least the default", ruleRestart, fmt.Sprint(s.Primary),
@@ -234,9 +233,9 @@ func (c *calculation) addFileSteps(pages int, usable int64) {
 // restart span starts and ends in the middle of a file, so it needs one extra file. The
 // result always has more primary than secondary files.
 func (c *calculation) fileCounts(usable int64) (primary, secondary int) {
-	primary = max(c.load.Limits.DefaultPrimary, clampInt(ceilDiv(c.size.RestartSpan, usable)+1))
-	total := clampInt(ceilDiv(c.size.ActiveLogBytes, usable) + 1)
-	secondary = max(c.load.Limits.DefaultSecondary, primary/2, total-primary)
+	primary = max(c.load.LogLimits.DefaultPrimary, clampInt(DivideUp(c.size.RestartSpan, usable)+1))
+	total := clampInt(DivideUp(c.size.ActiveLogBytes, usable) + 1)
+	secondary = max(c.load.LogLimits.DefaultSecondary, primary/2, total-primary)
 	if secondary >= primary {
 		sum := primary + secondary
 		primary = sum/2 + 1

@@ -1,4 +1,4 @@
-package logsize_test
+package sizing_test
 
 import (
 	"errors"
@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/logsize"
+	"github.com/mqhk/mqhk/core/sizing"
 )
 
 // Puts, media images and checkpoints use the expected number of log bytes. The expected
@@ -34,11 +34,11 @@ func TestOverhead(t *testing.T) {
 		{"9.4.0", 300_000, 301_350},
 		{"", 300_000, 301_350}, // an unknown release is treated as the newest
 	} {
-		if got := logsize.OverheadOf(c.release).PutBytes(c.length); got != c.want {
+		if got := sizing.OverheadOf(c.release).PutBytes(c.length); got != c.want {
 			t.Errorf("%s: a put of %d bytes takes %d, want %d", c.release, c.length, got, c.want)
 		}
 	}
-	o := logsize.OverheadOf("8.0")
+	o := sizing.OverheadOf("8.0")
 	if got := o.ImageBytes(600_000); got != 800+600_000+3*300 {
 		t.Errorf("an image takes %d", got)
 	}
@@ -76,17 +76,17 @@ func TestLimits(t *testing.T) {
 		{release: "5.3", linear: true, primary: 600, secondary: 400, pages: 1024, ok: true}, // the limit applies only to circular logs
 		{release: "6.0", windows: true, primary: 3, secondary: 2, pages: 16385},             // too many pages
 	} {
-		err := logsize.LimitsOf(c.release, c.windows).Check(c.linear, c.primary, c.secondary, c.pages)
-		if c.ok != (err == nil) || err != nil && !errors.Is(err, logsize.ErrLimits) {
+		err := sizing.LogLimitsOf(c.release, c.windows).Check(c.linear, c.primary, c.secondary, c.pages)
+		if c.ok != (err == nil) || err != nil && !errors.Is(err, sizing.ErrLimits) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
 	for release, want := range map[string]int{"5.2": 1024, "6.0.2": 1024, "7.0": 4096, "9.4.4.0": 4096} {
-		if got := logsize.LimitsOf(release, false).DefaultPages; got != want {
+		if got := sizing.LogLimitsOf(release, false).DefaultPages; got != want {
 			t.Errorf("%s: LogFilePages %d, want %d", release, got, want)
 		}
 	}
-	if got := logsize.LimitsOf("5.3", true).DefaultPages; got != 256 {
+	if got := sizing.LogLimitsOf("5.3", true).DefaultPages; got != 256 {
 		t.Errorf("5.3 on Windows: LogFilePages %d", got)
 	}
 }
@@ -102,7 +102,7 @@ func TestLimits(t *testing.T) {
 // 45,590 is the sum of the first two lines. The longest unit of work takes 60 s, and a
 // checkpoint takes 4950 bytes. The restart span is the log that a restart may read.
 // size.go has the formulas.
-var office = logsize.Workload{Puts: 10, Gets: 10, MessageLength: 2048, LongestUnitOfWork: time.Minute}
+var office = sizing.Workload{Puts: 10, Gets: 10, MessageLength: 2048, LongestUnitOfWork: time.Minute}
 
 // bank is a heavy workload, with long units of work and a peak of three times its typical
 // rate:
@@ -111,9 +111,9 @@ var office = logsize.Workload{Puts: 10, Gets: 10, MessageLength: 2048, LongestUn
 //	peak rate:    3 x 1,275,000 + 120,950 / 16.667 s        = 3,832,257 bytes per second
 //	restart span: (3600 + 16.667 + 1) x 3,832,257 + 120,950 = 13,863,949,357 bytes
 //	active log:   2 x 3601 x 3,832,257                      = 27,599,914,914 bytes
-var bank = logsize.Workload{Puts: 100, Gets: 100, MessageLength: 10_240, LongestUnitOfWork: time.Hour, PeakFactor: 3}
+var bank = sizing.Workload{Puts: 100, Gets: 100, MessageLength: 10_240, LongestUnitOfWork: time.Hour, PeakFactor: 3}
 
-func modified(l logsize.Workload, change func(*logsize.Workload)) logsize.Workload {
+func modified(l sizing.Workload, change func(*sizing.Workload)) sizing.Workload {
 	change(&l)
 	return l
 }
@@ -125,7 +125,7 @@ func modified(l logsize.Workload, change func(*logsize.Workload)) logsize.Worklo
 // a file.
 func TestWorkedExamples(t *testing.T) {
 	for name, c := range map[string]struct {
-		load                                  logsize.Workload
+		load                                  sizing.Workload
 		pages, primary, secondary             int
 		peakRate, restartSpan, activeLogBytes int64
 	}{
@@ -133,17 +133,17 @@ func TestWorkedExamples(t *testing.T) {
 		"office": {office, 4096, 3, 2, 45_590, 25_580_940, 25_580_940},
 		// The restart span needs 7+1 primary files of 4 MiB, and there are half as many
 		// secondary files.
-		"office on MQ 5.3": {modified(office, func(l *logsize.Workload) { l.Release = "5.3" }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
+		"office on MQ 5.3": {modified(office, func(l *sizing.Workload) { l.Release = "5.3" }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
 		// The default of 1 MiB would need 26 files, so the size is quadrupled.
-		"office on MQ 5.3 for Windows": {modified(office, func(l *logsize.Workload) { l.Release, l.Windows = "5.3", true }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
+		"office on MQ 5.3 for Windows": {modified(office, func(l *sizing.Workload) { l.Release, l.Windows = "5.3", true }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
 		// Checkpoints add 4950/10 bytes per second, over a span of 71 seconds.
-		"office with frequent checkpoints": {modified(office, func(l *logsize.Workload) { l.CheckpointInterval = 10 * time.Second }), 4096, 3, 2,
+		"office with frequent checkpoints": {modified(office, func(l *sizing.Workload) { l.CheckpointInterval = 10 * time.Second }), 4096, 3, 2,
 			46_075, 71*46_075 + 4950, 2 * 61 * 46_075},
 		// At the maximum file size, a restart needs 52+1 files and the active log 104.
 		"bank": {bank, 65535, 53, 51, 3_832_257, 13_863_949_357, 27_599_914_914},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, err := logsize.Calculate(c.load)
+			s, err := sizing.CalculateLog(c.load)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -168,7 +168,7 @@ func TestWorkedExamples(t *testing.T) {
 //	45,580 + 9.9 + 2,802,100 / 3600      = 46,369 a second
 //	(46,369 x 3 h + 2,802,100) / 16 MiB  = 30.02 extents
 func TestLinearLogIncludesMediaImages(t *testing.T) {
-	s, err := logsize.Calculate(modified(office, func(l *logsize.Workload) {
+	s, err := sizing.CalculateLog(modified(office, func(l *sizing.Workload) {
 		l.Linear, l.QueueDepth, l.ImageInterval, l.ExtentRetention = true, 1000, time.Hour, 2*time.Hour
 	}))
 	if err != nil {
@@ -182,7 +182,7 @@ func TestLinearLogIncludesMediaImages(t *testing.T) {
 	if s.Files != 32+2 || s.FileSystemBytes != 34*4098*4096 {
 		t.Errorf("%d files of %d bytes together", s.Files, s.FileSystemBytes)
 	}
-	circular, err := logsize.Calculate(modified(office, func(l *logsize.Workload) { l.QueueDepth, l.ImageInterval = 1000, time.Hour }))
+	circular, err := sizing.CalculateLog(modified(office, func(l *sizing.Workload) { l.QueueDepth, l.ImageInterval = 1000, time.Hour }))
 	if err != nil || circular.AverageRate != 45_590 {
 		t.Errorf("a circular log has no images: %d, %v", circular.AverageRate, err)
 	}
@@ -190,7 +190,7 @@ func TestLinearLogIncludesMediaImages(t *testing.T) {
 
 // An invalid workload and a workload that no log can hold are errors.
 func TestInvalidLoad(t *testing.T) {
-	for name, l := range map[string]logsize.Workload{
+	for name, l := range map[string]sizing.Workload{
 		"zero rates":           {MessageLength: 100},
 		"negative rate":        {Puts: -1, Gets: 2},
 		"NaN":                  {Puts: math.NaN(), Gets: 1},
@@ -200,12 +200,12 @@ func TestInvalidLoad(t *testing.T) {
 		"negative time":        {Puts: 1, LongestUnitOfWork: -time.Second},
 		"negative queue depth": {Puts: 1, QueueDepth: -1},
 	} {
-		if _, err := logsize.Calculate(l); !errors.Is(err, logsize.ErrInvalidWorkload) {
+		if _, err := sizing.CalculateLog(l); !errors.Is(err, sizing.ErrInvalidWorkload) {
 			t.Errorf("%s: got %v, want ErrInvalidWorkload", name, err)
 		}
 	}
-	_, err := logsize.Calculate(modified(bank, func(l *logsize.Workload) { l.LongestUnitOfWork = 100 * time.Hour }))
-	if !errors.Is(err, logsize.ErrTooLarge) || !strings.Contains(err.Error(), "511 files") {
+	_, err := sizing.CalculateLog(modified(bank, func(l *sizing.Workload) { l.LongestUnitOfWork = 100 * time.Hour }))
+	if !errors.Is(err, sizing.ErrTooLarge) || !strings.Contains(err.Error(), "511 files") {
 		t.Errorf("a 100-hour unit of work: got %v, want ErrTooLarge with the limit of 511 files", err)
 	}
 }
@@ -213,7 +213,7 @@ func TestInvalidLoad(t *testing.T) {
 // Calculate explains its result as a list of steps. Every step has all its fields, and
 // none contains a formatting error ("%!").
 func TestStepsAreComplete(t *testing.T) {
-	s, err := logsize.Calculate(modified(bank, func(l *logsize.Workload) { l.Linear, l.QueueDepth, l.ImageInterval = true, 10, time.Hour }))
+	s, err := sizing.CalculateLog(modified(bank, func(l *sizing.Workload) { l.Linear, l.QueueDepth, l.ImageInterval = true, 10, time.Hour }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,24 +230,24 @@ func TestAnyLoad(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate := rapid.Float64Range(-1, 1e10)
 		nanoseconds := rapid.Int64Range(-1, 1<<62)
-		l := logsize.Workload{
+		l := sizing.Workload{
 			Puts: rate.Draw(t, "puts"), Gets: rate.Draw(t, "gets"), CommitsPerSecond: rate.Draw(t, "units"), PeakFactor: rapid.Float64Range(0, 1e10).Draw(t, "burst"),
 			MessageLength: rapid.Int64Range(0, 1<<40).Draw(t, "length"), QueueDepth: rapid.Int64Range(0, 1<<40).Draw(t, "depth"),
 			LongestUnitOfWork: time.Duration(nanoseconds.Draw(t, "longest")), CheckpointInterval: time.Duration(nanoseconds.Draw(t, "checkpoint")),
 			ImageInterval: time.Duration(nanoseconds.Draw(t, "images")), ExtentRetention: time.Duration(nanoseconds.Draw(t, "keep")),
 			Linear: rapid.Bool().Draw(t, "linear"), Release: rapid.SampledFrom([]string{"5.3", "8.0", "9.4.0"}).Draw(t, "release"),
 		}
-		s, err := logsize.Calculate(l)
+		s, err := sizing.CalculateLog(l)
 		if err != nil {
-			if !errors.Is(err, logsize.ErrInvalidWorkload) && !errors.Is(err, logsize.ErrTooLarge) {
+			if !errors.Is(err, sizing.ErrInvalidWorkload) && !errors.Is(err, sizing.ErrTooLarge) {
 				t.Fatalf("unexpected error: %v", err)
 			}
 			return
 		}
-		if err := logsize.LimitsOf(l.Release, false).Check(l.Linear, s.Primary, s.Secondary, s.FilePages); err != nil {
+		if err := sizing.LogLimitsOf(l.Release, false).Check(l.Linear, s.Primary, s.Secondary, s.FilePages); err != nil {
 			t.Fatal(err)
 		}
-		if s.Secondary >= s.Primary || int64(s.Primary+s.Secondary)*int64(s.FilePages)*logsize.PageSize < s.ActiveLogBytes || s.FileSystemBytes <= 0 {
+		if s.Secondary >= s.Primary || int64(s.Primary+s.Secondary)*int64(s.FilePages)*sizing.PageSize < s.ActiveLogBytes || s.FileSystemBytes <= 0 {
 			t.Fatalf("want fewer secondary than primary files, enough space and a positive file system size; got %+v", s)
 		}
 	})

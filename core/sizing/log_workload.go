@@ -1,4 +1,4 @@
-package logsize
+package sizing
 
 import (
 	"errors"
@@ -35,8 +35,8 @@ type Workload struct {
 	Linear  bool
 	Release string // such as "9.4.0"; empty means the newest
 	Windows bool
-	// Limits, if set, overrides the limits implied by Release and Windows.
-	Limits Limits
+	// LogLimits, if set, overrides the limits implied by Release and Windows.
+	LogLimits LogLimits
 }
 
 // A queue manager takes a checkpoint after this many persistent puts and gets, or after
@@ -51,8 +51,8 @@ func (l Workload) withDefaults() (Workload, error) {
 	if err := l.validate(); err != nil {
 		return l, err
 	}
-	if l.Limits == (Limits{}) {
-		l.Limits = LimitsOf(l.Release, l.Windows)
+	if l.LogLimits == (LogLimits{}) {
+		l.LogLimits = LogLimitsOf(l.Release, l.Windows)
 	}
 	if l.PeakFactor == 0 {
 		l.PeakFactor = 1
