@@ -237,7 +237,7 @@ func objectTables(plan record.Target) (blocks []htmlBlock) {
 		switch {
 		case o.Kind == "structure" && plan.Plugin == "cfbackup":
 			cells := row(o.Name, value("backup_age"), value("backup_by"), value("log_to_read"), label(o.Verdict), o.Reason)
-			cells[4].tone = map[string]tone{"yes": toneGood, "no": toneError, "not known": toneWarning}[o.Verdict]
+			cells[4].tone = map[string]tone{"yes": toneGood, "no": toneError, "unknown": toneWarning}[o.Verdict]
 			converted := newHTMLCells(cells)
 			if age := ParseAge(o.Attributes["backup_age"]); age > 0 {
 				converted[1].Meter = chart.PercentOf(age.Seconds(), oldest.Seconds()).String()

@@ -57,12 +57,12 @@ func TestWindow(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"22:00", "22-05", "22:00-22:00", "24:00-05:00", "night", "-"} {
-		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"window": text})
+		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"backup_window": text})
 		if err != nil {
 			t.Fatal(err)
 		}
 		diagnostics := Plugin{}.Check(t.Context(), sdk.Request{Config: config})
-		if len(diagnostics) != 1 || diagnostics[0].Path != "window" {
+		if len(diagnostics) != 1 || diagnostics[0].Path != "backup_window" {
 			t.Errorf("window %q: diagnostics %v, want one for the window setting", text, diagnostics)
 		}
 	}
@@ -113,7 +113,7 @@ func TestFailedQuery(t *testing.T) {
 		}
 	}
 	plan := planText(t, ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n", withBackupMember(nil))
-	if len(plan.Actions) > 0 || plan.Objects[0].Verdict != "not known" {
+	if len(plan.Actions) > 0 || plan.Objects[0].Verdict != "unknown" {
 		t.Errorf("plan without any responses:\n%s", dumpPlan(plan))
 	}
 }

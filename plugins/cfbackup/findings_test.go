@@ -38,7 +38,7 @@ func TestFindings(t *testing.T) {
 		"structure failed":                   {nil, func(g *zos.Group) { g.Structures[0].Status = zos.Failed }, finding.StructureFailed, "APP1 has failed. To recover it, issue RECOVER CFSTRUCT(APP1) TYPE(NORMAL)"},
 		"logging suspended":                  {nil, func(g *zos.Group) { g.Members[1].Log.Suspended = zos.Yes }, finding.LogWriteSuspended, "QMA2"},
 		"no eligible member":                 {nil, func(g *zos.Group) { g.Members[2].Status = zos.MemberFailed }, finding.NoBackupMember, "eligible but not configured: QMA1, QMA2"},
-		"fallback member":                    {map[string]any{"stand_in": []string{"QMA1"}}, func(g *zos.Group) { g.Members[2].Status = zos.MemberFailed }, finding.FallbackMemberUsed, "QMA1 takes backups instead of QMBK: state: FAILED"},
+		"fallback member":                    {map[string]any{"fallback_queue_managers": []string{"QMA1"}}, func(g *zos.Group) { g.Members[2].Status = zos.MemberFailed }, finding.FallbackMemberUsed, "QMA1 takes backups instead of QMBK: state: FAILED"},
 		"backup not archived":                {nil, func(g *zos.Group) { setBackupAge(g, 0, 3*time.Hour) }, finding.ImageNotArchived, "APP1 are only in the active logs of QMBK"},
 		"MAXARCH keeps too few archive logs": {nil, func(g *zos.Group) { setBackupAge(g, 0, 50*time.Minute); g.Members[1].Log.Parameters["MAXARCH"] = "1" }, finding.NeededLogsExpire, "holds 1 archive logs"},
 	}

@@ -21,7 +21,7 @@ import (
 var allowedCommand = regexp.MustCompile(`^(BACKUP CFSTRUCT\([A-Z][A-Z0-9]{0,11}\) CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\) EXCLINT\(30\)|ARCHIVE LOG CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\))$`)
 
 // For any transcript, Plan and Confirm must be deterministic and must not panic. Backups
-// may run only on the configured members, QMBK and its fallback (stand_in) M60A, and
+// may run only on the configured members, QMBK and its fallback (fallback_queue_managers) M60A, and
 // RECOVER is never planned.
 func FuzzPlan(f *testing.F) {
 	sample, err := os.ReadFile(filepath.Join("testdata", "qsg6.mqt"))
@@ -45,7 +45,7 @@ func FuzzPlan(f *testing.F) {
 		if err != nil || len(tr.Targets()) == 0 || !tr.Targets()[0].Group {
 			return
 		}
-		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"backup_queue_manager": "QMBK", "stand_in": []string{"M60A"}, "recovery_set": recoverySet})
+		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"backup_queue_manager": "QMBK", "fallback_queue_managers": []string{"M60A"}, "recovery_set": recoverySet})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -12,7 +12,7 @@ import (
 // This file checks which members (queue managers) of a queue-sharing group can take
 // backups of its coupling facility structures. A backup writes a copy of the structure,
 // the image, to the log of the member that takes it. The dedicated member is the one
-// configured for this work. The fallback members, listed in the stand_in setting, are
+// configured for this work. The fallback members, listed in the fallback_queue_managers setting, are
 // used when it cannot take a backup.
 
 // precondition is the result of checking one requirement for taking backups.
@@ -220,7 +220,7 @@ func backupMember(request sdk.Request) string {
 // preference.
 func (pl planner) candidates() []candidate {
 	var all []candidate
-	for _, name := range append([]string{pl.dedicatedMember()}, pl.request.Config.Strings("stand_in")...) {
+	for _, name := range append([]string{pl.dedicatedMember()}, pl.request.Config.Strings("fallback_queue_managers")...) {
 		name = strings.ToUpper(name)
 		if name != "" && !slices.ContainsFunc(all, func(c candidate) bool { return c.name == name }) {
 			all = append(all, pl.evaluateMember(name))

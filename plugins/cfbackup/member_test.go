@@ -9,7 +9,7 @@ import (
 
 // The member that is configured for backups, QMBK, is not used if any of its health
 // checks fails or has an unknown result. Backups then run on the fallback member QMA2
-// (the stand_in setting). In each case, problem is part of the expected explanation, or
+// (the fallback_queue_managers setting). In each case, problem is part of the expected explanation, or
 // "" if QMBK is used.
 func TestMemberSelection(t *testing.T) {
 	tests := map[string]struct {
@@ -33,7 +33,7 @@ func TestMemberSelection(t *testing.T) {
 			g := newGroup()
 			m, _ := g.Member("QMBK")
 			test.change(m)
-			pl := plannerFor(t, &g, withBackupMember(map[string]any{"stand_in": []string{"qma2", "QMBK"}}))
+			pl := plannerFor(t, &g, withBackupMember(map[string]any{"fallback_queue_managers": []string{"qma2", "QMBK"}}))
 			member := pl.evaluateMember("QMBK")
 			if member.isEligible() != (test.problem == "") || !strings.Contains(member.problems(), test.problem) {
 				t.Errorf("eligible %v, problems %q", member.isEligible(), member.problems())

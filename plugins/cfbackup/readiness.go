@@ -33,7 +33,7 @@ const (
 )
 
 // String returns the value used in reports.
-func (a answer) String() string { return [...]string{"no", "not known", "yes"}[min(a, yes)] }
+func (a answer) String() string { return [...]string{"no", "unknown", "yes"}[min(a, yes)] }
 
 // readiness describes whether RECOVER CFSTRUCT would succeed if a structure failed now.
 type readiness struct {

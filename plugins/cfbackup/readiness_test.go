@@ -239,16 +239,16 @@ func TestRecoverFailed(t *testing.T) {
 	readError := syslogLine("01:59:01.00", "CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2, REASON CODE=00D10901")
 	for name, test := range map[string]struct{ log, verdict, reason string }{
 		"no failure":                            {"", "yes", ""},
-		"failure after a log read error":        {readError + syslogLine("01:59:01.10", failed), "not known", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E, reason 00D10901): CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2"},
-		"failure without a log read error":      {syslogLine("01:59:01.10", failed), "not known", "(CSQE158E, reason 00D10901); it is unknown whether the cause has been fixed"},
+		"failure after a log read error":        {readError + syslogLine("01:59:01.10", failed), "unknown", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E, reason 00D10901): CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2"},
+		"failure without a log read error":      {syslogLine("01:59:01.10", failed), "unknown", "(CSQE158E, reason 00D10901); it is unknown whether the cause has been fixed"},
 		"failure of another structure":          {readError + syslogLine("01:59:01.10", strings.Replace(failed, "APPSTR1", "APPSTR2", 1)), "yes", ""},
 		"failure before the last backup":        {readError + syslogLine("01:50:00.00", failed), "yes", ""},
-		"message wrapped in a job log":          {"00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n01.59.00 STC00123  " + strings.Replace(failed, " APPSTR1", "  521\n   521             APPSTR1", 1) + "\n", "not known", "01:59:00 (CSQE158E, reason 00D10901)"},
-		"undated failure":                       {failed + "\n", "not known", "at an unknown time"},
+		"message wrapped in a job log":          {"00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n01.59.00 STC00123  " + strings.Replace(failed, " APPSTR1", "  521\n   521             APPSTR1", 1) + "\n", "unknown", "01:59:00 (CSQE158E, reason 00D10901)"},
+		"undated failure":                       {failed + "\n", "unknown", "at an unknown time"},
 		"undated failure, then a success":       {failed + "\nCSQE131I !QMA1 Recovery of structure APPSTR1 completed\n", "yes", ""},
-		"message cut before the structure name": {syslogLine("01:59:01.10", "CSQE158E !QMA1 CSQERCFT Recovery of structure 521"), "not known", "CSQE158E"},
+		"message cut before the structure name": {syslogLine("01:59:01.10", "CSQE158E !QMA1 CSQERCFT Recovery of structure 521"), "unknown", "CSQE158E"},
 		"failure, then a success":               {syslogLine("01:59:01.10", failed) + syslogLine("01:59:30.00", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed"), "yes", ""},
-		"success, then a failure":               {syslogLine("01:58:01.10", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed") + syslogLine("01:59:30.00", failed), "not known", "CSQE158E"},
+		"success, then a failure":               {syslogLine("01:58:01.10", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed") + syslogLine("01:59:30.00", failed), "unknown", "CSQE158E"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan := planText(t, exampleText(t, ">>> SYSLOG QMA1   # unsolicited messages\n", ">>> SYSLOG QMA1   # unsolicited messages\n"+test.log), withBackupMember(nil))

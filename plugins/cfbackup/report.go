@@ -108,6 +108,9 @@ func (pl planner) structureObject(plan structurePlan) sdk.Object {
 // addBackupAttributes adds the last backup and what a recovery from it would read.
 func (pl planner) addBackupAttributes(attrs attributeMap, s zos.Structure, r readiness) {
 	attrs.add("recover_now", pl.describeRecover(s))
+	if s.Status == zos.Failed || len(failedDataSetOwners(pl.group, s.Name)) > 0 {
+		attrs.add("recover_command", pl.recoverCommand(s))
+	}
 	b := s.Backup
 	if !b.Taken() {
 		return
@@ -115,6 +118,7 @@ func (pl planner) addBackupAttributes(attrs attributeMap, s zos.Structure, r rea
 	attrs.add("backup_ended", b.EndedAt.String())
 	if r.hasAge {
 		attrs.add("backup_age", formatDuration(r.age))
+		attrs.addNumber("backup_age_seconds", zos.KnownNumber(int64(r.age.Seconds())))
 	}
 	attrs.add("backup_by", b.QueueManager)
 	attrs.add("backup_start", b.Start.String())
@@ -130,6 +134,7 @@ func (pl planner) addBackupAttributes(attrs attributeMap, s zos.Structure, r rea
 	if r.hasBytes {
 		attrs.add("log_to_read", recoverypoint.BytesRoundedUp(r.bytes))
 		attrs.add("minutes", formatMinutes(r.duration))
+		attrs.add("recovery_minutes", formatMinutes(r.duration))
 	}
 	attrs.add("risk", strings.Join(r.risks, "; "))
 }

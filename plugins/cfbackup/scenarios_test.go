@@ -56,7 +56,7 @@ func TestNoBackupMemberConfigured(t *testing.T) {
 
 // If QMBK cannot open one of a structure's shared message data sets, that structure is
 // skipped and the command that reconnects it (START SMDSCONN) is suggested. The other
-// structure is still backed up. With a fallback member (the stand_in setting), both are.
+// structure is still backed up. With a fallback member (the fallback_queue_managers setting), both are.
 func TestDataSetUnavailable(t *testing.T) {
 	healthy := "CSQM201I !QMBK CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nOPENMODE(READONLY)\nSTATUS(OPEN)\nAVAIL(NORMAL)"
 	broken := strings.NewReplacer("STATUS(OPEN)", "STATUS(ALLOCFAIL)", "AVAIL(NORMAL)", "AVAIL(ERROR)").Replace(healthy)
@@ -67,7 +67,7 @@ func TestDataSetUnavailable(t *testing.T) {
 	if got := findingText(plan, finding.BackupBlocked); !strings.Contains(got, "START SMDSCONN(QMA1) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") {
 		t.Errorf("BackupBlocked findings: %q", got)
 	}
-	plan = planText(t, exampleText(t, healthy, broken), withBackupMember(map[string]any{"stand_in": []string{"QMA2"}}))
+	plan = planText(t, exampleText(t, healthy, broken), withBackupMember(map[string]any{"fallback_queue_managers": []string{"QMA2"}}))
 	if got := formatCommands(plan); got != "QMA2: BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA2) EXCLINT(30); QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)" {
 		t.Errorf("with a fallback member: %s", got)
 	}

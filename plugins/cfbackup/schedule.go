@@ -237,7 +237,7 @@ func (pl planner) checkDue(s zos.Structure) (disposition, string) {
 	case age < config.Duration("skip_younger"):
 		return postponed, fmt.Sprintf("its backup is %s old, younger than skip_younger", formatDuration(age))
 	}
-	backupWindow, err := parseWindow(config.String("window"))
+	backupWindow, err := parseWindow(config.String("backup_window"))
 	if err != nil || !backupWindow.isSet() {
 		return backUp, fmt.Sprintf("its backup is %s old", formatDuration(age))
 	}
@@ -359,7 +359,7 @@ func (pl planner) backupAction(seq int, plan structurePlan) sdk.Action {
 		},
 		Object:  s.Name,
 		Items:   before.items(),
-		Timeout: pl.request.Config.Duration("backup_within"),
+		Timeout: pl.request.Config.Duration("backup_timeout"),
 		Reason:  fmt.Sprintf("%s; writes about %s to the log of %s", plan.reason, plan.image, plan.member),
 	}
 }

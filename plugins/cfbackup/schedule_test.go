@@ -34,7 +34,9 @@ func formatSchedule(sched schedule) string {
 func TestSchedule(t *testing.T) {
 	// window returns settings for a backup window, in which a structure is backed up
 	// early if it is at most 10% full. The current time in the test is 02:00.
-	window := func(hours string) map[string]any { return map[string]any{"window": hours, "nearly_empty": int64(10)} }
+	window := func(hours string) map[string]any {
+		return map[string]any{"backup_window": hours, "nearly_empty": int64(10)}
+	}
 	tests := map[string]struct {
 		settings map[string]any
 		change   func(*zos.Group)
@@ -75,7 +77,7 @@ func TestSchedule(t *testing.T) {
 			}
 			g.DataSets[len(g.DataSets)-1].Usage.UsedPercent = zos.KnownNumber(80) // this data set belongs to CSQSYSAPPL
 		}, "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
-		"a recovery set backs up all structures": {map[string]any{"recovery_set": true, "window": "03:00-05:00", "skip_younger": time.Hour}, func(g *zos.Group) {
+		"a recovery set backs up all structures": {map[string]any{"recovery_set": true, "backup_window": "03:00-05:00", "skip_younger": time.Hour}, func(g *zos.Group) {
 			setBackupAge(g, 0, 3*time.Minute)
 			setBackupAge(g, 1, 2*time.Minute)
 			setBackupAge(g, 2, time.Minute)

@@ -38,10 +38,10 @@ func configSchema() schema.Schema {
 					"A recovery reads it from the members' logs instead."},
 			{Name: "backup_queue_manager", Kind: schema.String, Default: "",
 				Doc: "Member that takes the backups. If empty, the backup member of the target is used."},
-			{Name: "stand_in", Kind: schema.Strings, Default: []string{},
+			{Name: "fallback_queue_managers", Kind: schema.Strings, Default: []string{},
 				Doc: "Fallback members, in order of preference, for when the backup member is unavailable. Images " +
 					"fill the log of the member that writes them, so only members listed here are used."},
-			{Name: "window", Kind: schema.String, Default: "",
+			{Name: "backup_window", Kind: schema.String, Default: "",
 				Doc: "Backup window in the group's local time, such as \"22:00-05:00\". Within it, a " +
 					"structure is backed up as soon as it is nearly empty; otherwise only when its " +
 					"backup reaches the interval. If empty, structures are backed up in every run."},
@@ -53,7 +53,7 @@ func configSchema() schema.Schema {
 			{Name: "exceed_active_logs", Kind: schema.Bool, Default: false,
 				Doc: "Allow an image larger than the member's free active log space; it is then that member's " +
 					"only image in the run. If offloading cannot keep up, all work on the member stops."},
-			{Name: "backup_within", Kind: schema.Duration, Default: 30 * time.Minute, Min: int64(time.Minute), Max: int64(day),
+			{Name: "backup_timeout", Kind: schema.Duration, Default: 30 * time.Minute, Min: int64(time.Minute), Max: int64(day),
 				Doc: "Timeout for a backup, after which its outcome is recorded as unknown."},
 			{Name: "stuck_after", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
 				Doc: "Report a backup as stuck if it runs for longer than this."},
@@ -70,8 +70,8 @@ func configSchema() schema.Schema {
 // Check implements [sdk.Checker]. It validates the format of the window setting,
 // which the schema cannot express.
 func (p Plugin) Check(_ context.Context, request sdk.Request) []sdk.Diagnostic {
-	if _, err := parseWindow(request.Config.String("window")); err != nil {
-		return []sdk.Diagnostic{{Path: "window", Text: err.Error()}}
+	if _, err := parseWindow(request.Config.String("backup_window")); err != nil {
+		return []sdk.Diagnostic{{Path: "backup_window", Text: err.Error()}}
 	}
 	return nil
 }

@@ -106,7 +106,7 @@ func TestActiveLogSpace(t *testing.T) {
 }
 
 // A backup image that does not fit in the active logs of the dedicated backup member is
-// written by the fallback member (the stand_in setting). The other images stay on the
+// written by the fallback member (the fallback_queue_managers setting). The other images stay on the
 // dedicated member.
 func TestFallbackMemberTakesLargeImage(t *testing.T) {
 	g := newGroup()
@@ -115,7 +115,7 @@ func TestFallbackMemberTakesLargeImage(t *testing.T) {
 	// Make the structure's last image 1 MB larger than the member's free log space.
 	large.Backup.SizeMB = zos.KnownNumber(activeLogSpace(dedicated).free/megabyte + 1)
 	large.SizeUsed = zos.KnownNumber(50) // percent
-	pl := plannerFor(t, &g, withBackupMember(map[string]any{"stand_in": []string{"QMA2"}}))
+	pl := plannerFor(t, &g, withBackupMember(map[string]any{"fallback_queue_managers": []string{"QMA2"}}))
 	for _, plan := range pl.buildSchedule().structures {
 		if isLarge := plan.structure.Name == large.Name; plan.disposition != backUp || isLarge != (plan.member == "QMA2") {
 			t.Errorf("structure %s: disposition %q on member %q: %s", plan.structure.Name, plan.disposition, plan.member, plan.reason)
