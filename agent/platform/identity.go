@@ -1,7 +1,5 @@
 package platform
 
-import "github.com/mqhk/mqhk/core/recovery"
-
 // LogIdentity tells whether two observations are of the same log. A queue manager that is
 // deleted and created again has a new log, whose segments reuse the old names. An
 // incarnation is the text that tells such logs apart in inventories, manifests and saved
@@ -17,8 +15,6 @@ type LogIdentity interface {
 	// SameStart reports whether the queue manager is known not to have restarted between
 	// the observations of two incarnations.
 	SameStart(a, b string) bool
-	// LogTitle returns a short name for an inventory's log, for use in reports.
-	LogTitle(recovery.Inventory) string
 }
 
 // OpaqueIdentity is the [LogIdentity] of a platform whose incarnations can only be
@@ -34,6 +30,3 @@ func (OpaqueIdentity) ContinuesLog(earlier, later string) bool { return earlier 
 
 // SameStart returns false, because the incarnations do not record restarts.
 func (OpaqueIdentity) SameStart(_, _ string) bool { return false }
-
-// LogTitle returns the incarnation.
-func (OpaqueIdentity) LogTitle(inv recovery.Inventory) string { return inv.Incarnation }

@@ -9,7 +9,7 @@ type Reclaim struct {
 	Met      bool            `json:"met"`               // all steps together free at least Bytes
 	Blocked  string          `json:"blocked,omitempty"` // why all deletion is blocked; empty if it is not
 	Steps    []ReclaimStep   `json:"steps"`             // in order of increasing cost
-	Retained []RetainedGroup `json:"rest"`              // segments that no step frees
+	Retained []RetainedGroup `json:"retained"`          // segments that no step frees
 	Hints    []string        `json:"hints"`             // why the oldest log that a recovery needs is still needed, such as an open unit of work
 }
 
@@ -23,10 +23,10 @@ type ReclaimStep struct {
 	//   - limits: the limits on how many segments one run deletes
 	//   - min-age, keep-newest, margin: the retention setting of that name
 	//   - unsaved: unneeded segments that were never saved are archived first
-	//   - rebuild: media recovery then needs a restore first
+	//   - media-recovery: media recovery then needs a restore first
 	//   - restart: a restart then needs a restore first
 	Cost        string `json:"cost"`
-	Explanation string `json:"why"`         // Cost as a sentence
+	Explanation string `json:"explanation"` // Cost as a sentence
 	First       string `json:"first"`       // oldest segment
 	Last        string `json:"last"`        // newest segment
 	Segments    int    `json:"segments"`    // number of segments
@@ -36,18 +36,18 @@ type ReclaimStep struct {
 	// SegmentsToDelete is how many of the step's segments, oldest first, must be deleted
 	// to reach Reclaim.Bytes. It is 0 if even all of them free too little, or if the
 	// earlier steps suffice.
-	SegmentsToDelete int      `json:"enough"`
-	Store            string   `json:"store,omitempty"`   // the task's store, if segments must be archived
-	Missing          []string `json:"missing,omitempty"` // unmet prerequisites
-	Instructions     string   `json:"do"`                // policy change and command for this step
-	Outlook          Outlook  `json:"outlook"`           // which recoveries can start at once after this and all earlier steps
+	SegmentsToDelete int       `json:"segments_to_delete"`
+	Store            string    `json:"store,omitempty"`   // the task's store, if segments must be archived
+	Missing          []string  `json:"missing,omitempty"` // unmet prerequisites
+	Instructions     string    `json:"instructions"`      // policy change and command for this step
+	Readiness        Readiness `json:"readiness"`         // which recoveries can start at once after this and all earlier steps
 }
 
 // RetainedGroup describes segments that no step frees and that are all kept for the same
 // reason.
 type RetainedGroup struct {
 	Reason      string `json:"reason"`         // stable code, such as "min-age"; see Segment.Reason
-	Explanation string `json:"why"`            // Reason as a sentence
+	Explanation string `json:"explanation"`    // Reason as a sentence
 	First       string `json:"first"`          // oldest segment
 	Last        string `json:"last"`           // newest segment; other segments may lie between the two
 	Segments    int    `json:"segments"`       // number of segments

@@ -61,10 +61,10 @@ type Run struct {
 type Skipped struct {
 	Target string `json:"target"`          // name of the target
 	Task   string `json:"task"`            // as POLICY/TASK
-	Reason string `json:"why"`             // which agent has locked or run the task
+	Reason string `json:"reason"`          // which agent has locked or run the task
 	Until  string `json:"until,omitempty"` // expiry of the other agent's lease, RFC 3339
 	// AlreadyRun is set if another agent completed the same scheduled run.
-	AlreadyRun bool `json:"fired,omitempty"`
+	AlreadyRun bool `json:"already_run,omitempty"`
 }
 
 // Plugin is a plugin that the run started.
@@ -97,21 +97,21 @@ type Target struct {
 	Actions      []Action          `json:"actions"`             // in plan order
 	Findings     []finding.Finding `json:"findings"`            // problems and observations; see docs/reference/findings.md
 	Unanswered   []string          `json:"unanswered"`          // queries that got no response
-	Charts       []Chart           `json:"pictures"`            // data for the diagrams in a report
+	Charts       []sdk.Chart       `json:"charts"`              // from the plugin
 	ReadBack     *ReadBack         `json:"read_back,omitempty"` // state of the target after an apply
 	LogSpace     *LogSpace         `json:"log_space,omitempty"` // the file system or ASP of the log at the end of the run
-	Reclaim      *Reclaim          `json:"need,omitempty"`      // ways to free space; set by plan --need
+	Reclaim      *Reclaim          `json:"reclaim,omitempty"`   // ways to free space; set by plan --need
 	Totals       Totals            `json:"totals"`
 }
 
 // ReadBack is the state of the target as observed again after an apply.
 type ReadBack struct {
-	Observed   string  `json:"observed"`    // observation time, by the target's clock
-	Segments   int     `json:"segments"`    // number of segments on the system
-	Bytes      int64   `json:"bytes"`       // their total size
-	Deleted    int     `json:"deleted"`     // segments whose deletion by this run was confirmed
-	BytesFreed int64   `json:"bytes_freed"` // their total size
-	Outlook    Outlook `json:"outlook"`     // based on the remaining segments
+	Observed   string    `json:"observed"`    // observation time, by the target's clock
+	Segments   int       `json:"segments"`    // number of segments on the system
+	Bytes      int64     `json:"bytes"`       // their total size
+	Deleted    int       `json:"deleted"`     // segments whose deletion by this run was confirmed
+	BytesFreed int64     `json:"bytes_freed"` // their total size
+	Readiness  Readiness `json:"readiness"`   // based on the remaining segments
 }
 
 // LogSpace is the capacity of the file system or auxiliary storage pool (ASP) that holds a log.
@@ -123,11 +123,11 @@ type LogSpace struct {
 // Recovery describes the recovery points, what the policy guarantees about recovery, and
 // whether each recovery could start.
 type Recovery struct {
-	Restart   *Point    `json:"restart"` // restart recovery point (AMQ7460, RECLOG); nil if unknown
-	Media     *Point    `json:"media"`   // media recovery point (AMQ7462, MEDIALOG); nil if unknown
-	Needs     []Point   `json:"needs"`   // the start of every range of the log that must be kept
-	Guarantee Guarantee `json:"promise"` // what the policy guarantees after a failure
-	Outlook   Outlook   `json:"outlook"`
+	Restart   *Point    `json:"restart"`   // restart recovery point (AMQ7460, RECLOG); nil if unknown
+	Media     *Point    `json:"media"`     // media recovery point (AMQ7462, MEDIALOG); nil if unknown
+	Needs     []Point   `json:"needs"`     // the start of every range of the log that must be kept
+	Guarantee Guarantee `json:"guarantee"` // what the policy guarantees after a failure
+	Readiness Readiness `json:"readiness"`
 }
 
 // Point is a recovery point: the oldest log position that one kind of recovery reads.
@@ -141,26 +141,26 @@ type Point struct {
 	Source       string `json:"source"`        // where an administrator can verify it
 }
 
-// Guarantee says what the task's strategy guarantees for each recovery scenario: "at
-// once" (recovery needs no restore), "restore first" (segments must first be restored
-// from a store), or "" (no guarantee).
+// Guarantee says what the task's strategy guarantees for each recovery scenario:
+// immediate (recovery needs no restore), restore-first (segments must first be restored
+// from a store) or unknown (no guarantee).
 type Guarantee struct {
-	Restart       string `json:"restart"`         // restart after a failure
-	MediaRecovery string `json:"rebuild"`         // media recovery of any damaged object
-	StartUpDamage string `json:"start_up_damage"` // restart with a damaged object that startup needs
+	Restart       string `json:"restart"`        // restart after a failure
+	MediaRecovery string `json:"media_recovery"` // media recovery of any damaged object
+	StartupDamage string `json:"startup_damage"` // restart with a damaged object that startup needs
 }
 
-// Outlook is the readiness for each recovery scenario once the plan is applied.
-type Outlook struct {
-	Restart       Readiness `json:"restart"`         // restart after a failure
-	MediaRecovery Readiness `json:"rebuild"`         // media recovery of any damaged object
-	StartUpDamage Readiness `json:"start_up_damage"` // restart with a damaged object that startup needs
-}
-
-// Readiness says whether a recovery can start, and counts the segments that it reads by
-// their location.
+// Readiness says for each recovery scenario whether it can start.
 type Readiness struct {
-	Ready    string `json:"ready"`           // at once, restore first, impossible or unknown
+	Restart       Scenario `json:"restart"`        // restart after a failure
+	MediaRecovery Scenario `json:"media_recovery"` // media recovery of any damaged object
+	StartupDamage Scenario `json:"startup_damage"` // restart with a damaged object that startup needs
+}
+
+// Scenario says whether one recovery can start, and counts the segments that it reads by
+// their location.
+type Scenario struct {
+	Ready    string `json:"ready"`           // immediate, restore-first, impossible or unknown
 	Needs    int    `json:"needs"`           // segments required in total; a lower bound if Missing is not 0
 	OnSystem int    `json:"on_system"`       // required segments that are readable on the system
 	InStore  int    `json:"in_store"`        // required segments that must be restored first
@@ -197,7 +197,7 @@ type Segment struct {
 	QueueManager string `json:"queue_manager"`     // owner of the log
 	Verdict      string `json:"verdict"`           // one of the verdicts above
 	Reason       string `json:"reason"`            // stable code for the reason of the verdict, such as "min-age"
-	Explanation  string `json:"why"`               // Reason as a sentence
+	Explanation  string `json:"explanation"`       // Reason as a sentence
 	Bytes        int64  `json:"bytes"`             // size; 0 if unknown or not on the system
 	State        string `json:"state"`             // one of the states above
 	Opened       string `json:"opened,omitempty"`  // time of its first entry, by the target's clock
@@ -205,12 +205,12 @@ type Segment struct {
 
 // Object is an item in the plan other than a log segment.
 type Object struct {
-	Kind       string            `json:"kind"`    // such as structure, data-set, queue or member; recovery stands for all structures
-	Name       string            `json:"name"`    // as IBM MQ names it
-	Owner      string            `json:"owner"`   // queue manager or group
-	Attributes map[string]string `json:"facts"`   // observed values
-	Verdict    string            `json:"verdict"` // defined by the plugin
-	Reason     string            `json:"reason"`  // why the object has this verdict
+	Kind       string            `json:"kind"`       // such as structure, data-set, queue or member; recovery stands for all structures
+	Name       string            `json:"name"`       // as IBM MQ names it
+	Owner      string            `json:"owner"`      // queue manager or group
+	Attributes map[string]string `json:"attributes"` // observed values
+	Verdict    string            `json:"verdict"`    // defined by the plugin
+	Reason     string            `json:"reason"`     // why the object has this verdict
 }
 
 // Action is one step of a plan.

@@ -12,7 +12,6 @@ import (
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // htmlTarget is a target on the page.
@@ -146,9 +145,6 @@ func (t *htmlTarget) task(g summary.Group, withDetails bool) htmlTask {
 			continue
 		}
 		plan.Reclaim = nil
-		plan.Charts = slices.DeleteFunc(slices.Clone(plan.Charts), func(c record.Chart) bool {
-			return slices.Contains([]sdk.ChartKind{sdk.ChartTimeline, sdk.ChartSeries, sdk.ChartWindow}, sdk.ChartKind(c.Kind))
-		})
 		var d document
 		addTarget(&d, plan, t.dryRun, t.options)
 		details := htmlDetails{Open: t.isOnly && len(t.plans) == 1, Blocks: newHTMLBlocks(d)}
@@ -163,44 +159,19 @@ func (t *htmlTarget) task(g summary.Group, withDetails bool) htmlTask {
 
 // addCharts lays out the charts of plan, which is one of the plans in g.
 func (task *htmlTask) addCharts(g summary.Group, plan record.Target) {
+	for _, segments := range repeat.Group(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
+		manager := segments[0].QueueManager
+		logs := []chart.Log{{Name: g.Label(plan), Segments: segments}}
+		points := slices.DeleteFunc(slices.Clone(plan.Recovery.Needs), func(p record.Point) bool { return p.QueueManager != manager })
+		task.Lanes = append(task.Lanes, chart.Timeline("Log of "+manager, segmentNoun(plan.Platform), logs, points))
+	}
 	for _, spec := range plan.Charts {
-		switch sdk.ChartKind(spec.Kind) {
-		case sdk.ChartTimeline:
-			if len(spec.Points) > 0 {
-				task.Lanes = append(task.Lanes, chart.TimelineLanes(segmentNoun(plan.Platform), alternativeLogs(g, spec)...))
-			}
-		case sdk.ChartSeries:
-			if graph, ok := chart.SeriesGraph(spec); ok {
-				task.Graphs = append(task.Graphs, graph)
-			}
-		case sdk.ChartWindow:
-			spec.Rows = slices.Clone(spec.Rows)
-			for i := range spec.Rows {
-				spec.Rows[i].Kind = label(spec.Rows[i].Kind)
-			}
-			if g.HasAlternatives() {
-				spec.Title += " (policy " + g.Label(plan) + ")"
-			}
-			if len(spec.Rows) > 0 {
-				task.Lanes = append(task.Lanes, chart.WindowLanes(spec))
-			}
+		if graph, ok := chart.SeriesGraph(spec); ok {
+			task.Graphs = append(task.Graphs, graph)
+		} else if len(spec.Rows) > 0 {
+			task.Lanes = append(task.Lanes, chart.Window(spec))
 		}
 	}
-}
-
-// alternativeLogs returns each plan's timeline of the log that spec shows.
-func alternativeLogs(g summary.Group, spec record.Chart) (logs []chart.Log) {
-	if !g.HasAlternatives() {
-		return []chart.Log{{Name: "log, oldest first", Chart: spec, Segments: g.Plans[0].Segments}}
-	}
-	for _, plan := range g.Plans {
-		for _, c := range plan.Charts {
-			if c.Kind == spec.Kind && c.Title == spec.Title && len(c.Points) > 0 {
-				logs = append(logs, chart.Log{Name: g.Label(plan), Chart: c, Segments: plan.Segments})
-			}
-		}
-	}
-	return logs
 }
 
 // operationTask lists the actions of a restore or prune.

@@ -90,15 +90,6 @@ func normalizeTarget(target *record.Target) {
 		target.Reclaim = &reclaim
 	}
 	target.Charts = cloneNonNil(target.Charts)
-	for i := range target.Charts {
-		target.Charts[i].Points = cloneNonNil(target.Charts[i].Points)
-		target.Charts[i].Marks = cloneNonNil(target.Charts[i].Marks)
-		target.Charts[i].Values = slices.Clone(target.Charts[i].Values)
-		target.Charts[i].Rows = slices.Clone(target.Charts[i].Rows)
-		for j := range target.Charts[i].Rows {
-			target.Charts[i].Rows[j].Spans = cloneNonNil(target.Charts[i].Rows[j].Spans)
-		}
-	}
 }
 
 // cloneNonNil returns a copy of list that is never nil.

@@ -30,7 +30,7 @@ func TestJSONRoundTrip(t *testing.T) {
 // Only the two recovery points may be null.
 func TestJSONNoNullsOrHTMLEscapes(t *testing.T) {
 	r := record.Record{Targets: []record.Target{{
-		Name: "A<B>&C", Objects: []record.Object{{}}, Actions: []record.Action{{}}, Charts: []record.Chart{{}},
+		Name: "A<B>&C", Objects: []record.Object{{}}, Actions: []record.Action{{}},
 	}}}
 	text := render(t, r, Options{Format: JSON})
 	for _, l := range strings.Split(text, "\n") {

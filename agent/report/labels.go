@@ -6,8 +6,8 @@ import "strings"
 // The values themselves are part of the JSON format and cannot change.
 var labels = map[string]string{
 	// Values of ReclaimStep.Cost: what is given up to free space.
-	"nothing": "none",
-	"rebuild": "media recovery",
+	"nothing":        "none",
+	"media-recovery": "media recovery",
 
 	// Verdicts on z/OS archive logs.
 	"nothing goes": "nothing eligible",

@@ -258,7 +258,7 @@ func planRecoverability(plan record.Target) (worst recoverability) {
 		return notRecoverable // also if only a noted backup is affected, which has no outlook
 	}
 	if plan.ReadBack != nil {
-		plan.Recovery.Outlook = plan.ReadBack.Outlook
+		plan.Recovery.Readiness = plan.ReadBack.Readiness
 	}
 	byReadiness := map[recovery.Readiness]recoverability{
 		recovery.Immediate: recoverable, recovery.RestoreFirst: recoverableAfterRestore, recovery.Impossible: notRecoverable,

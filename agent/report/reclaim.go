@@ -55,7 +55,7 @@ func reclaimSummary(reclaim record.Reclaim, target record.Target) cell {
 }
 
 // stepOutlook names the most basic recovery that could not start at once after a step.
-func stepOutlook(o record.Outlook) cell {
+func stepOutlook(o record.Readiness) cell {
 	restart, media := readinessCell(o.Restart.Ready), readinessCell(o.MediaRecovery.Ready)
 	switch {
 	case restart.tone == toneGood && media.tone == toneGood:
@@ -73,7 +73,7 @@ func reclaimStepsTable(reclaim record.Reclaim, target record.Target) table {
 	for _, step := range reclaim.Steps {
 		t.rows = append(t.rows, []cell{
 			plain(label(step.Cost)), plain(formatRange(trimLibrary(step.First, target), trimLibrary(step.Last, target))), plain(strconv.Itoa(step.Segments)), plain(strconv.Itoa(step.Save)),
-			plain(humanize.Bytes(step.Bytes)), plain(humanize.Bytes(step.TotalBytes)), stepOutlook(step.Outlook),
+			plain(humanize.Bytes(step.Bytes)), plain(humanize.Bytes(step.TotalBytes)), stepOutlook(step.Readiness),
 		})
 	}
 	return t

@@ -30,8 +30,8 @@ func TestReclaimSummary(t *testing.T) {
 			record.Reclaim{Met: true, Steps: []record.ReclaimStep{step("nothing", 12, 12)}},
 			`Step "none" frees enough space.`,
 		},
-		{ // It shows the step that gives up "rebuild" under the name "media recovery".
-			record.Reclaim{Met: true, Steps: []record.ReclaimStep{step("nothing", 4, 0), step("rebuild", 12, 3)}},
+		{ // It shows the step that gives up "media-recovery" under the name "media recovery".
+			record.Reclaim{Met: true, Steps: []record.ReclaimStep{step("nothing", 4, 0), step("media-recovery", 12, 3)}},
 			`Step "media recovery" frees enough space: it covers 12 extents, of which the oldest 3 would suffice.`,
 		},
 		{

@@ -95,17 +95,17 @@ const (
 type outlook struct {
 	name        string
 	guaranteed  string
-	expected    record.Readiness
+	expected    record.Scenario
 	awaitsStore bool // no store is available for archiving
 }
 
 // outlooks returns the outlook for each kind of recovery, in display order.
 func outlooks(t record.Target) []outlook {
-	guarantee, expected, awaitsStore := t.Recovery.Guarantee, t.Recovery.Outlook, t.Totals.Waiting > 0
+	guarantee, expected, awaitsStore := t.Recovery.Guarantee, t.Recovery.Readiness, t.Totals.Waiting > 0
 	return []outlook{
 		{restartName, guarantee.Restart, expected.Restart, awaitsStore},
 		{mediaRecoveryName, guarantee.MediaRecovery, expected.MediaRecovery, awaitsStore},
-		{startupDamageName, guarantee.StartUpDamage, expected.StartUpDamage, awaitsStore},
+		{startupDamageName, guarantee.StartupDamage, expected.StartupDamage, awaitsStore},
 	}
 }
 

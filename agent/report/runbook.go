@@ -98,7 +98,7 @@ func (r Runbook) eventTable() table {
 }
 
 func (r Runbook) lanes() chart.Lanes {
-	l := chart.RecoveryLanes(r.Window)
+	l := chart.RecoveryWindow(r.Window)
 	if r.Window.From.IsZero() {
 		l.Notes = append(l.Notes, "The times of the backups are unknown; the window starts when the last one ended.")
 	}
@@ -141,9 +141,6 @@ func (r Runbook) Text() string {
 	r.addNotes(&d)
 	if events := r.eventTable(); len(events.rows) > 0 {
 		d.addHeading(2, "Recovery window")
-		if lanes := r.lanes(); len(lanes.Lanes) > 0 {
-			d.addFigure(append(chart.Recovery(lanes, MinimumWidth-len(indent)), ""))
-		}
 		d.addTable(events)
 	}
 	for _, part := range r.parts() {

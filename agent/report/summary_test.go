@@ -160,7 +160,7 @@ func TestDeletionsWithoutOptIn(t *testing.T) {
 func TestRecoverability(t *testing.T) {
 	withMedia := func(ready string) record.Target {
 		target := fixture.Figure1().Targets[0]
-		target.Recovery.Outlook.MediaRecovery.Ready = ready
+		target.Recovery.Readiness.MediaRecovery.Ready = ready
 		return target
 	}
 	structures := func(verdict string) record.Target {
@@ -168,18 +168,18 @@ func TestRecoverability(t *testing.T) {
 	}
 	thirdParty := structures("yes")
 	thirdParty.Plugin = "other"
-	noStore := withMedia("restore first")
+	noStore := withMedia("restore-first")
 	addFinding(&noStore, finding.StoreNotConfigured, "no store")
-	stopped := withMedia("at once")
+	stopped := withMedia("immediate")
 	addFinding(&stopped, finding.NoResponse, "not running")
-	worseAfterApply := withMedia("at once")
-	worseAfterApply.ReadBack = &record.ReadBack{Outlook: withMedia("impossible").Recovery.Outlook}
+	worseAfterApply := withMedia("immediate")
+	worseAfterApply.ReadBack = &record.ReadBack{Readiness: withMedia("impossible").Recovery.Readiness}
 	for name, test := range map[string]struct {
 		plans []record.Target
 		want  string
 	}{
-		"at once":                 {[]record.Target{withMedia("at once")}, "yes"},
-		"restore first":           {[]record.Target{withMedia("restore first")}, "after restore"},
+		"immediate":               {[]record.Target{withMedia("immediate")}, "yes"},
+		"restore-first":           {[]record.Target{withMedia("restore-first")}, "after restore"},
 		"impossible":              {[]record.Target{withMedia("impossible")}, "NO"},
 		"no recovery point":       {[]record.Target{withMedia("unknown")}, "unknown"},
 		"observed after an apply": {[]record.Target{worseAfterApply}, "NO"},
@@ -189,7 +189,7 @@ func TestRecoverability(t *testing.T) {
 		"critical finding":        {[]record.Target{stopped}, "unknown"},
 		"not assessed":            {[]record.Target{{NoLog: true}}, "-"},
 		"structures unknown":      {[]record.Target{structures("not known")}, "unknown"},
-		"worst of two tasks":      {[]record.Target{structures("no"), withMedia("at once")}, "NO"},
+		"worst of two tasks":      {[]record.Target{structures("no"), withMedia("immediate")}, "NO"},
 	} {
 		for i := range test.plans {
 			test.plans[i].Name, test.plans[i].Platform = "Q", "zos"

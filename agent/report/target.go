@@ -41,11 +41,9 @@ func addTarget(d *document, target record.Target, isDryRun bool, options Options
 	if summary.HasNoLog(target) {
 		addObjects(d, target)
 		addAttributes(d, target)
-		addCharts(d, target, options)
 	} else {
 		addRecoveryPoints(d, target)
 		addOutlook(d, target)
-		addCharts(d, target, options)
 		addSegments(d, target, isDryRun, options)
 		addObjects(d, target)
 		addAttributes(d, target)
@@ -180,7 +178,7 @@ func addVerification(d *document, target record.Target) {
 		row("on the system", fmt.Sprintf("%s, %s", humanize.Count(readBack.Segments, segmentNoun(target.Platform)), exactSize(readBack.Bytes))),
 	}
 	afterApply := target
-	afterApply.Recovery.Outlook = readBack.Outlook
+	afterApply.Recovery.Readiness = readBack.Readiness
 	for _, outlook := range outlooks(afterApply) {
 		rows = append(rows, []cell{plain(outlook.name), readinessCell(outlook.expected.Ready)})
 	}

@@ -20,11 +20,11 @@ const longDir = "/var/mqm/log/A!QUEUE!MANAGER!WITH!A!NAME!OF!FORTY!EIGHT!CHARS/a
 // delete, and four to keep. All its actions have the given outcome.
 func extentPlan(outcome string) record.Target {
 	t := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "fast-startup", Task: "extents", Plugin: "archive", Strategy: "fast-startup"}
-	t.Recovery.Guarantee = record.Guarantee{Restart: "at once", MediaRecovery: "restore first", StartUpDamage: "restore first"}
+	t.Recovery.Guarantee = record.Guarantee{Restart: "immediate", MediaRecovery: "restore-first", StartupDamage: "restore-first"}
 	// After the plan, media recovery needs eight extents, of which four are only in the
 	// store.
-	inStore := record.Readiness{Ready: "restore first", Needs: 8, OnSystem: 4, InStore: 4, First: "S0000102.LOG", Last: "S0000105.LOG"}
-	t.Recovery.Outlook = record.Outlook{Restart: fixture.OnSystem(4), MediaRecovery: inStore, StartUpDamage: inStore}
+	inStore := record.Scenario{Ready: "restore-first", Needs: 8, OnSystem: 4, InStore: 4, First: "S0000102.LOG", Last: "S0000105.LOG"}
+	t.Recovery.Readiness = record.Readiness{Restart: fixture.OnSystem(4), MediaRecovery: inStore, StartupDamage: inStore}
 	previousDelete := ""
 	for n := 100; n < 110; n++ {
 		name := fmt.Sprintf("S%07d.LOG", n)

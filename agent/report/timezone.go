@@ -87,9 +87,6 @@ func convertTargetTimes(t *record.Target, convert func(...*string)) {
 			object.Attributes[name] = value
 		}
 	}
-	for i := range t.Charts {
-		convertChartTimes(&t.Charts[i], convert)
-	}
 	if t.ReadBack != nil {
 		t.ReadBack = new(*t.ReadBack)
 		convert(&t.ReadBack.Observed)
@@ -97,26 +94,6 @@ func convertTargetTimes(t *record.Target, convert func(...*string)) {
 	if t.Reclaim != nil {
 		for i := range t.Reclaim.Hints {
 			convert(&t.Reclaim.Hints[i])
-		}
-	}
-}
-
-func convertChartTimes(c *record.Chart, convert func(...*string)) {
-	convert(&c.From, &c.To)
-	for i := range c.Points {
-		convert(&c.Points[i].At)
-	}
-	for i := range c.Marks {
-		convert(&c.Marks[i].At)
-	}
-	for i := range c.Values {
-		convert(&c.Values[i].At)
-	}
-	for i := range c.Rows {
-		convert(&c.Rows[i].Text)
-		for j := range c.Rows[i].Spans {
-			span := &c.Rows[i].Spans[j]
-			convert(&span.From, &span.To, &span.Text)
 		}
 	}
 }

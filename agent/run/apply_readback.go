@@ -57,25 +57,25 @@ func (a *applier) readBack(ctx context.Context) error {
 		if len(violating) > 0 {
 			outlooks = violating[:1]
 		}
-		result.Outlook = outlookRecord(worstOutlook(outlooks))
+		result.Readiness = outlookRecord(worstOutlook(outlooks))
 	}
 	a.record.ReadBack = result
-	if violation := guaranteeViolation(a.record.Recovery.Guarantee, result.Outlook); violation != "" {
+	if violation := guaranteeViolation(a.record.Recovery.Guarantee, result.Readiness); violation != "" {
 		a.record.Findings = append([]finding.Finding{finding.New(finding.GuaranteeViolated, "%s: %s", a.job.target.Name, violation)}, a.record.Findings...)
 	}
-	reportRoom(a.record, &result.Outlook, snap, nil, func() (observe.PoolSpace, error) { return a.Env().LogSpace(ctx, a.job.target) })
+	reportRoom(a.record, &result.Readiness, snap, nil, func() (observe.PoolSpace, error) { return a.Env().LogSpace(ctx, a.job.target) })
 	return nil
 }
 
 // guaranteeViolation describes the first kind of recovery whose readiness is worse than
 // the policy guarantees, or returns "". A greater recovery.Readiness value is worse.
-func guaranteeViolation(guarantee record.Guarantee, found record.Outlook) string {
+func guaranteeViolation(guarantee record.Guarantee, found record.Readiness) string {
 	for _, kind := range []struct {
 		name, guaranteed string
-		found            record.Readiness
+		found            record.Scenario
 	}{
 		{"restart", guarantee.Restart, found.Restart}, {"media recovery", guarantee.MediaRecovery, found.MediaRecovery},
-		{"restart with a damaged startup object", guarantee.StartUpDamage, found.StartUpDamage},
+		{"restart with a damaged startup object", guarantee.StartupDamage, found.StartupDamage},
 	} {
 		guaranteed, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.Ready)
 		if guaranteed != recovery.ReadinessUnknown && actual > guaranteed {

@@ -18,12 +18,12 @@ import (
 // The tests use the IBM i fixture; see journal_fixture_test.go for it and for the
 // policies that they run by name, such as "unsaved".
 
-// Readiness says whether a kind of recovery can start immediately ("at once"), needs
+// Readiness says whether a kind of recovery can start immediately ("immediate"), needs
 // archived segments to be restored first, or is impossible. For each kind of recovery,
 // the readiness found after a run is compared with the one that the policy guarantees. A
 // better or unknown readiness is not a violation.
 func TestGuaranteeViolation(t *testing.T) {
-	const atOnce, restoreFirst, impossible = "at once", "restore first", "impossible"
+	const atOnce, restoreFirst, impossible = "immediate", "restore-first", "impossible"
 	tests := []struct {
 		guaranteed, found [3]string // restart, media recovery, damaged startup object
 		want              string
@@ -33,15 +33,15 @@ func TestGuaranteeViolation(t *testing.T) {
 		{[3]string{restoreFirst, restoreFirst, restoreFirst}, [3]string{restoreFirst, atOnce, restoreFirst}, ""},
 		{[3]string{atOnce, atOnce, atOnce}, [3]string{"unknown", "unknown", "unknown"}, ""},
 		{[3]string{"unknown", "unknown", "unknown"}, [3]string{restoreFirst, impossible, restoreFirst}, ""},
-		{[3]string{atOnce, atOnce, restoreFirst}, [3]string{restoreFirst, atOnce, restoreFirst}, `restart: the policy guarantees "at once", but it is now "restore first"`},
-		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, restoreFirst, atOnce}, `media recovery: the policy guarantees "at once"`},
-		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, atOnce, restoreFirst}, `restart with a damaged startup object: the policy guarantees "at once"`},
-		{[3]string{restoreFirst, restoreFirst, restoreFirst}, [3]string{restoreFirst, impossible, restoreFirst}, `media recovery: the policy guarantees "restore first", but it is now "impossible"`},
+		{[3]string{atOnce, atOnce, restoreFirst}, [3]string{restoreFirst, atOnce, restoreFirst}, `restart: the policy guarantees "immediate", but it is now "restore-first"`},
+		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, restoreFirst, atOnce}, `media recovery: the policy guarantees "immediate"`},
+		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, atOnce, restoreFirst}, `restart with a damaged startup object: the policy guarantees "immediate"`},
+		{[3]string{restoreFirst, restoreFirst, restoreFirst}, [3]string{restoreFirst, impossible, restoreFirst}, `media recovery: the policy guarantees "restore-first", but it is now "impossible"`},
 	}
 	for _, test := range tests {
-		guarantee := record.Guarantee{Restart: test.guaranteed[0], MediaRecovery: test.guaranteed[1], StartUpDamage: test.guaranteed[2]}
-		var found record.Outlook
-		found.Restart.Ready, found.MediaRecovery.Ready, found.StartUpDamage.Ready = test.found[0], test.found[1], test.found[2]
+		guarantee := record.Guarantee{Restart: test.guaranteed[0], MediaRecovery: test.guaranteed[1], StartupDamage: test.guaranteed[2]}
+		var found record.Readiness
+		found.Restart.Ready, found.MediaRecovery.Ready, found.StartupDamage.Ready = test.found[0], test.found[1], test.found[2]
 		if got := guaranteeViolation(guarantee, found); (got == "") != (test.want == "") || !strings.HasPrefix(got, test.want) {
 			t.Errorf("guaranteed %v, found %v: %q, want %q", test.guaranteed, test.found, got, test.want)
 		}
@@ -75,7 +75,7 @@ func TestReadBackReportsViolation(t *testing.T) {
 	if removed == 0 || removed != deletes {
 		t.Fatalf("%d of %d planned deletes were performed: %v", removed, deletes, target.Findings)
 	}
-	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated || !strings.Contains(f.Message, `restart: the policy guarantees "at once", but it is now "impossible"`) || rec.Run.Outcome != Partial {
+	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated || !strings.Contains(f.Message, `restart: the policy guarantees "immediate", but it is now "impossible"`) || rec.Run.Outcome != Partial {
 		t.Errorf("outcome %s, first finding %v, read-back %+v", rec.Run.Outcome, f, *target.ReadBack)
 	}
 }

@@ -164,8 +164,8 @@ func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *recor
 			rec.Totals.Lost++
 		}
 	}
-	rec.Recovery.Outlook = outlookRecord(worstOutlook(currentOutlooks(snap.Inventories)))
+	rec.Recovery.Readiness = outlookRecord(worstOutlook(currentOutlooks(snap.Inventories)))
 	if rec.ReadBack != nil {
-		rec.ReadBack.Outlook = rec.Recovery.Outlook
+		rec.ReadBack.Readiness = rec.Recovery.Readiness
 	}
 }

@@ -134,7 +134,7 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 	// Nothing is deleted now, so work out again whether each recovery could start (the
 	// outlook).
 	if inventories := planned.snapshot.Inventories; len(inventories) > 0 {
-		rec.Recovery.Outlook = outlookRecord(worstOutlook(currentOutlooks(inventories)))
+		rec.Recovery.Readiness = outlookRecord(worstOutlook(currentOutlooks(inventories)))
 	}
 }
 

@@ -389,8 +389,8 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 				if mode == connect.Apply && run.Run.Outcome != Partial {
 					t.Errorf("outcome %s, want partial", run.Run.Outcome)
 				}
-				if target.Recovery.Outlook.Restart.Ready != "impossible" || target.Recovery.Outlook.Restart.Missing == 0 {
-					t.Errorf("restart outlook %+v, want impossible with missing receivers", target.Recovery.Outlook.Restart)
+				if target.Recovery.Readiness.Restart.Ready != "impossible" || target.Recovery.Readiness.Restart.Missing == 0 {
+					t.Errorf("restart outlook %+v, want impossible with missing receivers", target.Recovery.Readiness.Restart)
 				}
 			}
 			if !slices.Equal(fixture.receivers(), before) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -95,7 +96,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 		if planned.blocked || planned.record.Totals.Waiting > 0 {
 			actions = nil
 		}
-		reportRoom(&planned.record, &planned.record.Recovery.Outlook, planned.snapshot, actions, func() (observe.PoolSpace, error) {
+		reportRoom(&planned.record, &planned.record.Recovery.Readiness, planned.snapshot, actions, func() (observe.PoolSpace, error) {
 			return driver.LogSpace(ctx, cache.View(), j.target)
 		})
 	}
@@ -121,8 +122,8 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 	// The observation time normally comes from reading the log. On a platform that reads
 	// the log only on demand, the task may not have read it, so use the time of the
 	// newest response.
-	if planned.record.Observed == "" && j.info().ObserveOnDemand {
-		planned.record.Observed = formatTime(view.Newest())
+	if planned.record.Observed == "" && !view.Newest().IsZero() && j.info().ObserveOnDemand {
+		planned.record.Observed = view.Newest().Format(time.RFC3339)
 	}
 	if err := r.checkPlan(ctx, j, &planned, cache, validatePlan(j, plugin.Describe(), plan, view.Refusals())); err != nil {
 		return jobPlan{}, err

@@ -110,7 +110,7 @@ func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) 
 		Cost: step.Cost.String(), Explanation: describeCost(step.Cost),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
 		Segments: len(step.Segments), Save: step.ToArchive, Bytes: step.Bytes, TotalBytes: step.Total, SegmentsToDelete: step.SegmentsToReachGoal,
-		Instructions: stepInstructions(j, step.Rule), Outlook: outlookRecord(worstOutlook(step.Outlook)),
+		Instructions: stepInstructions(j, step.Rule), Readiness: outlookRecord(worstOutlook(step.Outlook)),
 	}
 	for _, other := range others {
 		if count := other.countRetained(step.Segments); count > 0 {

@@ -116,7 +116,7 @@ func TestExternalStore(t *testing.T) {
 	if rec.Run.Outcome != Applied || len(target.Actions) > 0 || !hasFinding(target, finding.NotSaved) || rec.Totals.Hold == 0 || len(fixture.receivers()) != len(before) {
 		t.Fatalf("outcome %s, findings %v\n%s", rec.Run.Outcome, target.Findings, formatActions(target))
 	}
-	if got := target.Recovery.Outlook.MediaRecovery.Ready; got != "at once" {
+	if got := target.Recovery.Readiness.MediaRecovery.Ready; got != "immediate" {
 		t.Errorf("media recovery readiness is %s, want at once", got)
 	}
 	// The operator saves the two oldest receivers.

@@ -10,8 +10,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -90,9 +88,9 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
 		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.AllowOverride().Strings(),
-		Recovery: record.Recovery{Needs: []record.Point{}, Guarantee: guaranteeRecord(effectiveStrategy(j)), Outlook: outlookRecord(recovery.Outlook{})},
+		Recovery: record.Recovery{Needs: []record.Point{}, Guarantee: guaranteeRecord(effectiveStrategy(j)), Readiness: outlookRecord(recovery.Outlook{})},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
-		Findings: []finding.Finding{}, Unanswered: []string{}, Charts: []record.Chart{},
+		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
 }
 
@@ -120,15 +118,13 @@ func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Ta
 	}
 	rec.Segments = slices.Grow(rec.Segments, segments)
 	for _, manager := range plan.Decision.Managers {
-		addManagerToRecord(&rec, manager, drivers.For(j.target))
+		addManagerToRecord(&rec, manager)
 	}
-	rec.Recovery.Outlook = outlookRecord(worstOutlook(outlooksOf(plan.Decision)))
+	rec.Recovery.Readiness = outlookRecord(worstOutlook(outlooksOf(plan.Decision)))
 	for _, o := range plan.Objects {
 		rec.Objects = append(rec.Objects, record.Object(o))
 	}
-	for _, chart := range plan.Charts {
-		rec.Charts = append(rec.Charts, chartRecord(chart))
-	}
+	rec.Charts = plan.Charts
 	rec.Findings = r.planFindings(j, plan)
 	rec.Actions = r.actionRecords(j, plan)
 	// Without a usable store nothing can be archived. Report how many segments, and how
@@ -139,9 +135,9 @@ func (r *runner) planRecord(j job, plan sdk.Plan, unanswered []string) record.Ta
 	return rec
 }
 
-// addManagerToRecord adds the segments, recovery points and chart of one queue manager to
+// addManagerToRecord adds the segments and recovery points of one queue manager to
 // a record.
-func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision, identity platform.LogIdentity) {
+func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 	inv := manager.Inventory
 	if !inv.Observed.IsZero() {
 		rec.Observed = inv.Observed.Format(time.RFC3339)
@@ -161,9 +157,6 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision, id
 	}
 	rec.Recovery.Restart = cmp.Or(rec.Recovery.Restart, oldestPoint(inv, recovery.Restart))
 	rec.Recovery.Media = cmp.Or(rec.Recovery.Media, oldestPoint(inv, recovery.Media))
-	if chart, ok := timelineChart(manager, identity.LogTitle(inv)); ok {
-		rec.Charts = append(rec.Charts, chart)
-	}
 }
 
 // oldestPoint returns the oldest recovery point of a kind, or nil if none is known. A
@@ -197,7 +190,7 @@ func guaranteeRecord(s recovery.Strategy) record.Guarantee {
 	return record.Guarantee{
 		Restart:       guarantee.Restart.Readiness.String(),
 		MediaRecovery: guarantee.Media.Readiness.String(),
-		StartUpDamage: guarantee.StartupDamage.Readiness.String(),
+		StartupDamage: guarantee.StartupDamage.Readiness.String(),
 	}
 }
 
@@ -241,12 +234,12 @@ func worstOutlook(all []recovery.Outlook) recovery.Outlook {
 	return worst
 }
 
-func outlookRecord(o recovery.Outlook) record.Outlook {
-	return record.Outlook{Restart: readinessRecord(o.Restart), MediaRecovery: readinessRecord(o.Media), StartUpDamage: readinessRecord(o.StartupDamage)}
+func outlookRecord(o recovery.Outlook) record.Readiness {
+	return record.Readiness{Restart: readinessRecord(o.Restart), MediaRecovery: readinessRecord(o.Media), StartupDamage: readinessRecord(o.StartupDamage)}
 }
 
-func readinessRecord(r recovery.Recovery) record.Readiness {
-	return record.Readiness{
+func readinessRecord(r recovery.Recovery) record.Scenario {
+	return record.Scenario{
 		Ready: r.Readiness.String(), Needs: r.Total, OnSystem: r.OnSystem, InStore: r.InStore,
 		Missing: r.Missing, First: r.First, Last: r.Last,
 	}

@@ -19,7 +19,7 @@ import (
 
 // This file holds the disasters that TestJournalSoak (soak_journal_test.go) injects into
 // a simulated IBM i queue manager. Each mqhk run predicts whether a recovery can start
-// "at once" or needs deleted receivers back from the store ("restore first"). Each
+// "immediate" or needs deleted receivers back from the store ("restore-first"). Each
 // recovery is compared with that prediction and with the ground truth, which is the
 // simulator's internal state.
 
@@ -34,25 +34,25 @@ type disaster struct {
 	// readsFrom returns the number of the segment in which the recovery actually starts reading.
 	readsFrom func(groundTruth) uint64
 	// predicted selects the run's prediction for this recovery.
-	predicted func(record.Outlook) record.Readiness
+	predicted func(record.Readiness) record.Scenario
 }
 
 // disasters has one entry for each kind of recovery that a run predicts in its
-// record.Outlook.
+// record.Readiness.
 var disasters = []disaster{
 	{
 		name: "the queue manager crashes", crashes: true,
 		inject:         func(*soakFixture, *sim.Estate) error { return nil },
 		recoverCommand: "STRMQM MQMNAME(ORDERS)",
 		readsFrom:      func(truth groundTruth) uint64 { return truth.restart },
-		predicted:      func(o record.Outlook) record.Readiness { return o.Restart },
+		predicted:      func(o record.Readiness) record.Scenario { return o.Restart },
 	},
 	{
 		name:           "every queue is damaged",
 		inject:         damageQueues,
 		recoverCommand: "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)",
 		readsFrom:      func(truth groundTruth) uint64 { return truth.queues },
-		predicted:      func(o record.Outlook) record.Readiness { return o.MediaRecovery },
+		predicted:      func(o record.Readiness) record.Scenario { return o.MediaRecovery },
 	},
 	{
 		name: "crash, and the queue manager object is damaged", crashes: true,
@@ -62,7 +62,7 @@ var disasters = []disaster{
 		},
 		recoverCommand: "STRMQM MQMNAME(ORDERS)",
 		readsFrom:      func(truth groundTruth) uint64 { return min(truth.restart, truth.manager) },
-		predicted:      func(o record.Outlook) record.Readiness { return o.StartUpDamage },
+		predicted:      func(o record.Readiness) record.Scenario { return o.StartupDamage },
 	},
 }
 
@@ -78,7 +78,7 @@ func damageQueues(soak *soakFixture, e *sim.Estate) error {
 // checkDisasters injects each disaster into its own copy of the simulated system and
 // recovers from it. The argument outlook is the latest run's prediction of the
 // recoveries.
-func (s *soakFixture) checkDisasters(outlook record.Outlook) {
+func (s *soakFixture) checkDisasters(outlook record.Readiness) {
 	// backOutAndListMessages changes the estate, so it needs a copy of its own.
 	reference := s.clone()
 	var wantMessages map[string][]string
@@ -137,7 +137,7 @@ func linkTree(from, to string) error {
 // injectAndRecover injects a disaster and checks the recovery against the run's
 // prediction and the simulator's internal state. Afterwards, the queues must hold the
 // messages in wantMessages.
-func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, wantMessages map[string][]string) {
+func (s *soakFixture) injectAndRecover(d disaster, predicted record.Scenario, wantMessages map[string][]string) {
 	s.rt.Helper()
 	var actual groundTruth
 	s.withEstate(func(e *sim.Estate) error {
@@ -161,7 +161,7 @@ func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, w
 		s.rt.Fatalf("%s: recovery failed although nothing is missing: %v", d.name, err)
 	case err != nil && !isMissingEntry(err): // the error is not about a missing journal entry
 		s.rt.Fatalf("%s: %s are missing, but recovery failed for another reason: %v", d.name, receiverNames(missing), err)
-	case err != nil && predicted.Ready != "restore first":
+	case err != nil && predicted.Ready != "restore-first":
 		s.rt.Fatalf("%s: predicted %+v, but %s are missing: %v", d.name, predicted, receiverNames(missing), err)
 	}
 	if err != nil {
@@ -183,7 +183,7 @@ func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, w
 
 // restorePredicted restores from the store exactly the range of receivers that the
 // prediction names.
-func (s *soakFixture) restorePredicted(d disaster, predicted record.Readiness) {
+func (s *soakFixture) restorePredicted(d disaster, predicted record.Scenario) {
 	s.rt.Helper()
 	list, err := restore.Run(s.t.Context(), restore.Options{
 		Env: s.options(connect.Apply, s.policy).Env(), Target: s.target, Segments: []string{predicted.First + ".." + predicted.Last},

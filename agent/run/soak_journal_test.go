@@ -120,7 +120,7 @@ func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth, unscann
 }
 
 // apply performs one night's run and returns its prediction of the recoveries.
-func (s *soakFixture) apply() record.Outlook {
+func (s *soakFixture) apply() record.Readiness {
 	s.rt.Helper()
 	before := s.readGroundTruth()
 	rec, err := Run(s.t.Context(), s.options(connect.Apply, s.policy))
@@ -144,9 +144,9 @@ func (s *soakFixture) apply() record.Outlook {
 		s.rt.Fatalf("night %d: %s: %s\n%s", s.tally.night, rec.Run.Outcome, target.Error, formatActions(target))
 	}
 	s.countActions(target)
-	outlook := target.Recovery.Outlook
+	outlook := target.Recovery.Readiness
 	if target.ReadBack != nil {
-		outlook = target.ReadBack.Outlook
+		outlook = target.ReadBack.Readiness
 	}
 	s.checkAgainstGroundTruth(target, outlook, actual)
 	return outlook
@@ -177,7 +177,7 @@ func (s *soakFixture) readGroundTruth() (actual groundTruth) {
 
 // checkAgainstGroundTruth compares the system and the run's predictions with the
 // simulator's internal state.
-func (s *soakFixture) checkAgainstGroundTruth(t record.Target, predicted record.Outlook, actual groundTruth) {
+func (s *soakFixture) checkAgainstGroundTruth(t record.Target, predicted record.Readiness, actual groundTruth) {
 	s.rt.Helper()
 	missingForRestart, missingForMedia := s.missingFrom(actual.restart), s.missingFrom(min(actual.restart, actual.media))
 	switch {
@@ -196,20 +196,20 @@ func (s *soakFixture) checkAgainstGroundTruth(t record.Target, predicted record.
 	s.checkPrediction("restart", predicted.Restart, missingForRestart, exact)
 	s.checkPrediction("media recovery", predicted.MediaRecovery, s.missingFrom(actual.media), exact)
 	// A restart that finds a damaged object must recover it too, so it reads both ranges.
-	s.checkPrediction("restart with a damaged object", predicted.StartUpDamage, missingForMedia, exact)
+	s.checkPrediction("restart with a damaged object", predicted.StartupDamage, missingForMedia, exact)
 }
 
 // checkPrediction compares the predicted readiness of a recovery with the receivers
-// that are really missing. "at once" predicts that none is missing, and "restore first"
+// that are really missing. "immediate" predicts that none is missing, and "restore-first"
 // that some must be restored. Unless exact is set, the prediction may be too
 // pessimistic.
-func (s *soakFixture) checkPrediction(kind string, predicted record.Readiness, missing []receiver, exact bool) {
+func (s *soakFixture) checkPrediction(kind string, predicted record.Scenario, missing []receiver, exact bool) {
 	s.rt.Helper()
 	switch {
-	case predicted.Ready == "at once" && len(missing) == 0:
-	case predicted.Ready == "restore first" && len(missing) > 0:
+	case predicted.Ready == "immediate" && len(missing) == 0:
+	case predicted.Ready == "restore-first" && len(missing) > 0:
 		s.tally.add("correct predictions that a restore is needed", 1)
-	case predicted.Ready == "restore first" && !exact:
+	case predicted.Ready == "restore-first" && !exact:
 		s.tally.add("pessimistic predictions", 1)
 	default:
 		s.rt.Fatalf("night %d: the prediction for %s is %+v; missing are %q, exact %v", s.tally.night, kind, predicted, receiverNames(missing), exact)

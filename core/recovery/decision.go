@@ -82,7 +82,7 @@ const (
 	Impossible                 // some are missing, or there is no room to restore them
 )
 
-var readinessNames = [...]string{"unknown", "at once", "restore first", "impossible"}
+var readinessNames = [...]string{"unknown", "immediate", "restore-first", "impossible"}
 
 // String returns the name used in reports.
 func (r Readiness) String() string {

@@ -31,8 +31,7 @@ const (
 	CostRestart                   // Aggressive: a restart first needs segments restored from a store
 )
 
-// costNames appear in JSON output, where "rebuild" stands for media recovery.
-var costNames = [...]string{"nothing", "strategy", "limits", "min-age", "keep-newest", "margin", "unsaved", "rebuild", "restart"}
+var costNames = [...]string{"nothing", "strategy", "limits", "min-age", "keep-newest", "margin", "unsaved", "media-recovery", "restart"}
 
 // String returns the name used in reports.
 func (c Cost) String() string {

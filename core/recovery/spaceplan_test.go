@@ -25,7 +25,7 @@ import (
 // if the goal is met. For example, "limits:12/0" means that lifting the delete limits frees
 // segments 1 and 2, none of which must be archived first.
 //
-// The cost "nothing" is the unchanged rule. With "rebuild", media recovery needs a restore
+// The cost "nothing" is the unchanged rule. With "media-recovery", media recovery needs a restore
 // first, and with "restart" a restart does too. The other costs name the relaxed setting.
 func formatSteps(plan SpacePlan) string {
 	var list []string

@@ -9,80 +9,70 @@ import (
 // ChartKind is the type of a chart.
 type ChartKind string
 
-// Chart kinds. A report cannot draw any other kind and shows the chart's Points as a
-// list.
+// Chart kinds. A report ignores any other kind. The log segments of Plan.Decision need no
+// chart, because a report draws them itself.
 const (
 	// ChartSeries plots Values over time, with Limits as horizontal lines.
 	ChartSeries ChartKind = "series"
 	// ChartWindow shows the part of the log that a recovery would read, as Rows of time
 	// spans between From and To.
 	ChartWindow ChartKind = "window"
-	// ChartTimeline shows a sequence of log segments (Points) and the recovery points in
-	// them (Marks). The host, which is the mqhk agent, adds a timeline for each queue
-	// manager in Plan.Decision.
-	ChartTimeline ChartKind = "timeline"
 )
 
 // Limits on the charts of one plan. The host rejects a plan that exceeds them, because
 // the report must hold every chart.
 const (
 	MaxCharts     = 256
-	MaxChartItems = 4096 // total of values, limits, rows, spans, points and marks in one chart
+	MaxChartItems = 4096 // total of values, limits, rows and spans in one chart
 )
 
 // Chart is the data of a chart in a report. Kind determines which of the other fields are
 // used. Reports may omit charts, so a chart must only illustrate the plan's objects and
 // findings.
 type Chart struct {
-	Kind  ChartKind
-	Title string
+	Kind  ChartKind `json:"kind"`  // series or window
+	Title string    `json:"title"` // heading of the chart
 
-	// Fields of a ChartSeries.
-	Unit   string       // such as "blocks", "%" or "MB"
-	Values []ChartValue // in time order, forecasts last
-	Limits []ChartLimit
+	Unit   string       `json:"unit,omitempty"`   // series: unit of the values, such as "blocks" or "MiB"
+	Values []ChartValue `json:"values,omitempty"` // series: in time order, forecasts last
+	Limits []ChartLimit `json:"limits,omitempty"` // series: horizontal lines
 
-	// Fields of a ChartWindow.
-	From, To time.Time // if zero, the time range of the rows is used
-	Rows     []ChartRow
-
-	// Fields of a ChartTimeline.
-	Points    []ChartPoint // oldest first
-	Marks     []ChartMark
-	FirstKept int // index of the oldest point that is kept; 0 if none is deleted
-	Omitted   int // number of segments that are left out of Points
+	From time.Time  `json:"from,omitzero"`  // window: start; if zero, the earliest time in the rows
+	To   time.Time  `json:"to,omitzero"`    // window: end; if zero, the latest time in the rows
+	Rows []ChartRow `json:"rows,omitempty"` // window: from top to bottom
 }
 
-// ChartValue is one value of a series. For a forecast, Value is the middle of the
-// interval from Low to High.
+// ChartValue is one measured or forecast value of a series.
 type ChartValue struct {
-	At        time.Time
-	Value     float64
-	Forecast  bool
-	Low, High float64
+	At       time.Time `json:"at"`                 // time of the measurement or forecast
+	Value    float64   `json:"value"`              // in the unit of the chart
+	Forecast bool      `json:"forecast,omitempty"` // the value is a forecast
+	Low      float64   `json:"low,omitempty"`      // lower bound of a forecast
+	High     float64   `json:"high,omitempty"`     // upper bound of a forecast
 }
 
 // ChartLimit is a horizontal line in a series, such as a threshold or a capacity.
 type ChartLimit struct {
-	Name  string
-	Value float64
+	Name  string  `json:"name"`  // label of the line
+	Value float64 `json:"value"` // in the unit of the chart
 }
 
 // ChartRow is one row of a [ChartWindow]. It shows a coupling facility structure or the
 // log of one member of a queue-sharing group. A row without spans shows only its Text.
 type ChartRow struct {
-	Kind  string // "structure" or "log"
-	Name  string
-	Spans []ChartSpan
-	Text  string // summary, such as "QMBK, logs of QMA1 and QMA2"
+	Kind  string      `json:"kind"`            // shown before the name, such as "structure" or "log"
+	Name  string      `json:"name"`            // name of the structure or member
+	Spans []ChartSpan `json:"spans,omitempty"` // in time order
+	Text  string      `json:"text,omitempty"`  // summary, such as "QMBK, logs of QMA1 and QMA2"
 }
 
 // ChartSpan is a time range within a row. A zero time is unknown, and the span then
 // extends to that edge of the window.
 type ChartSpan struct {
-	From, To time.Time
-	State    SpanState
-	Text     string // label, such as a data set name
+	From  time.Time `json:"from,omitzero"`  // start
+	To    time.Time `json:"to,omitzero"`    // end
+	State SpanState `json:"state"`          // determines the colour and the legend
+	Text  string    `json:"text,omitempty"` // label, such as a data set name
 }
 
 // SpanState classifies a [ChartSpan].
@@ -97,19 +87,6 @@ const (
 	SpanExpiring SpanState = "expiring" // log that expires while it is still needed
 	SpanMissing  SpanState = "missing"  // log that was not found
 )
-
-// ChartPoint is a log segment in a timeline. At is the timestamp of its first entry as
-// the system wrote it. Verdict and State have the same values as for segments in a
-// report.
-type ChartPoint struct{ Name, At, Verdict, State string }
-
-// ChartMark is a recovery point in a timeline, at time At in the segment with index
-// Point.
-type ChartMark struct {
-	Kind  string
-	Point int
-	At    string
-}
 
 // ValidateCharts returns an error if charts exceed [MaxCharts] or [MaxChartItems], or
 // contain a value that is NaN or infinite.
@@ -126,7 +103,7 @@ func ValidateCharts(charts []Chart) error {
 }
 
 func (c Chart) validate() error {
-	items := len(c.Values) + len(c.Limits) + len(c.Rows) + len(c.Points) + len(c.Marks)
+	items := len(c.Values) + len(c.Limits) + len(c.Rows)
 	for _, row := range c.Rows {
 		items += len(row.Spans)
 	}

@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 var (
@@ -181,19 +181,19 @@ func (d upcomingData) InOrder() []upcomingRun {
 
 // trendGraphs returns the charts of a task that have at least two values.
 func trendGraphs(trend service.Trend) (graphs []chart.Graph) {
-	size, freed := record.Chart{Title: "Log size", Unit: "B"}, record.Chart{Title: "Space freed", Unit: "B"}
-	duration := record.Chart{Title: "Duration", Unit: "s"}
+	size, freed := sdk.Chart{Title: "Log size", Unit: "B"}, sdk.Chart{Title: "Space freed", Unit: "B"}
+	duration := sdk.Chart{Title: "Duration", Unit: "s"}
 	for _, r := range slices.Backward(trend.Runs) {
-		at := r.Started.Format(time.RFC3339)
-		duration.Values = append(duration.Values, record.Value{At: at, Value: r.Seconds})
+		at := r.Started
+		duration.Values = append(duration.Values, sdk.ChartValue{At: at, Value: r.Seconds})
 		if r.LogBytes != nil {
-			size.Values = append(size.Values, record.Value{At: at, Value: float64(*r.LogBytes)})
+			size.Values = append(size.Values, sdk.ChartValue{At: at, Value: float64(*r.LogBytes)})
 		}
 		if r.LogBytes != nil && r.Mode == "apply" || r.BytesFreed > 0 {
-			freed.Values = append(freed.Values, record.Value{At: at, Value: float64(r.BytesFreed)})
+			freed.Values = append(freed.Values, sdk.ChartValue{At: at, Value: float64(r.BytesFreed)})
 		}
 	}
-	for _, ch := range []record.Chart{scaleBytes(size), scaleBytes(freed), duration} {
+	for _, ch := range []sdk.Chart{scaleBytes(size), scaleBytes(freed), duration} {
 		ch.Title += " (" + ch.Unit + ")"
 		if graph, ok := chart.SeriesGraph(ch); ok && len(ch.Values) > 1 {
 			graphs = append(graphs, graph)
@@ -203,9 +203,9 @@ func trendGraphs(trend service.Trend) (graphs []chart.Graph) {
 }
 
 // scaleBytes converts a chart to the largest binary unit that its values reach.
-func scaleBytes(ch record.Chart) record.Chart {
+func scaleBytes(ch sdk.Chart) sdk.Chart {
 	for _, unit := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if !slices.ContainsFunc(ch.Values, func(v record.Value) bool { return v.Value >= 1024 }) {
+		if !slices.ContainsFunc(ch.Values, func(v sdk.ChartValue) bool { return v.Value >= 1024 }) {
 			break
 		}
 		ch.Unit = unit

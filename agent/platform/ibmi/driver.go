@@ -78,12 +78,6 @@ func (Driver) ContinuesLog(earlier, later string) bool {
 	return same && before == after
 }
 
-// LogTitle returns the journal.
-func (Driver) LogTitle(inv recovery.Inventory) string {
-	journal, _ := ibmi.ParseIncarnation(inv.Incarnation)
-	return journal
-}
-
 func formatTimestamp(s mq.Timestamp) string {
 	if s.IsZero() {
 		return ""

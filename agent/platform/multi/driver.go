@@ -129,15 +129,6 @@ func (Driver) ContinuesLog(earlier, later string) bool { return multi.ContinuesL
 // SameStart implements [platform.LogIdentity].
 func (Driver) SameStart(a, b string) bool { return multi.SameStart(a, b) }
 
-// LogTitle returns the queue manager and its log directory, because the whole incarnation
-// (the text that identifies the log) is too long to show.
-func (Driver) LogTitle(inv recovery.Inventory) string {
-	if dir := multi.LogDirectory(inv.Incarnation); dir != "" {
-		return inv.QueueManager + ", log in " + dir
-	}
-	return inv.QueueManager
-}
-
 // Preflight checks that mqhk has the access that it needs: it checks the user that it
 // runs as, the queries of a plan and the file permissions.
 func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {

@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Graph is the layout of a series chart. Its lines are SVG point lists in a box of 1000 by
-// 1000, and vertical positions count from the top. Its text is not escaped.
+// 1000, and vertical positions count from the top.
 type Graph struct {
 	Title                    string
 	Measured, Forecast, Band string
@@ -28,47 +29,66 @@ type LimitLine struct {
 	LabelBelow bool
 }
 
-// SeriesGraph lays out a series chart. It returns false if no value has a valid time.
-func SeriesGraph(ch record.Chart) (Graph, bool) {
-	samples := parseSamples(ch)
-	if len(samples) == 0 {
+// SeriesGraph lays out a series chart. It returns false if the chart has no values.
+func SeriesGraph(ch sdk.Chart) (Graph, bool) {
+	if len(ch.Values) == 0 {
 		return Graph{}, false
 	}
-	p := newPlot(ch, samples, 0)
-	step := roundStep((p.high - p.low) / 4)
-	top := p.high + (p.high-p.low)/8 // leaves room for the label of the highest limit
-	x := func(s sample) Percent { return PercentOf(float64(s.at.Unix()-p.first.Unix()), p.span) }
-	y := func(value float64) Percent { return 100 - PercentOf(value-p.low, top-p.low) }
-	point := func(s sample, value float64) string { return fmt.Sprintf("%.0f,%.0f", 10*x(s), 10*y(value)) }
+	values := slices.SortedStableFunc(slices.Values(ch.Values), func(a, b sdk.ChartValue) int { return a.At.Compare(b.At) })
+	last := values[len(values)-1]
+	axis := timeAxis{values[0].At, last.At}
+	low, high := valueRange(ch)
+	top := high + (high-low)/8 // leaves room for the label of the highest limit
+	y := func(value float64) Percent { return 100 - PercentOf(value-low, top-low) }
+	point := func(v sdk.ChartValue, value float64) string {
+		return fmt.Sprintf("%.0f,%.0f", 10*axis.position(v.At), 10*y(value))
+	}
 
-	g := Graph{Title: ch.Title, Times: timeTicks(p.first, samples[len(samples)-1].at), Notes: seriesNotes(ch, samples)[1:]}
+	g := Graph{Title: ch.Title, Times: axis.ticks()}
 	var measured, forecast, upper, lower []string
-	for _, s := range samples {
-		low, high, isForecast := s.interval()
-		if !isForecast {
-			measured = append(measured, point(s, s.value.Value))
-			g.NowX, g.NowY = x(s), y(s.value.Value)
+	for _, v := range values {
+		if !v.Forecast {
+			measured = append(measured, point(v, v.Value))
+			g.NowX, g.NowY = axis.position(v.At), y(v.Value)
+			g.Notes = []string{fmt.Sprintf("Last measured: %s at %s.", strings.TrimSpace(formatValue(v.Value)+" "+ch.Unit), axis.label(v.At))}
 			// The forecast and its band start at the last measurement.
-			forecast, upper, lower = nil, nil, nil
+			forecast, upper, lower, v.Low, v.High = nil, nil, nil, v.Value, v.Value
 		}
-		forecast, upper, lower = append(forecast, point(s, s.value.Value)), append(upper, point(s, high)), append(lower, point(s, low))
+		forecast, upper, lower = append(forecast, point(v, v.Value)), append(upper, point(v, v.High)), append(lower, point(v, v.Low))
 	}
 	g.Measured = strings.Join(measured, " ")
-	if len(forecast) > 1 {
+	if last.Forecast {
 		slices.Reverse(lower)
 		g.Forecast, g.Band = strings.Join(forecast, " "), strings.Join(slices.Concat(upper, lower), " ")
+		g.Notes = append(g.Notes, fmt.Sprintf("Forecast for %s: %s, between %s and %s.",
+			axis.label(last.At), formatValue(last.Value), formatValue(last.Low), formatValue(last.High)))
 	}
+	step := roundStep((high - low) / 4)
 	for i := range 6 {
-		if value := (math.Ceil(p.low/step) + float64(i)) * step; value <= top {
+		if value := (math.Ceil(low/step) + float64(i)) * step; value <= top {
 			g.Values = append(g.Values, Tick{y(value), formatValue(value)})
 		}
 	}
 	for i, limit := range ch.Limits {
 		// Limits are often close to each other, so only the highest has its label above.
-		isLower := slices.ContainsFunc(ch.Limits, func(other record.Limit) bool { return other.Value > limit.Value })
+		isLower := slices.ContainsFunc(ch.Limits, func(other sdk.ChartLimit) bool { return other.Value > limit.Value })
 		g.Limits = append(g.Limits, LimitLine{Percent(1 + 40*(i/2%2)), y(limit.Value), cmp.Or(limit.Name, "limit") + " at " + formatValue(limit.Value), isLower})
 	}
 	return g, true
+}
+
+// valueRange returns the range of the vertical axis, which includes 0 and is not empty.
+func valueRange(ch sdk.Chart) (low, high float64) {
+	for _, v := range ch.Values {
+		low, high = min(low, v.Value, v.Low), max(high, v.Value, v.High)
+	}
+	for _, limit := range ch.Limits {
+		low, high = min(low, limit.Value), max(high, limit.Value)
+	}
+	if high == low {
+		high = 1
+	}
+	return low, high
 }
 
 // roundStep rounds a positive number up to 1, 2 or 5 times a power of ten.
@@ -80,4 +100,15 @@ func roundStep(step float64) float64 {
 		}
 	}
 	return 10 * power
+}
+
+// formatValue formats a number briefly enough for the margin of a graph.
+func formatValue(v float64) string {
+	switch size := math.Abs(v); {
+	case size >= 1e7 && size < 1e13:
+		return strconv.FormatFloat(v/1e6, 'f', 0, 64) + "M"
+	case size >= 100 && size < 1e7:
+		return strconv.FormatFloat(v, 'f', 0, 64)
+	}
+	return strconv.FormatFloat(v, 'g', 4, 64)
 }

@@ -3,258 +3,221 @@ package chart
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// Percent is a position or length as a percentage of a chart's width or height. An SVG
-// image with such coordinates fits any page width without scaling its text.
-type Percent float64
-
-func (p Percent) String() string {
-	return strconv.FormatFloat(math.Round(float64(p)*100)/100, 'f', -1, 64) + "%"
-}
-
-// InRightHalf reports whether a label at p has more room on its left than on its right.
-func (p Percent) InRightHalf() bool { return p > 50 }
-
-// PercentOf returns part as a percentage of whole, limited to the range from 0 to 100.
-func PercentOf(part, whole float64) Percent {
-	if fraction := part / whole; fraction > 0 { // false for NaN
-		return Percent(100 * min(fraction, 1))
-	}
-	return 0
-}
-
-// Lanes is the layout of a timeline or window chart: horizontal lanes that share an axis.
-// Its text is not escaped.
+// Lanes is the layout of a chart of horizontal lanes that share an axis.
 type Lanes struct {
 	Title       string
 	Lanes       []Lane
 	First, Last string // labels for the ends of the axis
 	Ticks       []Tick
-	Legend      []LegendItem
+	Legend      []Style
+	HasPoints   bool // a lane shows a recovery point
 	Notes       []string
-}
-
-// HasPoints reports whether any lane shows a recovery point.
-func (l Lanes) HasPoints() bool {
-	return slices.ContainsFunc(l.Lanes, func(lane Lane) bool { return lane.IsPoint })
 }
 
 // Lane is one row of [Lanes].
 type Lane struct {
-	Name, Note  string
-	Bars        []Bar   // in drawing order
-	Dividers    string  // SVG path of the lines between segments, in a box of 1000 by 1
-	Cutoff      Percent // 0 if there is none
-	CutoffLabel string  // default "cutoff"
-	IsPoint     bool    // the only bar leads from a recovery point to the end of the log
+	Name, Note string
+	Bars       []Bar  // in drawing order
+	Dividers   string // SVG path of the lines between segments, in a box of 1000 by 1
+	Marker     Tick   // a vertical line, if it has a label
+	IsPoint    bool   // the only bar leads from a recovery point to the end of the log
 }
 
 // Bar is an interval in a [Lane].
 type Bar struct {
-	X, Width Percent
-	Style    string // a verdict or span state as a CSS class, or "other"
-	Text     string
+	X, Width    Percent
+	Class, Text string
 }
 
-// Tick is a labelled position on an axis.
-type Tick struct {
-	At    Percent
-	Label string
-}
-
-// LegendItem explains a [Bar] style.
-type LegendItem struct{ Style, Meaning string }
+// Style is the CSS class of a kind of [Bar], and its text in the legend.
+type Style struct{ Class, Meaning string }
 
 const (
 	minBarWidth = 0.6 // keeps one missing segment among thousands visible
 	maxDividers = 80  // more would hide the pattern of the bars
-	otherStyle  = "other"
 )
 
-func newBar(from, to Percent, style, text string) Bar {
+// addBar adds a bar to lane, and its style to the legend.
+func (l *Lanes) addBar(lane *Lane, from, to Percent, style Style, detail string) {
 	width := max(to-from, minBarWidth)
-	return Bar{X: min(from, 100-width), Width: width, Style: style, Text: text}
-}
-
-func (l *Lanes) addLegend(style, meaning string) {
-	if item := (LegendItem{style, meaning}); !slices.Contains(l.Legend, item) {
-		l.Legend = append(l.Legend, item)
+	lane.Bars = append(lane.Bars, Bar{min(from, 100-width), width, style.Class, strings.TrimSuffix(style.Meaning+": "+detail, ": ")})
+	if !slices.Contains(l.Legend, style) {
+		l.Legend = append(l.Legend, style)
 	}
 }
 
-// Log is a timeline chart with all segments of its target, including those that the chart
-// omits.
+var otherStyle = Style{"other", "other"}
+
+var verdictStyles = map[recovery.VerdictKind]Style{
+	recovery.Keep:          {"keep", "keep"},
+	recovery.Delete:        {"delete", "eligible for deletion"},
+	recovery.ArchiveDelete: {"archive-delete", "archive, then delete"},
+	recovery.Archive:       {"archive", "archive and keep"},
+	recovery.HoldBack:      {"defer", "deletion deferred"},
+	recovery.Archived:      {"archived", "required, in store only"},
+	recovery.Lost:          {"lost", "required but missing"},
+}
+
+// Log is the segments of one queue manager with the verdicts of one plan, oldest first.
 type Log struct {
 	Name     string // labels the lane
-	Chart    record.Chart
 	Segments []record.Segment
 }
 
-// TimelineLanes lays out one or more plans for the same log: a lane for each plan, then a
-// lane for each recovery point. Every segment has the same width. noun is the platform's
-// term for a segment. Each chart must have at least one point.
-func TimelineLanes(noun string, logs ...Log) Lanes {
-	first := logs[0].Chart
-	l := Lanes{Title: first.Title, First: pointLabel(first.Points[0]), Last: pointLabel(first.Points[len(first.Points)-1])}
-	var points []Lane
+// Timeline lays out one or more plans for the same log: a lane for each plan, then a lane
+// for each segment that contains recovery points. Every segment has the same width. noun is
+// the platform's term for a segment. The first log must not be empty.
+func Timeline(title, noun string, logs []Log, points []record.Point) Lanes {
+	segments := logs[0].Segments
+	l := Lanes{Title: title, First: segments[0].Name, Last: segments[len(segments)-1].Name}
 	for _, log := range logs {
-		slots := buildSlots(log.Chart, log.Segments)
-		offsets := make([]int, len(slots)+1) // the number of segments before each slot
-		for i, s := range slots {
-			offsets[i+1] = offsets[i] + max(s.omitted, 1)
-		}
-		l.addLogLane(log, slots, offsets, noun)
-		for _, lane := range pointLanes(log.Chart, slots, offsets) {
-			if !slices.ContainsFunc(points, func(other Lane) bool { return other.Name == lane.Name && other.Note == lane.Note }) {
-				points = append(points, lane)
-			}
+		l.addLog(log, noun)
+	}
+	kinds := map[string][]string{} // by segment
+	for _, p := range points {
+		if !slices.Contains(kinds[p.Segment], p.Kind) {
+			kinds[p.Segment] = append(kinds[p.Segment], p.Kind)
 		}
 	}
-	l.Lanes = append(l.Lanes, points...)
-	for _, mark := range first.Marks {
-		if mark.Point < 0 || mark.Point >= len(first.Points) {
-			l.Notes = append(l.Notes, "Not in this chain: "+markText(mark)+".")
+	for i, s := range segments {
+		if len(kinds[s.Name]) > 0 {
+			x := PercentOf(float64(i)+0.5, float64(len(segments)))
+			l.Lanes = append(l.Lanes, Lane{Name: strings.Join(kinds[s.Name], ", "), Note: s.Name, IsPoint: true, Bars: []Bar{{X: x, Width: 100 - x}}})
+			l.HasPoints = true
 		}
 	}
 	return l
 }
 
-// addLogLane adds a lane with one bar for each run of segments that have the same verdict.
-func (l *Lanes) addLogLane(log Log, slots []slot, offsets []int, noun string) {
-	total := offsets[len(slots)]
-	position := func(i int) Percent { return PercentOf(float64(offsets[i]), float64(total)) }
-	lane := Lane{Name: log.Name, Note: humanize.Count(total, noun) + ", no cutoff"}
+// addLog adds a lane with one bar for each run of segments that have the same verdict.
+func (l *Lanes) addLog(log Log, noun string) {
+	total := len(log.Segments)
+	position := func(i int) Percent { return PercentOf(float64(i), float64(total)) }
+	lane := Lane{Name: log.Name, Note: humanize.Count(total, noun)}
 	from := 0
-	for i, s := range slots {
-		if slotStartChar(s, log.Chart) == "#" {
-			lane.Cutoff = position(i)
-			lane.Note = humanize.Count(total, noun) + ", cutoff before " + s.point.Name
-		}
-		if i+1 < len(slots) && slots[i+1].point.Verdict == s.point.Verdict {
+	for i, s := range log.Segments {
+		if i+1 < total && log.Segments[i+1].Verdict == s.Verdict {
 			continue
 		}
-		style, meaning := otherStyle, styleFor(s.point.Verdict).meaning
-		if meaning != mixedStyle.meaning {
-			style = strings.ReplaceAll(s.point.Verdict, "+", "-")
+		verdict := recovery.ParseVerdictKind(s.Verdict)
+		l.addBar(&lane, position(from), position(i+1), cmp.Or(verdictStyles[verdict], otherStyle), humanize.Count(i+1-from, noun))
+		if from = i + 1; verdict.Deletes() {
+			lane.Marker = Tick{position(from), "cutoff"}
 		}
-		l.addLegend(style, meaning)
-		lane.Bars = append(lane.Bars, newBar(position(from), position(i+1), style, humanize.Count(offsets[i+1]-offsets[from], noun)+": "+meaning))
-		from = i + 1
 	}
 	// A bar that was widened to minBarWidth must not be covered by its neighbour.
 	slices.SortStableFunc(lane.Bars, func(a, b Bar) int { return cmp.Compare(b.Width, a.Width) })
-	if total <= maxDividers {
-		var path strings.Builder
-		for i := 1; i < total; i++ {
-			fmt.Fprintf(&path, "M%d 0v1", (1000*i+total/2)/total)
-		}
-		lane.Dividers = path.String()
+	for i := 1; i < total && total <= maxDividers; i++ {
+		lane.Dividers += fmt.Sprintf("M%d 0v1", (1000*i+total/2)/total)
 	}
 	l.Lanes = append(l.Lanes, lane)
 }
 
-// pointLanes returns a lane for each segment that contains recovery points, oldest first.
-func pointLanes(ch record.Chart, slots []slot, offsets []int) (lanes []Lane) {
-	for i, s := range slots {
-		var kinds []string
-		var oldest record.Mark
-		var within float64
-		for _, mark := range ch.Marks {
-			if s.omitted > 0 || mark.Point != s.index {
-				continue
-			}
-			// A mark with a time is more precise than one without.
-			if at := relativePosition(s, mark.At); oldest.At == "" || mark.At != "" && at < within {
-				oldest, within = mark, at
-			}
-			kind := mark.Kind
-			if kind == "media" {
-				kind = "media recovery"
-			}
-			if !slices.Contains(kinds, kind) {
-				kinds = append(kinds, kind)
-			}
-		}
-		if len(kinds) > 1 { // on IBM i, the published point repeats the older of the other two
-			kinds = slices.DeleteFunc(kinds, func(kind string) bool { return kind == "published" })
-		}
-		if len(kinds) > 0 {
-			x := PercentOf(float64(offsets[i])+within, float64(offsets[len(slots)]))
-			lanes = append(lanes, Lane{
-				Name: strings.Join(kinds, ", "), Note: pointLabel(record.TimelinePoint{Name: s.point.Name, At: oldest.At}),
-				IsPoint: true, Bars: []Bar{{X: x, Width: 100 - x}},
-			})
-		}
-	}
-	return lanes
+// spanOrder is the order in which overlapping spans are drawn.
+var spanOrder = []sdk.SpanState{sdk.SpanArchive, sdk.SpanActive, sdk.SpanNeeded, sdk.SpanImage, sdk.SpanExpiring, sdk.SpanMissing}
+
+var spanStyles = map[sdk.SpanState]Style{
+	sdk.SpanArchive:  {"span-archive", "archived log"},
+	sdk.SpanActive:   {"span-active", "active log"},
+	sdk.SpanNeeded:   {"span-needed", "log required for recovery"},
+	sdk.SpanImage:    {"span-image", "backup"},
+	sdk.SpanExpiring: {"span-expiring", "log expires while still required"},
+	sdk.SpanMissing:  {"span-missing", "log not found"},
 }
 
-// pointLabel returns the name of a segment and its time, if known.
-func pointLabel(p record.TimelinePoint) string {
-	if p.At == "" {
-		return p.Name
+// Window lays out a window chart. If its times are unknown, the lanes have no bars.
+func Window(ch sdk.Chart) Lanes {
+	var times []time.Time
+	for _, row := range ch.Rows {
+		for _, span := range row.Spans {
+			times = append(times, span.From, span.To)
+		}
 	}
-	date, clock := splitTimestamp(p.At)
-	return p.Name + ", " + strings.TrimSpace(date+" "+clock)
-}
-
-// WindowLanes lays out a window chart. If its times are unknown, the lanes have no bars.
-func WindowLanes(ch record.Chart) Lanes {
-	l := Lanes{Title: ch.Title}
-	const steps = 10000
-	axis, hasTimes := newTimeAxis(ch, steps)
+	axis := timeAxis{ch.From, ch.To}
+	if times = slices.DeleteFunc(times, time.Time.IsZero); len(times) > 0 {
+		axis = timeAxis{cmp.Or(ch.From, slices.MinFunc(times, time.Time.Compare)), cmp.Or(ch.To, slices.MaxFunc(times, time.Time.Compare))}
+	}
+	l := Lanes{Title: ch.Title, Notes: []string{"No chart is shown because the times are unknown."}}
+	hasTimes := !axis.from.IsZero() && axis.to.After(axis.from)
 	if hasTimes {
-		l.First, l.Last, l.Ticks = formatMinute(axis.from), formatMinute(axis.to), timeTicks(axis.from, axis.to)
+		axis.from = axis.from.In(axis.to.Location()) // To is usually the target's clock
+		l.First, l.Last, l.Ticks, l.Notes = axis.label(axis.from), axis.label(axis.to), axis.ticks(), nil
 	}
-	for _, row := range ch.Rows[:min(len(ch.Rows), maxWindowRows)] {
+	byOrder := func(a, b sdk.ChartSpan) int {
+		return slices.Index(spanOrder, a.State) - slices.Index(spanOrder, b.State)
+	}
+	for _, row := range ch.Rows {
 		lane := Lane{Name: row.Kind + " " + row.Name, Note: row.Text}
-		byPriority := func(a, b record.Span) int { return spanStyleIndex(a.State) - spanStyleIndex(b.State) }
-		for _, span := range slices.SortedStableFunc(slices.Values(row.Spans), byPriority) {
-			if !hasTimes {
-				break
+		for _, span := range slices.SortedStableFunc(slices.Values(row.Spans), byOrder) {
+			if hasTimes {
+				l.addBar(&lane, axis.position(span.From), axis.position(cmp.Or(span.To, axis.to)), cmp.Or(spanStyles[span.State], otherStyle), span.Text)
 			}
-			s := spanStyles[spanStyleIndex(span.State)]
-			style := "span-" + cmp.Or(string(s.state), otherStyle)
-			from, to := PercentOf(float64(axis.column(span.From, 0)), steps), PercentOf(float64(axis.column(span.To, steps)), steps)
-			lane.Bars = append(lane.Bars, newBar(from, to, style, strings.TrimSuffix(s.meaning+": "+span.Text, ": ")))
-			l.addLegend(style, s.meaning)
 		}
 		l.Lanes = append(l.Lanes, lane)
 	}
-	l.Notes = windowNotes(ch, make([]bool, len(spanStyles)), hasTimes)
 	return l
 }
 
-// timeTicks returns at most five ticks at round times between from and to. It leaves out
-// ticks so close to an end that their label would not fit.
-func timeTicks(from, to time.Time) (ticks []Tick) {
-	const day = 24 * time.Hour
-	span := to.Sub(from)
-	step := (span / 5).Truncate(day) + day
-	for _, minutes := range []int{1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720} {
-		if round := time.Duration(minutes) * time.Minute; span/5 < round {
-			step = round
-			break
+// RecoveryWindow lays out the recovery window of a runbook, with a lane for each queue
+// manager. The events are evenly spaced, because some are hours apart and others
+// milliseconds. There are no lanes if the end of a log has no time.
+func RecoveryWindow(w runbook.Window) Lanes {
+	last := func(events []runbook.Event) (at time.Time) {
+		for _, e := range events {
+			if e.At.After(at) {
+				at = e.At
+			}
 		}
+		return at
 	}
-	layout := "15:04"
-	if step >= day {
-		layout = "Jan 2"
-	}
-	midnight := time.Date(from.Year(), from.Month(), from.Day(), 0, 0, 0, 0, from.Location())
-	for at := midnight.Add(from.Sub(midnight).Truncate(step)); at.Before(to) && len(ticks) < 5; at = at.Add(step) {
-		if x := PercentOf(float64(at.Unix()-from.Unix()), float64(to.Unix()-from.Unix())); x > 5 && x < 95 {
-			ticks = append(ticks, Tick{x, at.Format(layout)})
+	var times []time.Time
+	for _, t := range w.Timelines {
+		if t.End.IsZero() {
+			return Lanes{}
 		}
+		times = append(times, last(t.PageSetBackups), last(t.StructureBackups), t.End)
 	}
-	return ticks
+	times = slices.DeleteFunc(times, time.Time.IsZero)
+	slices.SortFunc(times, time.Time.Compare)
+	times = slices.CompactFunc(times, time.Time.Equal)
+	position := func(at time.Time) Percent {
+		i, _ := slices.BinarySearchFunc(times, at, time.Time.Compare)
+		return PercentOf(float64(i+1), float64(len(times))+0.2)
+	}
+	l := Lanes{Title: "Logs and backups", Notes: []string{"Time runs from left to right, not to scale."}}
+	point, opens := position(w.To), Percent(0)
+	for _, t := range w.Timelines {
+		lane := Lane{Name: t.Member, Note: "end of log " + t.End.UTC().Format(time.DateTime)}
+		l.addBar(&lane, 0, point, spanStyles[sdk.SpanArchive], "")
+		if end := position(t.End); end > point {
+			l.addBar(&lane, point, end, Style{"delete", "log that is discarded"}, "")
+		}
+		// The bars differ in width so that both are visible if the times are equal.
+		if at := last(t.PageSetBackups); !at.IsZero() {
+			l.addBar(&lane, position(at)-2, position(at), Style{"span-active", "last page set backup"}, "")
+			opens = max(opens, position(at))
+		}
+		if at := last(t.StructureBackups); !at.IsZero() {
+			l.addBar(&lane, position(at)-1, position(at), Style{"span-image", "last BACKUP CFSTRUCT"}, "")
+			opens = max(opens, position(at))
+		}
+		l.Lanes = append(l.Lanes, lane)
+	}
+	if len(l.Lanes) > 0 {
+		lane := Lane{Name: "window", Marker: Tick{point, "recovery point"}}
+		l.addBar(&lane, min(opens, point), point, Style{"span-needed", "recovery window"}, "")
+		l.Lanes = append(l.Lanes, lane)
+	}
+	return l
 }

@@ -116,12 +116,12 @@ const ManualPolicy = "by hand"
 // mode. The record has no observation time, so the operation does not satisfy the rule
 // that the first run on a target is a dry run (see [ledger.Ledger.HasObserved]).
 func (e Env) NewRecord(target mq.Target, task string) record.Record {
-	unknown := record.Readiness{Ready: recovery.ReadinessUnknown.String()}
+	unknown := record.Scenario{Ready: recovery.ReadinessUnknown.String()}
 	t := record.Target{
 		Name: target.Name, Platform: string(target.Platform), Policy: ManualPolicy, Task: task,
-		Recovery: record.Recovery{Needs: []record.Point{}, Outlook: record.Outlook{Restart: unknown, MediaRecovery: unknown, StartUpDamage: unknown}},
+		Recovery: record.Recovery{Needs: []record.Point{}, Readiness: record.Readiness{Restart: unknown, MediaRecovery: unknown, StartupDamage: unknown}},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
-		Findings: []finding.Finding{}, Unanswered: []string{}, Charts: []record.Chart{},
+		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
 	return record.Record{Schema: record.Schema, Targets: []record.Target{t}, Run: record.Run{
 		ID: e.ID, Mode: task, Host: e.Host, Started: e.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,

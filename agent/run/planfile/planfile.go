@@ -22,7 +22,7 @@ import (
 )
 
 // Schema identifies the file format. Other versions are rejected, because a plan is
-// applied exactly or not at all. Some JSON keys, such as "promise", "marks" and "line",
+// applied exactly or not at all. Some JSON keys, such as "marks" and "line",
 // differ from the field names; they are part of the format and of a plan's ID.
 const Schema = "mqhk.plan/v1"
 
@@ -46,7 +46,7 @@ type Task struct {
 	Task         string            `json:"task"`
 	Plugin       record.Plugin     `json:"plugin"`
 	Strategy     string            `json:"strategy"`
-	Guarantee    record.Guarantee  `json:"promise"`
+	Guarantee    record.Guarantee  `json:"guarantee"`
 	Totals       record.Totals     `json:"totals"`
 	Findings     []finding.Finding `json:"findings"`
 	Managers     []QueueManager    `json:"queue_managers"`

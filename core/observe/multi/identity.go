@@ -131,9 +131,6 @@ func (i identity) divergedAt() time.Time {
 	return at
 }
 
-// LogDirectory returns the log directory recorded in an incarnation, or "".
-func LogDirectory(incarnation string) string { return parseIdentity(incarnation).directory }
-
 // SameLog reports whether the named extent is the same in the logs that two incarnations
 // describe. If there is no evidence either way, same is true and known is false.
 func SameLog(a, b, extent string) (same, known bool) {

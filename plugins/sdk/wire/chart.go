@@ -20,7 +20,7 @@ func (e *planEncoder) addChart(chart *sdk.Chart) error {
 }
 
 // chartStrings returns all strings of a chart and its number of items: values, limits,
-// rows, spans, points and marks.
+// rows and spans.
 func chartStrings(chart *sdk.Chart) (texts []string, items int) {
 	texts = []string{string(chart.Kind), chart.Title, chart.Unit}
 	for _, limit := range chart.Limits {
@@ -33,13 +33,7 @@ func chartStrings(chart *sdk.Chart) (texts []string, items int) {
 		}
 		items += len(row.Spans)
 	}
-	for _, point := range chart.Points {
-		texts = append(texts, point.Name, point.At, point.Verdict, point.State)
-	}
-	for _, mark := range chart.Marks {
-		texts = append(texts, mark.Kind, mark.At)
-	}
-	return texts, items + len(chart.Values) + len(chart.Limits) + len(chart.Rows) + len(chart.Points) + len(chart.Marks)
+	return texts, items + len(chart.Values) + len(chart.Limits) + len(chart.Rows)
 }
 
 // encodeChart converts a chart to its wire form. Each string is stored once in the string
@@ -47,7 +41,7 @@ func chartStrings(chart *sdk.Chart) (texts []string, items int) {
 func encodeChart(t *tableWriter, in *sdk.Chart) *Chart {
 	chart := &Chart{
 		Kind: t.ref(string(in.Kind)), Title: t.ref(in.Title), Unit: t.ref(in.Unit),
-		From: EncodeTime(in.From), To: EncodeTime(in.To), FirstKept: int64(in.FirstKept), Omitted: int64(in.Omitted),
+		From: EncodeTime(in.From), To: EncodeTime(in.To),
 	}
 	for _, v := range in.Values {
 		chart.Values = append(chart.Values, &ChartValue{At: EncodeTime(v.At), Value: v.Value, Forecast: v.Forecast, Low: v.Low, High: v.High})
@@ -61,14 +55,6 @@ func encodeChart(t *tableWriter, in *sdk.Chart) *Chart {
 			row.Spans = append(row.Spans, &ChartSpan{From: EncodeTime(s.From), To: EncodeTime(s.To), State: t.ref(string(s.State)), Text: t.ref(s.Text)})
 		}
 		chart.Rows = append(chart.Rows, row)
-	}
-	for _, point := range in.Points {
-		chart.Points = append(chart.Points, &ChartPoint{
-			Name: t.ref(point.Name), At: t.ref(point.At), Verdict: t.ref(point.Verdict), State: t.ref(point.State),
-		})
-	}
-	for _, mark := range in.Marks {
-		chart.Marks = append(chart.Marks, &ChartMark{Kind: t.ref(mark.Kind), Point: int64(mark.Point), At: t.ref(mark.At)})
 	}
 	return chart
 }
@@ -99,12 +85,6 @@ func decodeChart(t *tableReader, message *Chart) (chart sdk.Chart, err error) {
 		Kind: sdk.ChartKind(t.text(message.GetKind())), Title: t.text(message.GetTitle()), Unit: t.text(message.GetUnit()),
 		From: DecodeTime(message.GetFrom()), To: DecodeTime(message.GetTo()),
 	}
-	if chart.FirstKept, err = decodeInt("first_kept", message.GetFirstKept()); err != nil {
-		return chart, err
-	}
-	if chart.Omitted, err = decodeInt("omitted", message.GetOmitted()); err != nil {
-		return chart, err
-	}
 	for _, v := range message.GetValues() {
 		chart.Values = append(chart.Values, sdk.ChartValue{
 			At: DecodeTime(v.GetAt()), Value: v.GetValue(), Forecast: v.GetForecast(), Low: v.GetLow(), High: v.GetHigh(),
@@ -115,18 +95,6 @@ func decodeChart(t *tableReader, message *Chart) (chart sdk.Chart, err error) {
 	}
 	for _, r := range message.GetRows() {
 		chart.Rows = append(chart.Rows, decodeChartRow(t, r))
-	}
-	for _, point := range message.GetPoints() {
-		chart.Points = append(chart.Points, sdk.ChartPoint{
-			Name: t.text(point.GetName()), At: t.text(point.GetAt()), Verdict: t.text(point.GetVerdict()), State: t.text(point.GetState()),
-		})
-	}
-	for _, m := range message.GetMarks() {
-		mark := sdk.ChartMark{Kind: t.text(m.GetKind()), At: t.text(m.GetAt())}
-		if mark.Point, err = decodeInt("mark point", m.GetPoint()); err != nil {
-			return chart, err
-		}
-		chart.Marks = append(chart.Marks, mark)
 	}
 	return chart, nil
 }

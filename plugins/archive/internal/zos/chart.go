@@ -113,7 +113,7 @@ func betterState(a, b sdk.SpanState) sdk.SpanState {
 // from the start of the first data set that reaches into the oldest required range, until
 // the time of observation.
 func (p *planner) requiredRow(log *archives.Log) sdk.ChartRow {
-	row := sdk.ChartRow{Kind: "needed of", Name: log.Member, Text: "start unknown"}
+	row := sdk.ChartRow{Kind: "required log of", Name: log.Member, Text: "start unknown"}
 	if len(log.Inventory.Required) == 0 {
 		return row
 	}

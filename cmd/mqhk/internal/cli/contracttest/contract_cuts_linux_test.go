@@ -272,7 +272,7 @@ func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, compl
 		// A command whose outcome is unknown is not repeated until its timeout has passed.
 	case rec.Run.Outcome != run.Applied:
 		t.Errorf("the next run did not succeed:\n%s", describeRun(rec))
-	case len(final.Remaining) > len(complete.Remaining) || final.Outlook.MediaRecovery.Ready != complete.Outlook.MediaRecovery.Ready:
+	case len(final.Remaining) > len(complete.Remaining) || final.Readiness.MediaRecovery.Ready != complete.Readiness.MediaRecovery.Ready:
 		t.Errorf("after the next run (-without a cut +with):\n%s", cmp.Diff(complete, final))
 	}
 	for _, a := range first {
@@ -317,7 +317,7 @@ func (s *system) checkCutsDuringPlans(t *testing.T, uncut uncutRun, random *rand
 				t.Errorf("the incomplete plan deletes %s, which is needed", segment.Name)
 			}
 		}
-		if outlook := plan.Recovery.Outlook; plan.Totals.Lost > 0 || outlook.Restart.Ready == "impossible" || outlook.MediaRecovery.Ready == "impossible" {
+		if outlook := plan.Recovery.Readiness; plan.Totals.Lost > 0 || outlook.Restart.Ready == "impossible" || outlook.MediaRecovery.Ready == "impossible" {
 			t.Errorf("segments are reported as lost: %+v", plan.Findings)
 		}
 	}

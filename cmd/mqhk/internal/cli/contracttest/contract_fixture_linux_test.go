@@ -217,7 +217,7 @@ type state struct {
 	Segments  map[string]string // the state of each segment that is on the system
 	Copies    []string          // the segments that have an intact copy
 	Remaining []string          // the actions of a new plan
-	Outlook   record.Outlook
+	Readiness record.Readiness
 }
 
 func (s *system) observe(t *testing.T) state {
@@ -227,7 +227,7 @@ func (s *system) observe(t *testing.T) state {
 	if plan.Error != "" {
 		t.Fatal(plan.Error)
 	}
-	observed := state{Segments: map[string]string{}, Remaining: describeActions(plan), Outlook: plan.Recovery.Outlook}
+	observed := state{Segments: map[string]string{}, Remaining: describeActions(plan), Readiness: plan.Recovery.Readiness}
 	for _, segment := range plan.Segments {
 		if segment.State != "absent" {
 			observed.Segments[segment.Name] = segment.State

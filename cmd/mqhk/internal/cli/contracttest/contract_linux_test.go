@@ -152,7 +152,7 @@ func (s *system) runScenario(t *testing.T, connection string) (o uncutRun) {
 		restored, err := c.Restore(t.Context(), restoreAll)
 		must(t, err)
 		o.restore = trafficSince(c.proxy, start)
-		if o.AfterRestore = s.observe(t); len(restored) == 0 || o.AfterRestore.Outlook.MediaRecovery.Ready != "at once" {
+		if o.AfterRestore = s.observe(t); len(restored) == 0 || o.AfterRestore.Readiness.MediaRecovery.Ready != "immediate" {
 			t.Fatalf("after restoring %d segments: %+v", len(restored), o.AfterRestore)
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 //go:embed rehearsal.tmpl
@@ -79,7 +79,7 @@ func (r *result) writeHTML(a *cliutil.App) error {
 func (p *page) layOutDiskUse() {
 	const mib = 1 << 20
 	nights := p.scenario.Nights
-	at := func(night int) string { return startTime.Add(time.Duration(night) * day).Format(time.RFC3339) }
+	at := func(night int) time.Time { return startTime.Add(time.Duration(night) * day) }
 	x := func(night int) chart.Percent { return chart.PercentOf(float64(night-1), float64(nights-1)) }
 	var peak int64
 	for _, policy := range p.Policies {
@@ -88,9 +88,9 @@ func (p *page) layOutDiskUse() {
 	for i, policy := range p.Policies {
 		// The limit fixes the vertical axis. The line of a trial that ended early is padded
 		// to fix the horizontal one, and cut off afterwards.
-		series := record.Chart{Limits: []record.Limit{{Value: float64(peak) / mib}}}
+		series := sdk.Chart{Limits: []sdk.ChartLimit{{Value: float64(peak) / mib}}}
 		for n := range nights {
-			series.Values = append(series.Values, record.Value{At: at(n), Value: float64(policy.Disk[min(n, len(policy.Disk)-1)]) / mib})
+			series.Values = append(series.Values, sdk.ChartValue{At: at(n), Value: float64(policy.Disk[min(n, len(policy.Disk)-1)]) / mib})
 		}
 		p.Axis, _ = chart.SeriesGraph(series)
 		p.Lines = append(p.Lines, line{policy.Policy, strings.Join(strings.Fields(p.Axis.Measured)[:len(policy.Disk)], " "), i % lineStyles})

@@ -46,8 +46,8 @@ func parseReport(r result) (report, bool) {
 	var record struct {
 		Targets []struct {
 			Error    string
-			Recovery struct{ Outlook outlook }
-			ReadBack *struct{ Outlook outlook } `json:"read_back"`
+			Recovery struct{ Readiness outlook }
+			ReadBack *struct{ Readiness outlook } `json:"read_back"`
 			Findings []struct{ Code, Severity string }
 		}
 	}
@@ -57,11 +57,11 @@ func parseReport(r result) (report, bool) {
 	target := record.Targets[0]
 	parsed := report{recoverable: target.Error == ""}
 	if target.ReadBack != nil {
-		parsed.recoverable, target.Recovery.Outlook = true, target.ReadBack.Outlook
+		parsed.recoverable, target.Recovery.Readiness = true, target.ReadBack.Readiness
 	}
-	for _, kind := range []string{"restart", "rebuild", "start_up_damage"} {
-		ready := target.Recovery.Outlook[kind].Ready
-		parsed.recoverable = parsed.recoverable && (ready == "at once" || ready == "restore first")
+	for _, kind := range []string{"restart", "media_recovery", "startup_damage"} {
+		ready := target.Recovery.Readiness[kind].Ready
+		parsed.recoverable = parsed.recoverable && (ready == "immediate" || ready == "restore-first")
 	}
 	for _, f := range target.Findings {
 		parsed.critical = parsed.critical || f.Severity == "critical"
