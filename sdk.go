@@ -21,7 +21,7 @@ import "embed"
 //go:embed core/format/mqsc/*[^t].go core/format/mqsc/script.go
 //go:embed core/mq/*[^t].go core/mq/extent.go core/mq/target.go
 //go:embed core/observe/*[^t].go
-//go:embed core/recovery/*[^t].go
+//go:embed core/recovery/*[^t].go core/recovery/text.go
 //go:embed core/transcript/*[^t].go core/transcript/transcript.go
 //go:embed core/transcript/anonymise_output.go core/transcript/anonymise_text.go
 //go:embed internal/humanize/*[^t].go
@@ -31,5 +31,5 @@ import "embed"
 //go:embed plugins/sdk/plugintest/plugintest.go
 //go:embed plugins/sdk/schema/*[^t].go
 //go:embed plugins/sdk/serve/*[^t].go plugins/sdk/serve/proto/mqhk/plugin/v1/plugin.proto
-//go:embed plugins/sdk/wire/*[^t].go plugins/sdk/wire/chart.go plugins/sdk/wire/request.go
+//go:embed plugins/sdk/wire/*[^t].go plugins/sdk/wire/request.go
 var SDK embed.FS

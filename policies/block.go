@@ -192,27 +192,6 @@ func (b *block) duration(name string) time.Duration {
 	return d
 }
 
-// size reads a size such as "100MiB", within the declared bounds. A number
-// without a unit is an error. It returns 0 if the argument is absent.
-func (b *block) size(name string) int64 {
-	field := b.lookupField(name)
-	low, high := field.Min, field.Max
-	if !b.has(name) {
-		return 0
-	}
-	v := evaluator{source: b.source, hint: sizeHint, diags: b.diags}.readValue(b.body.Attributes[name].Expr)
-	n, problem, detail := v.asSize()
-	switch {
-	case problem != "":
-		b.diags.add(v.at, problem, "%s", detail)
-		return 0
-	case v.kind == stringValue && (n < low || n > high):
-		b.diags.add(v.at, "out of range", "%s must be between %s and %s", name, formatSize(low), formatSize(high))
-		return 0
-	}
-	return n
-}
-
 // list reads a list of strings.
 func (b *block) list(name string) []value {
 	v, _ := b.argument(name, listValue)

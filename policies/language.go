@@ -236,22 +236,11 @@ var language = []BlockType{{
 			Doc: "`postgres://USER:PASSWORD@HOST:PORT/DATABASE`, from `env()` or `file()`. After a change, restart the agent."},
 	},
 }, {
-	// The defaults are those of pluginhost.Settings; the parser returns 0 for them.
 	Name: "plugins",
-	Doc: "A configuration has at most one such block. The limits also apply to the built-in plugins. " +
-		"A plugin that exceeds a limit is stopped, and the run names the limit.",
+	Doc:  "A configuration has at most one such block.",
 	Fields: []schema.Field{
 		{Name: "directory", Kind: schema.String, Doc: "Directory of third-party plugins, whose files are named `mqhk-plugin-NAME` (with `.exe` on Windows)."},
-		{Name: "start_limit", Kind: schema.Duration, Min: int64(time.Second), Max: int64(10 * time.Minute), Doc: "Timeout for starting a plugin (default `\"10s\"`)."},
-		{Name: "call_limit", Kind: schema.Duration, Min: int64(time.Second), Max: int64(day), Doc: "Timeout for one call, such as a plan (default `\"10m\"`)."},
-		{Name: "stop_limit", Kind: schema.Duration, Min: int64(100 * time.Millisecond), Max: int64(time.Minute),
-			Doc: "Time that a plugin has to stop before it is killed (default `\"2s\"`)."},
-		{Name: "memory", Kind: schema.Size, Min: 32 << 20, Max: 1 << 40, Doc: "Resident memory of a plugin and its child processes (default `\"2GiB\"`)."},
-		{Name: "questions", Kind: schema.Int, Min: 1, Max: 100_000_000, Doc: "Number of queries in one call (default `100000`)."},
-		{Name: "message", Kind: schema.Size, Min: 1 << 20, Max: 256 << 20, Doc: "Size of one message from a plugin (default `\"4MiB\"`)."},
-		{Name: "plan", Kind: schema.Size, Min: 1 << 20, Max: 64 << 30, Doc: "Size of one plan in memory (default `\"512MiB\"`)."},
-		{Name: "log_rate", Kind: schema.Int, Min: 1, Max: 1_000_000,
-			Doc: "Log records per second. Further records are counted and dropped; the plugin is not stopped (default `200`)."},
+		{Name: "timeout", Kind: schema.Duration, Min: int64(time.Second), Max: int64(day), Doc: "Timeout for one call to a plugin, such as a plan (default `\"10m\"`)."},
 	},
 }, {
 	Name: "plugin", Labels: `"NAME"`, Parent: "`" + LockName + "`",

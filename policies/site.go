@@ -364,23 +364,14 @@ func (r *reader) checkSettings(s Settings, kind string, at Position, blockType s
 	return len(problems) == 0 && !slices.ContainsFunc(s.arguments, func(a setting) bool { return a.value.kind == invalidValue })
 }
 
-// PluginSettings holds the directory of third-party plugins and the resource limits for
-// each plugin. A zero limit selects the plugin host's default.
+// PluginSettings holds the settings of the plugins block.
 type PluginSettings struct {
-	Directory  string        // resolved by readPluginDirectory; empty if only built-in plugins are used
-	StartLimit time.Duration // handshake timeout
-	CallLimit  time.Duration // timeout for one call
-	StopLimit  time.Duration // grace period before the plugin is killed
-	Memory     int64         // resident bytes, including child processes
-	Queries    int           // queries per call
-	Message    int64         // bytes per message
-	Plan       int64         // bytes per plan
-	LogRate    int           // log records per second
-	At         Position      // Line is 0 if there is no plugins block
+	Directory string        // resolved by readPluginDirectory; empty if only built-in plugins are used
+	Timeout   time.Duration // for one call; 0 selects the plugin host's default
+	At        Position      // Line is 0 if there is no plugins block
 }
 
-// readPlugins reads the plugins block. There is at most one in a configuration. A limit
-// that is omitted is 0.
+// readPlugins reads the plugins block. There is at most one in a configuration.
 func (r *reader) readPlugins(raw *hclsyntax.Block) {
 	b := openBlock(r.source, raw, r.diags)
 	if b == nil {
@@ -390,18 +381,7 @@ func (r *reader) readPlugins(raw *hclsyntax.Block) {
 		r.diags.add(b.at, "duplicate plugins block", "the first is at %s", first)
 		return
 	}
-	r.config.Plugins = PluginSettings{
-		Directory:  r.readPluginDirectory(b),
-		StartLimit: b.duration("start_limit"),
-		CallLimit:  b.duration("call_limit"),
-		StopLimit:  b.duration("stop_limit"),
-		Memory:     b.size("memory"),
-		Queries:    b.count("questions"), // in HCL, queries are called "questions"
-		Message:    b.size("message"),
-		Plan:       b.size("plan"),
-		LogRate:    b.count("log_rate"),
-		At:         b.at,
-	}
+	r.config.Plugins = PluginSettings{Directory: r.readPluginDirectory(b), Timeout: b.duration("timeout"), At: b.at}
 	b.finish()
 }
 

@@ -29,15 +29,8 @@ func writeFiles(t *testing.T, files map[string]string) string {
 // Load reads every setting of a plugins block.
 func TestPluginSettings(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"site.hcl": `plugins {
-  directory   = "plugins"
-  start_limit = "20s"
-  call_limit  = "1h"
-  stop_limit  = "500ms"
-  memory      = "1GiB"
-  questions   = 5000
-  message     = "8MiB"
-  plan        = "100MiB"
-  log_rate    = 50
+  directory = "plugins"
+  timeout   = "1h"
 }
 `})
 	c, err := Load(testChecks(), dir)
@@ -45,9 +38,8 @@ func TestPluginSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := PluginSettings{
-		Directory:  filepath.Join(dir, "plugins"), // relative to the configuration file
-		StartLimit: 20 * time.Second, CallLimit: time.Hour, StopLimit: 500 * time.Millisecond,
-		Memory: 1 << 30, Queries: 5000, Message: 8 << 20, Plan: 100 << 20, LogRate: 50,
+		Directory: filepath.Join(dir, "plugins"), // relative to the configuration file
+		Timeout:   time.Hour,
 	}
 	if diff := cmp.Diff(want, c.Plugins, cmpopts.IgnoreFields(PluginSettings{}, "At")); diff != "" {
 		t.Error(diff)

@@ -67,10 +67,10 @@ func (l Language) ServedByAgent() bool {
 // Query is a read-only request to one queue manager. Scope is the queue-sharing group or
 // command scope, if any.
 type Query struct {
-	Language     Language
-	QueueManager string
-	Scope        string
-	Text         string
+	Language     Language `json:"language"`
+	QueueManager string   `json:"queue_manager"`
+	Scope        string   `json:"scope,omitzero"`
+	Text         string   `json:"text"`
 }
 
 // String formats the query like a transcript header: "MQSC QM1: DISPLAY QMSTATUS".

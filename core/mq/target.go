@@ -36,14 +36,14 @@ func ParsePlatform(word string) (Platform, error) {
 // and the stores know only [Target.ManagerName]. Observers and plugins are given
 // [Target.Unlabelled], in which the two are the same.
 type Target struct {
-	Name     string
-	Manager  string // the queue manager's name; may be empty if it equals Name
-	Platform Platform
-	Group    bool     // a queue-sharing group
-	Members  []string // queue managers of a group
-	Library  string   // IBM i: the queue manager library; discovered if empty
-	Zone     string   // time zone (Area/City) of the system's local timestamps; empty if unknown
-	Backup   string   // the group member that backs up the coupling facility structures; empty if not configured
+	Name     string   `json:"name"`
+	Manager  string   `json:"manager,omitzero"` // the queue manager's name; may be empty if it equals Name
+	Platform Platform `json:"platform"`
+	Group    bool     `json:"group,omitzero"`   // a queue-sharing group
+	Members  []string `json:"members,omitzero"` // queue managers of a group
+	Library  string   `json:"library,omitzero"` // IBM i: the queue manager library; discovered if empty
+	Zone     string   `json:"zone,omitzero"`    // time zone (Area/City) of the system's local timestamps; empty if unknown
+	Backup   string   `json:"backup,omitzero"`  // the group member that backs up the coupling facility structures; empty if not configured
 }
 
 // String returns platform/name, the form that [Target.Matches] compares with patterns.

@@ -43,32 +43,32 @@ func (k VerdictKind) Deletes() bool { return k == Delete || k == ArchiveDelete }
 
 // Verdict is the decision for one segment.
 type Verdict struct {
-	Kind   VerdictKind
-	Reason string // a stable identifier, such as needed-restart or not-saved
-	Why    string // the reason as text for the report
+	Kind   VerdictKind `json:"kind"`
+	Reason string      `json:"reason"` // a stable identifier, such as needed-restart or not-saved
+	Why    string      `json:"why"`    // the reason as text for the report
 }
 
 // Decision is the result of [Decide] for all queue managers of a target.
 type Decision struct {
-	Rule     RetentionRule
-	Managers []ManagerDecision
-	Findings []finding.Finding
+	Rule     RetentionRule     `json:"rule,omitzero"`
+	Managers []ManagerDecision `json:"managers,omitzero"`
+	Findings []finding.Finding `json:"findings,omitzero"`
 }
 
 // ManagerDecision is the result of [Decide] for one queue manager.
 type ManagerDecision struct {
-	Inventory Inventory // the input; shared with the caller, not copied
-	Verdicts  []Verdict // Verdicts[i] belongs to Inventory.Segments[i]
-	Cut       int       // index in Inventory.Segments of the oldest segment that the strategy keeps; 0 if deletion is blocked
-	Outlook   Outlook   // which recoveries are possible after the deletions
+	Inventory Inventory `json:"inventory,omitzero"` // the input; shared with the caller, not copied
+	Verdicts  []Verdict `json:"verdicts,omitzero"`  // Verdicts[i] belongs to Inventory.Segments[i]
+	Cut       int       `json:"cut,omitzero"`       // index in Inventory.Segments of the oldest segment that the strategy keeps; 0 if deletion is blocked
+	Outlook   Outlook   `json:"outlook,omitzero"`   // which recoveries are possible after the deletions
 }
 
 // Outlook describes, for each kind of recovery, whether it could start after the verdicts
 // of a decision have been carried out.
 type Outlook struct {
-	Restart       Recovery // restart of the queue manager after a failure
-	Media         Recovery // media recovery of any damaged object
-	StartupDamage Recovery // restart when an object that startup needs is damaged
+	Restart       Recovery `json:"restart,omitzero"`        // restart of the queue manager after a failure
+	Media         Recovery `json:"media,omitzero"`          // media recovery of any damaged object
+	StartupDamage Recovery `json:"startup_damage,omitzero"` // restart when an object that startup needs is damaged
 }
 
 // Readiness says whether a recovery can start.
@@ -106,11 +106,11 @@ func ParseReadiness(name string) Readiness {
 // Recovery describes one kind of recovery: whether it can start, and where the segments
 // that it reads are.
 type Recovery struct {
-	Readiness Readiness
-	Total     int    // segments that it reads
-	OnSystem  int    // readable on the system
-	InStore   int    // must be restored first
-	Missing   int    // neither on the system nor in a store
-	First     string // oldest segment to restore, if InStore > 0
-	Last      string // newest segment to restore
+	Readiness Readiness `json:"readiness"`
+	Total     int       `json:"total,omitzero"`     // segments that it reads
+	OnSystem  int       `json:"on_system,omitzero"` // readable on the system
+	InStore   int       `json:"in_store,omitzero"`  // must be restored first
+	Missing   int       `json:"missing,omitzero"`   // neither on the system nor in a store
+	First     string    `json:"first,omitzero"`     // oldest segment to restore, if InStore > 0
+	Last      string    `json:"last,omitzero"`      // newest segment to restore
 }

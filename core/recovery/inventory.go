@@ -10,7 +10,11 @@ import (
 
 // SegmentID identifies a journal receiver, log extent or log data set. Library is set
 // only on IBM i.
-type SegmentID struct{ QueueManager, Library, Name string }
+type SegmentID struct {
+	QueueManager string `json:"queue_manager,omitzero"`
+	Library      string `json:"library,omitzero"`
+	Name         string `json:"name,omitzero"`
+}
 
 // String returns LIBRARY/NAME, or NAME if there is no library.
 func (id SegmentID) String() string {
@@ -69,14 +73,15 @@ func (s State) Readable() bool { return s == Current || s == Online || s == Save
 // Segment is one receiver, extent or log data set. On z/OS, MQ can write each log twice;
 // the two data sets are then adjacent in an inventory and have the same From and To.
 type Segment struct {
-	ID            SegmentID
-	From, To      Position // first and last log entry
-	Bytes         int64    // size on the system; 0 when unknown or absent
-	State         State
-	Opened        string    // time of the first entry on the system's clock; for display only
-	Fingerprint   string    // attributes such as size and inode, which must be unchanged at deletion
-	Pin           string    // why the platform still needs it, such as a lagging remote journal; usually empty
-	UnneededSince time.Time // when it was first observed to be unneeded; if zero, any MinAge keeps it
+	ID            SegmentID `json:"id,omitzero"`
+	From          Position  `json:"from,omitzero"`  // first log entry
+	To            Position  `json:"to,omitzero"`    // last log entry
+	Bytes         int64     `json:"bytes,omitzero"` // size on the system; 0 when unknown or absent
+	State         State     `json:"state"`
+	Opened        string    `json:"opened,omitzero"`         // time of the first entry on the system's clock; for display only
+	Fingerprint   string    `json:"fingerprint,omitzero"`    // attributes such as size and inode, which must be unchanged at deletion
+	Pin           string    `json:"pin,omitzero"`            // why the platform still needs it, such as a lagging remote journal; usually empty
+	UnneededSince time.Time `json:"unneeded_since,omitzero"` // when it was first observed to be unneeded; if zero, any MinAge keeps it
 }
 
 // RangeKind is the purpose of a [RequiredRange].
@@ -121,24 +126,26 @@ func ParseRangeKind(name string) RangeKind {
 // RequiredRange is a part of the log that a recovery or a hold needs. It extends from
 // From to the newest entry.
 type RequiredRange struct {
-	Kind         RangeKind
-	From         Position // 0 if older than all known segments
-	Name         string   // name of the first segment, if MQ reported it
-	Entry        string   // time of the oldest entry, as MQ reported it
-	Source       string   // where an operator can verify the range: "AMQ7462 2026-05-27 14.05.35", "RECLOG", "note 17"
-	FromErrorLog bool     // known only from the error log; requires RetentionRule.TrustErrorLog
+	Kind         RangeKind `json:"kind"`
+	From         Position  `json:"from,omitzero"`           // 0 if older than all known segments
+	Name         string    `json:"name,omitzero"`           // name of the first segment, if MQ reported it
+	Entry        string    `json:"entry,omitzero"`          // time of the oldest entry, as MQ reported it
+	Source       string    `json:"source,omitzero"`         // where an operator can verify the range: "AMQ7462 2026-05-27 14.05.35", "RECLOG", "note 17"
+	FromErrorLog bool      `json:"from_error_log,omitzero"` // known only from the error log; requires RetentionRule.TrustErrorLog
 }
 
 // Copy describes a copy of a segment in a store, as the store's manifest records it.
 type Copy struct {
-	Segment        SegmentID
-	Store          string
-	Opened, Closed string // when writing to the segment began and ended, on the system's clock
-	From, To       string // first and last entry in the platform's numbering; empty if unknown
-	Bytes          int64
-	SHA256         string
-	Incarnation    string // Inventory.Incarnation when the segment was copied; empty if unknown
-	Verified       bool   // read back and compared; unverified copies are ignored
+	Segment     SegmentID `json:"segment,omitzero"`
+	Store       string    `json:"store,omitzero"`
+	Opened      string    `json:"opened,omitzero"` // when writing to the segment began, on the system's clock
+	Closed      string    `json:"closed,omitzero"` // when it ended
+	From        string    `json:"from,omitzero"`   // first entry in the platform's numbering; empty if unknown
+	To          string    `json:"to,omitzero"`     // last entry, likewise
+	Bytes       int64     `json:"bytes,omitzero"`
+	SHA256      string    `json:"sha256,omitzero"`
+	Incarnation string    `json:"incarnation,omitzero"` // Inventory.Incarnation when the segment was copied; empty if unknown
+	Verified    bool      `json:"verified,omitzero"`    // read back and compared; unverified copies are ignored
 }
 
 // Place is where a stored copy lies in a log.
@@ -161,17 +168,17 @@ const (
 // Inventory is a snapshot of one queue manager's log, built by the packages under
 // core/observe. Segments are in write order, oldest first, with gaps as Absent segments.
 type Inventory struct {
-	QueueManager    string
-	SegmentKind     SegmentKind // selects finding codes such as extent-missing
-	Incarnation     string      // identifies the log and changes when it is recreated; until then, recovery points never move back
-	Observed        time.Time   // time of the snapshot; ages are relative to it
-	Ordered         bool        // segments must be deleted oldest first (receivers and extents)
-	Remover         Remover
-	WeakestStrategy Strategy // the weakest that may delete here; weaker ones only report. NoStrategy means no restriction
-	Segments        []Segment
-	Required        []RequiredRange
-	Copies          []Copy
-	Findings        []finding.Finding // problems found while observing; a critical one blocks deletion
+	QueueManager    string            `json:"queue_manager,omitzero"`
+	SegmentKind     SegmentKind       `json:"segment_kind,omitzero"` // selects finding codes such as extent-missing
+	Incarnation     string            `json:"incarnation,omitzero"`  // identifies the log and changes when it is recreated; until then, recovery points never move back
+	Observed        time.Time         `json:"observed,omitzero"`     // time of the snapshot; ages are relative to it
+	Ordered         bool              `json:"ordered,omitzero"`      // segments must be deleted oldest first (receivers and extents)
+	Remover         Remover           `json:"remover,omitzero"`
+	WeakestStrategy Strategy          `json:"weakest_strategy,omitzero"` // the weakest that may delete here; weaker ones only report. NoStrategy means no restriction
+	Segments        []Segment         `json:"segments,omitzero"`
+	Required        []RequiredRange   `json:"required,omitzero"`
+	Copies          []Copy            `json:"copies,omitzero"`
+	Findings        []finding.Finding `json:"findings,omitzero"` // problems found while observing; a critical one blocks deletion
 }
 
 // SegmentKind is the platform's term for its segments.
@@ -186,15 +193,15 @@ const (
 
 // RetentionRule holds the settings of a task that determine which segments are kept.
 type RetentionRule struct {
-	Strategy   Strategy
-	Margin     int           // extra segments kept before the oldest needed one
-	KeepNewest int           // newest segments that are always kept, including the current one
-	MinAge     time.Duration // how long a segment must have been unneeded
-	Unsaved    Unsaved       // handling of unneeded segments that were never saved
-	MaxDeletes int           // maximum deletions per run; 0 means no limit
-	MaxPercent int           // delete nothing if a higher percentage of the segments on the system is eligible; 0 means no limit
+	Strategy   Strategy      `json:"strategy"`
+	Margin     int           `json:"margin"`      // extra segments kept before the oldest needed one
+	KeepNewest int           `json:"keep_newest"` // newest segments that are always kept, including the current one
+	MinAge     time.Duration `json:"min_age"`     // how long a segment must have been unneeded
+	Unsaved    Unsaved       `json:"unsaved"`     // handling of unneeded segments that were never saved
+	MaxDeletes int           `json:"max_deletes"` // maximum deletions per run; 0 means no limit
+	MaxPercent int           `json:"max_percent"` // delete nothing if a higher percentage of the segments on the system is eligible; 0 means no limit
 	// TrustErrorLog accepts recovery points that are known only from the error log.
-	TrustErrorLog bool
+	TrustErrorLog bool `json:"trust_error_log"`
 }
 
 // Strategy says which recoveries must work without first restoring segments from a store.

@@ -139,24 +139,6 @@ class EncodingTest(unittest.TestCase):
             with self.assertRaisesRegex(dlq.InputError, name):
                 dlq.parse_settings(request(name, value))
 
-    def test_large_plan_is_split(self):
-        """A large plan is sent in parts of at most 256 KiB, and no row is lost."""
-        findings = [(dlq.WARNING, "queue-filling", f"QM1: QUEUE.{i:05} holds 9 of 10 messages (90 %)") for i in range(10_000)]
-        objects = [("queue", f"QUEUE.{i:05}", "QM1", {"CURDEPTH": "9", "MAXDEPTH": "10"}, "report") for i in range(10_000)]
-        parts = list(dlq.PlanEncoder().parts(findings, objects))
-        read, names = [], []
-        for number, message in enumerate(parts):
-            self.assertLessEqual(len(message), 256 << 10)
-            part = dlq.decode(dlq.last_value(dlq.decode(message), 6))  # FromPlugin.plan
-            self.assertEqual(dlq.last_value(part, 15, 0), int(number == len(parts) - 1))  # PlanPart.last
-            texts = [""] + [t.decode() for t in part.get(1, [])]  # PlanPart.strings
-            for row in map(dlq.decode, part.get(14, [])):  # PlanPart.findings
-                read.append((row[1][0], texts[row[2][0]], texts[row[3][0]]))
-            names += [texts[dlq.decode(row)[2][0]] for row in part.get(12, [])]  # PlanPart.objects
-        self.assertGreater(len(parts), 3)
-        self.assertEqual(read, findings)
-        self.assertEqual(names, [name for _, name, *_ in objects])
-
 
 class ProcessTest(unittest.TestCase):
     def test_shutdown_with_pending_plans(self):

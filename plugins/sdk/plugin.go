@@ -62,13 +62,13 @@ type Performer interface {
 
 // Description holds a plugin's name, capabilities and configuration schema.
 type Description struct {
-	Name      string // the name that tasks use; see [CheckName]
-	Version   string // see [CheckVersion]
-	Doc       string // one sentence
-	Platforms []mq.Platform
-	Languages []mq.Language // the host refuses queries in other languages
-	Actions   []Kind        // the kinds of action that the plugin plans; the host rejects others
-	Schema    schema.Schema // settings of a task's config block
+	Name      string        `json:"name,omitzero"`    // the name that tasks use; see [CheckName]
+	Version   string        `json:"version,omitzero"` // see [CheckVersion]
+	Doc       string        `json:"doc,omitzero"`     // one sentence
+	Platforms []mq.Platform `json:"platforms,omitzero"`
+	Languages []mq.Language `json:"languages,omitzero"` // the host refuses queries in other languages
+	Actions   []Kind        `json:"actions,omitzero"`   // the kinds of action that the plugin plans; the host rejects others
+	Schema    schema.Schema `json:"schema,omitzero"`    // settings of a task's config block
 }
 
 // Host is a plugin's read-only access to the target and the agent. It is safe for
@@ -94,19 +94,23 @@ type Executor interface {
 // Request is the input of Plan and Check.
 type Request struct {
 	// the ID of the run and the name of the task
-	Run, Task       string
-	Round           int // 1 for the first plan of a run
-	Target          mq.Target
-	Config          schema.Value // validated against Description.Schema, with defaults applied
-	Retention       recovery.RetentionRule
-	Store           string   // name of the task's store, or empty
-	PreviousResults []Result // results of the actions of earlier rounds
+	Run             string                 `json:"run"`
+	Task            string                 `json:"task"`
+	Round           int                    `json:"round"` // 1 for the first plan of a run
+	Target          mq.Target              `json:"target"`
+	Config          schema.Value           `json:"config"` // validated against Description.Schema, with defaults applied
+	Retention       recovery.RetentionRule `json:"retention"`
+	Store           string                 `json:"store"`            // name of the task's store, or empty
+	PreviousResults []Result               `json:"previous_results"` // results of the actions of earlier rounds
 }
 
 // Diagnostic is a configuration error found by a [Checker]. Path names a setting
 // ("depth", "queues[2]") or a task argument ("store"). The host adds the file, line and
 // column of that setting in the policy.
-type Diagnostic struct{ Path, Text string }
+type Diagnostic struct {
+	Path string `json:"path"`
+	Text string `json:"text"`
+}
 
 // Plan is the outcome of planning for one target.
 //
@@ -115,23 +119,23 @@ type Diagnostic struct{ Path, Text string }
 // because alerts refer to them.
 type Plan struct {
 	// the retention verdict for each log segment; zero if the plugin does not prune logs
-	Decision recovery.Decision
-	Objects  []Object
-	Actions  []Action
-	Findings []finding.Finding // in addition to Decision.Findings
-	Charts   []Chart           // in addition to the timelines drawn from Decision
-	Replan   bool              // plan another round after the actions have run
+	Decision recovery.Decision `json:"decision,omitzero"`
+	Objects  []Object          `json:"objects,omitzero"`
+	Actions  []Action          `json:"actions,omitzero"`
+	Findings []finding.Finding `json:"findings,omitzero"` // in addition to Decision.Findings
+	Charts   []Chart           `json:"charts,omitzero"`   // in addition to the timelines drawn from Decision
+	Replan   bool              `json:"replan,omitzero"`   // plan another round after the actions have run
 }
 
 // Object is an item that a plan reports on, other than a log segment. Verdict and Reason
 // are the plugin's assessment of the item, as shown in the report.
 type Object struct {
-	Kind       string // such as "structure", "data-set", "queue" or "member"
-	Name       string
-	Owner      string
-	Attributes map[string]string
-	Verdict    string
-	Reason     string
+	Kind       string            `json:"kind,omitzero"` // such as "structure", "data-set", "queue" or "member"
+	Name       string            `json:"name,omitzero"`
+	Owner      string            `json:"owner,omitzero"`
+	Attributes map[string]string `json:"attributes,omitzero"`
+	Verdict    string            `json:"verdict,omitzero"`
+	Reason     string            `json:"reason,omitzero"`
 }
 
 // Kind is the type of an action.
@@ -148,12 +152,11 @@ const (
 	KindCustom       Kind = "custom"        // call the plugin's Perform
 )
 
-// Command is a command for a queue manager. The ledger stores it as JSON under these
-// field names.
+// Command is a command for a queue manager.
 type Command struct {
-	Language     mq.Language
-	QueueManager string
-	Text         string
+	Language     mq.Language `json:"language"`
+	QueueManager string      `json:"queue_manager"`
+	Text         string      `json:"text"`
 }
 
 // MaxTimeout is the largest Action.Timeout, including the wait for confirmation. A longer
@@ -163,21 +166,21 @@ const MaxTimeout = 24 * time.Hour
 // Action is one step of a plan. It starts when all actions in DependsOn are done, and is
 // skipped if any of them failed, was skipped or has an unknown outcome.
 type Action struct {
-	ID           string // unique within the plan; a later round may reuse it
-	QueueManager string
-	Kind         Kind
-	Command      Command
-	Object       string // display name of the affected object
+	ID           string  `json:"id,omitzero"` // unique within the plan; a later round may reuse it
+	QueueManager string  `json:"queue_manager,omitzero"`
+	Kind         Kind    `json:"kind,omitzero"`
+	Command      Command `json:"command,omitzero"`
+	Object       string  `json:"object,omitzero"` // display name of the affected object
 	// Items depends on Kind. For KindCustom it lists the items to act on, for KindCommand
 	// it holds data for Confirm, and for KindDelete it holds options such as
 	// [ItemMigrated].
-	Items       []string
-	Segment     recovery.SegmentID // for KindArchive, KindMarkArchived and KindDelete
-	Fingerprint string             // the segment's state at planning time, to detect later changes
-	Store       string             // for KindArchive: the name of the destination store
-	DependsOn   []string           // IDs of earlier actions
-	Timeout     time.Duration      // at most [MaxTimeout]; 0 means the host's default
-	Reason      string             // shown to the operator
+	Items       []string           `json:"items,omitzero"`
+	Segment     recovery.SegmentID `json:"segment,omitzero"`     // for KindArchive, KindMarkArchived and KindDelete
+	Fingerprint string             `json:"fingerprint,omitzero"` // the segment's state at planning time, to detect later changes
+	Store       string             `json:"store,omitzero"`       // for KindArchive: the name of the destination store
+	DependsOn   []string           `json:"depends_on,omitzero"`  // IDs of earlier actions
+	Timeout     time.Duration      `json:"timeout,omitzero"`     // at most [MaxTimeout]; 0 means the host's default
+	Reason      string             `json:"reason,omitzero"`      // shown to the operator
 }
 
 // ItemMigrated in the Items of a z/OS delete action means that DFSMShsm, the z/OS storage
@@ -201,8 +204,8 @@ const (
 
 // Result is the outcome of one action.
 type Result struct {
-	Action    string // the action's ID
-	State     State
-	PollAfter time.Duration // Pending only: delay before the next Confirm
-	Evidence  string        // how the state was determined
+	Action    string        `json:"action,omitzero"` // the action's ID
+	State     State         `json:"state"`
+	PollAfter time.Duration `json:"poll_after,omitzero"` // Pending only: delay before the next Confirm
+	Evidence  string        `json:"evidence,omitzero"`   // how the state was determined
 }

@@ -165,12 +165,7 @@ func (r *Registry) mismatchError(name, format string, args ...any) error {
 // HostSettings returns the configured plugin limits. log receives the plugin's standard
 // error.
 func (r *Registry) HostSettings(log slog.Handler) pluginhost.Settings {
-	settings := r.Settings
-	return pluginhost.Settings{
-		StartTimeout: settings.StartLimit, CallTimeout: settings.CallLimit, StopTimeout: settings.StopLimit,
-		MaxMemory: settings.Memory, MaxQueries: settings.Queries,
-		MaxMessageSize: int(settings.Message), MaxPlanSize: settings.Plan, LogRate: settings.LogRate, Log: log,
-	}
+	return pluginhost.Settings{CallTimeout: r.Settings.Timeout, Log: log}
 }
 
 // commandLine returns a quoted mqhk command line, or "" if an argument cannot be

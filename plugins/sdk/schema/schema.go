@@ -40,20 +40,21 @@ func (k Kind) String() string {
 
 // Field describes one setting.
 type Field struct {
-	Name     string // as written in the file: lower case with underscores
-	Doc      string // one sentence for mqhk plugin describe
-	Kind     Kind
-	Required bool     // the policy must set it
-	Default  any      // must have the Go type of Kind; nil means the zero value
-	Min, Max int64    // inclusive bounds of an Int, Size (bytes) or Duration (nanoseconds); both 0 means unbounded
-	OneOf    []string // allowed values of a String or an element of Strings; empty allows any
-	Secret   bool     // the value is never displayed
+	Name     string   `json:"name,omitzero"` // as written in the file: lower case with underscores
+	Doc      string   `json:"doc,omitzero"`  // one sentence for mqhk plugin describe
+	Kind     Kind     `json:"kind,omitzero"`
+	Required bool     `json:"required,omitzero"` // the policy must set it
+	Default  any      `json:"default,omitzero"`  // must have the Go type of Kind; nil means the zero value
+	Min      int64    `json:"min,omitzero"`      // with Max, the inclusive bounds of an Int, Size (bytes) or Duration (nanoseconds); both 0 means unbounded
+	Max      int64    `json:"max,omitzero"`
+	OneOf    []string `json:"one_of,omitzero"` // allowed values of a String or an element of Strings; empty allows any
+	Secret   bool     `json:"secret,omitzero"` // the value is never displayed
 }
 
 // Schema describes all settings of one plugin.
 type Schema struct {
-	Doc    string
-	Fields []Field
+	Doc    string  `json:"doc,omitzero"`
+	Fields []Field `json:"fields,omitzero"`
 }
 
 // Field returns the setting with the given name.

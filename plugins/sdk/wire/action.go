@@ -74,20 +74,3 @@ func decodeAction(t *tableReader, a *Action) sdk.Action {
 		Reason:      t.text(a.GetReason()),
 	}
 }
-
-// actionSize returns an upper bound on the encoded size of an action in bytes, including
-// its strings.
-func actionSize(a *sdk.Action) int {
-	const stringFields = 13 // the number of strings summed below
-	size := rowSize + stringFields*refSize + len(a.ID) + len(a.QueueManager) + len(a.Kind) +
-		len(a.Command.Language) + len(a.Command.QueueManager) + len(a.Command.Text) + len(a.Object) +
-		len(a.Segment.QueueManager) + len(a.Segment.Library) + len(a.Segment.Name) +
-		len(a.Fingerprint) + len(a.Store) + len(a.Reason)
-	for _, list := range [][]string{a.Items, a.DependsOn} {
-		// Each element needs a reference in the list and an entry in the string table.
-		for _, text := range list {
-			size += len(text) + 2*refSize
-		}
-	}
-	return size
-}

@@ -18,15 +18,6 @@ func (t *tableWriter) reset() {
 	clear(t.refs)
 }
 
-// has reports whether text can be referenced without growing the table.
-func (t *tableWriter) has(text string) bool {
-	if text == "" {
-		return true
-	}
-	_, ok := t.refs[text]
-	return ok
-}
-
 // ref adds text to the table if needed and returns its 1-based index, or 0 for "".
 func (t *tableWriter) ref(text string) uint32 {
 	if text == "" {
