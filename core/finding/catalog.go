@@ -100,7 +100,7 @@ const (
 
 // Catalog returns all finding codes, in the order of docs/reference/findings.md.
 func Catalog() []Entry {
-	return slices.Concat(generalCatalog, extentCatalog, dataSetCatalog, structureCatalog, archiveLogCatalog)
+	return slices.Concat(generalCatalog, healthCatalog, extentCatalog, dataSetCatalog, structureCatalog, archiveLogCatalog)
 }
 
 // byCode is built once because the plan for a large group has thousands of findings.

@@ -53,7 +53,7 @@ func TestCatalogComplete(t *testing.T) {
 func declaredCodes(t *testing.T) map[string]finding.Code {
 	t.Helper()
 	codes := map[string]finding.Code{}
-	for _, name := range []string{"catalog.go", "catalog_extents.go", "catalog_smds.go", "catalog_structures.go", "catalog_archivelogs.go"} {
+	for _, name := range []string{"catalog.go", "catalog_health.go", "catalog_extents.go", "catalog_smds.go", "catalog_structures.go", "catalog_archivelogs.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)

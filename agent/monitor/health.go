@@ -1,0 +1,191 @@
+// Package monitor decides whether a target is healthy. Everything that is wrong with a
+// target is a finding, and its state is the highest severity among them. Exit codes,
+// reports, mqhk status, the dashboard, metrics and notifications only show that result.
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// State says how urgently a target needs a person.
+type State string
+
+// The values of State.
+const (
+	Critical State = "critical"
+	Warning  State = "warning"
+	Unknown  State = "unknown" // nothing is known to be wrong, but no task has run
+	OK       State = "ok"
+)
+
+// States lists the values of State, worst first.
+var States = []State{Critical, Warning, Unknown, OK}
+
+// Compare is negative if s is worse than other, and positive if it is better.
+func (s State) Compare(other State) int { return slices.Index(States, s) - slices.Index(States, other) }
+
+// Health is the state of a target and the reasons for it.
+type Health struct {
+	State    State             `json:"state"`    // ok, warning, critical or unknown
+	Findings []finding.Finding `json:"findings"` // worst first
+}
+
+// OfTasks returns the health of a target according to the results of its tasks in one run.
+func OfTasks(dryRun bool, tasks ...record.Target) Health {
+	var findings []finding.Finding
+	for _, t := range tasks {
+		findings = append(findings, taskFindings(t, dryRun)...)
+	}
+	return newHealth(findings, len(tasks) > 0)
+}
+
+// newHealth sorts the findings, removes duplicates and derives the state.
+func newHealth(findings []finding.Finding, hasRun bool) Health {
+	h := Health{State: OK, Findings: append([]finding.Finding{}, repeat.Distinct(findings, func(f finding.Finding) finding.Finding { return f })...)}
+	slices.SortStableFunc(h.Findings, CompareFindings)
+	switch worst, _ := finding.MaxSeverity(findings); {
+	case worst == finding.Critical:
+		h.State = Critical
+	case worst == finding.Warning:
+		h.State = Warning
+	case !hasRun:
+		h.State = Unknown
+	}
+	return h
+}
+
+// CompareFindings orders findings worst first. Within one severity, the one about the
+// fullest resource comes first, because it is the closest to an outage.
+func CompareFindings(a, b finding.Finding) int {
+	percent := func(f finding.Finding) float64 {
+		if f.Measurement.Unit != finding.Percent {
+			return 0
+		}
+		return f.Measurement.Value
+	}
+	return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(percent(b), percent(a)))
+}
+
+// taskFindings returns the findings in the record of a task, and one for each problem that
+// the record shows in another way.
+func taskFindings(t record.Target, dryRun bool) []finding.Finding {
+	var findings []finding.Finding
+	if t.Error != "" {
+		findings = append(findings, finding.New(finding.TaskFailed, "%s: %s", failureLabel(t), t.Error).About(t.Policy+"/"+t.Task))
+	}
+	if !dryRun {
+		findings = append(findings, actionFindings(t)...)
+	}
+	findings = append(findings, t.Findings...)
+	if t.Error == "" && t.ReadBack == nil { // an apply reports the violations that it observes
+		findings = append(findings, unmetGuarantee(t.Recovery)...)
+	}
+	if t.Totals.Waiting > 0 && !hasCode(t.Findings, finding.StoreNotConfigured, finding.StoreUnsuitable) {
+		findings = append(findings, finding.New(finding.StoreUnsuitable, "only %d of %s can be deleted until a store is available",
+			t.Totals.Delete-t.Totals.Waiting, humanize.Count(t.Totals.Delete, "segment")))
+	}
+	if n := len(t.Unanswered); n > 0 && !slices.ContainsFunc(t.Findings, reportsMissingData) {
+		findings = append(findings, finding.New(finding.NotChecked, "no response to %s, first %s", humanize.Count(n, "query"), t.Unanswered[0]).
+			WithMeasurement(float64(n), finding.Count))
+	}
+	// Even if no custom action is planned, the plugin may add one when it plans again
+	// during an apply.
+	isCustom := func(a record.Action) bool { return sdk.Kind(a.Kind) == sdk.KindCustom }
+	if slices.ContainsFunc(t.Actions, isCustom) || slices.Contains(t.Allow, string(sdk.KindCustom)) {
+		findings = append(findings, finding.New(finding.NotChecked, "plugin %s may run custom actions, which the deletion guard does not check", t.Plugin).
+			About(t.Plugin).WithRemedy(`Allow "custom" only for a plugin that you trust.`))
+	}
+	return findings
+}
+
+func hasCode(findings []finding.Finding, codes ...finding.Code) bool {
+	return slices.ContainsFunc(findings, func(f finding.Finding) bool { return slices.Contains(codes, f.Code) })
+}
+
+func reportsMissingData(f finding.Finding) bool {
+	return f.Severity > finding.Info && (f.Code == finding.NoResponse || f.Code == finding.NotChecked)
+}
+
+func failureLabel(t record.Target) string {
+	switch t.Failure {
+	case "", "plugin":
+		return "plugin " + t.Plugin + " failed"
+	case "connection", "authentication":
+		return t.Failure + " failed"
+	case "claimed":
+		return "locked by another agent"
+	case "interrupted":
+		return "not started"
+	case "plan-refused":
+		return "saved plan rejected"
+	default:
+		return "aborted"
+	}
+}
+
+// unmetGuarantee returns a finding for the first kind of recovery that the plan leaves less
+// ready than the policy guarantees. The later kinds depend on it.
+func unmetGuarantee(r record.Recovery) []finding.Finding {
+	for _, kind := range []struct{ name, guaranteed, expected string }{
+		{"restart", r.Guarantee.Restart, r.Readiness.Restart.Ready},
+		{"media recovery", r.Guarantee.MediaRecovery, r.Readiness.MediaRecovery.Ready},
+		{"restart with a damaged startup object", r.Guarantee.StartupDamage, r.Readiness.StartupDamage.Ready},
+	} {
+		guaranteed, expected := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.expected)
+		switch {
+		case guaranteed == recovery.ReadinessUnknown || expected == recovery.ReadinessUnknown || expected <= guaranteed:
+		case expected == recovery.RestoreFirst:
+			return []finding.Finding{finding.New(finding.GuaranteeViolated, "%s would need a restore from the store, which the policy does not allow", kind.name)}
+		default:
+			return []finding.Finding{finding.New(finding.GuaranteeViolated, "%s would fail", kind.name)}
+		}
+	}
+	return nil
+}
+
+// actionFindings returns one finding for each set of actions of an apply that did not
+// succeed for the same reason.
+func actionFindings(t record.Target) []finding.Finding {
+	notStarted := func(a record.Action) bool {
+		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, sdk.State(a.Outcome))
+	}
+	isExplained := t.Error != "" || hasCode(t.Findings, finding.FirstRun) ||
+		slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
+	unsuccessful := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
+		return sdk.State(a.Outcome) == sdk.Done || t.Withheld(a) || isExplained && notStarted(a)
+	})
+	var findings []finding.Finding
+	for _, actions := range repeat.Group(unsuccessful, func(a record.Action) string {
+		key := fmt.Sprint(a.Kind, " ", a.Outcome, " ")
+		switch {
+		case notStarted(a): // the evidence only names the preceding action
+			return key
+		case sdk.Kind(a.Kind) == sdk.KindCommand: // each structure is a problem of its own
+			return key + a.Object
+		}
+		return key + repeat.Pattern(a.Evidence)
+	}) {
+		first, severity, result, separator := actions[0], finding.Critical, "with unknown outcome", ":"
+		if notStarted(first) {
+			severity, result = finding.Warning, "skipped"
+		} else if sdk.State(first.Outcome) == sdk.Failed {
+			result = "failed"
+		}
+		if len(actions) > 1 {
+			separator = ", starting with"
+		}
+		message := fmt.Sprintf("%s %s%s %s: %s", humanize.Count(len(actions), string(first.Kind)+" action"), result, separator, cmp.Or(first.Object, first.Command), first.Evidence)
+		findings = append(findings, finding.New(finding.ActionFailed, "%s", strings.TrimSuffix(message, ": ")).About(first.Object).WithSeverity(severity))
+	}
+	return findings
+}

@@ -1,0 +1,20 @@
+package finding
+
+// The codes that package monitor derives from the records of runs and from the ledger.
+const (
+	TaskFailed   Code = "task-failed"
+	ActionFailed Code = "action-failed"
+	RunOverdue   Code = "run-overdue"
+	AgentLost    Code = "agent-lost"
+)
+
+var healthCatalog = []Entry{
+	{TaskFailed, Critical, "A task, or an archive verify, restore or prune, ended with an error.",
+		"Correct the cause in the message and run it again. mqhk target check tests the connection.", operatingPage},
+	{ActionFailed, Critical, "An action failed or its outcome is unknown. It is a warning if the action was only skipped.",
+		"Correct the cause in the message and apply again. mqhk history RUN shows every action.", operatingPage},
+	{RunOverdue, Critical, "A task has not completed a run in time. It is a warning if a scheduled run was missed but the next one is not yet overdue.",
+		"Check that the agent or the cron job is running, and read its log.", operatingPage},
+	{AgentLost, Critical, "An agent has stopped recording its heartbeat, and no other agent is running.",
+		"The agent was killed, hangs or cannot write to the ledger. Read its log and restart it.", operatingPage},
+}
