@@ -54,10 +54,7 @@ func (b Blackout) describeTimes() string {
 	}
 	names := []string{"day"}
 	if len(b.days) < len(dayNames) {
-		names = nil
-		for _, d := range b.days {
-			names = append(names, d.String())
-		}
+		names = mapSlice(b.days, time.Weekday.String)
 	}
 	text := "every " + strings.Join(names, ", ")
 	if b.from == 0 && b.to == day {
@@ -83,104 +80,53 @@ const (
 // dayNames is indexed by time.Weekday.
 var dayNames = []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
 
-// readBlackouts reads the blackout blocks of the schedule block b into s, whose time zone
-// has been read.
-func (r *reader) readBlackouts(b *block, s *Schedule) {
-	zone, err := time.LoadLocation(s.Timezone)
-	if err != nil {
-		zone = time.UTC // already reported
-	}
-	for _, raw := range b.blocks("blackout") {
-		inner := openBlock(r.source, raw, r.diags)
-		if inner == nil {
-			continue
-		}
-		if window, ok := readBlackout(inner); ok {
-			window.zone = zone
-			s.Blackouts = append(s.Blackouts, window)
-		}
-		inner.finish()
-	}
-}
-
-// shareBlackouts adds the windows of the policy's schedule to the other schedules of p, so
-// that a change freeze covers the whole policy. It reports the schedules that never run.
-func (r *reader) shareBlackouts(p *Policy) {
-	var schedules []*Schedule
-	for i := range p.Tasks {
-		schedules = append(schedules, p.ScheduleOf(p.Tasks[i]))
-	}
-	for i := range p.StoreTasks {
-		schedules = append(schedules, &p.StoreTasks[i].Schedule)
-	}
-	var reported []Position
-	for _, s := range schedules {
-		if p.Schedule != nil && s != p.Schedule {
-			s.Blackouts = slices.Concat(p.Schedule.Blackouts, s.Blackouts)
-		}
-		if s == nil || len(s.Blackouts) == 0 || r.checks.Blackouts == nil || slices.Contains(reported, s.At) {
-			continue
-		}
-		if err := r.checks.Blackouts(*s); err != nil {
-			r.diags.add(s.At, "schedule never runs", "%v", err)
-			reported = append(reported, s.At)
-		}
-	}
-}
-
 // readBlackout reads a blackout block. It returns false after reporting an error.
-func readBlackout(b *block) (Blackout, bool) {
+func (r *reader) readBlackout(b *block) (Blackout, bool) {
 	const hint = `write from and to as times of day ("22:00"), as dates ("2026-12-20"), or as both ("2026-12-20 18:00")`
-	first := len(*b.diags)
-	days, from, to := readDays(b), b.text("from"), b.text("to")
+	first := len(*r.diags)
+	days, from, to := r.readDays(b), b.text("from"), b.text("to")
 	switch {
-	case len(*b.diags) > first:
+	case len(*r.diags) > first, b.has("from") != b.valid("from"), b.has("to") != b.valid("to"):
 		return Blackout{}, false
 	case !b.has("from") && !b.has("to") && b.has("days"):
 		return Blackout{days: days, to: day}, true
 	case !b.has("from") || !b.has("to"):
-		b.reportMissing(b.at, "incomplete blackout window", "set days, or from and to, or all three; "+hint)
+		r.reportMissing(b.at, "incomplete blackout window", "set days, or from and to, or all three; "+hint)
 		return Blackout{}, false
 	}
 	if start, ok := parseDate(from, 0); ok {
 		end, ok := parseDate(to, day) // a date without a time is included
 		switch {
 		case !ok:
-			b.diags.add(b.pos("to"), "invalid date", `from is a date, so write to as "2026-12-31" or "2026-12-31 06:00"`)
+			r.diags.add(b.pos("to"), "invalid date", `from is a date, so write to as "2026-12-31" or "2026-12-31 06:00"`)
 		case !end.After(start):
-			b.diags.add(b.pos("to"), "empty blackout window", "to must be later than from")
+			r.diags.add(b.pos("to"), "empty blackout window", "to must be later than from")
 		case b.has("days"):
-			b.diags.add(b.pos("days"), "days with dates", "a window between two dates covers every day; remove days, or write from and to as times of day")
+			r.diags.add(b.pos("days"), "days with dates", "a window between two dates covers every day; remove days, or write from and to as times of day")
 		}
-		return Blackout{start: start, end: end}, len(*b.diags) == first
+		return Blackout{start: start, end: end}, len(*r.diags) == first
 	}
 	start, startOK := parseTimeOfDay(from)
 	end, endOK := parseTimeOfDay(to)
 	switch {
 	case !startOK || start == day:
-		b.diags.add(b.pos("from"), "invalid time", "%s", hint)
+		r.diags.add(b.pos("from"), "invalid time", "%s", hint)
 	case !endOK:
-		b.diags.add(b.pos("to"), "invalid time", `from is a time of day, so write to as one too, such as "06:00"`)
+		r.diags.add(b.pos("to"), "invalid time", `from is a time of day, so write to as one too, such as "06:00"`)
 	case end == start:
-		b.diags.add(b.pos("to"), "empty blackout window", "from and to are equal; for whole days, set only days")
+		r.diags.add(b.pos("to"), "empty blackout window", "from and to are equal; for whole days, set only days")
 	case end < start:
 		end += day
 	}
-	return Blackout{days: days, from: start, to: end}, len(*b.diags) == first
+	return Blackout{days: days, from: start, to: end}, len(*r.diags) == first
 }
 
 // readDays returns the days of a recurring window, starting with Monday. The default is all.
-func readDays(b *block) []time.Weekday {
-	var listed []string
-	for _, v := range b.list("days") {
-		listed = append(listed, strings.ToLower(v.text))
-		if v.kind == stringValue && !slices.Contains(dayNames, strings.ToLower(v.text)) {
-			b.diags.add(v.at, "unknown day", "%q is not one of %s", v.text, strings.Join(dayNames, ", "))
-		}
-	}
-	if b.hasKind("days", listValue) && len(listed) == 0 {
-		b.diags.add(b.pos("days"), "no days", "name at least one day, or omit days to mean every day")
-	}
+func (r *reader) readDays(b *block) []time.Weekday {
+	listed := mapSlice(b.list("days"), strings.ToLower)
+	r.check(b, "days", "unknown day", func(name string) string {
+		return unless(slices.Contains(dayNames, strings.ToLower(name)), "%q is not one of %s", name, strings.Join(dayNames, ", "))
+	})
 	var days []time.Weekday
 	for i := range dayNames {
 		if d := (i + 1) % len(dayNames); len(listed) == 0 || slices.Contains(listed, dayNames[d]) {

@@ -2,260 +2,230 @@ package policies
 
 import (
 	"maps"
+	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
-// block reads one HCL block. Each method that reads an argument or a nested block records
-// its name as known. [block.finish] then reports all other names in the block as unknown.
+// block is an HCL block that has been checked against its declaration in language.go.
 type block struct {
-	kind   string // block type for messages, such as "task" or "schedule"
-	labels []string
-	at     Position // position of the header
-	body   *hclsyntax.Body
-	source *source
-	// diags collects the diagnostics of the whole configuration.
-	diags       *Diagnostics
-	knownArgs   []string // argument names requested so far
-	knownBlocks []string // block types requested so far
-	// unknownHint, if set, is shown for an unknown name in place of the list of known ones.
-	unknownHint string
-	skipSecrets bool // see evaluator
+	BlockType
+	labels   []string
+	labelsAt []Position
+	at       Position // of the header
+	args     map[string]setting
+	blocks   []*block
+	// inherited is set for a block of a bundled policy that the extending policy does not
+	// mention.
+	inherited bool
 }
 
-// openBlock starts reading b, which must have one label for each of labelNames. Otherwise
-// it reports an error and returns nil.
-func openBlock(s *source, b *hclsyntax.Block, diags *Diagnostics, labelNames ...string) *block {
-	header := b.TypeRange
-	if len(b.LabelRanges) > 0 {
-		header.End = b.LabelRanges[len(b.LabelRanges)-1].End
+// open reads raw and the blocks in it. It reports everything that breaks the declaration,
+// except for missing arguments, which extends may supply; see [reader.require]. It returns
+// nil if the labels are wrong.
+func (r *reader) open(raw *hclsyntax.Block) *block {
+	b := &block{BlockType: declaredBlock(raw.Type), labels: raw.Labels, args: map[string]setting{}}
+	header := raw.TypeRange
+	for _, label := range raw.LabelRanges {
+		b.labelsAt, header.End = append(b.labelsAt, r.source.pos(label)), label.End
 	}
-	opened := &block{kind: b.Type, labels: b.Labels, at: s.pos(header), body: b.Body, source: s, diags: diags}
-	if len(b.Labels) == len(labelNames) {
-		return opened
+	b.at = r.source.pos(header)
+	if len(b.labels) != len(strings.Fields(b.Labels)) {
+		r.diags.add(b.at, "wrong number of labels", "write %s { ... }", strings.TrimSpace(b.Name+" "+b.Labels))
+		return nil
 	}
-	if len(labelNames) == 0 {
-		diags.add(opened.at, "unexpected label", "%s takes no label", b.Type)
-	} else {
-		diags.add(opened.at, "wrong number of labels", "write %s \"%s\" { ... }", b.Type, strings.Join(labelNames, `" "`))
+	for name, attribute := range raw.Body.Attributes {
+		if field, declared := b.field(name); declared || b.hasSettings {
+			b.args[name] = r.readArgument(b, field, attribute)
+		}
 	}
-	return nil
+	for _, nested := range r.knownBlocks(b.BlockType, raw.Body) {
+		inner := r.open(nested)
+		if inner == nil {
+			continue
+		}
+		if first := b.single(inner.Name); first != nil && !inner.repeats {
+			r.diags.add(inner.at, "duplicate "+inner.Name+" block", "the first is at %s", first.at)
+			continue
+		}
+		b.blocks = append(b.blocks, inner)
+	}
+	return b
 }
 
-// labelPos returns the position of label i of raw.
-func (b *block) labelPos(raw *hclsyntax.Block, i int) Position {
-	return b.source.pos(raw.LabelRanges[i])
-}
-
-// argument reads an argument of the given kind. It returns false if the argument is
-// absent or, after reporting an error, if it has another kind.
-func (b *block) argument(name string, want valueKind) (value, bool) {
-	b.lookupField(name)
-	attribute, ok := b.body.Attributes[name]
-	if !ok {
-		return value{}, false
+// readArgument reads an argument of b. field is zero if another package declares it.
+func (r *reader) readArgument(b *block, field schema.Field, attribute *hclsyntax.Attribute) setting {
+	isWebhookURL := b.Name == "notify" && field.Name == "url" // may or may not be a secret
+	v := evaluator{
+		source: r.source, diags: r.diags, hint: syntaxHint(field),
+		allowSecrets: field.Name == "" || field.Secret || isWebhookURL,
+		skipSecrets:  b.Name == "notify" && !r.checks.ChannelSecrets,
+	}.readValue(attribute.Expr)
+	s := setting{name: attribute.Name, namePos: r.source.pos(attribute.NameRange), value: v}
+	if field.Name != "" {
+		field.Secret = field.Secret || isWebhookURL && v.kind == secretValue
+		s.converted = convert(v, field, r.diags)
 	}
-	v := evaluator{source: b.source, hint: hintFor(name, want), diags: b.diags}.readValue(attribute.Expr)
-	if v.kind != invalidValue && v.kind != want {
-		b.diags.add(v.at, "wrong type", "%s must be a %s, not a %s", name, want, v.kind)
+	return s
+}
+
+// knownBlocks returns the blocks in body that t allows. It reports the other blocks and
+// unknown arguments, except after a syntax error, when they may belong to another block.
+func (r *reader) knownBlocks(t BlockType, body *hclsyntax.Body) (known []*hclsyntax.Block) {
+	var diags Diagnostics
+	for name, attribute := range body.Attributes {
+		_, declared := t.field(name)
+		switch at := r.source.pos(attribute.NameRange); {
+		case declared || t.hasSettings:
+		case slices.Contains(t.contains, name):
+			diags.add(at, "not an argument", "%s is a block: write it without an equals sign", name)
+		default:
+			diags.add(at, "unknown argument", "%s has no argument %q; %s", t.Name, name, suggest(name, fieldNames(t.Fields)))
+		}
 	}
-	return v, v.kind == want
-}
-
-// hintFor returns the advice to show when the named argument has invalid syntax, such as
-// "NAME must be true or false". It returns "" for a string.
-func hintFor(name string, want valueKind) string {
-	switch want {
-	case numberValue:
-		return name + " must be a number, for example " + name + " = 3"
-	case boolValue:
-		return name + " must be true or false"
-	case listValue:
-		return name + ` must be a list of strings: ` + name + ` = ["..."]`
-	default:
-		return ""
+	for _, inner := range body.Blocks {
+		_, isArgument := t.field(inner.Type)
+		switch at := r.source.pos(inner.TypeRange); {
+		case slices.Contains(t.contains, inner.Type):
+			known = append(known, inner)
+		case isArgument:
+			diags.add(at, "not a block", "%s is an argument: write %s = ...", inner.Type, inner.Type)
+		default:
+			diags.add(at, "unknown block", "%s has no block %q; %s", t.Name, inner.Type, suggest(inner.Type, t.contains))
+		}
 	}
-}
-
-// has reports whether the argument is present.
-func (b *block) has(name string) bool {
-	_, ok := b.body.Attributes[name]
-	return ok
-}
-
-// hasKind reports whether the argument is present and of the given kind.
-func (b *block) hasKind(name string, kind valueKind) bool {
-	attribute, ok := b.body.Attributes[name]
-	if !ok {
-		return false
+	if !r.source.hasSyntaxError {
+		*r.diags = append(*r.diags, diags...)
 	}
-	var ignored Diagnostics
-	return evaluator{source: b.source, diags: &ignored}.readValue(attribute.Expr).kind == kind
+	return known
 }
 
-// require reports an error if the argument is absent.
-func (b *block) require(name, detail string) {
-	if !b.has(name) {
-		b.reportMissing(b.at, "missing "+name, detail)
+// require reports the absent arguments of b that are declared as required or are named.
+func (r *reader) require(b *block, names ...string) {
+	for _, f := range b.Fields {
+		if (f.Required || slices.Contains(names, f.Name)) && !b.has(f.Name) {
+			r.reportMissing(b.at, "missing "+f.Name, describeField(f))
+		}
 	}
 }
 
-// reportMissing reports a missing argument or block, unless the file has syntax errors:
-// the parser may then have skipped it.
-func (b *block) reportMissing(at Position, summary, detail string) {
-	if !b.source.hasSyntaxError {
-		b.diags.add(at, summary, "%s", detail)
+// reportMissing reports something absent, unless the parser may have skipped it.
+func (r *reader) reportMissing(at Position, summary, detail string) {
+	if !r.source.hasSyntaxError {
+		r.diags.add(at, summary, "%s", detail)
 	}
 }
 
-// pos returns the position of an argument's value, or of the block header if the argument
-// is absent.
+// check reports a string argument, or each element of a list, for which problem returns a
+// text. A list must also have elements, and no duplicates.
+func (r *reader) check(b *block, name, summary string, problem func(string) string) {
+	v := b.args[name].value
+	values := v.list
+	if v.kind == stringValue && b.valid(name) {
+		values = []value{v}
+	} else if v.kind == listValue && len(values) == 0 {
+		r.diags.add(v.at, "empty list", "%s needs at least one element", name)
+	}
+	for i, element := range values {
+		if element.kind != stringValue {
+			continue // already reported
+		}
+		if text := problem(element.text); text != "" {
+			r.diags.add(element.at, summary, "%s", text)
+		} else if slices.ContainsFunc(values[:i], func(earlier value) bool { return earlier.text == element.text }) {
+			r.diags.add(element.at, "duplicate element", "%q is already listed", element.text)
+		}
+	}
+}
+
+// label returns a label that must be a plain name, and its position.
+func (r *reader) label(b *block, i int) (string, Position) {
+	if problem := checkName(b.labels[i]); problem != "" {
+		r.diags.add(b.labelsAt[i], "invalid name", "%s", problem)
+	}
+	return b.labels[i], b.labelsAt[i]
+}
+
+// has reports whether the argument is present, and valid whether it has no error either.
+func (b *block) has(name string) bool   { return b.args[name].name != "" }
+func (b *block) valid(name string) bool { return b.args[name].converted != nil }
+
+// pos returns the position of an argument's value, or else that of the header.
 func (b *block) pos(name string) Position {
-	if attribute, ok := b.body.Attributes[name]; ok {
-		return b.source.pos(attribute.Expr.Range())
+	if b.has(name) {
+		return b.args[name].value.at
 	}
 	return b.at
 }
 
-// argPositions returns the position of every argument's value.
-func (b *block) argPositions() map[string]Position {
-	positions := make(map[string]Position, len(b.body.Attributes))
-	for name := range b.body.Attributes {
-		positions[name] = b.pos(name)
+// get returns a valid argument, or else its declared default, which may be nil.
+func (b *block) get(name string) any {
+	if b.valid(name) {
+		return b.args[name].converted
 	}
-	return positions
+	field, _ := b.field(name)
+	return field.Default
 }
 
-// text reads a string. It returns "" if the argument is absent.
 func (b *block) text(name string) string {
-	v, _ := b.argument(name, stringValue)
-	return v.text
+	text, _ := b.get(name).(string)
+	return text
 }
 
-// flag reads a boolean. It returns false if the argument is absent.
-func (b *block) flag(name string) bool {
-	v, _ := b.argument(name, boolValue)
-	return v.flag
+func (b *block) list(name string) []string {
+	list, _ := b.get(name).([]string)
+	return list
 }
 
-// enum reads a string that must be one of the declared values; the first is the
-// default. For any other value it reports an error and returns "".
-func (b *block) enum(name string) string {
-	choices := b.lookupField(name).OneOf
-	v, ok := b.argument(name, stringValue)
-	switch {
-	case !b.has(name):
-		return choices[0]
-	case !ok:
-		return ""
-	case !slices.Contains(choices, v.text):
-		b.diags.add(v.at, "unknown "+name, "%q is not valid; %s", v.text, suggest(v.text, choices))
-		return ""
+// path returns a file name, resolved against the directory of the configuration file.
+// The working directory must not matter, or whoever chooses it could choose the plugins.
+func (b *block) path(name string) string {
+	path := b.text(name)
+	if path == "" || filepath.IsAbs(path) {
+		return path
 	}
-	return v.text
+	return filepath.Join(b.at.source.dir(), path)
 }
 
-// count reads an integer within the declared bounds.
-func (b *block) count(name string) int {
-	field := b.lookupField(name)
-	low, high := field.Min, field.Max
-	v, ok := b.argument(name, numberValue)
-	if ok && (v.number < low || v.number > high) {
-		b.diags.add(v.at, "out of range", "%s must be between %d and %d", name, low, high)
-		return 0
-	}
-	return int(v.number)
-}
-
-// duration reads a duration such as "30m", within the declared bounds. A number
-// without a unit is an error. It returns the declared default if the argument is absent.
-func (b *block) duration(name string) time.Duration {
-	field := b.lookupField(name)
-	fallback, _ := field.Default.(time.Duration)
-	low, high := time.Duration(field.Min), time.Duration(field.Max)
-	if !b.has(name) {
-		return fallback
-	}
-	v := evaluator{source: b.source, hint: durationHint, diags: b.diags}.readValue(b.body.Attributes[name].Expr)
-	d, problem, detail := v.asDuration()
-	if problem != "" {
-		b.diags.add(v.at, problem, "%s", detail)
-		return fallback
-	}
-	if v.kind == stringValue && (d < low || d > high) {
-		b.diags.add(v.at, "out of range", "%s must be between %s and %s", name, formatDuration(low), formatDuration(high))
-		return fallback
-	}
-	return d
-}
-
-// list reads a list of strings.
-func (b *block) list(name string) []value {
-	v, _ := b.argument(name, listValue)
-	return v.list
-}
-
-// blocks returns the nested blocks of a type, in file order.
-func (b *block) blocks(kind string) []*hclsyntax.Block {
-	b.knownBlocks = append(b.knownBlocks, declaredBlock(kind).Name)
-	var found []*hclsyntax.Block
-	for _, inner := range b.body.Blocks {
-		if inner.Type == kind {
-			found = append(found, inner)
+// decode sets each field of *target that has an hcl tag to the argument of that name. The
+// caller sets the fields whose type needs parsing.
+func (b *block) decode(target any) {
+	s := reflect.ValueOf(target).Elem()
+	for _, f := range reflect.VisibleFields(s.Type()) {
+		name := f.Tag.Get("hcl")
+		v := reflect.ValueOf(b.get(name))
+		if f.Type == reflect.TypeFor[Secret]() && b.valid(name) {
+			v = reflect.ValueOf(b.args[name].value.asSecret())
+		}
+		if v.IsValid() && v.CanConvert(f.Type) {
+			s.FieldByIndex(f.Index).Set(v.Convert(f.Type))
 		}
 	}
+}
+
+// settings returns the arguments that another package declares.
+func (b *block) settings() Settings {
+	s := Settings{block: b.BlockType, at: b.at}
+	for _, name := range slices.Sorted(maps.Keys(b.args)) {
+		if _, declared := b.field(name); !declared {
+			s.arguments = append(s.arguments, b.args[name])
+		}
+	}
+	return s
+}
+
+// all returns the nested blocks of a type, in file order.
+func (b *block) all(kind string) []*block {
+	return slices.DeleteFunc(slices.Clone(b.blocks), func(inner *block) bool { return inner.Name != kind })
+}
+
+// single returns the first nested block of a type, or nil.
+func (b *block) single(kind string) *block {
+	found, _ := findFirst(b.blocks, func(inner *block) bool { return inner.Name == kind })
 	return found
-}
-
-// single returns the first nested block of a type, or nil, and reports any duplicates.
-func (b *block) single(kind string) *hclsyntax.Block {
-	found := b.blocks(kind)
-	if len(found) == 0 {
-		return nil
-	}
-	for _, duplicate := range found[1:] {
-		b.diags.add(b.source.pos(duplicate.TypeRange), "duplicate "+kind+" block", "the first is at %s", b.source.pos(found[0].TypeRange))
-	}
-	return found[0]
-}
-
-// finish reports every argument and nested block that was not read. It does nothing after
-// a syntax error, because the parser may then have put them in the wrong block.
-func (b *block) finish() {
-	if b.source.hasSyntaxError {
-		return
-	}
-	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
-		if slices.Contains(b.knownArgs, name) {
-			continue
-		}
-		at := b.source.pos(b.body.Attributes[name].NameRange)
-		if slices.Contains(b.knownBlocks, name) {
-			b.diags.add(at, "not an argument", "%s is a block: write it without an equals sign", name)
-			continue
-		}
-		b.diags.add(at, "unknown argument", "%s has no argument %q; %s", b.kind, name, b.suggest(name, b.knownArgs))
-	}
-	for _, inner := range b.body.Blocks {
-		if slices.Contains(b.knownBlocks, inner.Type) {
-			continue
-		}
-		at := b.source.pos(inner.TypeRange)
-		if slices.Contains(b.knownArgs, inner.Type) {
-			b.diags.add(at, "not a block", "%s is an argument: write %s = ...", inner.Type, inner.Type)
-			continue
-		}
-		b.diags.add(at, "unknown block", "%s has no block %q; %s", b.kind, inner.Type, b.suggest(inner.Type, b.knownBlocks))
-	}
-}
-
-// suggest returns the advice for an unknown argument or block.
-func (b *block) suggest(name string, known []string) string {
-	if _, isTypo := closestWord(name, known); !isTypo && b.unknownHint != "" {
-		return b.unknownHint
-	}
-	return suggest(name, known)
 }

@@ -2,29 +2,27 @@ package policies
 
 import (
 	"embed"
-	"fmt"
 	"path"
-	"slices"
 	"sync"
 )
 
 //go:embed bundled/*.hcl
 var bundledFiles embed.FS
 
-// Bundled returns the built-in policies conservative, fast-startup and aggressive,
-// ordered from the one that keeps the most log to the one that keeps the least. All are
-// scheduled in plan mode. Their tasks have the default capabilities from [Checks.Allow].
+var bundledNames = []string{"conservative", "fast-startup", "aggressive"}
+
+// Bundled returns the built-in policies, ordered from the one that keeps the most log to
+// the one that keeps the least. All are scheduled in plan mode. Their tasks have the
+// default capabilities from [Checks.Allow].
 func Bundled(checks Checks) []Policy {
-	all := slices.Clone(parsedBundled())
-	for i := range all {
-		all[i].Tasks = slices.Clone(all[i].Tasks)
-		for k := range all[i].Tasks {
-			t := &all[i].Tasks[k]
-			t.defaultAllow = checks.defaultAllow(t.Plugin)
-			t.Allow = t.defaultAllow
-		}
+	r := newReader(Checks{Allow: checks.Allow})
+	for i, name := range bundledNames {
+		b := bundledBlocks()[name]
+		r.source = b.at.source
+		r.readPolicy(b)
+		r.config.Policies[i].Bundled = true
 	}
-	return all
+	return r.config.Policies
 }
 
 // BundledSource returns the source of a bundled policy, including comments, as a template
@@ -34,25 +32,15 @@ func BundledSource(name string) (string, bool) {
 	return string(text), err == nil
 }
 
-// parsedBundled parses the embedded files once. An error in them is a bug, so it panics;
-// the tests parse them all.
-var parsedBundled = sync.OnceValue(func() []Policy {
-	var policies []Policy
-	for _, name := range []string{"conservative", "fast-startup", "aggressive"} {
+// bundledBlocks parses the embedded files once. The tests check that they have no errors.
+var bundledBlocks = sync.OnceValue(func() map[string]*block {
+	blocks := map[string]*block{}
+	for _, name := range bundledNames {
 		text, _ := BundledSource(name)
-		s, problem := newSource(path.Join("bundled", name+".hcl"), []byte(text))
-		if problem != nil {
-			panic(fmt.Sprintf("bundled policy: %s", problem))
-		}
-		var diags Diagnostics
-		r := &reader{diags: &diags, config: &Configuration{}}
-		if r.readFile(s); len(diags) > 0 {
-			panic(fmt.Sprintf("bundled policy: %v", diags))
-		}
-		for _, p := range r.config.Policies {
-			p.Bundled = true
-			policies = append(policies, p)
-		}
+		r := newReader(Checks{})
+		r.source, _ = newSource(path.Join("bundled", name+".hcl"), []byte(text))
+		body, _ := parse(r.source)
+		blocks[name] = r.open(body.Blocks[0])
 	}
-	return policies
+	return blocks
 })

@@ -71,20 +71,12 @@ type Capabilities []Capability
 
 // Commands returns the capabilities for the commands with the given verbs.
 func Commands(verbs ...classify.Verb) Capabilities {
-	list := make(Capabilities, len(verbs))
-	for i, verb := range verbs {
-		list[i] = Capability{AllowCommand, verb}
-	}
-	return list
+	return mapSlice(verbs, func(verb classify.Verb) Capability { return Capability{AllowCommand, verb} })
 }
 
 // Actions returns the capabilities for the given action kinds.
 func Actions(kinds ...string) Capabilities {
-	list := make(Capabilities, len(kinds))
-	for i, kind := range kinds {
-		list[i] = Capability{Kind: kind}
-	}
-	return list
+	return mapSlice(kinds, func(kind string) Capability { return Capability{Kind: kind} })
 }
 
 // Has reports whether c is allowed, either explicitly or because its whole kind is:
@@ -96,38 +88,21 @@ func (cs Capabilities) Has(c Capability) bool {
 // With returns the union of cs and others in canonical order, without redundant entries:
 // "command" makes "command:CHGJRN" redundant. Without arguments, it just normalizes cs.
 func (cs Capabilities) With(others ...Capability) Capabilities {
-	var all Capabilities
-	for _, c := range slices.Concat(cs, others) {
-		if !all.Has(c) {
-			all = append(all, c)
-		}
-	}
-	all = slices.DeleteFunc(all, func(c Capability) bool {
-		return c.Verb != "" && all.Has(Capability{Kind: c.Kind})
-	})
+	both := slices.Concat(cs, others)
+	all := slices.DeleteFunc(slices.Clone(both), func(c Capability) bool { return c.Verb != "" && both.Has(Capability{Kind: c.Kind}) })
 	slices.SortFunc(all, func(a, b Capability) int {
 		return cmp.Or(cmp.Compare(slices.Index(actionKinds, a.Kind), slices.Index(actionKinds, b.Kind)), cmp.Compare(a.Verb, b.Verb))
 	})
-	return all
+	return slices.Compact(all)
 }
 
 // Strings returns each capability in policy syntax.
 func (cs Capabilities) Strings() []string {
-	if len(cs) == 0 {
-		return nil
-	}
-	words := make([]string, len(cs))
-	for i, c := range cs {
-		words[i] = c.String()
-	}
-	return words
+	return mapSlice(cs, Capability.String)
 }
 
 // String returns the set as a task argument: allow = ["delete"].
-func (cs Capabilities) String() string { return "allow = " + cs.canonical() }
-
-// canonical returns the list in policy syntax.
-func (cs Capabilities) canonical() string { return quoteAll(cs.Strings()) }
+func (cs Capabilities) String() string { return "allow = " + quoteAll(cs.Strings()) }
 
 // equivalent reports whether both sets allow the same actions.
 func (cs Capabilities) equivalent(others Capabilities) bool {
@@ -147,25 +122,14 @@ func (c Checks) defaultAllow(plugin string) Capabilities {
 func (r *reader) readAllow(b *block, t *Task) {
 	t.defaultAllow = r.checks.defaultAllow(t.Plugin)
 	t.Allow = t.defaultAllow
-	values := b.list("allow")
-	if !b.has("allow") {
-		return
+	if b.has("allow") {
+		t.Allow = nil
 	}
-	t.Allow = nil
-	seen := Capabilities{}
-	for _, v := range values {
-		if v.kind != stringValue {
-			continue // already reported
-		}
-		c, err := ParseCapability(v.text)
-		switch {
-		case err != nil:
+	for _, v := range b.args["allow"].value.list {
+		if c, err := ParseCapability(v.text); err == nil {
+			t.Allow = t.Allow.With(c)
+		} else if v.kind == stringValue {
 			r.diags.add(v.at, "invalid capability", "%v", err)
-			continue
-		case slices.Contains(seen, c):
-			r.diags.add(v.at, "duplicate capability", "%q is already listed", c)
 		}
-		seen = append(seen, c)
 	}
-	t.Allow = seen.With()
 }

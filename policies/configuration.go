@@ -22,6 +22,7 @@ type Configuration struct {
 	OmittedStore error
 
 	checks Checks
+	blocks []*block // at the top level
 }
 
 // addBundled adds the bundled policies and records the warnings. A policy from a file
@@ -61,6 +62,14 @@ func (c *Configuration) Store(name string) (Store, bool) {
 	return findFirst(c.Stores, func(s Store) bool { return s.Name == name })
 }
 
+// mapSlice returns f of each element, or nil if there is none.
+func mapSlice[T, U any](all []T, f func(T) U) (mapped []U) {
+	for _, element := range all {
+		mapped = append(mapped, f(element))
+	}
+	return mapped
+}
+
 func findFirst[T any](all []T, match func(T) bool) (T, bool) {
 	if i := slices.IndexFunc(all, match); i >= 0 {
 		return all[i], true
@@ -71,13 +80,7 @@ func findFirst[T any](all []T, match func(T) bool) (T, bool) {
 
 // TargetsOf returns the targets that match the task's patterns.
 func (c *Configuration) TargetsOf(t Task) []Target {
-	var matching []Target
-	for _, target := range c.Targets {
-		if target.Matches(t.Targets) {
-			matching = append(matching, target)
-		}
-	}
-	return matching
+	return slices.DeleteFunc(slices.Clone(c.Targets), func(target Target) bool { return !target.Matches(t.Targets) })
 }
 
 // Find resolves --policy NAME|FILE arguments to policies, without duplicates. An argument
@@ -104,7 +107,7 @@ func (c *Configuration) Find(args ...string) ([]Policy, error) {
 		}
 		p, ok := c.Policy(arg)
 		if !ok {
-			return nil, c.unknownPolicyError(arg)
+			return nil, fmt.Errorf("unknown policy %q; %s", arg, suggest(arg, mapSlice(c.Policies, func(p Policy) string { return p.Name })))
 		}
 		add(p)
 	}
@@ -114,24 +117,6 @@ func (c *Configuration) Find(args ...string) ([]Policy, error) {
 // IsFile reports whether [Configuration.Find] treats arg as a file name.
 func IsFile(arg string) bool {
 	return strings.HasSuffix(arg, ".hcl") || strings.ContainsAny(arg, `/`+string(os.PathSeparator))
-}
-
-// UnknownPolicyError reports that no policy has the given name.
-type UnknownPolicyError struct {
-	Name string
-	Hint string // a suggested name, or the list of all names
-}
-
-func (e *UnknownPolicyError) Error() string {
-	return fmt.Sprintf("unknown policy %q; %s", e.Name, e.Hint)
-}
-
-func (c *Configuration) unknownPolicyError(name string) error {
-	names := make([]string, len(c.Policies))
-	for i, p := range c.Policies {
-		names[i] = p.Name
-	}
-	return &UnknownPolicyError{name, suggest(name, names)}
 }
 
 // fromFile returns the policies in a file, loading it unless it is part of the
@@ -145,21 +130,10 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 		return nil, fmt.Errorf("policy file %s: %w", path, err)
 	}
 	var diags Diagnostics
-	for _, t := range external.Targets {
-		diags.add(t.At, "a target in a policy file", "targets must be defined in the configuration directory")
-	}
-	for _, s := range external.Stores {
-		diags.add(s.At, "a store in a policy file", "stores must be defined in the configuration directory")
-	}
-	for _, channel := range external.Channels {
-		diags.add(channel.At, "notify in a policy file", "notify blocks must be in the configuration directory")
-	}
-	if at := external.Ledger.At; at.Line > 0 {
-		diags.add(at, "ledger in a policy file", "the ledger block must be in the configuration directory")
-	}
-	// A plugins block has a line number only if the file contains one.
-	if at := external.Plugins.At; at.Line > 0 {
-		diags.add(at, "plugins in a policy file", "the plugins block must be in the configuration directory")
+	for _, b := range external.blocks {
+		if b.Name != "policy" {
+			diags.add(b.at, b.Name+" in a policy file", "%s blocks must be in the configuration directory", b.Name)
+		}
 	}
 	policies := slices.DeleteFunc(external.Policies, func(p Policy) bool { return p.Bundled })
 	if len(policies)+len(diags) == 0 {
@@ -167,10 +141,7 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	}
 	for _, p := range policies {
 		diags = append(diags, c.checkBase(p)...)
-		// Store names can be checked only if the configuration defines any stores.
-		if len(c.Stores) > 0 {
-			diags = append(diags, c.checkStoreReferences(p)...)
-		}
+		diags = append(diags, c.checkStoreReferences(p)...)
 	}
 	if err := diags.err(); err != nil {
 		return nil, fmt.Errorf("policy file %s: %w", path, err)
@@ -182,17 +153,8 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 // they were loaded under a different path to the same file.
 func (c *Configuration) loadedFrom(path string) []Policy {
 	info, err := os.Stat(path)
-	if err != nil {
-		return nil
-	}
-	var loaded []Policy
-	for _, p := range c.Policies {
-		if p.Bundled {
-			continue
-		}
-		if other, err := os.Stat(p.At.File); err == nil && os.SameFile(info, other) {
-			loaded = append(loaded, p)
-		}
-	}
-	return loaded
+	return slices.DeleteFunc(slices.Clone(c.Policies), func(p Policy) bool {
+		other, otherErr := os.Stat(p.At.File)
+		return p.Bundled || err != nil || otherErr != nil || !os.SameFile(info, other)
+	})
 }

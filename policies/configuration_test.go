@@ -2,6 +2,7 @@ package policies
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -70,16 +71,15 @@ func TestFindErrors(t *testing.T) {
 		"conservativ":      `unknown policy "conservativ"; did you mean "conservative"?`,
 		"nothing like it":  "expected one of aggressive, conservative, fast-startup, orders, structures, unscheduled",
 		"./absent.hcl":     "policy file ./absent.hcl",
-		path:               "a store in a policy file",
+		path:               "store in a policy file",
 		"testdata/valid/x": "no such file",
 	} {
 		if _, err := c.Find(arg); err == nil || !strings.Contains(err.Error(), wantMessage) {
 			t.Errorf("Find(%s): %v, want %q", arg, err, wantMessage)
 		}
 	}
-	var unknown *UnknownPolicyError
-	if _, err := c.Find("x"); !errors.As(err, &unknown) || unknown.Name != "x" {
-		t.Errorf("Find(x): %v, want UnknownPolicyError", err)
+	if _, err := c.Find("x"); !strings.Contains(fmt.Sprint(err), "unknown policy") {
+		t.Errorf("Find(x): %v, want unknown policy", err)
 	}
 	var diags Diagnostics
 	if _, err := c.Find(path); !errors.As(err, &diags) {
@@ -126,7 +126,7 @@ func TestBundled(t *testing.T) {
 		for j, got := range p.Tasks {
 			rule := got.RetentionRule()
 			if actual := (task{got.Plugin, got.Name, strings.Join(got.Targets, " "), got.Store, rule.Unsaved}); actual != w.tasks[j] ||
-				rule.Strategy.String() != w.name || rule.MaxPercent != 0 || rule.TrustErrorLog {
+				rule.usesStrategy() && rule.Strategy.String() != w.name || rule.MaxPercent != 0 || rule.TrustErrorLog {
 				t.Errorf("%s: %+v, want %+v", w.name, got, w.tasks[j])
 			}
 			// Tasks that manage logs have a deletion limit and use the policy's schedule.

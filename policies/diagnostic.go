@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // Diagnostic is an error or warning in a file.
@@ -65,8 +66,7 @@ func (diags Diagnostics) err() error {
 // sorted returns a copy of the diagnostics, ordered by file, line and column, without
 // duplicates.
 func (diags Diagnostics) sorted() Diagnostics {
-	ordered := slices.Clone(diags)
-	slices.SortStableFunc(ordered, func(a, b Diagnostic) int {
+	ordered := slices.SortedStableFunc(slices.Values(diags), func(a, b Diagnostic) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
 	return slices.CompactFunc(ordered, func(a, b Diagnostic) bool { return a.String() == b.String() })
@@ -82,6 +82,14 @@ func (diags *Diagnostics) warn(at Position, summary, format string, args ...any)
 	d := newDiagnostic(at, summary, fmt.Sprintf(format, args...))
 	d.Warning = true
 	*diags = append(*diags, d)
+}
+
+// unless returns "" if ok is set, and otherwise the text of a problem.
+func unless(ok bool, format string, args ...any) string {
+	if ok {
+		return ""
+	}
+	return fmt.Sprintf(format, args...)
 }
 
 // newDiagnostic returns an error with the source line at the given position.
@@ -102,15 +110,9 @@ const maxLineWidth = 160
 
 // Write prints every diagnostic with its source line and a caret, in colour if requested.
 func (diags Diagnostics) Write(w io.Writer, colour bool) error {
-	for i, d := range diags.sorted() {
-		if i > 0 {
-			if _, err := fmt.Fprintln(w); err != nil {
-				return fmt.Errorf("write diagnostics: %w", err)
-			}
-		}
-		if _, err := io.WriteString(w, d.render(colour)); err != nil {
-			return fmt.Errorf("write diagnostics: %w", err)
-		}
+	texts := mapSlice(diags.sorted(), func(d Diagnostic) string { return d.render(colour) })
+	if _, err := io.WriteString(w, strings.Join(texts, "\n")); err != nil {
+		return fmt.Errorf("write diagnostics: %w", err)
 	}
 	return nil
 }
@@ -153,22 +155,12 @@ func (d Diagnostic) render(colour bool) string {
 // source.
 func (d Diagnostic) caret() (pad, marks string) {
 	pad = strings.Map(func(r rune) rune {
-		switch {
-		case r == '\t':
-			return '\t'
-		case unicode.Is(unicode.Mn, r): // combining marks have no width
-			return -1
-		default:
-			return ' '
+		if r == '\t' {
+			return r
 		}
+		return ' '
 	}, d.before)
-	width := 0
-	for _, r := range d.marked {
-		if !unicode.Is(unicode.Mn, r) {
-			width++
-		}
-	}
-	return pad, strings.Repeat("^", max(width, 1))
+	return pad, strings.Repeat("^", max(utf8.RuneCountInString(d.marked), 1))
 }
 
 // printable replaces control characters so that a file cannot control the terminal.
@@ -200,20 +192,13 @@ type PluginDiagnostic struct{ Path, Text string }
 func LocateDiagnostics(t Task, diagnostics []PluginDiagnostic) Diagnostics {
 	var diags Diagnostics
 	for _, d := range diagnostics {
-		text := textWithPath(d)
+		text := strings.TrimPrefix(d.Path+": "+d.Text, ": ")
 		if t.inheritedFrom != "" {
 			text += fmt.Sprintf(" (in task %q; see mqhk policy show %s --source)", t.Name, t.inheritedFrom)
 		}
 		diags.add(t.locate(d.Path), "plugin "+t.Plugin+" rejected the configuration", "%s", text)
 	}
 	return diags.sorted()
-}
-
-func textWithPath(d PluginDiagnostic) string {
-	if d.Path == "" {
-		return d.Text
-	}
-	return d.Path + ": " + d.Text
 }
 
 // locate returns the position of the setting or argument that path names; see
@@ -223,7 +208,7 @@ func (t Task) locate(path string) Position {
 		return t.At
 	}
 	if t.inheritedFrom != "" { // its config block is in a bundled file
-		return cmp.Or(t.argPositions[path], t.At)
+		return cmp.Or(t.args[path].value.at, t.At)
 	}
 	inner := strings.TrimPrefix(path, "config.")
 	name, index, indexed := strings.Cut(inner, "[")
@@ -235,11 +220,5 @@ func (t Task) locate(path string) Position {
 		}
 		return v.at
 	}
-	if at, ok := t.argPositions[path]; ok {
-		return at
-	}
-	if hasConfigBlock := t.Config.at.Line > 0; hasConfigBlock {
-		return t.Config.at
-	}
-	return t.At
+	return cmp.Or(t.args[path].value.at, t.Config.at, t.At)
 }

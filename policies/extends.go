@@ -2,55 +2,103 @@ package policies
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file reads a policy that extends a bundled one. The result is an ordinary [Policy]
-// with a copy of the bundled tasks, so digests, schedules and retention constraints all
-// see the effective settings. Inherited settings have the position of the extends
-// argument, because a user cannot open or edit a bundled file.
-
-// readExtension reads the rest of a policy block that has an extends argument.
-func (r *reader) readExtension(b *block, p *Policy) {
-	p.Extends, p.extendsAt = b.text("extends"), b.pos("extends")
-	base, found := findFirst(r.bundled, func(q Policy) bool { return q.Name == p.Extends })
+// extend returns the bundled policy that b extends, overridden by b. The result is read
+// like any other policy block, so everything else sees only effective settings. It returns
+// nil if there is no such policy.
+func (r *reader) extend(b *block) *block {
+	name := b.text("extends")
+	bundled, found := bundledBlocks()[name]
 	if !found {
-		if b.hasKind("extends", stringValue) {
-			r.reportUnknownBase(*p)
+		r.check(b, "extends", fmt.Sprintf("cannot extend %q", name), func(string) string {
+			return "only a bundled policy can be extended; " + suggest(name, bundledNames)
+		})
+		return nil
+	}
+	merged := bundled.inherit(b.pos("extends"))
+	r.shareSchedule(b, merged)
+	r.readPatterns(b, checkOverridePattern)
+	for _, task := range merged.all("task") {
+		if b.valid("store") && !isZOSOnly(task.labels[0], task.list("targets")) {
+			task.args["store"] = b.args["store"]
 		}
-		base = r.bundled[0] // so that the other arguments are still checked
+		if targets := b.args["targets"]; b.valid("targets") {
+			targets.converted, targets.inherited = narrowTargets(task.list("targets"), b.list("targets")), true
+			task.args["targets"] = targets
+		}
 	}
-	b.unknownHint = fmt.Sprintf("a policy with extends can set only description, mode, targets, store, store_task and "+
-		"schedule { cron, timezone, mode, timeout, retries, blackout, trigger }; to change anything else, copy the bundled policy "+
-		"with: mqhk policy show %s --source", base.Name)
-	if !b.has("description") {
-		p.Description = base.Description
+	merged.override(b)
+	merged.blocks = slices.DeleteFunc(merged.blocks, func(inner *block) bool {
+		return inner.args["targets"].inherited && len(inner.list("targets")) == 0
+	})
+	return merged
+}
+
+// shareSchedule applies the mode of b, and some arguments of its schedule, to all
+// schedules of base. cron is not among them: the hourly backup of CF structures would not
+// meet its purpose at another frequency.
+func (r *reader) shareSchedule(b, base *block) {
+	shared := map[string]setting{"mode": b.args["mode"]}
+	if own := b.single("schedule"); own != nil {
+		if own.has("mode") && b.has("mode") {
+			r.diags.add(own.pos("mode"), "mode set twice", "it is also set at %s; remove one of them", b.pos("mode"))
+		}
+		if own.has("cron") && !own.has("timezone") {
+			r.diags.warn(own.at, "no timezone", noTimezoneHint)
+		}
+		for _, name := range []string{"timezone", "mode", "timeout", "retries"} {
+			if own.has(name) {
+				shared[name] = own.args[name]
+			}
+		}
 	}
-	for _, t := range base.Tasks {
-		t.At, t.inheritedFrom, t.argPositions = p.extendsAt, base.Name, map[string]Position{}
-		p.Tasks = append(p.Tasks, t)
-	}
-	r.overrideTargets(b, p)
-	r.overrideStore(b, p)
-	r.overrideSchedules(b, p, *base.Schedule)
-	if !found {
-		p.Extends, p.Tasks = "", nil // avoid errors about tasks that the user did not ask for
+	maps.DeleteFunc(shared, func(_ string, s setting) bool { return s.converted == nil })
+	for _, parent := range append(base.all("task"), base) {
+		if schedule := parent.single("schedule"); schedule != nil {
+			maps.Copy(schedule.args, shared)
+			if mode, ok := shared["mode"]; ok {
+				schedule.at = mode.value.at
+			}
+		}
 	}
 }
 
-func (r *reader) reportUnknownBase(p Policy) {
-	names := make([]string, len(r.bundled))
-	for i, q := range r.bundled {
-		names[i] = q.Name
+// inherit returns a deep copy of b in which everything has the position at, because a
+// user cannot open or edit a bundled file.
+func (b *block) inherit(at Position) *block {
+	c := &block{BlockType: b.BlockType, labels: b.labels, at: at, args: map[string]setting{}, inherited: true}
+	c.labelsAt = slices.Repeat([]Position{at}, len(b.labels))
+	for name, s := range b.args {
+		s.namePos, s.value.at, s.inherited = at, at, true
+		c.args[name] = s
 	}
-	hint := suggest(p.Extends, names)
-	if _, isTypo := closestWord(p.Extends, names); !isTypo {
-		hint += "; to reuse a policy of your own, copy its block"
+	for _, inner := range b.blocks {
+		c.blocks = append(c.blocks, inner.inherit(at))
 	}
-	r.diags.add(p.extendsAt, fmt.Sprintf("cannot extend %q", p.Extends), "only a bundled policy can be extended; %s", hint)
+	return c
+}
+
+// override replaces arguments of b with those of other. A nested block of other overrides
+// the inherited one with the same header, or else is added.
+func (b *block) override(other *block) {
+	b.labels, b.labelsAt, b.at, b.inherited = other.labels, other.labelsAt, other.at, false
+	maps.Copy(b.args, other.args)
+	for _, inner := range other.blocks {
+		same, found := findFirst(b.blocks, func(c *block) bool {
+			return c.inherited && c.Name == inner.Name && slices.Equal(c.labels, inner.labels)
+		})
+		if found {
+			same.override(inner)
+		} else {
+			b.blocks = append(b.blocks, inner)
+		}
+	}
 }
 
 // checkBase reports p if it extends a name that another policy of c has redefined. The
@@ -61,41 +109,6 @@ func (c *Configuration) checkBase(p Policy) (diags Diagnostics) {
 			"the policy at %s replaces the bundled one, and only a bundled policy can be extended; rename that policy, or copy its block", other.At)
 	}
 	return diags
-}
-
-// overrideTargets restricts each task to the listed targets on its own platform, and
-// drops the tasks that have none.
-func (r *reader) overrideTargets(b *block, p *Policy) {
-	first := len(r.patterns)
-	patterns := r.readPatterns(b, checkOverridePattern)
-	r.overridePatterns = append(r.overridePatterns, r.patterns[first:]...)
-	if !b.has("targets") {
-		return
-	}
-	for i := range p.Tasks {
-		t := &p.Tasks[i]
-		t.Targets, t.argPositions["targets"] = narrowTargets(t.Targets, patterns), b.pos("targets")
-	}
-	p.Tasks = slices.DeleteFunc(p.Tasks, func(t Task) bool { return len(t.Targets) == 0 })
-}
-
-// checkOverridePattern is like checkPattern, but the platform is optional.
-func checkOverridePattern(pattern string) string {
-	switch {
-	case slices.Contains(platformNames, pattern):
-		return fmt.Sprintf("%q is a platform: write %q for all of its targets", pattern, pattern+"/*")
-	case pattern == "":
-		return checkPattern(pattern)
-	}
-	return checkPattern(withPlatform(pattern))
-}
-
-// withPlatform returns a pattern of the form platform/name: "QM1" gives "*/QM1".
-func withPlatform(pattern string) string {
-	if strings.Contains(pattern, "/") {
-		return pattern
-	}
-	return "*/" + pattern
 }
 
 // narrowTargets returns patterns for the targets that match both lists. Each inherited
@@ -113,81 +126,4 @@ func narrowTargets(inherited, patterns []string) []string {
 		}
 	}
 	return narrowed
-}
-
-// overrideStore sets the store of the tasks that can use one.
-func (r *reader) overrideStore(b *block, p *Policy) {
-	store := r.readStoreName(b)
-	if store == "" {
-		return
-	}
-	used := false
-	for i := range p.Tasks {
-		t := &p.Tasks[i]
-		if _, noLog := nonLogPluginDescriptions[t.Plugin]; !noLog && !t.isZOSArchiveTask() {
-			t.Store, t.argPositions["store"], used = store, b.pos("store"), true
-		}
-	}
-	if !used && len(p.Tasks) > 0 {
-		r.diags.warn(b.pos("store"), "argument has no effect", "this policy has only z/OS targets, whose tasks use no store; remove store")
-	}
-}
-
-// overrideSchedules applies the mode argument and the schedule block. The cron expression
-// replaces only the policy's default schedule: a task with its own, such as the hourly
-// backup of CF structures, would not meet its purpose at another frequency. Time zone,
-// mode, timeout and retries apply to every task.
-func (r *reader) overrideSchedules(b *block, p *Policy, s Schedule) {
-	s.At = p.extendsAt
-	if mode := b.enum("mode"); b.has("mode") {
-		s.Mode, s.At = Mode(mode), b.pos("mode")
-	}
-	if raw := b.single("schedule"); raw != nil {
-		if inner := openBlock(r.source, raw, r.diags); inner != nil {
-			r.readScheduleOverride(b, inner, &s)
-		}
-	}
-	p.Schedule = &s
-	for i, t := range p.Tasks {
-		if t.Schedule != nil {
-			own := *t.Schedule // the original is shared with the bundled policy
-			own.Timezone, own.Mode, own.Timeout, own.Retries, own.At = s.Timezone, s.Mode, s.Timeout, s.Retries, s.At
-			p.Tasks[i].Schedule = &own
-		}
-	}
-}
-
-// readScheduleOverride reads into s the schedule block b of an extending policy.
-func (r *reader) readScheduleOverride(policy, b *block, s *Schedule) {
-	s.At, b.unknownHint = b.at, policy.unknownHint
-	if cron := b.text("cron"); b.has("cron") {
-		s.Cron = cron
-	}
-	if zone := b.text("timezone"); b.has("timezone") {
-		s.Timezone = zone
-	}
-	if mode := b.enum("mode"); b.has("mode") {
-		s.Mode = Mode(mode)
-		if policy.has("mode") {
-			r.diags.add(b.pos("mode"), "mode set twice", "it is also set at %s; remove one of them", policy.pos("mode"))
-		}
-	}
-	if timeout := b.duration("timeout"); b.has("timeout") {
-		s.Timeout = timeout
-	}
-	if retries := b.count("retries"); b.has("retries") {
-		s.Retries = retries
-	}
-	if b.has("cron") || b.has("timezone") {
-		r.checkCronAndZone(b, s)
-	}
-	// The inherited time may not exist on one day of the year in the new zone.
-	if !b.has("cron") && r.checks.Cron != nil && checkZone(s.Timezone) == nil {
-		if warning, _ := r.checks.Cron(s.Cron, s.Timezone); warning != "" {
-			r.diags.warn(b.pos("timezone"), "suspicious schedule", "%s (cron = %q is inherited; set cron in this block to change it)", warning, s.Cron)
-		}
-	}
-	r.readBlackouts(b, s)
-	s.Trigger = r.readTrigger(b)
-	b.finish()
 }

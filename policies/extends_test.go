@@ -79,6 +79,8 @@ func TestExtendsOverrides(t *testing.T) {
 		{"platform wildcard", `targets = ["*m*/A"]`, targets, map[string]string{"receivers": "ibmi/A", "extents": "multiplatforms/A"}},
 		{"no platform", `targets = ["Q*", "*/Q*", "multiplatforms/PAY"]`, targets, map[string]string{
 			"receivers": "ibmi/Q*", "extents": "multiplatforms/Q* multiplatforms/PAY", "structures": "zos/Q*", "data-sets": "zos/Q*", "archives": "zos/Q*"}},
+		{"task", `task "archive" "extents" { store = "tape" }`, store, map[string]string{"receivers": "", "extents": "tape", "structures": "", "data-sets": "", "archives": ""}},
+		{"added task", "targets = [\"ibmi/A\"]\ntask \"cfbackup\" \"more\" { targets = [\"zos/B\"] }", targets, map[string]string{"receivers": "ibmi/A", "more": "zos/B"}},
 		{"store", `store = "tape"`, store, map[string]string{"receivers": "tape", "extents": "tape", "structures": "", "data-sets": "", "archives": ""}},
 	}
 	original := Digest(Bundled(bundledChecks())[0])
@@ -114,8 +116,7 @@ func TestExtendsWarnings(t *testing.T) {
 	for body, want := range map[string]string{
 		`schedule { mode = "apply" }`:             "",
 		`schedule { cron = "0 3 * * *" }`:         "3:1: warning: no timezone",
-		`schedule { timezone = "Europe/Berlin" }`: `3:23: warning: suspicious schedule: 02:00 is skipped in spring (cron = "0 2 * * *" is inherited`,
-		"store = \"tape\"\ntargets = [\"zos/*\"]": "3:9: warning: argument has no effect",
+		`schedule { timezone = "Europe/Berlin" }`: `2:11: warning: suspicious schedule: 02:00 is skipped in spring (cron = "0 2 * * *")`,
 		"targets = [\"QM1\"]\n" + site:            "",
 		"targets = [\"QM2\"]\n" + site:            `3:12: warning: no such target: "QM2"; did you mean "QM1"?`,
 	} {

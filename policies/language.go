@@ -9,11 +9,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
-// This file declares the blocks and arguments of the language. The parser cannot read an
-// undeclared name, so docs/reference/configuration.md, which is generated from here, is
-// always complete. The parser also takes bounds, valid values and the defaults of durations
-// from here; for other kinds, Default only documents what the parser does. The bounds catch
-// typos and are not a safety mechanism.
+// This file declares the blocks and arguments of the language. Parsing, defaults and
+// docs/reference/configuration.md all follow from it; an hcl tag on a struct field connects
+// the field to its argument. The bounds catch typos and are not a safety mechanism.
+
+const day = 24 * time.Hour
 
 // BlockType declares one type of block.
 type BlockType struct {
@@ -22,6 +22,18 @@ type BlockType struct {
 	Parent string // the blocks that may contain it; empty at the top level of a file
 	Doc    string // Markdown
 	Fields []schema.Field
+
+	contains    []string // types of the nested blocks
+	repeats     bool     // its parent may contain several
+	hasSettings bool     // other packages declare further arguments; see [Settings]
+}
+
+func (t BlockType) field(name string) (schema.Field, bool) {
+	return schema.Schema{Fields: t.Fields}.Field(name)
+}
+
+func fieldNames(fields []schema.Field) []string {
+	return mapSlice(fields, func(f schema.Field) string { return f.Name })
 }
 
 // Language returns all types of block, including those of the lock file.
@@ -37,33 +49,20 @@ func declaredBlock(kind string) BlockType {
 	return declared
 }
 
-// lookupField returns the declaration of an argument of b, and records the argument as
-// known. A missing declaration is a bug in this package.
-func (b *block) lookupField(name string) schema.Field {
-	field, ok := schema.Schema{Fields: declaredBlock(b.kind).Fields}.Field(name)
-	if !ok {
-		panic(fmt.Sprintf("argument %s of %s is not declared in language.go", name, b.kind))
-	}
-	if !slices.Contains(b.knownArgs, name) {
-		b.knownArgs = append(b.knownArgs, name)
-	}
-	return field
-}
-
 var modeNames = []string{string(Plan), string(Apply)}
 
 var zoneField = schema.Field{Name: "zone", Kind: schema.String, Doc: "Time zone of the system's local timestamps, as Area/City."}
 
 var language = []BlockType{{
-	Name: "policy", Labels: `"NAME"`,
+	Name: "policy", Labels: `"NAME"`, contains: []string{"schedule", "task", "store_task"},
 	Doc: "A policy contains at least one [task](#task) and an optional [schedule](#schedule), or extends a bundled policy. " +
 		"It may also contain [store_task](#store_task) blocks. A policy with the name of a bundled one replaces it.",
 	Fields: []schema.Field{
 		{Name: "description", Kind: schema.String, Doc: "Text shown by `mqhk policy list`."},
 		{Name: "extends", Kind: schema.String,
 			Doc: "Bundled policy whose tasks and schedules this policy inherits: `conservative`, `fast-startup` or `aggressive`. " +
-				"The policy then has no `task` blocks, and its `schedule` may set only `cron`, `timezone`, `mode`, `timeout`, `retries`, `blackout` and `trigger`, all optional. " +
-				"`cron` and `trigger` do not affect inherited tasks that have their own schedule; the others do."},
+				"A `task` block with the header of an inherited task overrides only what it sets; any other adds a task. " +
+				"The `timezone`, `mode`, `timeout`, `retries` and `blackout` of the policy's `schedule` also apply to inherited tasks that have their own."},
 		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Only with `extends`: the mode of all inherited schedules."},
 		{Name: "targets", Kind: schema.Strings,
 			Doc: "Only with `extends`: restricts the inherited tasks to these target patterns. The platform may be omitted, as in `\"QM1\"` (default all)."},
@@ -71,7 +70,7 @@ var language = []BlockType{{
 			Doc: "Only with `extends`: the store for receivers and extents. It does not change `unsaved` (default inherited)."},
 	},
 }, {
-	Name: "schedule", Parent: "`policy`, `task` or `store_task`",
+	Name: "schedule", Parent: "`policy`, `task` or `store_task`", contains: []string{"blackout", "trigger"},
 	Doc: "A schedule says when `mqhk agent` runs tasks. If neither a task nor its policy has one, the task runs only manually. " +
 		"The schedule of a task replaces that of its policy completely, including `mode`; only the policy's [blackout](#blackout) windows still apply.\n\n" +
 		"When daylight saving time begins or ends, a fixed time runs once: right after the skipped hour, or in the first pass of the repeated hour. " +
@@ -82,10 +81,8 @@ var language = []BlockType{{
 				"or an interval of at least a minute, such as `@every 90m`. If both days are restricted, either one matches."},
 		{Name: "timezone", Kind: schema.String, Default: "UTC", Doc: "Time zone of `cron`, as Area/City or `UTC`. Omitting it causes a warning."},
 		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "`plan` is a recorded dry run. `apply` performs the actions."},
-		{Name: "catch_up", Kind: schema.String, OneOf: []string{string(Once), string(Skip)}, Default: string(Once),
-			Doc: "Whether one late run replaces the runs that were missed while no agent was running."},
-		{Name: "catch_up_within", Kind: schema.Duration, Default: defaultCatchUpWithin, Min: int64(time.Minute), Max: int64(7 * day),
-			Doc: "How late a missed run may still start. Not allowed with `catch_up = \"skip\"`."},
+		{Name: "catch_up_within", Kind: schema.Duration, Default: 6 * time.Hour, Max: int64(7 * day),
+			Doc: "One run replaces those missed while no agent was running, if it is at most this late."},
 		{Name: "overlap", Kind: schema.String, OneOf: []string{string(SkipRun), string(QueueRun)}, Default: string(SkipRun),
 			Doc: "Whether a run that is due during the previous run on the same target is skipped or waits."},
 		{Name: "jitter", Kind: schema.Duration, Default: time.Duration(0), Max: int64(day),
@@ -96,7 +93,7 @@ var language = []BlockType{{
 				"The first retry is after 30 seconds, and the delay doubles up to 15 minutes. No retry starts after the next scheduled time. 0 disables retries."},
 	},
 }, {
-	Name: "blackout", Parent: "`schedule`",
+	Name: "blackout", Parent: "`schedule`", repeats: true,
 	Doc: "A blackout window is a period in which the agent starts no run. A run that is due in it is recorded as missed; " +
 		"a run in progress finishes. Times are in the schedule's time zone. A schedule may have several windows. " +
 		"Those in the schedule of a policy apply to all of its tasks and store tasks.",
@@ -119,22 +116,22 @@ var language = []BlockType{{
 			Doc: "Minimum time since the previous scheduled or triggered run of the task on the target."},
 	},
 }, {
-	Name: "store_task", Labels: `"OPERATION"`, Parent: "`policy`",
+	Name: "store_task", Labels: `"OPERATION"`, Parent: "`policy`", repeats: true, contains: []string{"schedule"},
 	Doc: "A store task runs `mqhk archive verify` (operation `verify`) or `mqhk archive prune` (operation `prune`) for each target of the policy, " +
 		"except on z/OS. It needs its own [schedule](#schedule). `prune` deletes copies only if that schedule has `mode = \"apply\"`.",
 	Fields: []schema.Field{
 		{Name: "store", Kind: schema.String, Doc: "Name of the store (default all stores)."},
 	},
 }, {
-	Name: "task", Labels: `"PLUGIN" "NAME"`, Parent: "`policy`",
+	Name: "task", Labels: `"PLUGIN" "NAME"`, Parent: "`policy`", repeats: true, contains: []string{"limits", "config", "schedule"},
 	Doc: "A task runs one plugin on a set of targets. Its name is unique within the policy. " +
 		"It may contain one [limits](#limits), [config](#config) and [schedule](#schedule) block each. " +
 		"`margin`, `keep_newest` and `min_age` can only keep more than the strategy does.",
 	Fields: []schema.Field{
 		{Name: "targets", Kind: schema.Strings, Required: true, Doc: "Target patterns; at least one."},
-		{Name: "strategy", Kind: schema.String, Required: true,
+		{Name: "strategy", Kind: schema.String,
 			OneOf: []string{recovery.Conservative.String(), recovery.FastStartup.String(), recovery.Aggressive.String()},
-			Doc:   "Which recoveries must work without a restore; see docs/policies.md."},
+			Doc:   "Which recoveries must work without a restore; see docs/policies.md. Required for tasks that may delete or archive segments."},
 		{Name: "store", Kind: schema.String, Doc: "Name of the store to which segments are archived."},
 		{Name: "unsaved", Kind: schema.String, Default: recovery.HoldUnsaved.String(),
 			OneOf: []string{recovery.HoldUnsaved.String(), recovery.SaveUnsaved.String(), recovery.DeleteUnsaved.String()},
@@ -161,10 +158,10 @@ var language = []BlockType{{
 			Doc: "If a larger percentage of the segments on the system is eligible, deletion is blocked with a critical finding (default no limit)."},
 	},
 }, {
-	Name: "config", Parent: "`task`",
+	Name: "config", Parent: "`task`", hasSettings: true,
 	Doc: "The block holds the settings of the task's plugin. For a third-party plugin, see `mqhk plugin describe NAME`.",
 }, {
-	Name: "queue_manager", Labels: `"LABEL"`,
+	Name: "queue_manager", Labels: `"LABEL"`, contains: []string{"connection"},
 	Doc: "A queue manager is a target and needs one [connection](#connection). All targets must have different labels. " +
 		"Commands, target patterns, reports and the ledger use the label; stores use the queue manager's name. " +
 		"A name has up to 48 letters, digits, `.`, `_` and `%`; on z/OS, up to four of `A-Z 0-9 $ # @`. " +
@@ -176,7 +173,7 @@ var language = []BlockType{{
 		zoneField,
 	},
 }, {
-	Name: "sharing_group", Labels: `"NAME"`,
+	Name: "sharing_group", Labels: `"NAME"`, contains: []string{"connection"},
 	Doc: "A z/OS queue-sharing group is a target. It needs one [connection](#connection), or a `queue_manager` block for every member.",
 	Fields: []schema.Field{
 		{Name: "members", Kind: schema.Strings, Required: true, Doc: "Names of the group's queue managers."},
@@ -185,10 +182,10 @@ var language = []BlockType{{
 		zoneField,
 	},
 }, {
-	Name: "connection", Labels: `"KIND"`, Parent: "`queue_manager` or `sharing_group`",
+	Name: "connection", Labels: `"KIND"`, Parent: "`queue_manager` or `sharing_group`", repeats: true, hasSettings: true,
 	Doc: "A connection says how mqhk reaches a target. Its arguments depend on the kind. A z/OS target may have both `mqweb` and `zosmf`.",
 }, {
-	Name: "store", Labels: `"NAME"`,
+	Name: "store", Labels: `"NAME"`, hasSettings: true,
 	Doc: "A store holds copies of segments. The copies contain message data, and are encrypted only if the store sets `identity`. " +
 		"Each kind has further arguments.",
 	Fields: []schema.Field{
@@ -204,7 +201,7 @@ var language = []BlockType{{
 	Doc: "A notify block is a channel to which `mqhk agent` sends notifications; see [Notifications](../notifications.md).",
 	Fields: []schema.Field{
 		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{Webhook, Email, Command}, Doc: "Kind of channel."},
-		{Name: "on", Kind: schema.Strings, Doc: "Events to send: `failure`, `critical`, `recovery` and `summary` (default all but `summary`)."},
+		{Name: "on", Kind: schema.Strings, OneOf: eventNames, Doc: "Events to send: `failure`, `critical`, `recovery` and `summary` (default all but `summary`)."},
 		{Name: "targets", Kind: schema.Strings, Doc: "Target patterns, in which the platform may be omitted (default all). An invalid configuration is reported regardless of them."},
 		{Name: "remind", Kind: schema.Duration, Min: int64(time.Minute), Max: int64(365 * day),
 			Doc: "A problem is sent again if a run still has it after this time (default never)."},
@@ -243,7 +240,7 @@ var language = []BlockType{{
 		{Name: "timeout", Kind: schema.Duration, Min: int64(time.Second), Max: int64(day), Doc: "Timeout for one call to a plugin, such as a plan (default `\"10m\"`)."},
 	},
 }, {
-	Name: "plugin", Labels: `"NAME"`, Parent: "`" + LockName + "`",
+	Name: "plugin", Labels: `"NAME"`, Parent: "`" + LockName + "`", contains: []string{"file"},
 	Doc: "`mqhk plugin lock` writes this block to the lock file in the configuration directory. It contains at least one [file](#file). " +
 		"A third-party plugin is started only if it matches. If the lock file has an error or is writable by all users, none is started.",
 	Fields: []schema.Field{
@@ -251,7 +248,7 @@ var language = []BlockType{{
 		{Name: "protocol", Kind: schema.Int, Required: true, Min: 1, Max: 1000, Doc: "Version of the plugin protocol."},
 	},
 }, {
-	Name: "file", Labels: `"GOOS/GOARCH"`, Parent: "`plugin`",
+	Name: "file", Labels: `"GOOS/GOARCH"`, Parent: "`plugin`", repeats: true,
 	Doc: "The block identifies the plugin's executable for one platform, such as `linux/amd64`.",
 	Fields: []schema.Field{
 		{Name: "sha256", Kind: schema.String, Required: true, Doc: "SHA-256 of the executable, as 64 lower-case hexadecimal digits."},

@@ -12,23 +12,18 @@ import (
 // Ledger is the ledger block. The zero value selects the SQLite ledger in the state
 // directory.
 type Ledger struct {
-	URL Secret   // of a PostgreSQL database
+	URL Secret   `hcl:"url"` // of a PostgreSQL database
 	At  Position // Line is 0 if there is no ledger block
 }
 
 // readLedger reads the ledger block. There is at most one in a configuration.
-func (r *reader) readLedger(raw *hclsyntax.Block) {
-	b := openBlock(r.source, raw, r.diags)
-	if b == nil {
-		return
-	}
+func (r *reader) readLedger(b *block) {
 	if first := r.config.Ledger.At; first.Line > 0 {
 		r.diags.add(b.at, "duplicate ledger block", "the first is at %s", first)
 		return
 	}
-	b.require("url", `write url = file("ledger.url")`)
-	r.config.Ledger = Ledger{URL: b.secret("url", false /* allowLiteral */), At: b.at}
-	b.finish()
+	r.config.Ledger.At = b.at
+	b.decode(&r.config.Ledger)
 }
 
 // checkHosts reports local connections without a host if the ledger is shared. Every agent
@@ -76,10 +71,13 @@ func LoadLedger(paths ...string) (Ledger, error) {
 			suspect.add(s.pos(attribute.NameRange), "ledger is a block", "write ledger { ... } without =")
 		}
 		for _, raw := range body.Blocks {
-			if raw.Type == "ledger" {
-				r.readLedger(raw)
-			} else if mayHideLedger(raw) {
-				suspect.add(s.pos(raw.TypeRange), "misspelled or misplaced ledger block", "write ledger { ... } at the top level of a file")
+			if raw.Type != "ledger" {
+				if mayHideLedger(raw) {
+					suspect.add(s.pos(raw.TypeRange), "misspelled or misplaced ledger block", "write ledger { ... } at the top level of a file")
+				}
+			} else if b := r.open(raw); b != nil {
+				r.require(b)
+				r.readLedger(b)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package policies
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -9,8 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
@@ -44,21 +43,23 @@ type Checks struct {
 }
 
 // reader reads the files of one configuration into config, and collects their errors and
-// warnings in diags. Its methods for each type of block are in read_policy.go and
+// warnings in diags. Its methods for each type of block are in read.go and
 // site.go.
 type reader struct {
-	source           *source // the file being read
-	checks           Checks
-	diags            *Diagnostics
-	config           *Configuration
-	bundled          []Policy // the policies that can be extended
-	patterns         []value  // all target patterns, with their positions
-	overridePatterns []value  // those of policies with extends
+	source   *source // the file being read
+	checks   Checks
+	diags    *Diagnostics
+	config   *Configuration
+	patterns []value // target patterns that should match a target
 
 	// These are the targets and stores whose blocks have no errors, for LoadPartial.
 	validTargets []Target
 	validStores  []Store
 	omittedStore error // see Configuration.OmittedStore
+}
+
+func newReader(checks Checks) *reader {
+	return &reader{checks: checks, diags: new(Diagnostics), config: &Configuration{checks: checks}}
 }
 
 // Load reads the given files, and the *.hcl files directly in the given directories, as
@@ -117,13 +118,12 @@ func Fingerprint(paths ...string) string {
 
 // readAll reads all files and collects their diagnostics.
 func readAll(checks Checks, paths []string) *reader {
-	var diags Diagnostics
-	r := &reader{checks: checks, diags: &diags, config: &Configuration{checks: checks}, bundled: Bundled(checks)}
+	r := newReader(checks)
 	allFilesRead := true
 	for _, name := range r.listFiles(paths) {
 		s, problem := readSource(name)
 		if problem != nil {
-			diags = append(diags, *problem)
+			*r.diags = append(*r.diags, *problem)
 			allFilesRead = false
 			continue
 		}
@@ -134,10 +134,12 @@ func readAll(checks Checks, paths []string) *reader {
 	r.checkHosts()
 	r.config.sort()
 	for _, p := range r.config.Policies {
-		diags = append(diags, r.config.checkBase(p)...)
+		*r.diags = append(*r.diags, r.config.checkBase(p)...)
 	}
 	if allFilesRead { // an unreadable file may define the names that seem to be missing
-		r.checkStores()
+		for _, p := range r.config.Policies {
+			*r.diags = append(*r.diags, r.config.checkStoreReferences(p)...)
+		}
 		r.checkMembers()
 		r.warnUnknownTargets()
 	} else if r.omittedStore == nil {
@@ -183,119 +185,84 @@ func (r *reader) readFile(s *source) bool {
 		return false
 	}
 	r.source = s
-	top := &block{kind: "a file", body: body, source: s, diags: r.diags}
-	readers := []struct {
-		kind string
-		read func(*hclsyntax.Block)
-	}{{"policy", r.readPolicy}, {"queue_manager", r.readManager}, {"sharing_group", r.readGroup}, {"store", r.readStore}, {"plugins", r.readPlugins},
-		{"notify", r.readChannel}, {"ledger", r.readLedger}}
-	for _, blockType := range readers {
-		for _, raw := range top.blocks(blockType.kind) {
-			// A block is valid if reading it adds no error. Remember where its
-			// diagnostics, targets and stores will start.
-			firstDiagnostic, firstTarget, firstStore := len(*r.diags), len(r.config.Targets), len(r.config.Stores)
-			blockType.read(raw)
-			if !s.hasSyntaxError && !hasBackslashError(diags, raw.Range()) && (*r.diags)[firstDiagnostic:].err() == nil {
-				r.validTargets = append(r.validTargets, r.config.Targets[firstTarget:]...)
-				r.validStores = append(r.validStores, r.config.Stores[firstStore:]...)
-			} else if blockType.kind == "store" && r.omittedStore == nil {
-				cause := slices.Concat(diags, (*r.diags)[firstDiagnostic:])
-				r.omittedStore = fmt.Errorf("store %q is invalid: %w", strings.Join(raw.Labels, " "), cause)
-			}
+	readers := map[string]func(*block){
+		"policy": r.readPolicy, "queue_manager": r.readManager, "sharing_group": r.readGroup, "store": r.readStore,
+		"plugins": r.readPlugins, "notify": r.readChannel, "ledger": r.readLedger,
+	}
+	for _, raw := range r.knownBlocks(BlockType{Name: "a file", contains: sortedKeys(readers, nil)}, body) {
+		// A block is valid if reading it adds no error. Remember where its diagnostics,
+		// targets and stores will start.
+		firstDiagnostic, firstTarget, firstStore := len(*r.diags), len(r.config.Targets), len(r.config.Stores)
+		if b := r.open(raw); b != nil {
+			r.require(b)
+			readers[raw.Type](b)
+			r.config.blocks = append(r.config.blocks, b)
+		}
+		if !s.hasSyntaxError && !hasBackslashError(diags, raw.Range()) && (*r.diags)[firstDiagnostic:].err() == nil {
+			r.validTargets = append(r.validTargets, r.config.Targets[firstTarget:]...)
+			r.validStores = append(r.validStores, r.config.Stores[firstStore:]...)
+		} else if raw.Type == "store" && r.omittedStore == nil {
+			cause := slices.Concat(diags, (*r.diags)[firstDiagnostic:])
+			r.omittedStore = fmt.Errorf("store %q is invalid: %w", strings.Join(raw.Labels, " "), cause.sorted())
 		}
 	}
-	top.finish()
 	return !s.hasSyntaxError
 }
 
 // checkDuplicates reports names that are defined twice, which the HCL parser accepts. All
 // targets share one namespace, because runs and holds identify them by name alone.
 func (r *reader) checkDuplicates() {
+	reportDuplicates(r.diags, "policy", r.config.Policies, func(p Policy) (string, Position) { return p.Name, p.At })
+	reportDuplicates(r.diags, "target", r.config.Targets, func(t Target) (string, Position) { return t.Name, t.At })
+	reportDuplicates(r.diags, "store", r.config.Stores, func(s Store) (string, Position) { return s.Name, s.At })
+	reportDuplicates(r.diags, "notify", r.config.Channels, func(c Channel) (string, Position) { return c.Name, c.At })
+}
+
+func reportDuplicates[T any](diags *Diagnostics, kind string, all []T, identify func(T) (string, Position)) {
 	seen := map[string]Position{}
-	check := func(kind, name string, at Position, advice string) {
-		key := kind + " " + name
-		if first, duplicate := seen[key]; duplicate {
-			r.diags.add(at, kind+" defined twice", "the first %s %q is at %s%s", kind, name, first, advice)
-			return
-		}
-		seen[key] = at
-	}
-	for _, p := range r.config.Policies {
-		check("policy", p.Name, p.At, "")
-	}
-	for _, t := range r.config.Targets {
-		var advice string
-		if t.Platform != mq.ZOS {
-			advice = fmt.Sprintf(`; if this is another queue manager, give it another label: queue_manager "%s-2" { name = %q ... }`, t.Name, t.ManagerName())
-		}
-		check("target", t.Name, t.At, advice)
-	}
-	for _, s := range r.config.Stores {
-		check("store", s.Name, s.At, "")
-	}
-	for _, c := range r.config.Channels {
-		check("notify", c.Name, c.At, "")
-	}
-}
-
-// checkStores reports references to undefined stores. It reports nothing if no store is
-// defined at all, so that a policy can be tried on a transcript before a store exists.
-// The caller of Load must handle that case.
-func (r *reader) checkStores() {
-	if len(r.config.Stores) == 0 {
-		return
-	}
-	for _, p := range r.config.Policies {
-		*r.diags = append(*r.diags, r.config.checkStoreReferences(p)...)
-	}
-}
-
-// checkStoreReferences reports the tasks of p that name an undefined store.
-func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
-	names := make([]string, len(c.Stores))
-	for i, s := range c.Stores {
-		names[i] = s.Name
-	}
-	for _, t := range p.Tasks {
-		if t.Store == "" || slices.Contains(names, t.Store) {
+	for _, item := range all {
+		name, at := identify(item)
+		first, duplicate := seen[name]
+		if !duplicate {
+			seen[name] = at
 			continue
 		}
-		summary := fmt.Sprintf("unknown store %q", t.Store)
-		if at, written := t.argPositions["store"]; written {
-			diags.add(at, summary, "%s", suggest(t.Store, names))
-		} else {
-			diags.add(t.At, summary, "policy %q saves to store %q; define it, or add store = %q to this policy", t.inheritedFrom, t.Store, names[0])
+		advice := ""
+		if t, ok := any(item).(Target); ok && t.Platform != mq.ZOS {
+			advice = fmt.Sprintf(`; if this is another queue manager, give it another label: queue_manager "%s-2" { name = %q ... }`, t.Name, t.ManagerName())
 		}
+		diags.add(at, kind+" defined twice", "the first %s %q is at %s%s", kind, name, first, advice)
 	}
-	for _, t := range p.StoreTasks {
-		if t.Store != "" && !slices.Contains(names, t.Store) {
-			diags.add(t.At, fmt.Sprintf("unknown store %q", t.Store), "%s", suggest(t.Store, names))
+}
+
+// checkStoreReferences reports the tasks of p that name an undefined store. It reports
+// nothing if no store is defined at all, so that a policy can be tried on a transcript
+// before a store exists. The caller of Load must handle that case.
+func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
+	names := mapSlice(c.Stores, func(s Store) string { return s.Name })
+	for _, t := range p.AllTasks() {
+		switch summary := fmt.Sprintf("unknown store %q", t.Store); {
+		case len(names) == 0 || t.Store == "" || slices.Contains(names, t.Store):
+		case t.args["store"].inherited:
+			diags.add(p.extendsAt, summary, "policy %q saves to store %q; define it, or add store = %q to this policy", p.Extends, t.Store, names[0])
+		default:
+			diags.add(cmp.Or(t.args["store"].value.at, t.At), summary, "%s", suggest(t.Store, names))
 		}
 	}
 	return diags
 }
 
-// warnUnknownTargets warns of a pattern without a wildcard that matches no target, which
+// warnUnknownTargets warns of a pattern that matches no target, which
 // is probably a typo. It does nothing if no targets are defined.
 func (r *reader) warnUnknownTargets() {
-	var fullNames, shortNames []string
-	for _, t := range r.config.Targets {
-		fullNames, shortNames = append(fullNames, t.String()), append(shortNames, t.Name)
-	}
+	fullNames := mapSlice(r.config.Targets, Target.String)
 	for _, v := range r.patterns {
 		names := fullNames
 		if !strings.Contains(v.text, "/") {
-			names = shortNames
+			names = mapSlice(r.config.Targets, func(t Target) string { return t.Name })
 		}
-		if len(names) > 0 && !strings.Contains(v.text, "*") && !slices.Contains(names, v.text) {
+		if len(names) > 0 && !slices.ContainsFunc(r.config.Targets, func(t Target) bool { return t.Matches([]string{withPlatform(v.text)}) }) {
 			r.diags.warn(v.at, "no such target", "%q; %s", v.text, suggest(v.text, names))
-		}
-	}
-	// Inherited tasks without a target cause no warning, so check wildcards here too.
-	for _, v := range r.overridePatterns {
-		matches := func(t Target) bool { return t.Matches([]string{withPlatform(v.text)}) }
-		if len(fullNames) > 0 && strings.Contains(v.text, "*") && !slices.ContainsFunc(r.config.Targets, matches) {
-			r.diags.warn(v.at, "no such target", "%q matches none of %s", v.text, strings.Join(fullNames, ", "))
 		}
 	}
 }

@@ -25,7 +25,7 @@ func TestLoadPolicy(t *testing.T) {
 	}
 	got := *p.Schedule
 	got.At = Position{}
-	want := Schedule{Cron: "30 1 * * 6", Timezone: "Europe/Berlin", Mode: Apply, CatchUp: Once, CatchUpWithin: 36 * time.Hour,
+	want := Schedule{Cron: "30 1 * * 6", Timezone: "Europe/Berlin", Mode: Apply, CatchUpWithin: 36 * time.Hour,
 		Overlap: QueueRun, Jitter: 5 * time.Minute, Timeout: 90 * time.Minute, Retries: defaultRetries}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("schedule %+v, want %+v", got, want)
@@ -71,7 +71,7 @@ func TestLoadTargetsAndStores(t *testing.T) {
 	s := orders.Connection.Settings
 	if orders.Connection.Kind != "ssh" || s.Get("port") != int64(22) || s.Get("strict") != true || s.Get("nothing") != nil ||
 		!slices.Equal(s.Get("ciphers").([]string), []string{"aes256-ctr", "aes128-ctr"}) {
-		t.Errorf("connection %s: %v", orders.Connection.Kind, s.Names())
+		t.Errorf("connection %s: %v", orders.Connection.Kind, s)
 	}
 	group, _ := c.Target("QSG1")
 	if !group.Group || group.Backup != "QMBK" || !slices.Equal(group.Members, []string{"QMA1", "QMBK"}) {
@@ -82,7 +82,7 @@ func TestLoadTargetsAndStores(t *testing.T) {
 		t.Errorf("store %+v", vault)
 	}
 	if tape, _ := c.Store("tape"); tape.Settings.Get("label") != "BRMS" {
-		t.Errorf("store tape has settings %v", tape.Settings.Names())
+		t.Errorf("store tape has settings %v", tape.Settings)
 	}
 	p, _ := c.Policy("orders")
 	if targets := c.TargetsOf(p.Tasks[0]); len(targets) != 1 || targets[0].Name != "ORDERS" {
@@ -200,7 +200,7 @@ queue_manager "ORDERS" {
 	}
 	want := []string{
 		`2:3: warning: no timezone: using UTC; set timezone = "Area/City" or "UTC"`,
-		`3:12: warning: suspicious schedule: the 13th OR a Friday`,
+		`3:12: warning: suspicious schedule: the 13th OR a Friday (cron = "0 3 13 * 5")`,
 		`6:17: warning: no such target: "ibmi/ORDRES"; did you mean "ibmi/ORDERS"?`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

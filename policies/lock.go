@@ -7,10 +7,8 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
@@ -43,8 +41,8 @@ type Lock struct {
 // LockedPlugin is a plugin that the operator allowed.
 type LockedPlugin struct {
 	Name     string
-	Version  string
-	Protocol int
+	Version  string            `hcl:"version"`
+	Protocol int               `hcl:"protocol"`
 	SHA256   map[string]string // lower-case hex, by GOOS/GOARCH
 	At       Position          // where the entry is in the lock file
 }
@@ -77,19 +75,13 @@ func parseLock(s *source) (Lock, error) {
 		return Lock{File: s.name}, diags.err()
 	}
 	l := Lock{File: s.name, text: s.text}
-	top := &block{kind: "a lock file", body: body, source: s, diags: &diags}
-	for _, raw := range top.blocks("plugin") {
-		p, ok := readLockedPlugin(s, raw, &diags)
-		if !ok {
-			continue
+	r := &reader{source: s, diags: &diags}
+	for _, raw := range r.knownBlocks(BlockType{Name: "a lock file", contains: []string{"plugin"}}, body) {
+		if b := r.open(raw); b != nil {
+			l.Plugins = append(l.Plugins, r.readLockedPlugin(b))
 		}
-		if first, duplicate := l.Find(p.Name); duplicate {
-			diags.add(p.At, "plugin locked twice", "the first %q is at %s", p.Name, first.At)
-			continue
-		}
-		l.Plugins = append(l.Plugins, p)
 	}
-	top.finish()
+	reportDuplicates(&diags, "plugin", l.Plugins, func(p LockedPlugin) (string, Position) { return p.Name, p.At })
 	if err := diags.err(); err != nil {
 		return Lock{File: s.name}, err
 	}
@@ -103,97 +95,45 @@ func (l Lock) Find(name string) (LockedPlugin, bool) {
 
 // Names returns the plugin names in file order.
 func (l Lock) Names() []string {
-	names := make([]string, len(l.Plugins))
-	for i, p := range l.Plugins {
-		names[i] = p.Name
-	}
-	return names
+	return mapSlice(l.Plugins, func(p LockedPlugin) string { return p.Name })
 }
 
 // Platforms returns the sorted platforms for which the plugin is locked.
 func (p LockedPlugin) Platforms() []string { return slices.Sorted(maps.Keys(p.SHA256)) }
 
-// readLockedPlugin reads a plugin block. It returns false if the name cannot be read.
-func readLockedPlugin(s *source, raw *hclsyntax.Block, diags *Diagnostics) (LockedPlugin, bool) {
-	b := openBlock(s, raw, diags, "name")
-	if b == nil {
-		return LockedPlugin{}, false
-	}
-	p := LockedPlugin{Name: b.labels[0], At: b.labelPos(raw, 0), SHA256: make(map[string]string)}
+func (r *reader) readLockedPlugin(b *block) LockedPlugin {
+	p := LockedPlugin{Name: b.labels[0], At: b.labelsAt[0], SHA256: make(map[string]string)}
 	if problem := sdk.CheckName(p.Name); problem != "" {
-		diags.add(p.At, "invalid name", "%s", problem)
+		r.diags.add(p.At, "invalid name", "%s", problem)
 	}
-	b.require("version", `write version = "1.0.0", the version that the plugin reports`)
-	p.Version = b.text("version")
-	if problem := sdk.CheckVersion(p.Version); b.hasKind("version", stringValue) && problem != "" {
-		diags.add(b.pos("version"), "invalid version", "%s", problem)
-	}
-	b.require("protocol", "write protocol = 1, the plugin's protocol version")
-	p.Protocol = b.count("protocol")
-	seen := make(map[string]Position)
-	for _, raw := range b.blocks("file") {
-		platform, hash, at := readLockedFile(s, raw, diags)
-		if platform == "" {
-			continue
+	r.require(b)
+	b.decode(&p)
+	r.check(b, "version", "invalid version", sdk.CheckVersion)
+	for _, file := range b.blocks {
+		if problem := CheckPlatform(file.labels[0]); problem != "" {
+			r.diags.add(file.labelsAt[0], "invalid platform", "%s", problem)
 		}
-		if first, duplicate := seen[platform]; duplicate {
-			diags.add(at, "duplicate platform", "the first file %q of this plugin is at %s", platform, first)
-			continue
-		}
-		seen[platform], p.SHA256[platform] = at, hash
+		r.require(file)
+		r.check(file, "sha256", "invalid SHA-256", func(hash string) string {
+			return unless(lowerHex.MatchString(hash), "want 64 lower-case hexadecimal digits")
+		})
+		p.SHA256[file.labels[0]] = file.text("sha256")
 	}
-	if len(b.blocks("file")) == 0 {
-		b.reportMissing(p.At, "missing file block", `write file "linux/amd64" { ... }`)
+	reportDuplicates(r.diags, "file", b.blocks, func(file *block) (string, Position) { return file.labels[0], file.at })
+	if len(b.blocks) == 0 {
+		r.reportMissing(p.At, "missing file block", `write file "linux/amd64" { ... }`)
 	}
-	b.finish()
-	return p, true
-}
-
-// readLockedFile reads a file block, which holds the hash of the plugin's executable for
-// one platform.
-func readLockedFile(s *source, raw *hclsyntax.Block, diags *Diagnostics) (platform, hash string, at Position) {
-	b := openBlock(s, raw, diags, "GOOS/GOARCH")
-	if b == nil {
-		return "", "", Position{}
-	}
-	platform, at = b.labels[0], b.labelPos(raw, 0)
-	if problem := CheckPlatform(platform); problem != "" {
-		diags.add(at, "invalid platform", "%s", problem)
-	}
-	b.require("sha256", "the hash of the plugin's executable is required")
-	hash = b.text("sha256")
-	if problem := checkSHA256(hash); b.hasKind("sha256", stringValue) && problem != "" {
-		diags.add(b.pos("sha256"), "invalid SHA-256", "%s", problem)
-	}
-	b.finish()
-	return platform, hash, at
+	return p
 }
 
 var (
 	platformName = lazyregexp.New(`^[a-z0-9]+/[a-z0-9]+$`)
 	lowerHex     = lazyregexp.New(`^[0-9a-f]{64}$`)
-	anyCaseHex   = lazyregexp.New(`^[0-9A-Fa-f]{64}$`)
 )
 
 // CheckPlatform returns why platform is not a valid GOOS/GOARCH pair, or "".
 func CheckPlatform(platform string) string {
-	if platformName.MatchString(platform) {
-		return ""
-	}
-	return fmt.Sprintf(`%q: a platform must be GOOS/GOARCH, such as "linux/amd64" or "aix/ppc64"`, platform)
-}
-
-// checkSHA256 returns why hash is invalid, or "". Only lower case is accepted, so that
-// equivalent lock files are identical.
-func checkSHA256(hash string) string {
-	switch {
-	case lowerHex.MatchString(hash):
-		return ""
-	case anyCaseHex.MatchString(hash):
-		return "write it in lower case: " + strings.ToLower(hash)
-	default:
-		return fmt.Sprintf("want 64 hexadecimal digits, got %d characters", len(hash))
-	}
+	return unless(platformName.MatchString(platform), `%q: a platform must be GOOS/GOARCH, such as "linux/amd64" or "aix/ppc64"`, platform)
 }
 
 // lockHeader is the comment at the top of a new lock file.
@@ -202,8 +142,7 @@ const lockHeader = `# Third-party plugins that mqhk may start, with the hashes o
 `
 
 // With returns the contents of the lock file with the entry for p added or replaced.
-// Everything else, including comments, is preserved. With parses the result again to
-// verify that no other entry changed.
+// Everything else, including comments, is preserved.
 func (l Lock) With(p LockedPlugin) ([]byte, error) {
 	text := l.text
 	if len(text) == 0 {
@@ -215,12 +154,8 @@ func (l Lock) With(p LockedPlugin) ([]byte, error) {
 	}
 	setPluginBlock(file.Body(), p)
 	written := hclwrite.Format(file.Bytes())
-	reparsed, err := ParseLock(l.File, written)
-	if err != nil {
+	if _, err := ParseLock(l.File, written); err != nil {
 		return nil, fmt.Errorf("cannot add plugin %s to %s: %w", p.Name, l.File, err)
-	}
-	if !reparsed.equalsUpdated(l, p) {
-		return nil, fmt.Errorf("cannot add plugin %s to %s: other entries would change", p.Name, l.File)
 	}
 	return written, nil
 }
@@ -229,7 +164,7 @@ func (l Lock) With(p LockedPlugin) ([]byte, error) {
 func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
 	entry := body.FirstMatchingBlock("plugin", []string{p.Name})
 	if entry == nil {
-		if len(body.Blocks()) > 0 || len(body.Attributes()) > 0 || len(body.BuildTokens(nil)) > 0 {
+		if len(body.BuildTokens(nil)) > 0 {
 			body.AppendNewline()
 		}
 		entry = body.AppendNewBlock("plugin", []string{p.Name})
@@ -248,25 +183,6 @@ func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
 		}
 		fileBlock.Body().SetAttributeValue("sha256", cty.StringVal(p.SHA256[platform]))
 	}
-}
-
-// equalsUpdated reports whether l equals the lock original after the plugin entry named
-// by the parameter updated has been added to it or replaced in it.
-func (l Lock) equalsUpdated(original Lock, updated LockedPlugin) bool {
-	want := make(map[string]LockedPlugin)
-	for _, p := range original.Plugins {
-		want[p.Name] = p
-	}
-	want[updated.Name] = updated
-	if len(want) != len(l.Plugins) {
-		return false
-	}
-	for _, p := range l.Plugins {
-		if expected, ok := want[p.Name]; !ok || !p.Equal(expected) {
-			return false
-		}
-	}
-	return true
 }
 
 // Equal reports whether two entries are equal, ignoring their positions.

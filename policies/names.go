@@ -2,7 +2,10 @@ package policies
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"time"
+	_ "time/tzdata" // do not depend on the host having zone data
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
@@ -73,19 +76,38 @@ func checkPattern(pattern string) string {
 	if strings.ContainsAny(pattern, `?[]\`) || strings.ContainsAny(name, "/ \t\n") {
 		return fmt.Sprintf("%q: the only wildcard is *, which matches any characters", pattern)
 	}
-	// A wildcard in the platform must match at least one platform. Test this with a
-	// target that has an empty name, and a pattern with an empty name.
-	if strings.Contains(platform, "*") {
-		for _, known := range platformNames {
-			if (mq.Target{Platform: mq.Platform(known)}).Matches([]string{platform + "/"}) {
-				return ""
-			}
-		}
-	}
 	for _, known := range platformNames {
-		if platform == known {
+		if (mq.Target{Platform: mq.Platform(known)}).Matches([]string{platform + "/"}) {
 			return ""
 		}
 	}
 	return fmt.Sprintf("%q is not a platform; %s", platform, suggest(platform, platformNames))
+}
+
+// checkOverridePattern is like checkPattern, but the platform is optional.
+func checkOverridePattern(pattern string) string {
+	switch {
+	case slices.Contains(platformNames, pattern):
+		return fmt.Sprintf("%q is a platform: write %q for all of its targets", pattern, pattern+"/*")
+	case pattern == "":
+		return checkPattern(pattern)
+	}
+	return checkPattern(withPlatform(pattern))
+}
+
+// withPlatform returns a pattern of the form platform/name: "QM1" gives "*/QM1".
+func withPlatform(pattern string) string {
+	if strings.Contains(pattern, "/") {
+		return pattern
+	}
+	return "*/" + pattern
+}
+
+// checkZone accepts only names from the time zone database. Go would treat "" as UTC and
+// "Local" as the zone of whichever machine reads the file.
+func checkZone(name string) string {
+	if _, err := time.LoadLocation(name); err != nil || name == "" || name == "Local" {
+		return fmt.Sprintf("%q is not in the time zone database: write Area/City, such as Europe/Berlin, or UTC", name)
+	}
+	return ""
 }

@@ -1,7 +1,9 @@
 package policies
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
@@ -29,16 +31,16 @@ type Policy struct {
 type Task struct {
 	Plugin     string
 	Name       string            // unique within its policy
-	Targets    []string          // patterns of the form platform/name
-	Strategy   recovery.Strategy // which recoveries must be possible without a restore; never NoStrategy
-	Store      string            // store name; empty for none
-	Margin     int               // segments to keep before the oldest one that a recovery needs
-	KeepNewest int               // newest segments that are always kept
-	MinAge     time.Duration     // how long a segment must have been unneeded before deletion
-	Unsaved    recovery.Unsaved  // what to do with an unneeded segment that has no saved copy
+	Targets    []string          `hcl:"targets"`     // patterns of the form platform/name
+	Strategy   recovery.Strategy `hcl:"strategy"`    // which recoveries must be possible without a restore; NoStrategy if it has no effect
+	Store      string            `hcl:"store"`       // store name; empty for none
+	Margin     int               `hcl:"margin"`      // segments to keep before the oldest one that a recovery needs
+	KeepNewest int               `hcl:"keep_newest"` // newest segments that are always kept
+	MinAge     time.Duration     `hcl:"min_age"`     // how long a segment must have been unneeded before deletion
+	Unsaved    recovery.Unsaved  `hcl:"unsaved"`     // what to do with an unneeded segment that has no saved copy
 	// TrustErrorLog allows deletion when the recovery points are known only from the
 	// queue manager's error log.
-	TrustErrorLog bool
+	TrustErrorLog bool `hcl:"trust_error_log"`
 	Limits        Limits
 	Schedule      *Schedule // if not nil, replaces the policy's schedule; it includes the policy's blackout windows
 	Config        Settings  // plugin settings; decode with DecodeConfig
@@ -48,15 +50,15 @@ type Task struct {
 	// where the task is defined, for diagnostics
 	At Position
 
-	defaultAllow  Capabilities        // value of Allow when there is no allow argument
-	argPositions  map[string]Position // position of each argument, by name, for diagnostics
-	inheritedFrom string              // the bundled policy from which extends copied the task, if any
+	defaultAllow  Capabilities       // value of Allow when there is no allow argument
+	args          map[string]setting // for the positions in diagnostics
+	inheritedFrom string             // the bundled policy from which extends copied the task, if any
 }
 
 // Limits restricts how much one run may delete.
 type Limits struct {
-	MaxDeletes int // number of segments; 0 means no limit
-	MaxPercent int // percentage of the segments on the system; 0 means no limit
+	MaxDeletes int `hcl:"max_deletes"` // number of segments; 0 means no limit
+	MaxPercent int `hcl:"max_percent"` // percentage of the segments on the system; 0 means no limit
 }
 
 // RetentionRule returns the task's retention settings for package recovery.
@@ -100,15 +102,6 @@ const (
 	Apply Mode = "apply"
 )
 
-// CatchUp selects how missed runs are handled.
-type CatchUp string
-
-// Once replaces all missed runs with a single run; Skip drops them.
-const (
-	Once CatchUp = "once"
-	Skip CatchUp = "skip"
-)
-
 // Overlap selects what happens when a run is due while the previous one is still running.
 type Overlap string
 
@@ -120,15 +113,14 @@ const (
 
 // Schedule defines when a policy or task runs.
 type Schedule struct {
-	Cron          string // cron expression; validated by the function in Checks.Cron
-	Timezone      string // Area/City or UTC
-	Mode          Mode
-	CatchUp       CatchUp
-	CatchUpWithin time.Duration // how late a missed run may still start; 0 if CatchUp is Skip
-	Overlap       Overlap
-	Jitter        time.Duration // maximum start delay
-	Timeout       time.Duration // maximum duration of one run
-	Retries       int           // repetitions of a run that could not reach its target or start its plugin
+	Cron          string        `hcl:"cron"`     // cron expression; validated by the function in Checks.Cron
+	Timezone      string        `hcl:"timezone"` // Area/City or UTC
+	Mode          Mode          `hcl:"mode"`
+	CatchUpWithin time.Duration `hcl:"catch_up_within"` // how late a missed run may still start
+	Overlap       Overlap       `hcl:"overlap"`
+	Jitter        time.Duration `hcl:"jitter"`  // maximum start delay
+	Timeout       time.Duration `hcl:"timeout"` // maximum duration of one run
+	Retries       int           `hcl:"retries"` // repetitions of a run that could not reach its target or start its plugin
 	Blackouts     []Blackout    // periods in which no run starts
 	Trigger       *Trigger      // optional; see [Policy.TriggerOf]
 	// where the schedule is defined, for diagnostics
@@ -139,9 +131,6 @@ const defaultRetries = 3
 
 // DefaultTimeout limits scheduled and manual runs if the policy sets no timeout.
 const DefaultTimeout = 2 * time.Hour
-
-// defaultCatchUpWithin is how late a missed run may still start.
-const defaultCatchUpWithin = 6 * time.Hour
 
 // UnmatchedTasks returns the names of the tasks that deserve a warning because they match
 // none of the targets. A bundled policy has a task for each platform, and few installations
@@ -158,4 +147,94 @@ func (p Policy) UnmatchedTasks(targets []mq.Target) []string {
 		return nil
 	}
 	return names
+}
+
+// Trigger starts a task ahead of its schedule on a target whose log file system or
+// auxiliary storage pool (ASP) is filling up.
+type Trigger struct {
+	UsedPercent int           `hcl:"used_percent"` // usage at or above which the task runs
+	CheckEvery  time.Duration `hcl:"check_every"`  // how often the usage is read
+	MinInterval time.Duration `hcl:"min_interval"` // minimum time since the task's previous run on the target
+	// where the trigger is defined, for diagnostics
+	At Position
+}
+
+// String describes the trigger.
+func (t *Trigger) String() string {
+	return fmt.Sprintf("when the log file system or ASP is at least %d%% full (checked every %s, at least %s after the previous run)",
+		t.UsedPercent, formatDuration(t.CheckEvery), formatDuration(t.MinInterval))
+}
+
+// TriggerOf returns the trigger of the task's schedule. It returns nil if there is none,
+// or if the task runs only on z/OS, where mqhk reads no disk usage.
+func (p Policy) TriggerOf(t Task) *Trigger {
+	if s := p.ScheduleOf(t); s != nil && !t.isZOSOnly() {
+		return s.Trigger
+	}
+	return nil
+}
+
+// StoreOperation is an operation on the copies in the stores. It is named after its
+// subcommand of mqhk archive.
+type StoreOperation string
+
+// The operations that can be scheduled.
+const (
+	VerifyStore StoreOperation = "verify"
+	PruneStore  StoreOperation = "prune"
+)
+
+// StoreTask schedules an operation on the archived copies of a policy's targets.
+type StoreTask struct {
+	Operation StoreOperation
+	Store     string // empty for all stores
+	Schedule  Schedule
+	// where the task is defined, for diagnostics
+	At Position
+}
+
+// Name returns the name of the task in logs and in the ledger, such as "store-verify" or
+// "store-prune-vault".
+func (t StoreTask) Name() string {
+	if t.Store == "" {
+		return "store-" + string(t.Operation)
+	}
+	return "store-" + string(t.Operation) + "-" + t.Store
+}
+
+// AsTask returns the name, targets and schedule of a store task of p as a Task, which has
+// no plugin. Its targets are those of p's tasks, except those for z/OS, which uses no stores.
+func (p Policy) AsTask(s StoreTask) Task {
+	task := Task{Name: s.Name(), Store: s.Store, Schedule: &s.Schedule, At: s.At}
+	for _, t := range p.Tasks {
+		if !t.isZOSOnly() {
+			task.Targets = append(task.Targets, narrowTargets([]string{"ibmi/*", "multiplatforms/*"}, t.Targets)...)
+		}
+	}
+	slices.Sort(task.Targets)
+	task.Targets = slices.Compact(task.Targets)
+	return task
+}
+
+// AllTasks returns the tasks of p, followed by its store tasks; see [Policy.AsTask].
+func (p Policy) AllTasks() []Task {
+	all := slices.Clone(p.Tasks)
+	for _, t := range p.StoreTasks {
+		all = append(all, p.AsTask(t))
+	}
+	return all
+}
+
+// usesStrategy reports whether the task decides which segments to keep.
+func (t Task) usesStrategy() bool {
+	kinds := Actions(AllowDelete, AllowArchive, AllowMarkArchived, AllowDeleteArchiveLogs, AllowMigrateArchiveLogs)
+	return t.Plugin == "journal" || t.Plugin == "archive" || slices.ContainsFunc(kinds, t.Allow.Has)
+}
+
+func (t Task) isZOSOnly() bool { return isZOSOnly(t.Plugin, t.Targets) }
+
+// isZOSOnly reports whether a task with this plugin and these patterns can run only on z/OS.
+func isZOSOnly(plugin string, targets []string) bool {
+	return groupPlugins[plugin] != "" ||
+		len(targets) > 0 && !slices.ContainsFunc(targets, func(pattern string) bool { return !strings.HasPrefix(pattern, "zos/") })
 }

@@ -1,8 +1,14 @@
 package policies
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
-	"maps"
+	"path/filepath"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"slices"
 	"time"
 
@@ -13,99 +19,32 @@ import (
 // schema another package defines. Decode them with [DecodeConfig]. The zero value is
 // empty.
 type Settings struct {
-	blockType string // "config", "connection" or "store", for messages
+	block     BlockType // config, connection or store
 	at        Position
-	dir       string
 	arguments []setting // sorted by name
 }
 
-// setting is one argument of a [Settings].
+// setting is one argument of a block.
 type setting struct {
-	name    string
-	namePos Position
-	value   value
+	name      string
+	namePos   Position
+	value     value
+	converted any  // in the Go type of its declaration; nil if it is invalid or not declared here
+	inherited bool // from a bundled policy
 }
-
-// remainingSettings returns the arguments of the block that have not been read yet, and
-// adds them to b.knownArgs so that they are not reported as unknown. They may contain
-// secrets.
-func (b *block) remainingSettings(blockType string) Settings {
-	s := Settings{blockType: blockType, at: b.at, dir: b.source.dir()}
-	// The hint is shown for a value that cannot be read. It cannot name the expected
-	// type, because the schema is not known yet.
-	const hint = "write a string in quotes, or a number in digits"
-	eval := evaluator{source: b.source, allowSecrets: true, hint: hint, diags: b.diags}
-	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
-		if slices.Contains(b.knownArgs, name) {
-			continue
-		}
-		attribute := b.body.Attributes[name]
-		s.arguments = append(s.arguments, setting{
-			name:    name,
-			namePos: b.source.pos(attribute.NameRange),
-			value:   eval.readValue(attribute.Expr),
-		})
-	}
-	for _, argument := range s.arguments {
-		b.knownArgs = append(b.knownArgs, argument.name)
-	}
-	return s
-}
-
-// At returns the position of the block.
-func (s Settings) At() Position { return s.at }
 
 // Dir returns the directory against which relative paths in the settings are resolved.
-func (s Settings) Dir() string { return s.dir }
-
-// Names returns the sorted names of the settings.
-func (s Settings) Names() []string {
-	names := make([]string, len(s.arguments))
-	for i, argument := range s.arguments {
-		names[i] = argument.name
-	}
-	return names
-}
+func (s Settings) Dir() string { return filepath.Dir(s.at.File) }
 
 // Get returns a setting as a string, int64, bool, []string or [Secret], or nil if it is
 // absent.
 func (s Settings) Get(name string) any {
-	argument, ok := s.find(name)
-	if !ok {
-		return nil
-	}
-	switch v := argument.value; v.kind {
-	case stringValue:
-		return v.text
-	case numberValue:
-		return v.number
-	case boolValue:
-		return v.flag
-	case listValue:
-		return v.strings()
-	case secretValue:
-		return v.secret
-	default:
-		return nil
-	}
+	argument, _ := s.find(name)
+	return argument.value.native()
 }
 
 func (s Settings) find(name string) (setting, bool) {
-	for _, argument := range s.arguments {
-		if argument.name == name {
-			return argument, true
-		}
-	}
-	return setting{}, false
-}
-
-// strings returns the elements of a list.
-func (v value) strings() []string {
-	elements := make([]string, len(v.list))
-	for i, element := range v.list {
-		elements[i] = element.text
-	}
-	return elements
+	return findFirst(s.arguments, func(a setting) bool { return a.name == name })
 }
 
 // ReadSettings reads a file that contains only the body of a config block, for use with
@@ -134,10 +73,10 @@ func parseSettings(s *source, blockType string) (Settings, error) {
 	if body == nil {
 		return Settings{}, diags.err()
 	}
-	b := &block{kind: "a settings file", body: body, source: s, diags: &diags}
-	b.at = Position{File: s.name, Line: 1, Column: 1, source: s}
-	settings := b.remainingSettings(blockType)
-	b.finish()
+	start := hcl.Range{Start: hcl.InitialPos, End: hcl.InitialPos}
+	raw := &hclsyntax.Block{Type: "config", TypeRange: start, Body: body}
+	settings := (&reader{source: s, diags: &diags}).open(raw).settings()
+	settings.block.Name = blockType
 	return settings, diags.err()
 }
 
@@ -148,133 +87,110 @@ func parseSettings(s *source, blockType string) (Settings, error) {
 // A Secret field accepts only env("...") or file("..."), and no other field accepts them.
 // The result holds secrets as plain strings and must not be printed.
 func DecodeConfig(s Settings, fields schema.Schema) (schema.Value, error) {
-	v, problems := decodeSettings(s, fields)
-	return v, problems.err()
+	var diags Diagnostics
+	v, _ := decodeSettings(s, fields, &diags)
+	return v, diags.err()
 }
 
-// decodeSettings is like [DecodeConfig], but returns the problems as a list.
-func decodeSettings(s Settings, fields schema.Schema) (schema.Value, Diagnostics) {
-	var diags Diagnostics
-	names := make([]string, len(fields.Fields))
-	for i, f := range fields.Fields {
-		names[i] = f.Name
-	}
-	for _, argument := range s.arguments {
-		if !slices.Contains(names, argument.name) {
-			diags.add(argument.namePos, "unknown setting", "%s has no setting %q; %s", s.blockType, argument.name, suggest(argument.name, names))
-		}
-	}
+// decodeSettings is like [DecodeConfig], but adds the problems to diags.
+func decodeSettings(s Settings, fields schema.Schema, diags *Diagnostics) (_ schema.Value, valid bool) {
 	values := map[string]any{}
-	for _, f := range fields.Fields {
-		argument, present := s.find(f.Name)
-		if !present {
-			if f.Required {
-				diags.add(s.at, "missing "+f.Name, "required in %s: %s", s.blockType, describeField(f))
-			}
-			continue
+	valid = true
+	for _, argument := range s.arguments {
+		if f, ok := fields.Field(argument.name); ok {
+			values[f.Name] = convert(argument.value, f, diags)
+		} else {
+			diags.add(argument.namePos, "unknown setting", "%s has no setting %q; %s",
+				s.block.Name, argument.name, suggest(argument.name, fieldNames(slices.Concat(s.block.Fields, fields.Fields))))
 		}
-		if converted, ok := convertSetting(argument, f, &diags); ok {
-			values[f.Name] = converted
+		valid = valid && values[argument.name] != nil
+	}
+	for _, f := range fields.Fields {
+		if _, present := values[f.Name]; f.Required && !present {
+			diags.add(s.at, "missing "+f.Name, "required in %s: %s", s.block.Name, describeField(f))
+			valid = false
 		}
 	}
-	if len(diags) > 0 {
-		return schema.Value{}, diags
+	if !valid {
+		return schema.Value{}, false
 	}
 	v, err := schema.New(fields, values)
-	if err != nil { // each field passed, but the schema may have further rules
+	if err != nil {
 		diags.add(s.at, "invalid settings", "%v", err)
 	}
-	// With Lenient, reading a setting that is not in the schema returns zero instead of
-	// panicking.
-	return v.Lenient(), diags
+	return v.Lenient(), err == nil
 }
 
-// convertSetting converts a setting to the Go type of its field and validates it. It
-// reports any problem in diags and then returns false.
-func convertSetting(argument setting, f schema.Field, diags *Diagnostics) (any, bool) {
-	v := argument.value
-	if v.kind == invalidValue {
-		// The problem was reported when the value was read.
-		return nil, false
+// convert returns v in the Go type of its field. It returns nil after reporting a problem.
+func convert(v value, f schema.Field, diags *Diagnostics) any {
+	fail := func(summary, format string, args ...any) any {
+		diags.add(v.at, summary, format, args...)
+		return nil
 	}
-	if problem := checkSecret(v, f); problem != "" {
-		diags.add(v.at, "wrong type", "%s", problem)
-		return nil, false
-	}
-	converted, conversionErr := toFieldType(v, f)
-	if conversionErr.summary != "" {
-		diags.add(v.at, conversionErr.summary, "%s", conversionErr.detail)
-		return nil, false
-	}
-	if text := checkField(f, converted); text != "" {
-		diags.add(v.at, "out of range", "%s: %s", f.Name, text)
-		return nil, false
-	}
-	return converted, true
-}
-
-// checkSecret returns a problem if a secret field has a plain value or another field has
-// a secret value. Otherwise it returns "".
-func checkSecret(v value, f schema.Field) string {
+	converted := v.native()
 	switch {
+	case v.kind == invalidValue: // already reported
+		return nil
 	case f.Secret && v.kind != secretValue:
-		return fmt.Sprintf(`%s is a secret and must not be written in the file: use env("NAME") or file("path")`, f.Name)
-	case !f.Secret && v.kind == secretValue:
-		return fmt.Sprintf("%s is shown in plans and reports, so it cannot be a secret", f.Name)
+		return fail("wrong type", `%s is a secret and must not be written in the file: use env("NAME") or file("path")`, f.Name)
+	case f.Secret:
+		return v.secret.Reveal()
+	case v.kind == secretValue:
+		return fail("wrong type", "%s is shown in plans and reports, so it cannot be a secret", f.Name)
+	case f.Kind == schema.Duration || f.Kind == schema.Size:
+		var err error
+		if f.Kind == schema.Duration {
+			converted, err = ParseDuration(v.text)
+		} else {
+			converted, err = ParseSize(v.text)
+		}
+		if v.kind != stringValue || errors.Is(err, errMissingUnit) {
+			return fail("missing unit", "%s", syntaxHint(f))
+		} else if err != nil {
+			return fail("invalid "+f.Kind.String(), "%v", err)
+		}
+	case (schema.Field{Kind: f.Kind}).Check(converted) != "":
+		return fail("wrong type", "%s must be a %s, not a %s", f.Name, f.Kind, v.kind)
 	}
-	return ""
+	if f.Check(converted) == "" {
+		return converted
+	}
+	if len(f.OneOf) == 0 {
+		return fail("out of range", "%s must be between %s and %s", f.Name, formatBound(f.Kind, f.Min), formatBound(f.Kind, f.Max))
+	}
+	v, _ = findFirst(append(slices.Clone(v.list), v), func(v value) bool { return !slices.Contains(f.OneOf, v.text) })
+	return fail("invalid value for "+f.Name, "%q is not valid; %s", v.text, suggest(v.text, f.OneOf))
 }
 
-// toFieldType converts v to the Go type of the field's kind.
-func toFieldType(v value, f schema.Field) (any, valueError) {
-	mismatch := valueError{"wrong type", fmt.Sprintf("%s must be a %s, not a %s", f.Name, f.Kind, v.kind)}
-	requireKind := func(kind valueKind, converted any) (any, valueError) {
-		if v.kind != kind {
-			return nil, mismatch
-		}
-		return converted, valueError{}
+func formatBound(kind schema.Kind, n int64) string {
+	if kind == schema.Duration {
+		return formatDuration(time.Duration(n))
 	}
-	switch f.Kind {
-	case schema.String:
-		if v.kind == secretValue {
-			return v.secret.Reveal(), valueError{}
-		}
-		return requireKind(stringValue, v.text)
-	case schema.Bool:
-		return requireKind(boolValue, v.flag)
-	case schema.Int:
-		return requireKind(numberValue, v.number)
-	case schema.Strings:
-		return requireKind(listValue, v.strings())
-	case schema.Duration:
-		d, problem, detail := v.asDuration()
-		return d, valueError{problem, detail}
-	case schema.Size:
-		n, problem, detail := v.asSize()
-		return n, valueError{problem, detail}
-	}
-	return nil, mismatch
+	return strings.Trim(FormatValue(kind, n), `"`)
 }
 
-// checkField returns why a value breaks the field's rules, or "". Duration bounds are
-// reported in policy syntax, such as "between 30s and 10m".
-func checkField(f schema.Field, converted any) string {
-	if d, ok := converted.(time.Duration); ok && (f.Min != 0 || f.Max != 0) {
-		if int64(d) < f.Min || int64(d) > f.Max {
-			return fmt.Sprintf("%s is not between %s and %s", formatDuration(d),
-				formatDuration(time.Duration(f.Min)), formatDuration(time.Duration(f.Max)))
-		}
+// syntaxHint says how to write a value of f. It returns "" for a plain string.
+func syntaxHint(f schema.Field) string {
+	switch {
+	case f.Secret || f.Name == "url":
+		return fmt.Sprintf(`write %s = env("NAME") or %[1]s = file("path")`, f.Name)
+	case f.Kind == schema.String:
+		return ""
+	case f.Kind == schema.Duration:
+		return `a duration must be a string with a unit: write "30s", "30m", "30h" or "30d"`
+	case f.Kind == schema.Size:
+		return `a size must be a string with a unit: write "16MiB" or "16MB"`
+	case f.Kind == schema.Bool:
+		return f.Name + " must be true or false"
+	case f.Name == "":
+		return "write a string in quotes, or a number in digits"
 	}
-	if f.Secret {
-		return "" // the field's error message would reveal the secret
-	}
-	return f.Check(converted)
+	return fmt.Sprintf("%s must be a %s", f.Name, f.Kind)
 }
 
 func describeField(f schema.Field) string {
-	text := fmt.Sprintf("a %s", f.Kind)
-	if f.Doc != "" {
-		text += ", " + f.Doc
+	if len(f.OneOf) > 0 {
+		return "write one of " + quoteAll(f.OneOf)
 	}
-	return text
+	return cmp.Or(f.Doc, "a "+f.Kind.String())
 }

@@ -40,7 +40,7 @@ func TestDecodeConfigBounds(t *testing.T) {
 		{Name: "exclint", Kind: schema.Duration, Min: int64(30 * time.Second), Max: int64(10 * time.Minute)},
 	}}
 	for text, want := range map[string]time.Duration{"10s": 0, "15m": 0, "30s": 30 * time.Second, "10m": 600 * time.Second} {
-		settings := Settings{blockType: "config", arguments: []setting{{name: "exclint", value: value{kind: stringValue, text: text}}}}
+		settings := Settings{block: declaredBlock("config"), arguments: []setting{{name: "exclint", value: value{kind: stringValue, text: text}}}}
 		v, err := DecodeConfig(settings, fields)
 		if (err == nil) != (want > 0) || v.Duration("exclint") != want {
 			t.Errorf("exclint = %q: %v, %v; want %v", text, v.Duration("exclint"), err, want)

@@ -3,7 +3,6 @@ package policies
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,18 +38,12 @@ func readSource(name string) (*source, *Diagnostic) {
 		return fail("%s is a directory, not a file", name)
 	case !info.Mode().IsRegular():
 		return fail("%s is not a regular file", name)
+	case info.Size() > maxFileSize:
+		return fail("it has more than %d bytes", maxFileSize)
 	}
-	file, err := os.Open(name)
+	text, err := os.ReadFile(name)
 	if err != nil {
 		return fail("%v", err)
-	}
-	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, maxFileSize+1))
-	switch {
-	case err != nil:
-		return fail("%v", err)
-	case len(text) > maxFileSize:
-		return fail("it has more than %d bytes", maxFileSize)
 	}
 	return newSource(name, text)
 }
@@ -215,10 +208,7 @@ func (s *source) syntaxError(problem *hcl.Diagnostic) Diagnostic {
 	if problem.Subject != nil {
 		at = s.pos(*problem.Subject)
 	}
-	summary := problem.Summary
-	if summary != "" {
-		summary = strings.ToLower(summary[:1]) + summary[1:]
-	}
+	summary := strings.ToLower(problem.Summary)
 	if problem.Summary == "Attribute redefined" {
 		summary = "argument set twice"
 	}

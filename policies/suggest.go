@@ -16,8 +16,7 @@ func suggest(word string, known []string) string {
 	case len(known) == 0:
 		return "none is defined"
 	case len(known) <= 12:
-		ordered := slices.Sorted(slices.Values(known))
-		return "expected one of " + strings.Join(ordered, ", ")
+		return "expected one of " + strings.Join(slices.Sorted(slices.Values(known)), ", ")
 	default:
 		return ""
 	}

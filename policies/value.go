@@ -1,6 +1,7 @@
 package policies
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
 
@@ -35,6 +36,32 @@ type value struct {
 	secret Secret
 }
 
+// native returns v as a string, int64, bool, []string or [Secret], or nil if it is invalid.
+func (v value) native() any {
+	return [...]any{stringValue: v.text, numberValue: v.number, boolValue: v.flag, listValue: v.strings(), secretValue: v.secret}[v.kind]
+}
+
+func (v value) strings() []string { return mapSlice(v.list, func(v value) string { return v.text }) }
+
+// asSecret returns a secret, or a string that may contain one.
+func (v value) asSecret() Secret {
+	if v.kind == stringValue {
+		return Secret{reveal: func() string { return v.text }}
+	}
+	return v.secret
+}
+
+// canonical returns v in policy syntax. A secret is shown as its env or file call, because
+// an attacker could test guesses against a digest of its value.
+func (v value) canonical() string {
+	if v.kind == secretValue {
+		return v.secret.From()
+	}
+	return FormatValue(0, v.native())
+}
+
+const interpolationHint = "interpolation is not supported: write the value, or $${ for ${ and %%{ for %{ itself"
+
 // evaluator reads literals from the syntax tree. It never evaluates an HCL expression, so
 // a file cannot trigger unbounded computation.
 type evaluator struct {
@@ -59,29 +86,20 @@ func (e evaluator) readValue(expr hclsyntax.Expression) value {
 	case *hclsyntax.FunctionCallExpr:
 		return e.readSecretCall(at, expr)
 	case *hclsyntax.UnaryOpExpr:
-		if inner := e.negatedNumber(expr); inner != nil {
-			return value{at: at, kind: numberValue, number: -*inner}
+		// A negative number is read so that the range check can reject it.
+		if inner := e.readValue(expr.Val); inner.kind == numberValue && expr.Op == hclsyntax.OpNegate {
+			return value{at: at, kind: numberValue, number: -inner.number}
 		}
-		return e.reportInvalid(at, "not a plain value", "operators are not supported")
 	case *hclsyntax.ScopeTraversalExpr, *hclsyntax.RelativeTraversalExpr:
-		return e.reportBareWord(at)
+		return e.reportInvalid(at, "not a plain value", "%s", cmp.Or(e.hint, fmt.Sprintf("write it in quotes: %q", e.source.text[at.from:at.to])))
 	case *hclsyntax.ExprSyntaxError:
 		return value{at: at} // already reported by the parser
 	case *hclsyntax.ObjectConsExpr:
 		return e.reportInvalid(at, "not a plain value", "a block is written without an equals sign")
 	case *hclsyntax.TemplateWrapExpr, *hclsyntax.TemplateJoinExpr:
-		return e.reportInvalid(at, "not a plain value", "interpolation is not supported: write the value, or $${ for ${ and %%%%{ for %%{ itself")
+		return e.reportInvalid(at, "not a plain value", "%s", interpolationHint)
 	}
 	return e.reportInvalid(at, "not a plain value", "operators are not supported")
-}
-
-// reportBareWord reports an unquoted word. It suggests quotes only if the argument takes
-// a string.
-func (e evaluator) reportBareWord(at Position) value {
-	if e.hint != "" {
-		return e.reportInvalid(at, "not a plain value", "%s", e.hint)
-	}
-	return e.reportInvalid(at, "not a plain value", "write it in quotes: %q", string(e.source.text[at.from:at.to]))
 }
 
 // reportInvalid reports an error and returns an invalidValue.
@@ -93,7 +111,6 @@ func (e evaluator) reportInvalid(at Position, summary, format string, args ...an
 func (e evaluator) readLiteral(at Position, v cty.Value) value {
 	switch {
 	case !v.IsKnown(): // the methods used below panic on an unknown value
-		return e.reportInvalid(at, "not a plain value", "write a string, a number, true, false or a list")
 	case v.IsNull():
 		return e.reportInvalid(at, "null is not a value", "omit the argument to use its default")
 	case v.Type() == cty.Bool:
@@ -117,8 +134,7 @@ func (e evaluator) readString(at Position, expr *hclsyntax.TemplateExpr) value {
 	for _, part := range expr.Parts {
 		literal, ok := part.(*hclsyntax.LiteralValueExpr)
 		if !ok || !literal.Val.IsKnown() || literal.Val.IsNull() || literal.Val.Type() != cty.String {
-			return e.reportInvalid(e.source.pos(part.Range()), "not a plain value",
-				"interpolation is not supported: write the value, or $${ for ${ and %%%%{ for %%{ itself")
+			return e.reportInvalid(e.source.pos(part.Range()), "not a plain value", "%s", interpolationHint)
 		}
 		joined += literal.Val.AsString()
 	}
@@ -138,20 +154,6 @@ func (e evaluator) readList(at Position, expr *hclsyntax.TupleConsExpr) value {
 		v.list = append(v.list, item)
 	}
 	return v
-}
-
-// negatedNumber returns the number after a minus sign, or nil. Negative numbers are
-// parsed so that the range check can reject them with a clear message.
-func (e evaluator) negatedNumber(expr *hclsyntax.UnaryOpExpr) *int64 {
-	literal, ok := expr.Val.(*hclsyntax.LiteralValueExpr)
-	if !ok || expr.Op != hclsyntax.OpNegate || !literal.Val.IsKnown() || literal.Val.IsNull() || literal.Val.Type() != cty.Number {
-		return nil
-	}
-	n, exact := literal.Val.AsBigFloat().Int64()
-	if exact != big.Exact {
-		return nil
-	}
-	return &n
 }
 
 // readSecretCall reads env("NAME") or file("path").
@@ -177,20 +179,10 @@ func (e evaluator) readSecretCall(at Position, expr *hclsyntax.FunctionCallExpr)
 	case e.skipSecrets:
 		return value{at: at, kind: secretValue}
 	}
-	return e.readSecret(at, expr.Name, argument)
-}
-
-// readSecret reads a secret with the function "env" or "file". Errors name the variable
-// or file, never the value.
-func (e evaluator) readSecret(at Position, function string, argument value) value {
-	var (
-		secret        Secret
-		worldReadable bool
-		err           error
-	)
-	if function == "env" {
-		secret, err = readEnv(argument.text)
-	} else {
+	// Errors name the variable or file, never the value.
+	secret, err := readEnv(argument.text)
+	worldReadable := false
+	if expr.Name == "file" {
 		secret, worldReadable, err = readSecretFile(e.source.dir(), argument.text)
 	}
 	if err != nil {

@@ -121,7 +121,7 @@ catch_up_within = `
 			[]string{"2000-01-01T01:00 done planned", "2000-01-01T02:00 missed missed", "2000-01-01T03:00 missed missed", "2000-01-02T01:00 done planned"}},
 		"catch-up disabled": {`cron = "0 1,2,3 * * *"
 timezone = "UTC"
-catch_up = "skip"`,
+catch_up_within = "0s"`,
 			[]string{"01T01:00:00 2000-01-01T01:00", "02T01:00:00 2000-01-02T01:00"},
 			[]string{"2000-01-01T01:00 done planned", "2000-01-01T02:00 missed missed", "2000-01-01T03:00 missed missed", "2000-01-02T01:00 done planned"}},
 	} {

@@ -45,8 +45,7 @@ policy "aggressive" {
   # log and keep every backup under 24 hours old. RECOVER CFSTRUCT reads up to
   # 12 hours of every member's log.
   task "cfbackup" "structures" {
-    targets  = ["zos/*"]
-    strategy = "aggressive"
+    targets = ["zos/*"]
 
     config {
       interval = "12h"
@@ -62,8 +61,7 @@ policy "aggressive" {
   # Shared message data sets: usage, remaining extents and a forecast. This task
   # only advises; it changes nothing.
   task "smdsexpand" "data-sets" {
-    targets  = ["zos/*"]
-    strategy = "aggressive"
+    targets = ["zos/*"]
 
     schedule {
       cron     = "0 * * * *"

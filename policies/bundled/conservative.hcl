@@ -49,8 +49,7 @@ policy "conservative" {
   # RECOVER CFSTRUCT would work and backs up each hourly, as IBM advises. Backups run
   # on the group's backup_queue_manager; without one, the task only reports a finding.
   task "cfbackup" "structures" {
-    targets  = ["zos/*"]
-    strategy = "conservative"
+    targets = ["zos/*"]
 
     config {
       interval = "1h"
@@ -66,8 +65,7 @@ policy "conservative" {
   # Shared message data sets: usage, remaining extents and a forecast. This task
   # only advises; it changes nothing.
   task "smdsexpand" "data-sets" {
-    targets  = ["zos/*"]
-    strategy = "conservative"
+    targets = ["zos/*"]
 
     schedule {
       cron     = "0 * * * *"

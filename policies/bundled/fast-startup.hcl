@@ -48,8 +48,7 @@ policy "fast-startup" {
   # CF structures of queue-sharing groups on z/OS. RECOVER reads every member's log
   # since the last backup; frequent backups keep that within the active logs.
   task "cfbackup" "structures" {
-    targets  = ["zos/*"]
-    strategy = "fast-startup"
+    targets = ["zos/*"]
 
     config {
       interval = "30m"
@@ -66,8 +65,7 @@ policy "fast-startup" {
   # also raises DSBUFS when requests waited for a buffer, and sets DSEXPAND(YES) on
   # a data set that is 80% full.
   task "smdsexpand" "data-sets" {
-    targets  = ["zos/*"]
-    strategy = "fast-startup"
+    targets = ["zos/*"]
 
     config {
       alter_buffers = true

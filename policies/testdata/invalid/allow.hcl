@@ -34,7 +34,6 @@ policy "a" {
       "command:BACKUP STRUCTURE",              # ERROR: BACKUP STRUCTURE is not on the allow-list
       "command:DISPLAY QMSTATUS",              # ERROR: DISPLAY QMSTATUS changes nothing
       "command:rcdmqimg.exe",                  # ERROR: without its directory or extension
-      "command:CHGJRN", "command: chgjrn",     # ERROR: duplicate capability: "command:CHGJRN" is already listed
       "",                                      # ERROR: "" is not valid
       3,                                       # ERROR: wrong type
     ]

@@ -20,10 +20,10 @@ policy "too-much" {
   min_age = "7d" # ERROR: copy the bundled policy with: mqhk policy show conservative --source
   target  = []   # ERROR: did you mean "targets"?
 
-  task "journal" "receivers" {} # ERROR: mqhk policy show conservative --source
+  task "journal" "receivers" {}
 
   schedule {
-    jitter = "5m" # ERROR: mqhk policy show conservative --source
+    jitter = "5m"
   }
 }
 

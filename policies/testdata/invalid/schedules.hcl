@@ -2,7 +2,6 @@ policy "a" {
   schedule { # ERROR: missing cron
     timezone = "Europe/Berlni" # ERROR: unknown time zone: "Europe/Berlni" is not in the time zone database
     mode     = "aply"          # ERROR: unknown mode: "aply" is not valid; did you mean "apply"?
-    catch_up = "twice"         # ERROR: expected one of once, skip
     overlap  = "wait"          # ERROR: expected one of queue, skip
   }
   schedule { # ERROR: duplicate schedule block: the first is at
@@ -15,8 +14,6 @@ policy "a" {
     schedule {
       cron            = "TZ=UTC" # ERROR: invalid schedule: no zone in the expression
       timezone        = "UTC"
-      catch_up        = "skip"
-      catch_up_within = "6h" # ERROR: argument has no effect
     }
   }
 

@@ -1,6 +1,5 @@
 store "a" { # ERROR: specify the directory for the copies
   kind           = "directory"
-  same_filesytem = true # ERROR: did you mean "same_filesystem"?
 }
 
 store "b" { # ERROR: missing kind

@@ -1,3 +1,4 @@
+# A policy that sets most arguments.
 policy "orders" {
   description = <<-TEXT
     Keep what a restart needs,
@@ -8,7 +9,6 @@ policy "orders" {
     cron            = "30 1 * * 6"
     timezone        = "Europe/Berlin"
     mode            = "apply"
-    catch_up        = "once"
     catch_up_within = "1d12h"
     overlap         = "queue"
     jitter          = "5m"
@@ -45,7 +45,7 @@ policy "orders" {
     schedule {
       cron     = "*/15 * * * *"
       timezone = "UTC"
-      catch_up = "skip"
+      catch_up_within = "0s"
     }
   }
 }

@@ -31,7 +31,7 @@ its next run; use "mqhk next" to see later runs. It exits with status 4 if the
 configuration is invalid, no task has a schedule, or no task matches a target.
 
 Runs that were missed while no agent was running are recorded, and one late run
-replaces them (see catch_up in the schedule). Several agents on one host may
+replaces them (see catch_up_within in the schedule). Several agents on one host may
 share a state directory; each scheduled run then takes place only once.
 
 The agent reloads the configuration when its files change and on SIGHUP. Running

@@ -1,0 +1,185 @@
+package policies
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+func (r *reader) readPolicy(b *block) {
+	p := Policy{Extends: b.text("extends"), extendsAt: b.pos("extends")}
+	p.Name, p.At = r.label(b, 0)
+	r.check(b, "store", "invalid name", checkName)
+	if b.has("extends") {
+		if b = r.extend(b); b == nil {
+			return
+		}
+	} else {
+		for name, place := range map[string]string{"mode": "the schedule block", "targets": "each task", "store": "each task"} {
+			if b.has(name) {
+				r.diags.add(b.pos(name), "misplaced argument", "a policy can set %s only together with extends; set it in %s", name, place)
+			}
+		}
+		if b.single("task") == nil {
+			r.reportMissing(p.At, "missing task block", `write task "plugin" "name" { ... }, or extends = "conservative"`)
+		}
+	}
+	p.Description = strings.Join(strings.Fields(b.text("description")), " ")
+	p.Schedule = r.readSchedule(b, nil)
+	for _, inner := range b.all("task") {
+		t := r.readTask(inner, p.Schedule)
+		if inner.inherited {
+			t.inheritedFrom = p.Extends
+		}
+		p.Tasks = append(p.Tasks, t)
+	}
+	for _, inner := range b.all("store_task") {
+		r.readStoreTask(inner, &p)
+	}
+	reportDuplicates(r.diags, "task", p.AllTasks(), func(t Task) (string, Position) { return t.Name, t.At })
+	for _, t := range p.Tasks {
+		s := p.ScheduleOf(t)
+		if s != nil && s.Trigger != nil && !slices.ContainsFunc(p.Tasks, func(other Task) bool { return p.TriggerOf(other) == s.Trigger }) {
+			r.diags.add(s.Trigger.At, "trigger not supported on z/OS", "z/OS has no log file system or ASP to check; remove the trigger and run the task more often")
+		}
+	}
+	r.config.Policies = append(r.config.Policies, p)
+}
+
+func (r *reader) readTask(b *block, policySchedule *Schedule) Task {
+	t := Task{Plugin: b.labels[0], Schedule: r.readSchedule(b, policySchedule), args: b.args}
+	t.Name, t.At = r.label(b, 1)
+	b.decode(&t)
+	r.readAllow(b, &t)
+	if t.usesStrategy() {
+		r.require(b, "strategy")
+	}
+	if t.usesStrategy() || groupPlugins[t.Plugin] == "" {
+		t.Strategy, _ = recovery.ParseStrategy(b.text("strategy"))
+	}
+	t.Unsaved, _ = recovery.ParseUnsaved(b.text("unsaved"))
+	if t.Unsaved == recovery.SaveUnsaved && !b.has("store") {
+		r.reportMissing(b.pos("unsaved"), "missing store", `unsaved = "save" needs a store: store = "NAME"`)
+	}
+	if limits := b.single("limits"); limits != nil {
+		limits.decode(&t.Limits)
+	}
+	t.Config = cmp.Or(b.single("config"), &block{BlockType: declaredBlock("config"), at: b.at}).settings()
+	if b.inherited {
+		return t
+	}
+	r.require(b)
+	r.check(b, "store", "invalid name", checkName)
+	if !b.args["targets"].inherited {
+		r.readPatterns(b, checkPattern)
+	}
+	r.checkPlugin(r.label(b, 0))
+	if fields, ok := r.checks.Plugins[t.Plugin]; ok {
+		decodeSettings(t.Config, fields, r.diags)
+	}
+	return t
+}
+
+// readPatterns checks the targets argument, and remembers it for warnUnknownTargets.
+func (r *reader) readPatterns(b *block, problem func(string) string) {
+	r.check(b, "targets", "invalid target pattern", problem)
+	for _, v := range b.args["targets"].value.list {
+		// A run warns of a task without targets, unless the task is inherited.
+		if b.Name == "policy" || !strings.Contains(v.text, "*") {
+			r.patterns = append(r.patterns, v)
+		}
+	}
+}
+
+// checkPlugin reports an unknown plugin.
+func (r *reader) checkPlugin(name string, at Position) {
+	names := slices.AppendSeq(slices.Clone(r.checks.Locked), maps.Keys(r.checks.Plugins))
+	if r.checks.Plugins == nil || checkName(name) != "" || slices.Contains(names, name) {
+		return
+	}
+	hint := suggest(name, names)
+	if _, isTypo := closestWord(name, names); !isTypo {
+		hint += "; a third-party plugin must be listed in " + LockName + ": mqhk plugin lock " + name
+	}
+	r.diags.add(at, fmt.Sprintf("unknown plugin %q", name), "%s", hint)
+}
+
+// readStoreTask adds a store task to p, whose tasks have been read.
+func (r *reader) readStoreTask(b *block, p *Policy) {
+	t := StoreTask{Operation: StoreOperation(b.labels[0]), Store: b.text("store"), At: b.labelsAt[0]}
+	r.check(b, "store", "invalid name", checkName)
+	if known := []string{string(VerifyStore), string(PruneStore)}; !slices.Contains(known, b.labels[0]) {
+		r.diags.add(t.At, fmt.Sprintf("unknown operation %q", t.Operation), "%s", suggest(b.labels[0], known))
+	}
+	s := r.readSchedule(b, p.Schedule)
+	switch {
+	case s == nil:
+		r.reportMissing(b.at, "missing schedule block", `write schedule { cron = "0 4 * * 0" }; a store_task does not use the schedule of its policy`)
+		return
+	case s.Trigger != nil:
+		r.diags.add(s.Trigger.At, "misplaced trigger", "a store_task frees no space for the log; move the trigger to the schedule of the policy or of a task")
+	case len(p.Tasks) > 0 && len(p.AsTask(t).Targets) == 0:
+		r.diags.add(t.At, "store_task not supported on z/OS", "this policy has only z/OS targets, whose tasks use no store; remove store_task")
+	case t.Operation == VerifyStore && s.Mode == Apply:
+		r.diags.warn(s.At, "argument has no effect", "verification deletes nothing; remove mode")
+		s.Mode = Plan
+	}
+	t.Schedule = *s
+	p.StoreTasks = append(p.StoreTasks, t)
+}
+
+const noTimezoneHint = `using UTC; set timezone = "Area/City" or "UTC"`
+
+// readSchedule reads the schedule block of parent, if it has one. The result includes the
+// blackout windows of the policy's schedule, so that a change freeze covers every task.
+func (r *reader) readSchedule(parent *block, policy *Schedule) *Schedule {
+	b := parent.single("schedule")
+	if b == nil {
+		return nil
+	}
+	s := &Schedule{At: b.at}
+	r.require(b)
+	b.decode(s)
+	s.Cron = strings.Join(strings.Fields(s.Cron), " ")
+	if !b.has("timezone") {
+		r.diags.warn(b.at, "no timezone", noTimezoneHint)
+	}
+	r.check(b, "timezone", "unknown time zone", checkZone)
+	zone, err := time.LoadLocation(s.Timezone)
+	if err != nil {
+		zone = time.UTC // so that the other errors are reported too
+	}
+	if r.checks.Cron != nil && b.valid("cron") {
+		if warning, err := r.checks.Cron(s.Cron, zone.String()); err != nil {
+			r.diags.add(b.pos("cron"), "invalid schedule", "%v", err)
+		} else if warning != "" {
+			r.diags.warn(b.pos("cron"), "suspicious schedule", "%s (cron = %q)", warning, s.Cron)
+		}
+	}
+	if policy != nil {
+		s.Blackouts = slices.Clone(policy.Blackouts)
+	}
+	for _, inner := range b.all("blackout") {
+		if window, ok := r.readBlackout(inner); ok {
+			window.zone = zone
+			s.Blackouts = append(s.Blackouts, window)
+		}
+	}
+	if len(s.Blackouts) > 0 && r.checks.Blackouts != nil {
+		if err := r.checks.Blackouts(*s); err != nil {
+			r.diags.add(s.At, "schedule never runs", "%v", err)
+		}
+	}
+	if trigger := b.single("trigger"); trigger != nil {
+		s.Trigger = &Trigger{At: trigger.at}
+		r.require(trigger)
+		trigger.decode(s.Trigger)
+		s.Trigger.CheckEvery = s.Trigger.CheckEvery.Truncate(time.Second)
+	}
+	return s
+}
