@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/builtin"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/builtin/builtintest"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
-	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/demo"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -51,10 +50,7 @@ func newTestApp() *app { return newApp(testBuild, io.Discard, io.Discard) }
 // TestMain lets the test binary also act as mqhk, as a plugin or as an IBM MQ command,
 // depending on how it was started.
 func TestMain(m *testing.M) {
-	fakemq.Main()           // does not return if started as an IBM MQ command
-	if !testrun.Nightly() { // only the nightly test run uses the demo's full-size workload
-		demo.UseSmallWorkload()
-	}
+	fakemq.Main() // does not return if started as an IBM MQ command
 	if sum := os.Getenv(envSelfHash); sum != "" {
 		pluginhost.SelfHash = func() (string, error) { return sum, nil }
 	}

@@ -1,160 +1,201 @@
-// Package demo implements "mqhk demo", which runs mqhk on simulated IBM i, Linux and z/OS
-// systems. It has two forms: a short overview (overview.go) and, with --verbose, a
-// step-by-step walkthrough (walkthrough.go).
+// Package demo implements "mqhk demo": the agent runs every plugin on simulated IBM i,
+// Linux and z/OS systems, and then each system fails and is recovered.
 package demo
 
 import (
+	"bytes"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
+	"strings"
 	"time"
 
+	"github.com/gofrs/flock"
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// Limits of --nights. The walkthrough records media images every second night, so it
-// takes two nights until a restart and a media recovery need different parts of the log.
-const (
-	minNights = 2
-	maxNights = 30
-)
+//go:embed demo.hcl
+var configuration string
 
 // extraShutdownGrace extends the time allowed for stopping after a signal, because a
 // simulated queue manager with many messages is slow to write its state to disk.
 const extraShutdownGrace = 15 * time.Second
 
-// demoSize holds the settings that determine how much work the walkthrough does.
-// [UseSmallWorkload] reduces them for tests.
-var demoSize = struct {
-	profile   string // name of the workload profile
-	queue     string // the queue of that profile that the demo damages
-	threshold string // size at which IBM i starts a new journal receiver
-	pages     string // size of a Linux log extent, in pages
-}{profile: "deep", queue: "ARCHIVE", threshold: "1MiB", pages: "256"}
-
-// options holds the flags of mqhk demo, and the version of mqhk.
-type options struct {
-	dir     string
-	seed    uint64
-	nights  int
-	noSync  bool
-	verbose bool
-	version string // of mqhk
-}
+// Names in the demo's directory. The lock file is created first and never removed, so it
+// identifies the directory even of a demo that was killed.
+const (
+	lockFile   = "demo.lock"
+	estateDir  = "estate"
+	storesDir  = "stores"
+	stateDir   = "state"
+	reportsDir = "reports"
+	configDir  = service.DefaultConfigDir
+)
 
 // ExecuteFunc runs an mqhk command line in this process and returns its exit code.
 type ExecuteFunc func(ctx context.Context, args []string, stdout, stderr io.Writer) int
 
-// app is the state shared by all commands, plus the function that runs the demo's command
-// lines.
-type app struct {
+// session is one run of the demo.
+type session struct {
 	*cliutil.App
-	execute ExecuteFunc
-}
-
-// UseSmallWorkload makes later demos small and fast. It is for tests.
-func UseSmallWorkload() {
-	demoSize.profile, demoSize.queue, demoSize.threshold, demoSize.pages = "quiet", "REPORTS", "64KiB", "64"
+	execute     ExecuteFunc
+	dir, estate string
 }
 
 // NewCommand returns the command mqhk demo.
 func NewCommand(shared *cliutil.App, execute ExecuteFunc) *cobra.Command {
-	a := &app{shared, execute}
-	var opts options
+	s := &session{App: shared, execute: execute}
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Show all plugins and a recovery on simulated IBM i, Linux and z/OS systems",
 		Long: `The demo creates three simulated systems: a queue manager on IBM i, one on Linux and
 a queue-sharing group on z/OS. The agent runs all four plugins on schedule for
-a few nights of simulated time. Then each system fails and is recovered, and
+three nights of simulated time. Then each system fails and is recovered, and
 every persistent message is compared.
-
-With --verbose it is a step-by-step walkthrough instead. It compares the three
-bundled policies and shows each command as you could type it.
 
 All files stay in one directory. The next demo replaces them; a directory that
 was not created by a demo is refused.`,
 		Example: `  mqhk demo
-  mqhk demo --verbose
-  mqhk demo --dir elsewhere --seed 7 --nights 10`,
+  mqhk demo --dir elsewhere`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.runDemo(cmd.Context(), opts) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return s.runDemo(cmd.Context()) },
 	}
-	cmd.Flags().StringVar(&opts.dir, "dir", "mqhk-demo", "`DIR` to create, or to replace if an earlier demo created it")
-	cmd.Flags().Uint64Var(&opts.seed, "seed", 1, "random seed `NUMBER`")
-	cmd.Flags().IntVar(&opts.nights, "nights", 3, fmt.Sprintf("`NUMBER` of simulated nights, %d to %d", minNights, maxNights))
-	cmd.Flags().BoolVar(&opts.noSync, "no-sync", false, "with --verbose, do not sync the simulated logs (faster on a slow disk)")
-	cmd.Flags().BoolVar(&opts.verbose, "verbose", false, "show a step-by-step walkthrough with every command")
+	cmd.Flags().StringVar(&s.dir, "dir", "mqhk-demo", "`DIR` to create, or to replace if an earlier demo created it")
 	return cmd
 }
 
-func (a *app) runDemo(ctx context.Context, opts options) error {
-	if err := a.validate(opts); err != nil {
-		return err
-	}
-	a.ExtendGrace(extraShutdownGrace)
-	opts.version = cliutil.Version(a.Release)
-	workDir, earlierDemo, err := acquireDirectory(opts)
-	if err != nil {
-		return err
-	}
-	defer workDir.release()
-	s := &session{app: a, workDir: workDir, estate: workDir.path(estateDir), options: opts, started: time.Now()}
-	if earlierDemo != "" {
-		if err := s.Print(fmt.Sprintf("Replacing %s: %s.\n", opts.dir, earlierDemo)); err != nil {
-			return err
-		}
-	}
-	run, printSummary := s.runOverview, s.printOverviewSummary
-	if opts.verbose {
-		run, printSummary = s.runWalkthrough, s.printWalkthroughSummary
-	}
-	err = workDir.clear()
-	if err == nil {
-		err = run(ctx)
-	}
-	if err := s.finish(ctx, err); err != nil {
-		return err
-	}
-	return printSummary()
-}
-
-func (a *app) validate(opts options) error {
-	format, err := a.ReportFormat()
-	switch {
+func (s *session) runDemo(ctx context.Context) error {
+	switch format, err := s.ReportFormat(); {
 	case err != nil:
 		return err
 	case format != report.Text:
-		return cliutil.Usagef("--format %s: the demo prints only text; use mqhk history on its state directory for other formats", a.Format)
-	case a.ConfigPath != "" || a.StateDir != "":
+		return cliutil.Usagef("--format %s: the demo prints only text; use mqhk history on its state directory for other formats", s.Format)
+	case s.ConfigPath != "" || s.StateDir != "":
 		return cliutil.Usagef("--config and --state cannot be used: the demo has its own configuration and state")
-	case opts.dir == "":
-		return cliutil.Usagef("--dir is empty")
-	case opts.nights < minNights || opts.nights > maxNights:
-		return cliutil.Usagef("--nights %d is out of range: use %d to %d", opts.nights, minNights, maxNights)
+	}
+	s.ExtendGrace(extraShutdownGrace)
+	lock, err := s.lockDirectory()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	started := time.Now()
+	s.estate = s.path(estateDir)
+	for _, step := range []func(context.Context) error{s.createSystems, s.runAgent, s.recoverSystems} {
+		if err := step(ctx); ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
+			return cliutil.Failed(err)
+		}
+	}
+	state, _ := shell.Word(s.path(stateDir))
+	return s.Print(fmt.Sprintf(`
+All recoveries were verified. The demo took %s.
+
+  Policy        %s
+  Full reports  %s
+  Run history   mqhk history --state %s
+  Step by step  docs/tutorial.md
+`, humanize.Count(int(time.Since(started).Round(time.Second).Seconds()), "second"), s.path(configDir, "demo.hcl"), s.path(reportsDir), state))
+}
+
+// lockDirectory creates and locks the demo's directory. One that exists must be empty or
+// belong to a demo.
+func (s *session) lockDirectory() (*flock.Flock, error) {
+	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+		return nil, cliutil.Usagef("--dir: %w", err)
+	}
+	entries, err := os.ReadDir(s.dir)
+	if err != nil {
+		return nil, cliutil.Usagef("--dir: %w", err)
+	}
+	if _, err := os.Stat(s.path(lockFile)); err != nil && len(entries) > 0 {
+		return nil, cliutil.Usagef("%s contains %s and was not created by a demo; choose another directory with --dir", s.dir, entries[0].Name())
+	}
+	lock := flock.New(s.path(lockFile), flock.SetPermissions(0o600))
+	if locked, err := lock.TryLock(); err != nil {
+		return nil, cliutil.Failed(fmt.Errorf("locking the demo directory: %w", err))
+	} else if !locked {
+		return nil, cliutil.Failed(fmt.Errorf("another demo is running in %s; wait for it or choose another directory with --dir", s.dir))
+	}
+	return lock, nil
+}
+
+// createSystems creates the simulated systems, their workloads and the configuration.
+func (s *session) createSystems(ctx context.Context) error {
+	err := s.Print(`mqhk demo: log housekeeping on three simulated IBM MQ systems
+
+  ORDERS    IBM i   queue manager with journal receivers
+  PAYMENTS  Linux   queue manager with a linear log
+  QSG1      z/OS    queue-sharing group: applications on QM01 and QM02, backups on QMBK
+
+The logs are real files. If mqhk deletes one that is needed, recovery fails.
+`)
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{estateDir, storesDir, stateDir, reportsDir, configDir} {
+		if err := os.RemoveAll(s.path(name)); err != nil {
+			return fmt.Errorf("removing the files of an earlier demo: %w", err)
+		}
+	}
+	groupFlags := []string{"--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB", "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"}
+	if err := s.createEstate(ctx, demoZone, groupFlags...); err != nil {
+		return err
+	}
+	// The smdsexpand plugin will turn expansion back on.
+	if err := s.run(ctx, s.simArgs("mqsc", "QM01", "ALTER CFSTRUCT("+demoStructure+") DSEXPAND(NO)")); err != nil {
+		return err
+	}
+	return s.write(configuration, configDir, "demo.hcl")
+}
+
+// run runs mqhk command lines without showing them, and stops at the first that fails.
+func (s *session) run(ctx context.Context, commands ...[]string) error {
+	for _, args := range commands {
+		var output bytes.Buffer
+		status := s.execute(ctx, append([]string{"--log-level", "warn"}, args...), io.Discard, &output)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if status != 0 {
+			return fmt.Errorf("mqhk %s: exit status %d: %s", strings.Join(args, " "), status, strings.TrimSpace(output.String()))
+		}
 	}
 	return nil
 }
 
-// finish records the outcome of the demo in its marker file (see directory.go). If err is
-// not nil, it returns err with exit status 1.
-func (s *session) finish(ctx context.Context, err error) error {
-	switch {
-	case ctx.Err() != nil:
-		s.Log.Info("demo interrupted; its files were kept", "dir", s.dir)
-		return errors.Join(ctx.Err(), s.workDir.setState(stateStopped))
-	case err != nil:
-		if markErr := s.workDir.setState(stateFailed); markErr != nil {
-			s.Log.Warn("cannot record that the demo failed", "err", markErr)
-		}
-		return cliutil.Failed(err)
-	}
-	if err := s.workDir.setState(stateFinished); err != nil {
-		return cliutil.Failed(err)
+// simArgs returns the arguments of an mqhk sim command on the demo's estate.
+func (s *session) simArgs(args ...string) []string {
+	return append([]string{"sim", "--estate", s.estate}, args...)
+}
+
+// silentApp returns an App for the demo's configuration that logs nothing.
+func (s *session) silentApp() *cliutil.App {
+	app := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
+	app.ConfigPath, app.StateDir = s.path(configDir), s.path(stateDir)
+	return app
+}
+
+func (s *session) path(parts ...string) string { return filepath.Join(s.dir, filepath.Join(parts...)) }
+
+func (s *session) write(content, dir, name string) error {
+	if err := errors.Join(os.MkdirAll(s.path(dir), 0o700), os.WriteFile(s.path(dir, name), []byte(content), 0o600)); err != nil {
+		return fmt.Errorf("writing a demo file: %w", err)
 	}
 	return nil
+}
+
+func heading(title string) string {
+	return "\n" + title + "\n" + strings.Repeat("=", len(title)) + "\n"
 }

@@ -33,13 +33,13 @@ sharing_group "QSG1" {
 store "receivers" {
   kind            = "savf"
   library         = "MQVAULT"
-  path            = "../vault"
+  path            = "../stores/receivers"
   same_filesystem = true
 }
 
 store "extents" {
   kind            = "directory"
-  path            = "../shelf"
+  path            = "../stores/extents"
   same_filesystem = true
 }
 
@@ -90,8 +90,7 @@ policy "demo" {
   # z/OS: back up the structures on the dedicated member. IBM advises an hourly
   # backup; the demo takes fewer to keep its output short.
   task "cfbackup" "structures" {
-    targets  = ["zos/*"]
-    strategy = "conservative"
+    targets = ["zos/*"]
 
     config {
       interval = "12h"
@@ -106,8 +105,7 @@ policy "demo" {
 
   # z/OS: watch the shared message data sets and let full ones expand.
   task "smdsexpand" "data-sets" {
-    targets  = ["zos/*"]
-    strategy = "conservative"
+    targets = ["zos/*"]
 
     config {
       alter_expand = true

@@ -2,29 +2,49 @@ package demo
 
 import (
 	"context"
+	"time"
 
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/workload"
+	simzos "github.com/mqhk/mqhk/core/sim/zos"
 )
+
+// The simulated systems.
+const (
+	ibmiManager      = "ORDERS"
+	linuxManager     = "PAYMENTS"
+	demoGroup        = "QSG1"
+	demoBackupMember = "QMBK"
+	demoStructure    = simzos.DefaultStructure
+	demoZone         = "Europe/Berlin"
+	workloadSeed     = 1
+)
+
+// localTime returns the given hour of a day of the simulation, which starts on day 0.
+func localTime(day, hour int, zone *time.Location) time.Time {
+	return time.Date(2026, time.January, 5+day, hour, 0, 0, 0, zone)
+}
 
 // CreateEstate creates the demo's three systems in the new directory estate, with a day
 // of history after which each has log that is eligible for deletion. It notes a page set
 // backup in the ledger of the configuration in config, and returns the targets.
 func CreateEstate(ctx context.Context, shared *cliutil.App, execute ExecuteFunc, estate, config string) ([]mq.Target, error) {
 	shared.ExtendGrace(extraShutdownGrace)
-	s := &session{app: &app{shared, execute}, options: options{seed: 1}, estate: estate}
+	s := &session{App: shared, execute: execute, estate: estate}
 	if err := s.createEstate(ctx, "UTC", "--log-size", "512KiB", "--active-logs", "30"); err != nil {
 		return nil, err
 	}
 	// These are a site's own nightly jobs. Without them, the recovery points stay at the
 	// start of the log.
-	err := s.runAllQuietly(ctx,
+	err := s.run(ctx,
 		s.simArgs("advance", "20h"),
-		s.clArgs(changeReceivers, recordImages, "CRTSAVF FILE(QGPL/INITIAL)",
+		s.simArgs("cl", ibmiManager, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)",
+			"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)", "CRTSAVF FILE(QGPL/INITIAL)",
 			"SAVOBJ OBJ(AMQA*) LIB(QM"+ibmiManager+") DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/INITIAL)"),
-		s.controlArgs("rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
+		s.simArgs("control", "--", "rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
 		s.simArgs("mqsc", linuxManager, "ALTER QMGR IMGSCHED(AUTO) IMGINTVL(720)"), // so that later days have extents to delete too
 		[]string{"note", "pageset-backup", demoGroup, "--estate", estate, "--config", config},
 		s.simArgs("advance", "4h"),
@@ -35,7 +55,7 @@ func CreateEstate(ctx context.Context, shared *cliutil.App, execute ExecuteFunc,
 		return nil, err
 	}
 	var targets []mq.Target
-	err = s.updateEstate(ctx, func(e *sim.Estate) error {
+	err = simcli.Update(ctx, s.App, s.estate, func(e *sim.Estate) error {
 		targets = e.Targets()
 		return nil
 	})
@@ -48,11 +68,11 @@ func (s *session) createEstate(ctx context.Context, zone string, groupFlags ...s
 	// Use --no-sync: no step depends on the simulated systems surviving a power failure,
 	// and their 10,000 syncs would take most of the time. mqhk's own ledger and stores
 	// are still synced.
-	err := s.runAllQuietly(ctx,
-		s.simArgs("init", ibmiManager, "--zone", zone, "--start", demoTime(0, 6), "--threshold", "512KiB", "--no-sync"),
-		s.clArgs("CRTLIB LIB(MQVAULT)"),
+	err := s.run(ctx,
+		s.simArgs("init", ibmiManager, "--zone", zone, "--start", localTime(0, 6, time.UTC).Format("2006-01-02T15:04:05"), "--threshold", "512KiB", "--no-sync"),
+		s.simArgs("cl", ibmiManager, "CRTLIB LIB(MQVAULT)"),
 		s.simArgs("init", linuxManager, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
-		s.initGroupArgs(groupFlags...),
+		append(s.simArgs("init", demoGroup, "--platform", "zos", "--members", "QM01,QM02", "--backup-member", demoBackupMember), groupFlags...),
 	)
 	if err != nil {
 		return err
@@ -63,13 +83,29 @@ func (s *session) createEstate(ctx context.Context, zone string, groupFlags ...s
 	}
 	profile.Messages = workload.Messages{Persistent: 1200, NonPersistent: 100}
 	profile.Queues[0].MinDepth = 500
-	profile.Long = workload.LongUnits{} // no long-running units of work; only the walkthrough shows those
-	return s.updateEstate(ctx, func(e *sim.Estate) error {
+	profile.Long = workload.LongUnits{} // no long-running units of work
+	return simcli.Update(ctx, s.App, s.estate, func(e *sim.Estate) error {
 		for i, name := range []string{ibmiManager, linuxManager} {
-			if err := e.SetWorkload(name, profile, s.seed+uint64(i)); err != nil {
+			if err := e.SetWorkload(name, profile, workloadSeed+uint64(i)); err != nil {
 				return err
 			}
 		}
-		return startGroupWorkload(e, s.seed)
+		return startGroupWorkload(e)
 	})
+}
+
+// startGroupWorkload starts a workload of large messages whose backlog grows by
+// 2 MB on the first day and levels off at about 10 MB.
+func startGroupWorkload(e *sim.Estate) error {
+	profile, err := workload.BundledProfile("documents")
+	if err != nil {
+		return err
+	}
+	profile.Messages.Persistent = 100 // per day
+	// Send three quarters of the messages to the first queue. Those on the second queue
+	// wait for days and form the backlog.
+	profile.Queues[0].Share, profile.Queues[1].Share = 3, 1
+	profile.Queues[1].MeanWait = workload.Duration(120 * time.Hour)
+	profile.Sizes.Max, profile.UnitSize.Max = 90_000, 1 // bytes per message; messages per unit of work
+	return e.SetWorkload(demoGroup, profile, workloadSeed)
 }

@@ -1,0 +1,180 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report"
+	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/cfbackup"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/smdsexpand"
+)
+
+const (
+	nights        = 3
+	runTimeLayout = "Mon 15:04"
+)
+
+// runAgent runs the agent on the simulated clock and prints a line for each run.
+func (s *session) runAgent(ctx context.Context) error {
+	zone, err := time.LoadLocation(demoZone)
+	if err != nil {
+		return err
+	}
+	title := fmt.Sprintf("1. The agent runs its schedule for %d nights of simulated time", nights)
+	if err := s.Print(heading(title) + formatRunLine("Time", "Target", "Plugin", "Result")); err != nil {
+		return err
+	}
+	simulation := simcli.AgentSimulation{App: s.silentApp(), Estate: s.estate, Until: localTime(nights, 10, zone), OnRun: s.printRun}
+	for day := range nights {
+		at := localTime(day, 23, zone)
+		simulation.Jobs = append(simulation.Jobs, simcli.ExternalJob{At: at, Run: func(ctx context.Context) error {
+			if err := s.run(ctx, []string{"note", "pageset-backup", demoGroup, "--config", s.path(configDir), "--state", s.path(stateDir)}); err != nil {
+				return err
+			}
+			return s.Print(formatRunLine(at.Format(runTimeLayout), demoGroup, "-", "a site job backs up the page sets (mqhk note pageset-backup)"))
+		}})
+	}
+	return simulation.Run(ctx)
+}
+
+func formatRunLine(when, target, plugin, result string) string {
+	return fmt.Sprintf("  %-9s  %-8s  %-10s  %s\n", when, target, plugin, result)
+}
+
+// printRun prints the result of a run and saves its report.
+func (s *session) printRun(scheduled daemon.ScheduledRun, record record.Record) error {
+	name := scheduled.At.Format("2006-01-02-1504-") + scheduled.Task.Policy.Tasks[0].Name + ".txt"
+	var fullReport strings.Builder
+	if err := report.Write(&fullReport, record, report.Options{Format: report.Text, Detail: report.Details}); err != nil {
+		return err
+	}
+	if err := s.write(fullReport.String(), reportsDir, name); err != nil {
+		return err
+	}
+	if err := CheckRun(record); err != nil {
+		return fmt.Errorf("%w; see %s", err, s.path(reportsDir, name))
+	}
+	t := record.Targets[0]
+	return s.Print(formatRunLine(scheduled.At.Format(runTimeLayout), t.Name, t.Plugin, describeRun(record)))
+}
+
+// CheckRun returns an error unless a run on one target completed all its actions
+// without a critical finding, or was the mandatory first dry run.
+func CheckRun(record record.Record) error {
+	if len(record.Targets) != 1 {
+		return fmt.Errorf("the run covered %d targets instead of one", len(record.Targets))
+	}
+	t := record.Targets[0]
+	if t.Error != "" {
+		return fmt.Errorf("%s: %s", t.Name, t.Error)
+	}
+	if hasFinding(t, finding.FirstRun) {
+		return nil
+	}
+	for _, f := range t.Findings {
+		// A full data set is tolerated, because the random workload can fill one between
+		// two runs.
+		if f.Severity == finding.Critical && f.Code != finding.DataSetFull {
+			return fmt.Errorf("%s: %s: %s", t.Name, f.Code, f.Message)
+		}
+	}
+	for _, a := range t.Actions {
+		if a.Outcome != string(sdk.Done) {
+			return fmt.Errorf("%s: %s %s: %s: %s", t.Name, a.Kind, a.Object, a.Outcome, a.Evidence)
+		}
+	}
+	return nil
+}
+
+func hasFinding(t record.Target, code finding.Code) bool {
+	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == code })
+}
+
+// describeRun summarizes a run that passed [CheckRun] in one line.
+func describeRun(record record.Record) string {
+	t := record.Targets[0]
+	if hasFinding(t, finding.FirstRun) {
+		return "dry run: the first run on a target changes nothing"
+	}
+	switch t.Plugin {
+	case cfbackup.Name:
+		return describeBackups(t)
+	case smdsexpand.Name:
+		return describeDataSets(t)
+	}
+	totals := daemon.Summarize(record)
+	noun := mq.Platform(t.Platform).SegmentNoun()
+	kept := t.Totals.Segments
+	// ReadBack holds the totals that were observed after the actions.
+	if t.ReadBack != nil {
+		kept = t.ReadBack.Segments
+	}
+	switch {
+	case totals.CompletedDeletes == 0:
+		return "nothing is eligible for deletion yet"
+	case mq.Platform(t.Platform) == mq.ZOS:
+		return fmt.Sprintf("deleted %s (%s) that no recovery needs", humanize.Count(totals.CompletedDeletes, "archive log"), formatMiB(totals.BytesFreed))
+	case totals.Archived == totals.CompletedDeletes:
+		return fmt.Sprintf("saved and deleted %s (%s); kept %d", humanize.Count(totals.CompletedDeletes, noun), formatMiB(totals.BytesFreed), kept)
+	default:
+		return fmt.Sprintf("deleted %s (%s); kept %d", humanize.Count(totals.CompletedDeletes, noun), formatMiB(totals.BytesFreed), kept)
+	}
+}
+
+func formatMiB(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
+
+// describeBackups summarizes a run of the cfbackup plugin, which backs up structures.
+func describeBackups(t record.Target) string {
+	var structures, members []string
+	for _, a := range t.Actions {
+		if strings.HasPrefix(a.Command, "BACKUP CFSTRUCT") {
+			structures, members = append(structures, a.Object), append(members, a.QueueManager)
+		}
+	}
+	if len(structures) == 0 {
+		return "no backup was taken; see the report"
+	}
+	slices.Sort(structures)
+	return fmt.Sprintf("backed up structures %s on %s", strings.Join(structures, " and "), strings.Join(slices.Compact(members), " and "))
+}
+
+// describeDataSets summarizes a run of the smdsexpand plugin in one line. It describes
+// the fullest SMDS or, if the run changed any, the fullest of the changed ones.
+func describeDataSets(t record.Target) string {
+	text, highestPercent := "no shared message data sets", -1
+	hasCommands := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(sdk.KindCommand) })
+	for _, o := range t.Objects {
+		usedPercent, err := strconv.Atoi(o.Attributes["used_percent"])
+		actionIndex := slices.IndexFunc(t.Actions, func(a record.Action) bool {
+			return a.Kind == string(sdk.KindCommand) && a.Object == o.Name+"/"+o.Owner
+		})
+		// Skip a data set that is not the fullest so far, or that the run left unchanged
+		// while it changed others.
+		if err != nil || usedPercent <= highestPercent || hasCommands && actionIndex < 0 {
+			continue
+		}
+		highestPercent, text = usedPercent, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, usedPercent)
+		if extents, _ := strconv.Atoi(o.Attributes["extents"]); extents > 1 {
+			text += fmt.Sprintf(" and has grown to %d extents", extents)
+		}
+		if hasCommands {
+			command := t.Actions[actionIndex].Command
+			text += "; set " + command[strings.LastIndex(command, " ")+1:] // the last word is the new setting, such as DSEXPAND(YES)
+		}
+	}
+	if hasFinding(t, finding.DataSetFull) {
+		text += "; alert: an SMDS was full"
+	}
+	return text
+}
