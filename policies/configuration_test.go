@@ -126,7 +126,7 @@ func TestBundled(t *testing.T) {
 		for j, got := range p.Tasks {
 			rule := got.RetentionRule()
 			if actual := (task{got.Plugin, got.Name, strings.Join(got.Targets, " "), got.Store, rule.Unsaved}); actual != w.tasks[j] ||
-				rule.usesStrategy() && rule.Strategy.String() != w.name || rule.MaxPercent != 0 || rule.TrustErrorLog {
+				(rule.Strategy.String() == w.name) != got.usesStrategy() || rule.MaxPercent != 0 || rule.TrustErrorLog {
 				t.Errorf("%s: %+v, want %+v", w.name, got, w.tasks[j])
 			}
 			// Tasks that manage logs have a deletion limit and use the policy's schedule.

@@ -26,15 +26,8 @@ type Diagnostic struct {
 
 // String formats the diagnostic on one line.
 func (d Diagnostic) String() string {
-	text := Position{File: d.File, Line: d.Line, Column: d.Column}.String() + ": "
-	if d.Warning {
-		text += "warning: "
-	}
-	text += d.Summary
-	if d.Detail != "" {
-		text += ": " + d.Detail
-	}
-	return text
+	at := Position{File: d.File, Line: d.Line, Column: d.Column}
+	return at.String() + ": " + unless(!d.Warning, "warning: ") + d.Summary + unless(d.Detail == "", ": %s", d.Detail)
 }
 
 // Diagnostics lists the problems in a configuration, ordered by file and line.
@@ -44,14 +37,10 @@ type Diagnostics []Diagnostic
 // Error returns the first error and the number of further errors.
 func (diags Diagnostics) Error() string {
 	errors := slices.DeleteFunc(slices.Clone(diags), func(d Diagnostic) bool { return d.Warning })
-	switch len(errors) {
-	case 0:
+	if len(errors) == 0 {
 		return "no errors"
-	case 1:
-		return errors[0].String()
-	default:
-		return fmt.Sprintf("%s (and %d more)", errors[0], len(errors)-1)
 	}
+	return errors[0].String() + unless(len(errors) == 1, " (and %d more)", len(errors)-1)
 }
 
 // err returns the sorted diagnostics as an error, or nil if there are only warnings or
@@ -84,7 +73,7 @@ func (diags *Diagnostics) warn(at Position, summary, format string, args ...any)
 	*diags = append(*diags, d)
 }
 
-// unless returns "" if ok is set, and otherwise the text of a problem.
+// unless returns "" if ok is set, and otherwise the formatted text.
 func unless(ok bool, format string, args ...any) string {
 	if ok {
 		return ""

@@ -121,8 +121,8 @@ func TestLoadUnreadable(t *testing.T) {
 	}
 	tests := []struct{ path, want string }{
 		{filepath.Join(dir, "absent"), "absent: cannot read file"},
-		{inner, "sub.hcl is a directory"},
-		{write("latin1.hcl", "# x\n  # caf\xe9"), "latin1.hcl:2:8: this file is not UTF-8: invalid byte 0xe9"},
+		{inner, "sub.hcl is not a regular file"},
+		{write("latin1.hcl", "# x\n  # caf\xe9"), "latin1.hcl:2:1: this file is not UTF-8"},
 		{write("large.hcl", strings.Repeat("#", maxFileSize+1)), "more than 1048576 bytes"},
 		{write("deep.hcl", "a = "+strings.Repeat("[", 100000)), "deep.hcl:1:37: nested too deeply"},
 		{write("bangs.hcl", "a = "+strings.Repeat("!", 100000)), "nested too deeply"},

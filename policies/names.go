@@ -11,16 +11,13 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// maxNameLength applies to the names of policies, tasks and stores.
-const maxNameLength = 64
-
 var (
 	// plainName matches the names of policies, tasks and stores. They appear in reports,
 	// command lines and file names, so few characters are allowed.
-	plainName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+	plainName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 	// managerName matches a queue manager name. It follows MQ's naming rules, except that
 	// it excludes the slash, which would make "platform/name" ambiguous.
-	managerName = lazyregexp.New(`^[A-Za-z0-9_%][A-Za-z0-9._%]*$`)
+	managerName = lazyregexp.New(`^[A-Za-z0-9_%][A-Za-z0-9._%]{0,47}$`)
 	// targetLabel matches a label that differs from the queue manager's name.
 	targetLabel = lazyregexp.New(`^[A-Za-z0-9_%][A-Za-z0-9._%-]{0,63}$`)
 	// zosName matches the name of a z/OS subsystem or queue-sharing group.
@@ -33,12 +30,8 @@ var (
 // checkName returns why a policy, task or store name is invalid, or "".
 func checkName(name string) string {
 	switch {
-	case name == "":
-		return "a name must not be empty"
-	case len(name) > maxNameLength:
-		return fmt.Sprintf("a name must have at most %d characters", maxNameLength)
 	case !plainName.MatchString(name):
-		return fmt.Sprintf("%q: a name must consist of letters, digits, dots, hyphens and underscores, and begin with a letter or digit", name)
+		return fmt.Sprintf("%q: a name must have 1 to 64 letters, digits, dots, hyphens and underscores, and begin with a letter or digit", name)
 	case strings.HasSuffix(name, ".hcl"):
 		return fmt.Sprintf("%q looks like a file name, which would be ambiguous in --policy", name)
 	}
@@ -50,9 +43,7 @@ func checkManagerName(name string, platform mq.Platform) string {
 	switch {
 	case platform == mq.ZOS && !zosName.MatchString(name):
 		return fmt.Sprintf("%q: on z/OS a queue manager name must have 1 to 4 characters A-Z, 0-9, $, #, @ and not begin with a digit", name)
-	case platform == mq.ZOS:
-		return ""
-	case len(name) > 48 || !managerName.MatchString(name):
+	case platform != mq.ZOS && !managerName.MatchString(name):
 		return fmt.Sprintf("%q: a queue manager name must have 1 to 48 letters, digits, dots, "+
 			"underscores and percent signs and not begin with a dot", name)
 	}

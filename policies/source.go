@@ -34,8 +34,6 @@ func readSource(name string) (*source, *Diagnostic) {
 	switch {
 	case err != nil:
 		return fail("%v", err)
-	case info.IsDir():
-		return fail("%s is a directory, not a file", name)
 	case !info.Mode().IsRegular():
 		return fail("%s is not a regular file", name)
 	case info.Size() > maxFileSize:
@@ -53,21 +51,12 @@ func readSource(name string) (*source, *Diagnostic) {
 func newSource(name string, text []byte) (*source, *Diagnostic) {
 	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-	s := &source{name: name, text: text}
-	if utf8.Valid(text) {
-		return s, nil
-	}
-	// Find the first invalid byte, to report its position.
-	offset := 0
-	for r, size := rune(0), 0; offset < len(text); offset += size {
-		if r, size = utf8.DecodeRune(text[offset:]); r == utf8.RuneError && size == 1 {
-			break
+	for i, line := range bytes.Split(text, []byte("\n")) {
+		if !utf8.Valid(line) {
+			return nil, &Diagnostic{File: name, Line: i + 1, Column: 1, Summary: "this file is not UTF-8", Detail: "save it as UTF-8"}
 		}
 	}
-	line := 1 + bytes.Count(text[:offset], []byte("\n"))
-	column := 1 + utf8.RuneCount(text[bytes.LastIndexByte(text[:offset], '\n')+1:offset])
-	return nil, &Diagnostic{File: name, Line: line, Column: column, Summary: "this file is not UTF-8",
-		Detail: fmt.Sprintf("invalid byte %#02x; save the file as UTF-8", text[offset])}
+	return &source{name: name, text: text}, nil
 }
 
 // dir returns the directory against which relative paths are resolved.

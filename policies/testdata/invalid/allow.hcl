@@ -42,6 +42,6 @@ policy "a" {
   task "journal" "kind" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    allow    = "delete" # ERROR: allow must be a list, not a string
+    allow    = "delete" # ERROR: wrong type: allow must be a list of strings, not a string
   }
 }

@@ -13,7 +13,7 @@ policy "c" {
 
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
-    strategy = "conservtive" # ERROR: unknown strategy: "conservtive" is not valid; did you mean "conservative"?
+    strategy = "conservtive" # ERROR: invalid value for strategy: "conservtive" is not valid; did you mean "conservative"?
     stratgey = "x"           # ERROR: did you mean "strategy"?
     unsaved  = "keep"        # ERROR: expected one of delete, hold, save
     colour   = "red"         # ERROR: task has no argument "colour"; expected one of
@@ -23,14 +23,14 @@ policy "c" {
   }
 }
 
-policy "d" "e" { # ERROR: wrong number of labels: write policy "name" { ... }
+policy "d" "e" { # ERROR: wrong number of labels: write policy "NAME" { ..
 }
 
 policy "f" {
-  task "journal" { # ERROR: wrong number of labels: write task "plugin" "name" { ... }
+  task "journal" { # ERROR: wrong number of labels: write task "PLUGIN" "NAME" { ..
   }
-  task "journal" "receivers" { # ERROR: missing targets # ERROR: missing strategy
-    limits "x" {               # ERROR: limits takes no label
+  task "journal" "receivers" { # ERROR: missing targets # ERROR: missing strategy # ERROR: missing targets: Target patterns
+    limits "x" {               # ERROR: wrong number of labels: write limits { ..
     }
   }
 }

@@ -5,7 +5,7 @@ policy "a" {
     timezone        = "UTC"
     jitter          = 30    # ERROR: missing unit: a duration must be a string with a unit
     timeout         = "30"  # ERROR: missing unit: a duration must be a string with a unit
-    catch_up_within = "-5m" # ERROR: must not be negative
+    catch_up_within = "-5m" # ERROR: invalid duration: duration "-5m": write a positive integer and one of the units w, d, h, m, s, ms
   }
 
   task "journal" "a" {

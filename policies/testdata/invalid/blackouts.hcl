@@ -4,7 +4,7 @@ policy "windows" {
     blackout {} # ERROR: incomplete blackout window
     blackout { from = "22:00" } # ERROR: incomplete blackout window
     blackout { days = ["sat", "sunday"] } # ERROR: unknown day
-    blackout { days = [] } # ERROR: no days
+    blackout { days = [] } # ERROR: empty list: days needs at least one element
     blackout {
       from = "10pm" # ERROR: invalid time
       to   = "06:00"

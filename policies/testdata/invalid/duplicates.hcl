@@ -6,8 +6,8 @@ policy "a" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
   }
-  task "archive" "receivers" { # ERROR: task defined twice: the first task "receivers" of this policy is at testdata/invalid/duplicates.hcl:5:18
-    targets  = ["ibmi/*", "ibmi/*"] # ERROR: duplicate target pattern
+  task "archive" "receivers" { # ERROR: task defined twice: the first task "receivers" is at testdata/invalid/duplicates.hcl:5:18
+    targets  = ["ibmi/*", "ibmi/*"] # ERROR: duplicate element: "ibmi/*" is already listed
     strategy = "conservative"
   }
 }
@@ -32,7 +32,7 @@ sharing_group "QSG8" {
 }
 
 sharing_group "QM1" { # ERROR: target defined twice: the first target "QM1" is at testdata/invalid/duplicates.hcl:22:15
-  members = ["QM1", "QM1"] # ERROR: duplicate member
+  members = ["QM1", "QM1"] # ERROR: duplicate element: "QM1" is already listed
   connection "sim" {}
 }
 

@@ -5,13 +5,13 @@ policy "a" {
     timezone        = "UTC"
     jitter          = 30      # ERROR: missing unit: a duration must be a string with a unit
     timeout         = "30"    # ERROR: missing unit: a duration must be a string with a unit
-    catch_up_within = "-5m"   # ERROR: must not be negative
+    catch_up_within = "-5m"   # ERROR: invalid duration: duration "-5m": write a positive integer and one of the units w, d, h, m, s, ms
   }
 
   task "journal" "a" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    min_age  = "" # ERROR: invalid duration: duration "": empty
+    min_age  = "" # ERROR: invalid duration: duration "": write a positive integer and one of the units w, d, h, m, s, ms
   }
 
   task "journal" "b" {
@@ -30,12 +30,12 @@ policy "a" {
   task "journal" "c" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    min_age  = "3M" # ERROR: unit "M" is not known: write "m"
+    min_age  = "3M" # ERROR: invalid duration: duration "3M": unit "M" is unknown or out of order: use w, d, h, m, s, ms
     schedule {
       cron     = "0 2 * * *"
       timezone = "UTC"
-      jitter   = "1m1h" # ERROR: unit "h" comes twice or after a smaller one
-      timeout  = true   # ERROR: wrong type: a duration must be a string
+      jitter   = "1m1h" # ERROR: invalid duration: duration "1m1h": unit "h" is unknown or out of order: use w, d, h, m, s, ms
+      timeout  = true   # ERROR: missing unit: a duration must be a string with a unit: write "30s", "30m", "30h" or "30d"
     }
   }
 }

@@ -8,7 +8,7 @@ policy "typo" {
 }
 
 policy "second-hand" {
-  extends = "typo" # ERROR: only a bundled policy can be extended; expected one of aggressive, conservative, fast-startup; to reuse a policy of your own, copy its block
+  extends = "typo" # ERROR: cannot extend "typo": only a bundled policy can be extended
 }
 
 policy "unquoted" {
@@ -17,7 +17,7 @@ policy "unquoted" {
 
 policy "too-much" {
   extends = "conservative"
-  min_age = "7d" # ERROR: copy the bundled policy with: mqhk policy show conservative --source
+  min_age = "7d" # ERROR: unknown argument: policy has no argument "min_age"
   target  = []   # ERROR: did you mean "targets"?
 
   task "journal" "receivers" {}
@@ -51,8 +51,8 @@ policy "patterns" {
 
 policy "nowhere" {
   extends = "conservative"
-  targets = [] # ERROR: no targets
-  store   = "" # ERROR: omit store
+  targets = [] # ERROR: empty list: targets needs at least one element
+  store   = "" # ERROR: invalid name: "": a name must have 1 to 64 letters, digits, dots, hyphens and underscores, and begin with a letter or digit
 }
 
 policy "inherited-store" {

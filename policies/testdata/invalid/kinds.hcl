@@ -2,7 +2,7 @@ policy "a" {
   description = 7 # ERROR: description must be a string, not a number
 
   task "journal" "receivers" {
-    targets     = "ibmi/*"     # ERROR: targets must be a list, not a string
+    targets     = "ibmi/*"     # ERROR: wrong type: targets must be a list of strings, not a string
     strategy    = conservative # ERROR: write it in quotes: "conservative"
     store       = true         # ERROR: store must be a string, not a bool
     margin      = "1"          # ERROR: margin must be a number, not a string
@@ -35,13 +35,13 @@ policy "a" {
 
 policy "words" {
   task "journal" "receivers" {
-    targets     = ibmi         # ERROR: targets must be a list of strings: targets = ["..."]
+    targets     = ibmi         # ERROR: not a plain value: targets must be a list of strings
     strategy    = conservative # ERROR: write it in quotes: "conservative"
-    keep_newest = three        # ERROR: keep_newest must be a number, for example keep_newest = 3
+    keep_newest = three        # ERROR: not a plain value: keep_newest must be a number
     min_age     = week         # ERROR: a duration must be a string with a unit
 
     limits {
-      max_deletes = few # ERROR: max_deletes must be a number, for example
+      max_deletes = few # ERROR: not a plain value: max_deletes must be a number
     }
     config {
       level = high # ERROR: write a string in quotes, or a number in digits

@@ -8,7 +8,7 @@ policy "a b" { # ERROR: invalid name
     strategy = "conservative"
   }
   task "../journal" "z" { # ERROR: invalid name
-    targets  = [] # ERROR: name at least one pattern
+    targets  = [] # ERROR: empty list: targets needs at least one element
     strategy = "conservative"
   }
 }
@@ -17,6 +17,6 @@ policy "conservative.hcl" { # ERROR: looks like a file
   task "journal" "x" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    store    = "" # ERROR: omit store
+    store    = "" # ERROR: invalid name: "": a name must have 1 to 64 letters, digits, dots, hyphens and underscores, and begin with a letter or digit
   }
 }

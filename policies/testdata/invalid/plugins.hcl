@@ -1,4 +1,4 @@
-plugins "mine" { # ERROR: unexpected label: plugins takes no label
+plugins "mine" { # ERROR: wrong number of labels: write plugins { ..
 }
 
 plugins {

@@ -1,7 +1,7 @@
 policy "a" {
   schedule { # ERROR: missing cron
     timezone = "Europe/Berlni" # ERROR: unknown time zone: "Europe/Berlni" is not in the time zone database
-    mode     = "aply"          # ERROR: unknown mode: "aply" is not valid; did you mean "apply"?
+    mode     = "aply"          # ERROR: invalid value for mode: "aply" is not valid; did you mean "apply"?
     overlap  = "wait"          # ERROR: expected one of queue, skip
   }
   schedule { # ERROR: duplicate schedule block: the first is at
@@ -31,7 +31,7 @@ policy "a" {
     strategy = "conservative"
     schedule {
       cron     = "0 2 * * *"
-      timezone = "" # ERROR: "" is not a zone
+      timezone = "" # ERROR: unknown time zone: "" is not in the time zone database: write Area/City, such as Europe/Berlin, or UTC
     }
   }
 

@@ -1,14 +1,14 @@
-store "a" { # ERROR: missing path: specify the directory for the fetched save files
+store "a" { # ERROR: missing path: Directory of the copies
   kind = "savf"
 }
 
-store "b" { # ERROR: missing path: specify the directory for the manifests
+store "b" { # ERROR: missing path: Directory of the copies
   kind = "command"
 }
 
 store "c" {
   kind = "external"
-  path = "/vault" # ERROR: an external store has no path: the site's own backups hold the copies
+  path = "/vault" # ERROR: invalid path: an external store has no path
 }
 
 store "d" {

@@ -19,7 +19,7 @@ policy "a" {
       trigger { used_percent = 85 } # ERROR: misplaced trigger
     }
   }
-  store_task "prune" { # ERROR: task defined twice
+  store_task "prune" { # ERROR: task defined twice # ERROR: unknown store "valt": did you mean "vault"?
     store = "valt"
     schedule {
       cron     = "@daily"

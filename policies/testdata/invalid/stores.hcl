@@ -1,4 +1,4 @@
-store "a" { # ERROR: specify the directory for the copies
+store "a" { # ERROR: missing path: Directory of the copies
   kind           = "directory"
 }
 
@@ -6,7 +6,7 @@ store "b" { # ERROR: missing kind
 }
 
 store "c" {
-  kind            = "tape" # ERROR: unknown kind: "tape" is not valid
+  kind            = "tape" # ERROR: invalid value for kind: "tape" is not valid
   same_filesystem = "yes"  # ERROR: same_filesystem must be a bool, not a string
 }
 

@@ -15,7 +15,7 @@ queue_manager "QMTOOLONG" { # ERROR: on z/OS a queue manager name must have 1 to
 }
 
 queue_manager "ORDERS" {
-  platform = "as400"       # ERROR: unknown platform: "as400" is not valid
+  platform = "as400"       # ERROR: invalid value for platform: "as400" is not valid
   zone     = "Berlin"      # ERROR: unknown time zone
   connection "simm" {}     # ERROR: unknown connection kind: "simm" is not valid; did you mean "sim"?
 }
@@ -55,6 +55,6 @@ sharing_group "QSG10" { # ERROR: a group name must have 1 to 4 characters
 }
 
 sharing_group "QSG2" {
-  members = [] # ERROR: a group must have at least one queue manager
+  members = [] # ERROR: empty list: members needs at least one element
   connection "sim" {}
 }

@@ -12,7 +12,7 @@ policy "only-zos" {
   extends = "conservative"
   targets = ["zos/*"]
   schedule {
-    trigger { used_percent = 85 } # ERROR: trigger not supported on z/OS: task "archives" runs only on z/OS
+    trigger { used_percent = 85 } # ERROR: trigger not supported on z/OS: z/OS has no log file system or ASP to check
   }
   store_task "verify" { # ERROR: store_task not supported on z/OS
     schedule {
