@@ -47,13 +47,13 @@ plugin "../fdc" { # ERROR: invalid name # ERROR: missing file block: write file 
   sha256   = "615d58b0995dde7791cef922a0b29f7bc0b56322a9df5e315afb657467d806b3" # ERROR: unknown argument: plugin has no argument "sha256"
 }
 
-plugin "dlq" { # ERROR: missing version # ERROR: missing protocol # ERROR: missing file block: write file "linux/amd64" { ..
+plugin "dlq" { # ERROR: missing version # ERROR: missing protocol # ERROR: missing file block: write file "linux/amd64" { ... }
   file "linux/amd64" "x" { # ERROR: wrong number of labels: write file "GOOS/GOARCH" { ... }
     sha256 = "615d58b0995dde7791cef922a0b29f7bc0b56322a9df5e315afb657467d806b3"
   }
 }
 
-plugin { # ERROR: wrong number of labels: write plugin "NAME" { ..
+plugin { # ERROR: wrong number of labels: write plugin "NAME" { ... }
 }
 
 policy "x" { # ERROR: unknown block: a lock file has no block "policy"
