@@ -1,6 +1,7 @@
 package policies
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -97,9 +98,6 @@ func FormatValue(kind schema.Kind, value any) string {
 
 // formatDuration is the inverse of [ParseDuration].
 func formatDuration(d time.Duration) string {
-	if d == 0 {
-		return "0s"
-	}
 	var b strings.Builder
 	rest := int64(d)
 	for _, u := range durationUnits[1:] { // weeks are written as days
@@ -108,7 +106,7 @@ func formatDuration(d time.Duration) string {
 			rest -= n * u.factor
 		}
 	}
-	return b.String()
+	return cmp.Or(b.String(), "0s")
 }
 
 // formatSize is the inverse of [ParseSize]. It uses the largest binary unit of which n is
