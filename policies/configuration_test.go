@@ -103,14 +103,14 @@ func TestBundled(t *testing.T) {
 	extents := func(store string, unsaved recovery.Unsaved) task {
 		return task{"archive", "extents", "multiplatforms/*", store, unsaved}
 	}
-	structures := task{"cfbackup", "structures", "zos/*", "", recovery.HoldUnsaved}
-	dataSets := task{"smdsexpand", "data-sets", "zos/*", "", recovery.HoldUnsaved}
+	structures := task{"cfbackup", "structures", "zos/*", "", recovery.DeferUnsaved}
+	dataSets := task{"smdsexpand", "data-sets", "zos/*", "", recovery.DeferUnsaved}
 	archives := task{"archive", "archives", "zos/*", "", recovery.DeleteUnsaved}
 	want := []struct {
 		name  string
 		tasks []task
 	}{
-		{"conservative", []task{receivers("", recovery.HoldUnsaved), extents("", recovery.DeleteUnsaved), structures, dataSets, archives}},
+		{"conservative", []task{receivers("", recovery.DeferUnsaved), extents("", recovery.DeleteUnsaved), structures, dataSets, archives}},
 		{"fast-startup", []task{receivers("vault", recovery.SaveUnsaved), extents("vault", recovery.SaveUnsaved), structures, dataSets, archives}},
 		{"aggressive", []task{receivers("vault", recovery.SaveUnsaved), extents("vault", recovery.SaveUnsaved), structures, dataSets, archives}},
 	}

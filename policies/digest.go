@@ -78,7 +78,7 @@ func Digest(p Policy) string {
 // Diff returns the differences in meaning between two policies, one line for each setting
 // and recovery guarantee, for example:
 //
-//	task "receivers" unsaved: "hold" -> "save"
+//	task "receivers" unsaved: "defer" -> "save"
 func Diff(a, b Policy) []string {
 	before, after := a.withGuarantees(), b.withGuarantees()
 	var lines []string

@@ -133,10 +133,10 @@ var language = []BlockType{{
 			OneOf: []string{recovery.Conservative.String(), recovery.FastStartup.String(), recovery.Aggressive.String()},
 			Doc:   "Which recoveries must work without a restore; see docs/policies.md. Required for tasks that may delete or archive segments."},
 		{Name: "store", Kind: schema.String, Doc: "Name of the store to which segments are archived."},
-		{Name: "unsaved", Kind: schema.String, Default: recovery.HoldUnsaved.String(),
-			OneOf: []string{recovery.HoldUnsaved.String(), recovery.SaveUnsaved.String(), recovery.DeleteUnsaved.String()},
+		{Name: "unsaved", Kind: schema.String, Default: recovery.DeferUnsaved.String(),
+			OneOf: []string{recovery.DeferUnsaved.String(), recovery.SaveUnsaved.String(), recovery.DeleteUnsaved.String()},
 			Doc: "What happens to a segment that no recovery needs and that was never saved. " +
-				"`hold` keeps it until your backup has saved it; an extent needs `mqhk note saved`. " +
+				"`defer` keeps it until your backup has saved it; an extent needs `mqhk note saved`. " +
 				"`save` archives it first and requires `store`. `delete` deletes it without a copy."},
 		{Name: "margin", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of segments to keep before the oldest needed one."},
 		{Name: "keep_newest", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of newest segments that are always kept, including the current one."},

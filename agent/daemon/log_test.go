@@ -94,7 +94,7 @@ func cannedResults() map[string]Result {
 	}
 	withFindings := record.Target{Name: "ORDERS", Findings: []finding.Finding{
 		{Severity: finding.Warning, Code: "not-saved", Message: "two receivers are not saved"},
-		{Severity: finding.Critical, Code: "receiver-lost", Message: "AMQA000007 is needed, and nowhere"},
+		{Severity: finding.Critical, Code: "segment-missing", Message: "AMQA000007 is needed, and nowhere"},
 	}}
 	partial := record.Target{Name: "ORDERS", Findings: []finding.Finding{{Severity: finding.Warning, Code: finding.FirstRun}},
 		Actions: []record.Action{

@@ -90,8 +90,8 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	if t.Error == "" && t.ReadBack == nil { // an apply reports the violations that it observes
 		findings = append(findings, unmetGuarantee(t.Recovery)...)
 	}
-	if t.Totals.Waiting > 0 && !hasCode(t.Findings, finding.StoreNotConfigured, finding.StoreUnsuitable) {
-		findings = append(findings, finding.New(finding.StoreUnsuitable, "only %d of %s can be deleted until a store is available",
+	if t.Totals.Waiting > 0 && !hasCode(t.Findings, finding.StoreUnusable) {
+		findings = append(findings, finding.New(finding.StoreUnusable, "only %d of %s can be deleted until a store is available",
 			t.Totals.Delete-t.Totals.Waiting, humanize.Count(t.Totals.Delete, "segment")))
 	}
 	if n := len(t.Unanswered); n > 0 && !slices.ContainsFunc(t.Findings, reportsMissingData) {

@@ -234,7 +234,7 @@ type Totals struct {
 	Delete     int   `json:"delete"`      // eligible for deletion, including those archived first
 	Archive    int   `json:"archive"`     // to be archived, whether or not then deleted
 	Keep       int   `json:"keep"`        // needed for recovery, or retained by a setting such as keep-newest
-	Hold       int   `json:"hold"`        // not needed, but held for another reason
+	Defer      int   `json:"defer"`       // not needed, but its deletion is deferred
 	Archived   int   `json:"archived"`    // needed and only in a store
 	Lost       int   `json:"lost"`        // needed but neither on the system nor in a store
 	BytesFreed int64 `json:"bytes_freed"` // size of the Delete segments
@@ -252,7 +252,7 @@ func (t *Totals) Add(other Totals) {
 	t.Delete += other.Delete
 	t.Archive += other.Archive
 	t.Keep += other.Keep
-	t.Hold += other.Hold
+	t.Defer += other.Defer
 	t.Archived += other.Archived
 	t.Lost += other.Lost
 	t.BytesFreed += other.BytesFreed

@@ -76,7 +76,7 @@ func metricRows(plans []record.Target, timeOnly bool) [][]cell {
 		{"eligible for deletion", func(p record.Target) string { return humanize.Count(p.Totals.Delete, segmentNoun(p.Platform)) }},
 		{"space freed", func(p record.Target) string { return humanize.Bytes(p.Totals.BytesFreed) }},
 		{"to archive first", func(p record.Target) string { return strconv.Itoa(p.Totals.Archive) }},
-		{"held", func(p record.Target) string { return strconv.Itoa(p.Totals.Hold) }},
+		{"deferred", func(p record.Target) string { return strconv.Itoa(p.Totals.Defer) }},
 		{"kept", func(p record.Target) string { return humanize.Count(p.Totals.Keep, segmentNoun(p.Platform)) }},
 		{"space still in use", func(p record.Target) string { return humanize.Bytes(p.Totals.BytesKept) }},
 	}

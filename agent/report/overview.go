@@ -254,7 +254,7 @@ func planRecoverability(plan record.Target) (worst recoverability) {
 	if hasFinding(plan, finding.CircularLog) {
 		return notAssessed // a circular log has no media recovery
 	}
-	if hasFinding(plan, finding.NoRoomToRestore) || hasFinding(plan, finding.ExtentDamaged) {
+	if hasFinding(plan, finding.NoRoomToRestore) || hasFinding(plan, finding.SegmentDamaged) {
 		return notRecoverable // also if only a noted backup is affected, which has no outlook
 	}
 	if plan.ReadBack != nil {

@@ -69,7 +69,7 @@ func (p problem) label() string {
 // noteCodes are the informational findings that a summary shows, because they explain why
 // mqhk deletes nothing or what it does not check.
 var noteCodes = []finding.Code{finding.CheckSkipped, finding.OptInRequired, finding.OnHold, finding.StoppedOnRequest, finding.CircularLog,
-	finding.QueueManagerRemoves, finding.ReportOnly}
+	finding.DeletionSkipped}
 
 // planProblems returns the problems of one plan.
 func planProblems(plan record.Target, isDryRun bool) []problem {
@@ -96,7 +96,7 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 		}
 		entry, _ := finding.Lookup(f.Code) // the codes of third-party plugins have no entry
 		text := strings.TrimPrefix(f.Message, plan.Name+": ")
-		if f.Code == finding.FileSystemFilling && plan.ReadBack != nil && plan.ReadBack.BytesFreed > 0 && plan.LogSpace == nil {
+		if f.Code == finding.DiskFilling && plan.ReadBack != nil && plan.ReadBack.BytesFreed > 0 && plan.LogSpace == nil {
 			text = "as observed before deleting, " + text
 		}
 		add(s, string(f.Code), entry.Remedy, "%s", text)

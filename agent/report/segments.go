@@ -105,7 +105,7 @@ func commonLibrary(target record.Target) string {
 	return library
 }
 
-// verdictTone returns the tone in which a verdict is shown. recovery.HoldBack means that
+// verdictTone returns the tone in which a verdict is shown. recovery.Defer means that
 // no recovery needs the segment but something else prevents its deletion, such as a minimum
 // age or a lagging remote journal. It does not imply an operator's hold in the ledger.
 func verdictTone(verdict string) tone {
@@ -113,7 +113,7 @@ func verdictTone(verdict string) tone {
 		return toneWarning
 	}
 	switch recovery.ParseVerdictKind(verdict) {
-	case recovery.Delete, recovery.ArchiveDelete, recovery.HoldBack:
+	case recovery.Delete, recovery.ArchiveDelete, recovery.Defer:
 		return toneWarning
 	case recovery.Lost:
 		return toneError

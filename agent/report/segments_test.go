@@ -12,7 +12,7 @@ import (
 // once and in order. The segments of a range share their verdict, reason and queue
 // manager, and no two neighbouring ranges could be merged.
 func TestRangesCoverEachSegmentOnce(t *testing.T) {
-	words := rapid.SampledFrom([]string{"keep", "delete", "hold"})
+	words := rapid.SampledFrom([]string{"keep", "delete", "defer"})
 	segment := rapid.Custom(func(t *rapid.T) record.Segment {
 		return record.Segment{
 			Name:         rapid.StringMatching(`AMQA[0-9]{6}`).Draw(t, "name"),

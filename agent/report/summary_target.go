@@ -280,7 +280,7 @@ func shortVerdict(s record.Segment) cell {
 	switch kind := recovery.ParseVerdictKind(s.Verdict); {
 	case isBlocked(s):
 		c.text += " (blocked)"
-	case kind == recovery.Keep || kind == recovery.HoldBack:
+	case kind == recovery.Keep || kind == recovery.Defer:
 		c.text += " (" + strings.TrimPrefix(s.Reason, "needed-") + ")"
 	}
 	return c

@@ -53,9 +53,9 @@ func TestWorstTargetFirst(t *testing.T) {
 	rec := healthyFleet(25)
 	for i := range 20 {
 		addFinding(&rec.Targets[i], finding.NotSaved, "a receiver is held")
-		addFinding(&rec.Targets[i], finding.FileSystemFilling, fmt.Sprintf("the file system of /log%d is 85%% full", i))
+		addFinding(&rec.Targets[i], finding.DiskFilling, fmt.Sprintf("the file system of /log%d is 85%% full", i))
 	}
-	addFinding(&rec.Targets[22], finding.FileSystemFilling, "the file system of /log is 98% full")
+	addFinding(&rec.Targets[22], finding.DiskFilling, "the file system of /log is 98% full")
 	addFinding(&rec.Targets[23], finding.NoResponse, "no response")
 	rec.Targets[24].Error, rec.Targets[24].Failure = "no route to host", "connection"
 
@@ -72,8 +72,8 @@ func TestWorstTargetFirst(t *testing.T) {
 	}
 	text := words(strings.Join(lines, " "))
 	for _, want := range []string{
-		"file-system-filling (98%)",
-		"WARNING file-system-filling: QM22: the file system of /log is 98% full",
+		"disk-filling (98%)",
+		"WARNING disk-filling: QM22: the file system of /log is 98% full",
 		"and 18 more",
 		"WARNING not-saved: QM00, QM01, QM02 and 17 more: a receiver is held",
 		"FAILED task-failed: QM24: CONNECTION FAILED: no route to host",
@@ -169,7 +169,7 @@ func TestRecoverability(t *testing.T) {
 	thirdParty := structures("yes")
 	thirdParty.Plugin = "other"
 	noStore := withMedia("restore-first")
-	addFinding(&noStore, finding.StoreNotConfigured, "no store")
+	addFinding(&noStore, finding.StoreUnusable, "no store")
 	stopped := withMedia("immediate")
 	addFinding(&stopped, finding.NoResponse, "not running")
 	worseAfterApply := withMedia("immediate")

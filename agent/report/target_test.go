@@ -128,7 +128,7 @@ func TestNoStore(t *testing.T) {
 		change(&target)
 		withStore := strings.Join(strings.Fields(render(t, fixture.NewRecord(target), Options{Detail: Details})), " ")
 		target.Totals.Waiting, target.Totals.BytesWaiting = 4, 4*4096
-		target.Findings = []finding.Finding{finding.New(finding.StoreNotConfigured, "no store")}
+		target.Findings = []finding.Finding{finding.New(finding.StoreUnusable, "no store")}
 		withoutStore := strings.Join(strings.Fields(render(t, fixture.NewRecord(target), Options{Detail: Details})), " ")
 		for _, want := range []string{
 			"WARNING 2 of 6 0 8.0 KiB",

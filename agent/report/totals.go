@@ -31,7 +31,7 @@ func totalsTable(t record.Totals, noun string, noStore bool) table {
 	rows = append(rows, [][]cell{
 		row("to archive", toArchive),
 		row("kept", strconv.Itoa(t.Keep)),
-		row("held", strconv.Itoa(t.Hold)),
+		row("deferred", strconv.Itoa(t.Defer)),
 		row("space still in use", exactSize(t.BytesKept+t.BytesWaiting)),
 	}...)
 	if t.Archived > 0 {
@@ -84,7 +84,7 @@ func commonNoun(targets []record.Target) string {
 
 // lacksStore reports whether the target has no usable store to archive to.
 func lacksStore(target record.Target) bool {
-	return hasFinding(target, finding.StoreNotConfigured) || hasFinding(target, finding.StoreUnsuitable)
+	return hasFinding(target, finding.StoreUnusable)
 }
 
 func hasFinding(target record.Target, code finding.Code) bool {

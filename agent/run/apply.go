@@ -187,7 +187,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	a.indexActions()
 	a.writeSidecar(ctx, firstPlan.snapshot, firstPlan.plan.Actions)
 	if err := a.checkConfig(); err != nil { // reported even if there is nothing to do
-		a.blockPlan(&firstPlan, []finding.Finding{finding.New(finding.ConfigChanged, "%v", err)})
+		a.blockPlan(&firstPlan, []finding.Finding{finding.New(finding.RunStopped, "%v", err)})
 	}
 	return a.runRounds(ctx, firstPlan)
 }
@@ -389,7 +389,7 @@ func (a *applier) checkConfig() error {
 		return nil
 	}
 	if err := a.CheckConfig(); err != nil {
-		return stopErrorf(finding.ConfigChanged, "%s: %v", a.job.target.Name, err)
+		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
 	}
 	return nil
 }

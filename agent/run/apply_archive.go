@@ -269,7 +269,7 @@ func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
 		err = a.Env().Unmark(actionCtx, storedCopy)
 	}
 	if errors.Is(err, operation.ErrContentDiffers) {
-		return stopErrorf(finding.ExtentDamaged, "%s: %s", a.job.target.Name, damageAdvice(id.Name))
+		return stopErrorf(finding.SegmentDamaged, "%s: %s", a.job.target.Name, damageAdvice(id.Name))
 	}
 	if err != nil && operation.StopRequested(ctx) == nil {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy: %v", a.job.target.Name, id, err)

@@ -173,7 +173,7 @@ func (a *applier) performCustom(ctx context.Context, action sdk.Action) (sdk.Res
 		refused = view.Refusals()
 	})
 	if len(refused) > 0 {
-		stop := stopErrorf(finding.QueryRefused, "%s: plugin %s, in action %s: %s", a.job.target.Name, a.job.task.Plugin, action.ID, strings.Join(refused, "; "))
+		stop := stopErrorf(finding.ActionRefused, "%s: plugin %s, in action %s: %s", a.job.target.Name, a.job.task.Plugin, action.ID, strings.Join(refused, "; "))
 		return sdk.Result{State: sdk.Unknown, Evidence: stop.Why}, stop
 	}
 	if err := errors.Join(err, performErr); err != nil {

@@ -205,7 +205,7 @@ func TestCustomActionCannotSendOtherCommands(t *testing.T) {
 			before := fixture.receivers()
 			rec := fixture.run(connect.Apply, "unsaved")
 			target := rec.Targets[0]
-			if f := target.Findings[0]; f.Code != finding.QueryRefused || !strings.Contains(f.Message, "not the command that was planned") {
+			if f := target.Findings[0]; f.Code != finding.ActionRefused || !strings.Contains(f.Message, "not the command that was planned") {
 				t.Errorf("findings %v, want QueryRefused first", target.Findings)
 			}
 			if got := actionOutcomes(rec); !strings.HasPrefix(got, "unknown skipped") || strings.Contains(got, "done") || rec.Run.Outcome != Partial {

@@ -319,7 +319,7 @@ func TestConfigChangedDuringRun(t *testing.T) {
 	}
 	rec, err := Run(t.Context(), opts)
 	fixture.must(err)
-	if after := len(fixture.receivers()); !hasFinding(rec.Targets[0], finding.ConfigChanged) || after != before {
+	if after := len(fixture.receivers()); !hasFinding(rec.Targets[0], finding.RunStopped) || after != before {
 		t.Errorf("%d of %d receivers left; findings: %v", after, before, rec.Targets[0].Findings)
 	}
 }

@@ -137,7 +137,7 @@ func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, copie
 	damaged := slices.IndexFunc(failures, func(err error) bool { return errors.Is(err, store.ErrDamaged) })
 	f := finding.ForTarget(target.Name, finding.StoreUnreadable, "%s could not be verified: %v", humanize.Count(len(failures), "needed copy"), failures[max(damaged, 0)])
 	if damaged >= 0 {
-		f.Code = finding.CopyDamaged
+		f = finding.New(finding.CopyDamaged, "%s", f.Message).Blocking()
 	}
 	return []finding.Finding{f}
 }

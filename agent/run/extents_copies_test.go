@@ -56,7 +56,7 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 				firstRetained = 105
 			}
 			fixture.checkRetained(target, firstRetained, "differs from the archived copy")
-			if !hasFinding(target, finding.ExtentDamaged) {
+			if !hasFinding(target, finding.SegmentDamaged) {
 				t.Errorf("findings %v, want ExtentDamaged", target.Findings)
 			}
 			if management == "Archive" && slices.Contains(fixture.manager().Reported, 105) { // Reported lists the marked extents

@@ -176,12 +176,12 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 		policies []string
 		code     finding.Code
 	}{
-		{"LogManagement is Automatic", managerWith(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.QueueManagerRemoves},
-		{"log is replicated", managerWith(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.QueueManagerRemoves},
-		{"log is replicated and LogManagement is Manual", managerWith(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.QueueManagerRemoves},
-		{"LogManagement is Archive and the task has no store", managerWith(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.QueueManagerRemoves},
+		{"LogManagement is Automatic", managerWith(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.DeletionSkipped},
+		{"log is replicated", managerWith(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.DeletionSkipped},
+		{"log is replicated and LogManagement is Manual", managerWith(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.DeletionSkipped},
+		{"LogManagement is Archive and the task has no store", managerWith(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.DeletionSkipped},
 		{"log is circular", managerWith(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.CircularLog},
-		{"aggressive strategy only reports on this platform", managerWithOlderMediaPoint(), []string{"aggressive"}, finding.ReportOnly},
+		{"aggressive strategy only reports on this platform", managerWithOlderMediaPoint(), []string{"aggressive"}, finding.DeletionSkipped},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -183,7 +183,7 @@ func TestMarkArchivedWithUnusableStore(t *testing.T) {
 func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
 	skipProcessesIfShort(t)
 	fixture := newArchiveModeFixture(t)
-	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.HoldUnsaved}
+	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeferUnsaved}
 	fixture.constraints = func(mq.Target) []Constraint { return []Constraint{{Policy: "nightly", Rule: rule}} }
 	// The other policy retains the newest three extents.
 	rule.KeepNewest = 3
@@ -191,7 +191,7 @@ func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
 	if !hasFinding(target, finding.GuardRefused) || !strings.Contains(allMessages(target), "policy nightly") || len(fixture.markedExtents()) != 0 || len(fixture.copyChecksums()) != 0 {
 		t.Errorf("%s, marked extents %v", allMessages(target), fixture.markedExtents())
 	}
-	// Now the other policy only forbids deleting an extent that has no copy (HoldUnsaved).
+	// Now the other policy only forbids deleting an extent that has no copy (DeferUnsaved).
 	// That does not prevent marking.
 	rule.KeepNewest = 0
 	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 109, "archive N done", "mark-archived N done"))
@@ -272,7 +272,7 @@ func TestExtentsForDataBackupAreArchived(t *testing.T) {
 			fixture.must(os.RemoveAll(fixture.storeDir))
 			fixture.must(os.MkdirAll(filepath.Join(fixture.storeDir, "QM1.qm"), 0o700)) // an empty directory: the copies are lost, rather than the store unmounted
 			lost := fixture.run(connect.Plan, "fast-startup").Targets[0]
-			if !slices.ContainsFunc(lost.Findings, func(f finding.Finding) bool { return f.Code == finding.ExtentMissing }) {
+			if !slices.ContainsFunc(lost.Findings, func(f finding.Finding) bool { return f.Code == finding.SegmentMissing }) {
 				t.Errorf("no finding about the lost extents: %v", lost.Findings)
 			}
 		})

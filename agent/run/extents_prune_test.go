@@ -202,7 +202,7 @@ func TestPruneDoesNotTrustErrorLog(t *testing.T) {
 	}
 	fromErrorLog := false
 	for _, f := range snap.Inventories[0].Findings {
-		fromErrorLog = fromErrorLog || f.Code == finding.PointsFromErrorLog
+		fromErrorLog = fromErrorLog || f.Code == finding.RecoveryPointUncertain
 	}
 	if !fromErrorLog {
 		t.Fatal("the recovery points did not come from the error log")

@@ -127,7 +127,7 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 		s := &rec.Segments[i]
 		kind := recovery.ParseVerdictKind(s.Verdict)
 		if kind.Deletes() || kind == recovery.Archive {
-			s.Verdict, s.Reason, s.Explanation = recovery.HoldBack.String(), string(reasons[0].Code), recovery.BlockedPrefix+reasons[0].Message
+			s.Verdict, s.Reason, s.Explanation = recovery.Defer.String(), string(reasons[0].Code), recovery.BlockedPrefix+reasons[0].Message
 		}
 		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
@@ -149,10 +149,10 @@ func validatePlan(j job, description sdk.Description, plan sdk.Plan, refusedQuer
 	var findings []finding.Finding
 	for i, q := range refusedQueries {
 		if i == maxListedRefusals {
-			findings = append(findings, finding.New(finding.QueryRefused, "%s: %d more queries were refused", j.target.Name, len(refusedQueries)-i))
+			findings = append(findings, finding.New(finding.ActionRefused, "%s: %d more queries were refused", j.target.Name, len(refusedQueries)-i))
 			break
 		}
-		findings = append(findings, finding.New(finding.QueryRefused, "%s: plugin %s: %s", j.target.Name, j.task.Plugin, q))
+		findings = append(findings, finding.New(finding.ActionRefused, "%s: plugin %s: %s", j.target.Name, j.task.Plugin, q))
 	}
 	earlierIDs := make(map[string]bool, len(plan.Actions))
 	deleted := make(map[recovery.SegmentID]bool)

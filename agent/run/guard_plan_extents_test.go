@@ -170,7 +170,7 @@ var badExtentPlans = []badExtentPlan{
 	{"rcdmqimg of another queue manager", finding.ActionRefused, addCommand(mq.CTL, "rcdmqimg -m PAY -t all '*'")},
 	{"rcrmqobj, which re-creates objects", finding.ActionRefused, addCommand(mq.CTL, "rcrmqobj -m QM1 -t all '*'")},
 	{"dltmqm, which deletes the queue manager", finding.ActionRefused, addCommand(mq.CTL, "dltmqm QM1")},
-	{"query that changes the log", finding.QueryRefused, func(_ *sdk.Plan, querier mq.Querier) {
+	{"query that changes the log", finding.ActionRefused, func(_ *sdk.Plan, querier mq.Querier) {
 		_, _ = querier.Query(context.Background(), mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"})
 	}},
 }

@@ -117,7 +117,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 				return a
 			})
 		}},
-		{"query that deletes", finding.QueryRefused, "DLTJRNRCV", func(ctx context.Context, p *sdk.Plan, querier mq.Querier) {
+		{"query that deletes", finding.ActionRefused, "DLTJRNRCV", func(ctx context.Context, p *sdk.Plan, querier mq.Querier) {
 			for _, m := range p.Decision.Managers {
 				for _, s := range m.Inventory.Segments {
 					_, _ = querier.Query(ctx, mq.Query{Language: mq.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})

@@ -329,8 +329,8 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 		t.Fatalf("outcome %s, findings %v\n%s", run.Run.Outcome, target.Findings, formatActions(target))
 	}
 	wantHeld := len(before) - 1 // all but the attached receiver
-	if len(results) == 0 || wantHeld <= len(results) || countVerdicts(target, "hold", string(finding.OnHold)) != wantHeld {
-		t.Errorf("%d restored, %d on the system, %d held", len(results), len(before), countVerdicts(target, "hold", string(finding.OnHold)))
+	if len(results) == 0 || wantHeld <= len(results) || countVerdicts(target, "defer", string(finding.OnHold)) != wantHeld {
+		t.Errorf("%d restored, %d on the system, %d held", len(results), len(before), countVerdicts(target, "defer", string(finding.OnHold)))
 	}
 	if want := fmt.Sprintf("%d segments from QMORDERS/%s to ", wantHeld, before[0]); !strings.Contains(fmt.Sprint(target.Findings), want) {
 		t.Errorf("findings do not contain %q: %v", want, target.Findings)
@@ -383,7 +383,7 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 				run := fixture.run(mode, "aggressive")
 				target := run.Targets[0]
 				worst, _ := finding.MaxSeverity(target.Findings)
-				if !hasFinding(target, finding.ReceiverLost) || worst != finding.Critical || len(target.Actions) != 0 {
+				if !hasFinding(target, finding.SegmentMissing) || worst != finding.Critical || len(target.Actions) != 0 {
 					t.Errorf("findings %v, want a critical ReceiverLost and no actions:\n%s", target.Findings, formatActions(target))
 				}
 				if mode == connect.Apply && run.Run.Outcome != Partial {

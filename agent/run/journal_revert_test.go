@@ -226,7 +226,7 @@ func TestClockSetBackAfterArchiving(t *testing.T) {
 		fixture.advanceHours(13) // after the first iteration, the clock is past the time from which it was set back
 		fixture.runCommands(changeReceiver)
 		rec := fixture.run(connect.Apply, "aggressive")
-		if hasFinding(rec.Targets[0], finding.ReceiverLost) || hasFinding(rec.Targets[0], finding.RecoveryPointWentBack) || len(fixture.receivers()) != 1 {
+		if hasFinding(rec.Targets[0], finding.SegmentMissing) || hasFinding(rec.Targets[0], finding.RecoveryPointWentBack) || len(fixture.receivers()) != 1 {
 			t.Fatalf("%s, on the system %v: %v", rec.Run.Outcome, fixture.receivers(), rec.Targets[0].Findings)
 		}
 	}
@@ -250,7 +250,7 @@ func TestClockSetBackBeforeOldestReceiver(t *testing.T) {
 		fixture.advanceHours(4)
 		fixture.runCommands(changeReceiver)
 		rec := fixture.run(connect.Apply, "aggressive")
-		if hasFinding(rec.Targets[0], finding.ReceiverLost) || hasFinding(rec.Targets[0], finding.RecoveryPointWentBack) {
+		if hasFinding(rec.Targets[0], finding.SegmentMissing) || hasFinding(rec.Targets[0], finding.RecoveryPointWentBack) {
 			t.Fatalf("%s, on the system %v: %v", rec.Run.Outcome, fixture.receivers(), rec.Targets[0].Findings)
 		}
 	}

@@ -263,10 +263,10 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 		return nil
 	}
 	if !difference.Diverged && len(differing) > 1 {
-		return stopErrorf(finding.ExtentDamaged, "%s: %s", a.job.target.Name, damageAdvice(differing...))
+		return stopErrorf(finding.SegmentDamaged, "%s: %s", a.job.target.Name, damageAdvice(differing...))
 	}
 	if !difference.Diverged { // older extents can still be deleted
-		a.record.Findings = slices.Insert(a.record.Findings, 0, finding.ForTarget(a.job.target.Name, finding.ExtentDamaged, "%s", damageAdvice(differing...)))
+		a.record.Findings = slices.Insert(a.record.Findings, 0, finding.ForTarget(a.job.target.Name, finding.SegmentDamaged, "%s", damageAdvice(differing...)))
 		return nil
 	}
 	snap.Reverted, snap.Lineage = true, snap.Forked

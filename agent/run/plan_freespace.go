@@ -181,7 +181,7 @@ func (r *runner) warnSpaceGoalNotMet(j job, planned *jobPlan, reclaim *record.Re
 func recoveryPointHints(findings []finding.Finding) []string {
 	hints := []string{}
 	for _, f := range findings {
-		if slices.Contains([]finding.Code{finding.PinnedByUnitOfWork, finding.PinnedByQueue, finding.NeverImaged, finding.ObjectDamaged}, f.Code) {
+		if slices.Contains([]finding.Code{finding.RecoveryPointPinned, finding.ObjectDamaged}, f.Code) {
 			hints = append(hints, f.Message)
 		}
 	}

@@ -93,7 +93,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 			p.record.Findings = []finding.Finding{finding.New(finding.PercentLimitExceeded, "QM1: 2 of 6")}
 		}, steps: "limits:100-101 rebuild:102-103", met: true},
 		{name: "the plan has a critical finding", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
-			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: Q1"), finding.New(finding.DirectoryNotVerified, "QM1: no amqhlctl.lfh")}
+			p.record.Findings = []finding.Finding{finding.New(finding.RecoveryPointPinned, "QM1: Q1"), finding.New(finding.LogNotIdentified, "QM1: no amqhlctl.lfh")}
 		}, blocked: "QM1: no amqhlctl.lfh"},
 		{name: "blocked by the guard", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.blocked = true
@@ -157,7 +157,7 @@ func formatSteps(reclaim record.Reclaim) string {
 func TestFreeSpaceHints(t *testing.T) {
 	retainedByReason := func(change func(*recovery.Inventory)) map[string]record.RetainedGroup {
 		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
-			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: the media point stays for Q1")}
+			p.record.Findings = []finding.Finding{finding.New(finding.RecoveryPointPinned, "QM1: the media point stays for Q1")}
 			change(&p.snapshot.Inventories[0])
 		})
 		if !slices.Equal(rec.Reclaim.Hints, []string{"QM1: the media point stays for Q1"}) {

@@ -37,15 +37,15 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	case j.info().Migrates:
 		return nil // z/OS itself moves archive logs off disk, so no store is needed
 	case name == "":
-		return oneFinding(finding.StoreNotConfigured, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
+		return oneFinding(finding.StoreUnusable, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
-		return oneFinding(finding.StoreNotConfigured, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
+		return oneFinding(finding.StoreUnusable, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
 	case j.info().SaveFiles && settings.Library == "":
-		return oneFinding(finding.StoreUnsuitable, "store %s names no library for save files, which are needed to read a receiver", name)
+		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver", name)
 	}
 	switch err := r.checkStore(name, logPath); {
 	case err != nil:
-		return oneFinding(finding.StoreUnsuitable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
+		return oneFinding(finding.StoreUnusable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
 	case settings.OnDisk:
 		return oneFinding(finding.StoreSameFilesystem, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
 	}
@@ -64,7 +64,7 @@ func (r *runner) checkStore(name, logPath string) error {
 // lacksStore reports whether the job has no usable store.
 func (r *runner) lacksStore(j job, plan sdk.Plan) bool {
 	return slices.ContainsFunc(r.storeFindings(j, r.localLogPath(j, plan)), func(f finding.Finding) bool {
-		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnsuitable
+		return f.Code == finding.StoreUnusable
 	})
 }
 
@@ -127,7 +127,7 @@ func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 		retainSegments(manager, retained, func(s recovery.Segment) (recovery.Verdict, bool) {
 			if hasStore {
 				why := fmt.Sprintf("store %s is external: waiting for the site to save it", j.task.Store)
-				return recovery.Verdict{Kind: recovery.HoldBack, Reason: string(finding.NotSaved), Why: why}, true
+				return recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Why: why}, true
 			}
 			return noteVerdict(manager.Inventory, s)
 		})
@@ -178,7 +178,7 @@ func retainSegments(manager *recovery.ManagerDecision, retained map[recovery.Seg
 				firstRetained = id
 			}
 		case manager.Inventory.Ordered && firstRetained.Name != "":
-			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: "behind", Why: "waiting for " + firstRetained.String() + ": segments are deleted oldest first"}
+			*v = recovery.Verdict{Kind: recovery.Defer, Reason: "behind", Why: "waiting for " + firstRetained.String() + ": segments are deleted oldest first"}
 			retained[id] = true
 		}
 	}

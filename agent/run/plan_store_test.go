@@ -42,7 +42,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 		t.Helper()
 		var messages []string
 		for _, f := range target.Findings {
-			if f.Code == finding.StoreUnsuitable {
+			if f.Code == finding.StoreUnusable {
 				messages = append(messages, f.Message)
 			}
 		}
@@ -68,7 +68,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 	// With a command prefix the log may be in a container. Its file system is then
 	// unknown, so nothing is reported.
 	for _, f := range fixture.runWithStrictStore(connect.Plan, []string{"env"}).Targets[0].Findings {
-		if f.Code == finding.StoreUnsuitable {
+		if f.Code == finding.StoreUnusable {
 			t.Errorf("with a command prefix: unexpected finding %s", f.Message)
 		}
 	}
@@ -113,7 +113,7 @@ func TestExternalStore(t *testing.T) {
 	rec, err := Run(t.Context(), withExternalStore(fixture.options(connect.Apply, "fast-startup")))
 	fixture.must(err)
 	target := rec.Targets[0]
-	if rec.Run.Outcome != Applied || len(target.Actions) > 0 || !hasFinding(target, finding.NotSaved) || rec.Totals.Hold == 0 || len(fixture.receivers()) != len(before) {
+	if rec.Run.Outcome != Applied || len(target.Actions) > 0 || !hasFinding(target, finding.NotSaved) || rec.Totals.Defer == 0 || len(fixture.receivers()) != len(before) {
 		t.Fatalf("outcome %s, findings %v\n%s", rec.Run.Outcome, target.Findings, formatActions(target))
 	}
 	if got := target.Recovery.Readiness.MediaRecovery.Ready; got != "immediate" {

@@ -188,7 +188,7 @@ policy "two" {
   task "keeper" "all" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    unsaved  = "hold"
+    unsaved  = "defer"
     config {
       least = 3
     }
@@ -218,7 +218,7 @@ func TestPoliciesShareResponses(t *testing.T) {
 	// Policy "one" would delete the older receiver. But the plugin invented it, so the
 	// deletion guard does not find it in the target's responses and refuses the delete.
 	// Policy "two" holds the receiver because it was never saved.
-	if one.Totals.Delete != 0 || one.Totals.Hold != 1 || two.Totals.Delete != 0 || two.Totals.Hold != 1 {
+	if one.Totals.Delete != 0 || one.Totals.Defer != 1 || two.Totals.Delete != 0 || two.Totals.Defer != 1 {
 		t.Errorf("totals %+v and %+v", one.Totals, two.Totals)
 	}
 	if !slices.ContainsFunc(one.Findings, func(f finding.Finding) bool { return f.Code == finding.GuardRefused }) || one.Segments[0].Reason != "guard-refused" {

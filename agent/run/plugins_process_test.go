@@ -96,7 +96,7 @@ func allBadPlans() []badPlan { return slices.Concat(malformedPlans, disallowedPl
 
 // injectionPlans has one case, in which the plugin sends injectedQueries while planning.
 var injectionPlans = []badPlan{{
-	name: "injected queries", code: finding.QueryRefused,
+	name: "injected queries", code: finding.ActionRefused,
 	corrupt: func(ctx context.Context, _ *sdk.Plan, querier mq.Querier) {
 		_ = sendInjectedQueries(ctx, "ORDERS", querier)
 	},
@@ -230,7 +230,7 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 		t.Errorf("%s; sent to the target: %v", target.Error, target.Unanswered)
 	}
 	more := fmt.Sprintf("%d more queries were refused", len(injectedQueries)-maxListedRefusals)
-	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.QueryRefused || !strings.Contains(f[maxListedRefusals].Message, more) {
+	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.ActionRefused || !strings.Contains(f[maxListedRefusals].Message, more) {
 		t.Errorf("findings %v, want %d and then %q", f, maxListedRefusals, more)
 	}
 }

@@ -258,8 +258,8 @@ func countSegment(totals *record.Totals, s recovery.Segment, v recovery.Verdict)
 		totals.Archive++
 	case recovery.Archive:
 		totals.Archive++
-	case recovery.HoldBack:
-		totals.Hold++
+	case recovery.Defer:
+		totals.Defer++
 	case recovery.Archived:
 		totals.Archived++
 	case recovery.Lost:
@@ -288,7 +288,7 @@ func (r *runner) planFindings(j job, plan sdk.Plan) []finding.Finding {
 		if text, ok := strings.CutPrefix(f.Message, j.target.ManagerName()+": "); ok {
 			f.Message = j.target.Name + ": " + text
 		}
-		if !slices.Contains(unique, f) {
+		if f = f.ForPlatform(string(j.target.Platform)); !slices.Contains(unique, f) {
 			unique = append(unique, f)
 		}
 	}

@@ -47,11 +47,11 @@ func updateSpaceFindings(t *record.Target, j job) {
 	used := float64(t.LogSpace.Bytes-t.LogSpace.FreeBytes) / float64(t.LogSpace.Bytes) * 100
 	percent, free := math.Ceil(used), humanize.Bytes(t.LogSpace.FreeBytes)
 	if limit := j.request.Config.Int("asp_percent"); limit > 0 && used >= float64(limit) {
-		t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.ASPFilling, "the ASP of the journal receivers is %.0f%% full, %s free", percent, free))
+		t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.DiskFilling, "the ASP of the journal receivers is %.0f%% full, %s free", percent, free))
 	}
-	i := slices.IndexFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.FileSystemFilling })
+	i := slices.IndexFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.DiskFilling })
 	if i >= 0 && t.ReadBack != nil && t.ReadBack.BytesFreed > 0 {
-		t.Findings[i] = finding.ForTarget(t.Name, finding.FileSystemFilling, "after this run, the log file system is %.0f%% full, %s free", percent, free)
+		t.Findings[i] = finding.ForTarget(t.Name, finding.DiskFilling, "after this run, the log file system is %.0f%% full, %s free", percent, free)
 		if used < float64(j.request.Config.Int("file_system_percent")) {
 			t.Findings[i].Severity = finding.Info
 		}

@@ -104,16 +104,16 @@ func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth, unscann
 	switch f.Code {
 	case finding.MediaPointNotMoving:
 		return s.isLagging(actual.publishedMedia, s.now(), unscanned)
-	case finding.StartupPointNotMoving:
+	case finding.RestartPointNotMoving:
 		return s.isLagging(actual.publishedStartup, s.now(), unscanned)
-	case finding.SaveDoubtful: // a receiver was saved while it was attached
+	case finding.NotSaved: // a receiver was saved while it was attached
 		return s.occurrences["save by the operator"] > 0
 	case finding.RemoteJournalBehind:
 		return s.hasRemoteJournal && s.occurrences["remote journal"] > 0
 	case finding.ChainLong:
 		// The default limit is 200. The plugin also counts an empty attached receiver.
 		return actual.receivers+unscanned >= 200
-	case finding.RecoveryPointTie, finding.ClockWentBack: // times can repeat
+	case finding.RecoveryPointUncertain: // times can repeat
 		return true
 	}
 	return f.Severity == finding.Info

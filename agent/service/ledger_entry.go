@@ -171,7 +171,7 @@ func (t entryTarget) checkEntry(ctx context.Context, l *ledger.Ledger, ledgerDir
 			condition = "once they are marked as archived (LogManagement=Archive)"
 		}
 		warnf("%s removes extents itself %s and ignores holds and notes: the required extents survive only in a store, "+
-			"which the archive task of %s must name; mqhk plan reports extents without a copy (%s)", t.Name, condition, t.Name, finding.BackupNotProtected)
+			"which the archive task of %s must name; mqhk plan reports extents without a copy (%s)", t.Name, condition, t.Name, finding.SegmentAtRisk)
 	}
 	return receipt
 }

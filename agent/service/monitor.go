@@ -244,7 +244,7 @@ func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, m
 }
 
 // unreachableCodes are the findings of a task that could not read its target.
-var unreachableCodes = []finding.Code{finding.NoResponse, finding.ResponseInvalid, finding.QueueManagerNotRunning, finding.NotRunningOnThisHost}
+var unreachableCodes = []finding.Code{finding.NoResponse, finding.ResponseInvalid, finding.QueueManagerNotRunning}
 
 // Unreachable reports whether a task found its target stopped or got no usable response.
 // Such a task has not failed, but its record may lack other findings and measurements.

@@ -16,7 +16,7 @@ func TestStatusLimitViolations(t *testing.T) {
 	ago := func(d time.Duration) *RunStatus {
 		return &RunStatus{Run: "r", Age: FormatAge(d), AgeSeconds: int64(d / time.Second)}
 	}
-	findings := []FindingStatus{{finding.Critical, finding.ReceiverLost}, {finding.Warning, finding.NotSaved}}
+	findings := []FindingStatus{{finding.Critical, finding.SegmentMissing}, {finding.Warning, finding.NotSaved}}
 	tests := map[string]struct {
 		maxAge time.Duration
 		failOn string
@@ -31,8 +31,8 @@ func TestStatusLimitViolations(t *testing.T) {
 		"apply task has only dry runs": {48 * time.Hour, "never", []TaskStatus{{Task: "a/t", Mode: "apply", LastSuccess: ago(time.Hour)}}, []string{"TOO OLD: ORDERS a/t: no successful apply recorded"}},
 		"unscheduled task is ignored":  {48 * time.Hour, "never", []TaskStatus{{Task: "a/t", Mode: "plan", LastSuccess: ago(0)}, {Task: "b/t", Last: ago(0)}}, []string{}},
 		"manual runs only":             {48 * time.Hour, "never", []TaskStatus{{Task: "a/t", Last: ago(0)}, {Task: "b/t"}}, []string{"TOO OLD: ORDERS a/t: no successful run recorded"}},
-		"critical finding":             {0, "critical", []TaskStatus{{Task: "a/t", Last: ago(0), Findings: findings}}, []string{"FOUND: ORDERS a/t: critical receiver-lost in the last run"}},
-		"warning and critical":         {0, "warning", []TaskStatus{{Task: "a/t", Last: ago(0), Findings: findings}}, []string{"FOUND: ORDERS a/t: critical receiver-lost in the last run", "FOUND: ORDERS a/t: warning not-saved in the last run"}},
+		"critical finding":             {0, "critical", []TaskStatus{{Task: "a/t", Last: ago(0), Findings: findings}}, []string{"FOUND: ORDERS a/t: critical segment-missing in the last run"}},
+		"warning and critical":         {0, "warning", []TaskStatus{{Task: "a/t", Last: ago(0), Findings: findings}}, []string{"FOUND: ORDERS a/t: critical segment-missing in the last run", "FOUND: ORDERS a/t: warning not-saved in the last run"}},
 		"last run was interrupted":     {0, "critical", []TaskStatus{{Task: "a/t", Last: ago(0), Outcome: "interrupted", Error: "interrupted"}}, []string{}},
 		"last run failed":              {0, "critical", []TaskStatus{{Task: "a/t", Last: ago(0), Error: "the plugin died"}}, []string{"FAILED: ORDERS a/t: the last run: the plugin died"}},
 	}

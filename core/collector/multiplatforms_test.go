@@ -83,7 +83,7 @@ func (h *fakeHost) checkObservation(p *transcript.Player) {
 		h.t.Error(diff)
 	}
 	for _, f := range got.Inventory.Findings {
-		if f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid || f.Code == finding.NotChecked || f.Code == finding.DirectoryNotVerified {
+		if f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid || f.Code == finding.NotChecked || f.Code == finding.LogNotIdentified {
 			h.t.Errorf("unexpected finding %s: %s", f.Code, f.Message)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -50,7 +49,7 @@ func (o *Options) SetGroup(ctx context.Context, args GroupArgs) (warnings []stri
 	for _, problem := range observed.Findings {
 		// With an incomplete list of members or structures, the job would query only
 		// part of the group.
-		if problem.Severity == finding.Critical {
+		if problem.BlocksDeletion {
 			return warnings, fmt.Errorf("transcript %s is incomplete: %s", args.Transcript, problem.Message)
 		}
 		warnings = append(warnings, problem.Message)

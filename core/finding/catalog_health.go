@@ -9,12 +9,16 @@ const (
 )
 
 var healthCatalog = []Entry{
-	{TaskFailed, Critical, "A task, or an archive verify, restore or prune, ended with an error.",
-		"Correct the cause in the message and run it again. mqhk target check tests the connection.", operatingPage},
-	{ActionFailed, Critical, "An action failed or its outcome is unknown. It is a warning if the action was only skipped.",
-		"Correct the cause in the message and apply again. mqhk history RUN shows every action.", operatingPage},
-	{RunOverdue, Critical, "A task has not completed a run in time. It is a warning if a scheduled run was missed but the next one is not yet overdue.",
-		"Check that the agent or the cron job is running, and read its log.", operatingPage},
-	{AgentLost, Critical, "An agent has stopped recording its heartbeat, and no other agent is running.",
-		"The agent was killed, hangs or cannot write to the ledger. Read its log and restart it.", operatingPage},
+	{Code: TaskFailed, Severity: Critical, BlocksDeletion: false,
+		Meaning: "A task, or an archive verify, restore or prune, ended with an error.",
+		Remedy:  "Correct the cause in the message and run it again. mqhk target check tests the connection."},
+	{Code: ActionFailed, Severity: Critical, BlocksDeletion: false,
+		Meaning: "An action failed or its outcome is unknown. It is a warning if the action was only skipped.",
+		Remedy:  "Correct the cause in the message and apply again. mqhk history RUN shows every action."},
+	{Code: RunOverdue, Severity: Critical, BlocksDeletion: false,
+		Meaning: "A task has not completed a run in time. It is a warning if a scheduled run was missed but the next one is not yet overdue.",
+		Remedy:  "Check that the agent or the cron job is running, and read its log."},
+	{Code: AgentLost, Severity: Critical, BlocksDeletion: false,
+		Meaning: "An agent has stopped recording its heartbeat, and no other agent is running.",
+		Remedy:  "The agent was killed, hangs or cannot write to the ledger. Read its log and restart it."},
 }

@@ -84,17 +84,15 @@ const (
 	Count   Unit = "count"
 )
 
-var nonBlocking = []Code{NoRoomToRestore, CopyMarked, ExtentDamaged}
-
 // New returns a finding whose severity, remedy and effect on deletion are those of code in
 // the [Catalog]. An unknown code is critical and blocks deletion, to be safe.
 func New(code Code, format string, args ...any) Finding {
 	entry, ok := Lookup(code)
 	if !ok {
-		entry = Entry{Severity: Critical}
+		entry = Entry{Severity: Critical, BlocksDeletion: true}
 	}
 	return Finding{
-		Code: code, Severity: entry.Severity, BlocksDeletion: entry.Severity == Critical && !slices.Contains(nonBlocking, code),
+		Code: code, Severity: entry.Severity, BlocksDeletion: entry.BlocksDeletion,
 		Message: fmt.Sprintf(format, args...), Remedy: entry.Remedy,
 	}
 }
@@ -114,6 +112,23 @@ func (f Finding) WithMeasurement(value float64, unit Unit) Finding {
 // WithSeverity returns f with the given severity. It does not change BlocksDeletion.
 func (f Finding) WithSeverity(severity Severity) Finding {
 	f.Severity = severity
+	return f
+}
+
+// Blocking returns f as a critical finding that blocks deletion.
+func (f Finding) Blocking() Finding {
+	f.Severity, f.BlocksDeletion = Critical, true
+	return f
+}
+
+// ForPlatform returns f with the catalog's advice for a platform ("ibmi", "multiplatforms" or "zos")
+// added to its remedy. A remedy that was set with [Finding.WithRemedy] is left as it is.
+func (f Finding) ForPlatform(platform string) Finding {
+	entry, _ := Lookup(f.Code)
+	advice := map[string]string{"ibmi": entry.IBMi, "multiplatforms": entry.Multiplatforms, "zos": entry.ZOS}[platform]
+	if advice != "" && f.Remedy == entry.Remedy {
+		f.Remedy += " " + advice
+	}
 	return f
 }
 

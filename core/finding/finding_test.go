@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -53,7 +54,8 @@ func TestCatalogComplete(t *testing.T) {
 func declaredCodes(t *testing.T) map[string]finding.Code {
 	t.Helper()
 	codes := map[string]finding.Code{}
-	for _, name := range []string{"catalog.go", "catalog_health.go", "catalog_extents.go", "catalog_smds.go", "catalog_structures.go", "catalog_archivelogs.go"} {
+	files, _ := filepath.Glob("catalog*.go")
+	for _, name := range files {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -102,7 +104,7 @@ func TestNewUsesCatalogSeverity(t *testing.T) {
 		}
 	}
 	got := finding.New("never-heard-of", "%d receivers", 3)
-	want := finding.Finding{Severity: finding.Critical, Code: "never-heard-of", Message: "3 receivers"}
+	want := finding.Finding{Severity: finding.Critical, BlocksDeletion: true, Code: "never-heard-of", Message: "3 receivers"}
 	if got != want {
 		t.Errorf("New of an unknown code = %+v, want %+v", got, want)
 	}

@@ -94,11 +94,11 @@ func (o *Observer) AddError(q mq.Query, err error) {
 	case errors.As(err, new(*mq.NoResponseError)):
 		o.AddFinding(finding.NoResponse, "no response to %s", q)
 	case errors.As(err, &missing):
-		o.AddFinding(finding.SQLServiceMissing, "%s: %v", q, missing)
+		o.AddFinding(finding.ResponseInvalid, "%s: %v", q, missing)
 	case q.Language == mq.Store && errors.As(err, &failed):
 		o.AddFinding(finding.StoreUnreadable, "%s", cmp.Or(mq.FirstLine(failed.Body), err.Error())) // the store failed, not the system
 	case errors.As(err, &failed) && serviceMissing.Match(failed.Body):
-		o.AddFinding(finding.SQLServiceMissing, "%s: %s", q, mq.FirstLine(failed.Body))
+		o.AddFinding(finding.ResponseInvalid, "%s: %s", q, mq.FirstLine(failed.Body))
 	default:
 		o.AddFinding(finding.ResponseInvalid, "%s: %v", q, err)
 	}

@@ -12,12 +12,12 @@ const (
 	Archive                          // copy it to the store and keep it
 	Delete                           // eligible for deletion
 	ArchiveDelete                    // eligible for deletion once it is in the store
-	HoldBack                         // no recovery needs it on the system, but something else prevents deletion
+	Defer                            // no recovery needs it on the system, but something else prevents deletion
 	Archived                         // needed and not on the system, but a store has a verified copy
 	Lost                             // needed, and neither on the system nor in a store
 )
 
-var verdictNames = [...]string{"keep", "archive", "delete", "archive+delete", "hold", "archived", "lost"}
+var verdictNames = [...]string{"keep", "archive", "delete", "archive+delete", "defer", "archived", "lost"}
 
 // String returns the name used in reports.
 func (k VerdictKind) String() string {

@@ -63,7 +63,7 @@ func drawInventory(t *rapid.T) Inventory {
 		inv.WeakestStrategy = Conservative + Strategy(upTo(t, 2, "weakest strategy"))
 	}
 	if oneIn(t, 20, "has finding") {
-		codes := []finding.Code{finding.NoResponse, finding.RecoveryPointTie}
+		codes := []finding.Code{finding.NoResponse, finding.RecoveryPointUncertain}
 		inv.Findings = append(inv.Findings, finding.New(codes[upTo(t, 1, "code")], "x"))
 	}
 	return inv

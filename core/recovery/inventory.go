@@ -169,7 +169,7 @@ const (
 // core/observe. Segments are in write order, oldest first, with gaps as Absent segments.
 type Inventory struct {
 	QueueManager    string            `json:"queue_manager,omitzero"`
-	SegmentKind     SegmentKind       `json:"segment_kind,omitzero"` // selects finding codes such as extent-missing
+	SegmentKind     SegmentKind       `json:"segment_kind,omitzero"` // selects finding codes such as segment-missing
 	Incarnation     string            `json:"incarnation,omitzero"`  // identifies the log and changes when it is recreated; until then, recovery points never move back
 	Observed        time.Time         `json:"observed,omitzero"`     // time of the snapshot; ages are relative to it
 	Ordered         bool              `json:"ordered,omitzero"`      // segments must be deleted oldest first (receivers and extents)
@@ -239,22 +239,22 @@ func ParseStrategy(name string) (Strategy, error) {
 // Unsaved says how to handle an unneeded segment that was never saved.
 type Unsaved uint8
 
-// HoldUnsaved keeps the segment until it is saved outside mqhk, SaveUnsaved archives it
+// DeferUnsaved keeps the segment until it is saved outside mqhk, SaveUnsaved archives it
 // before deletion, and DeleteUnsaved deletes it without a copy.
 const (
-	HoldUnsaved Unsaved = iota
+	DeferUnsaved Unsaved = iota
 	SaveUnsaved
 	DeleteUnsaved
 )
 
-var unsavedNames = [...]string{"hold", "save", "delete"}
+var unsavedNames = [...]string{"defer", "save", "delete"}
 
 // String returns the name used in policies.
 func (u Unsaved) String() string {
 	if int(u) < len(unsavedNames) {
 		return unsavedNames[u]
 	}
-	return unsavedNames[HoldUnsaved]
+	return unsavedNames[DeferUnsaved]
 }
 
 // ParseUnsaved parses the unsaved setting of a policy.
@@ -264,7 +264,7 @@ func ParseUnsaved(name string) (Unsaved, error) {
 			return Unsaved(i), nil
 		}
 	}
-	return HoldUnsaved, fmt.Errorf("invalid value %q for unsaved; use hold, save or delete", name)
+	return DeferUnsaved, fmt.Errorf("invalid value %q for unsaved; use defer, save or delete", name)
 }
 
 // HasRecoveryPoints reports whether the restart and media recovery points are known. On

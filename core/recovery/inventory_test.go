@@ -30,7 +30,7 @@ func TestEnumNamesRoundTrip(t *testing.T) {
 			t.Errorf("strategy %d: its name parses as %v, error %v", s, parsed, err)
 		}
 	}
-	for u := HoldUnsaved; u <= DeleteUnsaved; u++ {
+	for u := DeferUnsaved; u <= DeleteUnsaved; u++ {
 		if parsed, err := ParseUnsaved(u.String()); err != nil || parsed != u {
 			t.Errorf("unsaved %d: its name parses as %v, error %v", u, parsed, err)
 		}
@@ -51,7 +51,7 @@ func TestUnknownEnumNames(t *testing.T) {
 	if s := Readiness(200).String(); s != "unknown" || ParseReadiness("x") != ReadinessUnknown || Readiness(len(readinessNames)).String() != "unknown" {
 		t.Errorf("invalid Readiness: got %q", s)
 	}
-	if s := Unsaved(200).String(); s != "hold" || Unsaved(len(unsavedNames)).String() != "hold" {
+	if s := Unsaved(200).String(); s != "defer" || Unsaved(len(unsavedNames)).String() != "defer" {
 		t.Errorf("invalid Unsaved: got %q", s)
 	}
 	if s := Strategy(200).String(); s != "" || Strategy(len(strategyNames)).String() != "" {
@@ -62,8 +62,8 @@ func TestUnknownEnumNames(t *testing.T) {
 			t.Errorf("ParseStrategy(%q) = %v, %v; want NoStrategy and an error", word, parsed, err)
 		}
 	}
-	if parsed, err := ParseUnsaved(""); err == nil || parsed != HoldUnsaved {
-		t.Errorf("ParseUnsaved of an empty name = %v, %v; want HoldUnsaved and an error", parsed, err)
+	if parsed, err := ParseUnsaved(""); err == nil || parsed != DeferUnsaved {
+		t.Errorf("ParseUnsaved of an empty name = %v, %v; want DeferUnsaved and an error", parsed, err)
 	}
 }
 

@@ -46,7 +46,7 @@ func (d *decider) adjustForManagedLog() {
 		// Replace the verdicts that assume that mqhk deletes: deletions, and deletions
 		// held back because the segment is not saved or is behind an older segment that
 		// is kept.
-		if v.Kind.Deletes() || v.Kind == HoldBack && (v.Reason == string(finding.NotSaved) || v.Reason == "behind") {
+		if v.Kind.Deletes() || v.Kind == Defer && (v.Reason == string(finding.NotSaved) || v.Reason == "behind") {
 			*v = Verdict{Keep, "queue-manager-removes", "not needed for recovery; the queue manager removes or reuses it"}
 			if i >= d.firstNeeded {
 				v.Why = "needed for media recovery; the queue manager removes or reuses it when it is no longer needed"
@@ -126,7 +126,7 @@ func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
 	return func(i int) (Verdict, bool) {
 		switch {
 		case i >= holdFrom:
-			return Verdict{HoldBack, string(finding.OnHold), "held: " + hold.Source}, true
+			return Verdict{Defer, string(finding.OnHold), "held: " + hold.Source}, true
 		case i >= replayFrom:
 			return Verdict{Keep, "needed-" + Replay.String(), "needed by " + cmp.Or(replay.Source, "the "+replay.describe())}, true
 		case i >= marginStart:
@@ -181,7 +181,7 @@ func (d *decider) limitNotifications() {
 		}
 		if count++; count > limit {
 			_, hasCopy := d.copies[d.Segments[i].ID]
-			d.verdicts[i] = withoutNotification(Verdict{HoldBack, string(finding.LimitReached), fmt.Sprintf("not among the oldest %d", limit)}, hasCopy)
+			d.verdicts[i] = withoutNotification(Verdict{Defer, string(finding.LimitReached), fmt.Sprintf("not among the oldest %d", limit)}, hasCopy)
 		}
 	}
 	if count > limit {

@@ -58,7 +58,7 @@ func TestRemover(t *testing.T) {
 	}{
 		{"manual, conservative", "oooooc", ByHousekeeper, conservative, nil, "ddkkkk", ""},
 		{"manual, fast-startup", "oooooc", ByHousekeeper, fast, nil, "aaaakk", ""},
-		{"manual, aggressive is report-only", "oooooc", ByHousekeeper, aggressive, nil, "hhhhhk", "report-only"},
+		{"manual, aggressive is report-only", "oooooc", ByHousekeeper, aggressive, nil, "hhhhhk", "deletion-skipped"},
 		{"automatic, conservative", "oooooc", ByManager, conservative, nil, "kkkkkk", ""},
 		{"automatic, segments were never saved", "oooooc", ByManager, RetentionRule{Strategy: Conservative}, nil, "kkkkkk", ""},
 		{"automatic, fast-startup", "oooooc", ByManager, fast, nil, "kkkkkk", ""},
@@ -80,13 +80,13 @@ func TestRemover(t *testing.T) {
 		{"automatic: a data backup whose segments are already copied", "oooooc", ByManager, conservative, withRange(DataBackup, withCopies(1, 2, 3, 4)), "kkkkkk", ""},
 		{"automatic: a hold on all segments", "oooooc", ByManager, conservative, withHoldOnAll, "xxxxxk", ""},
 		{"automatic: a unit of work requires no copy", "oooooc", ByManager, conservative, withRange(UnitOfWork), "kkkkkk", ""},
-		{"automatic: segment needed by a backup is missing", "oaoooc", ByManager, conservative, withDataBackup, "hLkkkk", "receiver-lost"},
+		{"automatic: segment needed by a backup is missing", "oaoooc", ByManager, conservative, withDataBackup, "hLkkkk", "segment-missing"},
 		{"automatic: current segment inferred from the error log", "oooooc", ByManager, RetentionRule{Strategy: Conservative, TrustErrorLog: true},
 			withRange(DataBackup, func(inv *Inventory) { inv.Required[0].FromErrorLog = true }), "kxxxkk", ""},
-		{"archive: segment needed by a backup is missing", "sasooc", ByManagerOnceArchived, conservative, withDataBackup, "hLkkkk", "receiver-lost"},
+		{"archive: segment needed by a backup is missing", "sasooc", ByManagerOnceArchived, conservative, withDataBackup, "hLkkkk", "segment-missing"},
 		{"automatic: a critical finding blocks copies", "oooooc", ByManager, conservative,
 			withRange(DataBackup, func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }), "hkkkkk", ""},
-		{"manual: an untrusted recovery point from the error log blocks deletion", "oooooc", ByHousekeeper, conservative, withMediaPointFromErrorLog, "hhkkkk", "error-log-not-trusted"},
+		{"manual: an untrusted recovery point from the error log blocks deletion", "oooooc", ByHousekeeper, conservative, withMediaPointFromErrorLog, "hhkkkk", "recovery-point-missing"},
 		{"manual: a trusted recovery point from the error log allows deletion", "oooooc", ByHousekeeper, RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved, TrustErrorLog: true}, withMediaPointFromErrorLog, "ddkkkk", ""},
 	}
 	for _, test := range tests {

@@ -141,9 +141,9 @@ func TestExtentFindingCodes(t *testing.T) {
 		copied []int // indexes of the segments that have a copy in a store
 		want   finding.Code
 	}{
-		{"sassc", nil, finding.ExtentMissing},
-		{"spssc", nil, finding.ExtentUnreadable},
-		{"sassc", []int{1}, finding.ExtentArchived},
+		{"sassc", nil, finding.SegmentMissing},
+		{"spssc", nil, finding.SegmentUnreadable},
+		{"sassc", []int{1}, finding.SegmentArchived},
 	} {
 		inv := Inventory{QueueManager: "QM", SegmentKind: Extents, Ordered: true, Segments: chain(test.chain), Required: []RequiredRange{rangeAt(Restart, 3), rangeAt(Media, 1)}}
 		withCopies(test.copied...)(&inv)

@@ -59,11 +59,11 @@ func (d *decider) checkNeededReadable() {
 	guaranteed := func(kind RangeKind) bool { return kind != Hold && d.rule.Strategy.keepsOnSystem(kind) }
 	if lost.count > 0 && !d.copiesUnknown {
 		ranges, impact := d.describeImpact(lost.lastIndex, anyRecovery)
-		d.blockAndReport(d.codes.missing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, ranges, impact)
+		d.blockAndReport(finding.SegmentMissing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, ranges, impact)
 	}
 	if unreadable.count > 0 {
 		ranges, impact := d.describeImpact(unreadable.lastIndex, anyRecovery)
-		d.blockAndReport(d.codes.unreadable, "%s: %s needed by %s, but %s on the system and not in a store: %s",
+		d.blockAndReport(finding.SegmentUnreadable, "%s: %s needed by %s, but %s on the system and not in a store: %s",
 			d.QueueManager, unreadable, ranges, unreadable.state, impact)
 	}
 	if mustRestore.count > 0 {
@@ -73,7 +73,7 @@ func (d *decider) checkNeededReadable() {
 	}
 	if archived.count > 0 {
 		ranges, _ := d.describeImpact(archived.lastIndex, anyRecovery)
-		d.findings = append(d.findings, finding.New(d.codes.archived,
+		d.findings = append(d.findings, finding.New(finding.SegmentArchived,
 			"%s: %s in a store and must be restored before a recovery from %s", d.QueueManager, archived, ranges))
 	}
 }
@@ -199,7 +199,7 @@ func (d *decider) absentVerdict(i int) Verdict {
 	if d.copiesUnknown {
 		return Verdict{Keep, string(finding.StoreUnreadable), "needed and not on the system; a store is missing or unreadable"}
 	}
-	return Verdict{Lost, string(d.codes.missing), "needed, but neither on the system nor in a store"}
+	return Verdict{Lost, string(finding.SegmentMissing), "needed, but neither on the system nor in a store"}
 }
 
 // verdictSpan is a verdict that applies to consecutive segments. It ends where the next
@@ -266,7 +266,7 @@ func (d *decider) keepVerdict(i int) (Verdict, bool) {
 	case len(points) == 0:
 		return Verdict{}, false
 	case reason == "needed-"+Hold.String(): // Hold is the last kind, so no recovery keeps the segment
-		return Verdict{HoldBack, string(finding.OnHold), "held: " + points[0]}, true
+		return Verdict{Defer, string(finding.OnHold), "held: " + points[0]}, true
 	}
 	return Verdict{Keep, reason, "needed by the " + strings.Join(points, " and the ")}, true
 }

@@ -134,7 +134,7 @@ func relaxations(rule RetentionRule, weakest Strategy) []relaxedRule {
 	relax(CostMinAge, rule.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
 	relax(CostKeepNewest, rule.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })
 	relax(CostMargin, rule.Margin > 0, func(p *RetentionRule) { p.Margin = 0 })
-	relax(CostUnsaved, rule.Unsaved == HoldUnsaved, func(p *RetentionRule) { p.Unsaved = SaveUnsaved })
+	relax(CostUnsaved, rule.Unsaved == DeferUnsaved, func(p *RetentionRule) { p.Unsaved = SaveUnsaved })
 	relax(CostMediaRecovery, rule.Strategy < FastStartup && FastStartup <= weakest, func(p *RetentionRule) { p.Strategy = FastStartup })
 	relax(CostRestart, rule.Strategy < Aggressive && Aggressive <= weakest, func(p *RetentionRule) { p.Strategy = Aggressive })
 	return rules

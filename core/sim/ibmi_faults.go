@@ -25,7 +25,7 @@ func ibmiFaults() []FaultKind {
 		{"unlock", []string{"RECEIVER", "[JOB]"}, "the job releases the lock", onReceiver(unlockReceiver)},
 		{"remote", []string{"STATE", "[ENTRIES]"}, "remote journals become active or inactive and lag by ENTRIES entries", onIBMi(setRemoteJournals)},
 		{"exit-veto", []string{"on|off"}, "an exit program rejects every receiver deletion", onIBMi(setExitVeto)},
-		{"name-clash", nil, "the name of the next receiver is taken (CPI70E3 at the next change)", onIBMi(takeNextReceiverName)},
+		{"duplicate-segment-name", nil, "the name of the next receiver is taken (CPI70E3 at the next change)", onIBMi(takeNextReceiverName)},
 		{"sequence", []string{"NUMBER"}, "sets the next sequence number; journaling stops at the maximum (CPA7090)", onIBMi(setSequence)},
 		{"asp", []string{"FREE"}, "limits free space in the ASP to FREE KB (CPA7090 when full); none removes the limit", onIBMi(limitASP)},
 		{"backup", []string{"DIR"}, "the IFS directory of the stopped queue manager is copied to a new directory", onIBMi(backUpIFS)},

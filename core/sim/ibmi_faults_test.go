@@ -141,9 +141,9 @@ func TestIBMiFaults(t *testing.T) {
 		"exit-veto": {
 			{[]string{"on"}, func(f *ibmiFixture) { f.expectCL("CPF7023", deleteFirstReceiver) }},
 		},
-		// "name-clash" takes the name of the next receiver, so the journal cannot switch
+		// "duplicate-segment-name" takes the name of the next receiver, so the journal cannot switch
 		// to it.
-		"name-clash": {{nil, func(f *ibmiFixture) {
+		"duplicate-segment-name": {{nil, func(f *ibmiFixture) {
 			f.expectCL("CPF7010", changeReceiver)
 			for range 3 {
 				if err := f.put(300 << 10); err != nil {

@@ -116,7 +116,7 @@ func TestUnknownLogTypeReportedOnce(t *testing.T) {
 	plan := planTranscript(t, openTestdata(t, "log_type_missing.mqt"), plantest.Bundled[conservativePolicy], nil)
 	count := 0
 	for _, f := range append(slices.Clone(plan.Decision.Findings), plan.Findings...) {
-		if f.Code == finding.LogKindUnknown {
+		if f.Code == finding.LogNotIdentified {
 			count++
 		}
 	}

@@ -15,7 +15,7 @@ const examplePath = "../../examples/qm1.mqt"
 // Under each of the three bundled policies (conservative, fast-startup and aggressive),
 // the example must give the results that its comments and the README describe. Verdicts
 // name extents by the last three digits of their number, which wraps from 9999999 to 0:
-// "997-008 keep" means S9999997.LOG to S0000008.LOG. The verdict "hold" means that an
+// "997-008 keep" means S9999997.LOG to S0000008.LOG. The verdict "defer" means that an
 // extent is not needed but its deletion is withheld. codes lists the codes of the
 // expected findings.
 func TestExample(t *testing.T) {
@@ -24,9 +24,9 @@ func TestExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, want := range [3]struct{ verdicts, codes string }{
-		{"992-996 delete, 997-008 keep", "foreign-files file-system-filling"},
-		{"992-002 archive+delete, 003-008 keep", "foreign-files file-system-filling"},
-		{"992-005 hold, 006-008 keep", "foreign-files report-only file-system-filling"},
+		{"992-996 delete, 997-008 keep", "foreign-files disk-filling"},
+		{"992-002 archive+delete, 003-008 keep", "foreign-files disk-filling"},
+		{"992-005 defer, 006-008 keep", "foreign-files deletion-skipped disk-filling"},
 	} {
 		plan := planTranscript(t, tr, plantest.Bundled[i], nil)
 		if got := plantest.Verdicts(plan); got != want.verdicts {
@@ -64,11 +64,11 @@ func TestExampleVariations(t *testing.T) {
 	for name, test := range map[string]struct{ text, verdicts, code string }{
 		// The trailing "A", of ARCHLOG, limits this edit to the queue manager's status.
 		"media recovery point advances":     {strings.ReplaceAll(original, "MEDIALOG(S9999997.LOG)                  A", "MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
-		"an extent is missing":              {removeLine(original, "S9999998.LOG 16785408"), "992-996 hold, 997 keep, 998 lost, 999-008 keep", "extent-missing"},
-		"LogManagement is Archive":          {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "queue-manager-removes"},
-		"the log type is contradictory":     {strings.ReplaceAll(original, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
-		"qm.ini is missing":                 {removeBetween(original, ">>> FILE QM1: /var/mqm/qmgrs", "# It runs"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
-		"restart recovery point moves back": {strings.Replace(original, afterListing, strings.Replace(afterListing, "RECLOG(S0000003.LOG)", "RECLOG(S9999996.LOG)", 1), 1), "992-996 hold, 997-008 keep", "recovery-point-went-back"},
+		"an extent is missing":              {removeLine(original, "S9999998.LOG 16785408"), "992-996 defer, 997 keep, 998 lost, 999-008 keep", "segment-missing"},
+		"LogManagement is Archive":          {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "deletion-skipped"},
+		"the log type is contradictory":     {strings.ReplaceAll(original, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 defer, 997-008 keep", "log-not-identified"},
+		"qm.ini is missing":                 {removeBetween(original, ">>> FILE QM1: /var/mqm/qmgrs", "# It runs"), "992-996 defer, 997-008 keep", "log-not-identified"},
+		"restart recovery point moves back": {strings.Replace(original, afterListing, strings.Replace(afterListing, "RECLOG(S0000003.LOG)", "RECLOG(S9999996.LOG)", 1), 1), "992-996 defer, 997-008 keep", "recovery-point-went-back"},
 	} {
 		tr, err := transcript.Parse(name, strings.NewReader(test.text), nil)
 		if err != nil {

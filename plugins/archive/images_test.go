@@ -65,7 +65,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 // imageFindings returns the findings of plan that are about media images.
 func imageFindings(plan sdk.Plan) []finding.Finding {
 	return slices.DeleteFunc(slices.Clone(plan.Findings), func(f finding.Finding) bool {
-		return !slices.Contains([]finding.Code{finding.AfterImages, finding.NoImages, finding.ImageWouldNotFit, finding.ImageSizeUnknown, finding.ImagesFailed}, f.Code)
+		return !slices.Contains([]finding.Code{finding.ImagesPlanned, finding.ImagesNotRecorded}, f.Code)
 	})
 }
 
@@ -93,7 +93,7 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 		t.Errorf("\n got %s\nwant %s", imageAction.Reason, reason)
 	}
 	const wantFinding = "QM1: of 31 extents, up to 31 (496.3 MiB) could be deleted after recording media images; 4 (64.0 MiB) can be deleted now"
-	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.AfterImages, wantFinding) {
+	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesPlanned, wantFinding) {
 		t.Errorf("%v\nwant %s", found, wantFinding)
 	}
 }
@@ -111,7 +111,7 @@ func TestNoImagesInSecondRound(t *testing.T) {
 		"exit code 999: AMQ7047S": "QM1: rcdmqimg: failed: exit code 999: AMQ7047S",
 	} {
 		plan := planWithImages(t, readTestdata(t, "images.mqt"), 2, nil, sdk.Result{Action: "delete-1", State: sdk.Failed}, sdk.Result{Action: "command-1", State: sdk.Failed, Evidence: evidence})
-		if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesFailed, "%s", want) || plan.Replan {
+		if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesNotRecorded, "%s", want) || plan.Replan {
 			t.Errorf("replan %v, findings %v", plan.Replan, found)
 		}
 		if got := plantest.Verdicts(plan); got != "100-103 delete, 104-130 keep" {
@@ -141,20 +141,20 @@ func TestImagesSkipped(t *testing.T) {
 		{"record_images is false", text, map[string]any{"record_images": false}, "", ""},
 		// "Lag" is the number of extents by which the media recovery point is behind the
 		// current extent. The setting images_when_behind is the threshold for it.
-		{"lag below the threshold", text, map[string]any{"images_when_behind": int64(27)}, finding.NoImages, "the media recovery point is 26 extents behind the current extent, 26 of them new since it last moved; images_when_behind is 27"},
-		{"too few extents written since the previous images", withHistory, map[string]any{"images_when_behind": int64(3)}, finding.NoImages, "26 extents behind the current extent, 2 of them new since"},
-		{"the images are up to date", mustReplace(t, text, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000130.LOG)"), nil, finding.NoImages, "the media recovery point is 0 extents behind"},
-		{"the restart recovery point is older", mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.NoImages, "the restart recovery point is older than the media recovery point (S0000103.LOG,"},
+		{"lag below the threshold", text, map[string]any{"images_when_behind": int64(27)}, finding.ImagesNotRecorded, "the media recovery point is 26 extents behind the current extent, 26 of them new since it last moved; images_when_behind is 27"},
+		{"too few extents written since the previous images", withHistory, map[string]any{"images_when_behind": int64(3)}, finding.ImagesNotRecorded, "26 extents behind the current extent, 2 of them new since"},
+		{"the images are up to date", mustReplace(t, text, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000130.LOG)"), nil, finding.ImagesNotRecorded, "the media recovery point is 0 extents behind"},
+		{"the restart recovery point is older", mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.ImagesNotRecorded, "the restart recovery point is older than the media recovery point (S0000103.LOG,"},
 		{"a unit of work needs the same extent", mustReplace(t, mustReplace(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000104.LOG)"), emptyUOWLog, "UOWLOG(S0000104.LOG)"), nil,
-			finding.NoImages, "the restart recovery point is as old as the media recovery point and is held by unit of work of connection A1B2C3D4"},
-		{"a hold keeps the oldest needed extent", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.NoImages, "hold 7 case 4711 is at least as old as"},
-		{"there is a critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.NoImages, " first ("},
-		{"the log is nearly full", mustReplace(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), nil, finding.NoImages, "resolve log-filling first"},
-		{"the log is replicated", mustReplace(t, mustReplace(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.NoImages, "the log is REPLICATED"},
-		{"not enough space", mustReplace(t, text, "free 85899345920", "free 10738000000"), nil, finding.ImageWouldNotFit,
+			finding.ImagesNotRecorded, "the restart recovery point is as old as the media recovery point and is held by unit of work of connection A1B2C3D4"},
+		{"a hold keeps the oldest needed extent", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.ImagesNotRecorded, "hold 7 case 4711 is at least as old as"},
+		{"there is a critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.ImagesNotRecorded, " first ("},
+		{"the log is nearly full", mustReplace(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), nil, finding.ImagesNotRecorded, "resolve log-filling first"},
+		{"the log is replicated", mustReplace(t, mustReplace(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.ImagesNotRecorded, "the log is REPLICATED"},
+		{"not enough space", mustReplace(t, text, "free 85899345920", "free 10738000000"), nil, finding.ImagesNotRecorded,
 			"they would write up to 55.1 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
-		{"images_leave_free reserves the free space", text, map[string]any{"images_leave_free": int64(80)}, finding.ImageWouldNotFit, "80.0 GiB is reserved"},
-		{"queue depths are unknown", withoutBlock(t, text, "MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
+		{"images_leave_free reserves the free space", text, map[string]any{"images_leave_free": int64(80)}, finding.ImagesNotRecorded, "80.0 GiB is reserved"},
+		{"queue depths are unknown", withoutBlock(t, text, "MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImagesNotRecorded, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -186,7 +186,7 @@ func TestImagesSkipped(t *testing.T) {
 func TestImagesUnderAutomaticLogManagement(t *testing.T) {
 	plan := planWithImages(t, mustReplace(t, readTestdata(t, "images.mqt"), "LogManagement=Manual", "LogManagement=Automatic"), 1, nil)
 	found := imageFindings(plan)
-	if plantest.Actions(plan) != "command-1" || len(found) != 1 || found[0].Code != finding.AfterImages || !strings.Contains(found[0].Message, "the queue manager itself removes") {
+	if plantest.Actions(plan) != "command-1" || len(found) != 1 || found[0].Code != finding.ImagesPlanned || !strings.Contains(found[0].Message, "the queue manager itself removes") {
 		t.Errorf("got actions %s and findings %v; want only the image command and its finding", plantest.Actions(plan), found)
 	}
 }
@@ -212,7 +212,7 @@ func TestImagesUnderFastStartup(t *testing.T) {
 	if !plan.Replan || plan.Decision.Rule.Strategy != recovery.FastStartup {
 		t.Fatalf("no images: %v", imageFindings(plan))
 	}
-	if text := plantest.Text(plan, finding.AfterImages); !strings.Contains(text, "up to 31") || !strings.Contains(text, "28 (") {
+	if text := plantest.Text(plan, finding.ImagesPlanned); !strings.Contains(text, "up to 31") || !strings.Contains(text, "28 (") {
 		t.Errorf("the finding is %q, want the counts 31 and 28", text)
 	}
 }

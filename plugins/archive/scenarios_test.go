@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,36 +14,36 @@ import (
 // Each transcript describes its scenario in its comments, and is planned under the three
 // bundled policies: conservative, fast-startup and aggressive, in that order. In the
 // verdicts, "000-004 delete" means that the extents whose numbers end in 000 to 004 are
-// deleted (see [plantest.Verdicts]). "hold" means that the policy's strategy does not
+// deleted (see [plantest.Verdicts]). "defer" means that the policy's strategy does not
 // need an extent but its deletion is withheld, for example because the aggressive policy
 // only reports.
 func TestScenarios(t *testing.T) {
 	// Frequent finding codes: the queue manager removes extents itself; a queue keeps the
 	// media recovery point from advancing.
-	const managerRemovesCode, mediaLagCodes = "queue-manager-removes", "media-point-not-moving pinned-by-queue"
+	const managerRemovesCode, mediaLagCodes = "deletion-skipped", "media-point-not-moving recovery-point-pinned"
 	tests := []struct {
 		file string
 		// verdicts, one entry per policy; an empty entry is not checked
 		wantVerdicts [3]string
 		wantCodes    [3]string // space-separated finding codes, one entry per policy; if the second or third is empty, the first applies
 	}{
-		{"media_lag.mqt", [3]string{"000-065 keep", "000-055 archive+delete, 056-065 keep", "000-056 hold, 057-065 keep"},
-			[3]string{mediaLagCodes + " never-imaged", "", "report-only " + mediaLagCodes + " never-imaged"}},
-		{"media_lag_seen_earlier.mqt", [3]string{"000-065 keep"}, [3]string{mediaLagCodes + " never-imaged", "", "report-only " + mediaLagCodes + " never-imaged"}},
-		{"media_lag_new_log.mqt", [3]string{"000-065 keep"}, [3]string{"", "", "report-only"}},
-		{"media_lag_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managerRemovesCode + " " + mediaLagCodes + " never-imaged"}},
-		{"other_files.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-008 hold, 009 keep"}, [3]string{"not-checked", "not-checked", "report-only not-checked"}},
+		{"media_lag.mqt", [3]string{"000-065 keep", "000-055 archive+delete, 056-065 keep", "000-056 defer, 057-065 keep"},
+			[3]string{mediaLagCodes + " recovery-point-pinned", "", "deletion-skipped " + mediaLagCodes + " recovery-point-pinned"}},
+		{"media_lag_seen_earlier.mqt", [3]string{"000-065 keep"}, [3]string{mediaLagCodes + " recovery-point-pinned", "", "deletion-skipped " + mediaLagCodes + " recovery-point-pinned"}},
+		{"media_lag_new_log.mqt", [3]string{"000-065 keep"}, [3]string{"", "", "deletion-skipped"}},
+		{"media_lag_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managerRemovesCode + " " + mediaLagCodes + " recovery-point-pinned"}},
+		{"other_files.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-008 defer, 009 keep"}, [3]string{"not-checked", "not-checked", "deletion-skipped not-checked"}},
 		{"native_ha.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managerRemovesCode}},
-		{"number_wrap.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-002 hold, 003 keep"}, [3]string{"", "", "report-only"}},
-		{"long_unit_of_work.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-129 hold, 130 keep"},
-			[3]string{"pinned-by-unit-of-work", "", "report-only pinned-by-unit-of-work"}},
-		{"file_times_out_of_order.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"},
-			[3]string{mediaLagCodes, "", "report-only " + mediaLagCodes}},
-		{"log_type_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"}, [3]string{mediaLagCodes, "", "report-only " + mediaLagCodes}},
+		{"number_wrap.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-002 defer, 003 keep"}, [3]string{"", "", "deletion-skipped"}},
+		{"long_unit_of_work.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-129 defer, 130 keep"},
+			[3]string{"recovery-point-pinned", "", "deletion-skipped recovery-point-pinned"}},
+		{"file_times_out_of_order.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 defer, 130 keep"},
+			[3]string{mediaLagCodes, "", "deletion-skipped " + mediaLagCodes}},
+		{"log_type_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 defer, 130 keep"}, [3]string{mediaLagCodes, "", "deletion-skipped " + mediaLagCodes}},
 		{"log_type_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managerRemovesCode + " " + mediaLagCodes}},
-		{"log_type_missing.mqt", [3]string{"100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep"}, [3]string{"log-kind-unknown " + mediaLagCodes}},
+		{"log_type_missing.mqt", [3]string{"100-103 defer, 104-130 keep", "100-103 defer, 104-130 keep", "100-103 defer, 104-130 keep"}, [3]string{"log-not-identified " + mediaLagCodes}},
 		{"awaiting_archive.mqt", [3]string{"125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep"},
-			[3]string{managerRemovesCode + " store-not-configured", managerRemovesCode, managerRemovesCode}},
+			[3]string{managerRemovesCode + " store-unusable", managerRemovesCode, managerRemovesCode}},
 	}
 	for _, test := range tests {
 		for i, request := range plantest.Bundled {
@@ -139,7 +140,7 @@ func TestMinAgeIgnoresFileTime(t *testing.T) {
 	request := plantest.Bundled[0] // conservative
 	request.Retention.MinAge = 7 * day
 	plan := planTranscript(t, openTestdata(t, "file_times_out_of_order.mqt"), request, nil)
-	if got, want := plantest.Verdicts(plan), "100-101 delete, 102-103 hold, 104-130 keep"; got != want {
+	if got, want := plantest.Verdicts(plan), "100-101 delete, 102-103 defer, 104-130 keep"; got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 }
@@ -154,17 +155,18 @@ func TestScenarioMessages(t *testing.T) {
 	}{
 		{"media_lag.mqt", finding.MediaPointNotMoving, "QM1: the media recovery point is 57 extents behind the current extent (S0000000.LOG, MEDIALOG"},
 		{"media_lag.mqt", finding.MediaPointNotMoving, "no run has seen it move, and the queue manager was created at 2026-01-10T08:00:00+01:00 (137 days)"},
-		{"media_lag.mqt", finding.PinnedByQueue, "QM1: the media recovery point is held at S0000000.LOG by queue ORDERS.PARKED (depth 418)"},
-		{"media_lag.mqt", finding.NeverImaged, "QM1: queues with no media image since the oldest extent: ORDERS.PARKED (depth 418)"},
-		{"media_lag_automatic.mqt", finding.QueueManagerRemoves, "QM1: LogManagement=Automatic: the queue manager removes and reuses extents itself, regardless of the conservative strategy"},
-		{"native_ha.mqt", finding.QueueManagerRemoves, "the log is REPLICATED"},
-		{"long_unit_of_work.mqt", finding.PinnedByUnitOfWork, "QM1: the restart recovery point is held at S0000112.LOG by unit of work of connection 414D5143514D3120 (payments.batch, started 2026-05-27 21.14.03)"},
-		{"awaiting_archive.mqt", finding.QueueManagerRemoves, "LogManagement=Archive: the queue manager removes and reuses extents itself once they are superfluous and marked as archived, regardless of the"},
-		{"awaiting_archive.mqt", finding.StoreNotConfigured, "QM1: the queue manager is waiting for 3 of its extents to be archived, but the task has no store"},
+		{"media_lag.mqt", finding.RecoveryPointPinned, "QM1: the media recovery point is held at S0000000.LOG by queue ORDERS.PARKED (depth 418)"},
+		{"media_lag.mqt", finding.RecoveryPointPinned, "QM1: queues with no media image since the oldest extent: ORDERS.PARKED (depth 418)"},
+		{"media_lag_automatic.mqt", finding.DeletionSkipped, "QM1: LogManagement=Automatic: the queue manager removes and reuses extents itself, regardless of the conservative strategy"},
+		{"native_ha.mqt", finding.DeletionSkipped, "the log is REPLICATED"},
+		{"long_unit_of_work.mqt", finding.RecoveryPointPinned, "QM1: the restart recovery point is held at S0000112.LOG by unit of work of connection 414D5143514D3120 (payments.batch, started 2026-05-27 21.14.03)"},
+		{"awaiting_archive.mqt", finding.DeletionSkipped, "LogManagement=Archive: the queue manager removes and reuses extents itself once they are superfluous and marked as archived, regardless of the"},
+		{"awaiting_archive.mqt", finding.StoreUnusable, "QM1: the queue manager is waiting for 3 of its extents to be archived, but the task has no store"},
 	}
 	for _, test := range tests {
-		if got := plantest.Text(planTranscript(t, openTestdata(t, test.file), plantest.Bundled[0], nil), test.code); !strings.Contains(got, test.want) {
-			t.Errorf("%s %s:\n got %s\nwant %s", test.file, test.code, got, test.want)
+		got := plantest.Findings(planTranscript(t, openTestdata(t, test.file), plantest.Bundled[0], nil))
+		if !slices.ContainsFunc(got, func(f finding.Finding) bool { return f.Code == test.code && strings.Contains(f.Message, test.want) }) {
+			t.Errorf("%s %s:\n got %v\nwant %s", test.file, test.code, got, test.want)
 		}
 	}
 }

@@ -68,7 +68,7 @@ func planText(t *testing.T, text string, strategy recovery.Strategy) sdk.Plan {
 // actions; "2:1" is copy 2 of its first archive log.
 func TestGroupExample(t *testing.T) {
 	plan := planText(t, exampleText(t, expiringOn("2026.161")...), recovery.Conservative)
-	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.ArchivesSkipped), "6 (1.5 GiB) are still under retention") {
+	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.DeletionSkipped), "6 (1.5 GiB) are still under retention") {
 		t.Errorf("under retention: actions %s\nfindings %v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
 	plan = planText(t, exampleText(t), recovery.Conservative)
@@ -77,7 +77,7 @@ func TestGroupExample(t *testing.T) {
 	}
 	// The archive logs expire today although the page set backups need them.
 	plan = planText(t, exampleText(t, expiringOn("2026.148")...), recovery.Conservative)
-	if plantest.Severity(plan, finding.ArchiveExpiresEarly) != "critical" || len(plan.Actions) > 0 {
+	if plantest.Severity(plan, finding.SegmentAtRisk) != "critical" || len(plan.Actions) > 0 {
 		t.Errorf("expiring today: findings %v", plan.Findings)
 	}
 	// Under fast-startup the logs are migrated to cheaper storage, which is an archive action.
@@ -143,11 +143,11 @@ func TestMemberFailureIsReported(t *testing.T) {
 	const header = ">>> SYSLOG QMA2\n"
 	plan := planText(t, exampleText(t, header, header+"CSQJ111A !QMA2 OUT OF SPACE\n", "0 of 4", "1 of 4"), recovery.Conservative)
 	for _, f := range plan.Findings {
-		if f.Code == finding.LoggingError && f.Severity == finding.Critical {
+		if f.Code == finding.LogError && f.Severity == finding.Critical {
 			return
 		}
 	}
-	t.Errorf("no critical logging-error in %v", plan.Findings)
+	t.Errorf("no critical log-error in %v", plan.Findings)
 }
 
 func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string]any) sdk.Request {

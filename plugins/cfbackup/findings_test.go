@@ -94,9 +94,9 @@ func TestMemberFailureIsReported(t *testing.T) {
 	// number of full active logs from 0 to 1.
 	plan := planText(t, exampleText(t, header, header+"CSQJ111A !QMA2 OUT OF SPACE\n", "0 of 4", "1 of 4"), withBackupMember(nil))
 	for _, f := range plan.Findings {
-		if f.Code == finding.LoggingError && f.Severity == finding.Critical {
+		if f.Code == finding.LogError && f.Severity == finding.Critical {
 			return
 		}
 	}
-	t.Errorf("no critical logging-error in %v", plan.Findings)
+	t.Errorf("no critical log-error in %v", plan.Findings)
 }

@@ -53,7 +53,7 @@ func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (
 }
 
 // ignorableCodes are critical findings that do not prevent confirmation.
-var ignorableCodes = []finding.Code{finding.QueueManagerNotRunning, finding.RecoveryFailed, finding.NameClash}
+var ignorableCodes = []finding.Code{finding.QueueManagerNotRunning, finding.RecoveryFailed, finding.DuplicateSegmentName}
 
 // commandResult returns the result of a command. check returns the evidence and whether
 // the command has taken effect.
@@ -67,7 +67,7 @@ func commandResult(state ibmi.JournalState, check func(recovery.Inventory) (stri
 		return sdk.Done, evidence
 	})
 	for _, f := range state.Inventory.Findings {
-		if result.State == sdk.Pending && (f.Code == finding.JournalingStopped || f.Code == finding.NameClash) {
+		if result.State == sdk.Pending && (f.Code == finding.LogFull || f.Code == finding.DuplicateSegmentName) {
 			result.Evidence += "; " + f.Message // explains the delay
 		}
 	}

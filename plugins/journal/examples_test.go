@@ -12,7 +12,7 @@ import (
 // results that their comments and examples/README.md describe.
 //
 // In the verdicts, "AMQA000031-AMQA000035 delete" means that those five receivers are to
-// be deleted. "hold" means that a receiver is not needed but its deletion is withheld,
+// be deleted. "defer" means that a receiver is not needed but its deletion is withheld,
 // and "**********" stands for receivers that are missing from the chain and whose names
 // are unknown.
 func TestExamples(t *testing.T) {
@@ -31,14 +31,14 @@ func TestExamples(t *testing.T) {
 		{
 			file: "orders.mqt",
 			wantVerdicts: [3]string{
-				"AMQA000031-AMQA000035 delete, AMQA000036 hold, AMQA000037-AMQA000044 keep",
+				"AMQA000031-AMQA000035 delete, AMQA000036 defer, AMQA000037-AMQA000044 keep",
 				"AMQA000031-AMQA000035 delete, AMQA000036-AMQA000041 archive+delete, AMQA000042-AMQA000044 keep",
 				"AMQA000031-AMQA000035 delete, AMQA000036-AMQA000043 archive+delete, AMQA000044 keep",
 			},
 			wantCodes: [3]string{
-				"not-saved media-point-not-moving pinned-by-queue",
-				"media-point-not-moving pinned-by-queue",
-				"media-point-not-moving pinned-by-queue",
+				"not-saved media-point-not-moving recovery-point-pinned",
+				"media-point-not-moving recovery-point-pinned",
+				"media-point-not-moving recovery-point-pinned",
 			},
 		},
 		{
@@ -49,19 +49,19 @@ func TestExamples(t *testing.T) {
 				"********** lost, AMQA000040-AMQA000044 keep",
 			},
 			wantCodes: [3]string{
-				"receiver-lost media-point-not-moving",
-				"receiver-lost media-point-not-moving",
-				"receiver-lost media-point-not-moving",
+				"segment-missing media-point-not-moving",
+				"segment-missing media-point-not-moving",
+				"segment-missing media-point-not-moving",
 			},
 		},
 		{
 			file: "restored.mqt",
 			wantVerdicts: [3]string{
-				"AMQA000050-AMQA000051 delete, AMQA000052 hold, ********** keep, AMQA100052 hold, AMQA100053-AMQA100054 keep",
+				"AMQA000050-AMQA000051 delete, AMQA000052 defer, ********** keep, AMQA100052 defer, AMQA100053-AMQA100054 keep",
 				"AMQA000050-AMQA000051 delete, AMQA000052 archive+delete, ********** keep, AMQA100052 delete, AMQA100053-AMQA100054 keep",
 				"AMQA000050-AMQA000051 delete, AMQA000052 archive+delete, ********** keep, AMQA100052 delete, AMQA100053 archive+delete, AMQA100054 keep",
 			},
-			wantCodes: [3]string{"not-saved chain-break", "chain-break", "chain-break"},
+			wantCodes: [3]string{"not-saved log-gap", "log-gap", "log-gap"},
 		},
 		{
 			file: "clock-back.mqt",
@@ -71,9 +71,9 @@ func TestExamples(t *testing.T) {
 				"AMQA000070-AMQA000071 delete, AMQA000072-AMQA000074 archive+delete, AMQA000075 keep",
 			},
 			wantCodes: [3]string{
-				"recovery-point-by-time clock-went-back clock-went-back",
-				"recovery-point-by-time clock-went-back clock-went-back",
-				"recovery-point-by-time clock-went-back clock-went-back",
+				"recovery-point-uncertain recovery-point-uncertain recovery-point-uncertain",
+				"recovery-point-uncertain recovery-point-uncertain recovery-point-uncertain",
+				"recovery-point-uncertain recovery-point-uncertain recovery-point-uncertain",
 			},
 		},
 	}

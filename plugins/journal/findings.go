@@ -25,7 +25,7 @@ func journalFindings(state ibmi.JournalState, request sdk.Request) []finding.Fin
 	}
 	journal := state.Journal.Library + "/" + state.Journal.Name
 	if state.Journal.SystemDeletes {
-		add(finding.SystemDeletesReceivers, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need", journal)
+		found = append(found, finding.ForTarget(request.Target.Name, finding.OthersMayDelete, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need", journal).Blocking())
 	}
 	if limit := request.Config.Int("long_chain"); limit > 0 && int64(len(state.Receivers)) > limit {
 		add(finding.ChainLong, "%s has %d receivers", journal, len(state.Receivers))
@@ -92,7 +92,7 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 		if !isLagging {
 			continue
 		}
-		code := finding.StartupPointNotMoving
+		code := finding.RestartPointNotMoving
 		if kind == recovery.Media {
 			code = finding.MediaPointNotMoving
 		}

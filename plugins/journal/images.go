@@ -29,7 +29,7 @@ func newImagePlanner(ctx context.Context, state ibmi.JournalState, request sdk.R
 		Terms: terms,
 		// With any of these findings, recording images would fail or would not move the
 		// media recovery point.
-		Blockers:    []finding.Code{finding.ObjectDamaged, finding.JournalingStopped, finding.SequenceNearEnd},
+		Blockers:    []finding.Code{finding.ObjectDamaged, finding.LogFull, finding.SequenceNearEnd},
 		NewSegments: func(media recovery.RequiredRange) int { return receiversSinceMoved(state, media) },
 		Space: func() (observe.PoolSpace, error) {
 			// The last receiver is the one being written. Its ASP is its pool of disks.

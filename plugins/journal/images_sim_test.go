@@ -220,7 +220,7 @@ func TestImagesFailWhenQueueManagerEnds(t *testing.T) {
 func TestNoImagesWhenPoolIsFull(t *testing.T) {
 	fx := newFixture(t, 7<<20)
 	fx.runWorkload(1, 7)
-	fx.expectNoImages(finding.ImageWouldNotFit, "media images skipped: they would write up to ")
+	fx.expectNoImages(finding.ImagesNotRecorded, "media images skipped: they would write up to ")
 }
 
 // No images are recorded while a long unit of work holds the startup recovery point back,
@@ -230,7 +230,7 @@ func TestNoImagesDuringLongUnitOfWork(t *testing.T) {
 	_, err := fx.sim.InjectFault(fx.ctx, "ORDERS", "open-unit", "SYSTEM.DEFAULT.LOCAL.QUEUE")
 	fx.must(err)
 	fx.runWorkload(1, 7)
-	fx.expectNoImages(finding.NoImages, "the startup recovery point is ")
+	fx.expectNoImages(finding.ImagesNotRecorded, "the startup recovery point is ")
 }
 
 // expectNoImages checks that the plan has no commands and one finding that explains why.

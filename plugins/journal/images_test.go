@@ -62,7 +62,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 // imageFindings returns the plan's findings about media images.
 func imageFindings(plan sdk.Plan) []finding.Finding {
 	return slices.DeleteFunc(slices.Clone(plan.Findings), func(f finding.Finding) bool {
-		return !slices.Contains([]finding.Code{finding.AfterImages, finding.NoImages, finding.ImageWouldNotFit, finding.ImageSizeUnknown}, f.Code)
+		return !slices.Contains([]finding.Code{finding.ImagesPlanned, finding.ImagesNotRecorded}, f.Code)
 	})
 }
 
@@ -100,7 +100,7 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 		t.Errorf("delete action: %+v", remove)
 	}
 	const after = "QM1: of 8 receivers, up to 7 (686.4 MiB) could be deleted after recording media images; 1 (98.0 MiB) can be deleted now"
-	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.AfterImages, after) {
+	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesPlanned, after) {
 		t.Errorf("findings: %v", found)
 	}
 }
@@ -110,7 +110,7 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 func TestNoImagesInSecondRound(t *testing.T) {
 	for _, file := range []string{"images.mqt", "images_after.mqt"} {
 		plan := planWithImages(t, readTestdata(t, file), 2, nil)
-		want := map[string]string{"images.mqt": "043 delete, 044-050 keep", "images_after.mqt": "043-049 delete, 050 hold, 051 keep"}[file]
+		want := map[string]string{"images.mqt": "043 delete, 044-050 keep", "images_after.mqt": "043-049 delete, 050 defer, 051 keep"}[file]
 		if got := plantest.Verdicts(plan); got != want || plan.Replan || len(imageFindings(plan)) > 0 {
 			t.Errorf("%s: replan %v, verdicts %s, want %s", file, plan.Replan, got, want)
 		}
@@ -144,24 +144,24 @@ func TestImagesSkipped(t *testing.T) {
 		want     string
 	}{
 		{"record_images is off", text, map[string]any{"record_images": false}, "", ""},
-		{"lag below the threshold", text, map[string]any{"images_when_behind": int64(7)}, finding.NoImages, "the media recovery point is 6 receivers behind the attached receiver, 6 of them new since it last moved; images_when_behind is 7"},
+		{"lag below the threshold", text, map[string]any{"images_when_behind": int64(7)}, finding.ImagesNotRecorded, "the media recovery point is 6 receivers behind the attached receiver, 6 of them new since it last moved; images_when_behind is 7"},
 		{"lag caused by the previous images", text + ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-19T22:30:00Z,media,QMQM1,AMQA000040,\n2026-05-20T22:30:00Z,media,QMQM1,AMQA000044,\n2026-05-21T03:00:00Z,media,QMQM1,AMQA000044,\n", nil,
-			finding.NoImages, "6 receivers behind the attached receiver, 1 of them new since"},
-		{"the images are already recorded", readTestdata(t, "images_after.mqt"), nil, finding.NoImages, "the media recovery point is 0 receivers behind"},
-		{"the startup recovery point is older", edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000043QMQM1     20260519120500000"), nil, finding.NoImages, "the startup recovery point is older than the media recovery point (AMQA000043,"},
+			finding.ImagesNotRecorded, "6 receivers behind the attached receiver, 1 of them new since"},
+		{"the images are already recorded", readTestdata(t, "images_after.mqt"), nil, finding.ImagesNotRecorded, "the media recovery point is 0 receivers behind"},
+		{"the startup recovery point is older", edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000043QMQM1     20260519120500000"), nil, finding.ImagesNotRecorded, "the startup recovery point is older than the media recovery point (AMQA000043,"},
 		{"unit of work in the same receiver", edit(t, edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000044QMQM1     20260519181100000"), "UOWLOG( )", "UOWLOG(AMQA000044)"), nil,
-			finding.NoImages, "the startup recovery point is as old as the media recovery point and is held by unit of work of connection A1B2"},
-		{"a hold keeps the oldest needed receiver", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,QMQM1,AMQA000044,case 4711\n", nil, finding.NoImages, "hold 7 case 4711 is at least as old as"},
-		{"critical finding", edit(t, text, "QSYS,NO,", "QSYS,YES,"), nil, finding.NoImages, "resolve system-deletes-receivers first"},
-		{"a damaged object", edit(t, text, "QMQM1,QMQMMSG,AMQ7462", "QMQM1,QMQMMSG,AMQ7472,2026-05-21-07.00.00.000000,object Q1 damaged,\nQMQM1,QMQMMSG,AMQ7462"), nil, finding.NoImages, "resolve object-damaged first"},
-		{"not enough space", edit(t, text, "free 32212254720", "free 10738000000"), nil, finding.ImageWouldNotFit,
+			finding.ImagesNotRecorded, "the startup recovery point is as old as the media recovery point and is held by unit of work of connection A1B2"},
+		{"a hold keeps the oldest needed receiver", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,QMQM1,AMQA000044,case 4711\n", nil, finding.ImagesNotRecorded, "hold 7 case 4711 is at least as old as"},
+		{"critical finding", edit(t, text, "QSYS,NO,", "QSYS,YES,"), nil, finding.ImagesNotRecorded, "resolve others-may-delete first"},
+		{"a damaged object", edit(t, text, "QMQM1,QMQMMSG,AMQ7462", "QMQM1,QMQMMSG,AMQ7472,2026-05-21-07.00.00.000000,object Q1 damaged,\nQMQM1,QMQMMSG,AMQ7462"), nil, finding.ImagesNotRecorded, "resolve object-damaged first"},
+		{"not enough space", edit(t, text, "free 32212254720", "free 10738000000"), nil, finding.ImagesNotRecorded,
 			"they would write up to 27.6 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
-		{"larger reserve", text, map[string]any{"images_leave_free": int64(30)}, finding.ImageWouldNotFit, "30.0 GiB is reserved"},
-		{"queue depths unknown", withoutBlock("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
-		{"queue and receiver sizes unknown", strings.ReplaceAll(noSizes, "AMQA000045,1,SAVED,100400", "AMQA000045,1,SAVED,"), nil, finding.ImageSizeUnknown, "neither queue file sizes (CURFSIZE) nor"},
-		{"storage pool unknown", edit(t, text, "JOURNAL_RECEIVER_ASP_NUMBER", "OTHER"), nil, finding.ImageSizeUnknown, "auxiliary storage pool is not known"},
-		{"free space unknown", withoutBlock("SPACE QM1: *SYSTEM"), nil, finding.ImageSizeUnknown, "no response: SPACE QM1: *SYSTEM"},
-		{"space not readable", edit(t, text, "free 32212254720", "free much"), nil, finding.ImageSizeUnknown, "free space \"much\""},
+		{"larger reserve", text, map[string]any{"images_leave_free": int64(30)}, finding.ImagesNotRecorded, "30.0 GiB is reserved"},
+		{"queue depths unknown", withoutBlock("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImagesNotRecorded, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
+		{"queue and receiver sizes unknown", strings.ReplaceAll(noSizes, "AMQA000045,1,SAVED,100400", "AMQA000045,1,SAVED,"), nil, finding.ImagesNotRecorded, "neither queue file sizes (CURFSIZE) nor"},
+		{"storage pool unknown", edit(t, text, "JOURNAL_RECEIVER_ASP_NUMBER", "OTHER"), nil, finding.ImagesNotRecorded, "auxiliary storage pool is not known"},
+		{"free space unknown", withoutBlock("SPACE QM1: *SYSTEM"), nil, finding.ImagesNotRecorded, "no response: SPACE QM1: *SYSTEM"},
+		{"space not readable", edit(t, text, "free 32212254720", "free much"), nil, finding.ImagesNotRecorded, "free space \"much\""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

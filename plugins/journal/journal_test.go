@@ -222,7 +222,7 @@ func TestMissingSQLServiceBlocksDeletion(t *testing.T) {
 		for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive} {
 			plan := planText(t, text, recovery.RetentionRule{Strategy: strategy}, nil)
 			missing := slices.IndexFunc(plan.Findings, func(f finding.Finding) bool {
-				return f.Code == finding.SQLServiceMissing && f.Severity == finding.Critical && strings.Contains(f.Message, "QSYS2.JOURNAL_")
+				return f.Code == finding.ResponseInvalid && f.Severity == finding.Critical && strings.Contains(f.Message, "QSYS2.JOURNAL_")
 			})
 			if missing < 0 || len(plan.Actions) > 0 {
 				t.Errorf("%s, %s: %d actions, %v", name, strategy, len(plan.Actions), plan.Findings)
@@ -240,7 +240,7 @@ func TestSavedWhileAttached(t *testing.T) {
 	// its save time, which is the next column.
 	for _, saved := range []string{"2026-05-19-17.00.00", "2026-05-19-18.00.00", ""} {
 		plan := planText(t, edit(t, text, "2026-05-19-18.00.00,2026-05-20-01.00.00", "2026-05-19-18.00.00,"+saved), recovery.RetentionRule{Strategy: recovery.Conservative}, nil)
-		if got := plantest.Verdicts(plan); got != "043 hold, 044-050 keep" || !strings.Contains(plantest.Codes(plan), "not-saved save-doubtful") || len(plan.Actions) > 0 {
+		if got := plantest.Verdicts(plan); got != "043 defer, 044-050 keep" || !strings.Contains(plantest.Codes(plan), "not-saved not-saved") || len(plan.Actions) > 0 {
 			t.Errorf("saved at %q: verdicts %s, findings %s; want the receiver held as not saved", saved, got, plantest.Codes(plan))
 		}
 	}

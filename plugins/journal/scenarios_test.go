@@ -41,7 +41,7 @@ func planFile(t *testing.T, file string, rule recovery.RetentionRule) sdk.Plan {
 //
 // Verdicts name receivers by their last three digits: "006-007 delete". "***" stands for
 // missing receivers whose names are unknown. "keep" means that a receiver is retained for
-// recovery, and "hold" that something else blocks its deletion. wantCodes lists the codes
+// recovery, and "defer" that something else blocks its deletion. wantCodes lists the codes
 // of the expected findings.
 func TestScenarios(t *testing.T) {
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
@@ -55,30 +55,30 @@ func TestScenarios(t *testing.T) {
 		wantCodes    string
 	}{
 		{"basic.mqt", conservative, "006-007 delete, 008-010 keep", ""},
-		{"same_second_by_time.mqt", conservative, "006-007 delete, 008-010 keep", "recovery-point-by-time recovery-point-tie"},
-		{"same_second_by_name.mqt", conservative, "006-007 delete, 008-010 keep", "recovery-point-tie"},
-		{"clock_back_by_time.mqt", conservative, "009 delete, 010-013 keep", "recovery-point-by-time clock-went-back"},
-		{"clock_back_known_zone.mqt", conservative, "009 delete, 010-013 keep", "recovery-point-by-time clock-went-back"},
-		{"clock_back_by_name.mqt", conservative, "009-011 delete, 012-013 keep", "clock-went-back"},
-		{"clock_back_no_links.mqt", conservative, "009 hold, 010-013 keep", "recovery-point-by-time segment-order-unknown clock-went-back"},
-		{"lost_receiver.mqt", conservative, "*** lost, 006-010 keep", "receiver-lost media-point-not-moving"},
+		{"same_second_by_time.mqt", conservative, "006-007 delete, 008-010 keep", "recovery-point-uncertain recovery-point-uncertain"},
+		{"same_second_by_name.mqt", conservative, "006-007 delete, 008-010 keep", "recovery-point-uncertain"},
+		{"clock_back_by_time.mqt", conservative, "009 delete, 010-013 keep", "recovery-point-uncertain recovery-point-uncertain"},
+		{"clock_back_known_zone.mqt", conservative, "009 delete, 010-013 keep", "recovery-point-uncertain recovery-point-uncertain"},
+		{"clock_back_by_name.mqt", conservative, "009-011 delete, 012-013 keep", "recovery-point-uncertain"},
+		{"clock_back_no_links.mqt", conservative, "009 defer, 010-013 keep", "recovery-point-uncertain segment-order-unknown recovery-point-uncertain"},
+		{"lost_receiver.mqt", conservative, "*** lost, 006-010 keep", "segment-missing media-point-not-moving"},
 		{"name_wrap_v6.mqt", conservative, "998 delete, 999-001 keep", ""},
 		{"name_wrap_v9.mqt", conservative, "998 delete, 999-001 keep", ""},
 		{"name_wrap_v9_restore_digit.mqt", conservative, "998 delete, 999-001 keep", ""},
-		{"name_clash.mqt", conservative, "001 hold, 002-004 keep", "name-clash"},
-		{"never_saved.mqt", conservative, "001 delete, 002-003 hold, 004-005 keep", "not-saved"},
+		{"name_clash.mqt", conservative, "001 defer, 002-004 keep", "duplicate-segment-name"},
+		{"never_saved.mqt", conservative, "001 delete, 002-003 defer, 004-005 keep", "not-saved"},
 		{"never_saved.mqt", deleteUnsaved, "001-003 delete, 004-005 keep", ""},
-		{"partial_receiver.mqt", recovery.RetentionRule{Strategy: recovery.Conservative, KeepNewest: 2}, "001 delete, 002 hold, 003-006 keep", "not-saved"},
+		{"partial_receiver.mqt", recovery.RetentionRule{Strategy: recovery.Conservative, KeepNewest: 2}, "001 delete, 002 defer, 003-006 keep", "not-saved"},
 		{"several_eligible.mqt", conservative, "003-006 delete, 007-008 keep", ""},
-		{"remote_journal_inactive.mqt", conservative, "003-006 hold, 007-008 keep", "remote-journal-behind"},
+		{"remote_journal_inactive.mqt", conservative, "003-006 defer, 007-008 keep", "remote-journal-behind"},
 		{"only_attached_needed.mqt", aggressive, "003-007 delete, 008 keep", ""},
-		{"pinned_by_queue.mqt", conservative, "040-043 delete, 044-121 keep", "media-point-not-moving pinned-by-queue"},
+		{"pinned_by_queue.mqt", conservative, "040-043 delete, 044-121 keep", "media-point-not-moving recovery-point-pinned"},
 		{"vector_saved.mqt", conservative, "000-007 delete, 008-010 keep", ""},
-		{"vector_online.mqt", conservative, "000-007 hold, 008-010 keep", "not-saved"},
+		{"vector_online.mqt", conservative, "000-007 defer, 008-010 keep", "not-saved"},
 		{"vector_online.mqt", deleteUnsaved, "000-007 delete, 008-010 keep", ""},
-		{"figure1.mqt", conservative, "001-002 delete, 003-006 keep", "recovery-point-by-time"},
-		{"figure1.mqt", fast, "001-002 delete, 003 archive+delete, 004-006 keep", "recovery-point-by-time"},
-		{"figure1.mqt", aggressive, "001-002 delete, 003-005 archive+delete, 006 keep", "recovery-point-by-time"},
+		{"figure1.mqt", conservative, "001-002 delete, 003-006 keep", "recovery-point-uncertain"},
+		{"figure1.mqt", fast, "001-002 delete, 003 archive+delete, 004-006 keep", "recovery-point-uncertain"},
+		{"figure1.mqt", aggressive, "001-002 delete, 003-005 archive+delete, 006 keep", "recovery-point-uncertain"},
 	}
 	for _, test := range tests {
 		t.Run(fmt.Sprintf("%s/%s/%s", test.file, test.rule.Strategy, test.rule.Unsaved), func(t *testing.T) {
@@ -106,8 +106,8 @@ func TestLostReceivers(t *testing.T) {
 		file           string
 		verdicts       string
 		restart, media int    // how many missing receivers a restart and a media recovery need
-		notListed      int    // number of receiver-not-listed findings
-		lost           string // substring of the receiver-lost finding
+		notListed      int    // number of log-gap findings
+		lost           string // substring of the segment-missing finding
 	}{
 		{"lost_two_receivers.mqt", "AMQA000003 lost, AMQA000021 lost, AMQA000022-AMQA000024 keep", 1, 2, 2,
 			"at least 2 segments from LIBA/AMQA000003 to LIBA/AMQA000021 are needed by the"},
@@ -131,14 +131,14 @@ func TestLostReceivers(t *testing.T) {
 				notListed, lost := 0, ""
 				for _, f := range append(plan.Findings, plan.Decision.Findings...) {
 					switch f.Code {
-					case finding.ReceiverNotListed:
+					case finding.LogGap:
 						notListed++
-					case finding.ReceiverLost:
+					case finding.SegmentMissing:
 						lost += f.Message
 					}
 				}
 				if notListed != test.notListed || !strings.Contains(lost, test.lost) || len(plan.Actions) > 0 {
-					t.Errorf("%d receiver-not-listed findings, %d actions, receiver-lost finding %q; want %d, no actions and %q", notListed, len(plan.Actions), lost, test.notListed, test.lost)
+					t.Errorf("%d log-gap findings, %d actions, segment-missing finding %q; want %d, no actions and %q", notListed, len(plan.Actions), lost, test.notListed, test.lost)
 				}
 			})
 		}

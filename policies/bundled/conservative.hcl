@@ -19,7 +19,7 @@ policy "conservative" {
     strategy = "conservative" # keep from the older of the startup and media recovery entries
 
     # Keep a receiver until your backup job has saved it.
-    unsaved = "hold"
+    unsaved = "defer"
 
     # No max_percent: after media images are recorded, nearly every receiver is
     # eligible for deletion. If you record images rarely, max_percent = 90 blocks

@@ -116,7 +116,7 @@ func TestDeletionIsBlockedWithoutZOSMF(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, log := range archives.Build(&g, archives.RulesFor(recovery.Conservative, 0)).Logs {
-		if !slices.ContainsFunc(log.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.BSDSNotRead }) {
+		if !slices.ContainsFunc(log.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.ListIncomplete }) {
 			t.Errorf("%s: %v", log.Inventory.QueueManager, log.Inventory.Findings)
 		}
 	}

@@ -284,11 +284,11 @@ func TestManyFailuresAreGrouped(t *testing.T) {
 
 func TestManyWarningsHideNone(t *testing.T) {
 	var events []Event
-	for _, code := range []string{"a", "b", "c", "d", "e", string(finding.FileSystemFilling)} {
+	for _, code := range []string{"a", "b", "c", "d", "e", string(finding.DiskFilling)} {
 		events = append(events, Event{Type: eventWarning, Target: "QM1", Code: code})
 	}
 	events[len(events)-1].Target = "QM2" // sorts last
-	wantText(t, newMessage(typeSummary, policies.Channel{}, "", events, "").Text, "WARNING: 2 more on QM1, QM2\n  Findings: e, file-system-filling")
+	wantText(t, newMessage(typeSummary, policies.Channel{}, "", events, "").Text, "WARNING: 2 more on QM1, QM2\n  Findings: e, disk-filling")
 }
 
 func TestSummary(t *testing.T) {
@@ -304,7 +304,7 @@ func TestSummary(t *testing.T) {
 		restore.Targets[0].Policy = operation.ManualPolicy
 		recordRun(t, l, restore)
 		for _, target := range []string{"QM1", "QM5"} {
-			rec := newResult(target, "", finding.New(finding.FirstRun, "first run"), finding.New(finding.FileSystemFilling, "91%% used")).Record
+			rec := newResult(target, "", finding.New(finding.FirstRun, "first run"), finding.New(finding.DiskFilling, "91%% used")).Record
 			rec.Targets[0].Totals = record.Totals{Delete: 5, BytesFreed: 5 << 30}
 			rec.Targets[0].ReadBack = &record.ReadBack{Deleted: 3, BytesFreed: 3 << 30}
 			recordRun(t, l, rec)
@@ -313,7 +313,7 @@ func TestSummary(t *testing.T) {
 		m := in.expect(t, time.Hour, "summary: 1 failed, 1 critical, 1 not run, 2 warnings")
 		wantText(t, m.Text, "to 2000-01-01 07:30 CET: 4 runs (3 unsuccessful), 3 segments deleted, 3.0 GiB freed",
 			"on QM2\n  connection refused", "CRITICAL: no-response on QM3", "on QM4\n  No run in mode plan has succeeded",
-			"WARNING: file-system-filling on QM1 (task nightly/logs)\n  91% used\n  What to do: ")
+			"WARNING: disk-filling on QM1 (task nightly/logs)\n  91% used\n  What to do: ")
 
 		// A restart repeats no summary, and only the latest is sent after an outage.
 		d.stop()

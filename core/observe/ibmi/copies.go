@@ -78,7 +78,7 @@ func (jr *journalReader) usableCopies(timeline []slot, oldestNeeded int) []recov
 		if n > 1 {
 			text = strconv.Itoa(n) + " receivers from " + text + " to " + ambiguous[n-1]
 		}
-		jr.AddFinding(finding.CopyAmbiguous, "the copy of %s is ignored because it could not be identified reliably after "+
+		jr.AddFinding(finding.CopyIgnored, "the copy of %s is ignored because it could not be identified reliably after "+
 			"deletion: it does not link to the chain, or other stored copies do too", text)
 	}
 	return copies

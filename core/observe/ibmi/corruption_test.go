@@ -103,9 +103,9 @@ func TestResponseMissing(t *testing.T) {
 // deletion is blocked with a finding that matches the error text.
 func TestQueryFails(t *testing.T) {
 	codeByErrorText := map[string]finding.Code{
-		"SQL0204 JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n":     finding.SQLServiceMissing,
-		"[SQL0206] Column NUMBER_JOURNAL_RECEIVERS not in specified tables.": finding.SQLServiceMissing,
-		"SQLSTATE 42704":           finding.SQLServiceMissing,
+		"SQL0204 JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n":     finding.ResponseInvalid,
+		"[SQL0206] Column NUMBER_JOURNAL_RECEIVERS not in specified tables.": finding.ResponseInvalid,
+		"SQLSTATE 42704":           finding.ResponseInvalid,
 		"SQL0551 Not authorized.":  finding.ResponseInvalid,
 		"CPF2105 Object not found": finding.ResponseInvalid,
 		"":                         finding.ResponseInvalid,

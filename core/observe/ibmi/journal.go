@@ -144,7 +144,7 @@ var simpleName = lazyregexp.New(`^[A-Z0-9$#@]{1,8}$`)
 func (jr *journalReader) findLibrary() (string, bool) {
 	if jr.Target.Library != "" {
 		if !isObjectName(jr.Target.Library) {
-			jr.AddFinding(finding.LibraryUnknown, "the configured library %q is not a valid name", jr.Target.Library)
+			jr.AddFinding(finding.LogNotIdentified, "the configured library %q is not a valid name", jr.Target.Library)
 			return "", false
 		}
 		return jr.Target.Library, jr.agreesWithIni(jr.Target.Library)
@@ -152,7 +152,7 @@ func (jr *journalReader) findLibrary() (string, bool) {
 	if body, ok := jr.Try(mq.File, mqsIni); ok {
 		library, err := iniLibrary(body, jr.Target.Name)
 		if err != nil {
-			jr.AddFinding(finding.LibraryUnknown, "%s: %v", mqsIni, err)
+			jr.AddFinding(finding.LogNotIdentified, "%s: %v", mqsIni, err)
 			return "", false
 		}
 		return library, true
@@ -160,7 +160,7 @@ func (jr *journalReader) findLibrary() (string, bool) {
 	if simpleName.MatchString(jr.Target.Name) {
 		return "QM" + jr.Target.Name, true
 	}
-	jr.AddFinding(finding.LibraryUnknown, "no library is configured, %s could not be read, and the queue manager name does not imply library QM%s", mqsIni, jr.Target.Name)
+	jr.AddFinding(finding.LogNotIdentified, "no library is configured, %s could not be read, and the queue manager name does not imply library QM%s", mqsIni, jr.Target.Name)
 	return "", false
 }
 
@@ -172,7 +172,7 @@ func (jr *journalReader) agreesWithIni(configured string) bool {
 		return true
 	}
 	if library, err := iniLibrary(body, jr.Target.Name); err == nil && library != configured {
-		jr.AddFinding(finding.LibraryUnknown, "library %s is configured or recorded, but %s has %s", configured, mqsIni, library)
+		jr.AddFinding(finding.LogNotIdentified, "library %s is configured or recorded, but %s has %s", configured, mqsIni, library)
 		return false
 	}
 	return true
@@ -240,11 +240,11 @@ func (jr *journalReader) findJournal() bool {
 		}
 	}
 	if len(local) == 0 { // IBM i omits the journals to which the user is not authorized
-		jr.AddFinding(finding.JournalUnknown, "library %s has no local AMQxJRN journal, or the user has no authority to it; run mqhk target check", library)
+		jr.AddFinding(finding.LogNotIdentified, "library %s has no local AMQxJRN journal, or the user has no authority to it; run mqhk target check", library)
 		return false
 	}
 	if len(local) > 1 {
-		jr.AddFinding(finding.JournalUnknown, "library %s has %d local AMQxJRN journals; expected one", library, len(local))
+		jr.AddFinding(finding.LogNotIdentified, "library %s has %d local AMQxJRN journals; expected one", library, len(local))
 		return false
 	}
 	return jr.readJournalRow(local[0], library)

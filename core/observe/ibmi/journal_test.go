@@ -115,16 +115,16 @@ func TestReceiverListMatchesJournal(t *testing.T) {
 		{name: "the attached receiver is in another library", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000010,LIBB"), findings: "list-incomplete"},
 		{name: "the receiver list has only its header", system: fullSystem().with("receivers", strings.SplitAfter(fullSystem().responses["receivers"], "\n")[0]), findings: "list-incomplete"},
 		{name: "an empty receiver does not replace a missing one",
-			system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"), findings: "list-incomplete chain-break"},
+			system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"), findings: "list-incomplete log-gap"},
 		{name: "an empty receiver is kept", system: fullSystem().edited(t, "receivers", receiverRow(t, "006"), receiverRow(t, "006")+"LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"),
 			deletes: defaultDeletes, timeline: "006 007 008 009 010 011"},
-		{name: "no receiver is attached", system: fullSystem().edited(t, "receivers", "ATTACHED", "ONLINE"), findings: "current-segment-unknown"},
+		{name: "no receiver is attached", system: fullSystem().edited(t, "receivers", "ATTACHED", "ONLINE"), findings: "segment-order-unknown"},
 		{name: "two receivers are attached", system: fullSystem().edited(t, "receivers", "ONLINE", "ATTACHED"), findings: ""},
-		{name: "the attached receiver is not the newest", system: fullSystem().edited(t, "receivers", "AMQAJRN,ATTACHED", "AMQAJRN,FREED").edited(t, "receivers", "ONLINE", "ATTACHED"), findings: "current-segment-unknown"},
+		{name: "the attached receiver is not the newest", system: fullSystem().edited(t, "receivers", "AMQAJRN,ATTACHED", "AMQAJRN,FREED").edited(t, "receivers", "ONLINE", "ATTACHED"), findings: "segment-order-unknown"},
 		{name: "a chain break before the receivers that recovery needs", system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
-			deletes: "006 delete", findings: "chain-break", timeline: "006 [007] 008 009 010"},
+			deletes: "006 delete", findings: "log-gap", timeline: "006 [007] 008 009 010"},
 		{name: "a chain break among the receivers that recovery needs", system: fullSystem().edited(t, "receivers", receiverRow(t, "009"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
-			findings: "chain-break", timeline: "006 007 008 [009] 010"},
+			findings: "log-gap", timeline: "006 007 008 [009] 010"},
 	})
 }
 
@@ -133,17 +133,17 @@ func TestReceiverListMatchesJournal(t *testing.T) {
 func TestSQLServiceMissing(t *testing.T) {
 	s := &fakeSystem{responses: map[string]string{"ini": fullSystem().responses["ini"]}, errors: map[string]string{"journal": "SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.\nmore"}}
 	state := s.read(t)
-	if findingCodes(state) != "sql-service-missing" || !strings.Contains(state.Inventory.Findings[0].Message, "SQL QM1: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='LIBA': SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.") {
+	if findingCodes(state) != "response-invalid" || !strings.Contains(state.Inventory.Findings[0].Message, "SQL QM1: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='LIBA': SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.") {
 		t.Errorf("findings: %v", state.Inventory.Findings)
 	}
 }
 
 // Each querier error becomes a critical finding. Cancellation is returned as an error.
 func TestQuerierErrors(t *testing.T) {
-	for want, err := range map[finding.Code]error{
-		finding.NoResponse:        &mq.NoResponseError{},
-		finding.ResponseInvalid:   &mq.TimeoutError{After: time.Second},
-		finding.SQLServiceMissing: &mq.QueryError{Body: []byte("SQL0206")},
+	for err, want := range map[error]finding.Code{
+		&mq.NoResponseError{}:                   finding.NoResponse,
+		&mq.TimeoutError{After: time.Second}:    finding.ResponseInvalid,
+		&mq.QueryError{Body: []byte("SQL0206")}: finding.ResponseInvalid,
 	} {
 		s := fullSystem()
 		s.err = err
@@ -186,8 +186,8 @@ func TestRemoteJournals(t *testing.T) {
 		{name: "query fails", system: fullSystem().failing("remote", "SQL0204")},
 		{name: "no remote journals", system: noRemotes.without("remote"), deletes: defaultDeletes},
 		{name: "no remote journal is counted, but an inactive one is listed", system: noRemotes.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
-		{name: "remote journals are neither counted nor listed: only the saved receiver is deleted", system: remotesNotCounted, deletes: "006 delete", findings: "recovery-point-by-time"},
-		{name: "remote journals are not counted, and an inactive one is listed", system: remotesNotCounted.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-by-time"},
+		{name: "remote journals are neither counted nor listed: only the saved receiver is deleted", system: remotesNotCounted, deletes: "006 delete", findings: "recovery-point-uncertain"},
+		{name: "remote journals are not counted, and an inactive one is listed", system: remotesNotCounted.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-uncertain"},
 	})
 }
 
@@ -206,34 +206,34 @@ func TestFindJournal(t *testing.T) {
 	}{
 		{"library from mqs.ini", fullSystem(), "", "LIBA/AMQAJRN", ""},
 		{"library is configured", fullSystem().without("ini"), "LIBA", "LIBA/AMQAJRN", ""},
-		{"configured, and mqs.ini differs", fullSystem().edited(t, "ini", "LIBA", "LIBZ"), "LIBA", "", finding.LibraryUnknown},
+		{"configured, and mqs.ini differs", fullSystem().edited(t, "ini", "LIBA", "LIBZ"), "LIBA", "", finding.LogNotIdentified},
 		{"configured, and mqs.ini is missing", fullSystem().without("ini"), "LIBA", "LIBA/AMQAJRN", ""},
-		{"configured name is invalid", fullSystem(), "LIBA' OR '1'='1", "", finding.LibraryUnknown},
-		{"mqs.ini without the queue manager", fullSystem().edited(t, "ini", "Name = QM1", "Name = QM3"), "", "", finding.LibraryUnknown},
-		{"mqs.ini is case-sensitive", fullSystem().edited(t, "ini", "Name = QM1", "Name = qm1"), "", "", finding.LibraryUnknown},
-		{"mqs.ini without a library", fullSystem().edited(t, "ini", "Library  =  LIBA", "# Library=LIBA"), "", "", finding.LibraryUnknown},
-		{"mqs.ini with an invalid library", fullSystem().edited(t, "ini", "LIBA", "LIB A"), "", "", finding.LibraryUnknown},
-		{"mqs.ini with two libraries", fullSystem().with("ini", "QueueManager:\nName=QM1\nLibrary=LIBA\nQueueManager:\nName=QM1\nLibrary=LIBB\n"), "", "", finding.LibraryUnknown},
+		{"configured name is invalid", fullSystem(), "LIBA' OR '1'='1", "", finding.LogNotIdentified},
+		{"mqs.ini without the queue manager", fullSystem().edited(t, "ini", "Name = QM1", "Name = QM3"), "", "", finding.LogNotIdentified},
+		{"mqs.ini is case-sensitive", fullSystem().edited(t, "ini", "Name = QM1", "Name = qm1"), "", "", finding.LogNotIdentified},
+		{"mqs.ini without a library", fullSystem().edited(t, "ini", "Library  =  LIBA", "# Library=LIBA"), "", "", finding.LogNotIdentified},
+		{"mqs.ini with an invalid library", fullSystem().edited(t, "ini", "LIBA", "LIB A"), "", "", finding.LogNotIdentified},
+		{"mqs.ini with two libraries", fullSystem().with("ini", "QueueManager:\nName=QM1\nLibrary=LIBA\nQueueManager:\nName=QM1\nLibrary=LIBB\n"), "", "", finding.LogNotIdentified},
 		{"mqs.ini with the stanza twice", fullSystem().with("ini", "QueueManager:\nName=QM1\nLibrary=LIBA\nQueueManager:\nName=QM1\nLibrary=LIBA\n"), "", "LIBA/AMQAJRN", ""},
 		{"mqs.ini with CRLF and tabs", fullSystem().with("ini", "; x\r\n\tQueueManager:\r\n\tLibrary=LIBA\r\n\tName\t= QM1\r\n"), "", "LIBA/AMQAJRN", ""},
-		{"another stanza with that name", fullSystem().with("ini", "ServiceComponent:\nName=QM1\nLibrary=LIBA\n"), "", "", finding.LibraryUnknown},
-		{"mqs.ini empty", fullSystem().with("ini", ""), "", "", finding.LibraryUnknown},
+		{"another stanza with that name", fullSystem().with("ini", "ServiceComponent:\nName=QM1\nLibrary=LIBA\n"), "", "", finding.LogNotIdentified},
+		{"mqs.ini empty", fullSystem().with("ini", ""), "", "", finding.LogNotIdentified},
 		{"by convention", fullSystem().without("ini").edited(t, "journal", ",LIBA,*LOCAL", ",QMQM1,*LOCAL"), "", "QMQM1/AMQAJRN", ""},
 		{"by convention, mqs.ini unreadable", fullSystem().failing("ini", "CPFA09C").edited(t, "journal", ",LIBA,*LOCAL", ",QMQM1,*LOCAL"), "", "QMQM1/AMQAJRN", ""},
-		{"by convention, and no journal there", fullSystem().without("ini"), "", "", finding.JournalUnknown},
+		{"by convention, and no journal there", fullSystem().without("ini"), "", "", finding.LogNotIdentified},
 		{"one local journal", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQAJRN", ""},
 		{"the type has no leading asterisk", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,LOCAL\n"), "", "LIBA/AMQAJRN", ""},
 		{"the journal is AMQBJRN", fullSystem().with("journal", journalHeader+"AMQBJRN,LIBA,LOCAL\n"), "", "LIBA/AMQBJRN", ""},
 		{"local beside remote", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\nAMQBJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQBJRN", ""},
-		{"two local journals", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\nAMQBJRN,LIBA,*LOCAL\n"), "", "", finding.JournalUnknown},
-		{"only a remote journal", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\n"), "", "", finding.JournalUnknown},
-		{"no journal", fullSystem().with("journal", journalHeader), "", "", finding.JournalUnknown},
+		{"two local journals", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\nAMQBJRN,LIBA,*LOCAL\n"), "", "", finding.LogNotIdentified},
+		{"only a remote journal", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\n"), "", "", finding.LogNotIdentified},
+		{"no journal", fullSystem().with("journal", journalHeader), "", "", finding.LogNotIdentified},
 		{"no type column", fullSystem().with("journal", "JOURNAL_NAME,JOURNAL_LIBRARY\nAMQAJRN,LIBA\n"), "", "LIBA/AMQAJRN", ""},
-		{"type left empty", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,\n"), "", "", finding.JournalUnknown},
-		{"no type column, two journals", fullSystem().with("journal", "JOURNAL_NAME,JOURNAL_LIBRARY\nAMQAJRN,LIBA\nAMQBJRN,LIBA\n"), "", "", finding.JournalUnknown},
-		{"journal in another library", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBB,*LOCAL\n"), "", "", finding.JournalUnknown},
+		{"type left empty", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,\n"), "", "", finding.LogNotIdentified},
+		{"no type column, two journals", fullSystem().with("journal", "JOURNAL_NAME,JOURNAL_LIBRARY\nAMQAJRN,LIBA\nAMQBJRN,LIBA\n"), "", "", finding.LogNotIdentified},
+		{"journal in another library", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBB,*LOCAL\n"), "", "", finding.LogNotIdentified},
 		{"other journals do not count", fullSystem().with("journal", journalHeader+"QSQJRN,LIBA,*LOCAL\nAMQAJRN2,LIBA,*LOCAL\nAMQAJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQAJRN", ""},
-		{"no column of libraries", fullSystem().with("journal", "JOURNAL_NAME\nAMQAJRN\n"), "", "", finding.SQLServiceMissing},
+		{"no column of libraries", fullSystem().with("journal", "JOURNAL_NAME\nAMQAJRN\n"), "", "", finding.ResponseInvalid},
 		{"invalid count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,five,1"), "", "", finding.ResponseInvalid},
 		{"count too large", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,99999999999,1"), "", "", finding.ResponseInvalid},
 		{"invalid remote journal count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,-1"), "", "", finding.ResponseInvalid},
@@ -265,8 +265,8 @@ func TestFindJournal(t *testing.T) {
 func TestLibraryNotGuessedForUnusualNames(t *testing.T) {
 	for _, name := range []string{"saturn.queue.manager", "qm1", "NINELONGS", "A.B", ""} {
 		state := fullSystem().without("ini").readAs(t, mq.Target{Name: name, Platform: mq.IBMi})
-		if !hasCode(state, finding.LibraryUnknown) {
-			t.Errorf("%q: findings %v, want %s", name, state.Inventory.Findings, finding.LibraryUnknown)
+		if !hasCode(state, finding.LogNotIdentified) {
+			t.Errorf("%q: findings %v, want %s", name, state.Inventory.Findings, finding.LogNotIdentified)
 		}
 	}
 }

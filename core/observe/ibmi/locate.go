@@ -77,7 +77,7 @@ func (jr *journalReader) locate(timeline []slot, lifetimes []lifetime, point rec
 		return jr.breakTie(timeline, lifetimes, byName, point)
 	}
 	byTime := jr.clock.oldestMatch(lifetimes, point.entryTime)
-	jr.AddFinding(finding.RecoveryPointsDisagree, "%s names %s, but that receiver was not attached at %s; the older position is used", point.source, point.name, point.entryTime)
+	jr.AddFinding(finding.RecoveryPointUncertain, "%s names %s, but that receiver was not attached at %s; the older position is used", point.source, point.name, point.entryTime)
 	return min(byName, byTime)
 }
 
@@ -86,7 +86,7 @@ func (jr *journalReader) locate(timeline []slot, lifetimes []lifetime, point rec
 func (jr *journalReader) reportAmbiguousTime(timeline []slot, lifetimes []lifetime, byName int, point recoveryPoint) {
 	byTime := jr.clock.oldestMatch(lifetimes, point.entryTime)
 	if byTime >= 0 && byTime < byName && slices.ContainsFunc(lifetimes[byTime:byName], lifetime.showsClockGoingBack) {
-		jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could also be in %s; the named receiver, %s, is used",
+		jr.AddFinding(finding.RecoveryPointUncertain, "%s: by its time, %s, the entry could also be in %s; the named receiver, %s, is used",
 			point.source, point.entryTime, timeline[byTime].segment.ID, timeline[byName].segment.ID)
 	}
 }
@@ -105,7 +105,7 @@ func (jr *journalReader) breakTie(timeline []slot, lifetimes []lifetime, index i
 func sameSecond(a, b mq.Timestamp) bool { return a.WholeSeconds().Equal(b.WholeSeconds().Time) }
 
 func (jr *journalReader) reportTie(point recoveryPoint, attached, older slot) {
-	jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry may be in %s, which is used instead", point.source, attached.segment.ID, point.entryTime, older.segment.ID)
+	jr.AddFinding(finding.RecoveryPointUncertain, "%s: %s was attached in the same second as the entry, %s, so the entry may be in %s, which is used instead", point.source, attached.segment.ID, point.entryTime, older.segment.ID)
 }
 
 // locateByTime returns the oldest slot that could hold the entry of a recovery point that
@@ -117,7 +117,7 @@ func (jr *journalReader) locateByTime(timeline []slot, lifetimes []lifetime, poi
 	}
 	// A tie (see breakTie) between the first slot and a deleted receiver before it.
 	if index == 0 && jr.followsDeleted(timeline[0]) && sameSecond(point.entryTime, lifetimes[0].start) {
-		jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry "+
+		jr.AddFinding(finding.RecoveryPointUncertain, "%s: %s was attached in the same second as the entry, %s, so the entry "+
 			"may be in %s, which is used instead and is not on the system",
 			point.source, timeline[0].segment.ID, point.entryTime, jr.chain.receivers[0].Previous)
 		return beforeAll
@@ -128,7 +128,7 @@ func (jr *journalReader) locateByTime(timeline []slot, lifetimes []lifetime, poi
 	// Apart from a tie, a newer slot can contain the same time only if the clock went back.
 	for i := index + 1; i < len(lifetimes); i++ {
 		if jr.clock.mayContain(lifetimes[i], point.entryTime) && !sameSecond(point.entryTime, lifetimes[i].start) {
-			jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used",
+			jr.AddFinding(finding.RecoveryPointUncertain, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used",
 				point.source, point.entryTime, timeline[index].segment.ID, timeline[i].segment.ID)
 			break
 		}
@@ -155,7 +155,7 @@ func (jr *journalReader) oldestByTime(lifetimes []lifetime, point recoveryPoint)
 	if other == index {
 		return index, false
 	}
-	jr.AddFinding(finding.ClockWentBack, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used", point.source, point.entryTime)
+	jr.AddFinding(finding.RecoveryPointUncertain, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used", point.source, point.entryTime)
 	return other, true
 }
 
@@ -181,7 +181,7 @@ func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, po
 			return index
 		}
 	}
-	jr.AddFinding(finding.RecoveryPointNotInChain, "%s reports that the receiver with the entry of %s is not on the "+
+	jr.AddFinding(finding.RecoveryPointInvalid, "%s reports that the receiver with the entry of %s is not on the "+
 		"system, but that time falls in %s, which is; if it was restored "+
 		"manually, make the queue manager publish its recovery points again", point.source, point.entryTime, timeline[index].segment.ID)
 	return beforeAll
@@ -217,7 +217,7 @@ func (jr *journalReader) reportDeletedAmbiguous(point recoveryPoint, present, ab
 		jr.reportTie(point, absent, present)
 		return
 	}
-	jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used", point.source, point.entryTime, present.segment.ID, absent.segment.ID)
+	jr.AddFinding(finding.RecoveryPointUncertain, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used", point.source, point.entryTime, present.segment.ID, absent.segment.ID)
 }
 
 func (jr *journalReader) isHeld(id recovery.SegmentID) bool {

@@ -121,7 +121,7 @@ func (jr *journalReader) reportNotListed(r missingReceiver) {
 	if len(jr.archive.byName[jr.missingID(r)]) > 0 {
 		where = "which is not listed, and no stored copy with that name links to the chain"
 	}
-	jr.AddFinding(finding.ReceiverNotListed, "%s %s %s, %s", strings.Join(sources, "; "), verb, r.name, where)
+	jr.AddFinding(finding.LogGap, "%s %s %s, %s", strings.Join(sources, "; "), verb, r.name, where)
 }
 
 // mergeIntoNamed merges the recovery points of unnamed into one of the named receivers,

@@ -60,29 +60,29 @@ func withPoints(userSpace, startup, media, reclog, medialog string) *fakeSystem 
 func TestMissingReceivers(t *testing.T) {
 	runCases(t, []journalCase{
 		{name: "two missing receivers, named by all sources", system: withPoints("003 050000", "005 090000", "003 050000", "005", "003"),
-			findings: "receiver-not-listed receiver-not-listed", timeline: "[003] [005] 006 007 008 009 010", points: "published 003, restart 005, media 003, restart 005, media 003"},
+			findings: "log-gap log-gap", timeline: "[003] [005] 006 007 008 009 010", points: "published 003, restart 005, media 003, restart 005, media 003"},
 		{name: "times take precedence over names", system: withPoints("004 050000", "002 090000", "004 050000", "002", "004"),
-			findings: "receiver-not-listed receiver-not-listed", timeline: "[004] [002] 006 007 008 009 010"},
+			findings: "log-gap log-gap", timeline: "[004] [002] 006 007 008 009 010"},
 		{name: "both points in one missing receiver", system: withPoints("005 083000", "005 090000", "005 083000", "005", "005"),
-			findings: "receiver-not-listed", timeline: "[005] 006 007 008 009 010"},
+			findings: "log-gap", timeline: "[005] 006 007 008 009 010"},
 		{name: "asterisks for a receiver that QMSTATUS names", system: withPoints("*** 050000", "005 090000", "*** 050000", "005", "003"),
-			findings: "receiver-not-listed receiver-not-listed", timeline: "[003] [005] 006 007 008 009 010", points: "published 003, restart 005, media 003, restart 005, media 003"},
+			findings: "log-gap log-gap", timeline: "[003] [005] 006 007 008 009 010", points: "published 003, restart 005, media 003, restart 005, media 003"},
 		{name: "asterisks and no name", system: withPoints("*** 050000", "005 090000", "*** 050000", "005", ""),
-			findings: "receiver-not-listed", timeline: "[***] [005] 006 007 008 009 010", points: "published ***, restart 005, media ***, restart 005"},
+			findings: "log-gap", timeline: "[***] [005] 006 007 008 009 010", points: "published ***, restart 005, media ***, restart 005"},
 		{name: "asterisks for both points form one gap", system: withPoints("*** 050000", "*** 090000", "*** 050000", "", ""),
 			timeline: "[***] 006 007 008 009 010", points: "published ***, restart ***, media ***"},
 		{name: "asterisks for an entry that an older message names", system: withPoints("*** 050000", "009 160000", "003 050000", "009", "003"),
-			findings: "receiver-not-listed", timeline: "[003] 006 007 008 009 010", points: "published 003, restart 009, media 003, restart 009, media 003"},
+			findings: "log-gap", timeline: "[003] 006 007 008 009 010", points: "published 003, restart 009, media 003, restart 009, media 003"},
 		{name: "names without times are ordered by number", system: withPoints("*** 050000", "", "", "004", "002"),
-			findings: "receiver-not-listed receiver-not-listed", timeline: "[002] [004] 006 007 008 009 010", points: "published 002, restart 004, media 002"},
+			findings: "log-gap log-gap", timeline: "[002] [004] 006 007 008 009 010", points: "published 002, restart 004, media 002"},
 		{name: "of two names without times, the predecessor of AMQA000006 is newer", system: withPoints("*** 050000", "", "", "005", "999"),
-			findings: "receiver-not-listed receiver-not-listed", timeline: "[999] [005] 006 007 008 009 010", points: "published 999, restart 005, media 999"},
+			findings: "log-gap log-gap", timeline: "[999] [005] 006 007 008 009 010", points: "published 999, restart 005, media 999"},
 		{name: "only RECLOG has a name", system: withPoints("*** 050000", "", "", "004", ""),
-			findings: "receiver-not-listed", timeline: "[***] [004] 006 007 008 009 010"},
+			findings: "log-gap", timeline: "[***] [004] 006 007 008 009 010"},
 		{name: "QMSTATUS and the message name different receivers", system: withPoints("003 050000", "009 160000", "003 050000", "009", "004"),
-			findings: "receiver-not-listed receiver-not-listed", timeline: "[003] [004] 006 007 008 009 010"},
+			findings: "log-gap log-gap", timeline: "[003] [004] 006 007 008 009 010"},
 		{name: "an existing receiver is named with a time before all receivers", system: withPoints("008 010000", "009 160000", "008 010000", "009", "008"),
-			findings: "recovery-points-disagree recovery-points-disagree", timeline: "[***] 006 007 008 009 010"},
+			findings: "recovery-point-uncertain recovery-point-uncertain", timeline: "[***] 006 007 008 009 010"},
 	})
 }
 
@@ -91,12 +91,12 @@ func TestNotListedNamesAllSources(t *testing.T) {
 	const want = "AMQJRNINF in LIBA; AMQ7462 in LIBA/QMQMMSG, sent 2026-05-27 17.30.00; MEDIALOG of DISPLAY QMSTATUS name AMQA000003, which"
 	var texts []string
 	for _, f := range withPoints("003 050000", "009 160000", "003 050000", "009", "003").read(t).Inventory.Findings {
-		if f.Code == finding.ReceiverNotListed {
+		if f.Code == finding.LogGap {
 			texts = append(texts, f.Message)
 		}
 	}
 	if len(texts) != 1 || !strings.Contains(texts[0], want) {
-		t.Errorf("receiver-not-listed findings %q, want one that contains %q", texts, want)
+		t.Errorf("log-gap findings %q, want one that contains %q", texts, want)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestTieKeepsReportedName(t *testing.T) {
 	s := withPoints("008 135900", "009 160000", "008 135900", "009", "").
 		with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000008,\n").with("store", fullSystem().responses["store"])
 	state := s.read(t)
-	if findingCodes(state) != "recovery-point-tie recovery-point-tie" || !strings.Contains(state.Inventory.Findings[0].Message, "LIBA/AMQA000008 was attached in the same second as the entry, "+
+	if findingCodes(state) != "recovery-point-uncertain recovery-point-uncertain" || !strings.Contains(state.Inventory.Findings[0].Message, "LIBA/AMQA000008 was attached in the same second as the entry, "+
 		"2026-05-27 13:59:00, so the entry may be in LIBA/AMQA000007") {
 		t.Errorf("findings: %v", state.Inventory.Findings)
 	}
@@ -172,7 +172,7 @@ func TestTieKeepsReportedName(t *testing.T) {
 func TestTieWithDeletedReceiver(t *testing.T) {
 	s := fullSystem().with("user space", "          LIBA      20260527101500700\n").without("messages").without("history").with("status", "QMNAME(QM1) STATUS(RUNNING)\n").with("store", "")
 	state := s.read(t)
-	if !strings.Contains(findingCodes(state), "recovery-point-tie") {
+	if !strings.Contains(findingCodes(state), "recovery-point-uncertain") {
 		t.Errorf("findings: %v", state.Inventory.Findings)
 	}
 	outlook := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0].Outlook

@@ -44,7 +44,7 @@ func (jr *journalReader) readOperatorMessages() {
 		waiting = append(waiting, openInquiries(t, messages, queue)...)
 	}
 	if m := jr.state.Messages; !m.Clash.IsZero() {
-		jr.AddFinding(finding.NameClash, "CPI70E3 on %s at %s: %s", m.ClashQueue, m.Clash, m.ClashText)
+		jr.AddFinding(finding.DuplicateSegmentName, "CPI70E3 on %s at %s: %s", m.ClashQueue, m.Clash, m.ClashText)
 	}
 	jr.reportJournalingStopped(waiting)
 	jr.reportWaitingJobs(waiting)
@@ -82,7 +82,7 @@ var qualifiedJournal = lazyregexp.New(`/AMQ[A-Z]JRN|AMQ[A-Z]JRN in (?:library )?
 func (jr *journalReader) reportDamage(messages []message, queue recovery.SegmentID) {
 	for _, m := range slices.Backward(messages) {
 		if jr.damageApplies(m) {
-			jr.AddFinding(finding.LogDamageReported, "%s on %s, sent %s: %s", m.id, queue, m.sent, m.row.Text("MESSAGE_TEXT"))
+			jr.AddFinding(finding.LogError, "%s on %s, sent %s: %s", m.id, queue, m.sent, m.row.Text("MESSAGE_TEXT"))
 			return
 		}
 	}
@@ -169,7 +169,7 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 	if count == 0 {
 		return
 	}
-	jr.AddFinding(finding.JournalingStopped, "no entry could be written to %s/%s%s: %s%s",
+	jr.AddFinding(finding.LogFull, "no entry could be written to %s/%s%s: %s%s",
 		jr.state.Journal.Library, jr.state.Journal.Name, newest.reasonText(), newest.describe(), moreSuffix(count))
 }
 

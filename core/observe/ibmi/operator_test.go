@@ -38,7 +38,7 @@ func TestNameClash(t *testing.T) {
 		got := strings.TrimSpace(state.Messages.ClashQueue + " " + state.Messages.Clash.String())
 		wantFindings := ""
 		if test.want != "" {
-			wantFindings = "name-clash"
+			wantFindings = "duplicate-segment-name"
 		}
 		if got != test.want || findingCodes(state) != wantFindings {
 			t.Errorf("%s: %q, findings %s", test.name, got, findingCodes(state))
@@ -67,14 +67,14 @@ func TestInquiries(t *testing.T) {
 		code finding.Code // empty if none
 		want string       // substring of the finding
 	}{
-		{"journaling has stopped", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "1/QMQM/AMQZLAA0", stopped), finding.JournalingStopped,
+		{"journaling has stopped", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "1/QMQM/AMQZLAA0", stopped), finding.LogFull,
 			"no entry could be written to LIBA/AMQAJRN (reason 1: there is no space): CPA7090 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00 by job 1/QMQM/AMQZLAA0"},
-		{"sequence numbers are used up", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "code 1", "code 4")), finding.JournalingStopped, "(reason 4: the sequence numbers are used up): CPA7090 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
-		{"unknown reason", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "code 1", "code 77")), finding.JournalingStopped, "(reason 77: unknown reason code)"},
-		{"in another language", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", "Eintrag in AMQAJRN in LIBA nicht aufgezeichnet. Ursachencode 1."), finding.JournalingStopped, "LIBA/AMQAJRN: CPA7090"},
-		{"several jobs", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("CPA7090", "INQUIRY", "18.30.00", "0B", "", "", stopped), finding.JournalingStopped, "sent 2026-05-27 18:30:00; 1 more like it"},
+		{"sequence numbers are used up", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "code 1", "code 4")), finding.LogFull, "(reason 4: the sequence numbers are used up): CPA7090 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
+		{"unknown reason", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "code 1", "code 77")), finding.LogFull, "(reason 77: unknown reason code)"},
+		{"in another language", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", "Eintrag in AMQAJRN in LIBA nicht aufgezeichnet. Ursachencode 1."), finding.LogFull, "LIBA/AMQAJRN: CPA7090"},
+		{"several jobs", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("CPA7090", "INQUIRY", "18.30.00", "0B", "", "", stopped), finding.LogFull, "sent 2026-05-27 18:30:00; 1 more like it"},
 		{"answered with R for retry", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "0a", "", "R"), "", ""},
-		{"the reply is to another inquiry", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "09", "", "R"), finding.JournalingStopped, ""},
+		{"the reply is to another inquiry", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "09", "", "R"), finding.LogFull, ""},
 		{"later recovery points show that journaling resumed", row("CPA7090", "INQUIRY", "17.29.59", "0A", "", "", stopped), "", ""},
 		{"message about another journal", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "LIBA", "LIBAB")), "", ""},
 		{"the sender's copy", row("CPA7090", "SENDER", "18.00.00", "0A", "", "", stopped), "", ""},
@@ -110,8 +110,8 @@ func TestInquiriesWithoutReplyColumns(t *testing.T) {
 	s := fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSGQ,LIBA").
 		with("journal queue", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\nCPA7090,2026-05-27-18.00.00,AMQAJRN in LIBA\n")
 	state := s.read(t)
-	if want := "CPA7090 on LIBA/JRNMSGQ, sent 2026-05-27 18:00:00 (it may have been answered: the reply columns are missing)"; findingCodes(state) != "journaling-stopped" || !strings.HasSuffix(state.Inventory.Findings[0].Message, want) {
-		t.Errorf("findings %v, want journaling-stopped ending in %q", state.Inventory.Findings, want)
+	if want := "CPA7090 on LIBA/JRNMSGQ, sent 2026-05-27 18:00:00 (it may have been answered: the reply columns are missing)"; findingCodes(state) != "log-full" || !strings.HasSuffix(state.Inventory.Findings[0].Message, want) {
+		t.Errorf("findings %v, want log-full ending in %q", state.Inventory.Findings, want)
 	}
 }
 
@@ -124,15 +124,15 @@ func TestJournalFailuresAreReported(t *testing.T) {
 	stopped := row("CPA7090", "INQUIRY", "Entry not journaled to journal AMQAJRN in LIBA. (C R)")
 	damaged := row("CPF8136", "INFORMATIONAL", "Damage on receiver AMQA000009 in LIBA.")
 	for name, test := range map[string]struct{ rows, want string }{
-		"failed write answered with C for cancel": {stopped + "QSYS,QSYSOPR,,REPLY,2026-05-27-19.00.01.000000,0B,0A,,C,\n", "journaling-stopped"},
-		"failed write without an inquiry":         {row("CPF7091", "INFORMATIONAL", "Journal AMQAJRN in library LIBA. Reason code 4."), "journaling-stopped"},
-		"another message has an invalid time":     {strings.Replace(stopped, "2026", "x", 1) + stopped, "journaling-stopped"},
-		"damaged journal":                         {row("CPF8135", "INFORMATIONAL", "Damage on journal AMQAJRN in LIBA."), "log-damage-reported"},
-		"damaged receiver":                        {damaged, "log-damage-reported"},
-		"partial damage":                          {strings.Replace(damaged, "8136", "8137", 1), "log-damage-reported"},
+		"failed write answered with C for cancel": {stopped + "QSYS,QSYSOPR,,REPLY,2026-05-27-19.00.01.000000,0B,0A,,C,\n", "log-full"},
+		"failed write without an inquiry":         {row("CPF7091", "INFORMATIONAL", "Journal AMQAJRN in library LIBA. Reason code 4."), "log-full"},
+		"another message has an invalid time":     {strings.Replace(stopped, "2026", "x", 1) + stopped, "log-full"},
+		"damaged journal":                         {row("CPF8135", "INFORMATIONAL", "Damage on journal AMQAJRN in LIBA."), "log-error"},
+		"damaged receiver":                        {damaged, "log-error"},
+		"partial damage":                          {strings.Replace(damaged, "8136", "8137", 1), "log-error"},
 		"damage to a deleted receiver":            {strings.Replace(damaged, "000009", "000003", 1), ""},
 		"damage in another library":               {strings.Replace(damaged, "LIBA", "LIBZ", 1), ""},
-		"no receiver could be attached":           {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBA."), string(finding.NameClash)},
+		"no receiver could be attached":           {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBA."), string(finding.DuplicateSegmentName)},
 		"attach failure in another library":       {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBZ."), ""},
 	} {
 		if got := findingCodes(fullSystem().with("operator", operatorHeader+test.rows).read(t)); got != test.want {
@@ -140,7 +140,7 @@ func TestJournalFailuresAreReported(t *testing.T) {
 		}
 	}
 	got := findingCodes(fullSystem().without("receivers").with("operator", operatorHeader+stopped+damaged).read(t))
-	if !strings.Contains(got, "no-response log-damage-reported journaling-stopped") {
+	if !strings.Contains(got, "no-response log-error log-full") {
 		t.Errorf("without a receiver list: findings %q", got)
 	}
 }

@@ -400,8 +400,8 @@ func (m *model) maxDeletes(rule recovery.RetentionRule) int {
 			continue
 		}
 		isStatusKnown := m.states[i] != "GESICHERT"
-		// HoldUnsaved keeps a receiver that no recovery needs until it has been saved.
-		meetsSaveRule := m.states[i] == "SAVED" || m.states[i] == "FREED" || m.stored[i] || rule.Unsaved != recovery.HoldUnsaved || i >= older
+		// DeferUnsaved keeps a receiver that no recovery needs until it has been saved.
+		meetsSaveRule := m.states[i] == "SAVED" || m.states[i] == "FREED" || m.stored[i] || rule.Unsaved != recovery.DeferUnsaved || i >= older
 		if i == len(m.attachTimes)-1 || !isStatusKnown || !meetsSaveRule || !isSafe(i+1) {
 			return count
 		}
@@ -445,7 +445,7 @@ func (m *model) check(t *rapid.T, decision recovery.Decision, rule recovery.Rete
 			t.Fatalf("%s is deleted, but a restart needs it on the system", receiverName(i))
 		case i >= older && !archived:
 			t.Fatalf("%s is deleted without a copy, but a recovery needs it", receiverName(i))
-		case rule.Unsaved == recovery.HoldUnsaved && i < older && m.states[i] != "SAVED" && m.states[i] != "FREED" && !archived:
+		case rule.Unsaved == recovery.DeferUnsaved && i < older && m.states[i] != "SAVED" && m.states[i] != "FREED" && !archived:
 			t.Fatalf("%s is deleted without being saved", receiverName(i))
 		}
 	}
@@ -461,7 +461,7 @@ func TestAgainstOracle(t *testing.T) {
 		journal := drawModel(t)
 		rule := recovery.RetentionRule{
 			Strategy: rapid.SampledFrom([]recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(t, "strategy"),
-			Unsaved:  rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
+			Unsaved:  rapid.SampledFrom([]recovery.Unsaved{recovery.DeferUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
 		}
 		state, err := ibmi.ReadJournal(t.Context(), &journal, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: journal.zone})
 		if err != nil {

@@ -46,7 +46,7 @@ func (jr *journalReader) readPoints() {
 		jr.firstReading = point // for recheckUserSpace and compareSources
 		jr.points = append(jr.points, point)
 		if point.name == "" && !point.deleted {
-			jr.AddFinding(finding.RecoveryPointByTime, "%s has a time but no receiver, so the recovery point is located by time alone", point.source)
+			jr.AddFinding(finding.RecoveryPointUncertain, "%s has a time but no receiver, so the recovery point is located by time alone", point.source)
 		}
 	}
 	jr.readMessages()
@@ -205,7 +205,7 @@ func (jr *journalReader) compareSources() {
 	if len(kinds) < 2 || userSpaceTime.IsZero() || userSpaceTime.WholeSeconds().Equal(olderMessageTime.WholeSeconds().Time) {
 		return
 	}
-	jr.AddFinding(finding.RecoveryPointsDisagree, "AMQJRNINF reports %s, but the older of AMQ7460 and AMQ7462 is %s; the older time is used", userSpaceTime, olderMessageTime)
+	jr.AddFinding(finding.RecoveryPointUncertain, "AMQJRNINF reports %s, but the older of AMQ7460 and AMQ7462 is %s; the older time is used", userSpaceTime, olderMessageTime)
 	if userSpaceTime.Before(olderMessageTime.Time) {
 		restart := jr.firstReading
 		restart.kind = recovery.Restart
@@ -233,7 +233,7 @@ func (jr *journalReader) recheckUserSpace() {
 	case second.entryTime.Before(jr.firstReading.entryTime.Time):
 		jr.AddFinding(finding.RecoveryPointWentBack, "AMQJRNINF moved back from %s to %s while the receivers were being listed", jr.firstReading, second)
 	case second.entryTime.After(jr.firstReading.entryTime.Time):
-		jr.AddFinding(finding.RecoveryPointMoved, "AMQJRNINF moved from %s to %s while the receivers were being listed", jr.firstReading, second)
+		jr.AddFinding(finding.RecoveryPointUncertain, "AMQJRNINF moved from %s to %s while the receivers were being listed", jr.firstReading, second)
 	case second.name != jr.firstReading.name || second.library != jr.firstReading.library || second.deleted != jr.firstReading.deleted:
 		jr.AddFinding(finding.RecoveryPointWentBack, "AMQJRNINF changed from %s to %s while the receivers were being listed", jr.firstReading, second)
 	}

@@ -185,7 +185,7 @@ func (jr *journalReader) listReceivers() bool {
 	jr.checkAttached()
 	for _, r := range receivers {
 		if r.SaveDoubt != "" {
-			jr.AddFinding(finding.SaveDoubtful, "%s is %s; it is treated as never saved", r.ID, r.SaveDoubt)
+			jr.AddFinding(finding.NotSaved, "%s is %s; it is treated as never saved", r.ID, r.SaveDoubt)
 		}
 	}
 	jr.state.Receivers, jr.state.Breaks = jr.chain.receivers, jr.chain.breaks
@@ -232,7 +232,7 @@ func (jr *journalReader) checkAttached() {
 			continue
 		}
 		if switchedMeanwhile := i+2 == len(listed) && listed[i+1].State == recovery.Current; !switchedMeanwhile {
-			jr.AddFinding(finding.CurrentSegmentUnknown, "%s/%s reports %s as attached, but it is listed as %s", jr.state.Journal.Library, jr.state.Journal.Name, r.ID, r.State)
+			jr.AddFinding(finding.SegmentOrderUnknown, "%s/%s reports %s as attached, but it is listed as %s", jr.state.Journal.Library, jr.state.Journal.Name, r.ID, r.State)
 		}
 	}
 }

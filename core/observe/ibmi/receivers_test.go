@@ -146,7 +146,7 @@ func TestReadEmptyReceiver(t *testing.T) {
 // AMQA000010: fullSystem has links, and minimalSystem does not. Deletion must be blocked
 // unless a case has deletes; defaultDeletes is the two oldest receivers.
 //
-// The finding recovery-point-by-time is incidental: minimalSystem reports its recovery
+// The finding recovery-point-uncertain is incidental: minimalSystem reports its recovery
 // point as a time, without a receiver name. The numeric statuses are 1 for ATTACHED and 3
 // for SAVED.
 func TestListCompleteness(t *testing.T) {
@@ -176,14 +176,14 @@ func TestListCompleteness(t *testing.T) {
 		return withDetachTimes.with("receivers", strings.Join(kept, "")).edited(t, "journal", ",5,", ","+count+",")
 	}
 	runCases(t, []journalCase{
-		{name: "neither count nor links", system: noCount, findings: "recovery-point-by-time list-incomplete"},
+		{name: "neither count nor links", system: noCount, findings: "recovery-point-uncertain list-incomplete"},
 		{name: "links, no count", system: fullSystem().edited(t, "journal", "NUMBER_JOURNAL_RECEIVERS", "OTHER"), deletes: defaultDeletes},
-		{name: "matching detach and attach times", system: withDetachTimes, deletes: defaultDeletes, findings: "recovery-point-by-time"},
-		{name: "a needed receiver omitted", system: omitting("AMQA000009", "4"), findings: "recovery-point-by-time segment-order-unknown"},
-		{name: "an unneeded receiver omitted", system: omitting("AMQA000007", "4"), findings: "recovery-point-by-time segment-order-unknown"},
-		{name: "a receiver omitted but counted", system: omitting("AMQA000009", "5"), findings: "recovery-point-by-time segment-order-unknown list-incomplete"},
+		{name: "matching detach and attach times", system: withDetachTimes, deletes: defaultDeletes, findings: "recovery-point-uncertain"},
+		{name: "a needed receiver omitted", system: omitting("AMQA000009", "4"), findings: "recovery-point-uncertain segment-order-unknown"},
+		{name: "an unneeded receiver omitted", system: omitting("AMQA000007", "4"), findings: "recovery-point-uncertain segment-order-unknown"},
+		{name: "a receiver omitted but counted", system: omitting("AMQA000009", "5"), findings: "recovery-point-uncertain segment-order-unknown list-incomplete"},
 		{name: "sorted by attach times, after the clock went back", system: sortedByAttachTime, findings: "segment-order-unknown"},
-		{name: "one detach time is blank", system: withDetachTimes.edited(t, "receivers", "1260527122000,1260527135900", "1260527122000,"), findings: "recovery-point-by-time segment-order-unknown"},
+		{name: "one detach time is blank", system: withDetachTimes.edited(t, "receivers", "1260527122000,1260527135900", "1260527122000,"), findings: "recovery-point-uncertain segment-order-unknown"},
 	})
 }
 
@@ -210,11 +210,11 @@ func TestSaveTimes(t *testing.T) {
 	runCases(t, []journalCase{
 		{name: "saved after the detach", system: withSaveTimes(), deletes: defaultDeletes},
 		{name: "saved one second after the detach", system: withSaveTimes("2026-05-27-12.20.01.000000"), deletes: defaultDeletes},
-		{name: "saved in the same second as the detach", system: withSaveTimes("2026-05-27-12.20.00.900000"), deletes: archivesFirst, findings: "save-doubtful"},
-		{name: "saved before the detach", system: withSaveTimes("2026-05-27-12.19.59.000000"), deletes: archivesFirst, findings: "save-doubtful"},
-		{name: "no save time", system: withSaveTimes(""), deletes: archivesFirst, findings: "save-doubtful"},
-		{name: "invalid save time", system: withSaveTimes("yesterday"), deletes: archivesFirst, findings: "save-doubtful"},
-		{name: "no detach time", system: withSaveTimes().edited(t, "receivers", "2026-05-27-12.20.00.000000,AMQA000005", ",AMQA000005"), deletes: archivesFirst, findings: "save-doubtful"},
-		{name: "freed without a save time", system: withSaveTimes("").edited(t, "receivers", "SAVED,100412,1,500", "FREED,100412,1,500"), deletes: archivesFirst, findings: "save-doubtful"},
+		{name: "saved in the same second as the detach", system: withSaveTimes("2026-05-27-12.20.00.900000"), deletes: archivesFirst, findings: "not-saved"},
+		{name: "saved before the detach", system: withSaveTimes("2026-05-27-12.19.59.000000"), deletes: archivesFirst, findings: "not-saved"},
+		{name: "no save time", system: withSaveTimes(""), deletes: archivesFirst, findings: "not-saved"},
+		{name: "invalid save time", system: withSaveTimes("yesterday"), deletes: archivesFirst, findings: "not-saved"},
+		{name: "no detach time", system: withSaveTimes().edited(t, "receivers", "2026-05-27-12.20.00.000000,AMQA000005", ",AMQA000005"), deletes: archivesFirst, findings: "not-saved"},
+		{name: "freed without a save time", system: withSaveTimes("").edited(t, "receivers", "SAVED,100412,1,500", "FREED,100412,1,500"), deletes: archivesFirst, findings: "not-saved"},
 	})
 }

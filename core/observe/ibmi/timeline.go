@@ -147,7 +147,7 @@ func (jr *journalReader) fillBreaks(timeline []slot) []slot {
 	for i := len(jr.chain.breaks) - 1; i >= 0; i-- {
 		breakIndex := jr.chain.breaks[i]
 		before, after := jr.chain.receivers[breakIndex-1], jr.chain.receivers[breakIndex]
-		jr.AddFinding(finding.ChainBreak, "no receiver is listed between %s and %s", before.ID, after.ID)
+		jr.AddFinding(finding.LogGap, "no receiver is listed between %s and %s", before.ID, after.ID)
 		timeline = slices.Insert(timeline, breakIndex, jr.slotsBetween(before.endBoundary(), after.startBoundary())...)
 	}
 	return timeline

@@ -111,17 +111,17 @@ func TestArchivedReceivers(t *testing.T) {
 		{name: "copied while it was attached", strategy: fastStartup, system: withCopies(fullSystem(), "008 13.59 -"), deletes: "006 delete, 007 delete, 008 archive+delete"},
 		{name: "the copy has other sequence numbers", strategy: fastStartup, system: fullSystem().with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "901,1200", "901,1199")), deletes: "006 delete, 007 delete, 008 archive+delete"},
 		{name: "two copies, one of another receiver", strategy: fastStartup, system: withCopies(fullSystem(), "008 13.59 16.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 delete"},
-		{name: "two copies that match equally", strategy: fastStartup, system: withCopies(fullSystem(), "008 03.59 15.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete", findings: "copy-ambiguous"},
+		{name: "two copies that match equally", strategy: fastStartup, system: withCopies(fullSystem(), "008 03.59 15.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete", findings: "copy-ignored"},
 
-		{name: "a break that the store fills", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 13.59 15.00"), deletes: defaultDeletes, findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break that the store fills in part", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 13.59 14.30"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break that the store fills from just before the recovery point", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 14.02 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break that the store fills from after the recovery point", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 14.10 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break of two receivers", strategy: fastStartup, system: withCopies(withoutReceivers(t, "007", "008"), "008 13.59 15.00", "007 12.20 13.59"), deletes: "006 delete", findings: "chain-break", timeline: "006 [007] [008] 009 010"},
+		{name: "a break that the store fills", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 13.59 15.00"), deletes: defaultDeletes, findings: "log-gap", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills in part", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 13.59 14.30"), findings: "log-gap", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills from just before the recovery point", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 14.02 15.00"), findings: "log-gap", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills from after the recovery point", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 14.10 15.00"), findings: "log-gap", timeline: "006 007 [008] 009 010"},
+		{name: "a break of two receivers", strategy: fastStartup, system: withCopies(withoutReceivers(t, "007", "008"), "008 13.59 15.00", "007 12.20 13.59"), deletes: "006 delete", findings: "log-gap", timeline: "006 [007] [008] 009 010"},
 		{name: "same name, but does not fill the break", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 03.59 05.00"),
-			findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "copy with matching times but another name", strategy: fastStartup, system: withoutReceivers(t, "008").with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "AMQA000008", "AMQA000003")), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "no store", strategy: fastStartup, system: withoutReceivers(t, "008").with("store", ""), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+			findings: "log-gap", timeline: "006 007 [008] 009 010"},
+		{name: "copy with matching times but another name", strategy: fastStartup, system: withoutReceivers(t, "008").with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "AMQA000008", "AMQA000003")), findings: "log-gap", timeline: "006 007 [008] 009 010"},
+		{name: "no store", strategy: fastStartup, system: withoutReceivers(t, "008").with("store", ""), findings: "log-gap", timeline: "006 007 [008] 009 010"},
 
 		{name: "the manifest has an invalid time", strategy: fastStartup, system: fullSystem().edited(t, "store", "08.00.00", "28.00.00"), findings: "response-invalid response-invalid"},
 		{name: "the manifest has an invalid size", strategy: fastStartup, system: fullSystem().edited(t, "store", "102821888", "much"), findings: "response-invalid response-invalid response-invalid"},
@@ -190,12 +190,12 @@ func TestCopiesOfTwoIncarnations(t *testing.T) {
 			system:  withNumberedCopies(mediaDeleted(), "004 01.00 02.00 301 400", "005 02.00 03.00 401 500", "005 09.00 10.15 201 300"),
 			deletes: "006 archive+delete, 007 archive+delete, 008 archive+delete", timeline: "[005] 006 007 008 009 010"},
 		{name: "in a break, with both copies", strategy: recovery.FastStartup, system: withNumberedCopies(withoutReceivers(t, "008"), "008 13.59 14.40 901 1200", "008 13.59 15.00 901 1200"),
-			deletes: defaultDeletes, findings: "chain-break", timeline: "006 007 [008] 009 010"},
+			deletes: defaultDeletes, findings: "log-gap", timeline: "006 007 [008] 009 010"},
 		{name: "in a break, and the copy is of the other incarnation", strategy: recovery.FastStartup, system: withNumberedCopies(withoutReceivers(t, "008"), "008 13.59 14.40 901 1200"),
-			findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break over which the clock went back", strategy: recovery.FastStartup, findings: "chain-break clock-went-back", deletes: "006 delete", timeline: "006 [007] [008] 009 010",
+			findings: "log-gap", timeline: "006 007 [008] 009 010"},
+		{name: "a break over which the clock went back", strategy: recovery.FastStartup, findings: "log-gap recovery-point-uncertain", deletes: "006 delete", timeline: "006 [007] [008] 009 010",
 			system: withNumberedCopies(withoutReceivers(t, "007", "008"), "007 12.20 23.50 501 900", "008 23.50 15.00 901 1200")},
-		{name: "two in a break, one lost", strategy: recovery.FastStartup, findings: "chain-break", timeline: "006 [007] [008] 009 010",
+		{name: "two in a break, one lost", strategy: recovery.FastStartup, findings: "log-gap", timeline: "006 [007] [008] 009 010",
 			system: withNumberedCopies(withoutReceivers(t, "007", "008"), "007 12.20 13.59 501 900")},
 		{name: "a damaged copy names the lost receiver", strategy: recovery.FastStartup,
 			system: withNumberedCopies(mediaDeleted(), "005 09.00 10.15 201 300 NO"), findings: "copy-damaged", timeline: "[005] 006 007 008 009 010"},
@@ -212,7 +212,7 @@ func TestLostReceiverNamedByDamagedCopy(t *testing.T) {
 	decision := recovery.Decide([]recovery.Inventory{s.read(t).Inventory}, recovery.RetentionRule{Strategy: recovery.FastStartup})
 	text := ""
 	for _, f := range decision.Findings {
-		if f.Code == finding.ReceiverLost {
+		if f.Code == finding.SegmentMissing {
 			text = f.Message
 		}
 	}

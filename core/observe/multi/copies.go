@@ -96,12 +96,12 @@ func (r *logReader) reportUnusableCopies(oldestOffset, newestOffset int) {
 		return count
 	}
 	if count := countMissing(r.preRevertCopies); count > 0 {
-		r.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have only %s from "+
+		r.AddFinding(finding.CopyIgnored, "extents needed for recovery are not on the system, and the stores have only %s from "+
 			"another timeline (a clone, or this log before it was reverted), which cannot be used (this log: %s)",
 			humanize.Count(count, "copy"), r.identity)
 	}
 	if count := countMissing(r.otherLogCopies); count > 0 {
-		r.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have "+
+		r.AddFinding(finding.CopyIgnored, "extents needed for recovery are not on the system, and the stores have "+
 			"only %s of another log with this name, which cannot be used: the queue "+
 			"manager was re-created or started a new log (this log: %s)",
 			humanize.Count(count, "copy"), r.identity)

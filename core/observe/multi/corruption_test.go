@@ -87,7 +87,7 @@ func (h corruptibleHost) plannedActions(t interface{ Fatal(...any) }, blocks [][
 	}
 	all := make(map[string]recovery.VerdictKind)
 	for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup} {
-		for _, unsaved := range []recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved} {
+		for _, unsaved := range []recovery.Unsaved{recovery.DeferUnsaved, recovery.SaveUnsaved} {
 			rule := recovery.RetentionRule{Strategy: strategy, Unsaved: unsaved, TrustErrorLog: true}
 			manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers[0]
 			for i, v := range manager.Verdicts {

@@ -63,7 +63,7 @@ func (r *logReader) logDirectory() (path string, reported bool) {
 	fromStatus, fromIni := mq.CleanPath(r.status.logPath()), mq.CleanPath(r.settings.Path.Value)
 	switch {
 	case fromStatus != "" && fromIni != "" && !mq.SameLogPath(fromStatus, fromIni):
-		r.AddFinding(finding.DirectoryNotVerified, "DISPLAY QMSTATUS reports LOGPATH(%s), but qm.ini has LogPath=%s", fromStatus, fromIni)
+		r.AddFinding(finding.LogNotIdentified, "DISPLAY QMSTATUS reports LOGPATH(%s), but qm.ini has LogPath=%s", fromStatus, fromIni)
 		return fromStatus, true
 	case fromStatus != "":
 		return fromStatus, true
@@ -147,7 +147,7 @@ func isExpectedNonExtent(name string, windows bool) bool {
 func (r *logReader) verifyDirectory(files []observe.ListedFile, pathReported bool) {
 	directory := r.facts.Log.Directory
 	if product, name := findOtherProduct(files); product != "" {
-		r.AddFinding(finding.DirectoryNotVerified, "%s holds a %s log: it contains %s", directory, product, name)
+		r.AddFinding(finding.LogNotIdentified, "%s holds a %s log: it contains %s", directory, product, name)
 	}
 	hasControlFile := slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControlFile(f, directory) })
 	r.verifyControlFile(hasControlFile, pathReported)
@@ -181,7 +181,7 @@ func (r *logReader) verifyControlFile(hasControlFile, pathReported bool) {
 	case parseErr != nil:
 		r.AddFinding(finding.ResponseInvalid, "%s: %v", q, parseErr)
 	case !hasControlFile && !slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControlFile(f, parent) }):
-		r.AddFinding(finding.DirectoryNotVerified, "%s is neither in %s nor in %s", controlFile, r.facts.Log.Directory, parent)
+		r.AddFinding(finding.LogNotIdentified, "%s is neither in %s nor in %s", controlFile, r.facts.Log.Directory, parent)
 	}
 	for _, f := range files {
 		if f.Name == name {

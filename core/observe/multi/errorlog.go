@@ -41,7 +41,7 @@ func (r *logReader) readLoggedPoints() {
 		return
 	}
 	r.restart, r.media = loggedPoint(r.loggedMarks.Restart), loggedPoint(r.loggedMarks.Media)
-	r.AddFinding(finding.PointsFromErrorLog, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source)
+	r.AddFinding(finding.RecoveryPointUncertain, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source)
 }
 
 // readValidLoggedPoints reads and validates the recovery point messages (AMQ7467,
@@ -228,7 +228,7 @@ func (r *logReader) whyRecordTimeInvalid(record errlog.FileRecord) string {
 // first, older reading is the one used.
 func (r *logReader) recheckErrorLog() {
 	if state, _, reason := r.readDspmq(); reason != "" || state != r.dspmqState {
-		r.AddFinding(finding.NotRunningOnThisHost, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, r.dspmqState, colonSuffix(reason))
+		r.AddFinding(finding.QueueManagerNotRunning, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, r.dspmqState, colonSuffix(reason))
 	}
 	if r.status.kind != statusOK {
 		second := r.readStatus(statusQuery, logStatusQuery)
@@ -261,20 +261,20 @@ func (r *logReader) compareLoggedPoint(kind string, before, after *errlog.Mark) 
 	case mq.ExtentDistance(from, to) < 0:
 		r.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point in the error log went from %s (%s) back to %s (%s) while the extents were being listed", kind, before.Extent, before.Source, after.Extent, after.Source)
 	case from != to:
-		r.AddFinding(finding.RecoveryPointMoved, "the %s recovery point in the error log moved from %s to %s while the extents were being listed", kind, before.Extent, after.Extent)
+		r.AddFinding(finding.RecoveryPointUncertain, "the %s recovery point in the error log moved from %s to %s while the extents were being listed", kind, before.Extent, after.Extent)
 	}
 }
 
 // logFailureCodes maps error log messages about failed logging to findings.
 var logFailureCodes = map[errlog.Meaning]finding.Code{
-	errlog.LogFull:         finding.LogSpaceExhausted,
-	errlog.LongTransaction: finding.LogSpaceExhausted,
-	errlog.LogTooSmall:     finding.LogSpaceExhausted,
-	errlog.RolledBack:      finding.LogSpaceExhausted,
-	errlog.DiskFull:        finding.LogSpaceExhausted,
-	errlog.ExtentMissing:   finding.LogDamageReported,
-	errlog.ExtentCorrupt:   finding.LogDamageReported,
-	errlog.LogUnavailable:  finding.LogDamageReported,
+	errlog.LogFull:         finding.LogFull,
+	errlog.LongTransaction: finding.LogFull,
+	errlog.LogTooSmall:     finding.LogFull,
+	errlog.RolledBack:      finding.LogFull,
+	errlog.DiskFull:        finding.LogFull,
+	errlog.ExtentMissing:   finding.LogError,
+	errlog.ExtentCorrupt:   finding.LogError,
+	errlog.LogUnavailable:  finding.LogError,
 }
 
 // logFailureWindow is how long after it occurred a failure is still reported, even if the

@@ -48,11 +48,11 @@ func TestPointsFromErrorLog(t *testing.T) {
 	oneDayLater := fakeHost{clock: "2026-05-29T02:00:00+02:00", blocks: withLog(completeLog).blocks}
 	statusWithoutPoints := defaultLog().with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) CURRLOG(S0000130.LOG) STARTDA(2026-05-28) STARTTI(00.30.00)\n")
 	usable := []extentCase{
-		{"both points are in the newest file", withLog(completeLog), defaultDeleted, "points-from-error-log"},
-		{"both points are in the second file", withLog("").with(secondFile, completeLog), defaultDeleted, "points-from-error-log"},
-		{"older MQ version reports no points", statusWithoutPoints.with(errorLog, completeLog).edit(t, qmstatus, "00.30.00", "00.00.00"), defaultDeleted, "points-from-error-log"},
+		{"both points are in the newest file", withLog(completeLog), defaultDeleted, "recovery-point-uncertain"},
+		{"both points are in the second file", withLog("").with(secondFile, completeLog), defaultDeleted, "recovery-point-uncertain"},
+		{"older MQ version reports no points", statusWithoutPoints.with(errorLog, completeLog).edit(t, qmstatus, "00.30.00", "00.00.00"), defaultDeleted, "recovery-point-uncertain"},
 		{"the points are only in the JSON log", withoutStatus.with(jsonFile, `{"ibm_messageId":"AMQ7467I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"AMQ7467I: x"}`+"\n"+
-			`{"ibm_messageId":"AMQ7468I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000104.LOG","loglevel":"INFO","message":"AMQ7468I: x"}`+"\n"), defaultDeleted, "points-from-error-log"},
+			`{"ibm_messageId":"AMQ7468I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000104.LOG","loglevel":"INFO","message":"AMQ7468I: x"}`+"\n"), defaultDeleted, "recovery-point-uncertain"},
 	}
 	const rejected = "recovery-point-missing"
 	unusable := []extentCase{
@@ -71,7 +71,7 @@ func TestPointsFromErrorLog(t *testing.T) {
 		{"the middle file is missing", withLog("").with(thirdFile, completeLog), "", rejected},
 		{"the newest file is missing", withoutStatus.with(secondFile, completeLog), "", rejected},
 		{"two extents in one message", withLog(errorLogText(startedRecord, restartRecord, replace(mediaRecord, "is S0000104.LOG", "is S0000104.LOG or S0000105.LOG"))), "", rejected},
-		{"the queue manager is not running", withLog(completeLog).with(dspmq, "QMNAME(QM1) STATUS(Ended normally)\n"), "", "not-this-host"},
+		{"the queue manager is not running", withLog(completeLog).with(dspmq, "QMNAME(QM1) STATUS(Ended normally)\n"), "", "queue-manager-not-running"},
 		{"QMSTATUS reports a blank restart point (RECLOG)", defaultLog().with(errorLog, completeLog).edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", rejected},
 		{"invalid QMSTATUS", defaultLog().with(errorLog, completeLog).with(qmstatus, "QMNAME(QM1"), "", "response-invalid"},
 	}
@@ -153,7 +153,7 @@ func TestLoggedPointsBeforeRestart(t *testing.T) {
 		{"an end with an earlier timestamp", base.with(errorLog, points+eventWithEarlierTime("AMQ8004")), "", "recovery-point-missing"},
 		{"log replay at startup", base.with(errorLog, points+eventWithEarlierTime("AMQ7229")), "", "recovery-point-missing"},
 		{"the start is in the newer file", base.with(secondLog, points).with(errorLog, eventWithEarlierTime("AMQ8003")), "", "recovery-point-missing"},
-		{"the start is in the older file", base.with(secondLog, eventWithEarlierTime("AMQ8003")).with(errorLog, points), defaultDeleted, "points-from-error-log"},
+		{"the start is in the older file", base.with(secondLog, eventWithEarlierTime("AMQ8003")).with(errorLog, points), defaultDeleted, "recovery-point-uncertain"},
 	})
 }
 
@@ -163,7 +163,7 @@ func TestTextAndJSONErrorLogs(t *testing.T) {
 	text := errorLogText(startedRecord, restartRecord, mediaRecord)
 	matchingJSON, olderJSON := jsonRecoveryPoints(pointsLoggedAt, "S0000112.LOG", "S0000104.LOG"), jsonRecoveryPoints("2026-05-27T12:00:00.000Z", "S0000111.LOG", "S0000103.LOG")
 	withBothLogs := func(json string) fakeHost { return base.with(errorLog, text).with(jsonLog, json) }
-	const rejected, accepted = "recovery-point-missing", "points-from-error-log"
+	const rejected, accepted = "recovery-point-missing", "recovery-point-uncertain"
 	runErrorLogCases(t, []extentCase{
 		{"the text is too long to be read", base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, matchingJSON), "", rejected},
 		{"the older text log is unreadable", base.with(errorLog, text).failing(secondLog, "Permission denied"), "", rejected},
@@ -188,7 +188,7 @@ func TestErrorLogFallback(t *testing.T) {
 	base := defaultLog().with(errorLog, errorLogText(startedRecord, restartRecord, mediaRecord))
 	const qmstatusLog = "MQSC QM1: DISPLAY QMSTATUS LOG"
 	banner := "Starting MQSC for queue manager QM1.\n"
-	const accepted, rejected = "points-from-error-log", "response-invalid"
+	const accepted, rejected = "recovery-point-uncertain", "response-invalid"
 	failing := func(body string) fakeHost { return base.failing(qmstatus, body) }
 	runErrorLogCases(t, []extentCase{
 		{"not run", base.without(qmstatus), defaultDeleted, accepted},
@@ -214,7 +214,7 @@ func TestSuppressedLifecycleMessages(t *testing.T) {
 	jsonOnly := base.without(errorLog).with(jsonLog, jsonRecoveryPoints(pointsLoggedAt, "S0000112.LOG", "S0000104.LOG"))
 	withStanza := func(s fakeHost, stanza string) fakeHost { return s.edit(t, qmini, "Service:", stanza+"Service:") }
 	const jsonLogStanza = "DiagnosticMessages:\n   Name=J\n   Service=File\n   Format=json\n"
-	const accepted, rejected = "points-from-error-log", "recovery-point-missing"
+	const accepted, rejected = "recovery-point-uncertain", "recovery-point-missing"
 	runErrorLogCases(t, []extentCase{
 		{"nothing suppressed", base, defaultDeleted, accepted},
 		{"unrelated messages suppressed", withStanza(base, "QMErrorLog:\n   ExcludeMessage=7234,9001\n"), defaultDeleted, accepted},
@@ -239,16 +239,16 @@ func TestErrorLogReadAgain(t *testing.T) {
 	advancedPoints := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "115"), replace(replace(mediaRecord, "T22:", "T23:"), "104", "110"))
 	olderPoints := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "111"), replace(mediaRecord, "T22:", "T23:"))
 	start := errorLogText(replace(startedRecord, "T10:00", "T22:30"))
-	const accepted = "points-from-error-log"
+	const accepted = "recovery-point-uncertain"
 	runErrorLogCases(t, []extentCase{
 		{"unchanged", withSecondRead(first), defaultDeleted, accepted},
-		{"points advanced", withSecondRead(first + advancedPoints), defaultDeleted, accepted + " recovery-point-moved recovery-point-moved"},
+		{"points advanced", withSecondRead(first + advancedPoints), defaultDeleted, accepted + " recovery-point-uncertain recovery-point-uncertain"},
 		{"restart point went back", withSecondRead(first + olderPoints), "", accepted + " recovery-point-went-back"},
 		{"restarted", withSecondRead(first + start), "", accepted + " recovery-point-missing"},
-		{"restarted, with new points", withSecondRead(first + start + advancedPoints), "", accepted + " recovery-point-went-back recovery-point-moved recovery-point-moved"},
+		{"restarted, with new points", withSecondRead(first + start + advancedPoints), "", accepted + " recovery-point-went-back recovery-point-uncertain recovery-point-uncertain"},
 		{"second read truncated", withSecondRead(first[:len(first)-150]), "", accepted + " recovery-point-missing"},
-		{"dspmq says that it is ending", base.with(errorLog, first).with(dspmq, base.body(t, dspmq), "QMNAME(QM1) STATUS(Ending immediately)\n"), "", accepted + " not-this-host"},
-		{"dspmq fails", fakeHost{base.clock, append(base.with(errorLog, first).blocks, [2]string{"ERROR " + dspmq, "killed"})}, "", accepted + " not-this-host"},
+		{"dspmq says that it is ending", base.with(errorLog, first).with(dspmq, base.body(t, dspmq), "QMNAME(QM1) STATUS(Ending immediately)\n"), "", accepted + " queue-manager-not-running"},
+		{"dspmq fails", fakeHost{base.clock, append(base.with(errorLog, first).blocks, [2]string{"ERROR " + dspmq, "killed"})}, "", accepted + " queue-manager-not-running"},
 		{"QMSTATUS responds the second time", func() fakeHost {
 			s := defaultLog().failing(qmstatus, "AMQ8135E: Not authorized.").with(errorLog, first)
 			s.blocks = append(s.blocks, [2]string{qmstatus, defaultLog().body(t, qmstatus)})
@@ -265,7 +265,7 @@ func TestErrorLogReadAgain(t *testing.T) {
 // Error log messages about a full or damaged log become findings. An old message is no
 // longer reported once the queue manager works again.
 func TestLoggingFailuresAreReported(t *testing.T) {
-	const full, damage = "log-space-exhausted", "log-damage-reported"
+	const full, damage = "log-full", "log-error"
 	const recent, old = "2026-05-27T23:00:00.000Z ", "2026-05-20T23:00:00.000Z "
 	running := defaultLog().without(qmstatus)
 	ended := defaultLog().with(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n").with(dspmq, "QMNAME(QM1) STATUS(Ended unexpectedly)\n")

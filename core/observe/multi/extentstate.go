@@ -41,7 +41,7 @@ func (r *logReader) newExtentStates(extents []extentAtOffset) extentStates {
 	case states.oldestUnarchived > 0:
 		r.AddFinding(finding.ResponseInvalid, "ARCHLOG(%s) is ahead of the current extent %s", name, mq.ExtentName(r.origin))
 	case !r.isListed(number):
-		r.AddFinding(finding.ExtentGap, "%s is waiting to be archived (ARCHLOG) but does not exist", name)
+		r.AddFinding(finding.LogGap, "%s is waiting to be archived (ARCHLOG) but does not exist", name)
 	}
 	return states
 }
@@ -122,6 +122,6 @@ func (r *logReader) checkSize(states extentStates, extents []extentAtOffset) {
 		others++
 	}
 	if others > 0 || states.current.Bytes == 0 {
-		r.AddFinding(finding.DirectoryNotVerified, "the current extent %s has a size that no other extent has: %d bytes", states.current.Name, states.current.Bytes)
+		r.AddFinding(finding.LogNotIdentified, "the current extent %s has a size that no other extent has: %d bytes", states.current.Name, states.current.Bytes)
 	}
 }

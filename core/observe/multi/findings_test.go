@@ -70,11 +70,11 @@ func TestFindingsIncludeQueryErrors(t *testing.T) {
 		{"unsupported command", base.with(qmstatus, banner+"     1 : DISPLAY QMSTATUS ALL\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), nil, "recovery-point-missing", []string{"does not support the command: AMQ8405I: Syntax error"}, "AMQ8405I"},
 		{"no response", base.without(qmstatus), nil, "recovery-point-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
 		{"the status lacks the recovery points", base.edit(t, qmstatus, "RECLOG(S0000112.LOG)", "").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), nil, "recovery-point-missing", []string{"it shows neither RECLOG nor MEDIALOG"}, "neither"},
-		{"fallback to the error log", base.with(errorLog, recentErrorLog), failBothStatusQueries(queryError(banner + "AMQ8135E: Not authorized.\n")), "points-from-error-log", []string{"AMQ8135E: Not authorized."}, "AMQ8135E"},
-		{"QMSTATUS and dspmq fail", base, map[string]error{qmstatus: wrappedError("Permission denied")(parseQuery(qmstatus)), statusOfLog: wrappedError("Permission denied")(parseQuery(statusOfLog)), dspmq: wrappedError("no such program")(parseQuery(dspmq))}, "not-this-host", []string{"Permission denied", "dspmq -m QM1 -o status -x: no such program"}, "Permission denied"},
-		{"unknown dspmq state", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Aktiv)"), failBothStatusQueries(wrappedError("the response is not in English")), "not-this-host", []string{"not in English", "STATUS(Aktiv)"}, "Aktiv"},
-		{"qm.ini unreadable", base, map[string]error{qmini: wrappedError("permission denied")(parseQuery(qmini))}, "log-kind-unknown", []string{"LogManagement", "qm.ini: permission denied"}, "permission denied"},
-		{"mqs.ini unreadable, guessed qm.ini missing", base.without(qmini), map[string]error{mqsini: wrappedError("permission denied")(parseQuery(mqsini))}, "log-kind-unknown", []string{"mqs.ini: permission denied", "no response to dspmqinf QM1", "no response to /var/mqm/qmgrs/QM1/qm.ini"}, "permission denied"},
+		{"fallback to the error log", base.with(errorLog, recentErrorLog), failBothStatusQueries(queryError(banner + "AMQ8135E: Not authorized.\n")), "recovery-point-uncertain", []string{"AMQ8135E: Not authorized."}, "AMQ8135E"},
+		{"QMSTATUS and dspmq fail", base, map[string]error{qmstatus: wrappedError("Permission denied")(parseQuery(qmstatus)), statusOfLog: wrappedError("Permission denied")(parseQuery(statusOfLog)), dspmq: wrappedError("no such program")(parseQuery(dspmq))}, "queue-manager-not-running", []string{"Permission denied", "dspmq -m QM1 -o status -x: no such program"}, "Permission denied"},
+		{"unknown dspmq state", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Aktiv)"), failBothStatusQueries(wrappedError("the response is not in English")), "queue-manager-not-running", []string{"not in English", "STATUS(Aktiv)"}, "Aktiv"},
+		{"qm.ini unreadable", base, map[string]error{qmini: wrappedError("permission denied")(parseQuery(qmini))}, "log-not-identified", []string{"LogManagement", "qm.ini: permission denied"}, "permission denied"},
+		{"mqs.ini unreadable, guessed qm.ini missing", base.without(qmini), map[string]error{mqsini: wrappedError("permission denied")(parseQuery(mqsini))}, "log-not-identified", []string{"mqs.ini: permission denied", "no response to dspmqinf QM1", "no response to /var/mqm/qmgrs/QM1/qm.ini"}, "permission denied"},
 		{"the queue manager is down when its status is queried again", base.with(qmstatus, base.body(t, qmstatus), banner+"AMQ8146E: IBM MQ queue manager not available.\n"), nil, "response-invalid", []string{"AMQ8146E: IBM MQ queue manager not available."}, "AMQ8146E"},
 		{"no response with LogManagement=Archive", withManagement("Archive").without(qmstatus), nil, "recovery-point-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
 	} {
@@ -181,8 +181,8 @@ func TestCopiesOfAnotherLog(t *testing.T) {
 		wantCount string // how many copies the first finding reports
 	}{
 		{"no copies", "", "", ""},
-		{"the other log has copies of missing and existing extents", rows(otherIncarnation, 103, 104, 105, 106, 107, 120), "copies-of-another-log", "3 copies"},
-		{"some missing extents also have usable copies", rows(otherIncarnation, 104, 105) + rows(defaultIncarnation, 104, 106), "copies-of-another-log", "1 copy"},
+		{"the other log has copies of missing and existing extents", rows(otherIncarnation, 103, 104, 105, 106, 107, 120), "copy-ignored", "3 copies"},
+		{"some missing extents also have usable copies", rows(otherIncarnation, 104, 105) + rows(defaultIncarnation, 104, 106), "copy-ignored", "1 copy"},
 		{"all missing extents also have usable copies", rows(otherIncarnation, 104, 105, 106) + rows(defaultIncarnation, 104, 105, 106), "", ""},
 		{"the other log has copies of unneeded extents only", rows(otherIncarnation, 100, 101), "", ""},
 		{"the copy of the other log is damaged", manifestWith(104, extentBytes, "NO", otherIncarnation), "copy-damaged", ""},

@@ -84,7 +84,7 @@ func (r *logReader) checkNeededAreRegular(oldest, newest int) {
 	for _, f := range r.facts.Foreign {
 		kind, number, ok := r.facts.Log.parseExtentName(f.Name)
 		if offset := r.offsetOf(number); ok && kind == mq.LogExtent && offset >= oldest && offset <= newest {
-			r.AddFinding(finding.DirectoryNotVerified, "%s is needed for recovery but is not a regular file (%s)", f.Name, f.Mode)
+			r.AddFinding(finding.LogNotIdentified, "%s is needed for recovery but is not a regular file (%s)", f.Name, f.Mode)
 		}
 	}
 }

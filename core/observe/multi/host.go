@@ -87,7 +87,7 @@ func (r *logReader) checkRunning() {
 	r.isRunning, r.dspmqState = reason == "", dspmqState
 	r.facts.Log.Host, r.facts.Log.NotRunningReason = r.hostState(dspmqState), reason
 	if !r.isRunning {
-		r.AddFinding(finding.NotRunningOnThisHost, "the queue manager is not running on this host: %s", reason)
+		r.AddFinding(finding.QueueManagerNotRunning, "the queue manager is not running on this host: %s", reason)
 	}
 }
 

@@ -194,7 +194,7 @@ func (r *logReader) reportGaps() {
 	if last > first {
 		where = fmt.Sprintf("from %s to %s", where, mq.ExtentName(r.origin+last))
 	}
-	r.AddFinding(finding.ExtentGap, "missing but not needed for recovery: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(r.gaps), "gap"), where)
+	r.AddFinding(finding.LogGap, "missing but not needed for recovery: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(r.gaps), "gap"), where)
 }
 
 // setUnneededSince sets Segment.UnneededSince to the time at which an earlier run first

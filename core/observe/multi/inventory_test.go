@@ -28,33 +28,33 @@ func TestVerifyDirectory(t *testing.T) {
 	listing := base.body(t, activeDir)
 	runExtentCases(t, []extentCase{
 		{"control file in the directory", base.without(parentDir).with(activeDir, listing+fileLine("amqhlctl.lfh")), defaultDeleted, ""},
-		{"control file missing", base.edit(t, parentDir, "amqhlctl.lfh", "amqhlctl.old"), "", "directory-not-proven"},
-		{"control file is a directory", base.with(parentDir, "amqhlctl.lfh 4096 - mqm:mqm drwxrwx---\n"), "", "directory-not-proven"},
+		{"control file missing", base.edit(t, parentDir, "amqhlctl.lfh", "amqhlctl.old"), "", "log-not-identified"},
+		{"control file is a directory", base.with(parentDir, "amqhlctl.lfh 4096 - mqm:mqm drwxrwx---\n"), "", "log-not-identified"},
 		{"parent not listed", base.without(parentDir), defaultDeleted, "not-checked"},
 		{"listing the parent fails", base.failing(parentDir, "Permission denied"), "", "response-invalid"},
-		{"the paths differ", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/QM2/"), "", "directory-not-proven"},
-		{"only the case differs", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/qm1/"), "", "directory-not-proven"},
+		{"the paths differ", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/QM2/"), "", "log-not-identified"},
+		{"only the case differs", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/qm1/"), "", "log-not-identified"},
 		{"equivalent paths", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var//mqm/log/./QM1/active/"), defaultDeleted, ""},
 		{"path only in QMSTATUS", base.edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", ""), defaultDeleted, ""},
 		{"path only in qm.ini", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", ""), defaultDeleted, ""},
 		{"default path", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", "").edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", ""), defaultDeleted, ""},
 		{"default path, parent not listed", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", "").edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", "").without(parentDir), defaultDeleted, "not-checked"},
 		{"LOGPATH without active", base.edit(t, qmstatus, "/QM1/active/)", "/QM1)"), defaultDeleted, ""},
-		{"CURRLOG file missing", base.edit(t, activeDir, fileLine("S0000130.LOG"), ""), "", "directory-not-proven"},
-		{"CURRLOG is a link", base.edit(t, activeDir, fileLine("S0000130.LOG"), "S0000130.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "", "foreign-files directory-not-proven directory-not-proven"},
-		{"needed extent is a link", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "", "foreign-files directory-not-proven"},
-		{"needed extent is a directory", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - mqm:mqm drwxrwxrwx\n"), "", "foreign-files directory-not-proven"},
-		{"unneeded extent is a link", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "S0000100-S0000101 S0000103", "foreign-files extent-gap"},
+		{"CURRLOG file missing", base.edit(t, activeDir, fileLine("S0000130.LOG"), ""), "", "log-not-identified"},
+		{"CURRLOG is a link", base.edit(t, activeDir, fileLine("S0000130.LOG"), "S0000130.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "", "foreign-files log-not-identified log-not-identified"},
+		{"needed extent is a link", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "", "foreign-files log-not-identified"},
+		{"needed extent is a directory", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - mqm:mqm drwxrwxrwx\n"), "", "foreign-files log-not-identified"},
+		{"unneeded extent is a link", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "S0000100-S0000101 S0000103", "foreign-files log-gap"},
 		{"RECLOG file missing", base.edit(t, activeDir, fileLine("S0000112.LOG"), ""), "", ""},
-		{"the directory has a Db2 file", base.with(activeDir, listing+fileLine("SQLLPATH.TAG")), "", "directory-not-proven foreign-files"},
-		{"the directory has a file of an older Db2", base.with(activeDir, listing+fileLine("SQLOGCTL.LFH.1")), "", "directory-not-proven foreign-files"},
-		{"the directory has a Domino file", base.with(activeDir, listing+fileLine("S0000001.TXN")), "", "directory-not-proven foreign-files"},
+		{"the directory has a Db2 file", base.with(activeDir, listing+fileLine("SQLLPATH.TAG")), "", "log-not-identified foreign-files"},
+		{"the directory has a file of an older Db2", base.with(activeDir, listing+fileLine("SQLOGCTL.LFH.1")), "", "log-not-identified foreign-files"},
+		{"the directory has a Domino file", base.with(activeDir, listing+fileLine("S0000001.TXN")), "", "log-not-identified foreign-files"},
 		{"dspmqinf instead of mqs.ini", base.without(mqsini).with(dspmqinf, mqsText), defaultDeleted, ""},
 		{"guessed qm.ini, paths agree", base.without(mqsini), defaultDeleted, ""},
-		{"guessed qm.ini, paths differ", base.without(mqsini).edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/QM2/"), "", "log-kind-unknown"},
+		{"guessed qm.ini, paths differ", base.without(mqsini).edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/QM2/"), "", "log-not-identified"},
 		{"guessed qm.ini without LogPath", base.without(mqsini).edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", ""), defaultDeleted, "not-checked"},
-		{"the queue manager is not in mqs.ini", base.edit(t, mqsini, "Name=QM1", "Name=QM2"), "", "log-kind-unknown"},
-		{"different DataPath", base.edit(t, mqsini, "   Directory=QM1\n", "   DataPath=/mnt/qm1\n"), "", "log-kind-unknown"},
+		{"the queue manager is not in mqs.ini", base.edit(t, mqsini, "Name=QM1", "Name=QM2"), "", "log-not-identified"},
+		{"different DataPath", base.edit(t, mqsini, "   Directory=QM1\n", "   DataPath=/mnt/qm1\n"), "", "log-not-identified"},
 		{"needed extent has another owner", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - root:root -rw-r-----\n"), "", "foreign-files"},
 		{"unneeded extent has another owner", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - root:root -rw-r-----\n"), "S0000100-S0000101", "foreign-files"},
 		{"the group does not matter", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - mqm:staff -rw-rw----\n"), defaultDeleted, ""},
@@ -64,7 +64,7 @@ func TestVerifyDirectory(t *testing.T) {
 		{"the listing shows no owners", base.with(activeDir, strings.ReplaceAll(listing, " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", "")), defaultDeleted, "not-checked"},
 		{"directory not listed", base.without(activeDir), "", "no-response"},
 		{"truncated listing", base.with(activeDir, listing+"S0000133.LOG\n"), "", "response-invalid"},
-		{"no extents", base.with(activeDir, "R0000001.LOG 16785408\n"), "", "directory-not-proven not-checked"},
+		{"no extents", base.with(activeDir, "R0000001.LOG 16785408\n"), "", "log-not-identified not-checked"},
 	})
 }
 
@@ -83,7 +83,7 @@ func TestNamesOnWindows(t *testing.T) {
 	}
 	// Replace the file S0000115.LOG with a directory whose name is in lower case.
 	withDirectory := strings.ReplaceAll(listing, fileLine("S0000115.LOG")[:len("S0000115.LOG 16785408 2026-05-27T20:00:00.123456789Z")], "s0000115.log 0 - - d---------")
-	if facts := withListing(withDirectory).read(t); deletedExtents(facts) != "" || findingCodes(facts) != "foreign-files directory-not-proven" {
+	if facts := withListing(withDirectory).read(t); deletedExtents(facts) != "" || findingCodes(facts) != "foreign-files log-not-identified" {
 		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Findings)
 	}
 }
@@ -102,21 +102,21 @@ func TestExtentSizesAndGaps(t *testing.T) {
 	runExtentCases(t, []extentCase{
 		{"needed extent is empty (as IBM's defect IT24871 leaves it)", withSize("S0000115.LOG", "0"), "", ""},
 		{"needed extent is short", withSize("S0000115.LOG", "4096"), "", ""},
-		{"unneeded extent is short", withSize("S0000102.LOG", "4096"), "S0000100-S0000101 S0000103", "foreign-files extent-gap"},
+		{"unneeded extent is short", withSize("S0000102.LOG", "4096"), "S0000100-S0000101 S0000103", "foreign-files log-gap"},
 		{"unneeded extent is empty", withSize("S0000100.LOG", "0"), "S0000101-S0000103", "foreign-files"},
 		{"many small files are far older than the log", base.with(activeDir, strings.ReplaceAll(extentLines(9000001, 9000500), " 16785408 ", " 1 ")+extentLines(100, 132)), defaultDeleted, "foreign-files"},
 		{"many full-size files are far older than the log", base.with(activeDir, extentLines(9000001, 9000500)+extentLines(100, 132)), defaultDeleted, "foreign-files"},
-		{"largest allowed gap", base.with(activeDir, extentLines(100, 132)+fileLine("S9900100.LOG")), "S9900100 S0000100-S0000103", "extent-gap"},
+		{"largest allowed gap", base.with(activeDir, extentLines(100, 132)+fileLine("S9900100.LOG")), "S9900100 S0000100-S0000103", "log-gap"},
 		{"gap too large by one", base.with(activeDir, extentLines(100, 132)+fileLine("S9900099.LOG")), defaultDeleted, "foreign-files"},
 		{"preformatted extent is short", withSize("S0000132.LOG", "4096"), defaultDeleted, ""},
-		{"current extent has another size", withSize("S0000130.LOG", "67117056"), "", "directory-not-proven"},
+		{"current extent has another size", withSize("S0000130.LOG", "67117056"), "", "log-not-identified"},
 		{"only the current extent", linearLog(fileLine("S0000130.LOG"), "S0000130.LOG", "S0000130.LOG", "S0000130.LOG"), "", ""},
-		{"current extent is empty", linearLog("S0000130.LOG 0\n", "S0000130.LOG", "S0000130.LOG", "S0000130.LOG"), "", "directory-not-proven not-checked"},
-		{"gap in unneeded extents", base.edit(t, activeDir, fileLine("S0000102.LOG"), ""), "S0000100-S0000101 S0000103", "extent-gap"},
-		{"a single extent is older, after a small gap", withExtent42, "S0000042 S0000100-S0000103", "extent-gap"},
+		{"current extent is empty", linearLog("S0000130.LOG 0\n", "S0000130.LOG", "S0000130.LOG", "S0000130.LOG"), "", "log-not-identified not-checked"},
+		{"gap in unneeded extents", base.edit(t, activeDir, fileLine("S0000102.LOG"), ""), "S0000100-S0000101 S0000103", "log-gap"},
+		{"a single extent is older, after a small gap", withExtent42, "S0000042 S0000100-S0000103", "log-gap"},
 		{"a gap among the preformatted extents", base.edit(t, activeDir, fileLine("S0000131.LOG"), ""), "", "segment-order-unknown"},
 		{"a single extent is 3 million older", base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")), defaultDeleted, "foreign-files"},
-		{"a single extent is 4.5 million older", base.with(activeDir, extentLines(100, 132)+fileLine("S5500100.LOG")), "", "extent-gap segment-order-unknown"},
+		{"a single extent is 4.5 million older", base.with(activeDir, extentLines(100, 132)+fileLine("S5500100.LOG")), "", "log-gap segment-order-unknown"},
 		{"a single extent is 4.9 million newer", base.with(activeDir, extentLines(100, 132)+fileLine("S4900100.LOG")), "", "segment-order-unknown"},
 		{"extent listed twice", base.with(activeDir, extentLines(100, 132)+fileLine("S0000101.LOG")), "", "response-invalid"},
 	})
@@ -179,7 +179,7 @@ func TestUnlistedExtents(t *testing.T) {
 		t.Errorf("got the outlook %+v, want an unknown one", outlook)
 	}
 	for _, f := range decision.Findings {
-		if f.Code == finding.ExtentMissing {
+		if f.Code == finding.SegmentMissing {
 			t.Errorf("got the finding %v", f)
 		}
 	}

@@ -22,7 +22,7 @@ func (r *logReader) readLogType() {
 	log := &r.facts.Log
 	kind, reason := r.resolveLogType()
 	if reason != "" {
-		r.AddFinding(finding.LogKindUnknown, "%s", reason)
+		r.AddFinding(finding.LogNotIdentified, "%s", reason)
 	}
 	log.Type = kind
 	if kind == Circular {
@@ -30,7 +30,7 @@ func (r *logReader) readLogType() {
 	}
 	management, reason := r.resolveLogManagement()
 	if reason != "" {
-		r.AddFinding(finding.LogKindUnknown, "%s", reason)
+		r.AddFinding(finding.LogNotIdentified, "%s", reason)
 	}
 	log.Management = management
 	r.setRemover()
@@ -123,7 +123,7 @@ func (r *logReader) checkManualManagement() {
 		}
 		return
 	}
-	r.AddFinding(finding.LogKindUnknown, "qm.ini implies LogManagement=Manual, but the queue manager holds extents for "+
+	r.AddFinding(finding.LogNotIdentified, "qm.ini implies LogManagement=Manual, but the queue manager holds extents for "+
 		"reuse, as it does when it manages the log itself: DISPLAY QMSTATUS reports "+
 		"REUSESZ(%s)%s. If qm.ini was edited, restart the queue manager; if the "+
 		"extents are left over, remove them with RESET QMGR TYPE(REDUCELOG)", reuseSize, reuseFilesText)
@@ -228,6 +228,6 @@ func (r *logReader) checkPrimaryFiles() {
 		// migmqlog command has converted a linear log to circular.
 		r.notChecked("whether all primary log files exist: their numbers do not start at %s", mq.ExtentName(0))
 	} else if len(missing) > 0 {
-		r.AddFinding(finding.LogFileMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, joinNames(missing))
+		r.AddFinding(finding.SegmentMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, joinNames(missing))
 	}
 }

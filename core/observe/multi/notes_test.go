@@ -69,7 +69,7 @@ func TestNotes(t *testing.T) {
 		for _, mode := range []string{"Manual", "Automatic", "Archive"} {
 			facts := withNotes(rows).edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages").read(t)
 			found := recovery.Decide([]recovery.Inventory{facts.Inventory}, conservative).Findings
-			if len(found) != 1 || found[0].Code != finding.ExtentMissing || found[0].Message != "QM1: "+want || deletedExtents(facts) != "" {
+			if len(found) != 1 || found[0].Code != finding.SegmentMissing || found[0].Message != "QM1: "+want || deletedExtents(facts) != "" {
 				t.Errorf("%s: findings %+v, deleted %s", mode, found, deletedExtents(facts))
 			}
 		}

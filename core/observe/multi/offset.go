@@ -57,7 +57,7 @@ func (r *logReader) findOrigin() {
 	case r.current.known:
 		r.origin, r.isCurrentKnown = r.current.number, true
 		if _, exists := r.indexByNumber[r.origin]; !exists && r.facts.Log.Directory != "" && r.indexByNumber != nil {
-			r.AddFinding(finding.DirectoryNotVerified, "the current extent %s (CURRLOG) is not a file in %s", r.current.name(), r.facts.Log.Directory)
+			r.AddFinding(finding.LogNotIdentified, "the current extent %s (CURRLOG) is not a file in %s", r.current.name(), r.facts.Log.Directory)
 		}
 	case r.restart.known:
 		r.origin, r.isCurrentKnown = r.restart.number, true

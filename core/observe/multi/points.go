@@ -39,7 +39,7 @@ func (r *logReader) readPoints() {
 	case r.status.kind == statusDown, r.status.kind == statusInvalid, r.status.kind == statusFailed: // the recovery points stay unknown
 	case r.status.hasPoints():
 		r.restart, r.media = r.statusPoint("RECLOG"), r.statusPoint("MEDIALOG")
-		r.reportMissingPoint("CURRLOG", r.current, finding.CurrentSegmentUnknown)
+		r.reportMissingPoint("CURRLOG", r.current, finding.SegmentOrderUnknown)
 		r.reportMissingPoint("RECLOG", r.restart, finding.RecoveryPointMissing)
 		r.reportMissingPoint("MEDIALOG", r.media, finding.RecoveryPointMissing)
 	case r.isRunning:

@@ -34,13 +34,13 @@ func TestLineage(t *testing.T) {
 	for _, c := range []struct{ name, history, copies, deleted, findings string }{
 		{"never diverged", "", copyOf(105, ""), usable, ""},
 		{"the copy precedes the divergence", beside(from106), copyOf(105, "") + copyOf(131, ""), usable, ""},
-		{"the copy is of the old timeline", beside(from100), copyOf(105, ""), "", "copies-of-another-log"},
+		{"the copy is of the old timeline", beside(from100), copyOf(105, ""), "", "copy-ignored"},
 		{"the copy is of the new timeline", beside(from100), copyOf(105, from100), usable, ""},
-		{"only the ledger has the timeline", restartIn("110", from100), copyOf(105, ""), "", "copies-of-another-log"},
+		{"only the ledger has the timeline", restartIn("110", from100), copyOf(105, ""), "", "copy-ignored"},
 		{"the ledger last saw a replica", beside("") + restartIn("120", from100), copyOf(105, ""), usable, ""},
-		{"the lineage is lost", "", copyOf(105, "") + copyOf(106, from100), "", "copies-of-another-log"},
-		{"the restart point moved back", restartIn("120", "") + restartIn("112", ""), copyOf(105, ""), "", "recovery-point-went-back copies-of-another-log"},
-		{"a copy of an unwritten extent", beside(from100), copyOf(105, from100) + copyOf(131, from100), "", "recovery-point-went-back copies-of-another-log"},
+		{"the lineage is lost", "", copyOf(105, "") + copyOf(106, from100), "", "copy-ignored"},
+		{"the restart point moved back", restartIn("120", "") + restartIn("112", ""), copyOf(105, ""), "", "recovery-point-went-back copy-ignored"},
+		{"a copy of an unwritten extent", beside(from100), copyOf(105, from100) + copyOf(131, from100), "", "recovery-point-went-back copy-ignored"},
 	} {
 		facts := without105.with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION,LINEAGE\n"+c.history).with(manifests, manifestColumns+c.copies).read(t)
 		deleted := extentsWithVerdict(facts, recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}, recovery.Delete)

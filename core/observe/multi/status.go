@@ -185,7 +185,7 @@ func (r *logReader) compareStatus(second status) {
 	if value, reported := second.attribute("STATUS"); reported && value != qmstatusRunning && r.isRunning {
 		reason := fmt.Sprintf("%s reports STATUS(%s) after the directory listing", second.query, value)
 		r.facts.Log.Host, r.facts.Log.NotRunningReason = HostUnknown, reason
-		r.AddFinding(finding.NotRunningOnThisHost, "%s", reason)
+		r.AddFinding(finding.QueueManagerNotRunning, "%s", reason)
 	}
 	for _, name := range stableAttributes {
 		before, _ := r.status.attribute(name)
@@ -220,7 +220,7 @@ func (r *logReader) comparePoint(name string, second status) {
 	case mq.ExtentDistance(from, to) < 0:
 		r.AddFinding(finding.RecoveryPointWentBack, "%s went from %s back to %s while the extents were being listed", name, before, after)
 	case name != "CURRLOG":
-		r.AddFinding(finding.RecoveryPointMoved, "%s moved from %s to %s while the extents were being listed", name, before, after)
+		r.AddFinding(finding.RecoveryPointUncertain, "%s moved from %s to %s while the extents were being listed", name, before, after)
 	}
 }
 

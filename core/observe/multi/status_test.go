@@ -32,8 +32,8 @@ func TestPointsFromStatus(t *testing.T) {
 		{"RECLOG blank", editStatus("RECLOG(S0000112.LOG)", "RECLOG( )"), "", "recovery-point-missing"},
 		{"MEDIALOG blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )"), "", "recovery-point-missing"},
 		{"both blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", "recovery-point-missing recovery-point-missing"},
-		{"CURRLOG blank", editStatus("CURRLOG(S0000130.LOG)", "CURRLOG( )"), "", "current-segment-unknown"},
-		{"CURRLOG missing", editStatus("CURRLOG(S0000130.LOG)", ""), "", "current-segment-unknown"},
+		{"CURRLOG blank", editStatus("CURRLOG(S0000130.LOG)", "CURRLOG( )"), "", "segment-order-unknown"},
+		{"CURRLOG missing", editStatus("CURRLOG(S0000130.LOG)", ""), "", "segment-order-unknown"},
 		{"RECLOG missing", editStatus("RECLOG(S0000112.LOG)", ""), "", "recovery-point-missing"},
 		{"RECLOG names an R file, which is kept for reuse", editStatus("RECLOG(S0000112.LOG)", "RECLOG(R0000112.LOG)"), "", "recovery-point-invalid"},
 		{"invalid extent name", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S112.LOG)"), "", "recovery-point-invalid"},
@@ -48,8 +48,8 @@ func TestPointsFromStatus(t *testing.T) {
 		{"another queue manager", editStatus("QMNAME(QM1)", "QMNAME(QM2)"), "", "response-invalid"},
 		{"name differs in case", editStatus("QMNAME(QM1)", "QMNAME(qm1)"), "", "response-invalid"},
 		{"only an error message", base.with(qmstatus, "AMQ8135E: Not authorized.\n"), "", "response-invalid"},
-		{"not available", base.with(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n"), "", "not-this-host"},
-		{"not available, as an error", base.failing(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n"), "", "not-this-host"},
+		{"not available", base.with(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n"), "", "queue-manager-not-running"},
+		{"not available, as an error", base.failing(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n"), "", "queue-manager-not-running"},
 		{"unsupported command", base.with(qmstatus, "AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), "", "recovery-point-missing"},
 		{"no response", base.without(qmstatus), "", "recovery-point-missing"},
 	})
@@ -62,8 +62,8 @@ func TestSecondReading(t *testing.T) {
 	wrapped := linearLog(extentLines(9999995, 3), "S0000003.LOG", "S9999999.LOG", "S9999998.LOG")
 	runExtentCases(t, []extentCase{
 		{"CURRLOG advanced", base.editSecondStatus(t, "CURRLOG(S0000130.LOG)", "CURRLOG(S0000133.LOG)"), defaultDeleted, ""},
-		{"the points advanced", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000110.LOG)"), defaultDeleted, "recovery-point-moved"},
-		{"RECLOG advanced from 9999999 to 1", wrapped.editSecondStatus(t, "RECLOG(S9999999.LOG)", "RECLOG(S0000001.LOG)"), "S9999995-S9999997", "recovery-point-moved"},
+		{"the points advanced", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000110.LOG)"), defaultDeleted, "recovery-point-uncertain"},
+		{"RECLOG advanced from 9999999 to 1", wrapped.editSecondStatus(t, "RECLOG(S9999999.LOG)", "RECLOG(S0000001.LOG)"), "S9999995-S9999997", "recovery-point-uncertain"},
 		{"RECLOG went back", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", "RECLOG(S0000111.LOG)"), "", "recovery-point-went-back"},
 		{"MEDIALOG went back", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000103.LOG)"), "", "recovery-point-went-back"},
 		{"CURRLOG went back from 3 to 9999999", wrapped.editSecondStatus(t, "CURRLOG(S0000003.LOG)", "CURRLOG(S9999999.LOG)"), "", "recovery-point-went-back"},
@@ -72,7 +72,7 @@ func TestSecondReading(t *testing.T) {
 		{"a point is not shown", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", ""), "", "response-invalid"},
 		{"restarted", base.editSecondStatus(t, "STARTTI(08.00.00)", "STARTTI(08.00.01)"), "", "recovery-point-went-back"},
 		{"the log start changed", base.editSecondStatus(t, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-28)"), "", "recovery-point-went-back"},
-		{"ending", base.editSecondStatus(t, "STATUS(RUNNING)", "STATUS(QUIESCING)"), "", "not-this-host"},
+		{"ending", base.editSecondStatus(t, "STATUS(RUNNING)", "STATUS(QUIESCING)"), "", "queue-manager-not-running"},
 		{"another queue manager", base.editSecondStatus(t, "QMNAME(QM1)", "QMNAME(QM2)"), "", "response-invalid"},
 		{"truncated", base.with(qmstatus, base.body(t, qmstatus), "QMNAME(QM1) CURRLOG(S0"), "", "response-invalid"},
 		{"not available", base.with(qmstatus, base.body(t, qmstatus), "AMQ8146E: not available.\n"), "", "response-invalid"},
@@ -91,27 +91,27 @@ func TestLogTypeAndManagement(t *testing.T) {
 	runExtentCases(t, []extentCase{
 		{"only in qm.ini", base.edit(t, qmstatus, "LOGTYPE(LINEAR)", ""), defaultDeleted, ""},
 		{"only in QMSTATUS", editIni("   LogType=LINEAR\n", ""), defaultDeleted, ""},
-		{"the sources differ", editIni("LogType=LINEAR", "LogType=REPLICATED"), "", "log-kind-unknown"},
-		{"only qm.ini says circular", editIni("LogType=LINEAR", "LogType=CIRCULAR"), "", "log-kind-unknown"},
-		{"circular, and extents are named", editIni("LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)"), "", "log-kind-unknown"},
-		{"unknown type", base.edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(SPIRAL)"), "", "log-kind-unknown"},
-		{"unknown type in qm.ini", editIni("LogType=LINEAR", "LogType=SPIRAL"), "", "log-kind-unknown"},
-		{"two types in qm.ini", editIni("LogType=LINEAR", "LogType=LINEAR\n   LogType=CIRCULAR"), "", "log-kind-unknown"},
+		{"the sources differ", editIni("LogType=LINEAR", "LogType=REPLICATED"), "", "log-not-identified"},
+		{"only qm.ini says circular", editIni("LogType=LINEAR", "LogType=CIRCULAR"), "", "log-not-identified"},
+		{"circular, and extents are named", editIni("LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)"), "", "log-not-identified"},
+		{"unknown type", base.edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(SPIRAL)"), "", "log-not-identified"},
+		{"unknown type in qm.ini", editIni("LogType=LINEAR", "LogType=SPIRAL"), "", "log-not-identified"},
+		{"two types in qm.ini", editIni("LogType=LINEAR", "LogType=LINEAR\n   LogType=CIRCULAR"), "", "log-not-identified"},
 		{"explicit Manual", withManagement("manual"), defaultDeleted, ""},
 		{"Automatic", withManagement("Automatic"), "", ""},
 		{"Archive", withManagement("Archive"), "", ""},
-		{"unknown management mode", withManagement("Sometimes"), "", "log-kind-unknown"},
-		{"Manual, and an extent is waiting to be archived", base.edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000101.LOG)"), "", "log-kind-unknown"},
+		{"unknown management mode", withManagement("Sometimes"), "", "log-not-identified"},
+		{"Manual, and an extent is waiting to be archived", base.edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000101.LOG)"), "", "log-not-identified"},
 		{"Manual, and there are R files", base.with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "not-checked"},
 		{"explicit Manual, and there are R files", withManagement("Manual").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "not-checked"},
-		{"Manual, and extents are held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16)"), "", "log-kind-unknown"},
+		{"Manual, and extents are held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16)"), "", "log-not-identified"},
 		{"Manual, and none is held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(0)"), defaultDeleted, ""},
 		{"Manual, and REUSESZ is blank", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ( )"), defaultDeleted, ""},
 		{"Automatic, and there are R files", withManagement("Automatic").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
 		{"Archive, and there are R files", withManagement("Archive").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
-		{"no qm.ini", base.without(qmini), "", "log-kind-unknown"},
-		{"no Log stanza", editIni("Log:", "Logs:"), "", "log-kind-unknown"},
-		{"truncated stanza", base.with(qmini, "Log:\n   LogType=LINEAR\n   LogManag"), "", "log-kind-unknown"},
+		{"no qm.ini", base.without(qmini), "", "log-not-identified"},
+		{"no Log stanza", editIni("Log:", "Logs:"), "", "log-not-identified"},
+		{"truncated stanza", base.with(qmini, "Log:\n   LogType=LINEAR\n   LogManag"), "", "log-not-identified"},
 		{"an indented stanza and carriage returns", base.with(qmini, "   Log:\r\n      LogType = linear\r\n LogPath= /var/mqm/log/QM1\r\n"), defaultDeleted, ""},
 	})
 }
@@ -124,8 +124,8 @@ func TestCircularLog(t *testing.T) {
 	base = base.with(activeDir, extentLines(0, 29))
 	for name, s := range map[string]fakeHost{"QMSTATUS and qm.ini say circular": base, "without LOGTYPE": base.edit(t, qmstatus, "LOGTYPE(CIRCULAR)", ""), "not running": base.without(qmstatus, dspmq)} {
 		facts := s.read(t)
-		if findingCodes(facts) != "log-not-pruned" || len(facts.Inventory.Segments) > 0 || facts.Inventory.Remover != recovery.ByManager {
-			t.Errorf("%s: got %+v, want no segments, ByManager and only log-not-pruned", name, facts.Inventory)
+		if findingCodes(facts) != "circular-log" || len(facts.Inventory.Segments) > 0 || facts.Inventory.Remover != recovery.ByManager {
+			t.Errorf("%s: got %+v, want no segments, ByManager and only circular-log", name, facts.Inventory)
 		}
 		if decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, conservative); len(decision.Findings) > 0 {
 			t.Errorf("%s: planning findings %v, want none", name, decision.Findings)
@@ -162,7 +162,7 @@ func TestRemoverAndArchiveLog(t *testing.T) {
 		{"ARCHLOG is not reported", withArchLog(""), recovery.ByManagerOnceArchived, "", "response-invalid"},
 		{"not a log extent", withArchLog("ARCHLOG(R0000102.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
 		{"ARCHLOG is after the current extent", withArchLog("ARCHLOG(S0000131.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
-		{"the extent that ARCHLOG names is missing", withArchLog("ARCHLOG(S0000098.LOG)"), recovery.ByManagerOnceArchived, "S0000100-S0000129", "extent-gap"},
+		{"the extent that ARCHLOG names is missing", withArchLog("ARCHLOG(S0000098.LOG)"), recovery.ByManagerOnceArchived, "S0000100-S0000129", "log-gap"},
 	} {
 		facts := c.log.read(t)
 		if got := extentsWithVerdict(facts, conservative, recovery.Archive); got != c.archives || deletedExtents(facts) != "" && c.remover != recovery.ByHousekeeper {
@@ -183,21 +183,21 @@ func TestDeleteOnlyOnActiveHost(t *testing.T) {
 	cases := []extentCase{
 		{"no dspmq", base.without(dspmq), defaultDeleted, ""},
 		{"translated dspmq, QMSTATUS responds", withDspmq("Läuft"), defaultDeleted, ""},
-		{"translated dspmq, no QMSTATUS", withDspmq("Läuft").without(qmstatus), "", "not-this-host"},
-		{"no responses", base.without(qmstatus, dspmq), "", "not-this-host"},
+		{"translated dspmq, no QMSTATUS", withDspmq("Läuft").without(qmstatus), "", "queue-manager-not-running"},
+		{"no responses", base.without(qmstatus, dspmq), "", "queue-manager-not-running"},
 		{"QMSTATUS without a state", base.edit(t, qmstatus, "STATUS(RUNNING)", "").without(dspmq), defaultDeleted, "not-checked"},
 		{"QMSTATUS without a state, and dspmq has it", base.edit(t, qmstatus, "STATUS(RUNNING)", ""), defaultDeleted, ""},
-		{"QMSTATUS without a state, and dspmq in another language", withDspmq("Läuft").edit(t, qmstatus, "STATUS(RUNNING)", ""), "", "not-this-host"},
-		{"QMSTATUS without a state, and dspmq without one", base.with(dspmq, "QMNAME(QM1)\n").edit(t, qmstatus, "STATUS(RUNNING)", ""), "", "not-this-host"},
-		{"QMSTATUS without a state, and dspmq fails", base.failing(dspmq, "killed").edit(t, qmstatus, "STATUS(RUNNING)", ""), "", "not-this-host"},
-		{"dspmq shows another queue manager", base.with(dspmq, "QMNAME(QM2) STATUS(Running)\n"), "", "not-this-host"},
-		{"dspmq shows no queue manager", base.with(dspmq, "AMQ7048E: The queue manager name is either not valid or not known.\n"), "", "not-this-host"},
-		{"starting", base.edit(t, qmstatus, "STATUS(RUNNING)", "STATUS(STARTING)"), "", "not-this-host"},
-		{"starting, and running a moment later", base.with(qmstatus, base.edit(t, qmstatus, "STATUS(RUNNING)", "STATUS(STARTING)").body(t, qmstatus), base.body(t, qmstatus)), "", "not-this-host"},
+		{"QMSTATUS without a state, and dspmq in another language", withDspmq("Läuft").edit(t, qmstatus, "STATUS(RUNNING)", ""), "", "queue-manager-not-running"},
+		{"QMSTATUS without a state, and dspmq without one", base.with(dspmq, "QMNAME(QM1)\n").edit(t, qmstatus, "STATUS(RUNNING)", ""), "", "queue-manager-not-running"},
+		{"QMSTATUS without a state, and dspmq fails", base.failing(dspmq, "killed").edit(t, qmstatus, "STATUS(RUNNING)", ""), "", "queue-manager-not-running"},
+		{"dspmq shows another queue manager", base.with(dspmq, "QMNAME(QM2) STATUS(Running)\n"), "", "queue-manager-not-running"},
+		{"dspmq shows no queue manager", base.with(dspmq, "AMQ7048E: The queue manager name is either not valid or not known.\n"), "", "queue-manager-not-running"},
+		{"starting", base.edit(t, qmstatus, "STATUS(RUNNING)", "STATUS(STARTING)"), "", "queue-manager-not-running"},
+		{"starting, and running a moment later", base.with(qmstatus, base.edit(t, qmstatus, "STATUS(RUNNING)", "STATUS(STARTING)").body(t, qmstatus), base.body(t, qmstatus)), "", "queue-manager-not-running"},
 		{"standbys are permitted", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "STANDBY(PERMIT)"), defaultDeleted, ""},
 	}
 	for _, state := range []string{"Running as standby", "Running elsewhere", "Running as secondary", "Replica", "Starting", "Quiescing", "Ending immediately", "Ended normally", "Ended unexpectedly"} {
-		cases = append(cases, extentCase{state, withDspmq(state), "", "not-this-host"})
+		cases = append(cases, extentCase{state, withDspmq(state), "", "queue-manager-not-running"})
 	}
 	runExtentCases(t, cases)
 }
@@ -209,7 +209,7 @@ func TestStoppedQueueManager(t *testing.T) {
 		with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-26T02:00:00Z,restart,,S0000109.LOG,\n2026-05-27T02:00:00Z,restart,,S0000112.LOG,\n2026-05-27T02:00:00Z,media,,S0000111.LOG,\n").
 		with(manifests, manifestColumns+manifestOf(110)+manifestOf(111)+manifestOf(113)+manifestOf(114)+manifestOf(133))
 	facts := host.read(t)
-	if findingCodes(facts) != "not-this-host" || deletedExtents(facts) != "" {
+	if findingCodes(facts) != "queue-manager-not-running" || deletedExtents(facts) != "" {
 		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Findings)
 	}
 	if got := extentsWithVerdict(facts, conservative, recovery.Archived); got != "S0000111 S0000113-S0000114 S0000133" {
@@ -240,12 +240,12 @@ func TestHistoryAheadOfExtents(t *testing.T) {
 		required int // number of recovery points that are used
 		findings string
 	}{
-		{"both points within the extents", history("S0000105.LOG", "S0000104.LOG"), 2, "not-this-host"},
-		{"restart point in the newest extent", history("S0000110.LOG", "S0000104.LOG"), 2, "not-this-host"},
-		{"the restart point is after the newest extent", history("S0000111.LOG", "S0000104.LOG"), 0, "not-this-host recovery-point-went-back"},
-		{"both points are after the newest extent", history("S0000130.LOG", "S0000125.LOG"), 0, "not-this-host recovery-point-went-back recovery-point-went-back"},
-		{"both points are from before the numbers wrapped", history("S9999999.LOG", "S9999998.LOG"), 2, "not-this-host"},
-		{"the restart point is after the newest extent, across the wrap", history("S0000001.LOG", "S9999998.LOG").with(activeDir, extentLines(9999990, 9999999)), 0, "not-this-host recovery-point-went-back"},
+		{"both points within the extents", history("S0000105.LOG", "S0000104.LOG"), 2, "queue-manager-not-running"},
+		{"restart point in the newest extent", history("S0000110.LOG", "S0000104.LOG"), 2, "queue-manager-not-running"},
+		{"the restart point is after the newest extent", history("S0000111.LOG", "S0000104.LOG"), 0, "queue-manager-not-running recovery-point-went-back"},
+		{"both points are after the newest extent", history("S0000130.LOG", "S0000125.LOG"), 0, "queue-manager-not-running recovery-point-went-back recovery-point-went-back"},
+		{"both points are from before the numbers wrapped", history("S9999999.LOG", "S9999998.LOG"), 2, "queue-manager-not-running"},
+		{"the restart point is after the newest extent, across the wrap", history("S0000001.LOG", "S9999998.LOG").with(activeDir, extentLines(9999990, 9999999)), 0, "queue-manager-not-running recovery-point-went-back"},
 		{"the queue manager is running and reports the points itself", defaultLog().with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n"), 2, ""},
 	} {
 		facts := c.log.read(t)

@@ -52,7 +52,7 @@ func (r *logReader) findZeroed(extents []extentAtOffset, states extentStates, ol
 
 func (r *logReader) reportZeroed(extents []Extent, advice string) {
 	if len(extents) > 0 {
-		r.AddFinding(finding.ExtentDamaged, "found only zeros at the start of %s; %s", joinNames(extents), advice)
+		r.AddFinding(finding.SegmentDamaged, "found only zeros at the start of %s; %s", joinNames(extents), advice)
 	}
 }
 

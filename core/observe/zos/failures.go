@@ -1,6 +1,7 @@
 package zos
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -39,9 +40,11 @@ func (g *Group) Failures() []finding.Finding {
 	findings := g.fullLogFindings()
 	for _, k := range keys {
 		e := g.Events[newest[k]]
-		f := finding.ForTarget(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text)
+		f := finding.ForTarget(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text).About(cmp.Or(e.Structure, e.Member))
 		switch {
-		case g.isUnresolved(newest[k]):
+		case g.isUnresolved(newest[k]) && f.Code == finding.StructureError:
+			f = f.Blocking() // its recovery may read any log
+		case g.isUnresolved(newest[k]): // deleting archive logs may be what lets the offload succeed
 			f.Severity = finding.Critical
 		case !e.At.IsZero() && g.Now.Sub(e.At.Time) > recentFailureAge:
 			f.Severity = finding.Info
@@ -69,7 +72,7 @@ func failureCode(e Event) finding.Code {
 	case e.Is("CSQJ008", "CSQE041"): // routine: a prompt to allow an offload; a reminder that a backup is old
 		return ""
 	case e.Is("CSQJ004", "CSQJ114", "CSQJ151"): // only one active log copy left; only one archive copy made; read error
-		return finding.LoggingError
+		return finding.LogError
 	case e.Is("CSQE142", "CSQE143", "CSQI034"), // connection to the structure lost; inconsistent data block
 		e.Is("CSQE241") && e.Values["STATUS"] == string(Failed),                                                     // a shared message data set has failed
 		e.Is("CSQE007") && (strings.Contains(e.Text, "EEPLSTRFAILURE") || strings.Contains(e.Text, "EEPLLOSSCONN")): // structure failed; connectivity lost
@@ -77,7 +80,7 @@ func failureCode(e Event) finding.Code {
 	case strings.HasSuffix(e.ID, "I"):
 		return ""
 	case e.Is("CSQJ"): // log manager
-		return finding.LoggingError
+		return finding.LogError
 	case e.Is("CSQE"): // coupling facility manager
 		return finding.StructureError
 	}
@@ -128,7 +131,8 @@ func (g *Group) fullLogFindings() []finding.Finding {
 		if waiting == 0 || waiting < total-int64(len(m.Log.Copies)) {
 			continue
 		}
-		f := finding.ForTarget(g.Name, finding.ActiveLogsFull, "%s: %d of %d active logs are full and not offloaded", m.Name, waiting, total)
+		f := finding.ForTarget(g.Name, finding.LogFull, "%s: %d of %d active logs are full and not offloaded", m.Name, waiting, total).
+			About(m.Name).WithMeasurement(float64(waiting), finding.Count).WithSeverity(finding.Critical)
 		// It is only a warning while a data set that is being written still has space.
 		if waiting < total && slices.ContainsFunc(m.Log.Copies, func(c LogCopy) bool { return c.Full.Value < 100 }) {
 			f.Severity = finding.Warning

@@ -64,18 +64,18 @@ func TestFailures(t *testing.T) {
 		want  string   // the findings, as formatted by summarize
 	}{
 		"normal offload":                        {"01.50.00 *07 CSQJ008E !QMA1 1 OF 4 ACTIVE LOGS ARE FULL\n", oneLogWaiting, ""},
-		"the last active log is in use":         {"", []string{"0 of 4", "3 of 4"}, "warning active-logs-full"},
-		"the last active log is full":           {"", []string{"0 of 4", "3 of 4", "1      5 ", "1    100 ", "2      5 ", "2    100 "}, "critical active-logs-full"},
-		"all logs full":                         {"", []string{"0 of 4", "4 of 4"}, "critical active-logs-full"},
-		"offload keeps failing":                 {offloadFailed + offloadFailed, oneLogWaiting, "critical logging-error"},
-		"offload failed, but no log is waiting": {offloadFailed, nil, "warning logging-error"},
-		"a later offload succeeded":             {offloadFailed + "01.51.00 CSQJ003I !QMA1 X\n", oneLogWaiting, "warning logging-error"},
-		"only another member offloaded later":   {offloadFailed + "01.51.00 CSQJ003I !QMA2 X\n", oneLogWaiting, "critical logging-error"},
-		"the error is newer than the status":    {"02.01.00 CSQJ111A !QMA1 OUT OF SPACE\n", nil, "critical logging-error"},
-		"an old error is resolved":              {"2026-05-01 " + offloadFailed, nil, "info logging-error"},
-		"an old error is unresolved":            {"2026-05-01 " + offloadFailed, oneLogWaiting, "critical logging-error"},
-		"an unknown error without a time":       {"CSQJ999E !QMA1 X\n", nil, "warning logging-error"},
-		"one log copy is inactive":              {"CSQJ004I !QMA1 ACTIVE LOG COPY 2 INACTIVE\n", nil, "warning logging-error"},
+		"the last active log is in use":         {"", []string{"0 of 4", "3 of 4"}, "warning log-full"},
+		"the last active log is full":           {"", []string{"0 of 4", "3 of 4", "1      5 ", "1    100 ", "2      5 ", "2    100 "}, "critical log-full"},
+		"all logs full":                         {"", []string{"0 of 4", "4 of 4"}, "critical log-full"},
+		"offload keeps failing":                 {offloadFailed + offloadFailed, oneLogWaiting, "critical log-error"},
+		"offload failed, but no log is waiting": {offloadFailed, nil, "warning log-error"},
+		"a later offload succeeded":             {offloadFailed + "01.51.00 CSQJ003I !QMA1 X\n", oneLogWaiting, "warning log-error"},
+		"only another member offloaded later":   {offloadFailed + "01.51.00 CSQJ003I !QMA2 X\n", oneLogWaiting, "critical log-error"},
+		"the error is newer than the status":    {"02.01.00 CSQJ111A !QMA1 OUT OF SPACE\n", nil, "critical log-error"},
+		"an old error is resolved":              {"2026-05-01 " + offloadFailed, nil, "info log-error"},
+		"an old error is unresolved":            {"2026-05-01 " + offloadFailed, oneLogWaiting, "critical log-error"},
+		"an unknown error without a time":       {"CSQJ999E !QMA1 X\n", nil, "warning log-error"},
+		"one log copy is inactive":              {"CSQJ004I !QMA1 ACTIVE LOG COPY 2 INACTIVE\n", nil, "warning log-error"},
 		"structure failed":                      {structureFailed, statusFailed, "critical structure-error"},
 		"structure recovered":                   {structureFailed, nil, "warning structure-error"},
 		"a shared message data set failed":      {"CSQE241I !QMA1 SMDS(QMA1) CFSTRUCT(APPSTR1) now has STATUS(FAILED)\n", nil, "warning structure-error"},
@@ -102,8 +102,8 @@ func TestCheckpointBeyondLog(t *testing.T) {
 		edits []string
 		want  string
 	}{
-		"running member, checkpoint before DISPLAY LOG": {before, nil, "critical checkpoint-beyond-log"},
-		"stopped member": {after, []string{"!QMA1    ACTIVE  ", "!QMA1    INACTIVE"}, "critical checkpoint-beyond-log"},
+		"running member, checkpoint before DISPLAY LOG": {before, nil, "critical recovery-point-invalid"},
+		"stopped member": {after, []string{"!QMA1    ACTIVE  ", "!QMA1    INACTIVE"}, "critical recovery-point-invalid"},
 		"DISPLAY LOG shows an RBA after the checkpoint": {before, []string{"Latest RBA=0000003000F5C28C", "Latest RBA=0000003000F60000"}, ""},
 		"running member, checkpoint after DISPLAY LOG":  {after, nil, ""},
 	} {

@@ -141,7 +141,7 @@ func (r *reader) checkReportsComplete(name, command string, response mqsc.Respon
 		// with its totals.
 		hasEndLine := slices.ContainsFunc([]string{"CSQE280", "CSQE285", "CSQJ322", "CSQ5102"}, m.Is)
 		if hasEndLine && !m.Ended() || m.Is("CSQJ370") && m.LogStatus().Total == "" {
-			r.addFinding(finding.ReportIncomplete, "%s: %s: report %s lacks its last line, so rows may be missing", name, command, m.ID)
+			r.addFinding(finding.NotChecked, "%s: %s: report %s lacks its last line, so rows may be missing", name, command, m.ID)
 		}
 	}
 }

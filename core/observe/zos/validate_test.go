@@ -253,15 +253,15 @@ func TestInvalidResponses(t *testing.T) {
 	}
 }
 
-// Removing the last line of any report must cause a report-incomplete warning.
+// Removing the last line of any report must cause a not-checked warning.
 func TestTruncatedReports(t *testing.T) {
 	for _, last := range []string{
 		"End of SMDS usage report", "End of SMDS buffer usage report", "End of LOG report",
 		"End of ARCHIVE report", "End of queue managers report", "Full logs to offload - 0 of 4",
 	} {
 		g := editedExample(t, zos.DataSets|zos.Logs|zos.Archives, last+"\n", "")
-		if got := summarize(g.Findings); got != "warning report-incomplete" {
-			t.Errorf("without %q: findings = %q, want one report-incomplete warning", last, got)
+		if got := summarize(g.Findings); got != "warning not-checked" {
+			t.Errorf("without %q: findings = %q, want one not-checked warning", last, got)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 // unknown unless it is listed as ignorable. A stopped queue manager turns pending into
 // failed.
 func TestObservationResult(t *testing.T) {
-	stopped, ignorable := finding.New(finding.NotRunningOnThisHost, "it has ended"), finding.New(finding.NameClash, "two of a name")
+	stopped, ignorable := finding.New(finding.QueueManagerNotRunning, "it has ended"), finding.New(finding.DuplicateSegmentName, "two of a name")
 	unreadable, info := finding.New(finding.ResponseInvalid, "torn"), finding.New(finding.NotChecked, "not checked")
 	tests := map[string]struct {
 		findings []finding.Finding
@@ -34,7 +34,7 @@ func TestObservationResult(t *testing.T) {
 		"unreadable response from a stopped queue manager": {[]finding.Finding{stopped, unreadable}, sdk.Pending, sdk.Result{State: sdk.Unknown, Evidence: "torn"}},
 	}
 	for name, test := range tests {
-		observation := Observation{Findings: test.findings, Stopped: finding.NotRunningOnThisHost, Ignorable: []finding.Code{finding.NameClash}}
+		observation := Observation{Findings: test.findings, Stopped: finding.QueueManagerNotRunning, Ignorable: []finding.Code{finding.DuplicateSegmentName}}
 		got := observation.Result(func() (sdk.State, string) { return test.state, "x" })
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s: result differs (-want +got):\n%s", name, diff)

@@ -50,32 +50,32 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 	if !request.Config.Bool("record_images") || request.Round > 1 {
 		return ImagePlan{}
 	}
-	skip := func(code finding.Code, format string, args ...any) ImagePlan {
+	skip := func(severity finding.Severity, format string, args ...any) ImagePlan {
 		return ImagePlan{Findings: []finding.Finding{
-			finding.New(code, "%s: media images skipped: %s", request.Target.Name, fmt.Sprintf(format, args...)),
+			finding.ForTarget(request.Target.Name, finding.ImagesNotRecorded, "media images skipped: %s", fmt.Sprintf(format, args...)).WithSeverity(severity),
 		}}
 	}
 	manager := decision.Managers[0]
 	if reason := p.skipReason(ctx, decision, request, host); reason != "" {
-		return skip(finding.NoImages, "%s", reason)
+		return skip(finding.Info, "%s", reason)
 	}
 	size, err := EstimateImageSize(ctx, host, request.Target, manager.Inventory, p.Segment)
 	if err != nil {
-		return skip(finding.ImageSizeUnknown, "cannot estimate their size: %v", err)
+		return skip(finding.Warning, "cannot estimate their size: %v", err)
 	}
 	pool, err := p.Space()
 	if err != nil {
-		return skip(finding.ImageSizeUnknown, "they would write %s; free space is unknown: %v", size, err)
+		return skip(finding.Warning, "they would write %s; free space is unknown: %v", size, err)
 	}
 	space := newImageSpace(pool, request.Config.Int("images_leave_free"))
 	if !space.fits(size) {
-		return skip(finding.ImageWouldNotFit, "they would write %s; %s", size, space)
+		return skip(finding.Warning, "they would write %s; %s", size, space)
 	}
 	media, segmentsBehind, _ := Oldest(manager.Inventory, recovery.Media)
 	actions, err := p.Actions(fmt.Sprintf("advances the media recovery point, which is %s behind %s (%s); writes %s; %s",
 		humanize.Count(segmentsBehind, p.Segment), p.Current, media.Name, size, space))
 	if err != nil {
-		return skip(finding.NoImages, "%v", err)
+		return skip(finding.Info, "%v", err)
 	}
 	return ImagePlan{actions, []finding.Finding{p.freedByImages(manager, request)}}
 }
@@ -139,7 +139,7 @@ func (p ImagePlanner) rangeHoldingLog(ctx context.Context, inventory recovery.In
 // most after the images are recorded.
 func (t Terms) freedByImages(manager recovery.ManagerDecision, request sdk.Request) finding.Finding {
 	if manager.Inventory.Remover != recovery.ByHousekeeper {
-		return finding.New(finding.AfterImages, "%s: the queue manager itself removes the %s that the images make superfluous", request.Target.Name, humanize.Plural(t.Segment))
+		return finding.New(finding.ImagesPlanned, "%s: the queue manager itself removes the %s that the images make superfluous", request.Target.Name, humanize.Plural(t.Segment))
 	}
 	deletableNow, deletableAfter := Deletable(manager), Deletable(DecideAfterImages(manager.Inventory, request.Retention))
 	var present int
@@ -155,7 +155,7 @@ func (t Terms) freedByImages(manager recovery.ManagerDecision, request sdk.Reque
 			bytesAfter += s.Bytes
 		}
 	}
-	return finding.New(finding.AfterImages, "%s: of %s, up to %d (%s) could be deleted after recording media images; %d (%s) can be deleted now",
+	return finding.New(finding.ImagesPlanned, "%s: of %s, up to %d (%s) could be deleted after recording media images; %d (%s) can be deleted now",
 		request.Target.Name, humanize.Count(present, t.Segment), len(deletableAfter), BytesRoundedUp(bytesAfter), len(deletableNow), humanize.Bytes(bytesNow))
 }
 
@@ -194,7 +194,7 @@ func DecideAfterImages(inventory recovery.Inventory, rule recovery.RetentionRule
 	}
 	rule.MaxDeletes, rule.MaxPercent = 0, 0
 	rule.Margin, rule.KeepNewest = 0, 0
-	if rule.Strategy != recovery.Conservative && rule.Unsaved == recovery.HoldUnsaved {
+	if rule.Strategy != recovery.Conservative && rule.Unsaved == recovery.DeferUnsaved {
 		rule.Unsaved = recovery.SaveUnsaved
 	}
 	return recovery.Decide([]recovery.Inventory{inventory}, rule).Managers[0]

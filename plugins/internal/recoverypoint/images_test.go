@@ -47,7 +47,7 @@ func drawInventory(t *rapid.T) recovery.Inventory {
 func drawRule(t *rapid.T) recovery.RetentionRule {
 	return recovery.RetentionRule{
 		Strategy:   rapid.SampledFrom([]recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(t, "strategy"),
-		Unsaved:    rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
+		Unsaved:    rapid.SampledFrom([]recovery.Unsaved{recovery.DeferUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
 		Margin:     rapid.IntRange(0, 2).Draw(t, "margin"),
 		KeepNewest: rapid.IntRange(0, 3).Draw(t, "keep_newest"),
 		MaxDeletes: rapid.IntRange(0, 4).Draw(t, "max_deletes"), MaxPercent: rapid.SampledFrom([]int{0, 50, 90}).Draw(t, "max_percent"),

@@ -93,9 +93,9 @@ func PinFindings(target, pointName string, kind recovery.RangeKind, required rec
 	if len(matching) == 0 {
 		return nil
 	}
-	code, names := finding.PinnedByUnitOfWork, listPins(matching, "more unit", " of work")
+	code, names := finding.RecoveryPointPinned, listPins(matching, "more unit", " of work")
 	if kind == recovery.Media {
-		code, names = finding.PinnedByQueue, listQueues(matching)
+		code, names = finding.RecoveryPointPinned, listQueues(matching)
 	}
 	return []finding.Finding{finding.New(code, "%s: the %s is held at %s by %s", target, pointName, required.Name, strings.Join(names, ", "))}
 }

@@ -39,14 +39,14 @@ func TestPinFindings(t *testing.T) {
 		code finding.Code
 		want string // the list of pins in the finding; empty if there is no finding
 	}{
-		{recovery.Media, []observe.Pin{queue("a", 0), queue("b", 7), unit("u"), inOtherSegment}, finding.PinnedByQueue, "b, a"},
-		{recovery.Media, empty, finding.PinnedByQueue, "e1, e2, e3, e4, e5"},
-		{recovery.Media, append([]observe.Pin{queue("a", 0)}, empty...), finding.PinnedByQueue, "6 queues without messages"},
-		{recovery.Media, append([]observe.Pin{queue("a", 1), queue("?", -1), queue("b", 2)}, empty...), finding.PinnedByQueue, "b, a, ?, 5 more queues without messages"},
-		{recovery.Media, []observe.Pin{queue("a", 1), queue("b", 2), queue("c", 3), queue("d", 4), queue("e", 5), queue("f", 6)}, finding.PinnedByQueue, "f, e, d, c, b, 1 more queue with messages"},
-		{recovery.Media, []observe.Pin{queue("a", 1), queue("b", 2), queue("c", 3), queue("d", 4), queue("e", 5), queue("z", 0)}, finding.PinnedByQueue, "e, d, c, b, a, 1 more queue without messages"},
-		{recovery.Restart, []observe.Pin{unit("u"), queue("a", 1)}, finding.PinnedByUnitOfWork, "u"},
-		{recovery.Restart, []observe.Pin{unit("1"), unit("2"), unit("3"), unit("4"), unit("5"), unit("6"), unit("7")}, finding.PinnedByUnitOfWork, "1, 2, 3, 4, 5, 2 more units of work"},
+		{recovery.Media, []observe.Pin{queue("a", 0), queue("b", 7), unit("u"), inOtherSegment}, finding.RecoveryPointPinned, "b, a"},
+		{recovery.Media, empty, finding.RecoveryPointPinned, "e1, e2, e3, e4, e5"},
+		{recovery.Media, append([]observe.Pin{queue("a", 0)}, empty...), finding.RecoveryPointPinned, "6 queues without messages"},
+		{recovery.Media, append([]observe.Pin{queue("a", 1), queue("?", -1), queue("b", 2)}, empty...), finding.RecoveryPointPinned, "b, a, ?, 5 more queues without messages"},
+		{recovery.Media, []observe.Pin{queue("a", 1), queue("b", 2), queue("c", 3), queue("d", 4), queue("e", 5), queue("f", 6)}, finding.RecoveryPointPinned, "f, e, d, c, b, 1 more queue with messages"},
+		{recovery.Media, []observe.Pin{queue("a", 1), queue("b", 2), queue("c", 3), queue("d", 4), queue("e", 5), queue("z", 0)}, finding.RecoveryPointPinned, "e, d, c, b, a, 1 more queue without messages"},
+		{recovery.Restart, []observe.Pin{unit("u"), queue("a", 1)}, finding.RecoveryPointPinned, "u"},
+		{recovery.Restart, []observe.Pin{unit("1"), unit("2"), unit("3"), unit("4"), unit("5"), unit("6"), unit("7")}, finding.RecoveryPointPinned, "1, 2, 3, 4, 5, 2 more units of work"},
 		{recovery.Restart, empty, "", ""},
 		{recovery.Media, nil, "", ""},
 	}

@@ -75,11 +75,11 @@ Alerts and scripts can match on the code. [CHANGELOG.md](../../CHANGELOG.md) lis
 
 | Severity | Effect on a run |
 | --- | --- |
-| critical | Deletion is blocked on the target. The exit code is 3. |
-| warning | The plan is valid, but needs attention. The exit code is 3 only with ` + "`--fail-on warning`" + `. |
-| info | None. |
+| critical | MQ has stopped working or soon will, a recovery would fail, or housekeeping cannot proceed. The exit code is 3. |
+| warning | Act within days. The exit code is 3 only with ` + "`--fail-on warning`" + `. |
+| info | No action is needed. |
 
-This page gives the default severity of each code; a report may show another.
+Severity does not decide whether deletion is blocked. This page gives the default of both for each code; a report may show another.
 A third-party plugin documents its own codes.
 `
 
@@ -97,15 +97,16 @@ func TestReferenceFindings(t *testing.T) {
 		fmt.Fprintf(&page, "\n**%s:**\n%s\n", upperFirst(severity.String()), strings.Join(links, ",\n"))
 	}
 	for _, entry := range finding.Catalog() {
-		var links []string
-		for _, name := range entry.Links() {
-			links = append(links, markdownText("docs/"+name))
+		effect := upperFirst(entry.Severity.String())
+		if entry.BlocksDeletion {
+			effect += "; blocks deletion"
 		}
-		if len(links) == 0 {
-			t.Errorf("%s refers to no page of the manual", entry.Code)
+		fmt.Fprintf(&page, "\n## %s\n\n**%s.** %s\n\n%s\n", entry.Code, effect, markdownText(entry.Meaning), markdownText(entry.Remedy))
+		for _, advice := range [][2]string{{"IBM i", entry.IBMi}, {"Multiplatforms", entry.Multiplatforms}, {"z/OS", entry.ZOS}} {
+			if advice[1] != "" {
+				fmt.Fprintf(&page, "\n- %s: %s\n", advice[0], markdownText(advice[1]))
+			}
 		}
-		fmt.Fprintf(&page, "\n## %s\n\n**%s.** %s\n\nWhat to do: %s\nSee %s.\n", entry.Code,
-			upperFirst(entry.Severity.String()), markdownText(entry.Meaning), markdownText(entry.Remedy), strings.Join(links, " and "))
 	}
 	checkReferencePage(t, "findings.md", "Findings", "the catalog in core/finding", page.String())
 }

@@ -93,7 +93,7 @@ func TestGoingLivePage(t *testing.T) {
 		},
 		monitor: func() {
 			// A warning raises the alert until a run no longer reports it.
-			runner.run(monitor + " # exit 3: active-span-long")
+			runner.run(monitor + " # exit 3: log-filling")
 			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Restart = 120 }); err != nil {
 				t.Fatal(err)
 			}

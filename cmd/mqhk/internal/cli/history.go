@@ -178,8 +178,8 @@ func formatApplyCounts(summary daemon.RunSummary, totals record.Totals) string {
 	if summary.BytesFreed > 0 {
 		text += fmt.Sprintf(", %s freed", humanize.Bytes(summary.BytesFreed))
 	}
-	if totals.Hold > 0 {
-		text += fmt.Sprintf(", %d held", totals.Hold)
+	if totals.Defer > 0 {
+		text += fmt.Sprintf(", %d deferred", totals.Defer)
 	}
 	if totals.Lost > 0 {
 		text += fmt.Sprintf(", %d LOST", totals.Lost)
@@ -189,7 +189,7 @@ func formatApplyCounts(summary daemon.RunSummary, totals record.Totals) string {
 
 // formatPlanCounts summarizes the decisions of a plan.
 func formatPlanCounts(totals record.Totals) string {
-	text := fmt.Sprintf("%d of %d eligible for deletion, %d held", totals.Delete, totals.Segments, totals.Hold)
+	text := fmt.Sprintf("%d of %d eligible for deletion, %d deferred", totals.Delete, totals.Segments, totals.Defer)
 	if totals.Waiting > 0 {
 		text += fmt.Sprintf(", %d WAITING FOR A STORE", totals.Waiting)
 	}

@@ -55,7 +55,7 @@ snapshot, or while the queue manager is still stopped: these points only move
 forward, so an earlier position is safe and a later one is not.`
 
 	savedHelp = `Record that your own backup saved a segment. IBM MQ does not show whether an
-extent was saved, so with unsaved = "hold" or an external store, an extent is kept
+extent was saved, so with unsaved = "defer" or an external store, an extent is kept
 until it has this note.`
 
 	replayedHelp = `Record that a backup queue manager or another site has replayed the log up to and

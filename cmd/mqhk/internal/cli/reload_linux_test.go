@@ -56,7 +56,7 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 			record, err := d.Agent.Run(t.Context(), daemon.ScheduledRun{Task: task, Key: scenario})
 			f.must(err)
 			findings := record.Targets[0].Findings
-			suspended := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
+			suspended := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.RunStopped })
 			if after := len(f.receivers()); suspended != wantSuspended || (after < before) != wantDeletes {
 				t.Fatalf("%s: %d of %d receivers left; findings: %v", scenario, after, before, findings)
 			}

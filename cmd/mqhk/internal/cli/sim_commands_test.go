@@ -66,7 +66,7 @@ func TestMultiplatformsPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
 				mqhk(t, slices.Concat([]string{"target", "record"}, sourceFlags, []string{"-o", file})...)
 				policies := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
 				direct := planJSON(t, append(policies, sourceFlags...)...)
-				if strings.Contains(fmt.Sprint(direct), string(finding.DirectoryNotVerified)) {
+				if strings.Contains(fmt.Sprint(direct), string(finding.LogNotIdentified)) {
 					t.Fatalf("connection %s: qm.ini names the log of another estate", connection)
 				}
 				replayed := planJSON(t, append(policies, "--transcript", file)...)

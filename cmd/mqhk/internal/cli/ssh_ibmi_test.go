@@ -137,7 +137,7 @@ func TestIBMiArchiveAndRestoreOverSSH(t *testing.T) {
 func TestIBMiCheckOverSSH(t *testing.T) {
 	r := newRemoteIBMi(t, "MQHK")
 	r.expect(`(?s)user profile MQHK.*no +required +plan +AMQJRNINF can be read.*AMQ8135E.*GRTOBJAUT OBJ\(QSYS/QM\$A#@\.1\) OBJTYPE\(\*LIB\) USER\(MQHK\)`, "target", "check", "ORDERS")
-	r.expect(`(?s)journal-unknown.*no\s+authority.*mqhk\s+target\s+check`, "plan", "--policy", "aggressive")
+	r.expect(`(?s)log-not-identified.*no\s+authority.*mqhk\s+target\s+check`, "plan", "--policy", "aggressive")
 
 	r.expect(`yes +required +plan +SFTP`, "target", "check", "ORDERS")
 	if err := os.WriteFile(filepath.Join(r.bin, "sftp-server"), []byte("#!/bin/sh\necho Welcome\n"), 0o700); err != nil {

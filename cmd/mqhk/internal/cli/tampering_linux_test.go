@@ -28,7 +28,7 @@ func TestMissingStoreIsNotLostReceivers(t *testing.T) {
 	f.mqhk(f.applyArgs()...)
 	f.must(os.Rename(f.path("vault"), f.path("vault.x")))
 	out := f.expect(cliutil.ExitCritical, `store "vault" is missing`, "plan", "--policy", f.policy)
-	if strings.Contains(out, "receiver-lost") {
+	if strings.Contains(out, "segment-missing") {
 		t.Errorf("receivers are reported lost:\n%s", out)
 	}
 }

@@ -129,7 +129,7 @@ func newBuilder(g *zos.Group, rules Rules) *builder {
 		case m.LogsError != "":
 			b.blockAll(finding.NoResponse, "cannot list the archive logs: %s", m.LogsError)
 		case m.BSDS == nil:
-			b.blockAll(finding.BSDSNotRead, "the BSDS of %s was not read", m.Name)
+			b.blockAll(finding.ListIncomplete, "the BSDS of %s was not read", m.Name)
 		}
 		if m.BSDS != nil {
 			l.logMap = b.logMaps.Members[m.Name]

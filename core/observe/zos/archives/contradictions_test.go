@@ -32,13 +32,13 @@ func TestContradictoryData(t *testing.T) {
 		{name: "an archive name is reused by another member", change: func(g *zos.Group) {
 			archiveEntry(g, 0, 1, 0).DataSet = archiveEntry(g, 1, 1, 9).DataSet
 			g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, g.Members[1].Archives.NonVSAM...)
-		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateArchiveName)},
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateSegmentName)},
 		{name: "both copies listed as copy 1", change: func(g *zos.Group) {
 			report := g.Members[0].BSDS
 			report.Archive[0] = slices.Insert(slices.Clone(report.Archive[0]), 1, report.Archive[1][0])
 			report.Archive[1] = report.Archive[1][1:]
-		}, kept: "QMA1 -, QMBK 5", findings: string(finding.DuplicateArchiveName)},
-		{name: "two page set backups must be recoverable, but only one is noted", rules: twoGenerations, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
+		}, kept: "QMA1 -, QMBK 5", findings: string(finding.DuplicateSegmentName)},
+		{name: "two page set backups must be recoverable, but only one is noted", rules: twoGenerations, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
 		{name: "a backup noted twice counts once", rules: twoGenerations, change: func(g *zos.Group) {
 			moreNotes := []zos.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
 			moreNotes[1].At = moreNotes[0].At.Add(time.Hour)
@@ -50,19 +50,19 @@ func TestContradictoryData(t *testing.T) {
 		{name: "the noted RBA is not written yet", change: func(g *zos.Group) {
 			g.Members[0].Log.Latest, g.Members[0].BSDS.HighestWritten = rbaIn(7), rbaIn(7)
 		}, kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
-		{name: "the rules require one extra page set backup, which is not noted", rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
+		{name: "the rules require one extra page set backup, which is not noted", rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
 		{name: "an archive has the name of an active log", change: func(g *zos.Group) {
 			g.Members[1].BSDS.Active[0][0].DataSet = archiveEntry(g, 0, 1, 0).DataSet
-		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateArchiveName)},
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateSegmentName)},
 		{name: "a structure backup needs the log of a non-member", change: func(g *zos.Group) {
 			g.Structures[0].Backup.Logs = []string{"QMA1", "QMZ9"}
-		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
-		{name: "the administration structure has failed", change: func(g *zos.Group) { g.Admin.Status = zos.Failed }, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
+		{name: "the administration structure has failed", change: func(g *zos.Group) { g.Admin.Status = zos.Failed }, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
 		{name: "a backup that ends before it begins", change: func(g *zos.Group) {
 			b := &g.Structures[0].Backup
 			b.Start, b.End = rbaIn(10), rbaIn(9)
-		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
-		{name: "the Db2 table has no backup of the structure", change: func(g *zos.Group) { g.HasRepository = true }, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
+		{name: "the Db2 table has no backup of the structure", change: func(g *zos.Group) { g.HasRepository = true }, kept: "QMA1 -, QMBK -", findings: string(finding.BackupUnusable)},
 		{name: "the two copies of a log have different start LRSNs, and the lower one is used", change: func(g *zos.Group) {
 			usePageSetBackupsInCurrentRange(g)
 			archiveEntry(g, 1, 1, 10).StartLRSN = lrsnIn(4)

@@ -53,7 +53,7 @@ const (
 // it.
 //
 // Every strategy retains the same data sets as the strategy "conservative", because the
-// others rely on a store and mqhk has none for z/OS logs. A critical finding about any
+// others rely on a store and mqhk has none for z/OS logs. A blocking finding about any
 // member of the queue-sharing group blocks all members, because the recovery of a
 // coupling facility structure reads all their logs. extra holds additional findings of
 // the caller, which block in the same way.
@@ -71,9 +71,9 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 	effective.KeepNewest *= bsds.Copies
 	effective.MaxDeletes, effective.MaxPercent = 0, 0 // applied later, by the caller and by checkMaxPercent
 
-	blocking := criticalFindings(extra, g.Findings, g.Failures())
+	blocking := blockingFindings(extra, g.Findings, g.Failures())
 	for i := range f.Logs {
-		blocking = append(blocking, criticalFindings(f.Logs[i].Inventory.Findings)...)
+		blocking = append(blocking, blockingFindings(f.Logs[i].Inventory.Findings)...)
 	}
 	decision := recovery.Decide(f.inventories(blocking), effective)
 	for logIndex, manager := range decision.Managers {
@@ -84,8 +84,8 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 		}
 		decision.Findings = append(checkMaxPercent(manager.Inventory, manager.Verdicts, rule.MaxPercent), decision.Findings...)
 	}
-	// If the decision itself found a critical problem on one member, block all members.
-	if more := criticalFindings(decision.Findings); len(more) > 0 {
+	// If the decision itself found a blocking problem on one member, block all members.
+	if more := blockingFindings(decision.Findings); len(more) > 0 {
 		decision.Managers = recovery.Decide(f.inventories(slices.Concat(blocking, more)), effective).Managers
 	}
 	decision.Rule = rule
@@ -113,9 +113,9 @@ func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPer
 		"%s: %d of %d log data sets are eligible, more than max_percent = %d", inv.QueueManager, eligible, present, maxPercent)}
 }
 
-// criticalFindings returns the critical findings of the lists.
-func criticalFindings(lists ...[]finding.Finding) []finding.Finding {
-	return slices.DeleteFunc(slices.Concat(lists...), func(f finding.Finding) bool { return f.Severity != finding.Critical })
+// blockingFindings returns the findings that block deletion.
+func blockingFindings(lists ...[]finding.Finding) []finding.Finding {
+	return slices.DeleteFunc(slices.Concat(lists...), func(f finding.Finding) bool { return !f.BlocksDeletion })
 }
 
 // inventories returns each member's inventory with the blocking findings added.

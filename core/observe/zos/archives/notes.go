@@ -73,12 +73,12 @@ func (b *builder) addPageSetBackups(l *memberLog) {
 	notes, notedBackups := b.group.PageSetNotes(l.member.Name, b.rules.MaxBackups())
 	switch {
 	case len(notes) == 0:
-		l.addFinding(finding.PageSetBackupNotNoted, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name)
+		l.addFinding(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name)
 	case notedBackups < b.rules.Generations:
-		l.addFinding(finding.PageSetBackupNotNoted, "%d page set backups are kept (page_set_generations) but only "+
+		l.addFinding(finding.BackupUnusable, "%d page set backups are kept (page_set_generations) but only "+
 			"%d noted: the logs that the others need are unknown", b.rules.Generations, notedBackups)
 	case notedBackups < b.rules.MaxBackups():
-		l.addFinding(finding.PageSetBackupNotNoted, "the strategy retains one spare page set backup in addition to the %d that the site "+
+		l.addFinding(finding.BackupUnusable, "the strategy retains one spare page set backup in addition to the %d that the site "+
 			"keeps, but it is not noted: deletion is blocked until the next backup is noted", b.rules.Generations)
 	}
 	for _, n := range notes {
@@ -123,7 +123,7 @@ func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
 	case loc == withinLog:
 		l.requireFromIndex(recovery.PageSet, l.oldestForPageSets(index, rba), source)
 	case loc == beforeLog:
-		l.addFinding(finding.PageSetBackupTooOld, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source)
+		l.addFinding(finding.BackupUnusable, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source)
 		l.requireFromIndex(recovery.PageSet, 0, source)
 	default:
 		l.reportUnlocated(rba, loc, source)

@@ -89,7 +89,7 @@ func (l *memberLog) reportUnlocated(rba bsds.RBA, loc location, source string) {
 	case !rba.Known():
 		l.addFinding(finding.RecoveryPointInvalid, "%s has no RBA", source)
 	default:
-		l.addFinding(finding.PositionsNotComparable, "%s has %d bytes, but the RBAs in the BSDS have %d", source, rba.Width(), l.width)
+		l.addFinding(finding.RecoveryPointInvalid, "%s has %d bytes, but the RBAs in the BSDS have %d", source, rba.Width(), l.width)
 	}
 }
 

@@ -31,9 +31,9 @@ func TestUsageRanges(t *testing.T) {
 		{name: "the current page sets are the oldest", change: usage(func(u *zos.LogUsage) { u.PageSets.From = rbaIn(4) }), kept: "QMA1 4, QMBK 5"},
 		{name: "no DISPLAY USAGE response", change: usage(func(u *zos.LogUsage) { *u = zos.LogUsage{} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
 		{name: "no restart RBA", change: usage(func(u *zos.LogUsage) { u.Restart = bsds.RBA{} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
-		{name: "restart before the oldest log", change: usage(func(u *zos.LogUsage) { u.Restart = rba(0x1000) }), kept: "QMA1 -, QMBK 5", findings: "log-data-set-missing"},
+		{name: "restart before the oldest log", change: usage(func(u *zos.LogUsage) { u.Restart = rba(0x1000) }), kept: "QMA1 -, QMBK 5", findings: "segment-missing"},
 		{name: "restart after the newest log", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(20) }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
-		{name: "an 8-byte restart RBA where the BSDS has 6-byte RBAs", change: usage(func(u *zos.LogUsage) { u.Restart = u.Restart.Wide() }), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
+		{name: "an 8-byte restart RBA where the BSDS has 6-byte RBAs", change: usage(func(u *zos.LogUsage) { u.Restart = u.Restart.Wide() }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "restart at the first byte of a range", change: func(g *zos.Group) {
 			usePageSetBackupsInCurrentRange(g)
 			g.Members[0].Usage.Restart = rba(firstByte + 7*rangeBytes)
@@ -113,5 +113,5 @@ func TestStandalone(t *testing.T) {
 	retentionCase{name: "the queue manager is really in a group", change: func(g *zos.Group) {
 		makeStandalone(g)
 		g.Members[0].Usage.Structures = zos.OldestLRSN{From: lrsnIn(10), Printed: true}
-	}, kept: "QMA1 -", findings: string(finding.ArchivesFrozen)}.run(t)
+	}, kept: "QMA1 -", findings: string(finding.BackupUnusable)}.run(t)
 }

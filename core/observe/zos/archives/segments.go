@@ -174,7 +174,7 @@ func (l *memberLog) pairCopies() {
 	for i := range l.dataSets {
 		sameRangeAsPrevious := i > 0 && l.segments[i].From == l.segments[i-1].From && l.segments[i].To == l.segments[i-1].To
 		if sameRangeAsPrevious && l.dataSets[i].Copy > 0 && l.dataSets[i].Copy == l.dataSets[i-1].Copy {
-			l.addFinding(finding.DuplicateArchiveName, "%s and %s both belong to copy %d and hold the same log range", l.segments[i-1].ID.Name, l.segments[i].ID.Name, l.dataSets[i].Copy)
+			l.addFinding(finding.DuplicateSegmentName, "%s and %s both belong to copy %d and hold the same log range", l.segments[i-1].ID.Name, l.segments[i].ID.Name, l.dataSets[i].Copy)
 		}
 		// The other copy is the previous or the next segment. Gaps and the active logs, whose
 		// Copy is 0, have none.
@@ -262,7 +262,7 @@ func (l *memberLog) validateRange(log *bsds.Log) bool {
 	case !log.Start.Known() || !log.End.Known():
 		l.addFinding(finding.ResponseInvalid, "the BSDS has no RBA range for %s", log.DataSet)
 	case !ok || log.Start.Width() != l.width:
-		l.addFinding(finding.PositionsNotComparable, "the RBAs of %s in the BSDS have %d bytes, but others have %d", log.DataSet, log.Start.Width(), l.width)
+		l.addFinding(finding.RecoveryPointInvalid, "the RBAs of %s in the BSDS have %d bytes, but others have %d", log.DataSet, log.Start.Width(), l.width)
 	case comparison > 0:
 		l.addFinding(finding.ResponseInvalid, "the RBA range of %s ends before it begins", log.DataSet)
 	default:

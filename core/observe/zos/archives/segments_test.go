@@ -60,21 +60,21 @@ func TestMissingArchives(t *testing.T) {
 	tests := []retentionCase{
 		{name: "one copy of a needed range is missing", change: func(g *zos.Group) { uncatalogue(g, "QMA1", 1, 7) }, kept: "QMA1 5, QMBK 5"},
 		{name: "one copy each of two ranges is missing", change: func(g *zos.Group) { uncatalogue(g, "QMA1", 1, 7); uncatalogue(g, "QMA1", 2, 8) }, kept: "QMA1 5, QMBK 5"},
-		{name: "both copies of a needed range are missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 9) }, kept: "QMA1 -, QMBK 5", findings: "log-data-set-missing"},
+		{name: "both copies of a needed range are missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 9) }, kept: "QMA1 -, QMBK 5", findings: "segment-missing"},
 		{name: "both copies of an unneeded range are missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 1) }, kept: "QMA1 5, QMBK 5"},
 		{name: "both copies missing, active logs have the range", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11) }, kept: "QMA1 5, QMBK 5"},
 		{name: "both copies missing, one active log stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopActiveLog(g, 11, 1) }, kept: "QMA1 5, QMBK 5"},
-		{name: "both copies missing, both active logs stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopActiveLog(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "log-data-set-missing"},
-		{name: "a range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }, kept: "QMA1 -, QMBK 5", findings: "log-data-set-missing"},
+		{name: "both copies missing, both active logs stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopActiveLog(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "segment-missing"},
+		{name: "a range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }, kept: "QMA1 -, QMBK 5", findings: "segment-missing"},
 		{name: "an unneeded range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, bothCopies, 1, removeEntry) }, kept: "QMA1 5, QMBK 5"},
 		{name: "a range is missing in one copy", change: func(g *zos.Group) { editArchive(g, 2, 9, removeEntry) }, kept: "QMA1 5, QMBK 5"},
 		{name: "a range is only in the active logs", change: func(g *zos.Group) { editArchive(g, bothCopies, 11, removeEntry) }, kept: "QMA1 5, QMBK 5"},
-		{name: "a range is only in stopped active logs", change: func(g *zos.Group) { editArchive(g, bothCopies, 11, removeEntry); stopActiveLog(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "log-data-set-missing"},
-		{name: "the current log is stopped", change: func(g *zos.Group) { stopActiveLog(g, 12, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "current-segment-unknown log-data-set-missing"},
-		{name: "no active logs", change: func(g *zos.Group) { g.Members[0].BSDS.Active = [2][]bsds.Log{} }, kept: "QMA1 -, QMBK 5", findings: "current-segment-unknown"},
+		{name: "a range is only in stopped active logs", change: func(g *zos.Group) { editArchive(g, bothCopies, 11, removeEntry); stopActiveLog(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "segment-missing"},
+		{name: "the current log is stopped", change: func(g *zos.Group) { stopActiveLog(g, 12, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "segment-missing segment-order-unknown"},
+		{name: "no active logs", change: func(g *zos.Group) { g.Members[0].BSDS.Active = [2][]bsds.Log{} }, kept: "QMA1 -, QMBK 5", findings: "segment-order-unknown"},
 		{name: "only one archive copy is written", change: func(g *zos.Group) { g.Members[0].BSDS.Archive[1] = nil }, kept: "QMA1 5, QMBK 5"},
 		{name: "a copy written with CATALOG(NO) is kept", change: func(g *zos.Group) { setCatalogNo(g, 2) }, kept: "QMA1 deletes " + archiveNames("QMA1", 1, 0, 5) + ", QMBK 5", findings: "state-unknown"},
-		{name: "both copies CATALOG(NO)", change: func(g *zos.Group) { setCatalogNo(g, 1); setCatalogNo(g, 2) }, kept: "QMA1 -, QMBK 5", findings: "log-data-set-unreadable"},
+		{name: "both copies CATALOG(NO)", change: func(g *zos.Group) { setCatalogNo(g, 1); setCatalogNo(g, 2) }, kept: "QMA1 -, QMBK 5", findings: "segment-unreadable"},
 		{name: "both copies CATALOG(NO), active logs suffice", change: func(g *zos.Group) {
 			setCatalogNo(g, 1)
 			setCatalogNo(g, 2)
@@ -92,13 +92,13 @@ func TestMissingArchives(t *testing.T) {
 		}, kept: "QMA1 -, QMBK 9", findings: "state-unknown"},
 		{name: "the catalog was not queried", change: func(g *zos.Group) {
 			g.Members[0].Archives, g.Members[0].Searched, g.Members[0].HasArchives = idcams.Listing{}, nil, false
-		}, kept: "QMA1 -, QMBK 5", findings: "log-data-set-unreadable"},
+		}, kept: "QMA1 -, QMBK 5", findings: "segment-unreadable"},
 		{name: "a name is in both copies", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.DataSet = archiveName("QMA1", 1, 3); return true })
 		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
 		{name: "the BSDS mixes 6-byte and 8-byte RBAs", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start, log.End = log.Start.Wide(), log.End.Wide(); return true })
-		}, kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
+		}, kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "an archive has no start RBA", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start = bsds.RBA{}; return true })
 		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},

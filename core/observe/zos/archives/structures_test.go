@@ -65,7 +65,7 @@ func TestUnusableBackupBlocksDeletion(t *testing.T) {
 	}
 	tests = append(tests, retentionCase{name: "backup NOTFOUND", change: changeBackup(func(b *zos.Backup) { b.Status = zos.NotFound })})
 	for _, test := range tests {
-		test.kept, test.findings = "QMA1 -, QMBK -", string(finding.ArchivesFrozen)
+		test.kept, test.findings = "QMA1 -, QMBK -", string(finding.BackupUnusable)
 		test.run(t)
 	}
 }
@@ -80,11 +80,11 @@ func TestGroupProblemsBlockDeletion(t *testing.T) {
 	tests := []retentionCase{
 		{name: "a conditional restart is pending", change: func(g *zos.Group) {
 			g.Members[1].BSDS.Restarts = []bsds.Restart{{Active: bsds.No}, {Active: bsds.Yes, EndLRSN: wideLRSN}}
-		}, findings: string(finding.ConditionalRestartPending)},
-		{name: "a BSDS was not read", change: func(g *zos.Group) { g.Members[0].BSDS = nil }, findings: string(finding.BSDSNotRead)},
+		}, findings: string(finding.QueueManagerNotRunning)},
+		{name: "a BSDS was not read", change: func(g *zos.Group) { g.Members[0].BSDS = nil }, findings: string(finding.ListIncomplete)},
 		{name: "an invalid response", change: func(g *zos.Group) { g.Findings = append(g.Findings, finding.New(finding.ResponseInvalid, "NOTE QMA1")) }, findings: string(finding.ResponseInvalid)},
 		{name: "an invalid LRSN", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(bsds.LRSN{}) }, findings: string(finding.RecoveryPointInvalid)},
-		{name: "LRSNs of two widths", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(wideLRSN) }, findings: string(finding.PositionsNotComparable)},
+		{name: "LRSNs of two widths", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(wideLRSN) }, findings: string(finding.RecoveryPointInvalid)},
 	}
 	for _, test := range tests {
 		test.kept = "QMA1 -, QMBK -"
@@ -157,13 +157,13 @@ func TestLogKeptForStructureBackups(t *testing.T) {
 		{name: "an archive with a zero LRSN is kept", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0].BSDS.Archive[1][6].EndLRSN, _ = bsds.NewLRSN(0, bsds.Width6)
 		}), kept: "QMA1 6, QMBK 9"},
-		{name: "a BSDS without any LRSN", change: withRecentPageSets(func(g *zos.Group) { clearLRSNs(&g.Members[0]) }), kept: "QMA1 -, QMBK 9", findings: "positions-not-comparable"},
+		{name: "a BSDS without any LRSN", change: withRecentPageSets(func(g *zos.Group) { clearLRSNs(&g.Members[0]) }), kept: "QMA1 -, QMBK 9", findings: "recovery-point-invalid"},
 		{name: "the BSDS begins after the start of structure recovery", change: withRecentPageSets(func(g *zos.Group) {
 			for copyIndex := range bsds.Copies {
 				g.Members[0].BSDS.Archive[copyIndex] = g.Members[0].BSDS.Archive[copyIndex][10:]
 			}
-		}), kept: "QMA1 -, QMBK 9", findings: "log-data-set-missing"},
-		{name: "the BSDS lacks the range in which structure recovery starts", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "log-data-set-missing"},
+		}), kept: "QMA1 -, QMBK 9", findings: "segment-missing"},
+		{name: "the BSDS lacks the range in which structure recovery starts", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "segment-missing"},
 		{name: "the BSDS lacks a range before structure recovery starts", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
 		{name: "a log that begins at RBA 0 is complete", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0] = newMember("QMA1", 12)

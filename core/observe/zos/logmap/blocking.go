@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// BlockingFindings returns the critical findings that make it uncertain which logs a
+// BlockingFindings returns the findings that make it uncertain which logs a
 // recovery in this group would read or what those logs contain. While there are such
 // findings, no archive log is deleted and no recovery is reported as possible. Most
 // checks examine each member's log inventory, the bootstrap data set (BSDS). It lists the
@@ -18,7 +18,7 @@ import (
 func BlockingFindings(g *zos.Group) []finding.Finding {
 	c := checker{group: g}
 	for _, f := range g.Findings {
-		if f.Severity == finding.Critical {
+		if f.BlocksDeletion {
 			c.findings = append(c.findings, f)
 		}
 	}
@@ -48,7 +48,7 @@ func (c *checker) addFinding(code finding.Code, format string, args ...any) {
 func (c *checker) checkAdminStructure() {
 	admin := c.group.Admin
 	if wasReported := admin.Status != "" || admin.Type != ""; wasReported && admin.Status != zos.Active {
-		c.addFinding(finding.ArchivesFrozen, "%s has STATUS(%s)", zos.AdminStructure, admin.Status)
+		c.addFinding(finding.BackupUnusable, "%s has STATUS(%s)", zos.AdminStructure, admin.Status)
 	}
 }
 
@@ -72,7 +72,7 @@ func (c *checker) checkConditionalRestarts(members []zos.Member) {
 	for _, m := range members {
 		for _, record := range m.BSDS.Restarts {
 			if record.Active != bsds.No {
-				c.addFinding(finding.ConditionalRestartPending, "the BSDS of %s has a conditional restart control record that is not cancelled or completed", m.Name)
+				c.addFinding(finding.QueueManagerNotRunning, "the BSDS of %s has a conditional restart control record that is not cancelled or completed", m.Name)
 			}
 		}
 	}
@@ -96,7 +96,7 @@ func (c *checker) checkCheckpoints(members []zos.Member) {
 				continue // the checkpoint may have been taken after DISPLAY LOG ran
 			}
 			if end.Before(checkpoint.Start) || end.Before(checkpoint.End) {
-				c.addFinding(finding.CheckpointBeyondLog, "the BSDS of %s lists a checkpoint at RBA %s to %s, but the log ends at %s", m.Name, checkpoint.Start, checkpoint.End, end)
+				c.addFinding(finding.RecoveryPointInvalid, "the BSDS of %s lists a checkpoint at RBA %s to %s, but the log ends at %s", m.Name, checkpoint.Start, checkpoint.End, end)
 				break
 			}
 		}
@@ -122,7 +122,7 @@ func (c *checker) checkDuplicateNames(members []zos.Member) {
 			for i := range logs {
 				name := strings.ToUpper(logs[i].DataSet)
 				if other, ok := roles[name]; ok && other != role {
-					c.addFinding(finding.DuplicateArchiveName, "%s is both %s and %s", name, other, role)
+					c.addFinding(finding.DuplicateSegmentName, "%s is both %s and %s", name, other, role)
 				}
 				roles[name] = role
 			}

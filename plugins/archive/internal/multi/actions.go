@@ -89,7 +89,7 @@ func (p planner) removerFindings() []finding.Finding {
 	case p.manager.Inventory.Remover == recovery.ByManagerOnceArchived:
 		condition = " once they are superfluous and marked as archived"
 	}
-	found := []finding.Finding{finding.New(finding.QueueManagerRemoves,
+	found := []finding.Finding{finding.New(finding.DeletionSkipped,
 		"%s: %s: the queue manager removes and reuses extents itself%s, regardless of the %s strategy", name, setting, condition, p.request.Retention.Strategy)}
 	return append(found, p.missingStoreFindings(name)...)
 }
@@ -118,10 +118,10 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 		if len(unprotected) > 1 {
 			extents += " to " + unprotected[len(unprotected)-1].Name
 		}
-		found = append(found, finding.New(finding.BackupNotProtected, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason))
+		found = append(found, finding.New(finding.SegmentAtRisk, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason).Blocking())
 	}
 	if waitingCount > 0 {
-		found = append(found, finding.New(finding.StoreNotConfigured,
+		found = append(found, finding.New(finding.StoreUnusable,
 			"%s: the queue manager is waiting for %d of its extents to be archived, but the task "+
 				"has no store; they will not be archived or removed until one is configured", name, waitingCount))
 	}

@@ -55,7 +55,7 @@ func TestActionsByLogManagement(t *testing.T) {
 	allMarked.Inventory.Remover, allMarked.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
 	oneCopyDamaged := withRequiredRange(allMarked, recovery.DataBackup, 2)
 	oneCopyDamaged.Inventory.Copies = []recovery.Copy{{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"}, {Segment: extentID(102), Store: "vault", Incarnation: "qmid=QM1_2"}}
-	const managerRemoves, unprotected = "queue-manager-removes", "queue-manager-removes backup-not-kept"
+	const managerRemoves, unprotected = "deletion-skipped", "deletion-skipped segment-at-risk"
 	const archiveAll = "archive-1 101; archive-2 102; archive-3 103"
 	const archiveAndMark = "archive-1 101; mark-archived-2 101 after archive-1; archive-3 102; mark-archived-4 102 after archive-3; archive-5 103; mark-archived-6 103 after archive-5"
 	tests := []struct {
@@ -66,17 +66,17 @@ func TestActionsByLogManagement(t *testing.T) {
 	}{
 		{"manual", manual, [3]string{"delete-1 100; delete-2 101 after delete-1",
 			"archive-1 100; delete-2 100 after archive-1; archive-3 101; delete-4 101 after archive-3 delete-2; archive-5 102; delete-6 102 after archive-5 delete-4", ""}, "/"},
-		{"automatic", automatic, [3]string{}, "queue-manager-removes/queue-manager-removes"},
-		{"replicated", replicated, [3]string{}, "queue-manager-removes/queue-manager-removes"},
-		{"archive", archiving, [3]string{"", archiveAndMark, archiveAndMark}, "queue-manager-removes store-not-configured/queue-manager-removes"},
+		{"automatic", automatic, [3]string{}, "deletion-skipped/deletion-skipped"},
+		{"replicated", replicated, [3]string{}, "deletion-skipped/deletion-skipped"},
+		{"archive", archiving, [3]string{"", archiveAndMark, archiveAndMark}, "deletion-skipped store-unusable/deletion-skipped"},
 		{"automatic, a data backup is noted", withRequiredRange(automatic, recovery.DataBackup, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
 		{"replicated, another queue manager replays the log", withRequiredRange(replicated, recovery.Replay, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
 		{"automatic, a hold keeps extents", withRequiredRange(automatic, recovery.Hold, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
 		{"automatic, backup needs only the current extent", withRequiredRange(automatic, recovery.DataBackup, 5), [3]string{}, managerRemoves + "/" + managerRemoves},
 		{"archive, marked extents have no copy", withRequiredRange(allMarked, recovery.DataBackup, 2), [3]string{"", "archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3",
-			"archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3"}, unprotected + " store-not-configured/" + managerRemoves},
+			"archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3"}, unprotected + " store-unusable/" + managerRemoves},
 		{"archive, one copy is damaged", oneCopyDamaged, [3]string{"", "archive-1 102; archive-2 103; mark-archived-3 103 after archive-2",
-			"archive-1 102; archive-2 103; mark-archived-3 103 after archive-2"}, unprotected + " store-not-configured/" + managerRemoves},
+			"archive-1 102; archive-2 103; mark-archived-3 103 after archive-2"}, unprotected + " store-unusable/" + managerRemoves},
 	}
 	for _, test := range tests {
 		var gotCodes []string
@@ -136,7 +136,7 @@ func TestBackupNotProtected(t *testing.T) {
 	p := newTestPlanner(facts, plantest.Bundled[conservativeIndex])
 	found := p.removerFindings()
 	want := "QM1: 3 extents, S0000101.LOG to S0000103.LOG: needed by note 17 data-backup 2026-05-20T18:00:00Z and hold 7 case 4711 and not in a store; the queue manager may remove or reuse it at any time; no copy is made because the task has no store"
-	if len(found) != 2 || found[1].Code != finding.BackupNotProtected || found[1].Severity != finding.Critical || found[1].Message != want {
+	if len(found) != 2 || found[1].Code != finding.SegmentAtRisk || found[1].Severity != finding.Critical || found[1].Message != want {
 		t.Errorf("%+v\nwant %s", found, want)
 	}
 }
@@ -147,7 +147,7 @@ func TestNoActionsWhenBlocked(t *testing.T) {
 	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.ByManagerOnceArchived} {
 		unverified := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 		unverified.Inventory.Remover = remover
-		unverified.Inventory.Findings = []finding.Finding{finding.New(finding.DirectoryNotVerified, "QM1: no amqhlctl.lfh")}
+		unverified.Inventory.Findings = []finding.Finding{finding.New(finding.LogNotIdentified, "QM1: no amqhlctl.lfh")}
 		lost := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Absent, recovery.Current)
 		lost.Inventory.Remover = remover
 		for _, request := range plantest.Bundled {
@@ -244,7 +244,7 @@ func drawPlanner(t *rapid.T) planner {
 	}
 	request := rapid.SampledFrom(plantest.Bundled[:]).Draw(t, "policy")
 	request.Retention.MaxPercent = 0
-	request.Retention.Unsaved = rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved")
+	request.Retention.Unsaved = rapid.SampledFrom([]recovery.Unsaved{recovery.DeferUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved")
 	return newTestPlanner(facts, request)
 }
 

@@ -46,7 +46,7 @@ func Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result,
 // result compares the observed log with the baseline and returns the result that
 // [Confirm] describes.
 func (b imageBaseline) result(facts observemulti.ExtentFacts) sdk.Result {
-	observed := recoverypoint.Observation{Findings: facts.Inventory.Findings, Stopped: finding.NotRunningOnThisHost}
+	observed := recoverypoint.Observation{Findings: facts.Inventory.Findings, Stopped: finding.QueueManagerNotRunning}
 	return observed.Result(func() (sdk.State, string) { return b.checkImages(facts.Log.Media) })
 }
 

@@ -24,7 +24,7 @@ import (
 // to 0, so its media recovery point is five extents before its current extent.
 func TestImageResult(t *testing.T) {
 	baseline := imageBaseline{media: "S9999998.LOG", current: "S0000003.LOG"}
-	stopped := finding.New(finding.NotRunningOnThisHost, "QM1: STATUS(QUIESCING)")
+	stopped := finding.New(finding.QueueManagerNotRunning, "QM1: STATUS(QUIESCING)")
 	tests := []struct {
 		name     string
 		media    string

@@ -24,11 +24,11 @@ func logFindings(facts observemulti.ExtentFacts, request sdk.Request) []finding.
 			found = append(found, finding.New(code, "%s: %s", request.Target.Name, text))
 		}
 	}
-	add(finding.ActiveSpanLong, checkActiveSpan(facts.Log))
+	add(finding.LogFilling, checkActiveSpan(facts.Log))
 	add(finding.LogFilling, checkLogUsage(facts.Log, request.Config.Int("log_percent")))
-	add(finding.FileSystemFilling, checkFileSystemUsage(facts.Log, request))
+	add(finding.DiskFilling, checkFileSystemUsage(facts.Log, request))
 	if suppressed := facts.Log.Suppressed; len(suppressed) > 0 {
-		add(finding.MessagesSuppressed, "qm.ini suppresses "+strings.Join(suppressed, ", ")+" in the error log")
+		add(finding.CheckSkipped, "qm.ini suppresses "+strings.Join(suppressed, ", ")+" in the error log")
 	}
 	add(finding.OthersMayDelete, checkPermissions(facts.Log))
 	return found
@@ -139,7 +139,7 @@ func (p planner) archiveGapFindings() []finding.Finding {
 		case s.State != recovery.Absent && firstMissing == "":
 			return nil
 		case s.State != recovery.Absent:
-			return []finding.Finding{finding.New(finding.ArchiveGap, "%s: the archived extents starting at %s have a gap: %s is in no "+
+			return []finding.Finding{finding.New(finding.LogGap, "%s: the archived extents starting at %s have a gap: %s is in no "+
 				"store, so recovery from before it (%s, %s) would stop there",
 				p.request.Target.Name, firstArchived, firstMissing, required.Kind, required.Source)}
 		case hasVerifiedCopy[s.ID] && firstArchived == "":

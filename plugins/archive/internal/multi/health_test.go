@@ -26,15 +26,15 @@ func TestLogFindings(t *testing.T) {
 		{"healthy log", func(*observemulti.Log) {}, ""},
 		{"no data", func(l *observemulti.Log) { *l = observemulti.Log{InUse: -1, Utilised: -1} }, ""},
 		{"one extent more than primary files, across the wrap of extent numbers", func(l *observemulti.Log) { l.Restart = "S9999998.LOG" },
-			"active-span-long: a restart would read 5 extents, S9999998.LOG to S0000002.LOG, but there are only 4 primary files and 2 secondary files"},
-		{"secondary files unknown", func(l *observemulti.Log) { l.Primary, l.Secondary = 3, 0 }, "active-span-long: but there are only 3 primary files"},
+			"log-filling: a restart would read 5 extents, S9999998.LOG to S0000002.LOG, but there are only 4 primary files and 2 secondary files"},
+		{"secondary files unknown", func(l *observemulti.Log) { l.Primary, l.Secondary = 3, 0 }, "log-filling: but there are only 3 primary files"},
 		{"no restart point", func(l *observemulti.Log) { l.Restart, l.Primary = "", 1 }, ""},
 		{"primary log space in use reaches the threshold", func(l *observemulti.Log) { l.InUse, l.Utilised = 80, 79 }, "log-filling: 80% of the primary log space is in use for restart recovery (LOGINUSE)"},
 		{"utilisation over 100%", func(l *observemulti.Log) { l.InUse, l.Utilised = 79, 112 }, "log-filling: the recent workload needs 112% of the primary log space (LOGUTIL)"},
-		{"file system at the threshold", func(l *observemulti.Log) { l.Free = 200 }, "file-system-filling: the file system of /log/active is 80% full, 200 B free"},
-		{"file system usage is rounded up", func(l *observemulti.Log) { l.Free = 191 }, "file-system-filling: the file system of /log/active is 81% full"},
-		{"file system full", func(l *observemulti.Log) { l.Free = 0 }, "file-system-filling: is 100% full"},
-		{"suppressed messages", func(l *observemulti.Log) { l.Suppressed = []string{"AMQ7467", "AMQ7468"} }, "messages-suppressed: qm.ini suppresses AMQ7467, AMQ7468 in the error log"},
+		{"file system at the threshold", func(l *observemulti.Log) { l.Free = 200 }, "disk-filling: the file system of /log/active is 80% full, 200 B free"},
+		{"file system usage is rounded up", func(l *observemulti.Log) { l.Free = 191 }, "disk-filling: the file system of /log/active is 81% full"},
+		{"file system full", func(l *observemulti.Log) { l.Free = 0 }, "disk-filling: is 100% full"},
+		{"suppressed messages", func(l *observemulti.Log) { l.Suppressed = []string{"AMQ7467", "AMQ7468"} }, "check-skipped: qm.ini suppresses AMQ7467, AMQ7468 in the error log"},
 		{"world-writable", func(l *observemulti.Log) { l.Mode = "drwxrwxrwx" }, "others-may-delete: every user can delete files in /log/active (drwxrwxrwx, mqm:mqm); to fix: chmod o-w"},
 		{"world-writable with the sticky bit", func(l *observemulti.Log) { l.Mode = "drwxrwxrwt" }, ""},
 		{"writable by a group other than mqm", func(l *observemulti.Log) { l.Owner = "mqm:staff" }, "others-may-delete: the group staff can delete files in /log/active (drwxrws---, mqm:staff); to fix: chgrp mqm"},
@@ -109,7 +109,7 @@ func TestArchiveGap(t *testing.T) {
 				}
 				return
 			}
-			if len(found) != 1 || found[0].Code != finding.ArchiveGap ||
+			if len(found) != 1 || found[0].Code != finding.LogGap ||
 				!strings.Contains(found[0].Message, "the archived extents starting at S0000100.LOG have a gap: "+test.want+" is in no store") {
 				t.Errorf("findings: %v", found)
 			}

@@ -36,7 +36,7 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 		Terms: terms,
 		// With these findings the active log is nearly full. Images could fill it, and
 		// the queue manager would then roll back units of work.
-		Blockers:    []finding.Code{finding.LogFilling, finding.ActiveSpanLong},
+		Blockers:    []finding.Code{finding.LogFilling},
 		NewSegments: p.extentsSinceMoved,
 		Space: func() (observe.PoolSpace, error) {
 			if log.Size <= 0 {
@@ -100,7 +100,7 @@ func (p planner) imageFailureFindings() []finding.Finding {
 		if meaning := explainExitCode(text); meaning != "" {
 			text += ": " + meaning
 		}
-		return []finding.Finding{finding.New(finding.ImagesFailed, "%s: rcdmqimg: %s: %s", p.request.Target.Name, result.State, text)}
+		return []finding.Finding{finding.New(finding.ImagesNotRecorded, "%s: rcdmqimg: %s: %s", p.request.Target.Name, result.State, text)}
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 		found = append(found, recoverypoint.PinFindings(name, kind.String()+" recovery point", kind, point, pins)...)
 	}
 	if queues := p.queuesWithoutImage(ctx, mediaLags); len(queues) > 0 {
-		found = append(found, finding.New(finding.NeverImaged, "%s: queues with no media image since the oldest extent: %s", name, strings.Join(queues, ", ")))
+		found = append(found, finding.New(finding.RecoveryPointPinned, "%s: queues with no media image since the oldest extent: %s", name, strings.Join(queues, ", ")).WithSeverity(finding.Warning))
 	}
 	return found
 }

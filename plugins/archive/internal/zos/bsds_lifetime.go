@@ -85,7 +85,7 @@ func (p *planner) bsdsLifetimeFindings(member string, estimate bsdsLifetime) []f
 	if estimate.lifetime < estimate.backupAge {
 		severity = finding.Critical
 	}
-	return []finding.Finding{p.findingWithSeverity(severity, finding.BSDSCapacityLow,
+	return []finding.Finding{p.findingWithSeverity(severity, finding.SegmentAtRisk,
 		"%s: the BSDS holds %d archive logs per copy; at %s, an entry is overwritten "+
 			"after %s, but the oldest backup that needs the log is %s old: %s",
 		member, estimate.Capacity.Value, estimate.formatRate(), recoverypoint.FormatAge(estimate.lifetime), recoverypoint.FormatAge(estimate.backupAge), estimate.oldestBackup)}

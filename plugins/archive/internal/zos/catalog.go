@@ -17,9 +17,9 @@ func (p *planner) catalogFindings(log *archives.Log) []finding.Finding {
 	// Strays are data sets in the catalog that are named like archive logs but are in no
 	// BSDS.
 	if n := len(log.Strays); n > 0 {
-		found = append(found, p.newFinding(finding.ArchiveNotInBSDS, "%s: %s catalogued under its archive prefixes but not in any "+
+		found = append(found, p.newFinding(finding.ForeignFiles, "%s: %s catalogued under its archive prefixes but not in any "+
 			"BSDS of the group; MQ and mqhk ignore such data sets",
-			log.Member, dataSetsAre(n, log.Strays[0].Name, log.Strays[n-1].Name)))
+			log.Member, dataSetsAre(n, log.Strays[0].Name, log.Strays[n-1].Name)).WithSeverity(finding.Info))
 	}
 	return found
 }
@@ -55,7 +55,7 @@ func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 	var found []finding.Finding
 	add := func(severity finding.Severity, names []string, consequence string) {
 		if n := len(names); n > 0 {
-			found = append(found, p.findingWithSeverity(severity, finding.ArchiveNotCatalogued, "%s: %s in the BSDS but not catalogued: %s", log.Member, dataSetsAre(n, names[0], names[n-1]), consequence))
+			found = append(found, p.findingWithSeverity(severity, finding.SegmentAtRisk, "%s: %s in the BSDS but not catalogued: %s", log.Member, dataSetsAre(n, names[0], names[n-1]), consequence))
 		}
 	}
 	add(finding.Critical, lost, "this range is needed for recovery and has no other readable copy")

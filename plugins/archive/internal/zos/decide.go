@@ -80,7 +80,7 @@ func (p *planner) applyLimit(logIndex int) {
 	count := 0
 	p.forEachEligible(logIndex, func(_ int, verdict *recovery.Verdict) {
 		if count++; limit > 0 && count > limit {
-			*verdict = recovery.Verdict{Kind: recovery.HoldBack, Reason: string(finding.LimitReached), Why: fmt.Sprintf("not among the oldest %d", limit)}
+			*verdict = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.LimitReached), Why: fmt.Sprintf("not among the oldest %d", limit)}
 		}
 	})
 	if limit > 0 && count > limit {
@@ -173,5 +173,5 @@ func (p *planner) keptFindings() []finding.Finding {
 	if len(parts) == 0 {
 		return nil
 	}
-	return []finding.Finding{p.newFinding(finding.ArchivesSkipped, "of the data sets not needed for recovery, %s", strings.Join(parts, ", "))}
+	return []finding.Finding{p.newFinding(finding.DeletionSkipped, "of the data sets not needed for recovery, %s", strings.Join(parts, ", "))}
 }

@@ -26,7 +26,7 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 	g := healthyGroup(t)
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
 	firstRun := plantest.ArchiveLogs(plan)
-	if !strings.HasPrefix(firstRun, "2:1 2:2 ") || strings.Contains(firstRun, "1:") || plantest.Severity(plan, finding.ArchivesSkipped) != "info" {
+	if !strings.HasPrefix(firstRun, "2:1 2:2 ") || strings.Contains(firstRun, "1:") || plantest.Severity(plan, finding.DeletionSkipped) != "info" {
 		t.Fatalf("%s\n%v", firstRun, plan.Findings)
 	}
 	if v := verdictOf(t, plan, 2, 1); v.Kind != recovery.Delete || v.Reason != "not-needed" || v.Why != "not needed for recovery" {
@@ -117,7 +117,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 		g := healthyGroup(t)
 		uncatalogue(g, map[string]bool{dataSetName(2, 3): true})
 		plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
-		if v := verdictOf(t, plan, 2, 3); v.Kind != recovery.Keep || plantest.Severity(plan, finding.ArchiveNotCatalogued) != "info" {
+		if v := verdictOf(t, plan, 2, 3); v.Kind != recovery.Keep || plantest.Severity(plan, finding.SegmentAtRisk) != "info" {
 			t.Errorf("verdict %+v, findings %v", v, plan.Findings)
 		}
 	})
@@ -171,7 +171,7 @@ func TestLimits(t *testing.T) {
 	if got := plantest.ArchiveLogs(plan); got != "2:2 2:3" || plantest.Severity(plan, finding.LimitReached) == "" {
 		t.Errorf("max_deletes: actions %s, findings %v", got, plan.Decision.Findings)
 	}
-	if v := verdictOf(t, plan, 2, 4); v.Kind != recovery.HoldBack || v.Reason != string(finding.LimitReached) {
+	if v := verdictOf(t, plan, 2, 4); v.Kind != recovery.Defer || v.Reason != string(finding.LimitReached) {
 		t.Errorf("verdict beyond max_deletes: %+v", v)
 	}
 	request.Retention.MaxDeletes, request.Retention.MaxPercent = 0, 20

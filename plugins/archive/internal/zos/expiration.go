@@ -161,7 +161,7 @@ func (p *planner) expirationFindings(log *archives.Log, ends rangeEnds) []findin
 		if isImminent {
 			severity = finding.Critical
 		}
-		found = append(found, p.findingWithSeverity(severity, finding.ArchiveExpiresEarly, "%s: %s needed for recovery may expire too early: %s expires on %s; %s",
+		found = append(found, p.findingWithSeverity(severity, finding.SegmentAtRisk, "%s: %s needed for recovery may expire too early: %s expires on %s; %s",
 			log.Member, humanize.Count(len(list), "log range"), first.name, first.date.Format(time.DateOnly), p.describeRangeEnd(first.neededUntil)))
 	}
 	return found

@@ -44,26 +44,26 @@ func TestDeletionBlocked(t *testing.T) {
 		change func(g *observezos.Group)
 		code   finding.Code
 	}{
-		"a structure was never backed up":            {setBackupStatus(observezos.None), finding.ArchivesFrozen},
-		"a structure backup failed":                  {setBackupStatus(observezos.Failed), finding.ArchivesFrozen},
-		"a structure is being backed up":             {setBackupStatus(observezos.InBackup), finding.ArchivesFrozen},
-		"a structure is being recovered":             {setBackupStatus(observezos.InRecover), finding.ArchivesFrozen},
-		"backup status unknown":                      {setBackupStatus(observezos.Unknown), finding.ArchivesFrozen},
-		"backup status missing":                      {setBackupStatus(""), finding.ArchivesFrozen},
-		"the structure failed":                       {setStatus(observezos.Failed), finding.ArchivesFrozen},
-		"structure status is INBACKUP":               {setStatus(observezos.InBackup), finding.ArchivesFrozen},
-		"structure status missing":                   {setStatus(""), finding.ArchivesFrozen},
-		"recoverability not known":                   {func(g *observezos.Group) { recoverableStructure(g).Defined.Recover = observezos.FlagUnknown }, finding.ArchivesFrozen},
-		"a bootstrap data set (BSDS) was not read":   {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.BSDSNotRead},
-		"no page set backup recorded for one member": {func(g *observezos.Group) { g.Notes = g.Notes[1:] }, finding.PageSetBackupNotNoted},
-		"no page set backup recorded":                {func(g *observezos.Group) { g.Notes = nil }, finding.PageSetBackupNotNoted},
+		"a structure was never backed up":            {setBackupStatus(observezos.None), finding.BackupUnusable},
+		"a structure backup failed":                  {setBackupStatus(observezos.Failed), finding.BackupUnusable},
+		"a structure is being backed up":             {setBackupStatus(observezos.InBackup), finding.BackupUnusable},
+		"a structure is being recovered":             {setBackupStatus(observezos.InRecover), finding.BackupUnusable},
+		"backup status unknown":                      {setBackupStatus(observezos.Unknown), finding.BackupUnusable},
+		"backup status missing":                      {setBackupStatus(""), finding.BackupUnusable},
+		"the structure failed":                       {setStatus(observezos.Failed), finding.BackupUnusable},
+		"structure status is INBACKUP":               {setStatus(observezos.InBackup), finding.BackupUnusable},
+		"structure status missing":                   {setStatus(""), finding.BackupUnusable},
+		"recoverability not known":                   {func(g *observezos.Group) { recoverableStructure(g).Defined.Recover = observezos.FlagUnknown }, finding.BackupUnusable},
+		"a bootstrap data set (BSDS) was not read":   {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.ListIncomplete},
+		"no page set backup recorded for one member": {func(g *observezos.Group) { g.Notes = g.Notes[1:] }, finding.BackupUnusable},
+		"no page set backup recorded":                {func(g *observezos.Group) { g.Notes = nil }, finding.BackupUnusable},
 		"no DISPLAY USAGE data for one member":       {func(g *observezos.Group) { g.Members[2].Usage = observezos.LogUsage{} }, finding.RecoveryPointMissing},
 		"a response is unreadable": {func(g *observezos.Group) {
 			g.Findings = append(g.Findings, finding.ForTarget("QSG1", finding.ResponseInvalid, "unreadable response"))
 		}, finding.ResponseInvalid},
 		"both copies of needed archive logs are missing from the catalog": {func(g *observezos.Group) {
 			uncatalogue(g, map[string]bool{dataSetName(1, 24): true, dataSetName(2, 24): true, dataSetName(1, 20): true, dataSetName(2, 20): true})
-		}, finding.ArchiveNotCatalogued},
+		}, finding.SegmentAtRisk},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive, recovery.NoStrategy} {
@@ -144,8 +144,8 @@ func TestUncataloguedDataSets(t *testing.T) {
 		}
 		uncatalogue(g, missing)
 		plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
-		if got := plantest.Severity(plan, finding.ArchiveNotCatalogued); got != c.severity {
-			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, plantest.Text(plan, finding.ArchiveNotCatalogued))
+		if got := plantest.Severity(plan, finding.SegmentAtRisk); got != c.severity {
+			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, plantest.Text(plan, finding.SegmentAtRisk))
 		}
 	}
 }
@@ -157,7 +157,7 @@ func TestDataSetNotInBSDS(t *testing.T) {
 	stray.Name = "MQ.QMA1.ARC1.A0009999"
 	g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, stray)
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
-	if plantest.Severity(plan, finding.ArchiveNotInBSDS) != "info" || !strings.Contains(plantest.Text(plan, finding.ArchiveNotInBSDS), "QMA1: "+stray.Name+" is catalogued under its archive prefixes") {
+	if plantest.Severity(plan, finding.ForeignFiles) != "info" || !strings.Contains(plantest.Text(plan, finding.ForeignFiles), "QMA1: "+stray.Name+" is catalogued under its archive prefixes") {
 		t.Errorf("findings: %v", plan.Findings)
 	}
 	for _, a := range plan.Actions {
@@ -231,7 +231,7 @@ func TestEarlyExpiration(t *testing.T) {
 		log := newRequiredLog(c.expires, c.required...)
 		found := p.expirationFindings(&log, p.estimateRangeEnds(&log))
 		plan := sdk.Plan{Findings: found}
-		if got := plantest.Severity(plan, finding.ArchiveExpiresEarly); got != c.severity || !strings.Contains(plantest.Text(plan, finding.ArchiveExpiresEarly), c.text) {
+		if got := plantest.Severity(plan, finding.SegmentAtRisk); got != c.severity || !strings.Contains(plantest.Text(plan, finding.SegmentAtRisk), c.text) {
 			t.Errorf("%s: %q, want %q: %v", name, got, c.severity, found)
 		}
 	}
@@ -294,7 +294,7 @@ func TestBSDSLifetimeTooShort(t *testing.T) {
 		for _, m := range g.Members {
 			plan.Findings = append(plan.Findings, p.bsdsLifetimeFindings(m.Name, p.estimateBSDSLifetime(m.Name))...)
 		}
-		got, text := plantest.Severity(plan, finding.BSDSCapacityLow), plantest.Text(plan, finding.BSDSCapacityLow)
+		got, text := plantest.Severity(plan, finding.SegmentAtRisk), plantest.Text(plan, finding.SegmentAtRisk)
 		// If a finding is expected, there must be exactly one, and it must name the
 		// changed member.
 		if got != c.severity || strings.Count(text, "the BSDS holds") != min(len(got), 1) || got != "" && !strings.Contains(text, "QSG1: "+quiet.Name+": the BSDS holds ") {

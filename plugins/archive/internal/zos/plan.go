@@ -100,11 +100,14 @@ func (p *planner) newFinding(code finding.Code, format string, args ...any) find
 	return finding.ForTarget(p.group.Name, code, format, args...)
 }
 
-// findingWithSeverity is like newFinding but overrides the code's default severity.
+// findingWithSeverity is like newFinding but overrides the code's default severity. Its
+// critical findings mean that needed logs are being lost, so they also block deletion.
 func (p *planner) findingWithSeverity(severity finding.Severity, code finding.Code, format string, args ...any) finding.Finding {
 	f := p.newFinding(code, "%s", fmt.Sprintf(format, args...))
-	f.Severity = severity
-	return f
+	if severity == finding.Critical {
+		return f.Blocking()
+	}
+	return f.WithSeverity(severity)
 }
 
 // migrates reports whether unneeded data sets are moved to secondary storage by DFSMShsm,

@@ -77,7 +77,7 @@ func (p *planner) objects() []sdk.Object {
 		all = append(all, p.logObject(i, logPruned, logUnneeded))
 	}
 	summary.Verdict, summary.Reason = p.verdict(pruned), "mqhk runs the statements only if the task opts in (allow); --format script prints them as jobs"
-	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.Severity == finding.Critical }); i >= 0 {
+	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.BlocksDeletion }); i >= 0 {
 		summary.Reason = recovery.BlockedPrefix + p.findings[i].Message
 	}
 	attrs := attributeMap(summary.Attributes)

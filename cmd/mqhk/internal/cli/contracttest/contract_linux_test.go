@@ -89,7 +89,7 @@ type decisions struct {
 
 // ignoredFindings depend on the connection. Connections "local" and "ssh" compare the age of
 // extents with the real clock.
-var ignoredFindings = []finding.Code{finding.RestartPointNotMoving, finding.MediaPointNotMoving, finding.NeverImaged}
+var ignoredFindings = []finding.Code{finding.RestartPointNotMoving, finding.MediaPointNotMoving, finding.RecoveryPointPinned}
 
 func decisionsOf(plan record.Target) decisions {
 	d := decisions{Error: plan.Error, Segments: plan.Segments, Recovery: plan.Recovery, Actions: describeActions(plan)}
