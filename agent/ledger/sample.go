@@ -24,7 +24,7 @@ import (
 // one sample per series and day, for 400 days. This limits the size of the ledger: a
 // group with 63 structures and 32 members has 2016 data sets. The daily sample is the one
 // nearest to noon UTC. A fixed hour shows growth without the daily cycle, whereas daily
-// maxima would bias the forecast upwards (see TestCoverage in core/forecast).
+// maxima would bias the forecast upwards.
 
 // sampledMetrics maps the object attributes that are sampled to their metrics.
 var sampledMetrics = map[metricKey]metric{

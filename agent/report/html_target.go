@@ -201,16 +201,16 @@ func objectTables(plan record.Target) (blocks []htmlBlock) {
 		Header: newHTMLCells(row("data set", "blocks in use", "extents", "verdict", "reason"))}
 	var oldest time.Duration
 	for _, o := range plan.Objects {
-		oldest = max(oldest, ParseAge(o.Attributes["backup_age"]))
+		oldest = max(oldest, backupAge(o))
 	}
 	for _, o := range plan.Objects {
 		value := func(name string) string { return cmp.Or(o.Attributes[name], "-") }
 		switch {
 		case o.Kind == "structure" && plan.Plugin == "cfbackup":
-			cells := row(o.Name, value("backup_age"), value("backup_by"), value("log_to_read"), label(o.Verdict), o.Reason)
+			cells := row(o.Name, cmp.Or(describeBackupAge(o), "-"), value("backup_by"), value("log_to_read"), label(o.Verdict), o.Reason)
 			cells[4].tone = map[string]tone{"yes": toneGood, "no": toneError, "unknown": toneWarning}[o.Verdict]
 			converted := newHTMLCells(cells)
-			if age := ParseAge(o.Attributes["backup_age"]); age > 0 {
+			if age := backupAge(o); age > 0 {
 				converted[1].Meter = chart.PercentOf(age.Seconds(), oldest.Seconds()).String()
 			}
 			backups.Rows = append(backups.Rows, converted)
@@ -234,11 +234,20 @@ func objectTables(plan record.Target) (blocks []htmlBlock) {
 	return blocks
 }
 
-// ParseAge parses an age as plugin cfbackup writes it, such as "1.5 h". It returns 0 for
-// any other text.
-func ParseAge(text string) time.Duration {
-	number, unit, _ := strings.Cut(text, " ")
-	n, _ := strconv.ParseFloat(number, 64) // 0 if it is not a number
-	units := map[string]time.Duration{"s": time.Second, "min": time.Minute, "h": time.Hour, "days": 24 * time.Hour}
-	return time.Duration(n * float64(units[unit]))
+// backupAge returns the age of a structure's last backup, or 0 if it is unknown.
+func backupAge(o record.Object) time.Duration {
+	seconds, _ := strconv.ParseInt(o.Attributes["backup_age_seconds"], 10, 64)
+	return time.Duration(seconds) * time.Second
+}
+
+// describeBackupAge returns, for example, "30 min" or "2 h", or "" if the age is unknown.
+func describeBackupAge(o record.Object) string {
+	switch age := backupAge(o); {
+	case o.Attributes["backup_age_seconds"] == "":
+		return ""
+	case age < time.Hour:
+		return fmt.Sprintf("%.0f min", age.Minutes())
+	default:
+		return fmt.Sprintf("%g h", age.Round(30*time.Minute).Hours())
+	}
 }

@@ -325,7 +325,7 @@ func describeObject(object record.Object) string {
 	if object.Kind == "data-set" && object.Owner != "" { // each member has one per structure
 		name += "/" + object.Owner
 	}
-	if age := object.Attributes["backup_age"]; age != "" {
+	if age := describeBackupAge(object); age != "" {
 		return name + " (backup " + age + " old)"
 	}
 	if used := object.Attributes["used_percent"]; used != "" {

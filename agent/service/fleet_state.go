@@ -11,7 +11,6 @@ import (
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -218,8 +217,8 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 		m.CFBackups[structure] = at.UTC()
 	}
 	for _, o := range t.Objects {
-		if age, ok := o.Attributes["backup_age"]; ok && o.Kind == "structure" {
-			setBackup(o.Name, observed.Add(-report.ParseAge(age)))
+		if age, err := strconv.ParseInt(o.Attributes["backup_age_seconds"], 10, 64); err == nil && o.Kind == "structure" {
+			setBackup(o.Name, observed.Add(-time.Duration(age)*time.Second))
 		}
 		if left, err := strconv.ParseInt(o.Attributes["extents_left"], 10, 64); err == nil && o.Kind == "data-set" {
 			if m.SMDSExtentsLeft == nil {

@@ -217,7 +217,7 @@ func TestFleetSurvivesRestart(t *testing.T) {
 	followed := x.start(policies.Apply, "A")
 	x.page(followed, FleetQuery{})
 	measured := withFinding("A", finding.Critical)
-	measured.Objects = []record.Object{{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age": "2 h"}}}
+	measured.Objects = []record.Object{{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age_seconds": "7200"}}}
 	failed := record.Target{Name: "A", Error: "no connection"}
 	for _, step := range []struct {
 		mode   string

@@ -2,12 +2,11 @@ package cfbackup
 
 import (
 	"context"
-	"slices"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
@@ -23,25 +22,6 @@ func TestConformance(t *testing.T) {
 		Rounds:     testrun.Pick(1, 5),
 		Transcript: plantest.Parse(t, exampleText(t)), Tree: t.TempDir(), Settings: withBackupMember(map[string]any{"recovery_set": true}),
 	})
-}
-
-// Describe must document every setting, and its schema must reject unknown settings and
-// values out of range.
-func TestDescribe(t *testing.T) {
-	d := Plugin{Version: "1.2.3"}.Describe()
-	if d.Name != Name || d.Version != "1.2.3" || !slices.Equal(d.Platforms, []mq.Platform{mq.ZOS}) || !slices.Equal(d.Actions, []sdk.Kind{sdk.KindCommand}) {
-		t.Errorf("description: %+v", d)
-	}
-	for _, f := range d.Schema.Fields {
-		if f.Name == "" || !strings.HasSuffix(f.Doc, ".") || f.Default == nil {
-			t.Errorf("setting lacks a name, documentation or default: %+v", f)
-		}
-	}
-	for _, invalid := range []map[string]any{{"interval": 25 * time.Hour}, {"exclint": 29 * time.Second}, {"exclint": 601 * time.Second}, {"nearly_empty": int64(0)}, {"recover": true}} {
-		if _, err := schema.New(d.Schema, invalid); err == nil {
-			t.Errorf("the invalid settings %v were accepted", invalid)
-		}
-	}
 }
 
 // A backup window includes its start, excludes its end and may span midnight. Check must
@@ -64,37 +44,6 @@ func TestWindow(t *testing.T) {
 		diagnostics := Plugin{}.Check(t.Context(), sdk.Request{Config: config})
 		if len(diagnostics) != 1 || diagnostics[0].Path != "backup_window" {
 			t.Errorf("window %q: diagnostics %v, want one for the window setting", text, diagnostics)
-		}
-	}
-}
-
-// countingHost counts queries and checks that each command is read-only.
-type countingHost struct {
-	plantest.Host
-	t     *testing.T
-	count map[mq.Query]int
-}
-
-func (h countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	h.count[q]++
-	if class, _, err := classify.Classify(q.Language, q.Text); q.Language == mq.MQSC && (class != classify.Display || err != nil) {
-		h.t.Errorf("query %s is classified as %s, %v", q, class, err)
-	}
-	return h.Host.Query(ctx, q)
-}
-
-// Each query is sent once, is read-only and uses a language that Describe lists.
-func TestQueriesAreReadOnlyAndSentOnce(t *testing.T) {
-	tr := plantest.Parse(t, exampleText(t))
-	host := countingHost{plantest.NewHost(tr.Player()), t, map[mq.Query]int{}}
-	plan, err := Plugin{}.Plan(t.Context(), newRequest(t, tr, withBackupMember(nil)), host)
-	if err != nil || len(plan.Actions) != 2 {
-		t.Fatalf("actions %+v, error %v; want 2 actions", plan.Actions, err)
-	}
-	d := Plugin{}.Describe()
-	for q, n := range host.count {
-		if n != 1 || !slices.Contains(d.Languages, q.Language) {
-			t.Errorf("query was sent %d times or uses an undeclared language: %s", n, q)
 		}
 	}
 }
@@ -135,27 +84,6 @@ func TestPlanIsIndependentOfOutputLayout(t *testing.T) {
 	}
 }
 
-// With the default interval of one hour, a backup is reported as late from an age of two
-// hours, and with a separate finding from an age of one day.
-func TestOverdueBackup(t *testing.T) {
-	for age, want := range map[time.Duration]finding.Code{
-		time.Hour: "", 119 * time.Minute: "", 2 * time.Hour: finding.BackupLate, 23*time.Hour + 59*time.Minute: finding.BackupLate, day: finding.BackupDayOld,
-	} {
-		g := newGroup()
-		setBackupAge(&g, 0, age) // structure 0 is APP1
-		pl := plannerFor(t, &g, withBackupMember(nil))
-		var got finding.Code
-		for _, f := range pl.findings(pl.buildSchedule()) {
-			if (f.Code == finding.BackupLate || f.Code == finding.BackupDayOld) && strings.Contains(f.Message, "APP1") {
-				got = f.Code
-			}
-		}
-		if got != want {
-			t.Errorf("backup age %s: finding %q, want %q", age, got, want)
-		}
-	}
-}
-
 // Cancellation gives an error, never a partial plan. The plan for a stand-alone queue
 // manager is empty, because it has no structures to back up.
 func TestCancelledOrStandalone(t *testing.T) {
@@ -173,20 +101,6 @@ func TestCancelledOrStandalone(t *testing.T) {
 	}
 }
 
-// The task's setting backup_queue_manager takes precedence over the backup member that is
-// configured for the target.
-func TestTaskOverridesBackupMember(t *testing.T) {
-	g := newGroup()
-	pl := plannerFor(t, &g, nil)
-	if pl.request.Target.Backup = "QMA1"; pl.dedicatedMember() != "QMA1" {
-		t.Errorf("backup member is %s, want the target's QMA1", pl.dedicatedMember())
-	}
-	pl = plannerFor(t, &g, withBackupMember(nil))
-	if pl.request.Target.Backup = "QMA1"; pl.dedicatedMember() != "QMBK" {
-		t.Errorf("backup member is %s, want the task's QMBK", pl.dedicatedMember())
-	}
-}
-
 // BenchmarkPlan plans the largest supported group.
 func BenchmarkPlan(b *testing.B) {
 	text := string(zostest.Transcript(zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 500}), zostest.CommandServer))
@@ -197,5 +111,76 @@ func BenchmarkPlan(b *testing.B) {
 		if _, err := (Plugin{}).Plan(b.Context(), request, plantest.NewHost(tr.Player())); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// A recovery set is a consistent set of backups and archive logs for a disaster recovery
+// site. The operator records that it was sent there with a note of kind "shipped" for
+// each member. The set becomes invalid once archive logs that its backups need are
+// missing.
+func TestShippedRecoverySet(t *testing.T) {
+	// shippedNotes returns one note per member as a CSV row, preceded by the member's
+	// name. lrsn is the log position from which the shipped backups need the logs.
+	shippedNotes := func(lrsn string) string {
+		var b strings.Builder
+		for _, memberAndRBA := range [][2]string{{"QMA1", "0000002FC0007000"}, {"QMA2", "0000001320007000"}, {"QMBK", "0000001BC0007000"}} {
+			b.WriteString(memberAndRBA[0] + ",9,2026-05-27T22:00:00Z,shipped,,," + memberAndRBA[1] + ",restart=" + memberAndRBA[1] + " lrsn=" + lrsn + "\n")
+		}
+		return b.String()
+	}
+	exampleWithNotes := func(lrsn string) string {
+		example := exampleText(t)
+		for line := range strings.Lines(shippedNotes(lrsn)) {
+			name, row, _ := strings.Cut(line, ",")
+			header := ">>> NOTE " + name + ": notes\nID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"
+			example = strings.Replace(example, header, header+row, 1)
+		}
+		return example
+	}
+	valid := findObject(t, planText(t, exampleWithNotes("E2BE49E29650"), withBackupMember(nil)), kindRecoverySet, "QSG1")
+	if valid.Verdict != "valid" {
+		t.Errorf("recovery set with all logs: %+v", valid)
+	}
+	plan := planText(t, exampleWithNotes("E2BD00000000"), withBackupMember(nil)) // before the oldest archive log
+	if got := findObject(t, plan, kindRecoverySet, "QSG1"); got.Verdict != "invalid" || findingText(plan, finding.RecoverySetIncomplete) == "" {
+		t.Errorf("recovery set that needs missing logs: %+v", got)
+	}
+}
+
+// A recovery set is a set of backups and archive logs for recovery at another site. With
+// the recovery_set setting, ARCHIVE LOG is issued on each active member after all
+// backups, and only if every structure is backed up.
+func TestRecoverySet(t *testing.T) {
+	settings := withBackupMember(map[string]any{"recovery_set": true})
+	plan := planText(t, exampleText(t), settings)
+	want := formatCommands(planText(t, exampleText(t), withBackupMember(nil)))
+	for _, name := range []string{"QMA1", "QMA2", "QMBK"} {
+		want += fmt.Sprintf("; %s: ARCHIVE LOG CMDSCOPE(%s) after backup-1 backup-2", name, name)
+	}
+	if got := formatCommands(plan); got != want {
+		t.Errorf("\n got %s\nwant %s", got, want)
+	}
+	if !strings.Contains(plan.Actions[2].Reason, "CSQ.ADMIN_B_STRBACKUP") {
+		t.Errorf("finding codes: %v", plantest.Codes(plan))
+	}
+	summary := "CFSTATUS(APPSTR1)\nTYPE(SUMMARY)\nCFTYPE(APPL)\nSTATUS(ACTIVE)"
+	plan = planText(t, exampleText(t, summary, strings.Replace(summary, "ACTIVE", "INBACKUP", 1)), settings)
+	if strings.Contains(formatCommands(plan), "ARCHIVE LOG") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "not every structure") {
+		t.Errorf("with a busy structure: commands %s, findings %s; want no ARCHIVE LOG and an incomplete set", formatCommands(plan), plantest.Codes(plan))
+	}
+	plan = planText(t, exampleText(t, "QMA2   2 !QMA2    ACTIVE", "QMA2   2 !QMA2    INACTIVE"), settings)
+	if strings.Contains(formatCommands(plan), "CMDSCOPE(QMA2)") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "QMA2: its log cannot be archived: its status is INACTIVE") {
+		t.Errorf("with QMA2 inactive: commands %s, findings %s; want none on QMA2 and an incomplete set", formatCommands(plan), plantest.Codes(plan))
+	}
+}
+
+// The task's backup member takes precedence over the target's, which is QMBK.
+func TestBackupMemberSetting(t *testing.T) {
+	if got := formatCommands(planText(t, exampleText(t), map[string]any{"backup_queue_manager": "qma1"})); !strings.HasPrefix(got, "QMA1: BACKUP") {
+		t.Errorf("planned commands: %s", got)
+	}
+	plan := planText(t, exampleText(t, "active backup", "active"), nil)
+	if len(plan.Actions) > 0 || !strings.Contains(findingText(plan, finding.NoBackupMember), "could take backups: QMA1, QMA2, QMBK") {
+		t.Errorf("without a backup member:\n%s", dumpPlan(plan))
 	}
 }

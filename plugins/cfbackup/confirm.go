@@ -2,23 +2,63 @@ package cfbackup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file determines whether a planned command has taken effect. It compares the
-// group's current state with its state at planning time, the [baseline], which is stored
-// in the action. DISPLAY CFSTATUS identifies a structure's last backup by the member that
-// took it (QMNAME) and by its start and end in that member's log (BKUPSRBA, BKUPERBA).
-// These positions are relative byte addresses (RBAs).
+// baseline is the state of the group when an action was planned. It is stored in the
+// action, because nothing else survives a crash. It omits the time of planning: an
+// unchanged group must give an identical action, so that the agent does not resend one
+// whose outcome is unknown.
+type baseline struct {
+	target        mq.Target
+	backup        zos.Backup // the last backup; QueueManager is empty if there was none
+	lastFailureAt string     // time of the last failure message in timestampLayout, or ""
+	activeLogs    []string   // for ARCHIVE LOG: the current active log data sets
+}
+
+func (b baseline) items() []string {
+	return recoverypoint.EncodeItems(
+		"group", b.target.Name, "members", strings.Join(b.target.Members, ","), "zone", b.target.Zone,
+		"qmname", b.backup.QueueManager, "bkupsrba", b.backup.Start.String(), "bkuperba", b.backup.End.String(),
+		"ended", formatTimestamp(b.backup.EndedAt), "failed", b.lastFailureAt, "writing", strings.Join(b.activeLogs, ","))
+}
+
+func parseBaseline(items []string) (baseline, error) {
+	values := recoverypoint.DecodeItems(items)
+	list := func(key string) []string {
+		return strings.FieldsFunc(values[key], func(r rune) bool { return r == ',' })
+	}
+	b := baseline{
+		target:        mq.Target{Name: values["group"], Platform: mq.ZOS, Group: true, Members: list("members"), Zone: values["zone"]},
+		lastFailureAt: values["failed"],
+		activeLogs:    list("writing"),
+	}
+	if b.target.Name == "" {
+		return b, errors.New("the action does not name a queue-sharing group")
+	}
+	if b.backup.QueueManager = values["qmname"]; b.backup.QueueManager == "" {
+		return b, nil
+	}
+	b.backup.Known = true
+	var errStart, errEnd, errTime error
+	b.backup.Start, errStart = bsds.ParseRBA(values["bkupsrba"])
+	b.backup.End, errEnd = bsds.ParseRBA(values["bkuperba"])
+	if values["ended"] != "" {
+		b.backup.EndedAt, errTime = mq.ParseTimestamp(values["ended"])
+	}
+	return b, errors.Join(errStart, errEnd, errTime)
+}
 
 // pollInterval is the time between checks of a running backup. Each check issues several
 // DISPLAY commands.
@@ -36,7 +76,7 @@ const pollInterval = 30 * time.Second
 //
 // ARCHIVE LOG is done when the member has switched to other active log data sets and all
 // full ones are archived. Any other action is an error.
-func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result, error) {
+func (Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (sdk.Result, error) {
 	command, err := mqsc.ParseCommand(action.Command.Text)
 	verb := strings.ToUpper(command.Verb + " " + command.Object())
 	if err != nil || action.Kind != sdk.KindCommand || verb != "BACKUP CFSTRUCT" && verb != "ARCHIVE LOG" {
@@ -50,7 +90,7 @@ func (p Plugin) Confirm(ctx context.Context, action sdk.Action, host sdk.Host) (
 	if verb == "ARCHIVE LOG" {
 		requiredData, check = zos.Logs, base.checkArchiveLog
 	}
-	group, err := zos.Read(ctx, host, base.target(), requiredData)
+	group, err := zos.Read(ctx, host, base.target, requiredData)
 	if err != nil {
 		return sdk.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
@@ -65,7 +105,7 @@ func (b baseline) checkBackup(g *zos.Group, action sdk.Action) sdk.Result {
 	name := action.Object
 	s, ok := g.Structure(name)
 	if !ok || !s.Backup.Known {
-		return sdk.Result{State: sdk.Unknown, Evidence: "the group did not report the last backup of " + name + criticalFindingSuffix(g)}
+		return sdk.Result{State: sdk.Unknown, Evidence: "the group did not report the last backup of " + name + missingDataSuffix(g)}
 	}
 	current := s.Backup
 	if current.Taken() && !sameBackup(current, b.backup) {
@@ -131,8 +171,8 @@ func (b baseline) checkFailure(g *zos.Group, s *zos.Structure, member string) (s
 	}
 	last := newFailures[len(newFailures)-1]
 	text := fmt.Sprintf("%s at %s: %s", last.ID, last.At, last.Text)
-	if strings.HasPrefix(last.ID, "CSQE106") {
-		return sdk.Result{State: sdk.Failed, Evidence: text + "; " + explainReason(last.Values["REASON"], s.Name, member)}, true
+	if last.Is("CSQE106") {
+		return sdk.Result{State: sdk.Failed, Evidence: text + "; " + backupRemedy(last)}, true
 	}
 	// The message is CSQE101I: the backup was refused because the structure was in use.
 	if s.Status == zos.Active && s.Backup.Status != zos.InBackup {
@@ -153,14 +193,9 @@ func describeBackup(b zos.Backup) string {
 func (b baseline) checkArchiveLog(g *zos.Group, action sdk.Action) sdk.Result {
 	m, ok := g.Member(action.QueueManager)
 	if !ok || !m.Log.Known || len(b.activeLogs) == 0 {
-		return sdk.Result{State: sdk.Unknown, Evidence: "the state of the log of " + action.QueueManager + " is unknown" + criticalFindingSuffix(g)}
+		return sdk.Result{State: sdk.Unknown, Evidence: "the state of the log of " + action.QueueManager + " is unknown" + missingDataSuffix(g)}
 	}
-	var current []string
-	for _, c := range m.Log.Copies {
-		if c.DataSet != "" {
-			current = append(current, c.DataSet)
-		}
-	}
+	current := currentLogs(m)
 	evidence := fmt.Sprintf("%s is writing to %s and was writing to %s", m.Name, strings.Join(current, " and "), strings.Join(b.activeLogs, " and "))
 	switched := len(current) > 0 && !slices.ContainsFunc(current, func(name string) bool { return slices.Contains(b.activeLogs, name) })
 	switch {
@@ -172,11 +207,10 @@ func (b baseline) checkArchiveLog(g *zos.Group, action sdk.Action) sdk.Result {
 	return sdk.Result{State: sdk.Done, Evidence: evidence + "; all full active logs are offloaded"}
 }
 
-// criticalFindingSuffix returns ": " followed by the text of the group's first critical
-// finding, or "" if there is none.
-func criticalFindingSuffix(g *zos.Group) string {
+// missingDataSuffix returns ": " and the reason why the group's data is unusable, or "".
+func missingDataSuffix(g *zos.Group) string {
 	for _, f := range g.Findings {
-		if f.Severity == finding.Critical {
+		if f.BlocksDeletion {
 			return ": " + f.Message
 		}
 	}
@@ -217,3 +251,14 @@ func formatTimestamp(s mq.Timestamp) string {
 
 // timestampLayout keeps full precision and sorts chronologically as a string.
 const timestampLayout = "2006-01-02T15:04:05.000"
+
+// currentLogs returns the active log data sets that a member is writing to.
+func currentLogs(m *zos.Member) []string {
+	var names []string
+	for _, c := range m.Log.Copies {
+		if c.DataSet != "" {
+			names = append(names, c.DataSet)
+		}
+	}
+	return names
+}

@@ -65,7 +65,7 @@ func TestConfirmBackup(t *testing.T) {
 		"the backup is running":                {[]string{summaryRow, strings.Replace(summaryRow, "ACTIVE", "INBACKUP", 1), syslogEnd, syslogLine("02:00:10", "CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=0000001C03900000")}, sdk.Pending, "QMBK has been backing it up since 2026-05-28 02:00:10"},
 		"the backup failed":                    {[]string{syslogEnd, syslogLine("02:00:10", failed)}, sdk.Failed, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"},
 		"another structure failed":             {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "APPSTR1", "CSQSYSAPPL", 1))}, sdk.Pending, ""},
-		"unknown reason code":                  {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "00C50D00", "00C5FFFF", 1))}, sdk.Failed, "00C5FFFF; see the IBM MQ documentation"},
+		"unknown reason code":                  {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "00C50D00", "00C5FFFF", 1))}, sdk.Failed, "00C5FFFF; Look up the reason code"},
 		"structure was in use":                 {[]string{syslogEnd, syslogLine("02:00:10", inUse)}, sdk.Retry, "no longer in use"},
 		"structure still in use":               {[]string{syslogEnd, syslogLine("02:00:10", inUse), summaryRow, strings.Replace(summaryRow, "ACTIVE", "INRECOVER", 1)}, sdk.Failed, "INRECOVER"},
 		"the member failed":                    {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, sdk.Failed, "00C510AB"},

@@ -74,13 +74,13 @@ func planText(tb testing.TB, text string, settings map[string]any) sdk.Plan {
 }
 
 // plannerFor returns a planner that uses g directly, without sending queries.
-func plannerFor(tb testing.TB, g *zos.Group, settings map[string]any) planner {
+func plannerFor(tb testing.TB, g *zos.Group, settings map[string]any) *planner {
 	tb.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	target := mq.Target{Name: g.Name, Platform: mq.ZOS, Group: true}
+	target := mq.Target{Name: g.Name, Platform: mq.ZOS, Group: true, Backup: "QMBK"}
 	return newPlanner(g, sdk.Request{Target: target, Config: config, Round: 1})
 }
 
@@ -111,7 +111,7 @@ func findingText(plan sdk.Plan, code finding.Code) string {
 	var list []string
 	for _, f := range plan.Findings {
 		if f.Code == code {
-			list = append(list, f.Message)
+			list = append(list, f.Message+" "+f.Remedy)
 		}
 	}
 	return strings.Join(list, "\n")
@@ -138,26 +138,10 @@ func dumpPlan(plan sdk.Plan) string {
 		fmt.Fprintf(&b, "%s %s %s\n", f.Severity, f.Code, f.Message)
 	}
 	fmt.Fprintln(&b, formatCommands(plan))
-	for _, chart := range plan.Charts {
-		for _, row := range chart.Rows {
-			fmt.Fprintf(&b, "%+v\n", row)
-		}
-	}
 	return b.String()
 }
 
-// bsdsWithRate returns a BSDS (a member's log inventory) with 300 archive logs of 1 MiB
-// each, of which perHour were written every hour.
-func bsdsWithRate(perHour int) *bsds.Report {
-	report := &bsds.Report{Version: 2}
-	period := time.Hour / time.Duration(perHour)
-	end := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
-	const logs = 300
-	for i := range logs {
-		start, _ := bsds.NewRBA(uint64(i)<<20, bsds.Width8)
-		last, _ := bsds.NewRBA(uint64(i+1)<<20-1, bsds.Width8)
-		to := end.Add(-time.Duration(logs-i) * period)
-		report.Archive[0] = append(report.Archive[0], bsds.Log{DataSet: fmt.Sprintf("MQP.ARC1.A%07d", i), Start: start, End: last, StartTime: to.Add(-period), EndTime: to})
-	}
-	return report
+// setBackupAge sets the age of the last backup of the structure with index i.
+func setBackupAge(g *zos.Group, i int, age time.Duration) {
+	g.Structures[i].Backup.EndedAt = mq.Timestamp{Time: g.Now.Add(-age)}
 }

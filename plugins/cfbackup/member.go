@@ -1,230 +1,138 @@
 package cfbackup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file checks which members (queue managers) of a queue-sharing group can take
-// backups of its coupling facility structures. A backup writes a copy of the structure,
-// the image, to the log of the member that takes it. The dedicated member is the one
-// configured for this work. The fallback members, listed in the fallback_queue_managers setting, are
-// used when it cannot take a backup.
-
-// precondition is the result of checking one requirement for taking backups.
-type precondition struct {
-	name   string
-	state  answer // whether the requirement is met: yes, no or notKnown
-	detail string
-}
-
-// candidate is a member evaluated for taking backups.
+// candidate is a member that is configured to take backups.
 type candidate struct {
-	name   string
-	checks []precondition
-	space  logSpace // in the member's active logs
-	// whyUnreadable explains, by structure name, why the member cannot read one of the
-	// structure's shared message data sets.
-	whyUnreadable map[string]string
+	name    string
+	problem string // why it cannot take backups, or ""
+	free    int64  // bytes of free active log space
 }
 
-// isEligible reports whether all preconditions are met. An unknown result counts as not
-// met, because an image that fills all active logs would stop the member.
-func (ca candidate) isEligible() bool {
-	return !slices.ContainsFunc(ca.checks, func(c precondition) bool { return c.state != yes })
-}
-
-// problems describes the failed checks.
-func (ca candidate) problems() string {
-	var failed []string
-	for _, c := range ca.checks {
-		if c.state != yes {
-			failed = append(failed, c.name+": "+c.detail)
+func (pl *planner) findCandidates() {
+	for _, name := range append([]string{pl.target.Backup}, pl.config.Strings("fallback_queue_managers")...) {
+		name = strings.ToUpper(name)
+		if name == "" || slices.ContainsFunc(pl.members, func(c candidate) bool { return c.name == name }) {
+			continue
 		}
-	}
-	return strings.Join(failed, "; ")
-}
-
-// evaluateMember checks that a member is in the group, active and connected to Db2, that
-// its command server responds, and that its log is not suspended and has free space.
-func (pl planner) evaluateMember(name string) candidate {
-	c := candidate{name: name, whyUnreadable: map[string]string{}}
-	m, ok := pl.group.Member(name)
-	// DISPLAY GROUP reports a number or a status for each member that it lists. If no
-	// member has either, its output is missing and says nothing about this member.
-	isListed := func(m zos.Member) bool { return m.Number.Known || m.Status != zos.MemberUnknown }
-	if !ok || !isListed(*m) && slices.ContainsFunc(pl.group.Members, isListed) {
-		c.checks = []precondition{{"member", no, fmt.Sprintf("DISPLAY GROUP does not list %s", name)}}
-		return c
-	}
-	c.space = activeLogSpace(m)
-	c.checks = []precondition{
-		{"state", stateIs(string(m.Status), string(zos.MemberActive), string(zos.MemberUnknown)), string(m.Status)},
-		checkCommandServer(m),
-		checkDB2Connection(m),
-		pl.checkActiveLog(m, c.space),
-	}
-	for i := range pl.group.DataSets {
-		d := &pl.group.DataSets[i]
-		if reason := whyUnreadable(d, name); reason != "" && c.whyUnreadable[d.Structure] == "" {
-			c.whyUnreadable[d.Structure] = reason
+		c := candidate{name: name, problem: "DISPLAY GROUP does not list it"}
+		if m, ok := pl.group.Member(name); ok {
+			c.problem, c.free = whyNoBackups(m), freeLogSpace(m).Value
 		}
+		pl.members = append(pl.members, c)
 	}
-	return c
 }
 
-// checkDB2Connection checks that the member can record a backup in Db2.
-func checkDB2Connection(m *zos.Member) precondition {
-	detail := orNotKnown(m.DB2Connection)
-	if m.DB2Connection == "PENDING" {
-		detail += " (Db2 is stopped, or SUSPEND QMGR FACILITY(DB2) is in effect)"
-	}
-	return precondition{"Db2", stateIs(m.DB2Connection, db2Active, ""), detail}
-}
-
-// stateIs returns yes if state equals want, notKnown if state is empty or equals
-// unknownState, and no otherwise.
-func stateIs(state, want, unknownState string) answer {
-	switch state {
-	case want:
-		return yes
-	case unknownState, "":
-		return notKnown
-	}
-	return no
-}
-
-// checkCommandServer checks that the member's command server responds, which is needed to
-// route a command to the member with CMDSCOPE. If the members were queried one by one
-// instead of through routed commands, m.CommandServer is unknown. The member's response
-// to DISPLAY LOG (m.Log.Known) then proves that the server works.
-func checkCommandServer(m *zos.Member) precondition {
-	switch {
-	case m.CommandServer == zos.Yes, m.CommandServer == zos.FlagUnknown && m.Log.Known:
-		return precondition{"command server", yes, "responding"}
-	case m.CommandServer == zos.No:
-		return precondition{"command server", no, "not responding"}
-	}
-	return precondition{"command server", notKnown, "not queried"}
-}
-
-// orNotKnown returns text, or "not known" if text is empty.
-func orNotKnown(text string) string {
-	if text == "" {
-		return "not known"
-	}
-	return text
-}
-
-// checkActiveLog checks the log that the images would be written to.
-func (pl planner) checkActiveLog(m *zos.Member, space logSpace) precondition {
-	c := precondition{"log", yes, "free: " + space.String()}
-	switch {
-	case !m.Log.Known:
-		c.state, c.detail = notKnown, "not known"
-	case m.Log.Suspended == zos.Yes:
-		c.state, c.detail = no, "suspended (SUSPEND QMGR LOG)"
-	case onLastLog(m):
-		c.state, c.detail = no, fmt.Sprintf("%d of %d active logs are not archived yet", m.Log.ToOffload.Value, m.Log.Total.Value)
-	case !space.known:
-		c.state, c.detail = notKnown, "free active log space is unknown"
-	}
-	return c
-}
-
-// whyUnreadable returns why a member cannot read a shared message data set, or "". A
-// backup reads all data sets of the structure and otherwise fails with reason 00C50D00.
-func whyUnreadable(d *zos.DataSet, member string) string {
-	if d.Access != "" && d.Access != "ENABLED" {
-		return fmt.Sprintf("the data set of %s has ACCESS(%s)", d.Owner, d.Access)
-	}
-	if d.Status == zos.Failed || d.Status == zos.InRecover {
-		return fmt.Sprintf("the data set of %s has STATUS(%s)", d.Owner, d.Status)
-	}
-	for i := range d.Connections {
-		if c := &d.Connections[i]; c.Member == member && c.IsUnusable() {
-			return fmt.Sprintf("%s cannot read the data set of %s: STATUS(%s) AVAIL(%s); "+
-				"first issue START SMDSCONN(%s) CFSTRUCT(%s) CMDSCOPE(%s)",
-				member, d.Owner, c.Status, c.Available, d.Owner, d.Structure, member)
-		}
+// whyNoBackups returns why a member cannot take backups, or "". Missing data counts as a
+// reason, because a backup that fills all active logs would stop the member.
+func whyNoBackups(m *zos.Member) string {
+	switch reason := whyLogUnusable(m); {
+	case reason != "":
+		return reason
+	case m.DB2Connection == "PENDING":
+		return "its Db2 connection is PENDING (Db2 is stopped, or SUSPEND QMGR FACILITY(DB2) is in effect)"
+	case m.DB2Connection != db2Active:
+		return "its Db2 connection is " + cmp.Or(m.DB2Connection, "unknown")
+	case !freeLogSpace(m).Known:
+		return "its free active log space is unknown"
 	}
 	return ""
 }
 
-// describeTraffic describes signs that applications use a member: connections, and
-// messages in its own data sets. The dedicated member should have none, so that its log
-// holds only images.
-func describeTraffic(g *zos.Group, member string) string {
-	var signs []string
-	if m, ok := g.Member(member); ok && len(m.Applications) > 0 {
-		signs = append(signs, "connected to "+member+": "+listApplications(m))
+// whyLogUnusable returns why neither BACKUP CFSTRUCT nor ARCHIVE LOG may be sent to a
+// member, or "".
+func whyLogUnusable(m *zos.Member) string {
+	switch log := m.Log; {
+	case m.Status != zos.MemberActive:
+		return fmt.Sprintf("its status is %s", m.Status)
+	case m.CommandServer == zos.No: // if this is unknown, a response to DISPLAY LOG proves that it works
+		return "its command server is not responding"
+	case !log.Known || !log.ToOffload.Known || !log.Total.Known:
+		return "the state of its log is unknown"
+	case log.Suspended == zos.Yes:
+		return "its log is suspended (SUSPEND QMGR LOG)"
+	case freeLogs(m) <= 0:
+		return fmt.Sprintf("%d of %d active logs are not archived yet", log.ToOffload.Value, log.Total.Value)
 	}
-	var messages int64
-	for _, d := range g.DataSets {
-		if d.Owner == member && d.Usage.Messages.Known {
-			messages += d.Usage.Messages.Value
-		}
-	}
-	if messages > 0 {
-		signs = append(signs, fmt.Sprintf("%d messages in the shared message data sets were put through %s", messages, member))
-	}
-	return strings.Join(signs, "; ")
+	return ""
 }
 
-// listApplications lists the applications connected to a member, including the job that
-// ran the query.
-func listApplications(m *zos.Member) string {
-	const maxListed = 5
-	if !m.HasApplications {
-		return "not known"
+// freeLogs returns the number of active logs that are neither current nor waiting to be
+// archived. IBM does not document whether DISPLAY LOG counts both copies of the log, so
+// the total is capped at one copy, and all waiting logs are assumed to belong to it.
+func freeLogs(m *zos.Member) int64 {
+	total := m.Log.Total.Value
+	if m.BSDS != nil && len(m.BSDS.Active[0]) > 0 {
+		total = min(total, int64(len(m.BSDS.Active[0])))
 	}
-	var names []string
-	for i, a := range m.Applications {
-		if i == maxListed {
-			names = append(names, fmt.Sprintf("and %d more", len(m.Applications)-maxListed))
-			break
-		}
-		name := strings.TrimSpace(a.Name + " (" + orNotKnown(a.Type) + ")")
-		if a.Channel != "" {
-			name = a.Channel + " (channel)"
-		}
-		if a.Count > 1 {
-			name += fmt.Sprintf(" %d times", a.Count)
-		}
-		names = append(names, name)
-	}
-	if len(names) == 0 {
-		return "none"
-	}
-	return strings.Join(names, ", ")
+	return cmp.Or(m.EstimatedLogs.Count, total) - 1 - m.Log.ToOffload.Value
 }
 
-// dedicatedMember returns the name of the dedicated member; see backupMember.
-func (pl planner) dedicatedMember() string { return backupMember(pl.request) }
-
-// backupMember returns the name of the dedicated member: the task's setting
-// backup_queue_manager or, if that is empty, the member that is configured for the
-// target.
-func backupMember(request sdk.Request) string {
-	if name := request.Config.String("backup_queue_manager"); name != "" {
-		return strings.ToUpper(name)
+// freeLogSpace returns the bytes that a member can write before an active log must be
+// archived, less half a log as a reserve.
+func freeLogSpace(m *zos.Member) zos.Number {
+	const maxLogs = 1000
+	log, size := m.Log, activeLogSize(m)
+	if !log.Known || !log.ToOffload.Known || len(log.Copies) == 0 || size == 0 || log.Total.Value < 1 || log.Total.Value > maxLogs {
+		return zos.Number{}
 	}
-	return request.Target.Backup
+	var percentFull int64
+	for _, c := range log.Copies {
+		if !c.Full.Known {
+			return zos.Number{}
+		}
+		percentFull = max(percentFull, c.Full.Value)
+	}
+	restOfCurrent := max(100-percentFull, 0) * (size / 100)
+	return zos.KnownNumber(max(max(freeLogs(m), 0)*size+restOfCurrent-size/2, 0))
 }
 
-// candidates evaluates the dedicated member and then the fallback members, in order of
-// preference.
-func (pl planner) candidates() []candidate {
-	var all []candidate
-	for _, name := range append([]string{pl.dedicatedMember()}, pl.request.Config.Strings("fallback_queue_managers")...) {
-		name = strings.ToUpper(name)
-		if name != "" && !slices.ContainsFunc(all, func(c candidate) bool { return c.name == name }) {
-			all = append(all, pl.evaluateMember(name))
+// maxBytes bounds the sizes that are accepted from MQ, so that sums cannot overflow.
+const maxBytes = 1 << 50
+
+// activeLogSize returns the size of a member's smallest active log in bytes, or 0 if it is
+// unknown. The BSDS shows no size for unused logs.
+func activeLogSize(m *zos.Member) (logSize int64) {
+	if m.BSDS == nil {
+		return m.EstimatedLogs.Bytes
+	}
+	for _, active := range m.BSDS.Active[0] {
+		if active.Status == bsds.New || active.Start.Zero() && active.End.Zero() {
+			continue
+		}
+		if order, ok := active.Start.Compare(active.End); !ok || order > 0 {
+			continue // the range is invalid
+		}
+		if active.Truncated {
+			continue // it was closed before it was full, so its range is less than its size
+		}
+		if bytes := int64(min(active.End.Value()-active.Start.Value(), maxBytes)) + 1; logSize == 0 || bytes < logSize { //nolint:gosec // bounded
+			logSize = bytes
 		}
 	}
-	return all
+	return logSize
+}
+
+// whyUnreadable returns why a member cannot read all shared message data sets of a
+// structure, or "". Its backup would fail with reason 00C50D00.
+func (pl *planner) whyUnreadable(s zos.Structure, member string) string {
+	for _, d := range pl.dataSets(s) {
+		if d.Access != "" && d.Access != "ENABLED" || d.Status == zos.Failed || d.Status == zos.InRecover {
+			return fmt.Sprintf("the data set of %s has STATUS(%s) ACCESS(%s)", d.Owner, d.Status, d.Access)
+		}
+		for _, c := range d.Connections {
+			if c.Member == member && c.IsUnusable() {
+				return fmt.Sprintf("%s cannot read the data set of %s: STATUS(%s) AVAIL(%s)", member, d.Owner, c.Status, c.Available)
+			}
+		}
+	}
+	return ""
 }

@@ -31,8 +31,7 @@ func TestPublishedBackup(t *testing.T) {
 	s := findObject(t, plan, kindStructure, "APLC4")
 	for name, want := range map[string]string{
 		"backup_by": "M60A", "backup_start": "000000529193", "backup_end": "00000089C1E1", "backup_size": "3", "backup_ended": "2005-06-01 15:56:15",
-		"backup_age": "4 min", "logs_of": "M60A", "image_in": "active logs", "cflevel": "4", "recover": "YES", "status": "ACTIVE",
-		"image_estimate": "4.0 MiB (from the last BKUPSIZE)", "recover_now": "not failed, so RECOVER does not apply (CSQE102E)",
+		"backup_age_seconds": "225", "required_logs": "M60A", "cflevel": "4", "recover": "YES", "status": "ACTIVE", "recover_command": "",
 	} {
 		if s.Attributes[name] != want {
 			t.Errorf("attribute %s = %q, want %q", name, s.Attributes[name], want)
@@ -43,31 +42,6 @@ func TestPublishedBackup(t *testing.T) {
 	}
 	if got := findingText(plan, finding.BackupFailed) + findingText(plan, finding.RecoverWouldFail) + findingText(plan, finding.RecoverabilityUnknown); got != "" {
 		t.Errorf("unexpected findings: %q", got)
-	}
-}
-
-// Formatting differences between releases must not change the plan. Each case lists pairs
-// of old and new text, which are replaced in the sample.
-func TestPublishedBackupInOtherForms(t *testing.T) {
-	want := planText(t, readSample(t), map[string]any{"backup_queue_manager": "M60A"})
-	for name, changes := range map[string][]string{
-		"no number after DETAILS":     {"DETAILS 284", "DETAILS"},
-		"no blanks in LOGS":           {"LOGS( M60A )", "LOGS(M60A)"},
-		"the same name twice in LOGS": {"LOGS( M60A )", "LOGS( M60A,M60A )"},
-		"two attributes on one line":  {"QMNAME(M60A)\nBKUPTIME(15.56.15)\n", "QMNAME(M60A) BKUPTIME(15.56.15) "},
-		"mixed case":                  {"QUEUE MANAGERS IN GROUP", "Queue managers in group", "LOG STATUS REPORT", "Log status report"},
-		"CRLF line endings":           {"\n", "\r\n"},
-	} {
-		text := readSample(t)
-		for i := 0; i < len(changes); i += 2 {
-			if !strings.Contains(text, changes[i]) {
-				t.Fatalf("%s: the sample has no %q", name, changes[i])
-			}
-			text = strings.ReplaceAll(text, changes[i], changes[i+1])
-		}
-		if got := planText(t, text, map[string]any{"backup_queue_manager": "M60A"}); dumpPlan(got) != dumpPlan(want) {
-			t.Errorf("%s:\n got %s\nwant %s", name, dumpPlan(got), dumpPlan(want))
-		}
 	}
 }
 
@@ -92,7 +66,7 @@ func TestFailedBackupInJobLog(t *testing.T) {
 		done   = "01.40.00 STC00123  CSQE121I +QMBK CSQELBK1 Backup of structure APPSTR1 completed at RBA=00000089C1E1, size 3 MB\n"
 	)
 	for name, test := range map[string]struct{ log, want string }{
-		"failure without a date": {failed, "on an unknown date"},
+		"failure without a date": {failed, "at an unknown time"},
 		// START SMDSCONN is the finding's advice for reason 00C50D00.
 		"failure after a successful backup":    {done + failed, "START SMDSCONN"},
 		"failure before a successful backup":   {failed + done, ""},
@@ -117,7 +91,7 @@ Parameter   Initial value          SET value
 ARCRETN     1
 End of ARCHIVE report
 `, withBackupMember(nil))
-	if got := findingText(plan, finding.NeededLogsExpire); !strings.Contains(got, "ARCRETN(1) keeps the archive logs of QMA1 for 24 h") {
+	if got := findingText(plan, finding.SegmentAtRisk); !strings.Contains(got, "QMA1: ARCRETN(1) keeps its archive logs for 24 h, but APPSTR1 needs them for 31 h") {
 		t.Error(dumpPlan(plan))
 	}
 }

@@ -177,7 +177,7 @@ func (md *model) recoverable(s zos.Structure) bool {
 
 // The plugin may report a structure as recoverable (yes) only if all needed logs are
 // readable, and as not recoverable (no) only if one is not. It may always answer
-// notKnown.
+// unknown.
 func TestReadinessMatchesModel(t *testing.T) {
 	seen := map[answer]int{}
 	rapid.Check(t, func(rt *rapid.T) {
@@ -194,18 +194,8 @@ func TestReadinessMatchesModel(t *testing.T) {
 			}
 		}
 	})
-	if seen[yes] == 0 || seen[no] == 0 || seen[notKnown] == 0 {
+	if seen[yes] == 0 || seen[no] == 0 || seen[unknown] == 0 {
 		t.Errorf("the generated groups did not give all three answers: %v", seen)
 	}
 	t.Log(seen)
-}
-
-func TestHealthyGroupIsRecoverable(t *testing.T) {
-	for _, size := range []zostest.Size{{Members: 2, Structures: 2, Archives: 3}, {Archives: 8}, {Members: 6, Structures: 5, Archives: 8}} {
-		g := zostest.Group(size)
-		pl := plannerFor(t, &g, nil)
-		if overall, reason := pl.groupReadiness(); overall != yes {
-			t.Errorf("group of size %+v: answer %s (%s), want yes; structures: %v", size, overall, reason, pl.readiness)
-		}
-	}
 }

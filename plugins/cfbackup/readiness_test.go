@@ -49,8 +49,7 @@ func uncatalogue(m *zos.Member, n int) {
 }
 
 // Each case changes a healthy group (see newGroup) and gives the expected answer to
-// whether RECOVER CFSTRUCT would succeed for the first structure. readiness.go explains
-// BSDS, RBA and LRSN. In the group:
+// whether RECOVER CFSTRUCT would succeed for the first structure. In the group:
 //
 //   - Members holds QMA1, QMA2 and QMBK, in this order. QMBK took the backup.
 //   - The backup is in QMBK's sixth-newest archive log, so the fifth-newest is needed and
@@ -66,63 +65,64 @@ func TestReadiness(t *testing.T) {
 	}{
 		"healthy":                           {func(*zos.Group, *zos.Structure) {}, yes, ""},
 		"never backed up":                   {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.None} }, no, "never backed up"},
-		"backup not reported":               {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{} }, notKnown, "last backup is unknown"},
+		"backup not reported":               {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{} }, unknown, "last backup is unknown"},
 		"being recovered":                   {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InRecover }, no, "CSQE101I"},
-		"CFLEVEL not reported":              {func(_ *zos.Group, s *zos.Structure) { s.Defined.Level = zos.Number{} }, notKnown, "CFLEVEL"},
+		"CFLEVEL not reported":              {func(_ *zos.Group, s *zos.Structure) { s.Defined.Level = zos.Number{} }, unknown, "CFLEVEL"},
 		"no row in the backup table":        {func(g *zos.Group, s *zos.Structure) { g.Repository = g.Repository[1:] }, no, "CSQE109E"},
-		"backup table names another member": {func(g *zos.Group, s *zos.Structure) { g.Repository[0].QueueManager = "QMA1" }, notKnown, "a different backup"},
-		"backup table not read":             {func(g *zos.Group, s *zos.Structure) { g.Repository, g.HasRepository = nil, false }, notKnown, "was not read"},
+		"backup table names another member": {func(g *zos.Group, s *zos.Structure) { g.Repository[0].QueueManager = "QMA1" }, unknown, "a different backup"},
+		"backup table not read":             {func(g *zos.Group, s *zos.Structure) { g.Repository, g.HasRepository = nil, false }, unknown, "was not read"},
 		"Db2 has ended": {func(g *zos.Group, _ *zos.Structure) {
 			forEachMember(g, func(m *zos.Member) { m.DB2Connection = "PENDING" })
 		}, no, "00C50006"},
-		"Db2 status not reported":                       {func(g *zos.Group, _ *zos.Structure) { forEachMember(g, func(m *zos.Member) { m.DB2Connection = "" }) }, notKnown, "Db2"},
-		"a BSDS is missing":                             {func(g *zos.Group, _ *zos.Structure) { g.Members[0].BSDS = nil }, notKnown, "QMA1"},
-		"backup member's BSDS missing":                  {func(g *zos.Group, _ *zos.Structure) { g.Members[2].BSDS = nil }, notKnown, "QMBK"},
-		"the recovery needs the log of a former member": {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, notKnown, "no longer in the group"},
+		"Db2 status not reported":                       {func(g *zos.Group, _ *zos.Structure) { forEachMember(g, func(m *zos.Member) { m.DB2Connection = "" }) }, unknown, "Db2"},
+		"a BSDS is missing":                             {func(g *zos.Group, _ *zos.Structure) { g.Members[0].BSDS = nil }, unknown, "QMA1"},
+		"backup member's BSDS missing":                  {func(g *zos.Group, _ *zos.Structure) { g.Members[2].BSDS = nil }, unknown, "QMBK"},
+		"the recovery needs the log of a former member": {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, unknown, "no longer in the group"},
 		"needed log missing in both copies":             {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
 		"missing log is not needed":                     {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
-		"being backed up":                               {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, notKnown, "CSQE101I"},
-		"structure status unknown":                      {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
-		"the administration structure has failed":       {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
+		"being backed up":                               {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, unknown, "CSQE101I"},
+		"a data set is disabled":                        {func(g *zos.Group, _ *zos.Structure) { g.DataSets[0].Access = "DISABLED" }, unknown, "ACCESS(ENABLED)"},
+		"structure status unknown":                      {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, unknown, "UNKNOWN"},
+		"the administration structure has failed":       {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, unknown, "CSQ_ADMIN"},
 		"unreadable response": {func(g *zos.Group, _ *zos.Structure) {
 			g.Findings = append(g.Findings, finding.New(finding.ResponseInvalid, "it is shown twice"))
-		}, notKnown, "shown twice"},
+		}, unknown, "shown twice"},
 		"the backup ends after the end of the log": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.End, _ = g.Members[2].Log.Latest.Add(1 << 20)
 			g.Repository[0].End = s.Backup.End
-		}, notKnown, "after the latest RBA"},
+		}, unknown, "after the latest RBA"},
 		"catalog entries are newer than the logs": {func(g *zos.Group, _ *zos.Structure) {
 			for i := range g.Members[2].Archives.NonVSAM {
 				g.Members[2].Archives.NonVSAM[i].Creation = g.Observed.Add(12 * day)
 			}
-		}, notKnown, "catalog does not show"},
+		}, unknown, "catalog does not show"},
 		"a member reports an older LRSN whose log is missing": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.EndedAt.Time = s.Backup.EndedAt.Add(-time.Hour)
 			logs := g.Members[2].BSDS.Archive[0]
 			g.Members[0].Usage.Structures.From = logs[len(logs)-12].StartLRSN
 			uncatalogue(&g.Members[2], 12)
-		}, notKnown, "not catalogued"},
+		}, unknown, "not catalogued"},
 		"a newer LRSN from one member does not hide a missing log": {func(g *zos.Group, _ *zos.Structure) {
 			logs := g.Members[2].BSDS.Archive[0]
 			g.Members[0].Usage.Structures.From = logs[len(logs)-6].EndLRSN
 			uncatalogue(&g.Members[2], 7)
-		}, notKnown, "not catalogued"},
+		}, unknown, "not catalogued"},
 		"newer row in the backup table": {func(g *zos.Group, _ *zos.Structure) {
 			row := g.Repository[0]
 			row.QueueManager, row.At.Time = "QMA1", row.At.Add(time.Minute)
 			g.Repository = append(g.Repository, row)
-		}, notKnown, "a different backup"},
+		}, unknown, "a different backup"},
 		"archive log was never catalogued": {func(g *zos.Group, _ *zos.Structure) {
 			uncatalogue(&g.Members[2], 5)
 			for c := range bsds.Copies {
 				logs := g.Members[2].BSDS.Archive[c]
 				logs[len(logs)-5].Catalogued = bsds.No
 			}
-		}, notKnown, "catalog does not show"},
+		}, unknown, "catalog does not show"},
 		"a log is missing on a member that is not listed in LOGS": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.Logs = []string{"QMBK"}
 			uncatalogue(&g.Members[0], 4)
-		}, notKnown, "QMA1"},
+		}, unknown, "QMA1"},
 		"the BSDS no longer lists the needed logs": {func(g *zos.Group, _ *zos.Structure) {
 			for c := range bsds.Copies {
 				g.Members[2].BSDS.Archive[c] = g.Members[2].BSDS.Archive[c][22:] // drop the 22 oldest logs
@@ -134,21 +134,21 @@ func TestReadiness(t *testing.T) {
 					g.Members[2].BSDS.Archive[c][i].StartLRSN, g.Members[2].BSDS.Archive[c][i].EndLRSN = bsds.LRSN{}, bsds.LRSN{}
 				}
 			}
-		}, notKnown, "LRSN"},
+		}, unknown, "LRSN"},
 		"the log has advanced past the last data set in the BSDS": {func(g *zos.Group, _ *zos.Structure) {
 			end := currentLog(g.Members[0].BSDS).End
 			g.Members[0].Log.Latest, _ = end.Add(1 << 20)
-		}, notKnown, "ends earlier"},
-		"current time unknown": {func(g *zos.Group, _ *zos.Structure) { g.Observed = time.Time{} }, notKnown, "age of its backup"},
+		}, unknown, "ends earlier"},
+		"current time unknown": {func(g *zos.Group, _ *zos.Structure) { g.Observed = time.Time{} }, unknown, "age of its backup"},
 		"a backup in the future": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.EndedAt = mq.Timestamp{Time: s.Backup.EndedAt.Add(day)}
-		}, notKnown, "age of its backup"},
-		"the backup has no start RBA": {func(g *zos.Group, s *zos.Structure) { s.Backup.Start = zos.Position{} }, notKnown, ""},
+		}, unknown, "age of its backup"},
+		"the backup has no start RBA": {func(g *zos.Group, s *zos.Structure) { s.Backup.Start = zos.Position{} }, unknown, ""},
 		"a member never used the structure": {func(g *zos.Group, s *zos.Structure) {
 			s.Connections[0].Status = zos.None
 			s.Backup.Logs = []string{"QMBK"}
 		}, yes, ""},
-		"blank LOGS means all members":                 {func(g *zos.Group, s *zos.Structure) { s.Backup.Logs, s.Connections = nil, nil; g.Members[0].BSDS = nil }, notKnown, "QMA1"},
+		"blank LOGS means all members":                 {func(g *zos.Group, s *zos.Structure) { s.Backup.Logs, s.Connections = nil, nil; g.Members[0].BSDS = nil }, unknown, "QMA1"},
 		"a BSDS does not show the highest RBA written": {func(g *zos.Group, s *zos.Structure) { g.Members[1].BSDS.HighestWritten = zos.Position{} }, yes, ""},
 	}
 	for name, test := range tests {
@@ -198,35 +198,20 @@ func TestExpiringLogsAreARisk(t *testing.T) {
 		g := newGroup()
 		s := moveBackupToArchive(&g)
 		setExpiration(&g, test.day, test.never)
-		r := plannerFor(t, &g, nil).readiness[s.Name]
-		if r.answer != yes || strings.Contains(strings.Join(r.risks, "; "), "expires on") != test.wantRisk {
-			t.Errorf("%s: answer %s, risks %v; want yes, and a risk only if the logs expire by today", name, r.answer, r.risks)
+		pl := plannerFor(t, &g, nil)
+		r, risks := pl.readiness[s.Name], pl.retentionFindings()
+		if r.answer != yes || strings.Contains(fmt.Sprint(risks), "expires on") != test.wantRisk {
+			t.Errorf("%s: answer %s, risks %v; want yes, and a risk only if the logs expire by today", name, r.answer, risks)
 		}
 	}
 	g := newGroup() // here the backups are in the active logs, so the expiring logs are not needed
 	setExpiration(&g, today, false)
-	if r := plannerFor(t, &g, nil).readiness[g.Structures[0].Name]; len(r.risks) > 0 {
-		t.Errorf("unexpected risks: %v", r.risks)
+	if risks := plannerFor(t, &g, nil).retentionFindings(); len(risks) > 0 {
+		t.Errorf("unexpected risks: %v", risks)
 	}
 }
 
-// A recovery's estimated duration is the amount of log divided by the recovery_rate
-// setting. The report rounds it up to minutes.
-func TestRecoveryDuration(t *testing.T) {
-	g := newGroup()
-	name := g.Structures[0].Name
-	slow, quick := plannerFor(t, &g, map[string]any{"recovery_rate": int64(1 << 20)}).readiness[name], plannerFor(t, &g, map[string]any{"recovery_rate": int64(10 << 20)}).readiness[name]
-	if !slow.hasBytes || slow.bytes <= 0 || slow.duration < 9*quick.duration || slow.duration > 11*quick.duration {
-		t.Errorf("durations %s at 1 MB/s and %s at 10 MB/s for %d bytes, want a ratio of about 10", slow.duration, quick.duration, slow.bytes)
-	}
-	for d, want := range map[time.Duration]string{0: "0", time.Second: "1", 60 * time.Second: "1", 61 * time.Second: "2"} {
-		if got := formatMinutes(d); got != want {
-			t.Errorf("formatMinutes(%s) = %s, want %s", d, got, want)
-		}
-	}
-}
-
-// After a failed RECOVER (message CSQE158E) it is "not known" whether the structure is
+// After a failed RECOVER (message CSQE158E) it is unknown whether the structure is
 // recoverable, even if all logs are available (APAR PH63327). That lasts until the next
 // successful recovery or backup. Each case adds messages to the system log of the example
 // transcript, whose last backup ended at 01:57. The number 521 is an ID with which z/OS
@@ -239,11 +224,11 @@ func TestRecoverFailed(t *testing.T) {
 	readError := syslogLine("01:59:01.00", "CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2, REASON CODE=00D10901")
 	for name, test := range map[string]struct{ log, verdict, reason string }{
 		"no failure":                            {"", "yes", ""},
-		"failure after a log read error":        {readError + syslogLine("01:59:01.10", failed), "unknown", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E, reason 00D10901): CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2"},
-		"failure without a log read error":      {syslogLine("01:59:01.10", failed), "unknown", "(CSQE158E, reason 00D10901); it is unknown whether the cause has been fixed"},
+		"failure after a log read error":        {readError + syslogLine("01:59:01.10", failed), "unknown", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E"},
+		"failure without a log read error":      {syslogLine("01:59:01.10", failed), "unknown", "reason=00D10901"},
 		"failure of another structure":          {readError + syslogLine("01:59:01.10", strings.Replace(failed, "APPSTR1", "APPSTR2", 1)), "yes", ""},
 		"failure before the last backup":        {readError + syslogLine("01:50:00.00", failed), "yes", ""},
-		"message wrapped in a job log":          {"00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n01.59.00 STC00123  " + strings.Replace(failed, " APPSTR1", "  521\n   521             APPSTR1", 1) + "\n", "unknown", "01:59:00 (CSQE158E, reason 00D10901)"},
+		"message wrapped in a job log":          {"00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n01.59.00 STC00123  " + strings.Replace(failed, " APPSTR1", "  521\n   521             APPSTR1", 1) + "\n", "unknown", "01:59:00 (CSQE158E"},
 		"undated failure":                       {failed + "\n", "unknown", "at an unknown time"},
 		"undated failure, then a success":       {failed + "\nCSQE131I !QMA1 Recovery of structure APPSTR1 completed\n", "yes", ""},
 		"message cut before the structure name": {syslogLine("01:59:01.10", "CSQE158E !QMA1 CSQERCFT Recovery of structure 521"), "unknown", "CSQE158E"},

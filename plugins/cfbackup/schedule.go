@@ -3,150 +3,123 @@ package cfbackup
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file decides which coupling facility structures a run backs up and on which member
-// (queue manager) of the group, and builds the commands. A backup writes a copy of the
-// structure, the image, to the active logs of that member, so the images of a run must
-// fit there.
+// decision is what a run does with a structure. The values appear in reports.
+type decision string
 
-// disposition is the decision on what this run does with a structure.
-type disposition string
-
-// The values appear in JSON reports.
 const (
-	backUp         disposition = "back up"
-	postponed      disposition = "wait"            // waits for the backup window or for log space
-	busy           disposition = "busy"            // a backup or recovery is running
-	stuck          disposition = "stuck"           // a backup has been running for too long
-	blocked        disposition = "can't now"       // an operator must first remove the obstacle
-	notRecoverable disposition = "not recoverable" // not defined as recoverable, so it needs no backup
-	undetermined   disposition = "not known"       // the data needed for a decision is missing
+	backUp         decision = "planned"
+	postponed      decision = "postponed" // a later run takes the backup without help
+	stuck          decision = "stuck"
+	blocked        decision = "blocked" // an operator must first remove an obstacle
+	notRecoverable decision = "not recoverable"
 )
 
 // structurePlan is the decision for one structure.
 type structurePlan struct {
-	structure   zos.Structure
-	disposition disposition
-	reason      string
-	image       imageSize // estimated size of the backup
-	member      string    // the member that takes the backup
+	zos.Structure
+	decision decision
+	reason   string
+	remedy   string     // for a blocked backup; "" means the catalog's
+	size     zos.Number // estimated bytes of the backup
+	member   candidate  // takes the backup
 }
 
-// schedule holds the decisions for all structures.
-type schedule struct {
-	structures []structurePlan  // those to back up come first, in order of urgency
-	candidates []candidate      // the members that may take backups: the dedicated backup member, then the fallbacks
-	imageBytes map[string]int64 // total size of the planned images, by member
-}
-
-// candidate returns the candidate with the given name, or the zero value.
-func (sched schedule) candidate(name string) candidate {
-	for _, c := range sched.candidates {
-		if c.name == name {
-			return c
+// schedule decides which structures to back up, and on which members. The oldest backups
+// get the log space first.
+func (pl *planner) schedule() {
+	for _, s := range pl.group.Structures {
+		plan := structurePlan{Structure: s, size: pl.estimateSize(s)}
+		if plan.decision, plan.reason = pl.checkState(s); plan.decision == backUp {
+			plan.decision, plan.reason = pl.checkDue(s)
+		}
+		pl.structures = append(pl.structures, plan)
+	}
+	slices.SortStableFunc(pl.structures, func(a, b structurePlan) int { return cmp.Compare(pl.urgency(b), pl.urgency(a)) })
+	used := map[string]int64{} // log space, by member
+	for i := range pl.structures {
+		if plan := &pl.structures[i]; plan.decision == backUp {
+			pl.assignMember(plan, used)
 		}
 	}
-	return candidate{}
 }
 
-func (sched schedule) hasEligibleMember() bool {
-	return slices.ContainsFunc(sched.candidates, candidate.isEligible)
-}
-
-// buildSchedule decides which structures to back up, and on which members.
-func (pl planner) buildSchedule() schedule {
-	sched := schedule{candidates: pl.candidates(), imageBytes: map[string]int64{}}
-	for _, s := range pl.group.Structures {
-		sched.structures = append(sched.structures, pl.planStructure(s, sched.candidates))
-	}
-	slices.SortStableFunc(sched.structures, func(a, b structurePlan) int {
-		return cmp.Or(cmp.Compare(backupsFirst(a.disposition), backupsFirst(b.disposition)), cmp.Compare(pl.urgency(b.structure), pl.urgency(a.structure)), cmp.Compare(a.structure.Name, b.structure.Name))
-	})
-	pl.applyBudget(&sched)
-	return sched
-}
-
-// backupsFirst returns a sort key that puts the structures to back up first.
-func backupsFirst(d disposition) int {
-	if d == backUp {
-		return 0
-	}
-	return 1
-}
-
-// urgency returns a sort key; higher is more urgent. A structure that was never backed up
-// comes first, then one whose backup has an unknown age, then the others by backup age.
-func (pl planner) urgency(s zos.Structure) time.Duration {
-	const neverBackedUp = 1 << 62
-	if !s.Backup.Taken() {
-		return neverBackedUp
-	}
-	if age, ok := pl.clock.age(s.Backup.EndedAt); ok {
+func (pl *planner) urgency(plan structurePlan) time.Duration {
+	switch age, known := pl.age(plan.Backup.EndedAt); {
+	case plan.decision != backUp:
+		return -1
+	case !plan.Backup.Taken():
+		return math.MaxInt64
+	case !known:
+		return math.MaxInt64 - 1
+	default:
 		return age
 	}
-	return neverBackedUp - 1
 }
 
-// planStructure decides whether to back up one structure, and on which member. It ignores
-// the other images of the run; applyBudget accounts for them.
-func (pl planner) planStructure(s zos.Structure, candidates []candidate) structurePlan {
-	plan := structurePlan{structure: s, image: estimateImage(pl.group, s)}
-	plan.disposition, plan.reason = pl.checkState(s)
-	if plan.disposition != backUp {
-		return plan
+// assignMember gives a backup to the first member that can take it, or else blocks it. If
+// it fits only without the other backups of this run, it is postponed.
+func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
+	if !plan.size.Known {
+		plan.decision, plan.reason = blocked, "the size of its backup is unknown, so it might fill the active logs"
+		return
 	}
-	if plan.disposition, plan.reason = pl.checkDue(s); plan.disposition != backUp {
-		return plan
-	}
-	reason := "no member can back it up"
-	// Choose the first candidate whose log has space for the image, or else the first that
-	// can read the structure. The loop runs backward, so that earlier candidates win.
-	memberWithSpace := ""
-	for _, m := range slices.Backward(candidates) {
-		switch {
-		case !m.isEligible():
-		case m.whyUnreadable[s.Name] != "":
-			reason = m.whyUnreadable[s.Name]
-		case plan.image.bytes <= m.space.free || pl.request.Config.Bool("exceed_active_logs"):
-			memberWithSpace = m.name
+	size, reason := recoverypoint.BytesRoundedUp(plan.size.Value), "no member can back it up"
+	for _, m := range pl.members {
+		switch unreadable := pl.whyUnreadable(plan.Structure, m.name); {
+		case m.problem != "":
+		case unreadable != "":
+			reason = unreadable
+			plan.remedy = fmt.Sprintf("Make the data set available, then issue START SMDSCONN(*) CFSTRUCT(%s) CMDSCOPE(%s).", plan.Name, m.name)
+		case plan.size.Value > m.free && !pl.config.Bool("exceed_active_logs"):
+			reason = fmt.Sprintf("its backup of about %s exceeds the %s of free active log space on %s", size, humanize.Bytes(m.free), m.name)
+			plan.remedy = "Drain its queues, add active logs (DEFINE LOG), or set exceed_active_logs."
+		case used[m.name] > 0 && used[m.name]+plan.size.Value > m.free:
+			plan.decision, plan.reason = postponed, fmt.Sprintf("its backup of about %s does not fit with the others of this run", size)
+			return
 		default:
-			plan.member = m.name
+			plan.member = m
+			used[m.name] += plan.size.Value
+			return
 		}
 	}
-	if plan.member = cmp.Or(memberWithSpace, plan.member); plan.member == "" {
-		plan.disposition, plan.reason = blocked, reason
-	}
-	return plan
+	plan.decision, plan.reason = blocked, reason
 }
 
-// checkState returns backUp if the structure's state allows a backup. Otherwise it
-// returns another disposition and the reason.
-func (pl planner) checkState(s zos.Structure) (disposition, string) {
+// checkState returns backUp if the structure's state allows a backup.
+func (pl *planner) checkState(s zos.Structure) (decision, string) {
 	isRecoverable, known := s.Recoverable()
-	switch {
-	case known && !isRecoverable:
-		return notRecoverable, explainUnrecoverable(s)
+	switch inUse := pl.whyStuckInUse(s); {
 	case !known:
-		return undetermined, "CFLEVEL or RECOVER was not reported"
-	case s.Status == zos.InRecover || s.Backup.Status == zos.InRecover:
-		return busy, "a recovery is running"
-	case pl.readiness[s.Name].stuckReason != "":
-		return stuck, pl.readiness[s.Name].stuckReason
-	case s.Status == zos.InBackup || s.Backup.Status == zos.InBackup:
-		return pl.checkRunningBackup(s)
+		return blocked, "CFLEVEL or RECOVER was not reported"
+	case s.Defined.Recover == zos.No:
+		return notRecoverable, "RECOVER(NO), so its messages are lost if it fails"
+	case !isRecoverable:
+		return notRecoverable, fmt.Sprintf("CFLEVEL(%d); backups require level 3 or higher", s.Defined.Level.Value)
+	case hasStatus(s, zos.InRecover):
+		return postponed, "a recovery is running"
+	case inUse != "":
+		return stuck, inUse
+	case hasStatus(s, zos.InBackup):
+		start, ok := unfinishedBackup(pl.group, s.Name)
+		if age, known := pl.age(start.At); ok && known && age > pl.stuckAfter() {
+			return stuck, fmt.Sprintf("%s has been backing it up since %s", start.Member, start.At)
+		}
+		return postponed, "a backup is running"
 	case s.Status == zos.Failed:
 		return blocked, "the structure has failed and must be recovered first"
-	case !s.Backup.Known:
-		return undetermined, "its last backup is unknown, so a new one could not be confirmed"
-	case isIncomplete(s.Backup):
-		return undetermined, "the position of its last backup is incomplete, so a new one could not be confirmed"
+	case !s.Backup.Known || isIncomplete(s.Backup):
+		return blocked, "its last backup was not fully reported, so a new one could not be confirmed"
 	}
 	return backUp, ""
 }
@@ -165,29 +138,6 @@ func isIncomplete(b zos.Backup) bool {
 // first one runs or hangs, the status is INBACKUP instead of NONE.
 func hasNoBackup(b zos.Backup) bool {
 	return b.Known && (b.Status == zos.None || b.Status == zos.InBackup && b.QueueManager == "" && !isIncomplete(b))
-}
-
-func explainUnrecoverable(s zos.Structure) string {
-	if s.Defined.Recover == zos.No {
-		return fmt.Sprintf("RECOVER(NO) at CFLEVEL(%d): its messages are lost if it fails", s.Defined.Level.Value)
-	}
-	return fmt.Sprintf("CFLEVEL(%d): backups require level 3 or higher", s.Defined.Level.Value)
-}
-
-// checkRunningBackup decides whether a backup in progress is busy or stuck.
-// STATUS(INBACKUP) shows neither the member nor the start time, so these come from
-// console messages.
-func (pl planner) checkRunningBackup(s zos.Structure) (disposition, string) {
-	start, ok := unfinishedBackup(pl.group, s.Name)
-	if !ok {
-		return busy, "a backup is running; no message shows its member or start time"
-	}
-	text := fmt.Sprintf("%s has been backing it up since %s", start.Member, start.At)
-	age, known := pl.clock.age(start.At)
-	if !known || age <= pl.request.Config.Duration("stuck_after") {
-		return busy, text
-	}
-	return stuck, fmt.Sprintf("%s (%s). If %s failed in the meantime, an enqueue may be held until it restarts (CSQE101I, APAR PH63327)", text, formatDuration(age), start.Member)
 }
 
 // unfinishedBackup returns the start message (CSQE105I, CSQE120I) of the newest backup of
@@ -217,181 +167,117 @@ func unfinishedBackup(g *zos.Group, structure string) (zos.Event, bool) {
 	return newest, !newest.At.IsZero()
 }
 
-// checkDue returns backUp if a backup is due and postponed if not, with the reason. Once
-// the last backup is as old as the "interval" setting, a new one is always due. Before
-// that, one is taken only if the last is at least as old as "skip_younger". If a backup
-// window (a time of day) is set, such an early backup also requires that the window is
-// open and the structure is nearly empty.
-func (pl planner) checkDue(s zos.Structure) (disposition, string) {
-	config := pl.request.Config
-	age, known := pl.clock.age(s.Backup.EndedAt)
+// checkDue returns backUp unless the structure should wait for the backup window.
+func (pl *planner) checkDue(s zos.Structure) (decision, string) {
+	const nearlyEmpty = 10 // percent
+	age, known := pl.age(s.Backup.EndedAt)
+	reason := fmt.Sprintf("its backup is %s old", formatDuration(age))
+	window, err := parseWindow(pl.config.String("backup_window"))
+	isFilled := func(d *zos.DataSet) bool { return d.Usage.UsedPercent.Value > nearlyEmpty }
 	switch {
 	case !s.Backup.Taken():
 		return backUp, "it was never backed up"
-	case config.Bool("recovery_set"):
+	case pl.config.Bool("recovery_set"):
 		return backUp, "the recovery set needs a backup of every structure"
 	case !known:
 		return backUp, "the age of its backup is unknown"
-	case age >= config.Duration("interval"):
-		return backUp, fmt.Sprintf("its backup is %s old", formatDuration(age))
-	case age < config.Duration("skip_younger"):
-		return postponed, fmt.Sprintf("its backup is %s old, younger than skip_younger", formatDuration(age))
+	case err != nil || !window.isSet() || age >= pl.config.Duration("interval"):
+		return backUp, reason
+	case !window.contains(sinceMidnight(pl.group.Now.Time)):
+		return postponed, reason + ", and the backup window is closed"
+	case !s.SizeUsed.Known || s.SizeUsed.Value > nearlyEmpty || slices.ContainsFunc(pl.dataSets(s), isFilled):
+		return postponed, reason + ", and it is not nearly empty"
 	}
-	backupWindow, err := parseWindow(config.String("backup_window"))
-	if err != nil || !backupWindow.isSet() {
-		return backUp, fmt.Sprintf("its backup is %s old", formatDuration(age))
-	}
-	if !backupWindow.contains(sinceMidnight(pl.clock.toTimestamp(pl.clock.now).Time)) {
-		return postponed, fmt.Sprintf("its backup is %s old, and the backup window is closed", formatDuration(age))
-	}
-	percent, isKnown := percentUsed(pl.group, s)
-	if !isKnown || percent > config.Int("nearly_empty") {
-		return postponed, fmt.Sprintf("its backup is %s old, and its usage (%s) is not within nearly_empty", formatDuration(age), formatPercent(percent, isKnown))
-	}
-	return backUp, fmt.Sprintf("it is %d%% full, and the backup window is open", percent)
+	return backUp, "it is nearly empty, and the backup window is open"
 }
 
-func formatPercent(n int64, known bool) string {
-	if !known {
-		return "unknown"
+// estimateSize estimates the bytes of a structure's next backup from its last one. If the
+// structure now holds less, that counts instead. Otherwise one backup that was larger than
+// the active logs would block all later ones.
+func (pl *planner) estimateSize(s zos.Structure) zos.Number {
+	const megabyte = 1 << 20
+	b := s.Backup
+	if !b.Taken() || !b.SizeMB.Known || b.SizeMB.Value < 0 || b.SizeMB.Value > maxBytes/megabyte {
+		size, _ := pl.contentSize(s)
+		return size
 	}
-	return fmt.Sprintf("%d%%", n)
-}
-
-// percentUsed returns the highest usage among a structure and its shared message data
-// sets.
-func percentUsed(g *zos.Group, s zos.Structure) (int64, bool) {
-	percent, known := s.SizeUsed.Value, s.SizeUsed.Known
-	for _, d := range g.DataSets {
-		if d.Structure == s.Name && d.Usage.UsedPercent.Known {
-			percent = max(percent, d.Usage.UsedPercent.Value)
-		}
+	// MQ rounds BKUPSIZE and SIZEUSED down.
+	if length := b.End.Value() - b.Start.Value(); b.SizeMB.Value == 0 && b.Start.Before(b.End) && length < megabyte {
+		return zos.KnownNumber(int64(length) + 1)
 	}
-	return percent, known
-}
-
-// applyBudget postpones backups whose images, added to the earlier ones, would exceed the
-// image_bytes setting or the member's free active log space. The first image is exempt
-// from image_bytes, so that every run makes progress.
-func (pl planner) applyBudget(sched *schedule) {
-	runLimit, mayExceedLogs := pl.request.Config.Int("image_bytes"), pl.request.Config.Bool("exceed_active_logs")
-	var total int64
-	for i := range sched.structures {
-		plan := &sched.structures[i]
-		if plan.disposition != backUp {
-			continue
-		}
-		space := sched.candidate(plan.member).space
-		memberBytes := sched.imageBytes[plan.member] + plan.image.bytes
-		switch {
-		case !plan.image.known:
-			plan.disposition, plan.reason = blocked, "its image size is unknown, so a backup might fill the active logs"
-		case plan.image.bytes > space.free && !mayExceedLogs:
-			plan.disposition, plan.reason = blocked, fmt.Sprintf("its image, %s, exceeds the free active log space of %s, %s (see exceed_active_logs)", plan.image, plan.member, space)
-		case memberBytes > space.free && sched.imageBytes[plan.member] > 0, total > 0 && runLimit > 0 && total+plan.image.bytes > runLimit:
-			plan.disposition, plan.reason = postponed, fmt.Sprintf("its image, %s, does not fit with the other images of this run", plan.image)
-		default:
-			sched.imageBytes[plan.member] = memberBytes
-			total += plan.image.bytes
-			continue
-		}
-		plan.member = ""
+	s.SizeUsed.Value++
+	if size, isComplete := pl.contentSize(s); isComplete && size.Value < b.SizeMB.Value*megabyte {
+		return size
 	}
+	return zos.KnownNumber((b.SizeMB.Value + 1) * megabyte)
 }
 
-// checkOverdue rates the age of a structure's last backup. Twice the interval is a
-// warning. An age of 24 hours is critical; MQ itself then issues CSQE041E.
-func (pl planner) checkOverdue(s zos.Structure) (warn, critical bool) {
-	age, ok := pl.clock.age(s.Backup.EndedAt)
-	return ok && s.Backup.Taken() && age >= 2*pl.request.Config.Duration("interval"), ok && s.Backup.Taken() && age >= day
+// contentSize returns the space used in a structure and its data sets, plus 10%, and
+// whether that includes all offloaded messages. Unlike a backup, it counts nonpersistent
+// messages.
+func (pl *planner) contentSize(s zos.Structure) (size zos.Number, isComplete bool) {
+	if !s.SizeMaxKB.Known || s.SizeMaxKB.Value < 0 || s.SizeMaxKB.Value > maxBytes>>10 {
+		return zos.Number{}, false
+	}
+	bytes := s.SizeMaxKB.Value << 10
+	if s.SizeUsed.Known && s.SizeUsed.Value >= 0 && s.SizeUsed.Value <= 100 {
+		bytes = bytes / 100 * s.SizeUsed.Value
+	}
+	dataSets := pl.dataSets(s)
+	isMeasured := s.OffloadUse == "SMDS" && s.Defined.DSBlock.Known && len(dataSets) > 0
+	for _, d := range dataSets {
+		bytes += max(d.Usage.Used.Value, 0) * s.Defined.DSBlock.Value
+		isMeasured = isMeasured && d.Usage.Used.Known
+	}
+	return zos.KnownNumber(bytes + bytes/10), isMeasured || s.OffloadUse == "NONE"
 }
 
-// archiveTimeout is the time allowed for ARCHIVE LOG to copy an active log to an archive
-// log.
-const archiveTimeout = 30 * time.Minute
-
-// actions returns the backup commands. If the task creates a recovery set (see
-// recoveryset.go), they are followed by ARCHIVE LOG on each member. The backups do not
-// depend on each other, so a failed one does not block the rest.
-//
-// The agent runs and confirms commands one at a time, so only one image is written at
-// once. If the plan is written as a z/OS job instead, the backups start a few minutes
-// apart.
-func (pl planner) actions(sched schedule) []sdk.Action {
+// actions returns the backups. They do not depend on each other, so a failed one does not
+// block the rest. For a recovery set, ARCHIVE LOG follows on each member; otherwise a
+// backup on an idle member would stay in the active log.
+func (pl *planner) actions() []sdk.Action {
+	target := mq.Target{Name: pl.group.Name, Zone: pl.target.Zone}
+	for _, m := range pl.group.Members {
+		target.Members = append(target.Members, m.Name)
+	}
 	var actions []sdk.Action
-	var ids []string
-	for _, plan := range sched.structures {
-		if plan.disposition != backUp {
+	var backups []string
+	for _, plan := range pl.structures {
+		if plan.decision != backUp {
 			continue
 		}
-		action := pl.backupAction(len(actions)+1, plan)
-		actions = append(actions, action)
-		ids = append(ids, action.ID)
+		member := plan.member.name
+		before := baseline{target: target, lastFailureAt: lastFailureTime(pl.group, plan.Name, member)}
+		if plan.Backup.Taken() {
+			before.backup = plan.Backup
+		}
+		id := fmt.Sprintf("backup-%d", len(actions)+1)
+		// Without CMDSCOPE, whichever member received the command would write the backup.
+		text := fmt.Sprintf("BACKUP CFSTRUCT(%s) CMDSCOPE(%s) EXCLINT(%d)", plan.Name, member, int64(pl.config.Duration("exclint")/time.Second))
+		backups = append(backups, id)
+		actions = append(actions, sdk.Action{
+			ID: id, QueueManager: member, Kind: sdk.KindCommand, Object: plan.Name,
+			Command: sdk.Command{Language: mq.MQSC, QueueManager: member, Text: text},
+			Items:   before.items(),
+			Timeout: pl.config.Duration("backup_timeout"),
+			Reason:  fmt.Sprintf("%s; writes about %s to the log of %s", plan.reason, recoverypoint.BytesRoundedUp(plan.size.Value), member),
+		})
 	}
-	if !pl.request.Config.Bool("recovery_set") || !pl.backsUpAll(sched) {
+	if !pl.config.Bool("recovery_set") || !pl.backsUpAll() {
 		return actions
 	}
-	for i, m := range pl.archivableMembers() {
-		actions = append(actions, pl.archiveAction(i+1, m, ids))
+	for _, m := range pl.group.Members {
+		if whyLogUnusable(&m) != "" {
+			continue
+		}
+		actions = append(actions, sdk.Action{
+			ID: fmt.Sprintf("archive-log-%d", len(actions)-len(backups)+1), QueueManager: m.Name, Kind: sdk.KindCommand, Object: "log of " + m.Name,
+			Command:   sdk.Command{Language: mq.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
+			Items:     baseline{target: target, activeLogs: currentLogs(&m)}.items(),
+			DependsOn: backups,
+			Timeout:   30 * time.Minute,
+			Reason:    "completes the recovery set; ship it with a copy of " + zos.BackupTable + ", then run: mqhk note shipped " + pl.group.Name,
+		})
 	}
 	return actions
-}
-
-// backupAction returns a BACKUP CFSTRUCT command. It always sets CMDSCOPE; otherwise
-// whichever member received the command would write the image.
-func (pl planner) backupAction(seq int, plan structurePlan) sdk.Action {
-	s := plan.structure
-	before := pl.newBaseline()
-	before.lastFailureAt = lastFailureTime(pl.group, s.Name, plan.member)
-	if s.Backup.Taken() {
-		before.backup = s.Backup
-	}
-	// EXCLINT is the period of recent activity that the image excludes. A recovery reads
-	// that period from the members' logs instead.
-	exclint := pl.request.Config.Duration("exclint")
-	return sdk.Action{
-		ID:           fmt.Sprintf("backup-%d", seq),
-		QueueManager: plan.member,
-		Kind:         sdk.KindCommand,
-		Command: sdk.Command{
-			Language: mq.MQSC, QueueManager: plan.member,
-			Text: fmt.Sprintf("BACKUP CFSTRUCT(%s) CMDSCOPE(%s) EXCLINT(%d)", s.Name, plan.member, int64(exclint/time.Second)),
-		},
-		Object:  s.Name,
-		Items:   before.items(),
-		Timeout: pl.request.Config.Duration("backup_timeout"),
-		Reason:  fmt.Sprintf("%s; writes about %s to the log of %s", plan.reason, plan.image, plan.member),
-	}
-}
-
-// archiveAction returns an ARCHIVE LOG command that runs after all backups. Without it,
-// an image on an otherwise idle member would stay in the active log.
-func (pl planner) archiveAction(seq int, m zos.Member, dependsOn []string) sdk.Action {
-	before := pl.newBaseline()
-	for _, c := range m.Log.Copies {
-		if c.DataSet != "" {
-			before.activeLogs = append(before.activeLogs, c.DataSet)
-		}
-	}
-	return sdk.Action{
-		ID:           fmt.Sprintf("archive-log-%d", seq),
-		QueueManager: m.Name,
-		Kind:         sdk.KindCommand,
-		Command:      sdk.Command{Language: mq.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
-		Object:       "log of " + m.Name,
-		Items:        before.items(),
-		DependsOn:    dependsOn,
-		Timeout:      archiveTimeout,
-		Reason:       "completes the recovery set by archiving every member's log after the last backup",
-	}
-}
-
-// newBaseline returns the part of a [baseline] that all actions have in common. A
-// baseline is the state before an action, with which Confirm compares the current state.
-func (pl planner) newBaseline() baseline {
-	b := baseline{group: pl.group.Name, zone: pl.request.Target.Zone}
-	for _, m := range pl.group.Members {
-		b.members = append(b.members, m.Name)
-	}
-	return b
 }

@@ -2,286 +2,222 @@ package cfbackup
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// setBackupAge sets the age of the last backup of the structure with index i.
-func setBackupAge(g *zos.Group, i int, age time.Duration) {
-	g.Structures[i].Backup.EndedAt = mq.Timestamp{Time: g.Now.Add(-age)}
-}
-
-// formatSchedule lists each structure, in schedule order, with the decision made for it:
-// "APP1 back up, APP2 wait".
-func formatSchedule(sched schedule) string {
-	var list []string
-	for _, plan := range sched.structures {
-		list = append(list, plan.structure.Name+" "+string(plan.disposition))
-	}
-	return strings.Join(list, ", ")
-}
-
-// Each case changes a healthy group (see newGroup) and gives the expected decisions in
-// the notation of formatSchedule. The structures 0, 1 and 2 are APP1, APP2 and
-// CSQSYSAPPL. The default backup interval is one hour.
+// Each case changes a healthy group at 02:00, in which APP1 has the oldest backup. It gives
+// the planned backups as STRUCTURE@MEMBER, and part of a finding, or "" if there is none.
 func TestSchedule(t *testing.T) {
-	// window returns settings for a backup window, in which a structure is backed up
-	// early if it is at most 10% full. The current time in the test is 02:00.
-	window := func(hours string) map[string]any {
-		return map[string]any{"backup_window": hours, "nearly_empty": int64(10)}
+	type change func(g *zos.Group, app1 *zos.Structure, qmbk *zos.Member)
+	const all, others, onFallback = "APP1@QMBK APP2@QMBK CSQSYSAPPL@QMBK", "APP2@QMBK CSQSYSAPPL@QMBK", "APP1@QMA2 APP2@QMA2 CSQSYSAPPL@QMA2"
+	fallback := map[string]any{"fallback_queue_managers": []string{"qma2", "QMBK"}}
+	structure := func(f func(*zos.Structure)) change {
+		return func(_ *zos.Group, s *zos.Structure, _ *zos.Member) { f(s) }
 	}
+	member := func(f func(*zos.Member)) change { return func(_ *zos.Group, _ *zos.Structure, m *zos.Member) { f(m) } }
+	age := func(d time.Duration) change {
+		return func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { setBackupAge(g, 0, d) }
+	}
+	message := func(status zos.Status, id string, age time.Duration) change {
+		return func(g *zos.Group, s *zos.Structure, _ *zos.Member) {
+			s.Status = status
+			g.Events = []zos.Event{{Member: "QMBK", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}, Values: map[string]string{"REASON": "00C510AB"}}}
+		}
+	}
+	// size makes the estimate for APP1 differ from the free log space by mb, and APP2's 2 MB.
+	size := func(mb int64) change {
+		return func(g *zos.Group, s *zos.Structure, m *zos.Member) {
+			m.Log.ToOffload = zos.KnownNumber(2)
+			s.Backup.SizeMB, s.SizeUsed = zos.KnownNumber(freeLogSpace(m).Value>>20+mb-1), zos.KnownNumber(50)
+			g.Structures[1].Backup.SizeMB, g.Structures[1].SizeUsed = zos.KnownNumber(1), zos.KnownNumber(50)
+		}
+	}
+	disconnect := func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { g.DataSets[0].Connections[2].Status = "ALLOCFAIL" }
 	tests := map[string]struct {
-		settings map[string]any
-		change   func(*zos.Group)
-		want     string
+		settings      map[string]any
+		change        change
+		want, finding string
 	}{
-		"the oldest backup is renewed first": {nil, func(g *zos.Group) {
-			setBackupAge(g, 0, 20*time.Minute)
-			setBackupAge(g, 1, 50*time.Minute)
-			setBackupAge(g, 2, 5*time.Minute)
-		},
-			"APP2 back up, APP1 back up, CSQSYSAPPL back up"},
-		"never backed up comes first": {nil, func(g *zos.Group) {
-			setBackupAge(g, 0, 2*day)
-			g.Structures[2].Backup = zos.Backup{Known: true, Status: zos.None}
-			setBackupAge(g, 1, time.Hour)
-			g.DataSets = nil // their content would not fit in the active logs
-		}, "CSQSYSAPPL back up, APP1 back up, APP2 back up"},
-		"recent backups are skipped": {map[string]any{"skip_younger": 10 * time.Minute}, func(g *zos.Group) {
-			setBackupAge(g, 0, 5*time.Minute)
-			setBackupAge(g, 1, 10*time.Minute)
-			setBackupAge(g, 2, time.Hour)
-		},
-			"CSQSYSAPPL back up, APP2 back up, APP1 wait"},
-		"outside the window, only due backups are taken": {window("03:00-05:00"), func(g *zos.Group) {
-			setBackupAge(g, 0, time.Hour)
-			setBackupAge(g, 1, 59*time.Minute)
-			setBackupAge(g, 2, 10*time.Minute)
-		},
-			"APP1 back up, APP2 wait, CSQSYSAPPL wait"},
-		"inside the window, nearly empty structures are backed up": {window("22:00-05:00"), func(g *zos.Group) {
-			used := []int64{5, 60, 10} // percent in use of APP1, APP2 and CSQSYSAPPL
-			for i := range g.Structures {
-				setBackupAge(g, i, time.Duration(30-i)*time.Minute)
-				g.Structures[i].SizeUsed = zos.KnownNumber(used[i])
-			}
-			for i := range g.DataSets {
-				g.DataSets[i].Usage.UsedPercent = zos.KnownNumber(3)
-			}
-			g.DataSets[len(g.DataSets)-1].Usage.UsedPercent = zos.KnownNumber(80) // this data set belongs to CSQSYSAPPL
-		}, "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
-		"a recovery set backs up all structures": {map[string]any{"recovery_set": true, "backup_window": "03:00-05:00", "skip_younger": time.Hour}, func(g *zos.Group) {
-			setBackupAge(g, 0, 3*time.Minute)
-			setBackupAge(g, 1, 2*time.Minute)
-			setBackupAge(g, 2, time.Minute)
-		},
-			"APP1 back up, APP2 back up, CSQSYSAPPL back up"},
-		"structures are failed or busy": {nil, func(g *zos.Group) {
-			g.Structures[0].Status = zos.Failed
-			g.Structures[1].Status = zos.InRecover
-			g.Structures[2].Backup.Status = zos.InBackup
-		}, "CSQSYSAPPL busy, APP2 busy, APP1 can't now"},
-		"structures are unknown or not recoverable": {nil, func(g *zos.Group) {
-			g.Structures[0].Defined.Recover = zos.FlagUnknown
-			g.Structures[1].Backup = zos.Backup{}
-			g.Structures[2].Defined.Level = zos.KnownNumber(2)
-		}, "APP1 not known, APP2 not known, CSQSYSAPPL not recoverable"},
+		"healthy":       {nil, age(119 * time.Minute), all, ""},
+		"oldest first":  {nil, age(time.Minute), others + " APP1@QMBK", ""},
+		"late":          {nil, age(2 * time.Hour), all, "warning backup-late APP1 {7200 seconds}"},
+		"a day old":     {nil, age(day), all, "critical backup-late APP1"},
+		"window closed": {map[string]any{"backup_window": "03:00-05:00"}, age(time.Hour), "APP1@QMBK", ""},
+		"window open, empty": {map[string]any{"backup_window": "22:00-05:00"}, func(g *zos.Group, s *zos.Structure, _ *zos.Member) {
+			s.SizeUsed, g.Structures[1].SizeUsed, g.Structures[2].SizeUsed, g.DataSets = zos.KnownNumber(10), zos.KnownNumber(11), zos.Number{}, nil
+		}, "APP1@QMBK", ""},
+		"first backup hangs":    {nil, structure(func(s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.InBackup} }), others, "critical never-backed-up APP1"},
+		"CFLEVEL(2)":            {nil, structure(func(s *zos.Structure) { s.Defined.Level.Value = 2 }), others, ""},
+		"RECOVER unknown":       {nil, structure(func(s *zos.Structure) { s.Defined.Recover = zos.FlagUnknown }), others, "backup-blocked APP1"},
+		"backup without RBA":    {nil, structure(func(s *zos.Structure) { s.Backup.End = zos.Position{} }), others, "could not be confirmed"},
+		"backup without member": {nil, structure(func(s *zos.Structure) { s.Backup.QueueManager = "" }), others, "could not be confirmed"},
+		"failed":                {nil, structure(func(s *zos.Structure) { s.Status = zos.Failed }), others, "Issue RECOVER CFSTRUCT(APP1) TYPE(NORMAL)"},
+		"data set failed":       {nil, func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { g.DataSets[0].Status = zos.Failed }, others, "critical structure-failed APP1"},
+		"being recovered":       {nil, structure(func(s *zos.Structure) { s.Status = zos.InRecover }), others, "recover-would-fail APP1"},
+		"running":               {nil, message(zos.InBackup, "CSQE120I", time.Hour), others, "recoverability-unknown APP1"},
+		"running too long":      {nil, message(zos.InBackup, "CSQE120I", time.Hour+time.Second), others, "critical backup-stuck APP1"},
+		"backup failed":         {nil, message(zos.Active, "CSQE106E", 0), all, "Enlarge the region of QMBK"},
+		"earlier backup failed": {nil, message(zos.Active, "CSQE106E", time.Hour), all, ""},
+
+		"size unknown":            {nil, structure(func(s *zos.Structure) { s.Backup.SizeMB, s.SizeMaxKB = zos.Number{}, zos.Number{} }), others, "size of its backup is unknown"},
+		"fits only alone":         {nil, size(-1), "APP1@QMBK CSQSYSAPPL@QMBK", ""},
+		"too large":               {nil, size(1), others, "set exceed_active_logs"},
+		"too large, but allowed":  {map[string]any{"exceed_active_logs": true}, size(1), "APP1@QMBK", ""},
+		"too large, fallback":     {fallback, size(1), "APP1@QMA2 " + others, "fallback-member-used QMA2"},
+		"data set unreadable":     {nil, disconnect, others, "START SMDSCONN(*) CFSTRUCT(APP1) CMDSCOPE(QMBK)"},
+		"readable for a fallback": {fallback, disconnect, "APP1@QMA2 " + others, "fallback-member-used QMA2"},
+
+		"member failed":        {nil, member(func(m *zos.Member) { m.Status = zos.MemberFailed }), "", "critical no-backup-member QMBK"},
+		"member state unknown": {fallback, member(func(m *zos.Member) { m.Status = zos.MemberUnknown }), onFallback, "status is UNKNOWN"},
+		"no command server":    {fallback, member(func(m *zos.Member) { m.CommandServer = zos.No }), onFallback, "command server"},
+		"Db2 unknown":          {fallback, member(func(m *zos.Member) { m.DB2Connection = "" }), onFallback, "Db2 connection is unknown"},
+		"log suspended":        {fallback, member(func(m *zos.Member) { m.Log.Suspended = zos.Yes }), onFallback, "critical log-error QMBK"},
+		"log unknown":          {fallback, member(func(m *zos.Member) { m.Log.Known = false }), onFallback, "state of its log is unknown"},
+		"no BSDS":              {fallback, member(func(m *zos.Member) { m.BSDS = nil }), onFallback, "log space is unknown"},
+		"last active log":      {fallback, member(func(m *zos.Member) { m.Log.ToOffload = zos.KnownNumber(3) }), onFallback, "3 of 8 active logs"},
+		"small MAXARCH":        {nil, func(g *zos.Group, _ *zos.Structure, _ *zos.Member) { g.Members[1].Log.Parameters["MAXARCH"] = "1" }, all, "QMA2: MAXARCH(1)"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			g := newGroup()
-			test.change(&g)
-			got := formatSchedule(plannerFor(t, &g, withBackupMember(test.settings)).buildSchedule())
-			if name == "structures are failed or busy" || name == "structures are unknown or not recoverable" { // order is irrelevant
-				got, test.want = sortList(got), sortList(test.want)
+			for i := range g.Structures {
+				setBackupAge(&g, i, time.Duration(50-i)*time.Minute)
 			}
-			if got != test.want {
-				t.Errorf("\n got %s\nwant %s", got, test.want)
+			test.change(&g, &g.Structures[0], &g.Members[2])
+			pl := plannerFor(t, &g, test.settings)
+			var backups []string
+			for _, a := range pl.actions() {
+				backups = append(backups, a.Object+"@"+a.QueueManager)
+			}
+			if got := strings.Join(backups, " "); got != test.want {
+				t.Errorf("backups %q, want %q", got, test.want)
+			}
+			got := ""
+			for _, f := range pl.findings() {
+				got += fmt.Sprintln(f.Severity, f.Code, f.Object, f.Measurement, f.Message, f.Remedy)
+			}
+			if !strings.Contains(got, test.finding) || test.finding == "" && got != "" {
+				t.Errorf("findings\n%swant %q", got, test.finding)
 			}
 		})
 	}
 }
 
-// If MQ reports the last backup only in part, a new backup could not be confirmed and is
-// therefore not planned. A backup with neither a member nor log positions counts as never
-// taken. The positions where a backup starts and ends are relative byte addresses (RBAs).
-func TestIncompleteBackupData(t *testing.T) {
-	for name, test := range map[string]struct {
-		change func(*zos.Backup)
-		want   disposition
-	}{
-		"complete":              {func(*zos.Backup) {}, backUp},
-		"no start":              {func(b *zos.Backup) { b.Start = zos.Position{} }, undetermined},
-		"no end":                {func(b *zos.Backup) { b.End = zos.Position{} }, undetermined},
-		"no member":             {func(b *zos.Backup) { b.QueueManager = "" }, undetermined},
-		"member without RBAs":   {func(b *zos.Backup) { b.Start, b.End = zos.Position{}, zos.Position{} }, undetermined},
-		"no time":               {func(b *zos.Backup) { b.EndedAt = mq.Timestamp{} }, backUp},
-		"no member and no RBAs": {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.Active} }, backUp},
-		"never backed up":       {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.None} }, backUp},
-	} {
-		g := newGroup()
-		test.change(&g.Structures[0].Backup)
-		if got, reason := plannerFor(t, &g, withBackupMember(nil)).checkState(g.Structures[0]); got != test.want || (reason == "") != (got == backUp) {
-			t.Errorf("%s: disposition %q (%s), want %q", name, got, reason, test.want)
-		}
+// A half-full structure may not fit only if much was logged since its last backup.
+// Otherwise its new messages are nonpersistent.
+func TestBackupMayNotFit(t *testing.T) {
+	g := zostest.Group(zostest.Size{Archives: 8, LogSize: 512 << 10, Traffic: 400 << 10})
+	g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(8<<20), zos.KnownNumber(50)
+	warns := func() bool {
+		return strings.Contains(fmt.Sprint(plannerFor(t, &g, nil).findings()), string(finding.BackupMayNotFit))
+	}
+	if warns() {
+		t.Error("warning although little was logged")
+	}
+	if moveBackupToArchive(&g); !warns() {
+		t.Error("no warning although six logs were written")
 	}
 }
 
-// sortList sorts a comma-separated list.
-func sortList(list string) string {
-	parts := strings.Split(list, ", ")
-	slices.Sort(parts)
-	return strings.Join(parts, ", ")
-}
-
-// The member and start time of a running backup come from console messages: CSQE105I
-// (backup task started), CSQE120I (backup started) and CSQE121I (backup completed). A
-// backup that runs for longer than the stuck_after setting, here one hour, counts as
-// stuck. The reason then cites PH63327, IBM's problem report on a lock that is never
-// released.
-func TestBusyOrStuck(t *testing.T) {
-	logEvent := func(g *zos.Group, age time.Duration, id string) {
-		g.Events = append(g.Events, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}})
+// A member's free active log space consists of the logs that are already archived
+// (offloaded) and the unused part of the current log, less a reserve of half a log. Each
+// case starts with a BSDS (log inventory) that lists three active logs of logSize bytes.
+func TestFreeLogSpace(t *testing.T) {
+	const (
+		logSize          = 100 << 20
+		reserve          = logSize / 2
+		leftAt40Percent  = logSize * 60 / 100 // unused part of a log that is 40% full
+		smallLogSize     = logSize / 2
+		percentNotListed = -1
+	)
+	activeLog := func(index uint64) bsds.Log {
+		start, _ := bsds.NewRBA(index*logSize, bsds.Width8)
+		end, _ := bsds.NewRBA((index+1)*logSize-1, bsds.Width8)
+		return bsds.Log{Start: start, End: end, Status: bsds.Reusable}
 	}
-	for name, test := range map[string]struct {
-		change     func(*zos.Group)
-		want       disposition
-		wantReason string
-	}{
-		"no message":                      {func(*zos.Group) {}, busy, "no message shows"},
-		"member known":                    {func(g *zos.Group) { logEvent(g, time.Minute, "CSQE105I"); logEvent(g, time.Minute/2, "CSQE120I") }, busy, "QMA1 has been backing it up"},
-		"running for exactly stuck_after": {func(g *zos.Group) { logEvent(g, time.Hour, "CSQE120I") }, busy, ""},
-		"running for longer than stuck_after": {func(g *zos.Group) {
-			logEvent(g, time.Hour+time.Second, "CSQE105I")
-			logEvent(g, time.Hour-time.Minute, "CSQE120I")
-		}, stuck, "PH63327"},
-		"earlier backup ended": {func(g *zos.Group) { logEvent(g, 3*time.Hour, "CSQE120I"); logEvent(g, 2*time.Hour, "CSQE121I") }, busy, "no message shows"},
-	} {
-		g := newGroup()
-		g.Structures[0].Status = zos.InBackup
-		test.change(&g)
-		got, reason := plannerFor(t, &g, withBackupMember(nil)).checkState(g.Structures[0])
-		if got != test.want || !strings.Contains(reason, test.wantReason) {
-			t.Errorf("%s: disposition %q (%s), want %q (%s)", name, got, reason, test.want, test.wantReason)
-		}
-	}
-}
-
-// A backup writes a copy of the structure, called its image, to the log. The images of
-// one run must fit in both the image_bytes setting (0 means no limit) and the free active
-// log space; the rest wait for a later run. An image that is larger than the free space,
-// or of unknown size, is blocked ("can't now"). The first image that fits in the free
-// space is planned even if it exceeds image_bytes.
-func TestBudget(t *testing.T) {
-	// setImageSizes returns a change that sets each structure's estimated image size in
-	// MB. MQ rounds the size of the last backup down, so the estimate is 1 MB more than
-	// that size.
-	setImageSizes := func(mb ...int64) func(*zos.Group) {
-		return func(g *zos.Group) {
-			for i := range g.Structures {
-				setBackupAge(g, i, time.Duration(60-i)*time.Minute)
-				g.Structures[i].Backup.SizeMB, g.Structures[i].SizeUsed = zos.KnownNumber(mb[i]-1), zos.KnownNumber(50)
-			}
-		}
-	}
-	freeMB := func(g *zos.Group) int64 {
-		m, _ := g.Member("QMBK")
-		return activeLogSpace(m).free >> 20
-	}
-	g := newGroup()
-	freeSpaceMB := freeMB(&g)
 	tests := map[string]struct {
-		imageBytes int64
-		change     func(*zos.Group)
-		want       string
+		totalLogs   int64 // as reported by DISPLAY LOG
+		toOffload   int64 // full logs that await offloading
+		percentFull int64 // of the current log
+		change      func(m *zos.Member)
+		wantFree    int64
+		wantUnknown bool
 	}{
-		"all fit":                       {0, setImageSizes(1, 2, 3), "APP1 back up, APP2 back up, CSQSYSAPPL back up"},
-		"limited by image_bytes":        {5 << 20, setImageSizes(3, 3, 2), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
-		"the first exceeds image_bytes": {2 << 20, setImageSizes(3, 1, 1), "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
-		"limited by active log space":   {0, setImageSizes(freeSpaceMB-1, 2, 1), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
-		"larger than the active logs":   {0, setImageSizes(freeSpaceMB+1, 2, 1), "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
-		"size unknown": {0, func(g *zos.Group) {
-			setImageSizes(1, 1, 1)(g)
-			g.Structures[0].Backup.SizeMB = zos.Number{}
-			g.Structures[0].SizeMaxKB = zos.Number{}
-		}, "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
-		"size estimated from usage is too large": {0, func(g *zos.Group) {
-			setImageSizes(1, 1, 1)(g)
-			g.Structures[0].Backup.SizeMB = zos.Number{}
-			g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(1<<30), zos.KnownNumber(1)
-		}, "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
-	}
-	// With the exceed_active_logs setting, an image that is larger than the free space is
-	// planned, and the others wait.
-	g = newGroup()
-	setImageSizes(freeSpaceMB+1, 2, 1)(&g)
-	if got := formatSchedule(plannerFor(t, &g, withBackupMember(map[string]any{"exceed_active_logs": true})).buildSchedule()); got != "APP1 back up, APP2 wait, CSQSYSAPPL wait" {
-		t.Errorf("with exceed_active_logs: %s", got)
+		"two logs are free and one is partly full": {
+			totalLogs: 3, percentFull: 40, wantFree: 2*logSize + leftAt40Percent - reserve,
+		},
+		"DISPLAY LOG counts the logs of both copies": {
+			totalLogs: 6, percentFull: 40, wantFree: 2*logSize + leftAt40Percent - reserve,
+		},
+		"one log awaits offloading": {
+			totalLogs: 3, toOffload: 1, percentFull: 40, wantFree: logSize + leftAt40Percent - reserve,
+		},
+		"only the current log has free space": {
+			totalLogs: 3, toOffload: 2, percentFull: 40, wantFree: leftAt40Percent - reserve,
+		},
+		"the remaining space is less than the reserve": {
+			totalLogs: 3, toOffload: 2, percentFull: 60, wantFree: 0,
+		},
+		"a truncated log's size is ignored": {
+			totalLogs: 3, percentFull: 40, wantFree: 2*logSize + leftAt40Percent - reserve,
+			change: func(m *zos.Member) { m.BSDS.Active[0][0].Truncated = true },
+		},
+		"the smallest log's size is assumed for all": {
+			totalLogs: 3, percentFull: 0, wantFree: 3*smallLogSize - smallLogSize/2,
+			change: func(m *zos.Member) { m.BSDS.Active[0][1].End, _ = m.BSDS.Active[0][1].Start.Add(smallLogSize - 1) },
+		},
+		"the fuller of two log copies is used": {
+			totalLogs: 3, percentFull: 10, wantFree: 2*logSize + leftAt40Percent - reserve,
+			change: func(m *zos.Member) {
+				m.Log.Copies = append(m.Log.Copies, zos.LogCopy{Copy: 2, Full: zos.KnownNumber(40)})
+			},
+		},
+		"the current log's usage is unknown": {
+			totalLogs: 3, percentFull: percentNotListed, wantUnknown: true,
+		},
+		"the BSDS was not read": {
+			totalLogs: 3, wantUnknown: true,
+			change: func(m *zos.Member) { m.BSDS = nil },
+		},
+		"the BSDS lists only unused logs, which show no size": {
+			totalLogs: 3, wantUnknown: true,
+			change: func(m *zos.Member) { m.BSDS.Active[0] = []bsds.Log{{Status: bsds.New}} },
+		},
+		"the number of logs to offload is unknown": {
+			totalLogs: 3, wantUnknown: true,
+			change: func(m *zos.Member) { m.Log.ToOffload = zos.Number{} },
+		},
+		"the log status is unknown": {
+			totalLogs: 3, wantUnknown: true,
+			change: func(m *zos.Member) { m.Log.Known = false },
+		},
 	}
 	for name, test := range tests {
-		g := newGroup()
-		test.change(&g)
-		if got := formatSchedule(plannerFor(t, &g, withBackupMember(map[string]any{"image_bytes": test.imageBytes})).buildSchedule()); got != test.want {
-			t.Errorf("%s (%d MB free)\n got %s\nwant %s", name, freeSpaceMB, got, test.want)
-		}
-	}
-}
-
-// The estimated size of a backup is the size of the last backup, rounded up to the next
-// MB. Without an earlier backup, it is the used space plus 10%.
-func TestEstimateImage(t *testing.T) {
-	s := zos.Structure{Name: "A", SizeMaxKB: zos.KnownNumber(1000), SizeUsed: zos.KnownNumber(50), Defined: zos.Definition{DSBlock: zos.KnownNumber(1 << 18)}}
-	g := zos.Group{DataSets: []zos.DataSet{{Structure: "A", Usage: zos.SpaceUsage{Used: zos.KnownNumber(4)}}, {Structure: "B", Usage: zos.SpaceUsage{Used: zos.KnownNumber(400)}}}}
-	// Half of the structure's 1000 KB, plus 4 blocks of 256 KB in its data set.
-	const used = 1000<<10/100*50 + 4<<18
-	if got := estimateImage(&g, s); got.bytes != used+used/10 || !got.known {
-		t.Errorf("without a backup: %+v", got)
-	}
-	end, _ := bsds.ParseRBA("00000089C1E1")
-	start, _ := bsds.ParseRBA("000000529193")
-	s.Backup = zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", Start: start, End: end, SizeMB: zos.KnownNumber(3)} // values from testdata/qsg6.mqt
-	if got := estimateImage(&g, s); got.bytes != 4<<20 || got.bytes < int64(end.Value()-start.Value()) {
-		t.Errorf("with a backup: %+v", got)
-	}
-	s = zos.Structure{Name: "A", SizeMaxKB: zos.KnownNumber(1000)}
-	if got := estimateImage(&g, s); got.bytes < 1000<<10 {
-		t.Errorf("with unknown usage: %+v", got)
-	}
-	if got := estimateImage(&g, zos.Structure{}); got.known {
-		t.Errorf("without any data: %+v", got)
-	}
-}
-
-// A recovery set is a set of backups and archive logs for recovery at another site. With
-// the recovery_set setting, ARCHIVE LOG is issued on each active member after all
-// backups, and only if every structure is backed up.
-func TestRecoverySet(t *testing.T) {
-	settings := withBackupMember(map[string]any{"recovery_set": true})
-	plan := planText(t, exampleText(t), settings)
-	want := formatCommands(planText(t, exampleText(t), withBackupMember(nil)))
-	for _, name := range []string{"QMA1", "QMA2", "QMBK"} {
-		want += fmt.Sprintf("; %s: ARCHIVE LOG CMDSCOPE(%s) after backup-1 backup-2", name, name)
-	}
-	if got := formatCommands(plan); got != want {
-		t.Errorf("\n got %s\nwant %s", got, want)
-	}
-	if !strings.Contains(findingText(plan, "copy-backup-table"), "CSQ.ADMIN_B_STRBACKUP") {
-		t.Errorf("finding codes: %v", plantest.Codes(plan))
-	}
-	summary := "CFSTATUS(APPSTR1)\nTYPE(SUMMARY)\nCFTYPE(APPL)\nSTATUS(ACTIVE)"
-	plan = planText(t, exampleText(t, summary, strings.Replace(summary, "ACTIVE", "INBACKUP", 1)), settings)
-	if strings.Contains(formatCommands(plan), "ARCHIVE LOG") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "not every structure") {
-		t.Errorf("with a busy structure: commands %s, findings %s; want no ARCHIVE LOG and an incomplete set", formatCommands(plan), plantest.Codes(plan))
-	}
-	plan = planText(t, exampleText(t, "QMA2   2 !QMA2    ACTIVE", "QMA2   2 !QMA2    INACTIVE"), settings)
-	if strings.Contains(formatCommands(plan), "CMDSCOPE(QMA2)") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "QMA2 is INACTIVE") {
-		t.Errorf("with QMA2 inactive: commands %s, findings %s; want none on QMA2 and an incomplete set", formatCommands(plan), plantest.Codes(plan))
+		t.Run(name, func(t *testing.T) {
+			m := &zos.Member{BSDS: &bsds.Report{}}
+			m.BSDS.Active[0] = []bsds.Log{activeLog(0), activeLog(1), activeLog(2)}
+			m.Log = zos.Log{
+				Known: true, Total: zos.KnownNumber(test.totalLogs), ToOffload: zos.KnownNumber(test.toOffload),
+				Copies: []zos.LogCopy{{Copy: 1, Full: zos.KnownNumber(test.percentFull)}},
+			}
+			if test.percentFull == percentNotListed {
+				m.Log.Copies[0].Full = zos.Number{}
+			}
+			if test.change != nil {
+				test.change(m)
+			}
+			got := freeLogSpace(m)
+			if got.Known == test.wantUnknown || got.Value/(1<<10) != test.wantFree/(1<<10) { // compare in KiB to allow for rounding
+				t.Errorf("known %v, free %d; want known %v, free %d", got.Known, got.Value, !test.wantUnknown, test.wantFree)
+			}
+		})
 	}
 }

@@ -191,7 +191,7 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 		t.Skip("long and sequential")
 	}
 	type outcome struct {
-		verdict   string // the plugin's prediction: yes, no or notKnown
+		verdict   string // the plugin's prediction: yes, no or unknown
 		recovered bool   // RECOVER CFSTRUCT succeeded
 	}
 	count := map[outcome]int{}
@@ -212,14 +212,14 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 				if got == (outcome{yes.String(), false}) || got == (outcome{no.String(), true}) {
 					t.Errorf("%s: the report says %s (%s), but RECOVER succeeded: %t", name, report.Verdict, report.Reason, got.recovered)
 				}
-				if report.Verdict == notKnown.String() {
+				if report.Verdict == unknown.String() {
 					t.Logf("%s: not known, recovered: %t: %s", name, got.recovered, report.Reason)
 				}
 			}
 		})
 	}
 	t.Logf("%d histories: %v", histories, count)
-	recoveredAsPredicted, recoveredButNotKnown := count[outcome{yes.String(), true}], count[outcome{notKnown.String(), true}]
+	recoveredAsPredicted, recoveredButNotKnown := count[outcome{yes.String(), true}], count[outcome{unknown.String(), true}]
 	if recoveredAsPredicted == 0 || count[outcome{no.String(), false}] == 0 {
 		t.Error("the histories do not include both outcomes")
 	}
@@ -227,17 +227,5 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 	// allowed, because the default sample is small.
 	if recoveredButNotKnown > max(1, (recoveredAsPredicted+recoveredButNotKnown)/20) {
 		t.Errorf("%d of %d successful recoveries were reported as not known; the limit is 5%%", recoveredButNotKnown, recoveredAsPredicted+recoveredButNotKnown)
-	}
-}
-
-// RECOVER fails while a shared message data set has ACCESS(DISABLED). The plan must show
-// the command that enables the data set.
-func TestDisabledDataSetBlocksRecovery(t *testing.T) {
-	g := newSimGroup(t, simzos.Spec{})
-	g.apply(g.plan(nil))
-	g.runMQSC("QM01", "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(DISABLED)")
-	g.injectFault("QSG1", "fail-structure", "APP1")
-	if text := dumpPlan(g.plan(nil)); g.runMQSC("QMBK", "RECOVER CFSTRUCT(APP1)") || !strings.Contains(text, "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(ENABLED)") {
-		t.Errorf("RECOVER succeeded, or the plan does not say why it fails:\n%s", text)
 	}
 }

@@ -6,58 +6,45 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
-// This file plans the ALTER SMDS commands that the plugin runs itself. They change a shared
-// message data set (SMDS), whose owner is the queue manager that writes to it. Remedies
-// that are left to an operator are in advice.go.
+// mqName matches valid member and structure names. No other name is put into an action.
+var mqName = lazyregexp.New(`^[A-Z@#$][A-Z0-9@#$_]{0,11}$`)
 
-// planActions returns the commands that the task's settings enable: raising the number of
-// buffers (DSBUFS) and turning on automatic expansion (DSEXPAND).
-func planActions(g *zos.Group, dataSets []*dataSetState, c config) []sdk.Action {
+func (d *dataSet) alterCommand(attribute string, value any) string {
+	return fmt.Sprintf("ALTER SMDS(%s) CFSTRUCT(%s) %s(%v)", d.Owner, d.Structure, attribute, value)
+}
+
+// planActions returns the ALTER SMDS commands that the task's settings enable.
+func planActions(g *zos.Group, dataSets []*dataSet, config schema.Value) []sdk.Action {
 	var list []sdk.Action
-	add := func(s *dataSetState, attribute, value, reason string) {
-		text, member := alterSMDS(s.DataSet, attribute+"("+value+")"), commandMember(g, s.Owner)
-		if text == "" || member == "" {
+	add := func(d *dataSet, attribute, value, reason string) {
+		member := commandMember(g, d.Owner)
+		if member == "" || !mqName.MatchString(d.Structure) || !mqName.MatchString(d.Owner) {
 			return
 		}
 		list = append(list, sdk.Action{
 			ID: fmt.Sprintf("%s-%d", sdk.KindCommand, len(list)+1), QueueManager: member, Kind: sdk.KindCommand,
-			Command: sdk.Command{Language: mq.MQSC, QueueManager: member, Text: text},
-			Object:  dataSetKey(s.DataSet), Reason: reason,
-			Items: recoverypoint.EncodeItems(itemGroup, g.Name, itemStructure, s.Structure, itemOwner, s.Owner, itemAttribute, attribute, itemValue, value),
+			Command: sdk.Command{Language: mq.MQSC, QueueManager: member, Text: d.alterCommand(attribute, value)},
+			Object:  d.key(), Reason: reason,
+			Items: recoverypoint.EncodeItems(itemGroup, g.Name, itemStructure, d.Structure, itemOwner, d.Owner, itemAttribute, attribute, itemValue, value),
 		})
 	}
-	for _, s := range dataSets {
-		if resize, ok := s.pool.recommendResize(c.bufferStorage); ok && c.alterBuffers && resize.buffers > s.pool.buffers.Value {
-			add(s, "DSBUFS", strconv.FormatInt(resize.buffers, 10), s.pool.describeWaits()+"; "+s.pool.describeStorage(resize.buffers))
+	for _, d := range dataSets {
+		if buffers, isShort := d.recommendBuffers(); isShort && buffers > d.buffers.Value && config.Bool("alter_buffers") {
+			add(d, "DSBUFS", strconv.FormatInt(buffers, 10), d.describeWaits())
 		}
-		if s.whyNotEnableExpansion() != "" {
-			continue
-		}
-		switch {
-		case c.isListedInExpandAgain(s.DataSet):
-			add(s, "DSEXPAND", "YES", "expand_again states that the cause of the failed expansion has been removed")
-		case c.alterExpand && s.percentUsed.Value >= c.fullPercent && s.expandStatus() == "NORMAL" && len(s.events.failures) == 0:
-			add(s, "DSEXPAND", "YES", fmt.Sprintf("%d%% is in use and expansion is disabled", s.percentUsed.Value))
+		// After a failed expansion, an operator must first remove the cause.
+		couldExpand := d.expandStatus == "NORMAL" && d.failure.ID == "" && !d.headroom.isExhausted()
+		if d.expands == zos.No && couldExpand && d.percentUsed.Value >= fillingPercent && config.Bool("alter_expand") {
+			add(d, "DSEXPAND", "YES", fmt.Sprintf("%d%% is in use and expansion is disabled", d.percentUsed.Value))
 		}
 	}
 	return list
-}
-
-// whyNotEnableExpansion returns why DSEXPAND(YES) would not help, or "".
-func (s *dataSetState) whyNotEnableExpansion() string {
-	switch {
-	case s.expands != zos.No:
-		return "DSEXPAND is not NO"
-	case s.expandStatus() == "MAXIMUM":
-		return "EXPANDST(MAXIMUM)"
-	case s.headroom.isExhausted:
-		return "no extent is left"
-	}
-	return ""
 }
 
 // commandMember returns the member that issues ALTER SMDS: the data set's owner if it is

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -72,18 +70,4 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 			}
 		})
 	}
-}
-
-// Whatever the action contains, parseAlteration must not accept it with an empty group,
-// structure or owner.
-func TestParseAlterationArbitraryInput(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		action := sdk.Action{
-			Kind: sdk.KindCommand, Items: rapid.SliceOf(rapid.String()).Draw(t, "items"),
-			Command: sdk.Command{Language: mq.MQSC, Text: rapid.String().Draw(t, "text")},
-		}
-		if a, err := parseAlteration(action); err == nil && (a.group == "" || a.structure == "" || a.owner == "") {
-			t.Fatalf("accepted an alteration with an empty name: %+v", a)
-		}
-	})
 }

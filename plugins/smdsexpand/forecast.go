@@ -1,107 +1,129 @@
 package smdsexpand
 
 import (
-	"errors"
-	"fmt"
+	"cmp"
+	"context"
+	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/forecast"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// This file forecasts the usage of data sets and structures from the samples that earlier
-// runs recorded (see samples.go).
+const (
+	horizon = 7 * day // how far ahead usage is forecast
 
-// maxForecasts limits the number of forecasts in one plan; only the data sets with the
-// highest peak usage get one. A group can have two thousand data sets, most of them
-// nearly empty.
-const maxForecasts = 100
+	// With less history, a daily cycle cannot be told from growth.
+	minSpan   = 2 * day
+	minPoints = 8
 
-// outlook is a usage forecast, or the reason why there is none.
-type outlook struct {
-	hasForecast  bool
-	forecast     forecast.Forecast
-	reason       string // why there is no forecast
-	lacksHistory bool   // the reason is that earlier runs recorded too few samples
+	maxSpan   = 14 * day // older usage says little about the current trend
+	maxPoints = 200      // the fit takes quadratic time
+
+	// A group can have two thousand data sets, most of them nearly empty.
+	maxForecasts = 100
+)
+
+// point is a number of used blocks at a time.
+type point struct {
+	at    time.Time
+	value float64
 }
 
-// forecastPoints returns the samples followed by the current value.
-func forecastPoints(samples []sample, current zos.Number, now time.Time) []forecast.Point {
-	points := make([]forecast.Point, 0, len(samples)+1)
-	for _, sample := range samples {
-		points = append(points, forecast.Point{At: sample.at, Value: float64(sample.value)})
+// loadHistory reads the samples that earlier runs recorded, and forecasts the fullest
+// data sets.
+func loadHistory(ctx context.Context, querier mq.Querier, g *zos.Group, dataSets []*dataSet) {
+	if g.Observed.IsZero() || len(dataSets) == 0 {
+		return
 	}
-	if current.Known && !now.IsZero() {
-		points = append(points, forecast.Point{At: now, Value: float64(current.Value)})
+	type key struct{ kind, structure, owner string }
+	series := map[key][]point{}
+	selections := []mq.Selection{{Kind: zos.ExtentCount, Selector: mq.SelectBefore, Before: g.Observed}}
+	fullest := fullestFirst(dataSets, maxForecasts)
+	for _, d := range fullest {
+		selections = append(selections, mq.Selection{Kind: zos.UsedBlocks, Selector: mq.SelectSeries, Library: d.Structure, Segment: d.Owner})
 	}
-	return points
-}
-
-// forecastDataSet forecasts the number of used blocks in a data set, up to horizon after
-// now. The forecast has no ceiling, since the data set can expand.
-func (s seriesMap) forecastDataSet(d zos.DataSet, now time.Time, horizon time.Duration) outlook {
-	samples := s.forDataSet(zos.UsedBlocks, d)
-	if len(samples) == 0 {
-		return outlook{reason: "too little history: no samples from earlier runs", lacksHistory: true}
-	}
-	return newOutlook(forecastPoints(samples, d.Usage.Used, now), horizon, forecast.Options{})
-}
-
-// forecastStructure forecasts a structure's usage in percent.
-func (s seriesMap) forecastStructure(structure zos.Structure, now time.Time, horizon time.Duration) outlook {
-	samples := s[seriesKey{zos.StructureUsed, structure.Name, ""}]
-	if len(samples) == 0 {
-		return outlook{reason: "no samples from earlier runs"}
-	}
-	return newOutlook(forecastPoints(samples, structure.SizeUsed, now), horizon, forecast.Options{Ceiling: 100})
-}
-
-func newOutlook(history []forecast.Point, horizon time.Duration, options forecast.Options) outlook {
-	result, err := forecast.Predict(history, leadTimes(horizon), options)
-	if tooLittle := new(forecast.ShortHistoryError); errors.As(err, &tooLittle) {
-		return outlook{reason: err.Error(), lacksHistory: true}
-	}
-	if err != nil {
-		return outlook{reason: err.Error()}
-	}
-	return outlook{hasForecast: true, forecast: result}
-}
-
-// leadTimes returns the times ahead for which a forecast predicts a value: 6 hours, 1 day
-// and 2 days, as far as they are shorter than horizon, and then horizon itself. There are
-// few because each prediction is expensive to compute.
-func leadTimes(horizon time.Duration) []time.Duration {
-	var list []time.Duration
-	for _, lead := range []time.Duration{6 * time.Hour, day, 2 * day} {
-		if lead < horizon {
-			list = append(list, lead)
+	// A transcript ignores the selections and returns all samples.
+	for s := range g.ReadSamples(ctx, querier, selections...) {
+		if k := (key{s.Kind, s.Structure, s.Owner}); s.Value.Known && s.At.Before(g.Observed) && g.Observed.Sub(s.At) <= maxSpan {
+			series[k] = append(series[k], point{s.At, float64(s.Value.Value)})
 		}
 	}
-	return append(list, horizon)
+	byTime := func(a, b point) int { return a.at.Compare(b.at) }
+	for _, d := range dataSets {
+		if counts := series[key{zos.ExtentCount, d.Structure, d.Owner}]; len(counts) > 0 {
+			d.previousExtents = zos.KnownNumber(int64(slices.MaxFunc(counts, byTime).value))
+		}
+	}
+	for _, d := range fullest {
+		if !d.Usage.Used.Known {
+			continue
+		}
+		points := series[key{zos.UsedBlocks, d.Structure, d.Owner}]
+		slices.SortStableFunc(points, byTime)
+		d.history = thin(append(points, point{g.Observed, float64(d.Usage.Used.Value)}))
+		d.forecast = forecast(d.history)
+	}
 }
 
-// upperBound returns the highest usage that the forecast considers likely at any of its
-// lead times, or 0 if there is no forecast.
-func (o outlook) upperBound() int64 {
-	high := 0.0
-	for _, step := range o.forecast.Steps {
-		high = max(high, step.High)
-	}
-	return int64(high)
+// fullestFirst returns up to n data sets with the highest usage.
+func fullestFirst(dataSets []*dataSet, n int) []*dataSet {
+	sorted := slices.SortedStableFunc(slices.Values(dataSets), func(a, b *dataSet) int { return cmp.Compare(b.percentUsed.Value, a.percentUsed.Value) })
+	return sorted[:min(len(sorted), n)]
 }
 
-// String describes the prediction that is furthest ahead, or says why there is no
-// forecast.
-func (o outlook) String() string {
-	if !o.hasForecast {
-		return o.reason
+// thin returns at most maxPoints evenly chosen points, including the last.
+func thin(points []point) []point {
+	step := (len(points) + maxPoints - 1) / maxPoints
+	var kept []point
+	for i := (len(points) - 1) % step; i < len(points); i += step {
+		kept = append(kept, points[i])
 	}
-	last := o.forecast.Steps[len(o.forecast.Steps)-1]
-	text := fmt.Sprintf("%.0f to %.0f blocks at %s (%s; 80%% prediction interval", last.Low, last.High, last.At.Format(time.RFC3339), o.forecast.Method)
-	// Trials counts the backtests: predictions made from earlier samples and compared
-	// with later ones.
-	if last.Trials == 0 {
-		text += "; the history is too short to validate a forecast this far ahead"
+	return kept
+}
+
+// forecast fits a line to points, which are in time order, and returns its values at the
+// last point and at the horizon. It returns nil if the history is too short.
+//
+// The slope is the median of the slopes between pairs of points (the Theil-Sen estimator),
+// which ignores bursts. Only points that are about a whole number of days apart are
+// paired, so that the daily cycle cancels out.
+func forecast(points []point) []point {
+	const tolerance = 90 * time.Minute
+	if len(points) < minPoints {
+		return nil
 	}
-	return text + ")"
+	now := points[len(points)-1].at
+	var slopes []float64 // per hour
+	for i, a := range points {
+		for _, b := range points[i+1:] {
+			if gap := b.at.Sub(a.at); gap > day/2 && (gap-gap.Round(day)).Abs() <= tolerance {
+				slopes = append(slopes, (b.value-a.value)/gap.Hours())
+			}
+		}
+	}
+	if now.Sub(points[0].at) < minSpan || len(slopes) == 0 {
+		return nil
+	}
+	slope := quantile(slopes, 0.5)
+	levels := make([]float64, len(points))
+	for i, p := range points {
+		levels[i] = p.value + slope*now.Sub(p.at).Hours()
+	}
+	level := quantile(levels, 0.9) // a data set must hold the daily peak, not the average
+	return []point{{now, max(level, 0)}, {now.Add(horizon), max(level+slope*horizon.Hours(), 0)}}
+}
+
+// quantile sorts values and returns the one that the given fraction of them precedes.
+func quantile(values []float64, fraction float64) float64 {
+	slices.Sort(values)
+	return values[int(fraction*float64(len(values)-1))]
+}
+
+// forecastBlocks returns the number of blocks that will be in use at the horizon.
+func (d *dataSet) forecastBlocks() zos.Number {
+	if d.forecast == nil {
+		return zos.Number{}
+	}
+	return zos.KnownNumber(int64(min(d.forecast[1].value, maxPlausibleSize)))
 }

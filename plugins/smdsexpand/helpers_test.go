@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
@@ -72,26 +71,4 @@ func newRequest(tb testing.TB, target mq.Target, settings map[string]any) sdk.Re
 		tb.Fatal(err)
 	}
 	return sdk.Request{Target: target, Config: config}
-}
-
-// findingTexts returns the texts of the findings with a code, without the group's name.
-func findingTexts(plan sdk.Plan, code finding.Code) []string {
-	var texts []string
-	for _, f := range plan.Findings {
-		if f.Code == code {
-			texts = append(texts, strings.TrimPrefix(f.Message, "QSG1: "))
-		}
-	}
-	return texts
-}
-
-func findObject(tb testing.TB, plan sdk.Plan, kind, name, owner string) sdk.Object {
-	tb.Helper()
-	for _, o := range plan.Objects {
-		if o.Kind == kind && o.Name == name && o.Owner == owner {
-			return o
-		}
-	}
-	tb.Fatalf("no %s %s of %q", kind, name, owner)
-	return sdk.Object{}
 }

@@ -1,13 +1,10 @@
 package smdsexpand
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"time"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -15,244 +12,95 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file builds the objects and charts that describe shared message data sets and
-// their structures in the report. growth.go explains extents and expansion, and
-// offload.go the offload rules.
-
-// Kinds of report object. The agent stores some attributes of these objects as samples,
-// from which later runs forecast usage. Those attributes must therefore be plain numbers:
-// used_blocks, data_blocks, extents, hi_a_rba (allocated bytes) and lowest_free for a
-// data set, and size_used and entries_used for a structure.
-const (
-	dataSetKind   = "data-set"
-	structureKind = "structure"
-)
-
-// objects returns the data sets, followed by their structures.
-func objects(state groupState, c config) []sdk.Object {
-	list := make([]sdk.Object, 0, len(state.dataSets)+len(state.structures))
-	for _, s := range state.dataSets {
-		verdict, reason := s.verdict(c)
-		list = append(list, sdk.Object{Kind: dataSetKind, Name: s.Structure, Owner: s.Owner, Attributes: s.attributes(c), Verdict: verdict, Reason: reason})
+// object returns the data set's report object. The agent records used_blocks and extents
+// as samples for later runs.
+func (d *dataSet) object() sdk.Object {
+	attrs := recoverypoint.Attributes{}
+	attrs.Add("name", d.Name)
+	attrs.Add("status", string(d.Status))
+	attrs.Add("access", d.Access)
+	attrs.Add("dsexpand", d.expands.String())
+	attrs.Add("expandst", d.expandStatus)
+	for name, n := range map[string]zos.Number{
+		"used_blocks": d.Usage.Used, "data_blocks": d.Usage.Data, "used_percent": d.percentUsed, "messages": d.Usage.Messages,
+		"forecast_blocks": d.forecastBlocks(), "block_bytes": d.blockSize, "buffers": d.buffers, "lowest_free": d.Buffers.LowestFree,
+	} {
+		attrs.AddNumber(name, n.Value, n.Known)
 	}
-	for _, s := range state.structures {
-		list = append(list, structureObject(s))
+	h := d.headroom
+	attrs.AddNumber("extents", h.extents, h.known)
+	attrs.AddNumber("extents_left", h.left, h.known)
+	attrs.AddNumber("extents_limit", h.extents+h.left, h.known)
+	if largest := d.guaranteedSize(); largest.Known {
+		attrs.Add("size", humanize.Bytes(d.size.Value))
+		attrs.Add("guaranteed_size", humanize.Bytes(largest.Value))
 	}
-	return list
+	return sdk.Object{Kind: "data-set", Name: d.Structure, Owner: d.Owner, Attributes: attrs, Verdict: d.verdict(), Reason: d.whyCannotExpand()}
 }
 
-// attributes returns the attributes of a data set's report object, omitting unknown ones.
-func (s *dataSetState) attributes(c config) map[string]string {
-	attrs := map[string]string{"status": string(s.Status), "access": s.Access, "name": s.Name, "dsexpand": s.expands.String(), "expandst": s.expandStatus()}
-	addNumber := func(name string, n zos.Number) {
-		if n.Known {
-			attrs[name] = strconv.FormatInt(n.Value, 10)
-		}
+// verdict sums up the data set's findings about its space.
+func (d *dataSet) verdict() string {
+	has := func(code finding.Code) bool {
+		return slices.ContainsFunc(d.findings, func(f finding.Finding) bool { return f.Code == code })
 	}
-	addNumber("used_blocks", s.Usage.Used)
-	addNumber("data_blocks", s.Usage.Data)
-	addNumber("total_blocks", s.Usage.Total)
-	addNumber("used_percent", s.percentUsed)
-	addNumber("messages", s.Usage.Messages)
-	addNumber("block_bytes", s.blockSize)
-	addNumber("buffers", s.pool.buffers)
-	addNumber("buffer_bytes", s.pool.storage())
-	addNumber("lowest_free", s.pool.lowestFree)
-	addNumber("wait_percent", s.pool.waitPercent)
-	if s.Catalog != nil && s.Catalog.Allocated.Known {
-		attrs["hi_a_rba"] = strconv.FormatInt(s.Catalog.Allocated.Value, 10)
+	switch {
+	case has(finding.StructureFailed):
+		return "failed"
+	case !d.percentUsed.Known:
+		return "unknown"
+	case has(finding.DataSetFull) && d.percentUsed.Value >= sizing.ExpandPercent:
+		return "full"
+	case has(finding.DataSetCapacityLow) || has(finding.ExpansionFailed):
+		return "capacity low"
+	case has(finding.DataSetFilling):
+		return "filling"
 	}
-	if s.headroom.known {
-		attrs["extents"] = strconv.FormatInt(s.headroom.extents, 10)
-		attrs["extents_left"] = strconv.FormatInt(s.headroom.left, 10)
-		attrs["extents_limit"] = fmt.Sprintf("%d (%s)", s.headroom.maxExtents, s.headroom.extentLimitText)
-		attrs["expansions_left"] = fmt.Sprintf("%d to %d", s.headroom.minExpansions(c.limits), s.headroom.maxExpansions(c.limits))
-	}
-	if s.hasGrowth && s.size.Known {
-		attrs["next_expansion"] = humanize.Bytes(s.growth.NextIncrement(s.size.Value))
-		if s.headroom.known {
-			attrs["largest"] = humanize.Bytes(s.headroom.guaranteedSize(c.limits, s.growth, s.size.Value))
-		}
-	}
-	if s.Usage.Used.Known || s.outlook.hasForecast {
-		attrs["forecast"] = s.outlook.String()
-	}
-	attrs["connections"] = s.describeConnections()
-	for name, value := range attrs {
-		if value == "" {
-			delete(attrs, name)
-		}
-	}
-	return attrs
+	return "ok"
 }
 
-func (s *dataSetState) describeConnections() string {
-	if len(s.Connections) == 0 {
-		return ""
+// structureObject says which messages a structure offloads to its data sets now. The
+// fuller it is, the smaller they are, and the faster the data sets fill.
+func structureObject(s zos.Structure) sdk.Object {
+	const disabledSize, disabledThreshold = 64 << 10, 100
+	attrs := recoverypoint.Attributes{}
+	attrs.Add("status", string(s.Status))
+	attrs.AddNumber("size_used", s.SizeUsed.Value, s.SizeUsed.Known)
+	attrs.AddNumber("entries_used", s.EntriesUsed.Value, s.EntriesUsed.Known)
+	object := sdk.Object{Kind: "structure", Name: s.Name, Attributes: attrs, Verdict: "offloads large messages"}
+	percent, smallest := s.SizeUsed.Value, int64(disabledSize)
+	if s.EntriesMax.Value > 0 {
+		percent = max(percent, s.EntriesUsed.Value*100/s.EntriesMax.Value)
 	}
-	usable := 0
-	for _, c := range s.Connections {
-		if !c.IsUnusable() {
-			usable++
+	for i, rule := range s.Defined.Rules {
+		size, threshold := rule.Size, rule.Threshold
+		if s.Defined.Offload != "DB2" && size.Known && threshold.Known && size.Value < smallest && threshold.Value <= min(percent, disabledThreshold-1) {
+			smallest = size.Value
+			object.Verdict = "offload rule active"
+			object.Reason = fmt.Sprintf("it is %d%% full: OFFLD%dSZ(%dK) OFFLD%[2]dTH(%[4]d)", percent, i+1, size.Value>>10, threshold.Value)
 		}
 	}
-	return fmt.Sprintf("%d of %d usable", usable, len(s.Connections))
+	return object
 }
 
-// verdict returns the verdict and reason of a data set's report object. The cases are
-// ordered from most to least severe.
-func (s *dataSetState) verdict(c config) (verdict, reason string) {
-	whyCannotExpand := s.expansionBlocker()
-	switch expected, mustGrow := s.expectedDemand(c); {
-	case s.hasFailed():
-		return "failed", "its messages cannot be read"
-	case !s.percentUsed.Known:
-		return "not-known", "usage is unknown"
-	case s.percentUsed.Value >= sizing.ExpandPercent && whyCannotExpand != "":
-		return "full", whyCannotExpand
-	// The last expansion failed, or the data set has reached its maximum size.
-	case s.expandStatus() == "FAILED" || s.expandStatus() == "MAXIMUM":
-		return "stuck", whyCannotExpand
-	case mustGrow && s.headroom.known && !expected.fits:
-		return "runs-out", expected.String()
-	case s.percentUsed.Value >= sizing.ExpandPercent:
-		return "expands", s.describeNextExpansion()
-	case s.percentUsed.Value >= c.fullPercent:
-		return "filling", s.describeNextExpansion()
-	case mustGrow && s.headroom.known:
-		return "grows", expected.String()
-	case s.headroom.known && s.headroom.left <= c.fewExtents:
-		return "few-extents", s.describeExtentLimit(c.limits)
-	case !s.headroom.known:
-		return "fits", "for now; its extent count is unknown"
-	}
-	return "fits", ""
-}
-
-func structureObject(s structureState) sdk.Object {
-	attrs := map[string]string{}
-	addNumber := func(name string, n zos.Number) {
-		if n.Known {
-			attrs[name] = strconv.FormatInt(n.Value, 10)
-		}
-	}
-	offload := offloadStateOf(*s.Structure)
-	addNumber("size_used", s.SizeUsed)
-	addNumber("entries_used", s.EntriesUsed)
-	addNumber("entries_max", s.EntriesMax)
-	addNumber("size_max_kb", s.SizeMaxKB)
-	addNumber("fill_percent", offload.percentUsed)
-	attrs["offloaded_now"], attrs["offload_next"] = offload.describeActive(), offload.describeNext()
-	if when := s.describeNextRuleForecast(offload); when != "" {
-		attrs["offload_next_when"] = when
-	}
-	attrs["in_data_sets"] = recoverypoint.BytesRoundedUp(s.usedBytes)
-	if s.OffloadUse != "" {
-		attrs["offlduse"] = s.OffloadUse
-	}
-	if s.Status != "" {
-		attrs["status"] = string(s.Status)
-	}
-	verdict := "offloads"
-	if offload.active != nil { // an offload rule is in effect
-		verdict = "offloads-more"
-	}
-	return sdk.Object{Kind: structureKind, Name: s.Name, Attributes: attrs, Verdict: verdict}
-}
-
-// maxChartValues limits a chart to the newest samples.
-const maxChartValues = 200
-
-// charts returns usage and extent charts for the data sets with the most severe findings.
-func charts(ctx context.Context, g *zos.Group, state groupState, c config) []sdk.Chart {
-	selected := slices.Clone(state.dataSets)
-	slices.SortStableFunc(selected, func(a, b *dataSetState) int {
-		return cmp.Or(cmp.Compare(b.chartPriority(), a.chartPriority()), cmp.Compare(b.percentUsed.Value, a.percentUsed.Value))
-	})
-	selected = selected[:min(len(selected), int(c.charts))]
-	state.history.loadSeries(ctx, selected, zos.UsedBlocks, zos.ExtentCount)
+// charts returns the past and forecast usage of the fullest data sets.
+func charts(dataSets []*dataSet) []sdk.Chart {
+	const maxCharts = 6
 	var list []sdk.Chart
-	for _, s := range selected {
-		if chart := s.usageChart(state.history.seriesMap, g.Observed); len(chart.Values) > 1 {
-			list = append(list, chart)
+	for _, d := range fullestFirst(dataSets, maxCharts) {
+		if len(d.history) < 2 {
+			continue
 		}
-		if chart := s.extentsChart(state.history.seriesMap, g.Observed, c.limits); varies(chart.Values) {
-			list = append(list, chart)
+		chart := sdk.Chart{Kind: sdk.ChartSeries, Title: d.key() + ": blocks in use", Unit: "blocks"}
+		for _, p := range d.history {
+			chart.Values = append(chart.Values, sdk.ChartValue{At: p.at, Value: p.value})
 		}
+		for _, p := range d.forecast {
+			chart.Values = append(chart.Values, sdk.ChartValue{At: p.at, Value: p.value, Forecast: true, Low: p.value, High: p.value})
+		}
+		if blocks := float64(d.Usage.Data.Value); blocks > 0 {
+			chart.Limits = []sdk.ChartLimit{{Name: "expands", Value: blocks * sizing.ExpandPercent / 100}, {Name: "full", Value: blocks}}
+		}
+		list = append(list, chart)
 	}
 	return list
-}
-
-// chartPriority ranks a data set by its most severe finding.
-func (s *dataSetState) chartPriority() int {
-	if !s.hasFindings {
-		return -1
-	}
-	return int(s.maxSeverity)
-}
-
-// usageChart returns a chart of the data set's used blocks, past and forecast.
-func (s *dataSetState) usageChart(history seriesMap, now time.Time) sdk.Chart {
-	chart := sdk.Chart{Kind: sdk.ChartSeries, Title: dataSetKey(s.DataSet) + ": blocks in use", Unit: "blocks"}
-	chart.Values = chartValues(history.forDataSet(zos.UsedBlocks, s.DataSet), s.Usage.Used, now)
-	for _, step := range s.outlook.forecast.Steps {
-		chart.Values = append(chart.Values, sdk.ChartValue{At: step.At, Value: step.Middle, Forecast: true, Low: step.Low, High: step.High})
-	}
-	if s.outlook.hasForecast {
-		chart.Title += ", forecast by " + s.outlook.forecast.Method
-	}
-	if data := s.Usage.Data; data.Known {
-		chart.Limits = []sdk.ChartLimit{{Name: "expands", Value: float64(data.Value * sizing.ExpandPercent / 100)}, {Name: "full", Value: float64(data.Value)}}
-	}
-	return chart
-}
-
-// extentsChart returns a chart of the data set's number of extents, past and forecast.
-func (s *dataSetState) extentsChart(history seriesMap, now time.Time, l limits) sdk.Chart {
-	chart := sdk.Chart{Kind: sdk.ChartSeries, Title: dataSetKey(s.DataSet) + ": extents", Unit: "extents"}
-	chart.Values = chartValues(history.forDataSet(zos.ExtentCount, s.DataSet), zos.Number{Value: s.headroom.extents, Known: s.headroom.known}, now)
-	// The forecast is in blocks. Its middle and low values assume one extent per
-	// expansion, and its high value the maximum number.
-	for _, step := range s.outlook.forecast.Steps {
-		if s.headroom.known && s.hasGrowth && s.size.Known && s.blockSize.Known {
-			chart.Values = append(chart.Values, sdk.ChartValue{
-				At: step.At, Value: s.extentsFor(step.Middle, 1), Forecast: true, Low: s.extentsFor(step.Low, 1), High: s.extentsFor(step.High, l.maxExtentsPerExpansion),
-			})
-		}
-	}
-	if s.headroom.known {
-		chart.Limits = []sdk.ChartLimit{{Name: "limit", Value: float64(s.headroom.maxExtents)}}
-	}
-	return chart
-}
-
-// extentsFor returns the number of extents that the data set will have once it holds the
-// given number of blocks, if each expansion takes perExpansion extents.
-func (s *dataSetState) extentsFor(blocks float64, perExpansion int64) float64 {
-	wanted := min(sizing.SizeToHold(totalSize(int64(blocks), s.blockSize.Value).Value), s.headroom.maxBytes)
-	return float64(s.headroom.extents + perExpansion*s.growth.ExpansionsToExceed(s.size.Value, wanted-1))
-}
-
-// varies reports whether the values or their forecast change at all.
-func varies(values []sdk.ChartValue) bool {
-	return slices.ContainsFunc(values, func(v sdk.ChartValue) bool {
-		return v.Value != values[0].Value || v.Forecast && v.High != values[0].Value
-	})
-}
-
-// chartValues returns the samples followed by the current value.
-func chartValues(samples []sample, current zos.Number, now time.Time) []sdk.ChartValue {
-	if len(samples) > maxChartValues {
-		samples = samples[len(samples)-maxChartValues:]
-	}
-	var values []sdk.ChartValue
-	for _, sample := range samples {
-		if now.IsZero() || sample.at.Before(now) {
-			values = append(values, sdk.ChartValue{At: sample.at, Value: float64(sample.value)})
-		}
-	}
-	if current.Known && !now.IsZero() {
-		values = append(values, sdk.ChartValue{At: now, Value: float64(current.Value)})
-	}
-	return values
 }

@@ -85,7 +85,7 @@ func (h *simHost) planWarns() bool {
 	h.must(err)
 	h.samples = append(h.samples, usedSample{h.Now(), plan.Objects[0].Attributes["used_blocks"]})
 	return slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool {
-		return f.Code == finding.DataSetCapacityLow || f.Code == finding.DataSetExtentsLow
+		return f.Code == finding.DataSetCapacityLow
 	})
 }
 

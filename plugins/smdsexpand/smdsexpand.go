@@ -1,18 +1,11 @@
 // Package smdsexpand implements the plugin that monitors the shared message data sets
-// (SMDS) of queue-sharing groups. These files hold the messages that are too large for a
-// coupling facility structure. Each member of the group owns one data set per structure.
-// The plugin reports their usage, remaining growth, buffers and offload rules. It gets
-// its data from core/observe/zos and its forecasts from core/forecast.
+// (SMDS) of a queue-sharing group. They hold the messages that are too large for a coupling
+// facility structure. Each member owns one data set for each structure.
 //
-// A data set expands by adding extents (contiguous areas on disk). It never shrinks and
-// its number of extents is limited, and after a failed expansion large messages can no
-// longer be put. Every expansion is therefore a finding, and a failed one is critical.
-// Findings include the command that fixes them. If the task allows it, the plugin plans
-// two of these commands itself: raising the number of buffers (DSBUFS) and turning on
-// automatic expansion (DSEXPAND).
-//
-// To keep the load on the group low, each query is sent once, and DISPLAY USAGE is
-// restricted to TYPE(SMDS).
+// A data set expands when it is 90% full, by adding extents: here, contiguous areas on a
+// volume. It never shrinks, its extents are limited, and after a failed expansion MQ sets
+// DSEXPAND(NO). The plugin reports usage, remaining growth and buffer shortages. If the
+// task allows it, it raises DSBUFS and sets DSEXPAND(YES).
 package smdsexpand
 
 import (
@@ -22,7 +15,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
 // Name is the plugin's name in policies.
@@ -33,13 +28,8 @@ type Plugin struct{ Version string }
 
 var (
 	_ sdk.Plugin    = Plugin{}
-	_ sdk.Checker   = Plugin{}
 	_ sdk.Confirmer = Plugin{}
 )
-
-// requiredData selects what Plan reads from the group. It omits the samples, which are
-// measurements from earlier runs; [sampleCache] loads those separately.
-const requiredData = zos.Structures | zos.Backups | zos.DataSets | zos.Catalog | zos.FailureData
 
 // Describe implements [sdk.Plugin].
 func (p Plugin) Describe() sdk.Description {
@@ -54,9 +44,29 @@ func (p Plugin) Describe() sdk.Description {
 	}
 }
 
-// Plan reports the state of each data set of a group. The plan for a stand-alone queue
-// manager is empty, because it has no shared message data sets.
-func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
+func configSchema() schema.Schema {
+	return schema.Schema{
+		Doc: "Growth limits that the catalog does not show, and the commands that a run may issue.",
+		Fields: []schema.Field{
+			{Name: "extent_constraint_removal_classes", Kind: schema.Strings, Default: []string{},
+				Doc: "SMS data classes with extent constraint removal. Other data sets are limited to 255 extents."},
+			{Name: "dynamic_volume_count", Kind: schema.Int, Default: int64(0), Min: 0, Max: sizing.MaxVolumes,
+				Doc: "Number of volumes that each data set can use, if that is more than its catalog entry lists."},
+			{Name: "max_buffer_storage", Kind: schema.Size, Default: int64(512 << 20), Min: 1 << 20, Max: maxPlausibleSize,
+				Doc: "Maximum buffer storage for each queue manager and structure (DSBUFS times DSBLOCK)."},
+			{Name: "alter_buffers", Kind: schema.Bool, Default: false,
+				Doc: "Raise DSBUFS by the number of requests that waited at the same time. If false, the command is only shown."},
+			{Name: "alter_expand", Kind: schema.Bool, Default: false,
+				Doc: "Set DSEXPAND(YES) on a data set that is at least 80% full, unless an expansion has failed."},
+		},
+	}
+}
+
+const requiredData = zos.Structures | zos.DataSets | zos.Catalog | zos.FailureData
+
+// Plan implements [sdk.Plugin]. The plan for a stand-alone queue manager is empty, because
+// it has no shared message data sets.
+func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
 	if !request.Target.Group {
 		return sdk.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
 	}
@@ -65,25 +75,26 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 	if err != nil {
 		return sdk.Plan{}, err
 	}
-	host.Log().Debug("group read", "data_sets", len(group.DataSets), "open", len(group.Findings))
-	settings := configOf(request.Config)
-	state := newGroupState(ctx, &group, loadSamples(ctx, host, &group), settings)
-	found := findings(&group, state, settings)
-	chartList := charts(ctx, &group, state, settings) // loads samples, which may add to group.Findings
+	dataSets := newDataSets(&group, request.Config)
+	loadHistory(ctx, host, &group, dataSets)
+	// The plugin deletes no logs, so its decision records only the time of observation.
+	inventory := recovery.Inventory{QueueManager: group.Name, Observed: group.Observed}
 	plan := sdk.Plan{
-		Decision: emptyDecision(&group, request),
-		Objects:  objects(state, settings),
-		Actions:  planActions(&group, state.dataSets, settings),
-		Findings: slices.Concat(group.Findings, group.Failures(), found),
-		Charts:   chartList,
+		Decision: recovery.Decision{Rule: request.Retention, Managers: []recovery.ManagerDecision{{Inventory: inventory}}},
+		Actions:  planActions(&group, dataSets, request.Config),
+		Findings: slices.Concat(group.Findings, group.Failures()),
+		Charts:   charts(dataSets),
+	}
+	for _, d := range dataSets {
+		d.check()
+		plan.Findings = append(plan.Findings, d.findings...)
+		plan.Objects = append(plan.Objects, d.object())
+	}
+	for _, s := range group.Structures {
+		if s.Offloads() {
+			plan.Objects = append(plan.Objects, structureObject(s))
+		}
 	}
 	host.Progress(1, 1, "planned")
 	return plan, ctx.Err()
-}
-
-// emptyDecision returns a decision that records only the observation time, because this
-// plugin deletes no logs.
-func emptyDecision(g *zos.Group, request sdk.Request) recovery.Decision {
-	inventory := recovery.Inventory{QueueManager: g.Name, Observed: g.Observed}
-	return recovery.Decision{Rule: request.Retention, Managers: []recovery.ManagerDecision{{Inventory: inventory}}}
 }

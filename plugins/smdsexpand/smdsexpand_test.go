@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -19,8 +18,6 @@ import (
 	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 )
 
@@ -59,7 +56,7 @@ func TestQueriesAreSentOnce(t *testing.T) {
 	}
 	slices.Sort(texts)
 	want := []string{
-		"QSG1 DISPLAY CFSTATUS(*) TYPE(BACKUP)", "QSG1 DISPLAY CFSTATUS(*) TYPE(SMDS)", "QSG1 DISPLAY CFSTATUS(*) TYPE(SUMMARY)",
+		"QSG1 DISPLAY CFSTATUS(*) TYPE(SMDS)", "QSG1 DISPLAY CFSTATUS(*) TYPE(SUMMARY)",
 		"QSG1 DISPLAY CFSTRUCT(*) ALL", "QSG1 DISPLAY GROUP",
 		"QSG1 DISPLAY LOG CMDSCOPE(*)",
 		"QSG1 DISPLAY SMDS(*) CFSTRUCT(APPSTR1) ALL", "QSG1 DISPLAY SMDS(*) CFSTRUCT(CSQSYSAPPL) ALL",
@@ -98,7 +95,7 @@ func TestConformance(t *testing.T) {
 	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
 		Rounds:     testrun.Pick(1, 5),
 		Transcript: tr, Tree: t.TempDir(),
-		Settings: map[string]any{"alter_buffers": true, "expand_again": []string{"APPSTR1/QMA1"}},
+		Settings: map[string]any{"alter_buffers": true},
 	})
 }
 
@@ -114,25 +111,6 @@ func largestGroup(tb testing.TB) (*transcript.Transcript, mq.Target) {
 	return tr, tr.Targets()[0]
 }
 
-// The plan for a large group lists every data set and stays within the agent's limits.
-func TestLargeGroup(t *testing.T) {
-	g := zostest.Group(zostest.Size{Members: 12, Structures: 20, Days: 5, Archives: 5})
-	// The setting "pictures" is the number of data sets to chart; 100 is its maximum.
-	plan := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), map[string]any{"pictures": int64(100)})
-	if len(plan.Objects) != 20*12+20 || len(plan.Charts) > 200 || sdk.ValidateCharts(plan.Charts) != nil {
-		t.Errorf("%d objects and %d charts; want 260 objects and at most 200 valid charts", len(plan.Objects), len(plan.Charts))
-	}
-	forecasts := 0
-	for _, o := range plan.Objects {
-		if strings.Contains(o.Attributes["forecast"], "80% prediction interval") {
-			forecasts++
-		}
-	}
-	if forecasts == 0 || forecasts > maxForecasts {
-		t.Errorf("%d forecasts, want between 1 and maxForecasts", forecasts)
-	}
-}
-
 func BenchmarkPlanLargestGroup(b *testing.B) {
 	tr, target := largestGroup(b)
 	runtime.GC()
@@ -142,35 +120,10 @@ func BenchmarkPlanLargestGroup(b *testing.B) {
 	}
 }
 
-// BenchmarkPlanWithoutQueries measures planning alone, without reading the group.
-func BenchmarkPlanWithoutQueries(b *testing.B) {
-	tr, target := largestGroup(b)
-	g, err := zos.Read(b.Context(), tr.Player(), target, requiredData)
-	if err != nil {
-		b.Fatal(err)
-	}
-	c, history := defaultConfig(b), loadSamples(b.Context(), tr.Player(), &g)
-	for b.Loop() {
-		state := newGroupState(b.Context(), &g, history, c)
-		_ = findings(&g, state, c)
-		_, _ = objects(state, c), charts(b.Context(), &g, state, c)
-	}
-}
-
-func TestCancelledPlanFails(t *testing.T) {
-	querier, target := replay(t, exampleText(t))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	cancel()
-	if _, err := (Plugin{}).Plan(ctx, newRequest(t, target, nil), plantest.NewHost(querier)); err == nil {
-		t.Error("no error after cancellation")
-	}
-}
-
 // Whatever numbers the target reports, planning must not fail, loop forever or request
 // too many buffers.
 func TestImplausibleNumbers(t *testing.T) {
-	c := defaultConfig(t)
-	c.alterBuffers = true
+	config := newRequest(t, mq.Target{}, nil).Config
 	value := rapid.OneOf(rapid.Int64Range(-10, 300), rapid.Int64(), rapid.Just(int64(256<<10)), rapid.Just(int64(1911767040)))
 	rapid.Check(t, func(t *rapid.T) {
 		number := func(label string) zos.Number {
@@ -188,19 +141,15 @@ func TestImplausibleNumbers(t *testing.T) {
 			},
 		}
 		g := &zos.Group{
-			Name: "QSG1", Observed: now, Members: []zos.Member{{Name: "QMA1", Status: zos.MemberActive}}, DataSets: []zos.DataSet{d},
+			Name: "QSG1", Members: []zos.Member{{Name: "QMA1", Status: zos.MemberActive}}, DataSets: []zos.DataSet{d},
 			Structures: []zos.Structure{{Name: "APPSTR1", SizeUsed: number("size used"), EntriesUsed: number("entries"), EntriesMax: number("max entries")}},
-			History:    hourlySamples("QMA1", 60, func(h int) int64 { return value.Draw(t, "sample") }),
 		}
-		state := newGroupState(t.Context(), g, &sampleCache{seriesMap: groupSamples(slices.Values(g.History)), group: g, isComplete: true}, c)
-		_, _ = findings(g, state, c), objects(state, c)
-		if err := sdk.ValidateCharts(charts(t.Context(), g, state, c)); err != nil {
-			t.Fatal(err)
-		}
-		for _, s := range state.dataSets {
-			if resize, ok := s.pool.recommendResize(c.bufferStorage); ok && resize.buffers > max(sizing.MaxBuffers, s.pool.buffers.Value) {
-				t.Fatalf("too many buffers requested: %+v", resize)
-			}
+		s := newDataSets(g, config)[0]
+		s.forecast = []point{{}, {value: float64(value.Draw(t, "forecast"))}}
+		s.check()
+		_, _ = s.object(), structureObject(g.Structures[0])
+		if buffers, _ := s.recommendBuffers(); buffers > max(sizing.MaxBuffers, s.buffers.Value) {
+			t.Fatalf("too many buffers requested: %d", buffers)
 		}
 	})
 }

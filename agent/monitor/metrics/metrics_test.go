@@ -105,7 +105,7 @@ func (s *testSource) apply(tb testing.TB, id string, names ...string) {
 			LogSpace: &record.LogSpace{Bytes: 1000, FreeBytes: 250},
 			Findings: []finding.Finding{{Severity: finding.Warning}},
 			Objects: []record.Object{
-				{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age": "11 min"}},
+				{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age_seconds": "660"}},
 				{Kind: "data-set", Name: "APP1", Owner: "QM01", Attributes: map[string]string{"extents_left": "7"}},
 				{Kind: "data-set", Name: "APP1", Owner: "QM02", Attributes: map[string]string{"extents_left": "200"}},
 			},

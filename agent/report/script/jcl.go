@@ -268,18 +268,18 @@ func (w *jobWriter) endInStreamData() {
 }
 
 // writeManualRecovery writes a comment for each RECOVER CFSTRUCT command that the plan
-// recommends in an object's attribute "recover_now", with its estimated cost. mqhk never
+// recommends in an object's attribute "recover_command", with its estimated cost. mqhk never
 // runs this command itself.
 func (wr *writer) writeManualRecovery(plan record.Target) {
 	for _, o := range plan.Objects {
-		text, ok := o.Attributes["recover_now"]
-		if !ok || !strings.Contains(text, "RECOVER CFSTRUCT(") {
+		text, ok := o.Attributes["recover_command"]
+		if !ok {
 			continue
 		}
 		cost := ""
-		if minutes := o.Attributes["minutes"]; minutes != "" {
+		if minutes := o.Attributes["recovery_minutes"]; minutes != "" {
 			cost = fmt.Sprintf(" It would read %s of log, about %s minutes.", cmp.Or(o.Attributes["log_to_read"], "an unknown amount"), minutes)
 		}
-		wr.writeComment(fmt.Sprintf("MANUAL ONLY, NEVER AUTOMATIC: %s: %s.%s", o.Name, strings.TrimSuffix(text, "."), cost))
+		wr.writeComment(fmt.Sprintf("MANUAL ONLY, NEVER AUTOMATIC: %s: %s discards its nonpersistent messages.%s", o.Name, text, cost))
 	}
 }

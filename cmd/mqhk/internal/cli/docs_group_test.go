@@ -138,7 +138,7 @@ func TestZOSFailedStep(t *testing.T) {
 	if code := execute([]string{"plan", "--policy", "conservative", "--transcript", transcriptPath, "--verbose"}, &out, &stderr); code != cliutil.ExitCritical {
 		t.Errorf("exit status %d: %s", code, &stderr)
 	}
-	for _, want := range []string{failingStep, zos.BackupTable, "RECOVER would succeed now: not known"} {
+	for _, want := range []string{failingStep, zos.BackupTable, "RECOVER would succeed now: unknown"} {
 		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 			t.Errorf("%q not found in\n%s", want, &out)
 		}

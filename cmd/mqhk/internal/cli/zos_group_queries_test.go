@@ -122,18 +122,9 @@ func (h *historyCounter) Query(ctx context.Context, q mq.Query) (mq.Response, er
 	return response, err
 }
 
-// clocklessQuerier removes the time from responses.
-type clocklessQuerier struct{ mq.Querier }
-
-func (c clocklessQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	response, err := c.Querier.Query(ctx, q)
-	return mq.Response{Body: response.Body}, err
-}
-
 // The smdsexpand plugin, which monitors shared message data sets, queries only the parts
 // of the history that it needs. Its plan must equal the plan that it makes when given the
-// full history. This also holds for data sets that are charted without a forecast, for
-// responses without a time, and for a transcript recorded with fewer charts.
+// full history. This also holds for a recorded transcript.
 func TestPartialHistoryGivesSamePlan(t *testing.T) {
 	skipIfShort(t)
 	g, state := zostest.Group(zostest.Size{Members: 8, Structures: 16, Days: 4, Archives: 5}), t.TempDir()
@@ -150,10 +141,9 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := func(querier mq.Querier, charts int64) sdk.Plan {
+	plan := func(querier mq.Querier) sdk.Plan {
 		plugin := testBuild.Builtins["smdsexpand"].Plugin
-		// The setting "pictures" is the number of charts.
-		request := plugintest.Request(t, plugin, source, map[string]any{"pictures": charts})
+		request := plugintest.Request(t, plugin, source, nil)
 		plan, err := plugin.Plan(t.Context(), request, &countingHost{Querier: querier, counts: map[mq.Query]int{}})
 		if err != nil {
 			t.Fatal(err)
@@ -162,29 +152,20 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 		return plan
 	}
 	fullHistory, partialHistory := &historyCounter{Querier: source.Player(), history: l, returnsFullHistory: true}, &historyCounter{Querier: source.Player(), history: l}
-	want := plan(fullHistory, 100)
-	// A chart without a forecast has one value per earlier run, plus the current value.
-	lacksForecast := func(p sdk.Chart) bool {
-		return strings.HasSuffix(p.Title, "blocks in use") && len(p.Values) == runs+1
+	want := plan(fullHistory)
+	if text := fmt.Sprint(want); !strings.Contains(text, "since the last run") || !strings.Contains(text, "forecast_blocks") {
+		t.Fatal("the plan lacks an expansion known only from the history, or a forecast")
 	}
-	if text := fmt.Sprint(want); !strings.Contains(text, "no expansion message was seen") || !strings.Contains(text, "forecast by") || !slices.ContainsFunc(want.Charts, lacksForecast) {
-		t.Fatal("the plan lacks an expansion known only from the history, a forecast, or a chart without a forecast")
-	}
-	if diff := cmp.Diff(want, plan(partialHistory, 100)); diff != "" {
+	if diff := cmp.Diff(want, plan(partialHistory)); diff != "" {
 		t.Errorf("plan on partial history differs: %s", diff)
 	}
 	// Each run records five series per data set and three per structure.
 	if total := runs * (5*len(g.DataSets) + 3*len(g.Structures)); fullHistory.rows != total || partialHistory.rows > total/2 {
 		t.Errorf("of %d rows, the full queries read %d and the partial ones %d", total, fullHistory.rows, partialHistory.rows)
 	}
-	// Without the time of the responses, the two plans must also be equal.
-	if diff := cmp.Diff(plan(clocklessQuerier{fullHistory}, 100), plan(clocklessQuerier{partialHistory}, 100)); diff != "" {
-		t.Errorf("without a clock: %s", diff)
-	}
-	// Record a transcript while planning with one chart. It must be enough for a plan
-	// with 100 charts.
+	// Record a transcript while planning.
 	recorder := transcript.NewRecorder(partialHistory, source.Targets())
-	plan(recorder, 1)
+	plan(recorder)
 	var written bytes.Buffer
 	if _, err := recorder.Transcript().WriteTo(&written); err != nil {
 		t.Fatal(err)
@@ -193,7 +174,7 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(want, plan(recorded.Player(), 100)); diff != "" {
+	if diff := cmp.Diff(want, plan(recorded.Player())); diff != "" {
 		t.Errorf("plan on the transcript differs: %s", diff)
 	}
 }

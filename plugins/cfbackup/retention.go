@@ -1,0 +1,88 @@
+package cfbackup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+)
+
+// retentionFindings reports, once for each member, archive logs that a recovery needs and
+// that may be lost before the next backup.
+func (pl *planner) retentionFindings() []finding.Finding {
+	var found []finding.Finding
+	for _, m := range pl.group.Members {
+		lifetime, limit := archiveLifetime(m, pl.group.Observed)
+		for _, s := range pl.group.Structures {
+			r, ok := pl.readiness[s.Name]
+			if !ok || !s.Backup.Taken() || !slices.Contains(pl.requiredMembers(s), m.Name) {
+				continue
+			}
+			age, hasAge := pl.age(s.Backup.EndedAt)
+			if needed := age + pl.config.Duration("interval"); hasAge && limit != "" && lifetime < needed {
+				found = append(found, pl.newFinding(finding.SegmentAtRisk, m.Name,
+					"%s keeps its archive logs for %s, but %s needs them for %s, until its next backup", limit, formatDuration(lifetime), s.Name, formatDuration(needed)).
+					WithMeasurement(lifetime.Seconds(), finding.Seconds).
+					WithRemedy("Keep the logs longer (ARCRETN, MAXARCH), or back up at least every %s.", formatDuration(max(lifetime/2, time.Minute))))
+				break
+			}
+			if name, date := pl.expiringLog(m.Name, r.archives[m.Name]); name != "" {
+				found = append(found, pl.newFinding(finding.SegmentAtRisk, m.Name,
+					"%s expires on %s, but %s needs it until its next backup", name, date.Format(time.DateOnly), s.Name).
+					WithRemedy("Back up the structure now, and keep the logs longer (ARCRETN, the management class)."))
+				break
+			}
+		}
+	}
+	return found
+}
+
+// archiveLifetime returns how long a member's archive logs remain usable, and what limits
+// that: their retention period, or a full BSDS that overwrites their entries. The limit is
+// "" if there is none.
+func archiveLifetime(m zos.Member, now time.Time) (lifetime time.Duration, limit string) {
+	if days := m.ArchiveRetention(); days.Known && (days.Value > 0 || days.Value == 0 && !cataloguedOnDisk(m)) {
+		const maxDays = 36500 // a time.Duration can hold this
+		lifetime, limit = time.Duration(min(days.Value, maxDays))*day, fmt.Sprintf("ARCRETN(%d)", days.Value)
+	}
+	rate := logmap.ArchiveRateOf(&m, now)
+	if d, ok := rate.Lifetime(); ok && (limit == "" || d < lifetime) {
+		return d, fmt.Sprintf("MAXARCH(%d), at %.1f logs an hour,", cmp.Or(rate.Capacity.Value, bsds.MaxArchives), rate.PerHour)
+	}
+	return lifetime, limit
+}
+
+// cataloguedOnDisk reports whether a member catalogs its archive logs and has none on
+// tape. With ARCRETN(0) such data sets have no expiration date and stay until they are
+// deleted, whereas a tape may be reused at once.
+func cataloguedOnDisk(m zos.Member) bool {
+	return m.Archive.Flag("CATALOG") == zos.Yes &&
+		!slices.ContainsFunc(m.Archives.NonVSAM, func(entry idcams.NonVSAM) bool { return !entry.Migrated() && entry.OnTape() != idcams.No })
+}
+
+// expiringLog returns the first of the archive logs that expires before the next backup
+// and has no copy that lasts longer, or "".
+func (pl *planner) expiringLog(member string, archives []bsds.Entry) (string, time.Time) {
+	log := pl.logs.Members[member]
+	nextBackup := pl.group.Now.Add(pl.config.Duration("interval"))
+	for _, entry := range archives {
+		date, ok := logmap.Expires(log.Entry(entry.Log.DataSet))
+		if !ok || date.After(nextBackup) {
+			continue
+		}
+		lasting := log.Filter(func(state logmap.State, other *bsds.Log) bool {
+			until, expires := logmap.Expires(log.Entry(other.DataSet))
+			return state != logmap.Missing && (!expires || until.After(nextBackup))
+		})
+		if cover, _ := lasting.Cover(entry.Log.Start, entry.Log.End); len(cover.Gaps) > 0 {
+			return entry.Log.DataSet, date
+		}
+	}
+	return "", time.Time{}
+}

@@ -1,0 +1,131 @@
+package smdsexpand
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sizing"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+)
+
+const (
+	day = 24 * time.Hour
+
+	fillingPercent = 80 // usage from which a data set is reported
+	fewExtents     = 10 // remaining extents from which it is reported
+)
+
+// Console messages of a data set's owner. CSQE219I, with which other members notice an
+// expansion, is ignored: it also appears when nothing was added (APAR PI81042).
+const (
+	msgExpanded        = "CSQE217I"
+	msgExpansionFailed = "CSQE218E"
+	msgMaxExtents      = "CSQE215I"
+	msgFull            = "CSQE239I"
+)
+
+// dataSet is an observed data set with the values that are derived from it.
+type dataSet struct {
+	zos.DataSet
+	group *zos.Group
+
+	blockSize, size  zos.Number // in bytes
+	percentUsed      zos.Number
+	buffers          zos.Number // DSBUFS as defined now; the statistics may be older
+	maxBufferStorage int64
+	expands          zos.Flag // DSEXPAND
+	expandStatus     string   // the worst EXPANDST that a member reports
+	headroom         headroom
+
+	// The newest messages of the last day. ID is empty if there is none.
+	expansion, failure, full zos.Event
+
+	previousExtents zos.Number // as the last run recorded them
+	history         []point    // used blocks, oldest first, ending with the current value
+	forecast        []point    // used blocks now and at the horizon; nil without enough history
+
+	findings []finding.Finding
+}
+
+// key identifies the data set in findings and actions.
+func (d *dataSet) key() string { return d.Structure + "/" + d.Owner }
+
+func newDataSets(g *zos.Group, config schema.Value) []*dataSet {
+	var list []*dataSet
+	byKey := map[string]*dataSet{}
+	for _, observed := range g.DataSets {
+		d := newDataSet(g, observed, config)
+		list, byKey[d.key()] = append(list, d), d
+	}
+	for _, e := range g.Events {
+		d := byKey[e.Structure+"/"+e.Owner]
+		if d == nil || e.Member != e.Owner || !e.At.IsZero() && !g.Now.IsZero() && g.Now.Sub(e.At.Time) > day {
+			continue
+		}
+		var newest *zos.Event
+		switch pages := e.Number("PAGES"); {
+		case e.ID == msgExpanded && (!pages.Known || pages.Value > 0):
+			newest = &d.expansion
+		case e.ID == msgExpansionFailed || e.ID == msgMaxExtents:
+			newest = &d.failure
+		case e.ID == msgFull:
+			newest = &d.full
+		default:
+			continue
+		}
+		if e.At.IsZero() || !e.At.Before(newest.At.Time) {
+			*newest = e
+		}
+	}
+	return list
+}
+
+func newDataSet(g *zos.Group, observed zos.DataSet, config schema.Value) *dataSet {
+	d := &dataSet{
+		DataSet: observed, group: g, maxBufferStorage: config.Int("max_buffer_storage"),
+		blockSize: observed.Buffers.BlockBytes, buffers: observed.Buffers.Total, percentUsed: observed.Usage.UsedPercent,
+	}
+	if s, ok := g.Structure(d.Structure); ok {
+		d.expands = s.Expands(observed)
+		d.blockSize = cmp.Or(s.Defined.DSBlock, d.blockSize)
+		d.buffers = cmp.Or(s.Buffers(observed), d.buffers)
+	}
+	if u := d.Usage; !d.percentUsed.Known && u.Used.Known && u.Data.Value > 0 {
+		d.percentUsed = zos.KnownNumber(u.Used.Value * 100 / u.Data.Value)
+	}
+	d.size = d.bytes(d.Usage.Total)
+	if c := d.Catalog; c != nil {
+		if c.Allocated.Value > 0 && c.Allocated.Value <= maxPlausibleSize {
+			d.size = zos.KnownNumber(c.Allocated.Value)
+		}
+		d.headroom = headroomOf(c, slices.Contains(config.Strings("extent_constraint_removal_classes"), c.Classes.Data), config.Int("dynamic_volume_count"))
+	}
+	for _, c := range d.Connections {
+		if d.expandStatus == "" || c.Expansion == "MAXIMUM" || c.Expansion == "FAILED" && d.expandStatus != "MAXIMUM" {
+			d.expandStatus = c.Expansion
+		}
+	}
+	return d
+}
+
+// bytes returns the size of a number of blocks. An implausible result is unknown.
+func (d *dataSet) bytes(blocks zos.Number) zos.Number {
+	if !blocks.Known || blocks.Value < 0 || d.blockSize.Value <= 0 || blocks.Value > maxPlausibleSize/d.blockSize.Value {
+		return zos.Number{}
+	}
+	return zos.KnownNumber(blocks.Value * d.blockSize.Value)
+}
+
+// recommendBuffers returns a DSBUFS with one more buffer for each request that waited at
+// the busiest moment, as far as the limits allow. It returns false if there is no shortage.
+func (d *dataSet) recommendBuffers() (int64, bool) {
+	waiting := -d.Buffers.LowestFree.Value
+	wanted := cmp.Or(d.Buffers.Total.Value, d.buffers.Value) + waiting
+	if !d.buffers.Known || d.blockSize.Value <= 0 || waiting <= 0 || wanted <= d.buffers.Value {
+		return 0, false
+	}
+	return max(d.buffers.Value, min(wanted, sizing.MaxBuffers, d.maxBufferStorage/d.blockSize.Value)), true
+}
