@@ -91,6 +91,10 @@ linters:
           deny:
             - {pkg: github.com/mqhk/mqhk/cmd/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
             - {pkg: github.com/spf13/cobra, desc: flags belong in cmd/mqhk/internal/cli}
+        service:
+          files: ["${config-path}/agent/service/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent/daemon$, desc: the daemon imports the service}
         platforms:
           files: ["${config-path}/agent/**", "${config-path}/cmd/mqhk/internal/cli/*.go", "!${config-path}/agent/platform/**", "!**/fixture/**", "!$test"]
           deny:

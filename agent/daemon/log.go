@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/repeat"
 )
@@ -115,7 +116,7 @@ func (h *handler) logResult(ctx context.Context, routine slog.Level, result Resu
 	attrs := append(scheduled.Task.logAttrs(), "run", result.Record.Run.ID, "key", scheduled.Key, "mode", scheduled.Task.modeName(),
 		"dur", result.Elapsed.Round(time.Millisecond), "outcome", result.outcome())
 	if scheduled.Task.Mode() == connect.Apply && len(result.Record.Targets) > 0 {
-		summary := Summarize(result.Record)
+		summary := service.Summarize(result.Record)
 		attrs = append(attrs, "deleted", summary.CompletedDeletes)
 		if scheduled.Task.StoreTask == nil { // a store task neither archives nor frees log space
 			attrs = append(attrs, "saved", summary.Archived, "freed", summary.BytesFreed)

@@ -203,10 +203,10 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 	storeNames := slices.Sorted(maps.Keys(stores))
 	if filter.Store != "" {
 		if len(storeNames) == 0 {
-			return contents, invalidErrorf("--store %q: no store is configured", filter.Store)
+			return contents, InvalidErrorf("--store %q: no store is configured", filter.Store)
 		}
 		if !slices.Contains(storeNames, filter.Store) {
-			return contents, invalidErrorf("--store %q is not one of %s", filter.Store, strings.Join(storeNames, ", "))
+			return contents, InvalidErrorf("--store %q is not one of %s", filter.Store, strings.Join(storeNames, ", "))
 		}
 		storeNames = []string{filter.Store}
 	}
@@ -218,7 +218,7 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 		contents.targets = targets.list
 	}
 	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
-	defer s.closeLedger(state.Ledger)
+	defer s.CloseLedger(state.Ledger)
 	checkExists := func(catalog store.Catalog) error {
 		if !mustExist {
 			return nil
@@ -310,4 +310,21 @@ func sortOldestFirst(entries []storeEntry) {
 			x.Manifest.Created.Compare(y.Manifest.Created),
 		)
 	})
+}
+
+// VerifyCopies is like [Service.VerifyCopies] for the session's targets. Problems also lists
+// the copies that failed.
+func (s *Session) VerifyCopies(ctx context.Context, only string) (CopyList, error) {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(s.state.Stores)), func(name string) bool { return only != "" && name != only })
+	contents := storeContents{targets: s.targets.list}
+	if err := s.listCopies(ctx, &contents, s.state, names, nil); err != nil {
+		return CopyList{}, err
+	}
+	contents.addMissingCopies(ctx, s.state, names)
+	list, err := s.verifyContents(ctx, &contents)
+	if err == nil {
+		s.replaceAlarms(ctx, contents.verificationAlarms(only))
+		list.Problems = contents.newCopyList().Problems
+	}
+	return list, err
 }

@@ -110,7 +110,7 @@ func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[str
 			for _, action := range rec.Targets[0].Actions {
 				pruned[prune.SegmentOf(action)] = true
 			}
-		} else if isTaskRun(rec) && len(rec.Run.Transcripts) == 0 {
+		} else if IsTaskRun(rec) && len(rec.Run.Transcripts) == 0 {
 			for _, t := range rec.Targets {
 				if t.Name == target {
 					addNeededCopies(needed, t)

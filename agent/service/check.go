@@ -65,7 +65,7 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 	s = s.forSource(request.Source)
 	result := CheckReport{Schema: checkSchema}
 	if request.User != "" && request.Estate == "" {
-		return result, invalidErrorf("--user is for --estate: in a configuration, set the user in the connection block")
+		return result, InvalidErrorf("--user is for --estate: in a configuration, set the user in the connection block")
 	}
 	config, err := s.LoadConfig()
 	if err != nil {
@@ -87,7 +87,7 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 	for _, target := range targets.list {
 		requirements, storeNames, err := s.requirements(config, target)
 		if err != nil {
-			return result, invalidError(err)
+			return result, InvalidError(err)
 		}
 		for _, name := range storeNames {
 			requirements.Stores = append(requirements.Stores, infos[name])
@@ -177,7 +177,7 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 	if err != nil {
 		checks = append(checks, platform.CheckResult{Description: "ledger", Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForImages}, Verdict: platform.No, Detail: err.Error()})
 	}
-	defer s.closeLedger(l)
+	defer s.CloseLedger(l)
 	state := run.AgentState{Ledger: l, Stores: stores}
 	// A store may have copies even if no task uses it any more, so check all of them.
 	for _, block := range config.Stores {

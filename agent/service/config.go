@@ -1,15 +1,17 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/policies"
@@ -27,7 +29,7 @@ func (s *Service) Checks() policies.Checks {
 			_, err := schedule.Parse(expression, timezone)
 			return "", err
 		},
-		Blackouts:   daemon.CheckBlackouts,
+		Blackouts:   checkBlackouts,
 		Plugins:     s.Builtins.Schemas(),
 		Allow:       allow,
 		Connections: connectionSchemas(),
@@ -52,11 +54,11 @@ func (s *Service) validationChecks() policies.Checks {
 // directory.
 const DefaultConfigDir = "mqhk.d"
 
-// FindConfig returns s.ConfigPath if it is set, or else the first default configuration
+// FindConfig returns s.ConfigPath or s.DefaultConfig if one is set, or else the first default configuration
 // directory that exists.
 func (s *Service) FindConfig() (path string, found bool) {
-	if s.ConfigPath != "" {
-		return s.ConfigPath, true
+	if path := cmp.Or(s.ConfigPath, s.DefaultConfig); path != "" {
+		return path, true
 	}
 	candidates := []string{DefaultConfigDir}
 	if home, err := os.UserConfigDir(); err == nil {
@@ -94,7 +96,7 @@ func (s *Service) loadConfigWith(checks policies.Checks) (*policies.Configuratio
 	}
 	config, err := policies.Load(checks, paths...)
 	if err != nil {
-		return nil, invalidError(err)
+		return nil, InvalidError(err)
 	}
 	if s.Override != nil {
 		config.Policies = []policies.Policy{s.Override.Policy}
@@ -121,9 +123,9 @@ func (s *Service) loadEmergencyConfig() *policies.Configuration {
 	return policies.LoadPartial(s.Checks(), path)
 }
 
-// configFingerprint returns a hash of the configuration files and of those --policy
+// ConfigFingerprint returns a hash of the configuration files and of those --policy
 // arguments in policyArgs that name files.
-func (s *Service) configFingerprint(policyArgs []string) string {
+func (s *Service) ConfigFingerprint(policyArgs []string) string {
 	paths := slices.DeleteFunc(slices.Clone(policyArgs), func(arg string) bool { return !policies.IsFile(arg) })
 	if path, ok := s.FindConfig(); ok {
 		paths = append(paths, path)
@@ -137,7 +139,7 @@ func SelectPolicies(config *policies.Configuration, names []string) ([]policies.
 	if len(names) > 0 {
 		selected, err := config.Find(names...)
 		if err != nil {
-			return nil, invalidError(err)
+			return nil, InvalidError(err)
 		}
 		return selected, nil
 	}
@@ -173,7 +175,7 @@ func (s *Service) ValidateFiles(ctx context.Context, paths []string) (*policies.
 	}
 	config, err := policies.Load(checks, paths...)
 	if err != nil {
-		return nil, invalidError(err)
+		return nil, InvalidError(err)
 	}
 	pluginRegistry := &registry.Registry{Builtins: s.Builtins.Names(), Config: dir, Settings: config.Plugins}
 	if dir != "" {
@@ -211,7 +213,7 @@ func withLockedPlugins(checks policies.Checks, dir string) (policies.Checks, err
 	}
 	lock, err := registry.ReadLock(dir)
 	if err != nil {
-		return checks, invalidError(err)
+		return checks, InvalidError(err)
 	}
 	checks.Locked = lock.Names()
 	return checks, nil
@@ -224,4 +226,38 @@ func lockFileDir(configPath string) string {
 		return filepath.Dir(configPath)
 	}
 	return configPath
+}
+
+// checkBlackouts returns an error if every run of s is in a recurring blackout window. It
+// ignores an invalid cron expression or time zone.
+func checkBlackouts(s policies.Schedule) error {
+	s.Blackouts = slices.DeleteFunc(slices.Clone(s.Blackouts), func(b policies.Blackout) bool { return !b.Recurs() })
+	parsed, _ := schedule.Parse(s.Cron, s.Timezone)
+	// With a fixed start, a file is valid or invalid regardless of the date.
+	after := time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+	const maxRuns = 20_000 // more than the minutes in a week, after which recurring windows repeat
+	var window policies.Blackout
+	for range maxRuns {
+		occurrence, ok := parsed.Next(after)
+		if !ok {
+			break
+		}
+		after = occurrence.At
+		// A run that leaves its window only when the clock skips its time does not count.
+		if !strings.HasPrefix(occurrence.Key, after.Format("2006-01-02T15:04")) {
+			continue
+		}
+		if window, ok = s.BlackoutAt(after); !ok {
+			return nil
+		}
+	}
+	if !window.Recurs() {
+		return nil
+	}
+	return fmt.Errorf("every run of cron = %q is in a blackout window, such as %s; change cron or the window", s.Cron, window)
+}
+
+// LoadConfigStrictly is like LoadConfigWithChannelSecrets, and also warns of schedules that are probably mistaken.
+func (s *Service) LoadConfigStrictly() (*policies.Configuration, error) {
+	return s.loadConfigWith(s.validationChecks())
 }

@@ -175,7 +175,7 @@ func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) 
 // classifyEstateError gives an error from the simulator its [ErrorKind].
 func classifyEstateError(err error) error {
 	if sim.IsUsageError(err) {
-		return invalidError(err)
+		return InvalidError(err)
 	}
 	return failedError(err)
 }

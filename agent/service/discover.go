@@ -46,7 +46,7 @@ func (s *Service) Discover(ctx context.Context, request DiscoverRequest) (Discov
 			return t.Connection != nil && (t.Name == request.Target || t.String() == request.Target)
 		})
 		if i < 0 {
-			return Discovery{}, invalidErrorf("%q is not a configured target; for another host, specify ssh://USER@HOST or https://HOST:PORT", request.Target)
+			return Discovery{}, InvalidErrorf("%q is not a configured target; for another host, specify ssh://USER@HOST or https://HOST:PORT", request.Target)
 		}
 		via = config.Targets[i]
 	}
@@ -67,12 +67,12 @@ func discover(ctx context.Context, via policies.Target, shared *transports) (fou
 	block := via.Connection
 	settings, err := policies.DecodeConfig(block.Settings, connectionSchemas()[block.Kind])
 	if err != nil {
-		return nil, invalidError(err)
+		return nil, InvalidError(err)
 	}
 	switch block.Kind {
 	case localKind:
 		if err := checkTargetHost(via.Target, settings.String("host")); err != nil {
-			return nil, invalidError(err)
+			return nil, InvalidError(err)
 		}
 		found, err = drivers.Discover(ctx, localTransport(settings))
 	case simKind:
@@ -86,11 +86,11 @@ func discover(ctx context.Context, via policies.Target, shared *transports) (fou
 	case mqwebKind:
 		server, setupErr := shared.mqwebServer(block, settings)
 		if setupErr != nil {
-			return nil, invalidError(setupErr)
+			return nil, InvalidError(setupErr)
 		}
 		found, err = discoverMQWeb(ctx, server)
 	default:
-		return nil, invalidErrorf("a connection of kind %q cannot list queue managers", block.Kind)
+		return nil, InvalidErrorf("a connection of kind %q cannot list queue managers", block.Kind)
 	}
 	if err != nil {
 		return nil, failedError(err)
@@ -102,7 +102,7 @@ func discover(ctx context.Context, via policies.Target, shared *transports) (fou
 func discoverSSH(ctx context.Context, block *policies.Connection, settings schema.Value, shared *transports) ([]platform.QueueManager, error) {
 	client, err := shared.sshClient(block, settings)
 	if err != nil {
-		return nil, invalidError(err)
+		return nil, InvalidError(err)
 	}
 	// Only IBM i has the program getjobid.
 	result, err := client.Run(ctx, []string{"sh", "-c", `test "$(uname)" = OS400 || command -v getjobid`}, nil)
@@ -115,7 +115,7 @@ func discoverSSH(ctx context.Context, block *policies.Connection, settings schem
 	}
 	transport, err := sshTransport(client, detected, block, settings)
 	if err != nil {
-		return nil, invalidError(err)
+		return nil, InvalidError(err)
 	}
 	found, err := drivers.Discover(ctx, transport)
 	if err != nil {

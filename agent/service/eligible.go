@@ -26,12 +26,12 @@ type EligibleRequest struct {
 // Eligible observes a target and reports whether one segment may be deleted now. If there
 // is any doubt, the segment is reported as not eligible.
 func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.Eligibility, error) {
-	sess, err := s.newSession(ctx, Selection{Source: request.Source, Policies: request.Policies, Targets: []string{request.Target}})
+	sess, err := s.NewSession(ctx, Selection{Source: request.Source, Policies: request.Policies, Targets: []string{request.Target}})
 	if err != nil {
 		return run.Eligibility{}, err
 	}
 	defer sess.close()
-	if err := sess.requireChosenPolicies(request.Policies); err != nil {
+	if err := sess.RequireChosenPolicies(request.Policies); err != nil {
 		return run.Eligibility{}, err
 	}
 	if err := sess.attachLedgerReadOnly(ctx); err != nil {
@@ -49,12 +49,12 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 			request.Segment = name
 		}
 	}
-	constraints, unmatched := matchingConstraints(sess.policies, target)
+	constraints, unmatched := matchingConstraints(sess.Policies, target)
 	if len(request.Policies) == 0 {
 		unmatched = nil // policies for other targets do not count
 	}
 	if len(constraints) > 0 {
-		constraints = append(constraints, retentionConstraints(sess.config)(target)...)
+		constraints = append(constraints, retentionConstraints(sess.Config)(target)...)
 	}
 	result, err := run.Eligible(ctx, connect.NewGate(connect.Plan, sess.targets.dialers()), target, constraints, request.Segment)
 	if err != nil {
@@ -104,7 +104,7 @@ func matchingConstraints(selected []policies.Policy, target mq.Target) (constrai
 	for _, policy := range selected {
 		before := len(constraints)
 		for _, task := range policy.Tasks {
-			if target.Matches(task.Targets) && (!onlyDeletingTasks || mayDelete(task)) {
+			if target.Matches(task.Targets) && (!onlyDeletingTasks || MayDelete(task)) {
 				constraints = append(constraints, run.ConstraintOf(policy, task))
 			}
 		}

@@ -43,11 +43,12 @@ func KindOf(err error) ErrorKind {
 // failedError returns err as an [Error] of kind Failed.
 func failedError(err error) error { return &Error{Failed, err} }
 
-// invalidError returns err as an [Error] of kind Invalid.
-func invalidError(err error) error { return &Error{Invalid, err} }
+// InvalidError returns err as an [Error] of kind Invalid.
+func InvalidError(err error) error { return &Error{Invalid, err} }
 
-func invalidErrorf(format string, args ...any) error {
-	return invalidError(fmt.Errorf(format, args...))
+// InvalidErrorf is like InvalidError with a formatted message.
+func InvalidErrorf(format string, args ...any) error {
+	return InvalidError(fmt.Errorf(format, args...))
 }
 
 // classifyRunError wraps an error from package run in an [Error] of the matching kind. It
@@ -58,9 +59,9 @@ func classifyRunError(err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &configErr):
-		return invalidError(configErr.Diagnostics)
+		return InvalidError(configErr.Diagnostics)
 	case errors.Is(err, run.ErrNoTarget):
-		return invalidError(err)
+		return InvalidError(err)
 	case errors.As(err, new(*run.PluginError)):
 		return &Error{PluginFailed, err}
 	default:
@@ -68,10 +69,10 @@ func classifyRunError(err error) error {
 	}
 }
 
-// classifyLedgerError wraps an error from the ledger in an [Error], unless it is nil or
+// ClassifyLedgerError wraps an error from the ledger in an [Error], unless it is nil or
 // already has a kind. The kind is Critical if the ledger was modified outside mqhk,
 // because its record of earlier runs cannot be trusted then.
-func classifyLedgerError(err error) error {
+func ClassifyLedgerError(err error) error {
 	switch {
 	case err == nil || KindOf(err) != 0:
 		return err
@@ -88,11 +89,11 @@ func classifyLedgerError(err error) error {
 func classifyEntryError(err error) error {
 	for _, cause := range []error{ledger.ErrBusy, ledger.ErrFull, ledger.ErrReadOnly, ledger.ErrNotLedger, ledger.ErrCorrupt, ledger.ErrUnavailable, context.Canceled, context.DeadlineExceeded} {
 		if errors.Is(err, cause) {
-			return classifyLedgerError(err)
+			return ClassifyLedgerError(err)
 		}
 	}
 	if err == nil || errors.As(err, new(*ledger.IntegrityError)) {
-		return classifyLedgerError(err)
+		return ClassifyLedgerError(err)
 	}
-	return invalidError(err)
+	return InvalidError(err)
 }

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // historySchema identifies the JSON format of [History].
@@ -45,8 +45,8 @@ type RunSummary struct {
 	Totals   record.Totals `json:"totals"`            // what was planned
 	Trigger  string        `json:"trigger,omitempty"` // why a finished run started ahead of its schedule
 
-	Done     *daemon.RunSummary `json:"done,omitempty"`     // what was performed; set for a finished apply
-	Restored *RestoreCounts     `json:"restored,omitempty"` // set for a finished restore
+	Done     *ActionCounts  `json:"done,omitempty"`     // what was performed; set for a finished apply
+	Restored *RestoreCounts `json:"restored,omitempty"` // set for a finished restore
 }
 
 // RestoreCounts counts the segments of a restore by outcome.
@@ -69,18 +69,14 @@ func (s *Service) History(ctx context.Context, filter ledger.Filter) (History, e
 		if history.Ledger, history.NoLedger = dir, l == nil; history.NoLedger {
 			return nil
 		}
-		history.Runs, err = summarizeRuns(ctx, l, filter)
+		history.Runs, err = SummarizeRuns(ctx, l, filter)
 		return err
 	})
 	return history, err
 }
 
-// Runs returns the recorded runs that match filter, newest first.
-func (d *Daemon) Runs(ctx context.Context, filter ledger.Filter) ([]RunSummary, error) {
-	return summarizeRuns(ctx, d.ledger, filter)
-}
-
-func summarizeRuns(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]RunSummary, error) {
+// SummarizeRuns returns the runs in l that match filter, newest first.
+func SummarizeRuns(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]RunSummary, error) {
 	runs, err := l.Runs(ctx, filter)
 	if err != nil {
 		return nil, err
@@ -157,7 +153,7 @@ func (r *RunSummary) addResults(ctx context.Context, l *ledger.Ledger) error {
 	case r.Mode == RestoreMode:
 		r.Restored = CountRestored(full.Targets...)
 	case !r.DryRun:
-		done := daemon.Summarize(full)
+		done := Summarize(full)
 		r.Done = &done
 	}
 	return nil
@@ -186,4 +182,10 @@ func CountRestored(targets ...record.Target) *RestoreCounts {
 		}
 	}
 	return counts
+}
+
+// IsTaskRun reports whether rec is a run of a policy's tasks, and not of a command such as
+// "archive restore". Of the runs in other modes, only scheduled store tasks have a key.
+func IsTaskRun(rec record.Record) bool {
+	return rec.Run.Mode == string(policies.Plan) || rec.Run.Mode == string(policies.Apply) || rec.Run.Key != ""
 }

@@ -71,12 +71,12 @@ func (s *Service) AddHold(ctx context.Context, request HoldRequest) (result Adde
 	segment := strings.ToUpper(strings.TrimSpace(request.Segment))
 	if target.driver != nil {
 		if segment, err = platform.ParseOptionalSegment(target.driver, request.Segment); err != nil {
-			return result, invalidErrorf("--segment of a hold on %s: %v", target.Target, err)
+			return result, InvalidErrorf("--segment of a hold on %s: %v", target.Target, err)
 		}
 	}
 	err = s.updateLedger(ctx, func(l *ledger.Ledger, dir string) error {
 		hold, err := l.AddHold(ctx, ledger.Hold{
-			Target: target.Name, Since: target.now, Until: until, Segment: segment, Reason: request.Reason, By: currentUser(),
+			Target: target.Name, Since: target.now, Until: until, Segment: segment, Reason: request.Reason, By: CurrentUser(),
 		})
 		if hold.ID == 0 {
 			return classifyEntryError(err)
@@ -100,7 +100,7 @@ func (s *Service) resolveHoldTarget(ctx context.Context, source Source, name str
 	if l == nil {
 		return target, err
 	}
-	defer s.closeLedger(l)
+	defer s.CloseLedger(l)
 	// The ledger knows targets without the platform prefix: "ibmi/ORDERS" is "ORDERS".
 	if prefix, rest, ok := strings.Cut(name, "/"); ok {
 		if parsed, _ := mq.ParsePlatform(prefix); parsed != "" && string(parsed) == prefix {
@@ -125,10 +125,10 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 	}
 	until, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		return until, invalidErrorf("--until %q: write it as 7d, 36h or 2026-06-04T12:00:00+02:00", text)
+		return until, InvalidErrorf("--until %q: write it as 7d, 36h or 2026-06-04T12:00:00+02:00", text)
 	}
 	if !until.After(now) {
-		return until, invalidErrorf("--until %s is not after the current time, %s", text, now.Format(time.RFC3339))
+		return until, InvalidErrorf("--until %s is not after the current time, %s", text, now.Format(time.RFC3339))
 	}
 	return until, nil
 }
@@ -187,7 +187,7 @@ type LiftedHold struct {
 // LiftHold ends a hold.
 func (s *Service) LiftHold(ctx context.Context, id int64) (result LiftedHold, err error) {
 	err = s.updateLedger(ctx, func(l *ledger.Ledger, dir string) error {
-		if err := l.LiftHold(ctx, id, currentUser()); err != nil {
+		if err := l.LiftHold(ctx, id, CurrentUser()); err != nil {
 			return fmt.Errorf("in the ledger in %s: %w", dir, err)
 		}
 		result = LiftedHold{dir, id}

@@ -47,19 +47,19 @@ func (t targetSet) onThisHost(patterns []string) (targetSet, error) {
 	t.onOtherHosts = slices.DeleteFunc(slices.Clone(all), func(target mq.Target) bool { return t.connections[target.Name].otherHost == nil })
 	for _, pattern := range patterns {
 		if matched := matchTargets(all, pattern); len(matched) > 0 && len(matchTargets(t.list, pattern)) == 0 {
-			return t, invalidError(t.connections[matched[0].Name].otherHost)
+			return t, InvalidError(t.connections[matched[0].Name].otherHost)
 		}
 	}
 	if len(t.list) == 0 {
-		return t, invalidError(t.connections[all[0].Name].otherHost)
+		return t, InvalidError(t.connections[all[0].Name].otherHost)
 	}
 	return t, nil
 }
 
-// otherHostTargets returns the targets on other hosts if the ledger is shared, and so has
+// OtherHostTargets returns the targets on other hosts if the ledger is shared, and so has
 // their runs.
-func (s *session) otherHostTargets() []mq.Target {
-	if s.config.Ledger.URL.Reveal() == "" {
+func (s *Session) OtherHostTargets() []mq.Target {
+	if s.Config.Ledger.URL.Reveal() == "" {
 		return nil
 	}
 	return s.targets.onOtherHosts

@@ -61,6 +61,9 @@ func (s *Service) stateDir() (string, error) {
 	if dir, ok := s.SimulatorStateDir(); ok {
 		return dir, nil
 	}
+	if s.DefaultStateDir != "" {
+		return s.DefaultStateDir, nil
+	}
 	// The XDG Base Directory Specification says to ignore a relative path.
 	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "mqhk"), nil
@@ -70,7 +73,7 @@ func (s *Service) stateDir() (string, error) {
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
-		return "", invalidErrorf("cannot find a state directory: name one with --state (%w)", err)
+		return "", InvalidErrorf("cannot find a state directory: name one with --state (%w)", err)
 	}
 	return filepath.Join(home, ".local", "state", "mqhk"), nil
 }
@@ -98,7 +101,7 @@ func (s *Service) findLedger() (ledgerAddress, error) {
 	}
 	block, err := policies.LoadLedger(path)
 	if err != nil {
-		return ledgerAddress{}, invalidErrorf("cannot tell which ledger to use: %w", err)
+		return ledgerAddress{}, InvalidErrorf("cannot tell which ledger to use: %w", err)
 	}
 	return ledgerAddress{dir, block.URL}, nil
 }
@@ -109,7 +112,7 @@ func (a ledgerAddress) String() string { return ledger.Location(a.dir, a.url.Rev
 
 func (a ledgerAddress) open(ctx context.Context) (*ledger.Ledger, error) {
 	l, err := ledger.Open(ctx, a.dir, ledger.Options{URL: a.url.Reveal()})
-	return l, classifyLedgerError(err)
+	return l, ClassifyLedgerError(err)
 }
 
 func (a ledgerAddress) openReadOnly(ctx context.Context) (*ledger.Ledger, error) {
@@ -117,11 +120,11 @@ func (a ledgerAddress) openReadOnly(ctx context.Context) (*ledger.Ledger, error)
 	if errors.Is(err, ledger.ErrNotExist) {
 		return nil, nil
 	}
-	return l, classifyLedgerError(err)
+	return l, ClassifyLedgerError(err)
 }
 
-// openLedger opens the ledger for writing and creates it if necessary.
-func (s *Service) openLedger(ctx context.Context) (*ledger.Ledger, error) {
+// OpenLedger opens the ledger for writing and creates it if necessary.
+func (s *Service) OpenLedger(ctx context.Context) (*ledger.Ledger, error) {
 	address, err := s.findLedger()
 	if err != nil {
 		return nil, err
@@ -149,7 +152,7 @@ func (s *Service) requireLedger(ctx context.Context) error {
 	if l == nil && err == nil {
 		return noLedgerError(address.String())
 	}
-	s.closeLedger(l)
+	s.CloseLedger(l)
 	return nil
 }
 
@@ -163,9 +166,9 @@ func (s *Service) openOptionalLedger(ctx context.Context) *ledger.Ledger {
 	return l
 }
 
-// closeLedger closes l, which may be nil. An error is only logged, because all
+// CloseLedger closes l, which may be nil. An error is only logged, because all
 // writes are already durable.
-func (s *Service) closeLedger(l *ledger.Ledger) {
+func (s *Service) CloseLedger(l *ledger.Ledger) {
 	if l == nil {
 		return
 	}
@@ -195,8 +198,8 @@ func (s *Service) useLedger(ctx context.Context, open func(ledgerAddress, contex
 	if err != nil {
 		return err
 	}
-	defer s.closeLedger(l)
-	return classifyLedgerError(use(l, address.String()))
+	defer s.CloseLedger(l)
+	return ClassifyLedgerError(use(l, address.String()))
 }
 
 // LedgerHead identifies the content of a ledger by the length and the last hash of its
@@ -232,10 +235,10 @@ func (s *Service) ImportLedger(ctx context.Context) (Imported, error) {
 		return Imported{}, err
 	}
 	if address.url.Reveal() == "" {
-		return Imported{}, invalidErrorf("the configuration has no ledger block; add one that names the PostgreSQL database")
+		return Imported{}, InvalidErrorf("the configuration has no ledger block; add one that names the PostgreSQL database")
 	}
 	entries, err := ledger.Import(ctx, address.dir, ledger.Options{URL: address.url.Reveal()})
-	return Imported{entries, address.String()}, classifyLedgerError(err)
+	return Imported{entries, address.String()}, ClassifyLedgerError(err)
 }
 
 // Acceptance is the result of [Service.AcceptLedger].
@@ -257,7 +260,7 @@ func (s *Service) AcceptLedger(ctx context.Context, reason string) (result Accep
 		if result.Accepted = errors.As(err, new(*ledger.IntegrityError)); !result.Accepted {
 			return err
 		}
-		return classifyEntryError(l.Accept(ctx, currentUser(), reason))
+		return classifyEntryError(l.Accept(ctx, CurrentUser(), reason))
 	})
 	return result, err
 }

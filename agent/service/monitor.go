@@ -35,7 +35,7 @@ func ParseThreshold(text string) (Threshold, error) {
 	}
 	lowest, err := finding.ParseSeverity(text)
 	if err != nil || lowest == finding.Info {
-		return Threshold{}, invalidErrorf("--fail-on %q is not one of warning, critical, never", text)
+		return Threshold{}, InvalidErrorf("--fail-on %q is not one of warning, critical, never", text)
 	}
 	return Threshold{lowest, true}, nil
 }
@@ -105,7 +105,7 @@ func (l StatusLimits) taskViolations(target string, task TaskStatus) []Problem {
 	case lastSuccess == nil:
 		problems = append(problems, Problem{"TOO OLD", fmt.Sprintf("%s: no %s recorded", taskLabel, noun)})
 	case time.Duration(lastSuccess.AgeSeconds)*time.Second > l.MaxAge:
-		problems = append(problems, Problem{"TOO OLD", fmt.Sprintf("%s: the last %s was %s ago (limit %s)", taskLabel, noun, lastSuccess.Age, formatDuration(l.MaxAge))})
+		problems = append(problems, Problem{"TOO OLD", fmt.Sprintf("%s: the last %s was %s ago (limit %s)", taskLabel, noun, lastSuccess.Age, FormatDuration(l.MaxAge))})
 	}
 	if l.FailOn.enabled && task.Error != "" && task.Outcome != run.Interrupted && task.Last.Mode != string(policies.Apply) { // a failed apply is reported by failedApplies instead
 		problems = append(problems, Problem{"FAILED", fmt.Sprintf("%s: the last run: %s", taskLabel, task.Error)})
@@ -147,7 +147,7 @@ func unresolvedFailures(ctx context.Context, l *ledger.Ledger, dir string, targe
 	if _, err := l.VerifyChain(ctx); err != nil {
 		return append(failures, Failure{Operation: "history verify", At: time.Now(), Error: err.Error()}), ctx.Err()
 	}
-	leases, err := expiredLeases(ctx, l)
+	leases, err := ExpiredLeases(ctx, l)
 	if err != nil {
 		return nil, err
 	}

@@ -77,7 +77,7 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 		return AddedNotes{}, err
 	}
 	source := &noteSource{service: s, target: target}
-	defer func() { s.closeLedger(source.ledger) }()
+	defer func() { s.CloseLedger(source.ledger) }()
 	resolved, err := target.driver.ResolveNote(ctx, source, target.Target, platform.NoteRequest{
 		Note: platform.Note{
 			QueueManager: target.Name, Kind: string(request.Kind), At: target.now,
@@ -89,12 +89,12 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 	case source.openErr != nil:
 		return AddedNotes{}, source.openErr
 	case errors.As(err, new(*platform.InvalidNoteError)):
-		return AddedNotes{}, invalidError(err)
+		return AddedNotes{}, InvalidError(err)
 	case err != nil:
-		return AddedNotes{}, classifyLedgerError(err)
+		return AddedNotes{}, ClassifyLedgerError(err)
 	}
 
-	l, err := source.openLedger(ctx)
+	l, err := source.OpenLedger(ctx)
 	if err != nil {
 		return AddedNotes{}, err
 	}
@@ -102,7 +102,7 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 	var headErr error
 	for _, n := range resolved.Notes {
 		note, err := l.AddNote(ctx, ledger.Note{
-			Target: n.QueueManager, At: n.At, Kind: request.Kind, Segment: n.Segment, Position: n.Position, Text: n.Text, By: currentUser(),
+			Target: n.QueueManager, At: n.At, Kind: request.Kind, Segment: n.Segment, Position: n.Position, Text: n.Text, By: CurrentUser(),
 		})
 		if note.ID == 0 {
 			return AddedNotes{}, classifyEntryError(err)
@@ -131,9 +131,9 @@ type noteSource struct {
 	openErr error
 }
 
-func (n *noteSource) openLedger(ctx context.Context) (*ledger.Ledger, error) {
+func (n *noteSource) OpenLedger(ctx context.Context) (*ledger.Ledger, error) {
 	if n.ledger == nil && n.openErr == nil {
-		n.ledger, n.openErr = n.service.openLedger(ctx)
+		n.ledger, n.openErr = n.service.OpenLedger(ctx)
 	}
 	return n.ledger, n.openErr
 }
@@ -145,7 +145,7 @@ func (n *noteSource) Query(ctx context.Context, read func(context.Context, mq.Qu
 
 // Inventory implements [platform.NoteSource].
 func (n *noteSource) Inventory(ctx context.Context) (recovery.Inventory, error) {
-	l, err := n.openLedger(ctx)
+	l, err := n.OpenLedger(ctx)
 	if err != nil {
 		return recovery.Inventory{}, err
 	}
@@ -154,7 +154,7 @@ func (n *noteSource) Inventory(ctx context.Context) (recovery.Inventory, error) 
 
 // Notes implements [platform.NoteSource].
 func (n *noteSource) Notes(ctx context.Context, queueManager string) ([]platform.Note, error) {
-	l, err := n.openLedger(ctx)
+	l, err := n.OpenLedger(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -259,7 +259,7 @@ func (s *Service) EndNote(ctx context.Context, request EndNoteRequest) (result E
 		// are the newer ones, and their part of the log is still retained.
 		result.IDs = append(result.IDs, request.ID)
 		for _, id := range result.IDs {
-			switch err := l.EndNote(ctx, result.Target, id, currentUser(), request.Text); {
+			switch err := l.EndNote(ctx, result.Target, id, CurrentUser(), request.Text); {
 			case errors.Is(err, ledger.ErrNoNote):
 				return fmt.Errorf("in the ledger in %s: %w", dir, err)
 			case err != nil:

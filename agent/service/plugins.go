@@ -55,7 +55,7 @@ func (s *Service) Registry() (*registry.Registry, error) {
 	}
 	config, err := policies.Load(policies.Checks{}, paths...)
 	if err != nil {
-		return nil, invalidError(err)
+		return nil, InvalidError(err)
 	}
 	return s.registryFor(config), nil
 }
@@ -80,7 +80,7 @@ func (s *Service) DescribePlugin(ctx context.Context, pluginRegistry *registry.R
 	process, err := pluginRegistry.Start(ctx, name, s.Log.Handler())
 	if err != nil {
 		if names := pluginRegistry.Names(); !slices.Contains(names, name) {
-			return sdk.Description{}, "", invalidErrorf("unknown plugin %q; available plugins: %s", name, strings.Join(names, ", "))
+			return sdk.Description{}, "", InvalidErrorf("unknown plugin %q; available plugins: %s", name, strings.Join(names, ", "))
 		}
 		return sdk.Description{}, "", PluginError(name, err)
 	}
@@ -95,7 +95,7 @@ func (s *Service) DescribePlugin(ctx context.Context, pluginRegistry *registry.R
 // An error in the lock file itself has kind Invalid; any other has kind PluginFailed.
 func PluginError(name string, err error) error {
 	if errors.As(err, new(policies.Diagnostics)) {
-		return invalidError(err)
+		return InvalidError(err)
 	}
 	return &Error{PluginFailed, fmt.Errorf("plugin %s: %w", name, err)}
 }
@@ -109,7 +109,7 @@ func (s *Service) checkTasks(ctx context.Context, pluginRegistry *registry.Regis
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case len(diagnostics) > 0:
-		return invalidError(diagnostics)
+		return InvalidError(diagnostics)
 	}
 	return err
 }
@@ -186,7 +186,7 @@ func (s *Service) checkThirdPartyTasks(ctx context.Context, pluginRegistry *regi
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case len(diagnostics) > 0:
-		return invalidError(diagnostics)
+		return InvalidError(diagnostics)
 	}
 	return nil
 }

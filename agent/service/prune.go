@@ -36,18 +36,18 @@ type PruneDecision struct {
 // request.Apply is set, it marks or removes them. If Prune refuses to start, the result is nil.
 // Otherwise the result lists the decisions made so far, even together with an error.
 func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecision, error) {
-	sess, err := s.newSession(ctx, Selection{Source: request.Source, Targets: []string{request.Target}})
+	sess, err := s.NewSession(ctx, Selection{Source: request.Source, Targets: []string{request.Target}})
 	if err != nil {
 		return nil, err
 	}
 	defer sess.close()
-	sess.policies = nil // policies do not affect pruning
+	sess.Policies = nil // policies do not affect pruning
 	target, err := sess.targets.single(request.Target)
 	if err != nil {
 		return nil, err
 	}
 	if sess.targets.isTranscript(target) {
-		return nil, invalidErrorf("%s is a recorded transcript and has no copies", target)
+		return nil, InvalidErrorf("%s is a recorded transcript and has no copies", target)
 	}
 	if err := sess.checkStoreName(request.Store); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 	if err := attach(ctx); err != nil {
 		return nil, err
 	}
-	options, err := sess.runOptions(mode)
+	options, err := sess.RunOptions(mode)
 	if err != nil {
 		return nil, err
 	}
@@ -77,5 +77,28 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 			Store: r.Copy.Store, Segment: r.Copy.Segment.String(), Bytes: r.Copy.Bytes, Step: r.Step, Done: r.Done, DeleteAfter: r.DeleteAfter, Why: r.Reason,
 		})
 	}
-	return decisions, classifyLedgerError(err)
+	return decisions, ClassifyLedgerError(err)
+}
+
+// Prune is like [Service.Prune] for a scheduled run, which has options.Record.
+func (s *Session) Prune(ctx context.Context, options prune.Options) error {
+	_, err := prune.Run(ctx, options)
+	// A success clears only the alarms whose commands begin with this one.
+	command := pruneCommand
+	if options.Store != "" {
+		command += " --store " + options.Store
+	}
+	if options.Record.DryRun {
+		command += dryRunSuffix
+	}
+	if !errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(*ledger.LeaseHeldError)) {
+		s.replaceAlarms(ctx, commandAlarms(command, options.Target.Name, err))
+	}
+	return err
+}
+
+func (s *Session) replaceAlarms(ctx context.Context, update alarmUpdate) {
+	if err := s.state.Ledger.ReplaceAlarms(context.WithoutCancel(ctx), update.wasRechecked, update.raised); err != nil {
+		s.Log.Warn("cannot record this result; mqhk status will not show it", "err", err)
+	}
 }

@@ -30,11 +30,11 @@ func (s *Service) RecoverySet(ctx context.Context, source Source, name string, m
 	}
 	reader, ok := drivers.For(target).(platform.RecoverySetReader)
 	if !ok {
-		return set, invalidErrorf("%s is not on z/OS, and runbooks are only for z/OS; to restore its log, use mqhk archive restore", target)
+		return set, InvalidErrorf("%s is not on z/OS, and runbooks are only for z/OS; to restore its log, use mqhk archive restore", target)
 	}
 	history := &recoveryHistory{target: target.Name}
 	history.ledger, history.err = s.openLedgerReadOnly(ctx)
-	defer s.closeLedger(history.ledger)
+	defer s.CloseLedger(history.ledger)
 	err = queryTarget(ctx, targets.withAgentState(run.AgentState{Ledger: history.ledger}), target, func(ctx context.Context, querier mq.Querier) (err error) {
 		set, err = reader.RecoverySet(ctx, querier, target, method, history)
 		return err

@@ -38,9 +38,9 @@ func (r RestoreRequest) validate() error {
 	kind := recovery.ParseRangeKind(r.For)
 	switch {
 	case selectors != 1:
-		return invalidErrorf("specify what to restore with exactly one of: segment names, --needed, --for restart or --for media")
+		return InvalidErrorf("specify what to restore with exactly one of: segment names, --needed, --for restart or --for media")
 	case r.For != "" && kind != recovery.Restart && kind != recovery.Media:
-		return invalidErrorf("--for %q is not one of restart, media", r.For)
+		return InvalidErrorf("--for %q is not one of restart, media", r.For)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 	}
 	results, err := restore.Run(ctx, options)
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
-		return results, invalidError(err)
+		return results, InvalidError(err)
 	}
 	if !request.DryRun && options.LedgerErr == nil {
 		command := strings.Join(append([]string{"archive restore"}, options.Segments...), " ")
@@ -73,32 +73,32 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 		}
 		s.updateAlarms(ctx, commandAlarms(command, options.Target.Name, cmp.Or(err, firstRestoreFailure(results))))
 	}
-	return results, classifyLedgerError(err)
+	return results, ClassifyLedgerError(err)
 }
 
 // restoreOptions converts a request to options and opens the session's ledger. It opens
 // the ledger read-only in a dry run, and also if opening it for writing fails. If that
 // fails too, the restore runs without a ledger.
-func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (restore.Options, error) {
+func (s *Session) restoreOptions(ctx context.Context, request RestoreRequest) (restore.Options, error) {
 	options := restore.Options{Needed: request.Needed || request.For != "", For: recovery.ParseRangeKind(request.For), Store: request.Store}
-	options.OmittedStore = s.config.OmittedStore
+	options.OmittedStore = s.Config.OmittedStore
 	var err error
 	if options.Target, err = s.targets.single(request.Target); err != nil {
 		return options, err
 	}
 	if s.targets.isTranscript(options.Target) {
-		return options, invalidErrorf("%s is a recorded transcript and cannot be restored to", options.Target)
+		return options, InvalidErrorf("%s is a recorded transcript and cannot be restored to", options.Target)
 	}
 	if err := s.checkStoreName(request.Store); err != nil {
 		if options.OmittedStore != nil {
-			err = invalidErrorf("--store %q cannot be used: %v", request.Store, options.OmittedStore)
+			err = InvalidErrorf("--store %q cannot be used: %v", request.Store, options.OmittedStore)
 		}
 		return options, err
 	}
 	for _, text := range request.Segments {
 		segments, err := drivers.For(options.Target).ParseRange(text)
 		if err != nil {
-			return options, invalidError(err)
+			return options, InvalidError(err)
 		}
 		options.Segments = append(options.Segments, segments)
 	}
@@ -119,13 +119,13 @@ func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (r
 	} else {
 		mode = connect.Apply
 		callHook(s.Hooks.BeforeApply)
-		l, options.LedgerErr = s.openLedger(ctx)
+		l, options.LedgerErr = s.OpenLedger(ctx)
 		if l == nil && !errors.Is(options.LedgerErr, ledger.ErrUnreachable) { // do not wait for a second timeout
 			l, _ = s.openLedgerReadOnly(ctx) // the restore warns with the first error
 		}
 	}
-	s.attachLedger(l)
-	runOptions, err := s.runOptions(mode)
+	s.AttachLedger(l)
+	runOptions, err := s.RunOptions(mode)
 	options.Env = runOptions.Env()
 	return options, err
 }

@@ -25,13 +25,13 @@ type PlanRequest struct {
 // the file request.SaveTo. A plan without actions is not saved: its record is then
 // returned with an error that wraps [run.ErrNothingToSave].
 func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record, error) {
-	sess, err := s.newSession(ctx, request.Selection)
+	sess, err := s.NewSession(ctx, request.Selection)
 	if err != nil {
 		return record.Record{}, err
 	}
 	defer sess.close()
 	if request.SaveTo != "" { // applying the plan will select the policies that it names
-		if err := sess.requireChosenPolicies(request.Policies); err != nil {
+		if err := sess.RequireChosenPolicies(request.Policies); err != nil {
 			return record.Record{}, err
 		}
 	}
@@ -54,9 +54,9 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 
 // planOptions returns the options for a dry run, and warns of targets that no task
 // matches.
-func (s *session) planOptions() (run.Options, error) {
-	s.warnUnmatchedTargets()
-	return s.runOptions(connect.Plan)
+func (s *Session) planOptions() (run.Options, error) {
+	s.WarnUnmatchedTargets()
+	return s.RunOptions(connect.Plan)
 }
 
 func (s *Service) planAndSave(ctx context.Context, options run.Options, file string) (record.Record, error) {
@@ -89,14 +89,14 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	if err != nil {
 		return record.Record{}, err
 	}
-	sess, err := s.newSession(ctx, request.Selection)
+	sess, err := s.NewSession(ctx, request.Selection)
 	if err != nil {
 		return record.Record{}, err
 	}
 	defer sess.close()
 	mode := connect.Plan
 	if request.Apply {
-		if err := sess.requireChosenPolicies(request.Policies); err != nil {
+		if err := sess.RequireChosenPolicies(request.Policies); err != nil {
 			return record.Record{}, err
 		}
 		mode = connect.Apply
@@ -104,21 +104,21 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 		// If a target is a recorded transcript, no task may be applied to it.
 		for _, t := range sess.targets.list {
 			if sess.targets.isTranscript(t) && sess.hasTaskFor(t) {
-				return record.Record{}, invalidErrorf("%s is a recorded transcript and cannot be changed", t)
+				return record.Record{}, InvalidErrorf("%s is a recorded transcript and cannot be changed", t)
 			}
 		}
 	}
 	if err := sess.attachLedgerWritable(ctx); err != nil {
 		return record.Record{}, err
 	}
-	sess.warnUnmatchedTargets()
-	options, err := sess.runOptions(mode)
+	sess.WarnUnmatchedTargets()
+	options, err := sess.RunOptions(mode)
 	if err != nil {
 		return record.Record{}, err
 	}
 	options.SavedPlan, options.Lease = savedPlan, request.Lease
 
-	timeout := longestTimeout(sess.policies)
+	timeout := longestTimeout(sess.Policies)
 	runCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	result, err := run.Run(runCtx, options)
@@ -133,9 +133,9 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 func (r *RunRequest) validateAndLoadPlan() (*planfile.Plan, error) {
 	switch {
 	case r.Lease != 0 && r.Lease < time.Second:
-		return nil, invalidErrorf("--lease %s is less than 1s", r.Lease)
+		return nil, InvalidErrorf("--lease %s is less than 1s", r.Lease)
 	case r.Apply && r.Transcript != "":
-		return nil, invalidErrorf("--apply with --transcript: a transcript cannot be changed")
+		return nil, InvalidErrorf("--apply with --transcript: a transcript cannot be changed")
 	case r.PlanFile == "":
 		return nil, nil
 	}

@@ -4,7 +4,7 @@
 //
 // Each operation reads the configuration again and closes everything it opened
 // before it returns. Every plan, run, prune and restore gets its options from
-// session.runOptions, which adds the retention constraints of all scheduled tasks,
+// session.RunOptions, which adds the retention constraints of all scheduled tasks,
 // so a caller cannot omit them.
 //
 // Failures are returned as an [*Error], whose kind says how to report them.
@@ -32,6 +32,10 @@ type Service struct {
 	// StateDir is the directory that contains the ledger. If it is empty, the
 	// user's state directory is used; but see [SimulatorStateDirName].
 	StateDir string
+
+	// DefaultConfig and DefaultStateDir, if set, replace the default directories. They come
+	// from the environment, so unlike StateDir they do not override a simulator's ledger.
+	DefaultConfig, DefaultStateDir string
 
 	Version  string // of mqhk
 	Builtins Builtins
@@ -84,9 +88,9 @@ func callHook(hook func()) {
 	}
 }
 
-// currentUser returns user@host, which the ledger records as the author of an entry. It
+// CurrentUser returns user@host, which the ledger records as the author of an entry. It
 // omits the host if that is unknown.
-func currentUser() string {
+func CurrentUser() string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil && u.Username != "" {
 		name = u.Username

@@ -61,8 +61,8 @@ policy "by-hand" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sess := &session{Service: &Service{Log: slog.New(slog.DiscardHandler)}, config: config}
-	options, err := sess.runOptions(connect.Apply)
+	sess := &Session{Service: &Service{Log: slog.New(slog.DiscardHandler)}, Config: config}
+	options, err := sess.RunOptions(connect.Apply)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,7 +84,7 @@ func storeInfos(config *policies.Configuration) (map[string]connect.Store, error
 	for _, block := range config.Stores {
 		settings, err := storeSettings(block)
 		if err != nil {
-			return nil, invalidError(err)
+			return nil, InvalidError(err)
 		}
 		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), OnDisk: block.SameFilesystem}
 	}
@@ -98,7 +98,7 @@ func newStores(config *policies.Configuration, noRateLimit bool) (map[string]sto
 	for _, block := range config.Stores {
 		s, err := newStore(block, noRateLimit)
 		if err != nil {
-			return nil, invalidError(err)
+			return nil, InvalidError(err)
 		}
 		stores[block.Name] = s
 	}

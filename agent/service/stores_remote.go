@@ -20,8 +20,8 @@ import (
 //
 // Nothing is limited without policies, because a restore, prune or verification must see
 // all copies, or without a ledger, which shows the stores that a target has used.
-func (s *session) limitRemoteStores() (targetSet, map[string]store.Store) {
-	if len(s.policies) == 0 || s.state.Ledger == nil {
+func (s *Session) limitRemoteStores() (targetSet, map[string]store.Store) {
+	if len(s.Policies) == 0 || s.state.Ledger == nil {
 		return s.targets, s.state.Stores
 	}
 	stores, hasRemote := maps.Clone(s.state.Stores), false
@@ -30,7 +30,7 @@ func (s *session) limitRemoteStores() (targetSet, map[string]store.Store) {
 		if !ok {
 			continue
 		}
-		allPolicies := slices.Concat(s.policies, SitePolicies(s.config))
+		allPolicies := slices.Concat(s.Policies, SitePolicies(s.Config))
 		otherTargets := make(map[string][]string)
 		for _, target := range s.targets.list {
 			otherTargets[target.ManagerName()] = append(otherTargets[target.ManagerName()], target.Name)

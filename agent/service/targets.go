@@ -37,7 +37,8 @@ type Selection struct {
 	Targets     []string // patterns, as platform/name or name; default all
 	NoRateLimit bool     // ignore the stores' rate limits and priority
 
-	channelSecrets bool // see policies.Checks.ChannelSecrets
+	// ForAgent also reads the secrets of notify blocks, and reads transcripts again for each run.
+	ForAgent bool
 }
 
 // targetSet is a list of targets with their connections.
@@ -79,7 +80,7 @@ func (s *Service) resolveTargets(ctx context.Context, config *policies.Configura
 	for _, pattern := range patterns {
 		matched := matchTargets(all, pattern)
 		if len(matched) == 0 {
-			return targets, invalidErrorf("--target %q matches none of %s", pattern, mq.JoinTargets(all))
+			return targets, InvalidErrorf("--target %q matches none of %s", pattern, mq.JoinTargets(all))
 		}
 		for _, t := range matched {
 			if !seen[t.String()] {
@@ -110,20 +111,20 @@ func matchTargets(targets []mq.Target, pattern string) []mq.Target {
 func (s *Service) addTranscriptTargets(targets *targetSet, config *policies.Configuration, file string, patterns []string) error {
 	recorded, err := transcript.Open(file)
 	if err != nil {
-		return invalidError(err)
+		return InvalidError(err)
 	}
 	callHook(s.Hooks.TranscriptLoaded)
 	for _, warning := range recorded.Warnings() {
 		s.Log.Warn("transcript", "warning", warning)
 	}
 	if targets.list = recorded.Targets(); len(targets.list) == 0 {
-		return invalidErrorf("transcript %s names no queue manager: it has no line >>> QMGR NAME PLATFORM", file)
+		return InvalidErrorf("transcript %s names no queue manager: it has no line >>> QMGR NAME PLATFORM", file)
 	}
 	for i := range targets.list {
 		t := &targets.list[i]
 		candidates := findConfigured(config, *t, patterns)
 		if len(candidates) > 1 { // a guess would ignore the holds and notes of the right one
-			return invalidErrorf("transcript %s may be from any of %s, whose queue managers are all called %s; select one with --target", file, mq.JoinTargets(candidates), t.Name)
+			return InvalidErrorf("transcript %s may be from any of %s, whose queue managers are all called %s; select one with --target", file, mq.JoinTargets(candidates), t.Name)
 		}
 		for _, configured := range candidates {
 			t.Name, t.Manager = configured.Name, configured.Manager
@@ -166,7 +167,7 @@ func addEstateTargets(ctx context.Context, targets *targetSet, config *policies.
 		return classifyEstateError(err)
 	}
 	if len(targets.list) == 0 {
-		return invalidErrorf("the estate in %s has no queue manager: mqhk sim init adds one", dir)
+		return InvalidErrorf("the estate in %s has no queue manager: mqhk sim init adds one", dir)
 	}
 	estates := sim.NewEstates() // shared, so that the estate is opened once
 	for i := range targets.list {
@@ -201,7 +202,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 		}
 		// The holds and notes of a real target are in another ledger and would be ignored.
 		if t.Connection.Kind != simKind && hasSimulatorState {
-			return invalidErrorf("%s: %s is not simulated, but this configuration uses the simulator's ledger in %s; "+
+			return InvalidErrorf("%s: %s is not simulated, but this configuration uses the simulator's ledger in %s; "+
 				"move the target to another configuration directory (mqhk init --config DIR), or name the real state directory with --state", t.At, t.Name, simulatorState)
 		}
 		open := func() (connection, error) {
@@ -215,7 +216,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 			}
 		}
 		if err != nil {
-			return invalidError(err)
+			return InvalidError(err)
 		}
 		if conn.isTranscript && source.reopenTranscripts {
 			conn.dialer, conn.reopen = reopeningDialer(open), open
@@ -223,7 +224,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 		targets.connections[t.Name] = conn
 	}
 	if len(targets.list) == 0 {
-		return invalidErrorf("there are no targets: run mqhk init (or mqhk init --simulator), or name a transcript with --transcript or a simulated estate with --estate")
+		return InvalidErrorf("there are no targets: run mqhk init (or mqhk init --simulator), or name a transcript with --transcript or a simulated estate with --estate")
 	}
 	return nil
 }
@@ -247,7 +248,7 @@ func (t targetSet) only(target mq.Target, state run.AgentState) targetSet {
 // pattern is used in the error message.
 func (t targetSet) single(pattern string) (mq.Target, error) {
 	if len(t.list) != 1 {
-		return mq.Target{}, invalidErrorf("%q must match one target, but matches %s", pattern, mq.JoinTargets(t.list))
+		return mq.Target{}, InvalidErrorf("%q must match one target, but matches %s", pattern, mq.JoinTargets(t.list))
 	}
 	return t.list[0], nil
 }

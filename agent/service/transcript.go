@@ -39,16 +39,16 @@ func (r Recording) WriteTo(w io.Writer) (int64, error) {
 // selected, the bundled policies are used. If anonymise is set, names are replaced by
 // pseudonyms.
 func (s *Service) RecordTranscript(ctx context.Context, selection Selection, anonymise bool) (Recording, error) {
-	sess, err := s.newSession(ctx, selection)
+	sess, err := s.NewSession(ctx, selection)
 	if err != nil {
 		return Recording{}, err
 	}
 	defer sess.close()
 	if len(selection.Policies) == 0 {
-		sess.policies = policies.Bundled(s.Checks())
+		sess.Policies = policies.Bundled(s.Checks())
 	}
 	if len(sess.targets.list) != 1 {
-		return Recording{}, invalidErrorf("only one target can be recorded at a time: choose one of %s with --target", mq.JoinTargets(sess.targets.list))
+		return Recording{}, InvalidErrorf("only one target can be recorded at a time: choose one of %s with --target", mq.JoinTargets(sess.targets.list))
 	}
 	target := sess.targets.list[0]
 	if err := sess.attachLedgerReadOnly(ctx); err != nil {
@@ -62,7 +62,7 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 	case anonymise:
 		pseudonymKey := make([]byte, 32)
 		_, _ = rand.Read(pseudonymKey) // crypto/rand never fails
-		configured, _ := sess.config.Target(target.Name)
+		configured, _ := sess.Config.Target(target.Name)
 		if result.Transcript, err = transcript.Anonymise(result.Transcript, pseudonymKey, connectionNames(configured)...); err != nil {
 			return Recording{}, failedError(fmt.Errorf("anonymising: %w", err))
 		}
@@ -90,7 +90,7 @@ func connectionNames(target policies.Target) (names []string) {
 
 // recordPlan plans the session's policies on target while it records every query and
 // response.
-func (s *session) recordPlan(ctx context.Context, target mq.Target) (*transcript.Transcript, error) {
+func (s *Session) recordPlan(ctx context.Context, target mq.Target) (*transcript.Transcript, error) {
 	conn := s.targets.connections[target.Name]
 	recorder := replay.Record(conn.dialer, target.Unlabelled())
 	conn.dialer = notesRecorder{recorder, target.Unlabelled()}

@@ -15,19 +15,22 @@ import (
 // A process that is killed records no result. Once its lease has expired, the task counts
 // as failed until another run takes the lease over or finishes.
 
-// expiredLeases returns the latest expired lease of each task that has one.
-func expiredLeases(ctx context.Context, l *ledger.Ledger) (map[targetTask]ledger.ExpiredLease, error) {
+// TargetTask identifies a task on a target.
+type TargetTask struct{ Target, Task string }
+
+// ExpiredLeases returns the latest expired lease of each task that has one.
+func ExpiredLeases(ctx context.Context, l *ledger.Ledger) (map[TargetTask]ledger.ExpiredLease, error) {
 	list, err := l.ExpiredLeases(ctx)
-	leases := make(map[targetTask]ledger.ExpiredLease, len(list))
+	leases := make(map[TargetTask]ledger.ExpiredLease, len(list))
 	for _, lease := range list {
-		leases[targetTask{lease.Target, strings.TrimSuffix(lease.Task, run.TriggeredName(""))}] = lease
+		leases[TargetTask{lease.Target, strings.TrimSuffix(lease.Task, run.TriggeredName(""))}] = lease
 	}
 	return leases, err
 }
 
-// unfinishedError describes the run that held lease. It returns "" if lease is the zero
+// UnfinishedError describes the run that held lease. It returns "" if lease is the zero
 // value, or if it expired before the end of the task's last finished run.
-func unfinishedError(lease ledger.ExpiredLease, lastFinished time.Time) string {
+func UnfinishedError(lease ledger.ExpiredLease, lastFinished time.Time) string {
 	if !lease.Until.Truncate(time.Second).After(lastFinished) { // runs are recorded in whole seconds
 		return ""
 	}
@@ -35,9 +38,9 @@ func unfinishedError(lease ledger.ExpiredLease, lastFinished time.Time) string {
 }
 
 // unfinishedRuns returns a failure for each scheduled task whose last run did not finish.
-func (s TargetStatus) unfinishedRuns(leases map[targetTask]ledger.ExpiredLease) (failures []Failure) {
+func (s TargetStatus) unfinishedRuns(leases map[TargetTask]ledger.ExpiredLease) (failures []Failure) {
 	for _, task := range s.Tasks {
-		lease, ok := leases[targetTask{s.Name, task.Task}]
+		lease, ok := leases[TargetTask{s.Name, task.Task}]
 		if !ok || task.Mode == "" {
 			continue
 		}
@@ -48,7 +51,7 @@ func (s TargetStatus) unfinishedRuns(leases map[targetTask]ledger.ExpiredLease) 
 		if i := slices.IndexFunc(s.runs, func(r ledger.Summary) bool { return !r.Finished.IsZero() && slices.ContainsFunc(r.Targets, isTask) }); i >= 0 {
 			finished = s.runs[i].Finished
 		}
-		if text := unfinishedError(lease, finished); text != "" {
+		if text := UnfinishedError(lease, finished); text != "" {
 			failures = append(failures, Failure{Target: s.Name, Operation: task.Task, At: lease.Until, Error: text})
 		}
 	}

@@ -16,17 +16,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/notify"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 )
 
-// Source is the part of a [service.Daemon] that is exported.
+// Source is the part of a [daemon.Daemon] that is exported.
 type Source interface {
-	Fleet() *service.Fleet
+	Fleet() *daemon.Fleet
 	Ledger() *ledger.Ledger
-	ConfigStatus() service.ConfigStatus
+	ConfigStatus() daemon.ConfigStatus
 	Version() string
 }
 
@@ -90,7 +91,7 @@ var ledgerTimeout = 3 * time.Second
 
 type collector struct {
 	source Source
-	fleet  *service.Fleet
+	fleet  *daemon.Fleet
 }
 
 // Describe implements prometheus.Collector.
@@ -118,7 +119,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		out.gauge(storeAlarms, float64(archive))
 		out.gauge(notifyAlarms, float64(total-archive))
 	}
-	page, err := c.fleet.Page(ctx, service.FleetQuery{})
+	page, err := c.fleet.Page(ctx, daemon.FleetQuery{})
 	out.gauge(ledgerUp, oneIf(err == nil && alarmsErr == nil))
 	if !page.Loaded {
 		return // every task would appear never to have succeeded
@@ -140,7 +141,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	counts := c.fleet.RunCounts()
 	for task := range tasks {
 		for _, outcome := range outcomes {
-			out.add(runCount, prometheus.CounterValue, float64(counts[service.RunKind{Task: task, Outcome: outcome}]), task, outcome)
+			out.add(runCount, prometheus.CounterValue, float64(counts[daemon.RunKind{Task: task, Outcome: outcome}]), task, outcome)
 		}
 	}
 }
@@ -148,7 +149,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 // samples receives the values of one collection.
 type samples chan<- prometheus.Metric
 
-func (s samples) task(target string, t service.FleetTask, now time.Time) {
+func (s samples) task(target string, t daemon.FleetTask, now time.Time) {
 	s.gauge(lastSuccess, unixSeconds(t.LastSuccess), target, t.Task)
 	if !t.Deadline.IsZero() {
 		s.gauge(deadline, unixSeconds(t.Deadline), target, t.Task)

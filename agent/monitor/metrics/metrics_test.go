@@ -26,7 +26,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/notify"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
@@ -52,14 +51,14 @@ var started = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 // testSource has the task night/logs, which applies at 02:00 with a timeout of one hour.
 type testSource struct {
 	ledger *ledger.Ledger
-	fleet  *service.Fleet
-	config service.ConfigStatus
+	fleet  *daemon.Fleet
+	config daemon.ConfigStatus
 }
 
-func (s *testSource) Fleet() *service.Fleet              { return s.fleet }
-func (s *testSource) Ledger() *ledger.Ledger             { return s.ledger }
-func (s *testSource) ConfigStatus() service.ConfigStatus { return s.config }
-func (s *testSource) Version() string                    { return "1.2.3" }
+func (s *testSource) Fleet() *daemon.Fleet              { return s.fleet }
+func (s *testSource) Ledger() *ledger.Ledger            { return s.ledger }
+func (s *testSource) ConfigStatus() daemon.ConfigStatus { return s.config }
+func (s *testSource) Version() string                   { return "1.2.3" }
 
 func must(tb testing.TB, err error) {
 	tb.Helper()
@@ -87,7 +86,7 @@ func newSourceWith(tb testing.TB, options ledger.Options, names ...string) *test
 		Tasks: []policies.Task{{Name: "logs", Targets: []string{"ibmi/*"}}},
 	}}, targets)
 	must(tb, err)
-	s := &testSource{l, service.NewFleet(l, func() time.Time { return started }), service.ConfigStatus{LoadedAt: started}}
+	s := &testSource{l, daemon.NewFleet(l, func() time.Time { return started }), daemon.ConfigStatus{LoadedAt: started}}
 	s.fleet.Configure(targets, tasks)
 	return s
 }

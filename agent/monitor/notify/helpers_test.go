@@ -133,7 +133,7 @@ type fakeDaemon struct {
 	config   *policies.Configuration
 	ledger   *ledger.Ledger
 	onResult func(daemon.Result)
-	onReload func(service.ConfigStatus)
+	onReload func(daemon.ConfigStatus)
 	stop     func()
 }
 
@@ -164,8 +164,8 @@ func (d *fakeDaemon) Ledger() *ledger.Ledger {
 	return d.ledger
 }
 
-func (d *fakeDaemon) OnResult(f func(daemon.Result))        { d.onResult = f }
-func (d *fakeDaemon) OnReload(f func(service.ConfigStatus)) { d.onReload = f }
+func (d *fakeDaemon) OnResult(f func(daemon.Result))       { d.onResult = f }
+func (d *fakeDaemon) OnReload(f func(daemon.ConfigStatus)) { d.onReload = f }
 
 func (d *fakeDaemon) setLedger(l *ledger.Ledger) {
 	d.mu.Lock()
@@ -177,7 +177,7 @@ func (d *fakeDaemon) reload(channels string) {
 	d.mu.Lock()
 	d.config = loadConfig(d.t, site()+channels)
 	d.mu.Unlock()
-	d.onReload(service.ConfigStatus{})
+	d.onReload(daemon.ConfigStatus{})
 }
 
 // newResult returns the result of a run on one target. failure may be empty.

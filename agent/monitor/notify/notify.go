@@ -18,20 +18,19 @@ import (
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/policies"
 )
 
 // StopTimeout is how long a stopping agent tries to deliver pending messages.
 const StopTimeout = 10 * time.Second
 
-// Daemon is the part of [service.Daemon] that this package uses.
+// Daemon is the part of [daemon.Daemon] that this package uses.
 type Daemon interface {
 	Config() *policies.Configuration
 	Policies() []policies.Policy
 	Ledger() *ledger.Ledger
 	OnResult(func(daemon.Result))
-	OnReload(func(service.ConfigStatus))
+	OnReload(func(daemon.ConfigStatus))
 }
 
 // notifier passes the results of a daemon to its channels.
@@ -48,16 +47,16 @@ type notifier struct {
 
 // Start sends the daemon's notifications until stop is called, even if ctx is cancelled.
 // Call Start before the daemon's Serve method and stop after it.
-func Start(ctx context.Context, daemon Daemon, log *slog.Logger) (stop func()) {
-	return start(ctx, daemon, log, send)
+func Start(ctx context.Context, d Daemon, log *slog.Logger) (stop func()) {
+	return start(ctx, d, log, send)
 }
 
-func start(ctx context.Context, daemon Daemon, log *slog.Logger, sender sender) (stop func()) {
+func start(ctx context.Context, d Daemon, log *slog.Logger, sender sender) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	n := &notifier{daemon: daemon, log: log, sender: sender, stopping: make(chan struct{}), channels: map[string]*channel{}}
+	n := &notifier{daemon: d, log: log, sender: sender, stopping: make(chan struct{}), channels: map[string]*channel{}}
 	n.reload(ctx, nil)
-	daemon.OnReload(func(status service.ConfigStatus) { n.reload(ctx, status.Err) })
-	daemon.OnResult(n.enqueue)
+	d.OnReload(func(status daemon.ConfigStatus) { n.reload(ctx, status.Err) })
+	d.OnResult(n.enqueue)
 	return func() {
 		defer cancel()
 		defer time.AfterFunc(StopTimeout, cancel).Stop()

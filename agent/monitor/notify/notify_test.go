@@ -12,9 +12,9 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -245,7 +245,7 @@ func TestSlowChannelDelaysNoOther(t *testing.T) {
 
 func TestReload(t *testing.T) {
 	withDaemon(t, hook("old", `targets = ["*/QM1"]`), func(t *testing.T, d *fakeDaemon, in *inbox) {
-		d.onReload(service.ConfigStatus{Err: errors.New("site.hcl:3:1: unknown block")})
+		d.onReload(daemon.ConfigStatus{Err: errors.New("site.hcl:3:1: unknown block")})
 		wantText(t, in.expect(t, time.Hour, "FAILED: configuration reload on "+hostname()).Text, "site.hcl:3:1", "nothing is deleted")
 		d.reload(hook("old"))
 		in.expect(t, time.Hour, "RESOLVED: configuration reload on "+hostname())

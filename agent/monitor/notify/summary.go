@@ -6,12 +6,11 @@ import (
 	"slices"
 	"time"
 
-	agent "github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -66,31 +65,31 @@ func (c *channel) sendSummary(ctx context.Context, config *channelConfig) error 
 
 // newSummary returns a message with the totals for the period of s, and the current
 // problems of the channel's targets.
-func newSummary(ctx context.Context, daemon Daemon, config policies.Channel, s Summary) (Message, error) {
+func newSummary(ctx context.Context, d Daemon, config policies.Channel, s Summary) (Message, error) {
 	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
 	defer cancel()
 	// Only one agent sends the summary, so it must include the targets on other hosts,
 	// which the daemon's own tasks do not.
 	var targets []mq.Target
 	selected := map[string]bool{}
-	for _, t := range daemon.Config().Targets {
+	for _, t := range d.Config().Targets {
 		if t.Matches(config.Targets) {
 			targets, selected[t.Name] = append(targets, t.Target), true
 		}
 	}
 	// The daemon has validated the policies, so this fails only if no task matches a target.
-	tasks, _ := agent.Tasks(daemon.Policies(), targets)
-	fleet := service.NewFleet(daemon.Ledger(), time.Now)
+	tasks, _ := daemon.Tasks(d.Policies(), targets)
+	fleet := daemon.NewFleet(d.Ledger(), time.Now)
 	fleet.Configure(targets, tasks)
 
-	events, err := currentProblems(ctx, daemon.Ledger(), fleet)
+	events, err := currentProblems(ctx, d.Ledger(), fleet)
 	if err != nil {
 		return Message{}, err
 	}
 	// A large fleet has too many runs in a day to hold them all in memory.
 	for since := s.From; since.Before(s.To); since = since.Add(time.Hour) {
 		hour := ledger.Filter{Since: since, Until: since.Add(min(time.Hour, s.To.Sub(since)))}
-		if err := s.addRuns(ctx, daemon.Ledger(), hour, selected); err != nil {
+		if err := s.addRuns(ctx, d.Ledger(), hour, selected); err != nil {
 			return Message{}, err
 		}
 	}
@@ -136,8 +135,8 @@ func (s *Summary) addRuns(ctx context.Context, l *ledger.Ledger, filter ledger.F
 
 // currentProblems returns the failure, critical findings and warnings of the last run of
 // each task, and the tasks whose last scheduled run has not succeeded for another reason.
-func currentProblems(ctx context.Context, l *ledger.Ledger, fleet *service.Fleet) ([]Event, error) {
-	page, err := fleet.Page(ctx, service.FleetQuery{})
+func currentProblems(ctx context.Context, l *ledger.Ledger, fleet *daemon.Fleet) ([]Event, error) {
+	page, err := fleet.Page(ctx, daemon.FleetQuery{})
 	if err != nil {
 		return nil, err
 	}
@@ -169,15 +168,15 @@ func currentProblems(ctx context.Context, l *ledger.Ledger, fleet *service.Fleet
 }
 
 // taskEvent returns an event if a task has failed or has not run, or else false.
-func taskEvent(s subject, task service.FleetTask) (Event, bool) {
+func taskEvent(s subject, task daemon.FleetTask) (Event, bool) {
 	e := Event{Type: eventMissed, Target: s.target, Task: s.task}
 	switch {
-	case task.Health == service.HealthFailed:
+	case task.Health == daemon.HealthFailed:
 		e.Type, e.Text = policies.OnFailure, excerpt(task.Error)
 		if task.Last != nil && task.Last.Error == task.Error { // otherwise it is from an earlier apply or an unfinished run
 			e.Run, e.Time = task.Last.ID, task.Last.Finished
 		}
-	case task.Health == service.HealthCritical: // the findings are the reason
+	case task.Health == daemon.HealthCritical: // the findings are the reason
 	case task.LastSuccess.IsZero():
 		e.Text = "No run in mode " + task.Mode + " has succeeded yet."
 	case !task.Due.IsZero() && time.Since(task.Due) > runTolerance:

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/notify"
 	"github.com/mqhk/mqhk/agent/record"
@@ -66,16 +67,16 @@ type fleetData struct {
 	Agents []ledger.Agent `json:"agents"`
 	// FailedChannels are the notification channels whose last message was not delivered.
 	FailedChannels []string `json:"failed_channels,omitempty"`
-	service.FleetPage
-	Previous string             `json:"previous,omitempty"` // URLs of the adjacent pages
-	Next     string             `json:"next,omitempty"`
-	Query    service.FleetQuery `json:"-"`
+	daemon.FleetPage
+	Previous string            `json:"previous,omitempty"` // URLs of the adjacent pages
+	Next     string            `json:"next,omitempty"`
+	Query    daemon.FleetQuery `json:"-"`
 }
 
 func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
-	q := service.FleetQuery{Name: r.FormValue("q"), Health: service.Health(r.FormValue("health"))}
-	if q.Health != "" && !slices.Contains(service.Healths, q.Health) {
-		return data, errorf(http.StatusBadRequest, `the parameter "health" must be one of %v`, service.Healths)
+	q := daemon.FleetQuery{Name: r.FormValue("q"), Health: daemon.Health(r.FormValue("health"))}
+	if q.Health != "" && !slices.Contains(daemon.Healths, q.Health) {
+		return data, errorf(http.StatusBadRequest, `the parameter "health" must be one of %v`, daemon.Healths)
 	}
 	if q.Limit, err = intParameter(r, "limit", defaultLimit, 1, maxLimit); err != nil {
 		return data, err
@@ -108,7 +109,7 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 
 type targetData struct {
 	agentStatus
-	*service.FleetTarget
+	*daemon.FleetTarget
 	Holds []service.Hold `json:"holds"` // only active ones
 }
 
@@ -129,8 +130,8 @@ func (h *handler) target(r *http.Request) (targetData, error) {
 }
 
 type trendsData struct {
-	Target string          `json:"target"`
-	Tasks  []service.Trend `json:"tasks"`
+	Target string         `json:"target"`
+	Tasks  []daemon.Trend `json:"tasks"`
 }
 
 func (h *handler) trends(r *http.Request) (trendsData, error) {
@@ -143,7 +144,7 @@ func (h *handler) trends(r *http.Request) (trendsData, error) {
 
 type targetPage struct {
 	targetData
-	Trends []service.Trend
+	Trends []daemon.Trend
 }
 
 func (h *handler) targetWithTrends(r *http.Request) (page targetPage, err error) {
@@ -217,7 +218,7 @@ func targetURL(name string) string { return "/targets/" + url.PathEscape(name) }
 
 type upcomingData struct {
 	agentStatus
-	service.UpcomingRuns
+	daemon.UpcomingRuns
 }
 
 func (h *handler) upcoming(r *http.Request) (upcomingData, error) {

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/agent/service"
 )
 
 const (
@@ -34,15 +34,15 @@ const (
 )
 
 type handler struct {
-	daemon     *service.Daemon
-	fleetState *service.Fleet
+	daemon     *daemon.Daemon
+	fleetState *daemon.Fleet
 	stopping   <-chan struct{}
 	pages      *semaphore.Weighted
 }
 
 // NewHandler returns the handler of all paths. ctx is the context of the daemon's scheduler.
-func NewHandler(ctx context.Context, daemon *service.Daemon, metrics http.Handler) http.Handler {
-	h := &handler{daemon: daemon, fleetState: daemon.Fleet(), stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
+func NewHandler(ctx context.Context, d *daemon.Daemon, metrics http.Handler) http.Handler {
+	h := &handler{daemon: d, fleetState: d.Fleet(), stopping: ctx.Done(), pages: semaphore.NewWeighted(maxConcurrentPages)}
 	mux := http.NewServeMux()
 	// The server runs only as long as the scheduler, so any answer shows that both are running.
 	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
@@ -150,7 +150,7 @@ func (h *handler) writeError(w http.ResponseWriter, r *http.Request, err error) 
 	default:
 		response = errorf(http.StatusInternalServerError, "%v", err)
 		if r.Context().Err() == nil {
-			h.daemon.Agent.Log.Warn("cannot answer a request", "path", r.URL.Path, "err", err)
+			h.daemon.Log.Warn("cannot answer a request", "path", r.URL.Path, "err", err)
 		}
 	}
 	// An httpError can always be rendered.

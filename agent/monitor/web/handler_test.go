@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/notify"
 	"github.com/mqhk/mqhk/agent/record"
@@ -27,7 +28,7 @@ import (
 // to the ledger themselves.
 type site struct {
 	tb        testing.TB
-	daemon    *service.Daemon
+	daemon    *daemon.Daemon
 	handler   http.Handler
 	configDir string
 	stop      context.CancelFunc // as a signal does
@@ -71,7 +72,7 @@ func withSiteConfig(tb testing.TB, extra string, targets []string, test func(*si
 	svc := service.Service{ConfigPath: s.configDir, StateDir: filepath.Join(tb.TempDir(), "state"), Builtins: service.Builtins{archive.Name: {Plugin: archive.Plugin{Version: "test"}}}, Log: slog.New(slog.DiscardHandler)}
 	ctx, cancel := context.WithCancel(tb.Context())
 	defer cancel()
-	s.check(svc.WithAgent(ctx, service.Selection{}, func(d *service.Daemon) error {
+	s.check(daemon.With(ctx, &svc, service.Selection{}, func(d *daemon.Daemon) error {
 		s.daemon, s.handler, s.stop = d, NewHandler(ctx, d, http.NotFoundHandler()), cancel
 		test(s)
 		return nil

@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -35,7 +35,7 @@ var (
 var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(report.ParseTemplates().Funcs(template.FuncMap{
 		"status":     newBadge,
-		"healths":    func() []service.Health { return service.Healths },
+		"healths":    func() []daemon.Health { return daemon.Healths },
 		"time":       formatTime,
 		"duration":   formatDuration,
 		"bytes":      humanize.Bytes,
@@ -81,19 +81,19 @@ func writeReport(w http.ResponseWriter, r runReport) error {
 // badge is the data of the report's template "badge".
 type badge struct{ Text, Class string }
 
-// newBadge accepts a [service.Health], the outcome of a run, or the state of an agent.
+// newBadge accepts a [daemon.Health], the outcome of a run, or the state of an agent.
 func newBadge(status any) badge {
 	text, ok := status.(string)
 	if !ok {
-		text = string(status.(service.Health))
+		text = string(status.(daemon.Health))
 	}
 	b := badge{Text: strings.ReplaceAll(text, "-", " "), Class: "dim"}
 	switch status {
-	case service.HealthOK, run.Applied, ledger.AgentRunning:
+	case daemon.HealthOK, run.Applied, ledger.AgentRunning:
 		b.Class = "good"
-	case service.HealthOverdue, service.HealthWarning, run.Partial, run.Interrupted:
+	case daemon.HealthOverdue, daemon.HealthWarning, run.Partial, run.Interrupted:
 		b.Class = "warn"
-	case service.HealthFailed, service.HealthCritical, run.Failed, ledger.AgentLost:
+	case daemon.HealthFailed, daemon.HealthCritical, run.Failed, ledger.AgentLost:
 		b.Class = "bad"
 	}
 	return b
@@ -120,16 +120,16 @@ func formatDuration(started, finished time.Time) string {
 
 // NeedAttention returns the number of targets that have a problem.
 func (d fleetData) NeedAttention() int {
-	return d.Totals.Targets - d.Totals.Health[service.HealthOK] - d.Totals.Health[service.HealthNeverRun]
+	return d.Totals.Targets - d.Totals.Health[daemon.HealthOK] - d.Totals.Health[daemon.HealthNeverRun]
 }
 
 // WorstClass returns the CSS class of the worst target's health.
 func (d fleetData) WorstClass() string {
-	i := slices.IndexFunc(service.Healths, func(h service.Health) bool { return d.Totals.Health[h] > 0 })
+	i := slices.IndexFunc(daemon.Healths, func(h daemon.Health) bool { return d.Totals.Health[h] > 0 })
 	if i < 0 {
 		return ""
 	}
-	return newBadge(service.Healths[i]).Class
+	return newBadge(daemon.Healths[i]).Class
 }
 
 // CountAgents returns the number of agents in a state.
@@ -145,7 +145,7 @@ func (d fleetData) CountAgents(state string) (n int) {
 // taskRun is a row of a target's run history.
 type taskRun struct {
 	Task string
-	service.TrendRun
+	daemon.TrendRun
 }
 
 // LatestRuns returns the latest runs of all tasks, newest first.
@@ -163,8 +163,8 @@ func (p targetPage) LatestRuns() []taskRun {
 
 // upcomingRun is a row of the page of upcoming runs.
 type upcomingRun struct {
-	service.UpcomingRun
-	Schedule *service.TaskSchedule
+	daemon.UpcomingRun
+	Schedule *daemon.TaskSchedule
 }
 
 // InOrder returns the runs of all tasks, earliest first.
@@ -180,7 +180,7 @@ func (d upcomingData) InOrder() []upcomingRun {
 }
 
 // trendGraphs returns the charts of a task that have at least two values.
-func trendGraphs(trend service.Trend) (graphs []chart.Graph) {
+func trendGraphs(trend daemon.Trend) (graphs []chart.Graph) {
 	size, freed := sdk.Chart{Title: "Log size", Unit: "B"}, sdk.Chart{Title: "Space freed", Unit: "B"}
 	duration := sdk.Chart{Title: "Duration", Unit: "s"}
 	for _, r := range slices.Backward(trend.Runs) {

@@ -94,3 +94,10 @@ func setDefault(name, value string) string {
 	}
 	return old
 }
+
+// IgnoreUserDirectories keeps the developer's own configuration and ledger from the
+// commands that a test runs.
+func IgnoreUserDirectories() {
+	_ = os.Unsetenv("MQHK_CONFIG") // fails only for an invalid name
+	_ = os.Unsetenv("MQHK_STATE")
+}

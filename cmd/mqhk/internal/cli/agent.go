@@ -64,7 +64,7 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 	signal.Ignore(syscall.SIGHUP)
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
-	err := a.Service().WithAgent(ctx, selection, func(d *service.Daemon) error {
+	err := daemon.With(ctx, a.Service(), selection, func(d *daemon.Daemon) error {
 		d.ReloadOn(hangups)
 		// A signal is the normal way to stop the agent, so it must not cause a failure
 		// exit status, and running tasks get extra time to finish before the process
@@ -86,7 +86,7 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 			}
 			defer stop()
 		}
-		stopNotifications := notify.Start(ctx, d, d.Agent.Log)
+		stopNotifications := notify.Start(ctx, d, d.Log)
 		defer stopNotifications()
 		notifySystemd(ctx, d)
 		return d.Serve(ctx)
@@ -100,7 +100,7 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 // notifySystemd tells systemd that the agent has started, and later whether its
 // configuration is valid; see sd_notify(3). It does nothing outside a Type=notify service.
 // (The package go-systemd/daemon does not build for AIX.)
-func notifySystemd(ctx context.Context, d *service.Daemon) {
+func notifySystemd(ctx context.Context, d *daemon.Daemon) {
 	socket := os.Getenv("NOTIFY_SOCKET")
 	if socket == "" {
 		return
@@ -112,11 +112,11 @@ func notifySystemd(ctx context.Context, d *service.Daemon) {
 			conn.Close()
 		}
 		if err != nil {
-			d.Agent.Log.Warn("cannot notify systemd", "err", err)
+			d.Log.Warn("cannot notify systemd", "err", err)
 		}
 	}
 	send("READY=1")
-	d.OnReload(func(status service.ConfigStatus) {
+	d.OnReload(func(status daemon.ConfigStatus) {
 		if status.Err != nil {
 			send("STATUS=The configuration is invalid; deletions are suspended")
 		} else {

@@ -35,7 +35,7 @@ policy "nightly" {
 	}
 	a := newTestApp()
 	a.ConfigPath, a.StateDir = config, state
-	err = a.Service().WithAgent(t.Context(), service.Selection{}, func(d *service.Daemon) error {
+	err = daemon.With(t.Context(), a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
 		extents := d.Tasks()[slices.IndexFunc(d.Tasks(), func(task daemon.Task) bool { return len(task.Targets) > 0 })]
 		for _, step := range []struct {
 			name                      string
@@ -48,7 +48,7 @@ policy "nightly" {
 			{"hold", []string{"hold", "QM1", "--reason", "case 4711"}, 0, 0},
 		} {
 			mqhk(t, append(step.command, "--config", config, "--state", state)...)
-			rec, err := d.Agent.Run(t.Context(), daemon.ScheduledRun{Task: extents, Key: step.name})
+			rec, err := d.Run(t.Context(), daemon.ScheduledRun{Task: extents, Key: step.name})
 			if err != nil {
 				return err
 			}

@@ -129,9 +129,9 @@ on any machine. Then run "mqhk plan", which changes nothing.`,
 	}
 	flags := root.PersistentFlags()
 	flags.StringVar(&a.ConfigPath, "config", "", "configuration `DIR` with policies, targets and stores "+
-		"(default ./mqhk.d, then the user's configuration directory)")
+		"(default $MQHK_CONFIG, else ./mqhk.d, else the user's configuration directory)")
 	flags.StringVar(&a.StateDir, "state", "", "state `DIR` with the ledger of earlier runs "+
-		"(default the user's state directory; simulator-state in the configuration directory after init --simulator, except with --transcript)")
+		"(default $MQHK_STATE, else the user's state directory; a configuration from init --simulator has its own)")
 	flags.StringVar(&a.Format, "format", "text", "output `FORMAT`: text or json; for plans and runs also markdown, html or script")
 	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")

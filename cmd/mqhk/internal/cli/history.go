@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
@@ -170,7 +169,7 @@ func formatRestoreCounts(r *service.RestoreCounts) string {
 }
 
 // formatApplyCounts summarizes what a run in mode "apply" did, compared with its plan.
-func formatApplyCounts(summary daemon.RunSummary, totals record.Totals) string {
+func formatApplyCounts(summary service.ActionCounts, totals record.Totals) string {
 	text := fmt.Sprintf("%d of %d deleted", summary.CompletedDeletes, summary.PlannedDeletes)
 	if summary.Archived > 0 || totals.Archive > 0 {
 		text += fmt.Sprintf(", %d archived", summary.Archived)

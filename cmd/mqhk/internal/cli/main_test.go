@@ -89,6 +89,7 @@ func TestMain(m *testing.M) {
 	}
 	defer os.RemoveAll(dir)
 	os.Setenv("XDG_STATE_HOME", dir)
+	testrun.IgnoreUserDirectories()
 	if sum, err := pluginhost.SelfHash(); err == nil && !testrun.Nightly() {
 		os.Setenv(envSelfHash, sum)
 	}

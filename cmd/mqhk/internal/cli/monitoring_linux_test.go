@@ -48,7 +48,7 @@ func TestMetricsOfSimulatedRuns(t *testing.T) {
 	f.mqhk("sim", "fault", "PAYMENTS", "file-system", "10000")
 	a := newTestApp()
 	a.ConfigPath, a.StateDir = f.path("mqhk.d"), f.path("state")
-	f.must(a.Service().WithAgent(t.Context(), service.Selection{}, func(d *service.Daemon) error {
+	f.must(daemon.With(t.Context(), a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
 		var text string
 		run := func(args ...string) (rec record.Record) {
 			f.must(json.Unmarshal([]byte(f.mqhk(append(args, "--format", "json")...)), &rec))
@@ -152,10 +152,10 @@ func TestStatusShowsEarlyFailure(t *testing.T) {
 	writeFile(t, f.path("mqhk.d", "scheduled.hcl"), scheduledPolicy)
 	a := newTestApp()
 	a.ConfigPath, a.StateDir = f.path("mqhk.d"), f.path("state")
-	f.must(a.Service().WithAgent(t.Context(), service.Selection{}, func(d *service.Daemon) error {
+	f.must(daemon.With(t.Context(), a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
 		ctx, cancel := context.WithTimeoutCause(t.Context(), 0, errors.New("too slow"))
 		defer cancel()
-		if _, err := d.Agent.Run(ctx, daemon.ScheduledRun{Task: d.Tasks()[0], Key: "tonight"}); err == nil {
+		if _, err := d.Run(ctx, daemon.ScheduledRun{Task: d.Tasks()[0], Key: "tonight"}); err == nil {
 			t.Error("the run succeeded")
 		}
 		return nil

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 )
 
@@ -50,7 +50,7 @@ func (a *app) printUpcomingRuns(opts nextOptions) error {
 	if err != nil {
 		return err
 	}
-	result, err := a.Service().UpcomingRuns(opts.policies, from, opts.count)
+	result, err := daemon.ListUpcomingRuns(a.Service(), opts.policies, from, opts.count)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func parseFrom(text string) (time.Time, error) {
 }
 
 // writeUpcomingRuns writes one paragraph per task, with times in the local time zone.
-func writeUpcomingRuns(out *cliutil.Text, result service.UpcomingRuns) {
+func writeUpcomingRuns(out *cliutil.Text, result daemon.UpcomingRuns) {
 	if len(result.Tasks) == 0 {
 		out.Printf("no task matches a configured target\n")
 	}
@@ -112,7 +112,7 @@ func writeUpcomingRuns(out *cliutil.Text, result service.UpcomingRuns) {
 // formatRunTime formats the scheduled time of r in the local time zone. If the schedule
 // has jitter (a delay that spreads out the runs), it adds the time at which r actually
 // starts.
-func formatRunTime(r service.UpcomingRun, hasJitter bool) string {
+func formatRunTime(r daemon.UpcomingRun, hasJitter bool) string {
 	at, starts := r.At.Local(), r.Starts.Local()
 	text := at.Format("Mon 2006-01-02 15:04:05 MST")
 	if hasJitter {
@@ -126,7 +126,7 @@ func formatRunTime(r service.UpcomingRun, hasJitter bool) string {
 
 // daylightSavingRemark returns a remark if r was moved because its scheduled time does
 // not exist on that day, and "" otherwise.
-func daylightSavingRemark(r service.UpcomingRun, zone string) string {
+func daylightSavingRemark(r daemon.UpcomingRun, zone string) string {
 	// r.Key starts with the local time that the schedule specifies, in the form
 	// 2006-01-02T15:04 (16 characters). r.At differs from it if the run was moved.
 	if strings.HasPrefix(r.At.Format("2006-01-02T15:04"), r.Key[:16]) {

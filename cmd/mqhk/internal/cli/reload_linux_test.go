@@ -49,11 +49,11 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 		}
 		return attr
 	}}))
-	f.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(d *service.Daemon) error {
+	f.must(daemon.With(t.Context(), a.Service(), service.Selection{Policies: []string{file}}, func(d *daemon.Daemon) error {
 		before, task := len(f.receivers()), d.Tasks()[0] // task is the scheduler's copy
 		runTask := func(scenario string, wantDeletes, wantSuspended bool) {
 			t.Helper()
-			record, err := d.Agent.Run(t.Context(), daemon.ScheduledRun{Task: task, Key: scenario})
+			record, err := d.Run(t.Context(), daemon.ScheduledRun{Task: task, Key: scenario})
 			f.must(err)
 			findings := record.Targets[0].Findings
 			suspended := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.RunStopped })
@@ -79,7 +79,7 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 		writeFile(t, file, strings.Replace(scheduledPolicy, `"apply"`, "\"apply\"\nblackout {\nfrom = \"1990-01-01\"\nto = \"2999-01-01\"\n}", 1))
 		d.Reload(t.Context())
 		dueBeforeWindow := daemon.ScheduledRun{Task: task, Key: "retry", At: time.Date(1988, time.February, 29, 2, 0, 0, 0, time.UTC)}
-		if _, err := d.Agent.Run(t.Context(), dueBeforeWindow); !errors.Is(err, daemon.ErrUnscheduled) {
+		if _, err := d.Run(t.Context(), dueBeforeWindow); !errors.Is(err, daemon.ErrUnscheduled) {
 			t.Fatalf("a retry in a new blackout window returned %v, want %v", err, daemon.ErrUnscheduled)
 		}
 

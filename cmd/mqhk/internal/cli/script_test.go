@@ -97,7 +97,7 @@ func cmdMqhk(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // scriptVariables are the environment variables that cmdMqhk takes from the script.
-var scriptVariables = []string{"HOME", "USERPROFILE", "PATH", "TMPDIR", "TMP", "SYSTEMROOT", "XDG_CONFIG_HOME", "XDG_STATE_HOME", "GOGC", envSelfHash}
+var scriptVariables = []string{"HOME", "USERPROFILE", "PATH", "TMPDIR", "TMP", "SYSTEMROOT", "XDG_CONFIG_HOME", "XDG_STATE_HOME", "MQHK_CONFIG", "MQHK_STATE", "GOGC", envSelfHash}
 
 // runMqhk runs the script command "mqhk" and returns its exit status.
 func runMqhk(ts *testscript.TestScript, args []string) int {

@@ -50,7 +50,7 @@ store "vault" {
 type storeTaskSite struct {
 	*testing.T
 	dir    string
-	daemon *service.Daemon
+	daemon *daemon.Daemon
 }
 
 func (s *storeTaskSite) mqhk(command string) string {
@@ -73,7 +73,7 @@ func (s *storeTaskSite) run(name, key, wantOutcome string) record.Record {
 	s.Helper()
 	tasks := s.daemon.Tasks()
 	task := tasks[slices.IndexFunc(tasks, func(task daemon.Task) bool { return task.Name() == "nightly/"+name })]
-	rec, err := s.daemon.Agent.Run(s.Context(), daemon.ScheduledRun{Task: task, Key: key})
+	rec, err := s.daemon.Run(s.Context(), daemon.ScheduledRun{Task: task, Key: key})
 	if err != nil || rec.Run.Outcome != wantOutcome {
 		s.Fatalf("%s, run %s: outcome %s, want %s; error %v; %+v", name, key, rec.Run.Outcome, wantOutcome, err, rec.Targets)
 	}
@@ -91,8 +91,8 @@ func (s *storeTaskSite) checkFailure(command, task string, want bool) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	state := target.Tasks[slices.IndexFunc(target.Tasks, func(t service.FleetTask) bool { return t.Task == "nightly/"+task })]
-	if (state.Health == service.HealthFailed) != want || !want && state.LastSuccess.IsZero() {
+	state := target.Tasks[slices.IndexFunc(target.Tasks, func(t daemon.FleetTask) bool { return t.Task == "nightly/"+task })]
+	if (state.Health == daemon.HealthFailed) != want || !want && state.LastSuccess.IsZero() {
 		s.Errorf("want a failure of %s: %v; its state is %+v", task, want, state)
 	}
 }
@@ -159,12 +159,12 @@ func TestStoreTasks(t *testing.T) {
 	}
 	a := newTestApp()
 	a.ConfigPath, a.StateDir = filepath.Join(s.dir, "config"), filepath.Join(s.dir, "state")
-	if err := a.Service().WithAgent(t.Context(), service.Selection{}, func(daemon *service.Daemon) error {
-		s.daemon = daemon
+	if err := daemon.With(t.Context(), a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
+		s.daemon = d
 		s.testVerify()
 		s.testPrune()
 		// The agent would repeat a run that returns an error of the ledger.
-		writeFile(t, filepath.Join(daemon.Ledger().Location(), "ledger.head"), "damaged")
+		writeFile(t, filepath.Join(d.Ledger().Location(), "ledger.head"), "damaged")
 		s.run("store-verify", "5", run.Applied)
 		s.run("store-prune-vault", "3", run.Failed)
 		return nil

@@ -3,6 +3,7 @@
 package cliutil
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -43,10 +44,22 @@ func NewApp(build Build, stdout, stderr io.Writer) *App {
 	return &App{Build: build, Stdout: stdout, Stderr: stderr, Log: slog.New(slog.DiscardHandler)}
 }
 
+// The environment variables with the defaults of --config and --state.
+const (
+	EnvConfig = "MQHK_CONFIG"
+	EnvState  = "MQHK_STATE"
+)
+
+// ConfigDir returns the directory to which new configuration files are written.
+func (a *App) ConfigDir() string {
+	return cmp.Or(a.ConfigPath, os.Getenv(EnvConfig), service.DefaultConfigDir)
+}
+
 // Service returns the service for the current values of the global flags.
 func (a *App) Service() *service.Service {
 	return &service.Service{
 		ConfigPath: a.ConfigPath, StateDir: a.StateDir, Version: Version(a.Release), Builtins: a.Builtins, Log: a.Log, Override: a.Override,
+		DefaultConfig: os.Getenv(EnvConfig), DefaultStateDir: os.Getenv(EnvState),
 		Hooks: service.Hooks{
 			InvalidConfig:    func(err error) { a.ReportError(err) },
 			TranscriptLoaded: tuneGCForTranscript,

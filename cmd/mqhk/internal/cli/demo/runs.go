@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
 	simcli "github.com/mqhk/mqhk/cmd/mqhk/internal/cli/sim"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -113,7 +114,7 @@ func describeRun(record record.Record) string {
 	case smdsexpand.Name:
 		return describeDataSets(t)
 	}
-	totals := daemon.Summarize(record)
+	totals := service.Summarize(record)
 	noun := mq.Platform(t.Platform).SegmentNoun()
 	kept := t.Totals.Segments
 	// ReadBack holds the totals that were observed after the actions.

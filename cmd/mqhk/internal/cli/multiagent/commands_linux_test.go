@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli"
@@ -85,7 +86,7 @@ func TestCommands(t *testing.T) {
 	}
 
 	daemonService := &service.Service{ConfigPath: s.config, StateDir: one, Builtins: build.Builtins, Log: slog.New(slog.DiscardHandler)}
-	must(t, daemonService.WithAgent(t.Context(), service.Selection{}, func(d *service.Daemon) error {
+	must(t, daemon.With(t.Context(), daemonService, service.Selection{}, func(d *daemon.Daemon) error {
 		d.Reload(t.Context())
 		must(t, d.ConfigStatus().Err)
 		t.Setenv("MQHK_LEDGER_URL", s.server.URL+"&search_path=other")

@@ -62,12 +62,12 @@ func TestMain(m *testing.M) {
 func serveAgent(config, state string) error {
 	p := &pauser{Handler: slog.NewTextHandler(os.Stderr, nil), resume: make(chan struct{})}
 	s := &service.Service{ConfigPath: config, StateDir: state, Builtins: build.Builtins, Log: slog.New(p)}
-	return s.WithAgent(context.Background(), service.Selection{}, func(d *service.Daemon) error {
+	return daemon.With(context.Background(), s, service.Selection{}, func(d *daemon.Daemon) error {
 		clock := &steppedClock{now: roundTime(0).Add(-time.Second), stepped: make(chan struct{})}
 		// The scheduler has read the start time when it first waits.
 		clock.onWait = sync.OnceFunc(func() { fmt.Println("ready") })
-		d.LeaseTTL, d.Agent.Run = leaseTTL, p.wrap(d.Agent.Run)
-		d.Agent.Clock = schedule.Clock{Now: clock.Now, After: clock.After}
+		d.LeaseTTL, d.Run = leaseTTL, p.wrap(d.Run)
+		d.Clock = schedule.Clock{Now: clock.Now, After: clock.After}
 		go func() {
 			for input := bufio.NewScanner(os.Stdin); input.Scan(); {
 				switch round, err := strconv.Atoi(input.Text()); {

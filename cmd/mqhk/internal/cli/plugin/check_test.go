@@ -28,6 +28,7 @@ import (
 
 // TestMain serves a plugin if the test binary was started as one.
 func TestMain(m *testing.M) {
+	testrun.IgnoreUserDirectories()
 	if len(os.Args) < 3 || os.Args[1] != "plugin-serve" {
 		os.Exit(m.Run())
 	}

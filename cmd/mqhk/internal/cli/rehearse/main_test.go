@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // puts temporary files in memory
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
 )
@@ -22,6 +23,7 @@ var testBuild = cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}
 
 // TestMain lets the test binary act as a built-in plugin and as the plugin "rmlog".
 func TestMain(m *testing.M) {
+	testrun.IgnoreUserDirectories()
 	switch {
 	case strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-rmlog"):
 		serve.Plugin(rmlogPlugin{})

@@ -159,7 +159,7 @@ func (t *trial) onRun(_ daemon.ScheduledRun, rec record.Record) error {
 			}
 		}
 	}
-	summary := daemon.Summarize(rec)
+	summary := service.Summarize(rec)
 	r.Deleted += summary.CompletedDeletes
 	if summary.BytesFreed > 0 || summary.Archived > 0 {
 		return t.measureDisk(summary.BytesFreed)

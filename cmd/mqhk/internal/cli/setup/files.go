@@ -32,7 +32,7 @@ func (a *app) writeConfig(r *result, created *createdPaths, siteTemplate string,
 	if err != nil {
 		return err
 	}
-	if err := created.mkdirAll(a.configDir()); err != nil {
+	if err := created.mkdirAll(a.ConfigDir()); err != nil {
 		return err
 	}
 	for _, file := range []struct {
@@ -43,7 +43,7 @@ func (a *app) writeConfig(r *result, created *createdPaths, siteTemplate string,
 		if err := templates.ExecuteTemplate(&text, file.template, file.data); err != nil {
 			return err
 		}
-		path := filepath.Join(a.configDir(), file.name)
+		path := filepath.Join(a.ConfigDir(), file.name)
 		if err := created.writeFile(path, text.String()); err != nil {
 			return fmt.Errorf("writing the configuration: %w", err)
 		}

@@ -125,10 +125,8 @@ func (a *app) checkFlags(isSet func(string) bool) error {
 	return nil
 }
 
-func (a *app) configDir() string { return cmp.Or(a.ConfigPath, service.DefaultConfigDir) }
-
 func (a *app) run(ctx context.Context) error {
-	if err := checkUnconfigured(a.configDir()); err != nil {
+	if err := checkUnconfigured(a.ConfigDir()); err != nil {
 		return err
 	}
 	previous, hasPrevious := a.Service().FindConfig()
@@ -144,7 +142,7 @@ func (a *app) run(ctx context.Context) error {
 		}
 		return err
 	}
-	if hasPrevious && previous != a.configDir() {
+	if hasPrevious && previous != a.ConfigDir() {
 		a.Log.Warn("in this directory, mqhk now uses the new configuration instead of your existing one", "existing", previous)
 	}
 	r.Next = a.nextSteps()
@@ -194,13 +192,13 @@ func (a *app) configureSimulator(ctx context.Context, r *result, created *create
 	if _, err := os.Lstat(a.estate); err == nil {
 		return cliutil.Usagef("%s already exists; remove it, or name a new directory with --estate", a.estate)
 	}
-	r.Estate, r.State = a.estate, filepath.Join(a.configDir(), service.SimulatorStateDirName)
+	r.Estate, r.State = a.estate, filepath.Join(a.ConfigDir(), service.SimulatorStateDirName)
 	for _, dir := range []string{r.Estate, r.State} { // the estate first, because it may contain the configuration
 		if err := created.mkdirTree(dir); err != nil {
 			return err
 		}
 	}
-	targets, err := demo.CreateEstate(ctx, a.App, a.execute, a.estate, a.configDir())
+	targets, err := demo.CreateEstate(ctx, a.App, a.execute, a.estate, a.ConfigDir())
 	if err != nil {
 		return fmt.Errorf("creating the simulated estate: %w", err)
 	}
@@ -211,7 +209,7 @@ func (a *app) configureSimulator(ctx context.Context, r *result, created *create
 		}
 		r.Targets = append(r.Targets, target{QueueManager: manager, Enabled: true})
 	}
-	estate, err := pathFrom(a.configDir(), a.estate)
+	estate, err := pathFrom(a.ConfigDir(), a.estate)
 	if err != nil {
 		return err
 	}
@@ -228,7 +226,7 @@ func (a *app) nextSteps() []step {
 		word, _ := shell.Word(value)
 		return " " + name + " " + word
 	}
-	flags := flag("--config", a.ConfigPath, service.DefaultConfigDir) + flag("--state", a.StateDir, "")
+	flags := flag("--config", a.ConfigPath, cmp.Or(os.Getenv(cliutil.EnvConfig), service.DefaultConfigDir)) + flag("--state", a.StateDir, "")
 	second := step{"mqhk target check" + flags, "check that this user has the access that mqhk needs"}
 	if a.simulator {
 		second = step{"mqhk sim advance 24h" + flag("--estate", a.estate, defaultEstateDir), "simulate another day; the structure backups then become overdue"}

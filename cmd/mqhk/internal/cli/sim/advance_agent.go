@@ -95,7 +95,7 @@ func (r *agentResult) add(task daemon.Task, rec record.Record) {
 		i = len(r.Tasks)
 		r.Tasks = append(r.Tasks, taskTotals{Task: name, Mode: string(task.Schedule.Mode), Findings: []string{}})
 	}
-	totals, summary := &r.Tasks[i], daemon.Summarize(rec)
+	totals, summary := &r.Tasks[i], service.Summarize(rec)
 	if rec.Run.Outcome == operation.Skipped {
 		totals.Skipped++
 		return

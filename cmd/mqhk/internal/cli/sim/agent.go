@@ -11,7 +11,6 @@ import (
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
@@ -62,9 +61,9 @@ func (s *AgentSimulation) Run(ctx context.Context) (err error) {
 	}
 	serveCtx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	err = svc.WithSimulatedAgent(ctx, s.Estate, func(d *service.Daemon) error {
-		realRun := d.Agent.Run
-		d.Agent.Run = func(ctx context.Context, scheduled daemon.ScheduledRun) (record.Record, error) {
+	err = daemon.WithSimulatedClock(ctx, svc, s.Estate, func(d *daemon.Daemon) error {
+		realRun := d.Run
+		d.Run = func(ctx context.Context, scheduled daemon.ScheduledRun) (record.Record, error) {
 			scheduled.Batch = batch
 			record, err := s.runOnce(ctx, scheduled, realRun)
 			if err != nil {
@@ -72,15 +71,15 @@ func (s *AgentSimulation) Run(ctx context.Context) (err error) {
 			}
 			return record, err
 		}
-		realUsedPercent := d.Agent.UsedPercent
-		d.Agent.UsedPercent = func(ctx context.Context, target mq.Target) (int, error) {
+		realUsedPercent := d.UsedPercent
+		d.UsedPercent = func(ctx context.Context, target mq.Target) (int, error) {
 			if err := s.syncClocks(ctx); err != nil {
 				stop(err)
 				return 0, err
 			}
 			return realUsedPercent(ctx, target)
 		}
-		d.Agent.Clock = schedule.Clock{
+		d.Clock = schedule.Clock{
 			Simulated: true,
 			Now:       func() time.Time { return s.now },
 			After: func(d time.Duration) <-chan time.Time {

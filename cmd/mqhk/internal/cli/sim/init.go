@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
@@ -107,7 +105,7 @@ func (a *app) runInit(ctx context.Context, opts initOptions) error {
 	if err != nil {
 		return err
 	}
-	configFile := filepath.Join(cmp.Or(a.ConfigPath, service.DefaultConfigDir), mqini.MangledName(opts.name)+".hcl")
+	configFile := filepath.Join(a.ConfigDir(), mqini.MangledName(opts.name)+".hcl")
 	if _, err := os.Lstat(configFile); err == nil && opts.configure {
 		return cliutil.Usagef("--configure: %s already exists", configFile)
 	}

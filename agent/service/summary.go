@@ -1,14 +1,14 @@
-package daemon
+package service
 
 import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// RunSummary counts the actions of a run over all targets. The agent logs it after each
+// ActionCounts counts the actions of a run over all targets. The agent logs it after each
 // apply, and it is part of the JSON output of the command line, so the JSON names must
 // not change.
-type RunSummary struct {
+type ActionCounts struct {
 	PlannedDeletes   int   `json:"deletes"`     // delete actions, whatever their outcome
 	CompletedDeletes int   `json:"deleted"`     // delete actions that succeeded
 	Archived         int   `json:"saved"`       // segments copied to a store and verified
@@ -16,8 +16,8 @@ type RunSummary struct {
 }
 
 // Summarize counts the actions of a run. For a dry run only PlannedDeletes is set.
-func Summarize(rec record.Record) RunSummary {
-	var summary RunSummary
+func Summarize(rec record.Record) ActionCounts {
+	var summary ActionCounts
 	for _, target := range rec.Targets {
 		for _, action := range target.Actions {
 			done := action.Outcome == string(sdk.Done)

@@ -1,4 +1,4 @@
-package service
+package daemon
 
 import (
 	"cmp"
@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
@@ -24,17 +24,17 @@ import (
 
 // storeRun is a scheduled run of a store task on one target.
 type storeRun struct {
-	*session
+	*service.Session
 	env    operation.Env
-	task   daemon.Task
+	task   Task
 	target mq.Target
 	rec    record.Record
 }
 
 // runStoreTask verifies or prunes the copies of the task's only target. Like [run.Run], it
 // claims the run, records it, and reports a failure on the target in the record.
-func (s *session) runStoreTask(ctx context.Context, task daemon.Task, options run.Options) (record.Record, error) {
-	r := storeRun{session: s, env: options.Env(), task: task, target: task.Targets[0]}
+func runStoreTask(ctx context.Context, s *service.Session, task Task, options run.Options) (record.Record, error) {
+	r := storeRun{Session: s, env: options.Env(), task: task, target: task.Targets[0]}
 	r.rec = r.env.NewRecord(r.target, string(task.StoreTask.Operation))
 	r.rec.DryRun, r.rec.Run.Key, r.rec.Run.Late = task.Mode() != connect.Apply, options.Key, options.Late
 	r.rec.Targets[0].Policy, r.rec.Targets[0].Task = task.Policy.Name, task.StoreTask.Name()
@@ -52,7 +52,7 @@ func (s *session) runStoreTask(ctx context.Context, task daemon.Task, options ru
 	if task.StoreTask.Operation == policies.VerifyStore {
 		failure = r.verify(leaseCtx)
 	} else {
-		failure = r.prune(leaseCtx, options.CheckConfig)
+		failure = r.Prune(leaseCtx, prune.Options{Env: r.env, Target: r.target, Store: task.StoreTask.Store, Record: &r.rec, CheckConfig: options.CheckConfig})
 	}
 	if errors.As(failure, new(*ledger.LeaseHeldError)) { // a prune also needs the lease of an apply
 		return r.notClaimed(failure)
@@ -108,16 +108,9 @@ func (r *storeRun) record(ctx context.Context, failure error) error {
 	return run.FinishRun(ctx, r.env, r.rec)
 }
 
-// verify verifies the copies like [Service.VerifyCopies], and returns the first problem.
+// verify verifies the copies, and returns the first problem.
 func (r *storeRun) verify(ctx context.Context) error {
-	only := r.task.StoreTask.Store
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r.state.Stores)), func(name string) bool { return only != "" && name != only })
-	contents := storeContents{targets: []mq.Target{r.target}}
-	if err := r.listCopies(ctx, &contents, r.state, names, nil); err != nil {
-		return err
-	}
-	contents.addMissingCopies(ctx, r.state, names)
-	list, err := r.verifyContents(ctx, &contents)
+	list, err := r.VerifyCopies(ctx, r.task.StoreTask.Store)
 	if err != nil {
 		return err
 	}
@@ -133,33 +126,8 @@ func (r *storeRun) verify(ctx context.Context) error {
 			Attributes: map[string]string{"intact_copies": strconv.Itoa(intact[name])},
 		})
 	}
-	r.replaceAlarms(ctx, contents.verificationAlarms(only))
-	if len(contents.problems) > 0 {
-		return fmt.Errorf("%s; mqhk archive verify lists all problems (%d)", contents.problems[0].Error, len(contents.problems))
+	if len(list.Problems) > 0 {
+		return fmt.Errorf("%s; mqhk archive verify lists all problems (%d)", list.Problems[0], len(list.Problems))
 	}
 	return nil
-}
-
-// prune prunes the copies like [Service.Prune].
-func (r *storeRun) prune(ctx context.Context, checkConfig func() error) error {
-	only := r.task.StoreTask.Store
-	_, err := prune.Run(ctx, prune.Options{Env: r.env, Target: r.target, Store: only, Record: &r.rec, CheckConfig: checkConfig})
-	// A success clears only the alarms whose commands begin with this one.
-	command := pruneCommand
-	if only != "" {
-		command += " --store " + only
-	}
-	if r.rec.DryRun {
-		command += dryRunSuffix
-	}
-	if !errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(*ledger.LeaseHeldError)) {
-		r.replaceAlarms(ctx, commandAlarms(command, r.target.Name, err))
-	}
-	return err
-}
-
-func (r *storeRun) replaceAlarms(ctx context.Context, update alarmUpdate) {
-	if err := r.env.Ledger.ReplaceAlarms(context.WithoutCancel(ctx), update.wasRechecked, update.raised); err != nil {
-		r.Log.Warn("cannot record this result; mqhk status will not show it", "task", r.task.Name(), "target", r.target.Name, "err", err)
-	}
 }

@@ -1,10 +1,11 @@
-package service
+package daemon
 
 import (
 	"context"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/service"
 )
 
 // Trend is the recent history of a scheduled task on one target.
@@ -38,7 +39,7 @@ func (d *Daemon) Trends(ctx context.Context, target *FleetTarget, limit int) ([]
 				return nil, err
 			}
 			i := slices.IndexFunc(rec.Targets, func(t record.Target) bool { return t.Name == target.Name && t.Policy == policy && t.Task == name })
-			if i >= 0 && rec.Run.Finished != "" && isTaskRun(rec) {
+			if i >= 0 && rec.Run.Finished != "" && service.IsTaskRun(rec) {
 				trend.Runs = append(trend.Runs, newTrendRun(rec, rec.Targets[i]))
 			}
 		}

@@ -1,12 +1,11 @@
-package service
+package daemon
 
 import (
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -45,16 +44,16 @@ type UpcomingRun struct {
 	Local  time.Time `json:"local"`  // Starts in this machine's time zone
 }
 
-// UpcomingRuns returns, for each task of the named policies, the next count scheduled
+// ListUpcomingRuns returns, for each task of the named policies, the next count scheduled
 // runs, starting at from. If the configuration has targets, tasks that match none of
 // them are omitted, because the agent never runs them.
-func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) (UpcomingRuns, error) {
+func ListUpcomingRuns(s *service.Service, policyNames []string, from time.Time, count int) (UpcomingRuns, error) {
 	result := UpcomingRuns{Schema: upcomingRunsSchema, From: from, Tasks: []TaskSchedule{}}
-	config, err := s.loadConfigWith(s.validationChecks())
+	config, err := s.LoadConfigStrictly()
 	if err != nil {
 		return result, err
 	}
-	selected, err := SelectPolicies(config, policyNames)
+	selected, err := service.SelectPolicies(config, policyNames)
 	if err != nil {
 		return result, err
 	}
@@ -73,7 +72,7 @@ func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) 
 	return result, nil
 }
 
-// UpcomingRuns is like [Service.UpcomingRuns] for the tasks that the daemon is running.
+// UpcomingRuns is like [ListUpcomingRuns] for the tasks that the daemon is running.
 func (d *Daemon) UpcomingRuns(from time.Time, count int) (UpcomingRuns, error) {
 	result := UpcomingRuns{Schema: upcomingRunsSchema, From: from, Tasks: []TaskSchedule{}}
 	for _, task := range d.Tasks() {
@@ -101,12 +100,12 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 	}
 	parsed, err := schedule.Parse(block.Cron, block.Timezone)
 	if err != nil {
-		return result, invalidErrorf("schedule in %s: %w", block.At, err)
+		return result, service.InvalidErrorf("schedule in %s: %w", block.At, err)
 	}
 	result.Cron, result.Timezone = block.Cron, block.Timezone
 	result.Mode, result.Warning = string(block.Mode), parsed.Warning()
 	if block.Jitter > 0 {
-		result.Jitter = formatDuration(block.Jitter)
+		result.Jitter = service.FormatDuration(block.Jitter)
 	}
 	for _, window := range block.Blackouts {
 		if window.Recurs() || window.End().After(from) {
@@ -117,20 +116,8 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 		result.Trigger = trigger.String()
 	}
 	entry := schedule.Entry{Name: schedule.Name(policy.Name, task.Name), Schedule: parsed, Jitter: block.Jitter}
-	for _, due := range daemon.Upcoming(entry, *block, from, count) {
+	for _, due := range Upcoming(entry, *block, from, count) {
 		result.Runs = append(result.Runs, UpcomingRun{Key: due.Occurrence.Key, At: due.Occurrence.At, Starts: due.Start, Local: due.Start.Local()})
 	}
 	return result, nil
-}
-
-// formatDuration formats d without trailing zero units: 2h instead of 2h0m0s.
-func formatDuration(d time.Duration) string {
-	text := d.String()
-	if d%time.Minute == 0 {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if d%time.Hour == 0 {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
 }

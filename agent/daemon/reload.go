@@ -1,4 +1,4 @@
-package service
+package daemon
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/service"
 )
 
 // The daemon polls its configuration files, because change notifications are not available
@@ -45,7 +45,7 @@ type ConfigStatus struct {
 type reloader struct {
 	signals       <-chan os.Signal
 	onReload      []func(ConfigStatus)
-	reloadedTasks chan []daemon.Task // holds the newest tasks until the scheduler takes them
+	reloadedTasks chan []Task // holds the newest tasks until the scheduler takes them
 
 	reloadMu    sync.Mutex // held during a check and a reload
 	fingerprint string     // of the files that were last read, whether or not they were valid
@@ -55,7 +55,7 @@ type reloader struct {
 }
 
 func newReloader(fingerprint string) reloader {
-	return reloader{fingerprint: fingerprint, reloadedTasks: make(chan []daemon.Task, 1)}
+	return reloader{fingerprint: fingerprint, reloadedTasks: make(chan []Task, 1)}
 }
 
 // ConfigStatus returns the result of the last reload.
@@ -73,7 +73,7 @@ func (d *Daemon) OnReload(f func(ConfigStatus)) { d.onReload = append(d.onReload
 func (d *Daemon) Reload(ctx context.Context) {
 	d.reloadMu.Lock()
 	defer d.reloadMu.Unlock()
-	d.fingerprint = d.service.configFingerprint(d.selection.Policies)
+	d.fingerprint = d.service.ConfigFingerprint(d.selection.Policies)
 	d.reload(ctx, true)
 }
 
@@ -100,7 +100,7 @@ func (d *Daemon) refreshConfig(ctx context.Context) time.Duration {
 		return d.checkCost
 	}
 	d.lastCheck = time.Now()
-	current := d.service.configFingerprint(d.selection.Policies)
+	current := d.service.ConfigFingerprint(d.selection.Policies)
 	d.checkCost = time.Since(d.lastCheck)
 	switch {
 	case current != d.fingerprint:
@@ -111,7 +111,7 @@ func (d *Daemon) refreshConfig(ctx context.Context) time.Duration {
 				return d.checkCost
 			case <-time.After(settleTime):
 			}
-			previous, current = current, d.service.configFingerprint(d.selection.Policies)
+			previous, current = current, d.service.ConfigFingerprint(d.selection.Policies)
 		}
 		d.fingerprint = current
 		d.reload(ctx, true)
@@ -137,7 +137,7 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 		d.loaded.Store(loaded)
 		d.service.Log.Error("configuration reload failed; the previous schedules continue with deletions suspended", "err", err)
 	} else {
-		loaded.attachLedger(d.ledger)
+		loaded.AttachLedger(d.ledger)
 		d.loaded.Store(loaded)
 		select {
 		case <-d.reloadedTasks: // replace tasks that the scheduler has not taken yet
@@ -153,15 +153,15 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 // configForRun returns the configuration for a run that is about to start, and its version
 // of the task, restricted to the targets of the given one. The run may have been waiting,
 // or the files may have just changed, so these can be newer than the scheduler's.
-func (d *Daemon) configForRun(ctx context.Context, due daemon.Task) (*loadedConfig, daemon.Task, error) {
+func (d *Daemon) configForRun(ctx context.Context, due Task) (*loadedConfig, Task, error) {
 	d.refreshConfig(ctx)
 	if ctx.Err() != nil {
 		return nil, due, ctx.Err()
 	}
 	loaded := d.loaded.Load()
-	i := slices.IndexFunc(loaded.tasks, func(t daemon.Task) bool { return t.Name() == due.Name() })
+	i := slices.IndexFunc(loaded.tasks, func(t Task) bool { return t.Name() == due.Name() })
 	if i < 0 {
-		return nil, due, daemon.ErrUnscheduled
+		return nil, due, ErrUnscheduled
 	}
 	task := loaded.tasks[i]
 	if due.Mode() != connect.Apply {
@@ -169,20 +169,20 @@ func (d *Daemon) configForRun(ctx context.Context, due daemon.Task) (*loadedConf
 	}
 	task.Targets = nil
 	for _, target := range due.Targets {
-		if j, ok := loaded.targetIndex[target.Name]; ok && loaded.targets.list[j].Matches(task.Policy.Tasks[0].Targets) {
-			task.Targets = append(task.Targets, loaded.targets.list[j])
+		if j, ok := loaded.targetIndex[target.Name]; ok && loaded.Targets()[j].Matches(task.Policy.Tasks[0].Targets) {
+			task.Targets = append(task.Targets, loaded.Targets()[j])
 		}
 	}
 	if len(task.Targets) == 0 {
-		return nil, due, daemon.ErrUnscheduled
+		return nil, due, ErrUnscheduled
 	}
 	return loaded, task, nil
 }
 
 // checkDeletions returns an error if the task may delete and the last reload failed. The
 // invalid files may contain a new rule that retains what the old configuration deletes.
-func (c *loadedConfig) checkDeletions(task daemon.Task) error {
-	if c.status.Err == nil || task.StoreTask == nil && !mayDelete(task.Policy.Tasks[0]) {
+func (c *loadedConfig) checkDeletions(task Task) error {
+	if c.status.Err == nil || task.StoreTask == nil && !service.MayDelete(task.Policy.Tasks[0]) {
 		return nil
 	}
 	return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.status.Err)

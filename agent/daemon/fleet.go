@@ -1,4 +1,4 @@
-package service
+package daemon
 
 import (
 	"cmp"
@@ -13,11 +13,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -47,7 +47,7 @@ type Fleet struct {
 	rebuildAt time.Time // when the next task becomes overdue; zero if none will
 }
 
-type targetTask struct{ target, task string }
+type targetTask = service.TargetTask
 
 // RunKind is the key of [Fleet.RunCounts].
 type RunKind struct{ Task, Outcome string }
@@ -62,7 +62,7 @@ type fleetEntry struct {
 
 // scheduledSince is a task, and when this agent first scheduled it on a target.
 type scheduledSince struct {
-	task  *daemon.Task
+	task  *Task
 	since time.Time
 }
 
@@ -75,7 +75,7 @@ func NewFleet(l *ledger.Ledger, now func() time.Time) *Fleet {
 
 // Configure replaces the targets and the scheduled tasks. onOtherHosts are further targets,
 // which this agent does not run.
-func (f *Fleet) Configure(targets []mq.Target, tasks []daemon.Task, onOtherHosts ...mq.Target) {
+func (f *Fleet) Configure(targets []mq.Target, tasks []Task, onOtherHosts ...mq.Target) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	previous, now := f.targets, f.now()
@@ -214,7 +214,7 @@ func (f *Fleet) readLeases(ctx context.Context) error {
 	if f.now().Sub(f.leasesRead).Abs() < leaseReadInterval {
 		return nil
 	}
-	expired, err := expiredLeases(ctx, f.ledger)
+	expired, err := service.ExpiredLeases(ctx, f.ledger)
 	if err != nil {
 		return err
 	}
@@ -236,7 +236,7 @@ func (f *Fleet) readPending(ctx context.Context) error {
 		case errors.Is(err, ledger.ErrNoRun): // one damaged record must not hide all later runs
 		case err != nil:
 			return err
-		case isTaskRun(rec):
+		case service.IsTaskRun(rec):
 			f.add(rec)
 		}
 	}
@@ -251,12 +251,12 @@ func (f *Fleet) add(rec record.Record) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, t := range rec.Targets {
-		key := targetTask{t.Name, schedule.Name(t.Policy, t.Task)}
+		key := targetTask{Target: t.Name, Task: schedule.Name(t.Policy, t.Task)}
 		results := f.results[key]
 		results.add(rec, t)
 		entry := f.targets[t.Name]
 		if f.loaded && entry != nil && !entry.otherHost {
-			f.runs[RunKind{key.task, run.RecordedOutcome(rec, t)}]++
+			f.runs[RunKind{key.Task, run.RecordedOutcome(rec, t)}]++
 			if t.ReadBack != nil {
 				results.bytesFreed += t.ReadBack.BytesFreed
 			}
@@ -294,7 +294,7 @@ func (f *Fleet) evaluate(name string, entry *fleetEntry) {
 	now := f.now()
 	entry.state = &FleetTarget{Name: name, Platform: entry.platform, OtherHost: entry.otherHost, Tasks: make([]FleetTask, len(entry.tasks))}
 	for i, s := range entry.tasks {
-		key := targetTask{name, s.task.Name()}
+		key := targetTask{Target: name, Task: s.task.Name()}
 		task := newFleetTask(s.task, f.results[key], f.expired[key], s.since, now)
 		entry.state.Tasks[i] = task
 		if !now.After(task.Deadline) && (f.rebuildAt.IsZero() || task.Deadline.Before(f.rebuildAt)) {

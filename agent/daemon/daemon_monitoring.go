@@ -1,22 +1,20 @@
-package service
+package daemon
 
 import (
 	"context"
 	"crypto/rand"
 	"errors"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -32,7 +30,7 @@ func (d *Daemon) initMonitoring() {
 	d.heartbeatNow = make(chan struct{}, 1)
 	configureFleet := func() {
 		loaded := d.loaded.Load()
-		d.fleet.Configure(loaded.targets.list, loaded.fleetTasks, loaded.otherHostTargets()...)
+		d.fleet.Configure(loaded.Targets(), loaded.fleetTasks, loaded.OtherHostTargets()...)
 	}
 	configureFleet()
 	d.OnReload(func(ConfigStatus) {
@@ -104,21 +102,15 @@ func (d *Daemon) startHeartbeat(ctx context.Context) (stop func()) {
 }
 
 // Policies returns the selected policies of the last valid configuration.
-func (d *Daemon) Policies() []policies.Policy { return d.loaded.Load().policies }
-
-// ActiveHolds returns the holds on a target that have not expired or been lifted.
-func (d *Daemon) ActiveHolds(ctx context.Context, target string) ([]Hold, error) {
-	holds, err := readHolds(ctx, d.ledger, d.loaded.Load().targets, mq.Target{Name: target})
-	return slices.DeleteFunc(holds, func(h Hold) bool { return !h.Active }), err
-}
+func (d *Daemon) Policies() []policies.Policy { return d.loaded.Load().Policies }
 
 // Version returns the version of mqhk.
 func (d *Daemon) Version() string { return d.service.Version }
 
 // recordEarlyFailure records a run that failed before it began in the ledger, for example
 // because a plugin rejected its settings. Status, history and metrics then show the cause.
-func (d *Daemon) recordEarlyFailure(ctx context.Context, scheduled daemon.ScheduledRun, started time.Time, cause error) {
-	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, daemon.ErrUnscheduled) || errors.Is(cause, run.ErrNotRecorded) {
+func (d *Daemon) recordEarlyFailure(ctx context.Context, scheduled ScheduledRun, started time.Time, cause error) {
+	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, ErrUnscheduled) || errors.Is(cause, run.ErrNotRecorded) {
 		return
 	}
 	if errors.Is(cause, context.DeadlineExceeded) && ctx.Err() != nil {
@@ -126,7 +118,7 @@ func (d *Daemon) recordEarlyFailure(ctx context.Context, scheduled daemon.Schedu
 	}
 	task := scheduled.Task
 	host, _ := os.Hostname() // optional in reports
-	rec := operation.Env{ID: newRunID(started), Host: host, Now: func() time.Time { return started }}.NewRecord(task.Targets[0], string(policies.Plan))
+	rec := operation.Env{ID: service.NewRunID(started), Host: host, Now: func() time.Time { return started }}.NewRecord(task.Targets[0], string(policies.Plan))
 	if rec.DryRun = task.Mode() != connect.Apply; !rec.DryRun {
 		rec.Run.Mode = string(policies.Apply)
 	}
@@ -144,4 +136,14 @@ func (d *Daemon) recordEarlyFailure(ctx context.Context, scheduled daemon.Schedu
 	if err != nil {
 		d.service.Log.Warn("cannot record this failure; mqhk status will not show it", "task", task.Name(), "target", result.Name, "err", err)
 	}
+}
+
+// Runs returns the recorded runs that match filter, newest first.
+func (d *Daemon) Runs(ctx context.Context, filter ledger.Filter) ([]service.RunSummary, error) {
+	return service.SummarizeRuns(ctx, d.ledger, filter)
+}
+
+// ActiveHolds returns the holds on a target that have not expired or been lifted.
+func (d *Daemon) ActiveHolds(ctx context.Context, target string) ([]service.Hold, error) {
+	return d.loaded.Load().ActiveHolds(ctx, target)
 }

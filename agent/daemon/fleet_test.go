@@ -1,4 +1,4 @@
-package service
+package daemon
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
@@ -52,7 +51,7 @@ func (x *fleetFixture) configure(f *Fleet, mode policies.Mode, names ...string) 
 	for _, name := range names {
 		targets = append(targets, mq.Target{Name: name, Platform: mq.IBMi})
 	}
-	tasks, err := daemon.Tasks([]policies.Policy{{
+	tasks, err := Tasks([]policies.Policy{{
 		Name: "night", Schedule: &policies.Schedule{Cron: "0 2 * * *", Timezone: "UTC", Mode: mode, Timeout: time.Hour},
 		Tasks: []policies.Task{{Name: "logs", Targets: []string{"ibmi/*"}}},
 	}}, targets)

@@ -1,4 +1,4 @@
-package service
+package daemon
 
 import (
 	"cmp"
@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -125,12 +125,6 @@ type taskResults struct {
 	bytesFreed   int64 // since the agent started
 }
 
-// isTaskRun reports whether rec is a run of a policy's tasks, and not of a command such as
-// "archive restore". Of the runs in other modes, only scheduled store tasks have a key.
-func isTaskRun(rec record.Record) bool {
-	return rec.Run.Mode == string(policies.Plan) || rec.Run.Mode == string(policies.Apply) || rec.Run.Key != ""
-}
-
 // add updates r with t, which is one of the tasks in rec.
 func (r *taskResults) add(rec record.Record, t record.Target) {
 	if t.Failure == run.FailedInterrupted {
@@ -160,21 +154,9 @@ func (r *taskResults) add(rec record.Record, t record.Target) {
 	}
 	// If an outage removed the values, the alerts on them would be resolved.
 	m := newMeasurements(t, observed)
-	if measured := m.LogSegments+len(m.CFBackups)+len(m.SMDSExtentsLeft) > 0; measured || !Unreachable(t) {
+	if measured := m.LogSegments+len(m.CFBackups)+len(m.SMDSExtentsLeft) > 0; measured || !service.Unreachable(t) {
 		r.measurements = m
 	}
-}
-
-// maxFleetText limits the characters that a [Fleet] retains of an error or a finding.
-const maxFleetText = 300
-
-// shortLine returns text as one line of at most maxFleetText characters.
-func shortLine(text string) string {
-	text = strings.ReplaceAll(strings.ToValidUTF8(text, "?"), "\n", "; ")
-	if runes := []rune(text); len(runes) > maxFleetText {
-		return string(runes[:maxFleetText]) + "..."
-	}
-	return text
 }
 
 func newFleetRun(rec record.Record, t record.Target) *FleetRun {
@@ -184,7 +166,7 @@ func newFleetRun(rec record.Record, t record.Target) *FleetRun {
 	finished, _ := time.Parse(time.RFC3339, rec.Run.Finished)
 	r.Started, r.Finished, r.Seconds = started.UTC(), finished.UTC(), finished.Sub(started).Seconds()
 	if t.Failure != run.FailedInterrupted {
-		r.Error = shortLine(FailureReason(t))
+		r.Error = shortLine(service.FailureReason(t))
 	}
 	if t.ReadBack != nil {
 		r.BytesFreed = t.ReadBack.BytesFreed
@@ -239,7 +221,7 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 
 // newFleetTask returns the state of a task at the time now. since is when this agent first
 // scheduled the task on the target in its current mode.
-func newFleetTask(task *daemon.Task, r taskResults, expired ledger.ExpiredLease, since, now time.Time) FleetTask {
+func newFleetTask(task *Task, r taskResults, expired ledger.ExpiredLease, since, now time.Time) FleetTask {
 	last := cmp.Or(r.last, &FleetRun{})
 	t := FleetTask{
 		Task: task.Name(), Mode: string(policies.Plan), Last: r.last, Error: last.Error,
@@ -250,7 +232,7 @@ func newFleetTask(task *daemon.Task, r taskResults, expired ledger.ExpiredLease,
 	if task.Mode() == connect.Apply {
 		t.Mode, t.Error, success = string(policies.Apply), cmp.Or(last.Error, r.applyError), r.applySuccess
 	}
-	t.Error = cmp.Or(unfinishedError(expired, last.Finished), t.Error)
+	t.Error = cmp.Or(service.UnfinishedError(expired, last.Finished), t.Error)
 	if success != nil {
 		t.LastSuccess, since = success.Finished, success.Started
 	}
@@ -316,4 +298,16 @@ func (s *FleetTotals) add(t *FleetTarget, sign int) {
 	s.Findings.add(t.Findings, sign)
 	s.BytesFreed += int64(sign) * t.BytesFreed
 	s.LogBytes += int64(sign) * t.LogBytes
+}
+
+// maxFleetText limits the characters that a [Fleet] retains of an error or a finding.
+const maxFleetText = 300
+
+// shortLine returns text as one line of at most maxFleetText characters.
+func shortLine(text string) string {
+	text = strings.ReplaceAll(strings.ToValidUTF8(text, "?"), "\n", "; ")
+	if runes := []rune(text); len(runes) > maxFleetText {
+		return string(runes[:maxFleetText]) + "..."
+	}
+	return text
 }

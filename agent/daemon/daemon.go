@@ -1,0 +1,245 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/daemon/schedule"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Daemon runs the selected policies on their schedules, and reloads the configuration when
+// it changes. Its methods may be called concurrently, except where noted.
+type Daemon struct {
+	// Agent is the scheduler. A simulation replaces its clock before calling Serve.
+	*Agent
+	// LeaseTTL is the duration of the leases of runs. A test shortens it before calling Serve.
+	LeaseTTL time.Duration
+
+	service   *service.Service
+	selection service.Selection
+	ledger    *ledger.Ledger
+	loaded    atomic.Pointer[loadedConfig]
+	reloader
+	monitoring
+	onResult []func(Result)
+}
+
+// loadedConfig is the last valid configuration. It is never modified, so a run in progress
+// is not affected by a reload.
+type loadedConfig struct {
+	*service.Session
+	tasks       []Task
+	fleetTasks  []Task         // like tasks, but also on the targets of otherHostTargets
+	targetIndex map[string]int // positions in targets.list, by target name
+	status      ConfigStatus
+}
+
+// With sets up the daemon for the selected policies and passes it to serve. The ledger
+// stays open until serve returns.
+func With(ctx context.Context, s *service.Service, selection service.Selection, serve func(*Daemon) error) error {
+	return withDaemon(ctx, s, selection, func(*service.Session) error { return nil }, serve)
+}
+
+// WithSimulatedClock is like With for a daemon that follows the clock of the estate in
+// estateDir. Every configured target must be in that estate, and the ledger must not be
+// the user's default one, because runs at simulated times would disturb real schedules.
+func WithSimulatedClock(ctx context.Context, s *service.Service, estateDir string, serve func(*Daemon) error) error {
+	check := func(sess *service.Session) error {
+		if err := requireEstate(sess, estateDir); err != nil {
+			return err
+		}
+		if at := sess.Config.Ledger.At; at.Line > 0 {
+			return service.InvalidErrorf("%s: simulated runs must not be recorded in a shared ledger; use a configuration without a ledger block", at)
+		}
+		if _, ok := s.SimulatorStateDir(); !ok && s.StateDir == "" {
+			return service.InvalidErrorf("simulated runs must not be recorded in your default ledger; " +
+				"name a separate state directory with --state, or use a configuration from mqhk init --simulator")
+		}
+		return nil
+	}
+	return withDaemon(ctx, s, service.Selection{}, check, serve)
+}
+
+func withDaemon(ctx context.Context, s *service.Service, selection service.Selection, check func(*service.Session) error, serve func(*Daemon) error) error {
+	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, reloader: newReloader(s.ConfigFingerprint(selection.Policies))}
+	loaded, err := d.load(ctx)
+	if err != nil {
+		return err
+	}
+	if err := check(loaded.Session); err != nil {
+		return err
+	}
+	if d.ledger, err = s.OpenLedger(ctx); err != nil {
+		return err
+	}
+	defer s.CloseLedger(d.ledger)
+	loaded.AttachLedger(d.ledger)
+	d.loaded.Store(loaded)
+	d.Agent = &Agent{
+		Tasks: loaded.tasks, Reloads: d.reloadedTasks, Ledger: d.ledger, Run: d.runScheduled, Log: s.Log, Clock: schedule.SystemClock(),
+		UsedPercent: func(ctx context.Context, target mq.Target) (int, error) {
+			return d.loaded.Load().UsedPercent(ctx, target)
+		},
+		OnResult: func(result Result) {
+			for _, notify := range d.onResult {
+				notify(result)
+			}
+		},
+	}
+	d.initMonitoring()
+	return service.ClassifyLedgerError(serve(d))
+}
+
+// load reads and validates the configuration. The result has no ledger yet.
+func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
+	selection := d.selection
+	selection.ForAgent = true
+	sess, err := d.service.NewSession(ctx, selection)
+	if err != nil {
+		return nil, err
+	}
+	if current := d.loaded.Load(); current != nil {
+		if err := current.checkReplacement(sess); err != nil {
+			return nil, err
+		}
+	}
+	if err := sess.RequireChosenPolicies(selection.Policies); err != nil {
+		// The schedules of the bundled policies are all in mode plan.
+		sess.Log.Warn("the agent makes only dry runs and frees no space", "reason", err)
+	}
+	sess.WarnUnmatchedTargets()
+	tasks, err := Tasks(sess.Policies, sess.Targets())
+	if err != nil {
+		return nil, service.InvalidError(err)
+	}
+	for _, task := range tasks {
+		for _, t := range task.Targets {
+			if task.Mode() == connect.Apply && sess.IsTranscript(t) {
+				return nil, service.InvalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed", task.Schedule.At, task.Name(), t)
+			}
+		}
+	}
+	if err := sess.CheckPlugins(ctx); err != nil {
+		return nil, err
+	}
+	index := make(map[string]int, len(sess.Targets()))
+	for i, t := range sess.Targets() {
+		index[t.Name] = i
+	}
+	fleetTasks := tasks
+	if others := sess.OtherHostTargets(); len(others) > 0 {
+		if fleetTasks, err = Tasks(sess.Policies, slices.Concat(sess.Targets(), others)); err != nil {
+			return nil, service.InvalidError(err)
+		}
+	}
+	return &loadedConfig{Session: sess, tasks: tasks, fleetTasks: fleetTasks, targetIndex: index, status: ConfigStatus{LoadedAt: time.Now()}}, nil
+}
+
+// checkReplacement returns an error if changing from c to next requires a restart.
+func (c *loadedConfig) checkReplacement(next *service.Session) error {
+	if c.Config.Ledger.URL.Reveal() != next.Config.Ledger.URL.Reveal() {
+		return service.InvalidErrorf("the ledger block has changed; restart the agent")
+	}
+	// A bundled policy is selected in place of a missing one, which would hide a lost file.
+	for _, p := range next.Policies {
+		if p.Bundled && !slices.ContainsFunc(c.Policies, func(old policies.Policy) bool { return old.Bundled && old.Name == p.Name }) {
+			return service.InvalidErrorf("the bundled policy %q would replace a policy of your own that is no longer defined; "+
+				"restore the policy file, or restart the agent to use the bundled policy", p.Name)
+		}
+	}
+	return nil
+}
+
+// Serve runs the scheduler and watches the configuration files until ctx is cancelled. See
+// [Agent.Serve] for its errors.
+func (d *Daemon) Serve(ctx context.Context) error {
+	var background sync.WaitGroup
+	defer background.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if !d.Clock.Simulated {
+		background.Go(func() { d.watchConfig(ctx) })
+		background.Go(func() { d.preloadFleet(ctx) })
+		defer d.startHeartbeat(ctx)()
+	}
+	return d.Agent.Serve(ctx)
+}
+
+// Config returns the last valid configuration.
+func (d *Daemon) Config() *policies.Configuration { return d.loaded.Load().Config }
+
+// Tasks returns the scheduled tasks of the last valid configuration.
+func (d *Daemon) Tasks() []Task { return d.loaded.Load().tasks }
+
+// Ledger returns the open ledger.
+func (d *Daemon) Ledger() *ledger.Ledger { return d.ledger }
+
+// OnResult adds a function that is called after each run and must not block. Call OnResult
+// before Serve.
+func (d *Daemon) OnResult(f func(Result)) { d.onResult = append(d.onResult, f) }
+
+// runScheduled performs one scheduled run. It may be called concurrently.
+func (d *Daemon) runScheduled(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
+	started := time.Now()
+	rec, err := d.runTask(ctx, scheduled)
+	if err != nil && rec.Run.Finished == "" {
+		d.recordEarlyFailure(ctx, scheduled, started, err)
+	}
+	return rec, err
+}
+
+func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
+	loaded, task, err := d.configForRun(ctx, scheduled.Task)
+	if err != nil {
+		return record.Record{}, err
+	}
+	// A reload may have added a window while the run was waiting to start or to be retried.
+	if _, inBlackout := task.Schedule.BlackoutAt(scheduled.At, d.Clock.Now()); inBlackout {
+		return record.Record{}, ErrUnscheduled
+	}
+	sess := loaded.Only(task.Targets[0], task.Policy)
+	if task.StoreTask != nil {
+		sess.Policies = nil // as for the manual commands, which see all stores
+	}
+	options, err := sess.RunOptions(task.Mode())
+	if err != nil {
+		return record.Record{}, err
+	}
+	options.CheckConfig = func() error { return loaded.checkDeletions(task) }
+	options.Batch, options.WillRetry = scheduled.Batch, scheduled.WillRetry
+	options.Key, options.Trigger = scheduled.Key, scheduled.Trigger
+	options.Late = scheduled.Late > 0
+	options.Lease = d.LeaseTTL
+	options.By = fmt.Sprintf("%s, agent %d", service.CurrentUser(), os.Getpid())
+	if task.StoreTask != nil {
+		return runStoreTask(ctx, sess, task, options)
+	}
+	return run.Run(ctx, options)
+}
+
+// requireEstate returns an error unless every target is simulated in the estate in dir.
+func requireEstate(sess *service.Session, dir string) error {
+	estate, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	for _, target := range sess.Targets() {
+		if info, err := os.Stat(sess.EstateDir(target)); err != nil || !os.SameFile(info, estate) {
+			return service.InvalidErrorf("%s is not simulated in %s, so the agent cannot follow that estate's clock; "+
+				"use --config to select a configuration with only the estate's targets", target.Name, dir)
+		}
+	}
+	return nil
+}
