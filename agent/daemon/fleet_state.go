@@ -212,7 +212,7 @@ func newMeasurements(t record.Target, observed time.Time) Measurements {
 		}
 	}
 	for _, a := range t.Actions { // the objects were observed before the actions
-		if a.Outcome == string(sdk.Done) && strings.HasPrefix(a.Command, "BACKUP CFSTRUCT(") {
+		if a.Outcome == sdk.Done && strings.HasPrefix(a.Command, "BACKUP CFSTRUCT(") {
 			setBackup(a.Object, observed)
 		}
 	}

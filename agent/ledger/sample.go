@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -75,7 +74,7 @@ type sample struct {
 
 // samplesOf extracts at most one sample per series from a target's record.
 func samplesOf(t record.Target) []sample {
-	if !drivers.Info(t.Platform).Samples {
+	if mq.Platform(t.Platform) != mq.ZOS {
 		return nil
 	}
 	var list []sample

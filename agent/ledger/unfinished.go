@@ -26,8 +26,8 @@ func (l *Ledger) RunSoFar(ctx context.Context, id string) (record.Record, error)
 		t := &rec.Targets[i]
 		// A restore or prune lists its actions in the record with which it begins.
 		for k := range t.Actions {
-			if a := &t.Actions[k]; a.Outcome == string(sdk.Planned) {
-				a.Outcome, a.Evidence = string(sdk.Unknown), noResult
+			if a := &t.Actions[k]; a.Outcome == sdk.Planned {
+				a.Outcome, a.Evidence = sdk.Unknown, noResult
 			}
 		}
 		if err := l.addIntendedActions(ctx, id, t); err != nil {
@@ -56,9 +56,9 @@ func (l *Ledger) addIntendedActions(ctx context.Context, run string, t *record.T
 		for i, a := range intent.Actions {
 			open[intentID(r.Seq, i)] = len(t.Actions)
 			t.Actions = append(t.Actions, record.Action{
-				ID: a.ID, Kind: string(a.Kind), Object: a.Object, QueueManager: a.QueueManager,
+				ID: a.ID, Kind: a.Kind, Object: a.Object, QueueManager: a.QueueManager,
 				Language: string(a.Command.Language), Command: a.Command.Text, After: append([]string{}, a.DependsOn...),
-				Reason: a.Reason, Outcome: string(sdk.Unknown), Evidence: noResult,
+				Reason: a.Reason, Outcome: sdk.Unknown, Evidence: noResult,
 			})
 		}
 	}
@@ -77,7 +77,7 @@ func (l *Ledger) addIntendedActions(ctx context.Context, run string, t *record.T
 		}
 		for _, o := range body.Outcomes {
 			if i, ok := open[o.Intent]; ok {
-				t.Actions[i].Outcome, t.Actions[i].Evidence = string(o.State), o.Evidence
+				t.Actions[i].Outcome, t.Actions[i].Evidence = o.State, o.Evidence
 			}
 			if isFinal(o.State) {
 				delete(open, o.Intent)

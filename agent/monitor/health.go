@@ -157,12 +157,12 @@ func unmetGuarantee(r record.Recovery) []finding.Finding {
 // succeed for the same reason.
 func actionFindings(t record.Target) []finding.Finding {
 	notStarted := func(a record.Action) bool {
-		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, sdk.State(a.Outcome))
+		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, a.Outcome)
 	}
 	isExplained := t.Error != "" || hasCode(t.Findings, finding.FirstRun) ||
 		slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
 	unsuccessful := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
-		return sdk.State(a.Outcome) == sdk.Done || t.Withheld(a) || isExplained && notStarted(a)
+		return a.Outcome == sdk.Done || t.Withheld(a) || isExplained && notStarted(a)
 	})
 	var findings []finding.Finding
 	for _, actions := range repeat.Group(unsuccessful, func(a record.Action) string {
@@ -178,7 +178,7 @@ func actionFindings(t record.Target) []finding.Finding {
 		first, severity, result, separator := actions[0], finding.Critical, "with unknown outcome", ":"
 		if notStarted(first) {
 			severity, result = finding.Warning, "skipped"
-		} else if sdk.State(first.Outcome) == sdk.Failed {
+		} else if first.Outcome == sdk.Failed {
 			result = "failed"
 		}
 		if len(actions) > 1 {

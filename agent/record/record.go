@@ -215,17 +215,17 @@ type Object struct {
 
 // Action is one step of a plan.
 type Action struct {
-	ID           string   `json:"id"`                 // unique within the plan
-	Kind         string   `json:"kind"`               // command, archive, mark-archived, delete, alert or custom
-	Object       string   `json:"object"`             // the segment or object that it affects
-	QueueManager string   `json:"queue_manager"`      // where the action is performed
-	Language     string   `json:"language,omitempty"` // language of Command: CL (IBM i), MQSC, CTL (a control command), IDCAMS or TSO (z/OS)
-	Command      string   `json:"command"`            // what the agent sends, or its manual equivalent; may be empty
-	Prepare      []string `json:"prepare,omitempty"`  // commands to run first, such as CRTSAVF
-	After        []string `json:"after"`              // IDs of prerequisite actions
-	Reason       string   `json:"reason"`             // why the action is planned
-	Outcome      string   `json:"outcome"`            // planned, done, failed, unknown or skipped; in an apply, planned means that the task does not allow it
-	Evidence     string   `json:"evidence"`           // how the outcome was determined
+	ID           string    `json:"id"`                 // unique within the plan
+	Kind         sdk.Kind  `json:"kind"`               // command, archive, mark-archived, delete, alert or custom
+	Object       string    `json:"object"`             // the segment or object that it affects
+	QueueManager string    `json:"queue_manager"`      // where the action is performed
+	Language     string    `json:"language,omitempty"` // language of Command: CL (IBM i), MQSC, CTL (a control command), IDCAMS or TSO (z/OS)
+	Command      string    `json:"command"`            // what the agent sends, or its manual equivalent; may be empty
+	Prepare      []string  `json:"prepare,omitempty"`  // commands to run first, such as CRTSAVF
+	After        []string  `json:"after"`              // IDs of prerequisite actions
+	Reason       string    `json:"reason"`             // why the action is planned
+	Outcome      sdk.State `json:"outcome"`            // planned, done, failed, unknown or skipped; in an apply, planned means that the task does not allow it
+	Evidence     string    `json:"evidence"`           // how the outcome was determined
 }
 
 // Totals counts segments by verdict.
@@ -272,7 +272,7 @@ func (t Target) Succeeded(dryRun bool) bool {
 // planned.
 func (t Target) ActionsComplete(dryRun bool) bool {
 	for _, a := range t.Actions {
-		if a.Outcome != string(sdk.Done) && !t.Withheld(a) && (!dryRun || a.Outcome != string(sdk.Planned)) {
+		if a.Outcome != sdk.Done && !t.Withheld(a) && (!dryRun || a.Outcome != sdk.Planned) {
 			return false
 		}
 	}
@@ -283,8 +283,8 @@ func (t Target) ActionsComplete(dryRun bool) bool {
 // does not include it, or because the run stopped for a hold, a note or a restore. A
 // withheld action does not fail the run.
 func (t Target) Withheld(a Action) bool {
-	isPlanned := a.Outcome == string(sdk.Planned)
-	return (isPlanned || a.Outcome == string(sdk.Skipped)) && slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
+	isPlanned := a.Outcome == sdk.Planned
+	return (isPlanned || a.Outcome == sdk.Skipped) && slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
 		return f.Code == finding.StoppedOnRequest || isPlanned && f.Code == finding.OptInRequired
 	})
 }

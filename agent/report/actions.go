@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
@@ -83,10 +82,10 @@ func (g actionGroup) describe(platform string) string {
 // exception: the report shows the rm command with which an operator could do the same by
 // hand, although mqhk never runs that command.
 func fileOperationNote(action record.Action, platform string) string {
-	if !drivers.Info(platform).LogFiles {
+	if mq.Platform(platform) != mq.Multiplatforms {
 		return ""
 	}
-	switch kind := sdk.Kind(action.Kind); {
+	switch kind := action.Kind; {
 	case kind == sdk.KindArchive && action.Command == "":
 		return "no command: mqhk copies the file to the store and verifies the copy"
 	case kind == sdk.KindDelete && summary.Outcome(action) != sdk.Planned:
@@ -131,7 +130,7 @@ func addActions(d *document, heading string, target record.Target, options Optio
 		first, last := group.actions[0], group.actions[len(group.actions)-1]
 		state := summary.Outcome(first)
 		t.rows = append(t.rows, []cell{
-			plain(first.Kind), plain(formatRange(shorten(first.Object), shorten(last.Object))), plain(strconv.Itoa(len(group.actions))),
+			plain(string(first.Kind)), plain(formatRange(shorten(first.Object), shorten(last.Object))), plain(strconv.Itoa(len(group.actions))),
 			styled(outcomeTone(state), string(state)), plain(shorten(group.describe(target.Platform))),
 		})
 	}

@@ -119,7 +119,7 @@ func describeChanges(rec record.Record) (mode string, changes cell) {
 		for _, action := range target.Actions {
 			states[summary.Outcome(action)]++
 			total++
-			if sdk.Kind(action.Kind) == sdk.KindAlert && summary.Outcome(action) == sdk.Done {
+			if action.Kind == sdk.KindAlert && summary.Outcome(action) == sdk.Done {
 				alertsSent++
 			}
 		}

@@ -191,7 +191,7 @@ func countChanges(plan record.Target, isDryRun bool) (c changes) {
 		if summary.Outcome(action) != counted {
 			continue
 		}
-		switch sdk.Kind(action.Kind) {
+		switch action.Kind {
 		case sdk.KindDelete:
 			c.deleted++
 		case sdk.KindArchive:

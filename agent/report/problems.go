@@ -127,12 +127,12 @@ func planProblems(plan record.Target, isDryRun bool) []problem {
 }
 
 func hasCustomAction(plan record.Target) bool {
-	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return sdk.Kind(a.Kind) == sdk.KindCustom })
+	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return a.Kind == sdk.KindCustom })
 }
 
 func hasStartedCustomAction(plan record.Target) bool {
 	return slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
-		return sdk.Kind(a.Kind) == sdk.KindCustom && summary.Outcome(a) != sdk.Skipped
+		return a.Kind == sdk.KindCustom && summary.Outcome(a) != sdk.Skipped
 	})
 }
 
@@ -156,7 +156,7 @@ func actionProblems(plan record.Target) []problem {
 			p = problem{status: statusFailed, code: "action-unknown"}
 		default:
 		}
-		p.text = humanize.Count(len(actions), first.Kind+" action") + " " + outcomeLabel(state)
+		p.text = humanize.Count(len(actions), string(first.Kind)+" action") + " " + outcomeLabel(state)
 		if len(actions) > 1 {
 			p.text += ", starting with"
 		} else {
@@ -172,7 +172,7 @@ func actionProblems(plan record.Target) []problem {
 // Different errors are different results; different reasons for skipping are not, because
 // they only name the preceding action.
 func actionResult(a record.Action) string {
-	result := a.Kind + " " + string(summary.Outcome(a))
+	result := string(a.Kind) + " " + string(summary.Outcome(a))
 	if state := summary.Outcome(a); state == sdk.Planned || state == sdk.Done || state == sdk.Skipped {
 		return result
 	}

@@ -72,7 +72,7 @@ func addOutlook(d *document, target record.Target) {
 // manualCheckHint returns a sentence that tells an operator how to find the recovery
 // points without mqhk, or "" if the platform has no such hint.
 func manualCheckHint(target record.Target) string {
-	check := drivers.Info(target.Platform).ManualCheck
+	check := drivers.ManualCheck(target.Platform)
 	if check == "" {
 		return ""
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // The records in these tests come from package fixture; fixture.Figure1 is a dry run
@@ -91,7 +92,7 @@ func TestBannerAfterFailures(t *testing.T) {
 		r := fixture.Figure1()
 		r.DryRun = false
 		actions := r.Targets[0].Actions
-		actions[0].Kind, actions[0].Outcome, actions[1].Outcome = test.kind, test.first, test.second
+		actions[0].Kind, actions[0].Outcome, actions[1].Outcome = sdk.Kind(test.kind), sdk.State(test.first), sdk.State(test.second)
 		if b := banner(r); b.text != test.want {
 			t.Errorf("outcomes %s and %s: banner %q, want %q", test.first, test.second, b.text, test.want)
 		}
@@ -111,7 +112,7 @@ func TestCustomActionWarning(t *testing.T) {
 		{"delete", []string{"delete"}, false},
 	} {
 		r := fixture.Figure1()
-		r.Targets[0].Actions[0].Kind, r.Targets[0].Allow = test.kind, test.allow
+		r.Targets[0].Actions[0].Kind, r.Targets[0].Allow = sdk.Kind(test.kind), test.allow
 		if got := strings.Contains(render(t, r, Options{Width: 200}), "the deletion guard does not check"); got != test.want {
 			t.Errorf("action %s, allow %v: warning shown: %t, want %t", test.kind, test.allow, got, test.want)
 		}

@@ -210,6 +210,6 @@ func policyNames(plans []record.Target) []string {
 // isSegmentAction reports whether an action handles one segment, so that the table of
 // segments already describes it.
 func isSegmentAction(action record.Action) bool {
-	kind := sdk.Kind(action.Kind)
+	kind := action.Kind
 	return kind == sdk.KindArchive || kind == sdk.KindMarkArchived || kind == sdk.KindDelete
 }

@@ -160,7 +160,7 @@ func replaceVerdictsWithResults(segments []record.Segment, actions []record.Acti
 	outcomes := make(map[key]sdk.State, len(actions))
 	for _, a := range actions {
 		_, name := mq.SplitPath(a.Object)
-		outcomes[key{sdk.Kind(a.Kind), a.QueueManager, name}] = summary.Outcome(a)
+		outcomes[key{a.Kind, a.QueueManager, name}] = summary.Outcome(a)
 	}
 	for i, s := range segments {
 		deletion := outcomes[key{sdk.KindDelete, s.QueueManager, s.Name}]
@@ -342,7 +342,7 @@ func commandSummary(plans []record.Target) table {
 		for _, action := range plan.Actions {
 			if state := summary.Outcome(action); !isSegmentAction(action) {
 				details := cmp.Or(action.Command, strings.Trim(action.Object+": "+action.Reason, ": "))
-				t.rows = append(t.rows, []cell{plain(action.Kind), styled(outcomeTone(state), string(state)), plain(details)})
+				t.rows = append(t.rows, []cell{plain(string(action.Kind)), styled(outcomeTone(state), string(state)), plain(details)})
 			}
 		}
 	}

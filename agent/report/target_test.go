@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // These tests check the report section for one target (target.go). See golden_test.go
@@ -30,7 +31,7 @@ func extentPlan(outcome string) record.Target {
 		name := fmt.Sprintf("S%07d.LOG", n)
 		s := record.Segment{Name: name, QueueManager: "QM1", Bytes: 4096, State: "online"}
 		addAction := func(kind, command string, after ...string) string {
-			a := record.Action{ID: fmt.Sprintf("%s-%d", kind, n), Kind: kind, QueueManager: "QM1", Object: longDir + "/" + name, Command: command, After: after, Outcome: outcome}
+			a := record.Action{ID: fmt.Sprintf("%s-%d", kind, n), Kind: sdk.Kind(kind), QueueManager: "QM1", Object: longDir + "/" + name, Command: command, After: after, Outcome: sdk.State(outcome)}
 			if command != "" {
 				a.Language = "CTL"
 			}

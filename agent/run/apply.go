@@ -84,7 +84,7 @@ func (r *runner) newApplier(j job) *applier {
 func (r *runner) applyTarget(ctx context.Context, jobs []job, out []record.Target) {
 	target, shared := jobs[0].target, &targetState{}
 	var copies []store.Entry
-	if !jobs[0].info().Migrates {
+	if !jobs[0].onZOS() {
 		var err error
 		if shared.started, err = r.Env().AgentTime(ctx, target); err != nil { // all copies then count as due
 			r.Log.Warn("cannot read the clock", "target", target.Name, "err", err)

@@ -190,7 +190,7 @@ func (a *applier) performOne(ctx context.Context, action sdk.Action) error {
 	case sdk.KindCommand:
 		result = a.sendCommand(ctx, action)
 	case sdk.KindArchive:
-		if a.job.info().Migrates { // z/OS moves a log to cheaper storage instead of copying it to a store
+		if a.job.onZOS() { // z/OS moves a log to cheaper storage instead of copying it to a store
 			size := a.segmentBytes(action)
 			result, runErr = a.migrate(ctx, action)
 			a.archiveMeter.Add(size)
@@ -291,7 +291,7 @@ func (a *applier) checkLease(ctx context.Context) error {
 func (a *applier) setResult(action sdk.Action, state sdk.State, evidence string) {
 	a.results[action.ID] = sdk.Result{Action: action.ID, State: state, Evidence: evidence}
 	if i, ok := a.actionIndex[action.ID]; ok {
-		a.record.Actions[i].Outcome, a.record.Actions[i].Evidence = string(state), evidence
+		a.record.Actions[i].Outcome, a.record.Actions[i].Evidence = state, evidence
 	}
 	a.logResult(actionResult{action: action, state: state, evidence: evidence})
 }

@@ -286,7 +286,7 @@ func TestInterruptedDuringCommand(t *testing.T) {
 		if i == 0 { // the command
 			want = "done"
 		}
-		if a.Outcome != want {
+		if string(a.Outcome) != want {
 			t.Errorf("%s %s is %s, want %s", a.Kind, a.ID, a.Outcome, want)
 		}
 	}

@@ -92,10 +92,10 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Readiness) stri
 // actions of the new plan are ignored.
 func (a *applier) reassess(ctx context.Context) {
 	rec := a.record
-	notDone := func(action record.Action) bool { return action.Outcome != string(sdk.Done) }
+	notDone := func(action record.Action) bool { return action.Outcome != sdk.Done }
 	// Plan again only on a platform that reads the log on demand (z/OS), and only in the
 	// situation described above. A saved plan is never planned again.
-	if !a.job.info().ObserveOnDemand || !rec.NoLog || !hasCriticalFinding(*rec) || a.job.saved != nil ||
+	if !a.job.onZOS() || !rec.NoLog || !hasCriticalFinding(*rec) || a.job.saved != nil ||
 		len(rec.Actions) == 0 || slices.ContainsFunc(rec.Actions, notDone) {
 		return
 	}

@@ -36,7 +36,7 @@ func (a *applier) reconcile(ctx context.Context) error {
 	// On z/OS, a job of the earlier run may still be queued. It must not run after the
 	// snapshot, because the segment may be needed by then.
 	isJob := func(o ledger.OpenIntent) bool {
-		return a.job.info().Migrates && (o.Action.Kind == sdk.KindDelete || o.Action.Kind == sdk.KindArchive)
+		return a.job.onZOS() && (o.Action.Kind == sdk.KindDelete || o.Action.Kind == sdk.KindArchive)
 	}
 	var cancelErr error
 	if i := slices.IndexFunc(open, isJob); i >= 0 {
@@ -93,7 +93,7 @@ func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, s
 		}
 	case sdk.KindArchive:
 		// On z/OS, archiving means that the system migrates the data set.
-		if a.job.info().Migrates {
+		if a.job.onZOS() {
 			return migrationOutcome(action, snap)
 		}
 		state, evidence := sdk.Failed, "checked later: the store has no copy"

@@ -209,7 +209,7 @@ func TestRoundsAreLimited(t *testing.T) {
 	var ids []string
 	for _, a := range rec.Targets[0].Actions {
 		if strings.HasSuffix(a.ID, "once more") {
-			ids = append(ids, a.ID+" "+a.Outcome)
+			ids = append(ids, a.ID+" "+string(a.Outcome))
 		}
 	}
 	if got := strings.Join(ids, ", "); got != "once more done, 2:once more done, 3:once more done" {
@@ -243,7 +243,7 @@ func TestPercentLimitSpansRounds(t *testing.T) {
 		initial = len(fixture.receivers())
 		rec := fixture.run(connect.Apply, "unsaved")
 		for _, a := range rec.Targets[0].Actions {
-			if a.Kind == string(sdk.KindDelete) && a.Outcome == string(sdk.Done) && !strings.HasPrefix(a.ID, "2:") {
+			if a.Kind == sdk.KindDelete && a.Outcome == sdk.Done && !strings.HasPrefix(a.ID, "2:") {
 				firstRound++
 			}
 		}
@@ -272,7 +272,7 @@ func TestSimilarResultsAreLoggedOnce(t *testing.T) {
 		a.actionIndex[action.ID] = len(a.record.Actions)
 		a.record.Actions = append(a.record.Actions, record.Action{ID: action.ID})
 		a.setResult(action, state, evidence)
-		if got := a.record.Actions[a.actionIndex[action.ID]]; got.Outcome != string(state) || got.Evidence != evidence {
+		if got := a.record.Actions[a.actionIndex[action.ID]]; got.Outcome != state || got.Evidence != evidence {
 			t.Errorf("recorded %+v, want %s: %s", got, state, evidence)
 		}
 	}

@@ -71,7 +71,7 @@ func LedgerFailed(rec record.Record, err error) bool {
 func Attempted(rec record.Record) bool {
 	return slices.ContainsFunc(rec.Targets, func(t record.Target) bool {
 		return slices.ContainsFunc(t.Actions, func(a record.Action) bool {
-			return a.Outcome != string(sdk.Planned) && a.Outcome != string(sdk.Skipped)
+			return a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
 		})
 	})
 }

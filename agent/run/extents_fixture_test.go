@@ -205,7 +205,7 @@ func extentOutcomes(t record.Target) string {
 				name = "0"
 			}
 		}
-		list = append(list, a.Kind+" "+name+" "+a.Outcome)
+		list = append(list, string(a.Kind)+" "+name+" "+string(a.Outcome))
 	}
 	return strings.Join(list, ", ")
 }

@@ -157,7 +157,7 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 
 // migrates reports whether an archive action on this platform migrates the segment off
 // disk (z/OS) instead of copying it to a store.
-func (g *deletionGuard) migrates() bool { return drivers.For(g.target).Info().Migrates }
+func (g *deletionGuard) migrates() bool { return g.target.Platform == mq.ZOS }
 
 // dependsOnCopy reports whether deleting the action's segment would be refused if no
 // store had a copy of it. The caller then verifies the copy before it deletes the

@@ -101,7 +101,7 @@ func (a *applier) recheckAllowList(actions []sdk.Action) error {
 // an action that requires c. This is the platform's opt-in capability if there is one,
 // and otherwise c itself.
 func (j job) capabilityToRun(c policies.Capability) policies.Capability {
-	if kind, ok := j.info().OptIn[sdk.Kind(c.Kind)]; ok {
+	if kind := j.optIn(sdk.Kind(c.Kind)); kind != "" {
 		return policies.Capability{Kind: kind}
 	}
 	return c
@@ -112,7 +112,7 @@ func (j job) capabilityToRun(c policies.Capability) policies.Capability {
 func (j job) splitByOptIn(actions []sdk.Action) (toRun, withheld []sdk.Action, missing policies.Capabilities) {
 	toRun = make([]sdk.Action, 0, len(actions))
 	for _, action := range actions {
-		if c := (policies.Capability{Kind: j.info().OptIn[action.Kind]}); c.Kind == "" || j.task.Allow.Has(c) {
+		if c := (policies.Capability{Kind: j.optIn(action.Kind)}); c.Kind == "" || j.task.Allow.Has(c) {
 			toRun = append(toRun, action)
 		} else {
 			withheld, missing = append(withheld, action), missing.With(c)
@@ -136,7 +136,7 @@ func (j job) reportMissingOptIn(planned *jobPlan) {
 func (a *applier) withholdWithoutOptIn(actions []sdk.Action) []sdk.Action {
 	toRun, withheld, missing := a.job.splitByOptIn(actions)
 	for _, action := range withheld {
-		a.setResult(action, sdk.Planned, fmt.Sprintf("not run: the task does not allow %q", a.job.info().OptIn[action.Kind]))
+		a.setResult(action, sdk.Planned, fmt.Sprintf("not run: the task does not allow %q", a.job.optIn(action.Kind)))
 	}
 	if len(withheld) > 0 {
 		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.OptInRequired,
@@ -157,4 +157,15 @@ func (j job) allowLine(more policies.Capabilities) policies.Capabilities {
 		return j.task.Allow.With(more...)
 	}
 	return j.task.AllowOverride().With(more...)
+}
+
+// optIn returns the capability without which a kind of action is only reported, or "".
+func (j job) optIn(kind sdk.Kind) string {
+	switch {
+	case j.onZOS() && kind == sdk.KindDelete:
+		return policies.AllowDeleteArchiveLogs
+	case j.onZOS() && kind == sdk.KindArchive:
+		return policies.AllowMigrateArchiveLogs
+	}
+	return ""
 }

@@ -120,7 +120,7 @@ func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 	rec := &planned.record
 	rec.Findings = append(append([]finding.Finding{}, reasons...), rec.Findings...)
 	for i := range rec.Actions {
-		rec.Actions[i].Outcome, rec.Actions[i].Evidence = string(sdk.Skipped), reasons[0].Message
+		rec.Actions[i].Outcome, rec.Actions[i].Evidence = sdk.Skipped, reasons[0].Message
 	}
 	rec.Totals = record.Totals{}
 	for i := range rec.Segments {
@@ -233,7 +233,7 @@ func validateAction(j job, description sdk.Description, a sdk.Action, earlierIDs
 		if deleted[a.Segment] {
 			return "the segment is deleted by an earlier action"
 		}
-		if a.Kind == sdk.KindMarkArchived && !j.info().MarksArchived {
+		if a.Kind == sdk.KindMarkArchived && j.target.Platform != mq.Multiplatforms {
 			return j.target.Platform.SegmentNoun() + "s cannot be marked as archived"
 		}
 		return validateSegmentAction(j.target, a)
@@ -300,7 +300,7 @@ func validateCommand(target mq.Target, c sdk.Command) string {
 	}
 	// On z/OS, which is observed on demand, there may be no snapshot, so check the scope
 	// here. On other platforms, checkScope does that once there is a snapshot.
-	if driver := drivers.For(target); driver.Info().ObserveOnDemand {
+	if driver := drivers.For(target); target.Platform == mq.ZOS {
 		if err := driver.CheckScope(target, "", c); err != nil {
 			return err.Error()
 		}

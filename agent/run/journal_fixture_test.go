@@ -329,7 +329,7 @@ func newDeletableFixture(t *testing.T) *journalFixture {
 func actionOutcomes(rec record.Record) string {
 	var list []string
 	for _, a := range rec.Targets[0].Actions {
-		list = append(list, a.Outcome)
+		list = append(list, string(a.Outcome))
 	}
 	return strings.Join(list, " ")
 }

@@ -231,7 +231,7 @@ func (s *journalFixture) leaveUnfinishedRestore() string {
 	rec.Run.ID, rec.Run.Outcome, rec.Run.Finished = "crashed", ledger.Unfinished, ""
 	for i := range rec.Targets[0].Actions {
 		action := &rec.Targets[0].Actions[i]
-		action.Outcome, action.Evidence = string(sdk.Planned), ""
+		action.Outcome, action.Evidence = sdk.Planned, ""
 	}
 	s.must(s.ledger.BeginRun(s.t.Context(), rec))
 	return rec.Run.ID
@@ -261,7 +261,7 @@ func TestRestoreCleansUpAfterCrash(t *testing.T) {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
 	rec, err := fixture.ledger.Run(t.Context(), crashedID)
-	if err != nil || rec.Run.Outcome != Interrupted || rec.Targets[0].Actions[0].Outcome != string(sdk.Unknown) {
+	if err != nil || rec.Run.Outcome != Interrupted || rec.Targets[0].Actions[0].Outcome != sdk.Unknown {
 		t.Errorf("run %+v, error %v", rec.Run, err)
 	}
 	files, err := filepath.Glob(filepath.Join(fixture.dir, "systems", "*", "QSYS.LIB", "MQVAULT.LIB", "*.SAVF"))

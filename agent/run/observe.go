@@ -181,7 +181,7 @@ func (a *applier) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 // nothing or the platform keeps no history of its log (ObserveOnDemand).
 // A dry run does not record a reverted log, so the next apply detects it too.
 func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
-	if !r.isRecorded || j.info().ObserveOnDemand || snap.Reverted && r.Gate.Mode() != connect.Apply {
+	if !r.isRecorded || j.onZOS() || snap.Reverted && r.Gate.Mode() != connect.Apply {
 		return nil
 	}
 	for _, inv := range snap.Inventories {

@@ -111,7 +111,10 @@ func (j job) name() string { return j.policy.Name + "/" + j.task.Name }
 
 func (j job) driver() platform.Driver { return drivers.For(j.target) }
 
-func (j job) info() platform.Info { return j.driver().Info() }
+// onZOS reports whether the target is on z/OS. Its log is expensive to read, so the agent
+// does that only for actions on segments and keeps no history of it. It has no stores: an
+// archive action has the system's storage manager move ("migrate") the segment.
+func (j job) onZOS() bool { return j.target.Platform == mq.ZOS }
 
 // constraint returns the retention constraint of the job's own task, with the rule
 // exactly as it is sent to the plugin.
@@ -125,7 +128,7 @@ func (j job) constraint() Constraint {
 // these actions. That is always so, except on a platform whose log is expensive to read
 // (ObserveOnDemand: z/OS). There, only actions on segments need a snapshot.
 func (j job) needsSnapshot(actions ...sdk.Action) bool {
-	return !j.info().ObserveOnDemand || slices.ContainsFunc(actions, func(a sdk.Action) bool { return isSegmentAction(a.Kind) })
+	return !j.onZOS() || slices.ContainsFunc(actions, func(a sdk.Action) bool { return isSegmentAction(a.Kind) })
 }
 
 func isSegmentAction(kind sdk.Kind) bool {

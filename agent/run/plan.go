@@ -122,7 +122,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 	// The observation time normally comes from reading the log. On a platform that reads
 	// the log only on demand, the task may not have read it, so use the time of the
 	// newest response.
-	if planned.record.Observed == "" && !view.Newest().IsZero() && j.info().ObserveOnDemand {
+	if planned.record.Observed == "" && !view.Newest().IsZero() && j.onZOS() {
 		planned.record.Observed = view.Newest().Format(time.RFC3339)
 	}
 	if err := r.checkPlan(ctx, j, &planned, cache, validatePlan(j, plugin.Describe(), plan, view.Refusals())); err != nil {

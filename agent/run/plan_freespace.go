@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
@@ -51,7 +51,7 @@ func blockingReason(j job, planned *jobPlan) string {
 	switch {
 	case planned.blocked:
 		return planned.record.Findings[0].Message
-	case j.info().Migrates: // z/OS, where the system's storage manager archives the logs
+	case j.onZOS(): // z/OS, where the system's storage manager archives the logs
 		return fmt.Sprintf("on %s the log alone does not show what can be deleted", j.target.Platform.DisplayName())
 	}
 	return ""
@@ -77,7 +77,7 @@ func (r *runner) addFreeSpaceSteps(j job, planned *jobPlan, reclaim *record.Recl
 	for _, retained := range spacePlan.Retained {
 		reclaim.Retained = append(reclaim.Retained, record.RetainedGroup{
 			Reason: retained.Verdict.Reason, Explanation: retained.Verdict.Why, First: retained.First.String(), Last: retained.Last.String(),
-			Segments: retained.Segments, Bytes: retained.Bytes, Hint: retainedHint(j.info(), retained),
+			Segments: retained.Segments, Bytes: retained.Bytes, Hint: retainedHint(j.target.Platform, retained),
 		})
 	}
 }
@@ -266,7 +266,7 @@ func changedSettings(from, to recovery.RetentionRule) []string {
 
 // retainedHint suggests what an operator can do about segments that no step frees, or
 // returns "".
-func retainedHint(info platform.Info, retained recovery.Retained) string {
+func retainedHint(p mq.Platform, retained recovery.Retained) string {
 	switch reason := retained.Verdict.Reason; {
 	case reason == string(finding.OnHold):
 		return "see mqhk hold list, and lift the hold with mqhk hold lift ID"
@@ -277,9 +277,9 @@ func retainedHint(info platform.Info, retained recovery.Retained) string {
 		return "archive them and mark them as archived (SET LOG ARCHIVED; mqhk run --apply " +
 			"with a store does both); the queue manager then deletes or reuses them"
 	case reason == "needed-restart", reason == "needed-unit-of-work":
-		return info.RestartPointHint
+		return restartPointHints[p]
 	case reason == "needed-media", reason == "needed-published":
-		return info.MediaPointHint
+		return mediaPointHints[p]
 	case reason == "needed-replay":
 		return "replay them on the backup queue manager, then run mqhk note replayed"
 	case reason == string(finding.RemoteJournalBehind):
@@ -288,3 +288,17 @@ func retainedHint(info platform.Info, retained recovery.Retained) string {
 		return ""
 	}
 }
+
+// How an operator advances the restart point and the media recovery point.
+var (
+	restartPointHints = map[mq.Platform]string{
+		mq.IBMi: "find the unit of work that pins the restart point (WRKMQMTRN) and end it",
+		mq.Multiplatforms: "find the unit of work that pins the restart point " +
+			"(DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI, dspmqtrn -a) and end it",
+	}
+	mediaPointHints = map[mq.Platform]string{
+		mq.IBMi: "record media images (RCDMQMIMG) to advance the media recovery point; this first needs free space for the journal",
+		mq.Multiplatforms: "find the object that pins the media recovery point (DISPLAY QSTATUS(*) MEDIALOG) " +
+			"and record its media image (rcdmqimg); this first needs free space in the log",
+	}
+)

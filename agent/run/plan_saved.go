@@ -134,7 +134,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	} else if err := r.refreshCommandItems(ctx, j, plan.Actions, cache); err != nil {
 		return jobPlan{}, err
 	}
-	if j.info().Migrates { // z/OS
+	if j.onZOS() { // z/OS
 		alignVerdictsWithActions(plan)
 	}
 	planned := jobPlan{plan: plan, record: r.planRecord(j, plan, nil)}
@@ -206,7 +206,7 @@ func savedTask(j job, plugin record.Plugin, plan sdk.Plan) planfile.Task {
 	}
 	for _, manager := range plan.Decision.Managers {
 		m := planfile.NewQueueManager(manager.Inventory)
-		if j.info().StablePositions {
+		if j.onZOS() {
 			restart := snapshot.RestartPosition(manager.Inventory)
 			m.Restart = &restart
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -34,13 +35,13 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...)}
 	}
 	switch {
-	case j.info().Migrates:
+	case j.onZOS():
 		return nil // z/OS itself moves archive logs off disk, so no store is needed
 	case name == "":
 		return oneFinding(finding.StoreUnusable, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
 		return oneFinding(finding.StoreUnusable, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
-	case j.info().SaveFiles && settings.Library == "":
+	case j.target.Platform == mq.IBMi && settings.Library == "":
 		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver", name)
 	}
 	switch err := r.checkStore(name, logPath); {
@@ -118,7 +119,7 @@ const externalStore = "external"
 // removes the actions on those segments, and all actions that depend on a removed action.
 func (r *runner) retainUncopied(j job, plan *sdk.Plan) {
 	settings, hasStore := r.Stores[j.task.Store]
-	if j.info().Migrates || hasStore && settings.Kind != externalStore {
+	if j.onZOS() || hasStore && settings.Kind != externalStore {
 		return
 	}
 	retained := make(map[recovery.SegmentID]bool)

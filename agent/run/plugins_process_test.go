@@ -254,7 +254,7 @@ func TestHostilePluginProcessIsBlocked(t *testing.T) {
 				t.Errorf("%s: %s: findings %v", bad.name, target.Error, target.Findings)
 			}
 			for _, a := range target.Actions {
-				if a.Outcome != string(sdk.Skipped) {
+				if a.Outcome != sdk.Skipped {
 					t.Errorf("%s: action %s is %s, want skipped", bad.name, a.ID, a.Outcome)
 				}
 			}

@@ -72,7 +72,7 @@ func taskOutcome(t record.Target, isDryRun bool) string {
 		return Planned
 	}
 	for _, a := range t.Actions {
-		if a.Outcome != string(sdk.Done) && !t.Withheld(a) {
+		if a.Outcome != sdk.Done && !t.Withheld(a) {
 			return Partial
 		}
 	}
@@ -179,7 +179,7 @@ func oldestPoint(inv recovery.Inventory, kind recovery.RangeKind) *record.Point 
 // stores. There, every strategy keeps the required segments on the system, as the
 // conservative strategy does.
 func effectiveStrategy(j job) recovery.Strategy {
-	if j.info().Migrates && j.task.Strategy != recovery.NoStrategy { // NoStrategy is the zero value, which keeps everything
+	if j.onZOS() && j.task.Strategy != recovery.NoStrategy { // NoStrategy is the zero value, which keeps everything
 		return recovery.Conservative
 	}
 	return j.task.Strategy
@@ -301,8 +301,8 @@ func (r *runner) actionRecords(j job, plan sdk.Plan) []record.Action {
 	list := make([]record.Action, 0, len(plan.Actions))
 	for _, a := range plan.Actions {
 		action := record.Action{
-			ID: a.ID, Kind: string(a.Kind), Object: a.Object, QueueManager: a.QueueManager,
-			After: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: string(sdk.Planned),
+			ID: a.ID, Kind: a.Kind, Object: a.Object, QueueManager: a.QueueManager,
+			After: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: sdk.Planned,
 		}
 		commands, err := r.actionCommands(j, a, unsaved[a.Segment])
 		if err != nil {

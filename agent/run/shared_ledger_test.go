@@ -46,8 +46,8 @@ func checkFenced(t *testing.T, url string, kind sdk.Kind, policy string, run fun
 	run(connect.Plan, policy) // the first run on a target never applies
 	takeOverAfter(t, url, fmt.Sprintf(`NEW.kind = 'intent' AND instr(NEW.body, '"kind":"%s"') > 0`, kind))
 	for _, action := range run(connect.Apply, policy).Targets[0].Actions {
-		if action.Kind == string(kind) {
-			if action.Outcome == string(sdk.Done) || !strings.Contains(action.Evidence, "taken over") {
+		if action.Kind == kind {
+			if action.Outcome == sdk.Done || !strings.Contains(action.Evidence, "taken over") {
 				t.Errorf("%s of %s: outcome %s: %s", kind, action.Object, action.Outcome, action.Evidence)
 			}
 			return

@@ -324,7 +324,7 @@ func (p groupPlugin) Confirm(ctx context.Context, action sdk.Action, querier mq.
 func countOutcomes(t record.Target) string {
 	counts := map[string]int{}
 	for _, a := range t.Actions {
-		counts[a.Outcome]++
+		counts[string(a.Outcome)]++
 	}
 	return strings.TrimPrefix(fmt.Sprint(counts), "map")
 }

@@ -155,7 +155,7 @@ func (s *soakFixture) apply() record.Readiness {
 func (s *soakFixture) countActions(t record.Target) {
 	for _, a := range t.Actions {
 		if a.Outcome == "done" {
-			s.tally.add(map[string]string{"delete": "deleted", "archive": "archived", "command": "commands"}[a.Kind], 1)
+			s.tally.add(map[string]string{"delete": "deleted", "archive": "archived", "command": "commands"}[string(a.Kind)], 1)
 		}
 	}
 }

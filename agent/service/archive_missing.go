@@ -126,7 +126,7 @@ func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[str
 func addNeededCopies(needed map[string]bool, t record.Target) {
 	deleted := make(map[string]bool)
 	for _, a := range t.Actions {
-		if a.Kind == string(sdk.KindDelete) && a.Outcome == string(sdk.Done) {
+		if a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
 			deleted[a.Object[strings.LastIndexAny(a.Object, `/\`)+1:]] = true // without the directory or library
 		}
 	}

@@ -154,14 +154,14 @@ func localTransport(settings schema.Value) connect.HostTransport {
 // for every run, the local ledger and stores answer those queries instead, unless the
 // transcript contains responses to them.
 func replayConnection(target mq.Target, recorded *transcript.Transcript) connection {
-	usesLocalState := drivers.For(target).Info().TranscriptsUseLocalState && !recorded.HasAgentState()
+	usesLocalState := target.Platform == mq.ZOS && !recorded.HasAgentState()
 	return connection{dialer: replay.Dial(recorded), isTranscript: true, hasAgentState: !usesLocalState}
 }
 
 // estateConnection returns the connection to a target in the estate in dir. user is
 // an IBM i user profile, or empty for the default.
 func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) (connection, error) {
-	if user != "" && !drivers.For(target).Info().UserProfiles {
+	if user != "" && target.Platform != mq.IBMi {
 		return connection{}, fmt.Errorf("%s: user applies only to IBM i; other platforms use the user who runs mqhk", target)
 	}
 	transport := estates.Transport(dir, target.ManagerName())

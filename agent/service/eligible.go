@@ -44,7 +44,7 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 	// Complete a name that was given without its extension, such as S0000123 for
 	// S0000123.LOG. An invalid name is left as it is, and is later reported as not being
 	// in the log.
-	if driver := drivers.For(target); driver.Info().ShortNames {
+	if driver := drivers.For(target); target.Platform == mq.Multiplatforms {
 		if name, err := driver.ParseSegment(request.Segment); err == nil {
 			request.Segment = name
 		}
@@ -98,9 +98,9 @@ func checkAge(observed time.Time, maxAge time.Duration, now time.Time) error {
 // matchingConstraints returns the retention constraints of the tasks that match the
 // target, and the names of the policies that have no such task.
 func matchingConstraints(selected []policies.Policy, target mq.Target) (constraints []run.Constraint, unmatched []string) {
-	// On z/OS, the platform with ObserveOnDemand, many tasks do not concern the log at
+	// On z/OS, many tasks do not concern the log at
 	// all, so only the tasks that may delete segments count.
-	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand
+	onlyDeletingTasks := target.Platform == mq.ZOS
 	for _, policy := range selected {
 		before := len(constraints)
 		for _, task := range policy.Tasks {

@@ -171,7 +171,7 @@ func CountRestored(targets ...record.Target) *RestoreCounts {
 			counts.Noun = mq.Platform("").SegmentNoun()
 		}
 		for _, a := range t.Actions {
-			switch sdk.State(a.Outcome) {
+			switch a.Outcome {
 			case sdk.Done:
 				counts.Done++
 			case sdk.Skipped, sdk.Planned:

@@ -60,7 +60,7 @@ func (s *Service) resolveEntryTarget(ctx context.Context, source Source, name st
 // queryTarget calls read with a read-only connection to target.
 func queryTarget(ctx context.Context, targets targetSet, target mq.Target, read func(context.Context, mq.Querier) error) error {
 	timeout := entryQueryTimeout
-	if drivers.For(target).Info().ObserveOnDemand { // reading the log takes several batch jobs
+	if target.Platform == mq.ZOS { // reading the log takes several batch jobs
 		timeout = 3 * time.Minute
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -149,7 +149,7 @@ func (t entryTarget) checkEntry(ctx context.Context, l *ledger.Ledger, ledgerDir
 	case !known:
 		warnf("this ledger has no run on %s: %s", t.Name, wrongLedgerHint(ledgerDir))
 	}
-	mayRemoveSegments := t.driver != nil && t.driver.Info().RemovesSegments
+	mayRemoveSegments := t.Platform == mq.Multiplatforms
 	if check.segment == "" && (!check.retainsLog || !mayRemoveSegments) {
 		return receipt
 	}

@@ -257,7 +257,7 @@ func Unreachable(t record.Target) bool {
 // FailureReason describes why a task failed on a target, or returns "" if it did not.
 func FailureReason(t record.Target) string {
 	failedActions := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
-		return a.Outcome != string(sdk.Failed) && a.Outcome != string(sdk.Unknown)
+		return a.Outcome != sdk.Failed && a.Outcome != sdk.Unknown
 	})
 	if t.Error != "" || len(failedActions) == 0 {
 		return t.Error

@@ -89,7 +89,7 @@ func (h *recoveryHistory) Deletions(ctx context.Context, since time.Time) map[st
 		h.err = cmp.Or(h.err, err)
 		for _, t := range rec.Targets {
 			for _, a := range t.Actions {
-				if t.Name == h.target && a.Kind == string(sdk.KindDelete) && a.Outcome == string(sdk.Done) {
+				if t.Name == h.target && a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
 					deleted[a.Object] = summary.Targets[i].Observed
 				}
 			}

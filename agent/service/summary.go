@@ -20,8 +20,8 @@ func Summarize(rec record.Record) ActionCounts {
 	var summary ActionCounts
 	for _, target := range rec.Targets {
 		for _, action := range target.Actions {
-			done := action.Outcome == string(sdk.Done)
-			switch sdk.Kind(action.Kind) {
+			done := action.Outcome == sdk.Done
+			switch action.Kind {
 			case sdk.KindDelete:
 				summary.PlannedDeletes++
 				if done {

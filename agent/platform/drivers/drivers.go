@@ -32,13 +32,13 @@ func For(target mq.Target) platform.Driver {
 	return driver
 }
 
-// Info returns the properties of the platform named in a run record, or the zero Info if
-// the name is unknown.
-func Info(name string) platform.Info {
+// ManualCheck returns [platform.Driver.ManualCheck] for the platform named in a run record,
+// or "" if the name is unknown.
+func ManualCheck(name string) string {
 	if driver, ok := byPlatform[mq.Platform(name)]; ok {
-		return driver.Info()
+		return driver.ManualCheck()
 	}
-	return platform.Info{}
+	return ""
 }
 
 // Generations returns how many backups of the z/OS page sets must remain recoverable

@@ -22,18 +22,13 @@ import (
 // Driver implements [platform.Driver].
 type Driver struct{ platform.OpaqueIdentity }
 
-// Info describes IBM i.
-func (Driver) Info() platform.Info {
-	return platform.Info{
-		SaveFiles: true, UserProfiles: true, MediaPoint: true, Script: platform.CLScript,
-		// Source: the IBM MQ documentation, "Journal management on IBM i".
-		ManualCheck: "see the newest AMQ7460 (restart) and AMQ7462 (media recovery) in message " +
-			"queue QMQMMSG in {library}; user space AMQJRNINF in that library holds the older of the two. " +
-			"Sources, most reliable first: " + strings.Join(ibmi.RecoveryPointSources(), "; ") +
-			". If they disagree, the oldest receiver is used.",
-		RestartPointHint: "find the unit of work that pins the restart point (WRKMQMTRN) and end it",
-		MediaPointHint:   "record media images (RCDMQMIMG) to advance the media recovery point; this first needs free space for the journal",
-	}
+// ManualCheck implements [platform.Driver]. The source is the IBM MQ documentation,
+// "Journal management on IBM i".
+func (Driver) ManualCheck() string {
+	return "see the newest AMQ7460 (restart) and AMQ7462 (media recovery) in message " +
+		"queue QMQMMSG in {library}; user space AMQJRNINF in that library holds the older of the two. " +
+		"Sources, most reliable first: " + strings.Join(ibmi.RecoveryPointSources(), "; ") +
+		". If they disagree, the oldest receiver is used."
 }
 
 // LogSpace implements [platform.SpaceReader].

@@ -19,21 +19,13 @@ import (
 // Driver implements [platform.Driver].
 type Driver struct{}
 
-// Info describes Multiplatforms.
-func (Driver) Info() platform.Info {
-	return platform.Info{
-		MarksArchived: true, RemovesSegments: true, ShortNames: true,
-		MediaPoint: true, LogFiles: true, Script: platform.ShellScript,
-		ManualCheck: "see RECLOG (restart) and MEDIALOG (media recovery) in DISPLAY " +
-			"QMSTATUS LOG. Extents before the older of the two are superfluous; compare extent " +
-			"numbers, never file times. If the queue manager is unavailable, use the newest " +
-			"AMQ7467 (restart) and AMQ7468 (media recovery) in AMQERR01.LOG; both must be " +
-			"present (IBM MQ documentation, \"Determining superfluous log files\").",
-		RestartPointHint: "find the unit of work that pins the restart point " +
-			"(DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI, dspmqtrn -a) and end it",
-		MediaPointHint: "find the object that pins the media recovery point (DISPLAY QSTATUS(*) MEDIALOG) " +
-			"and record its media image (rcdmqimg); this first needs free space in the log",
-	}
+// ManualCheck implements [platform.Driver].
+func (Driver) ManualCheck() string {
+	return "see RECLOG (restart) and MEDIALOG (media recovery) in DISPLAY " +
+		"QMSTATUS LOG. Extents before the older of the two are superfluous; compare extent " +
+		"numbers, never file times. If the queue manager is unavailable, use the newest " +
+		"AMQ7467 (restart) and AMQ7468 (media recovery) in AMQERR01.LOG; both must be " +
+		"present (IBM MQ documentation, \"Determining superfluous log files\")."
 }
 
 // LogSpace implements [platform.SpaceReader].

@@ -16,7 +16,6 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
-	"github.com/mqhk/mqhk/policies"
 )
 
 // Driver implements [platform.Driver] and [platform.Tracker].
@@ -24,18 +23,10 @@ type Driver struct{ platform.OpaqueIdentity }
 
 var _ platform.Tracker = Driver{}
 
-// Info describes z/OS. See [platform.Info] for the meaning of each field.
-func (Driver) Info() platform.Info {
-	return platform.Info{
-		Migrates: true, ObserveOnDemand: true, StablePositions: true, SharingGroups: true, TranscriptsUseLocalState: true,
-		Samples: true, Script: platform.JCLScript,
-		ManualCheck: "run DISPLAY USAGE TYPE(DATASET) and DISPLAY CFSTATUS(*) " +
-			"TYPE(BACKUP) on every member, and see the log ranges in the CSQJU004 output.",
-		OptIn: map[sdk.Kind]string{
-			sdk.KindDelete:  policies.AllowDeleteArchiveLogs,
-			sdk.KindArchive: policies.AllowMigrateArchiveLogs,
-		},
-	}
+// ManualCheck implements [platform.Driver].
+func (Driver) ManualCheck() string {
+	return "run DISPLAY USAGE TYPE(DATASET) and DISPLAY CFSTATUS(*) " +
+		"TYPE(BACKUP) on every member, and see the log ranges in the CSQJU004 output."
 }
 
 // Observe reads the archive logs of all members of a queue-sharing group, or of a

@@ -14,8 +14,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
@@ -79,7 +77,7 @@ func planBlocker(g summary.Group, plan record.Target) string {
 // (outcome "skipped") is not remedial.
 func isRemedial(plan record.Target) bool {
 	return summary.HasNoLog(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
-		return sdk.Kind(a.Kind) != sdk.KindCommand || summary.Outcome(a) != sdk.Planned
+		return a.Kind != sdk.KindCommand || summary.Outcome(a) != sdk.Planned
 	})
 }
 
@@ -91,7 +89,7 @@ func planLanguage(plan record.Target) mq.Language {
 			return mq.Language(action.Language)
 		}
 	}
-	if drivers.Info(plan.Platform).Script == platform.CLScript {
+	if mq.Platform(plan.Platform) == mq.IBMi {
 		return mq.CL
 	}
 	return mq.MQSC
@@ -101,10 +99,10 @@ func planLanguage(plan record.Target) mq.Language {
 // Multiplatforms, JCL on z/OS, and otherwise the language of the commands.
 func (wr *writer) setDialect(plan record.Target) {
 	wr.syntax, wr.isShell, wr.isPowerShell, wr.isJCL = commentSyntaxFor(planLanguage(plan)), false, false, false
-	switch drivers.Info(plan.Platform).Script {
-	case platform.ShellScript:
+	switch mq.Platform(plan.Platform) {
+	case mq.Multiplatforms:
 		wr.syntax, wr.isShell, wr.isPowerShell = hashComment, true, plan.Windows
-	case platform.JCLScript:
+	case mq.ZOS:
 		wr.syntax, wr.isJCL = jclComment, true
 	}
 }
@@ -169,7 +167,7 @@ func (wr *writer) writeInstructions(plan record.Target) {
 	case wr.isJCL:
 		wr.writeJCLInstructions(plan)
 	}
-	if drivers.Info(plan.Platform).Script != platform.CLScript {
+	if mq.Platform(plan.Platform) != mq.IBMi {
 		return
 	}
 	// DLTJRNRCV deletes a journal receiver. AMQJRNINF is the object in which MQ names the
@@ -184,7 +182,7 @@ func (wr *writer) writeInstructions(plan record.Target) {
 		}
 	}
 	for _, action := range plan.Actions {
-		if sdk.Kind(action.Kind) == sdk.KindArchive {
+		if action.Kind == sdk.KindArchive {
 			wr.writeComment("mqhk knows about manual copies only if a STORE response lists them. " +
 				"Otherwise the next plan reports those receivers as lost.")
 			return

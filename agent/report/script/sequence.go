@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
@@ -35,7 +34,7 @@ const inStoreReason = "in-store"
 
 func newSequence(plan record.Target) sequence {
 	s := sequence{
-		actions: plan.Actions, usesFiles: drivers.Info(plan.Platform).LogFiles,
+		actions: plan.Actions, usesFiles: mq.Platform(plan.Platform) == mq.Multiplatforms,
 		byID: map[string]int{}, archiveActions: map[segmentKey][]int{}, needsStoreCopy: map[segmentKey]bool{},
 		done: make([]bool, len(plan.Actions)), firstBlocked: map[string]string{},
 	}
@@ -46,7 +45,7 @@ func newSequence(plan record.Target) sequence {
 	}
 	for i, action := range plan.Actions {
 		s.byID[action.ID] = i
-		if kind := sdk.Kind(action.Kind); kind == sdk.KindArchive || kind == sdk.KindMarkArchived {
+		if kind := action.Kind; kind == sdk.KindArchive || kind == sdk.KindMarkArchived {
 			key := segmentKey{action.QueueManager, action.Object}
 			s.archiveActions[key] = append(s.archiveActions[key], i)
 		}
@@ -67,7 +66,7 @@ func (s sequence) dependencies(i int) (indexes []int, unknownID string) {
 		}
 		indexes = append(indexes, j)
 	}
-	if sdk.Kind(action.Kind) == sdk.KindDelete {
+	if action.Kind == sdk.KindDelete {
 		indexes = append(indexes, s.archiveActions[segmentKey{action.QueueManager, action.Object}]...)
 	}
 	return indexes, unknownID
@@ -106,11 +105,11 @@ func (s sequence) blocker(i int) string {
 		return "mqhk has already done this."
 	case state != sdk.Planned:
 		return fmt.Sprintf("mqhk attempted or skipped this action (%s); check the system first.", state)
-	case action.Command == "" && s.usesFiles && sdk.Kind(action.Kind) == sdk.KindArchive:
+	case action.Command == "" && s.usesFiles && action.Kind == sdk.KindArchive:
 		return "only mqhk can archive and verify this file: use mqhk run --apply. A " +
 			"manual copy has no manifest in the store, so mqhk cannot restore it."
 	case action.Command == "":
-		return noCommandReason(sdk.Kind(action.Kind))
+		return noCommandReason(action.Kind)
 	}
 	for _, text := range statements(action) {
 		if reason := statementBlocker(mq.Language(action.Language), text); reason != "" {
@@ -135,7 +134,7 @@ func (s sequence) blocker(i int) string {
 // copy is verified, which a script cannot do.
 func (s sequence) deleteBlocker(i int) string {
 	action := s.actions[i]
-	if sdk.Kind(action.Kind) != sdk.KindDelete {
+	if action.Kind != sdk.KindDelete {
 		return ""
 	}
 	name := action.Object[strings.LastIndexByte(action.Object, '/')+1:]
@@ -152,7 +151,7 @@ func (s sequence) deleteBlocker(i int) string {
 // script. A delete that is not done blocks all later deletes for its queue manager.
 func (s sequence) setDone(i int, done bool) {
 	action := s.actions[i]
-	if s.done[i] = done; done || sdk.Kind(action.Kind) != sdk.KindDelete {
+	if s.done[i] = done; done || action.Kind != sdk.KindDelete {
 		return
 	}
 	if s.firstBlocked[action.QueueManager] == "" {

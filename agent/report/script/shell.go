@@ -48,14 +48,14 @@ func (wr *writer) writeShellInstructions(plan record.Target) {
 	}
 	wr.writeComment(howToRun + " on the host of " + plan.Name + ", as a member of group mqm, with runmqsc in PATH (setmqenv). It stops at the first failed command or missing extent.")
 	for _, action := range plan.Actions {
-		if kind := sdk.Kind(action.Kind); kind == sdk.KindDelete {
+		if kind := action.Kind; kind == sdk.KindDelete {
 			wr.writeComment("First check that RECLOG and MEDIALOG in DISPLAY QMSTATUS have not moved back since they " +
 				"were observed, and that the queue manager has not been restored or re-created.")
 			break
 		}
 	}
 	for _, action := range plan.Actions {
-		if kind := sdk.Kind(action.Kind); kind == sdk.KindArchive || kind == sdk.KindMarkArchived {
+		if kind := action.Kind; kind == sdk.KindArchive || kind == sdk.KindMarkArchived {
 			wr.writeComment("Archive actions and everything that depends on them are commented out, because mqhk archive " +
 				"restore can restore only copies that mqhk made. Use mqhk run --apply to perform them.")
 			return
@@ -83,7 +83,7 @@ func shellBlocker(action record.Action) string {
 	default:
 		return action.Language + " commands cannot be run from a shell."
 	}
-	switch sdk.Kind(action.Kind) {
+	switch action.Kind {
 	case sdk.KindMarkArchived: // SET LOG ARCHIVED
 		return "the queue manager may reuse the extent immediately, so its copy must be verified first: use mqhk run --apply."
 	case sdk.KindDelete:
@@ -104,7 +104,7 @@ func quotePath(path string) (string, bool) {
 // writeShellStatements writes the statements of an action. MQSC is piped to runmqsc,
 // whose exit code reports failure. A delete first checks that the extent exists.
 func (wr *writer) writeShellStatements(language mq.Language, action record.Action) {
-	if sdk.Kind(action.Kind) == sdk.KindDelete {
+	if action.Kind == sdk.KindDelete {
 		word, _ := quotePath(action.Object)
 		wr.writeLine("extent " + word)
 	}
@@ -142,7 +142,7 @@ func powerShellBlocker(action record.Action) string {
 // writePowerShellStatements writes the statements of an action. PowerShell ignores the
 // exit code of a program unless the script checks it.
 func (wr *writer) writePowerShellStatements(language mq.Language, action record.Action) {
-	isDelete := sdk.Kind(action.Kind) == sdk.KindDelete
+	isDelete := action.Kind == sdk.KindDelete
 	if isDelete {
 		wr.writeLine("Assert-Extent " + shell.PowerShellString(action.Object))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // shellEnv is a temporary directory in which tests run the generated shell scripts. It
@@ -55,9 +56,9 @@ func (e shellEnv) path(number int) string {
 // depends on all earlier deletes, and every action depends on any earlier archive action
 // for the same extent.
 func (e shellEnv) addAction(target *record.Target, kind, language string, number int, command string) {
-	action := record.Action{ID: fmt.Sprintf("%s-%d", kind, number), Kind: kind, QueueManager: "QM1", Language: language, Object: e.path(number), Command: command}
+	action := record.Action{ID: fmt.Sprintf("%s-%d", kind, number), Kind: sdk.Kind(kind), QueueManager: "QM1", Language: language, Object: e.path(number), Command: command}
 	for _, earlier := range target.Actions {
-		if kind == earlier.Kind && kind == "delete" || earlier.Kind == "archive" && earlier.Object == action.Object {
+		if kind == string(earlier.Kind) && kind == "delete" || earlier.Kind == "archive" && earlier.Object == action.Object {
 			action.After = append(action.After, earlier.ID)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -82,7 +81,7 @@ type Decision struct {
 // [*ledger.LeaseHeldError] or [operation.ErrNoLedger], or comes from the connection, a
 // store, the ledger or the context.
 func Run(ctx context.Context, opts Options) ([]Decision, error) {
-	if drivers.For(opts.Target).Info().Migrates { // z/OS migrates its logs instead of using stores
+	if opts.Target.Platform == mq.ZOS { // z/OS migrates its logs instead of using stores
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	p := &opts
@@ -265,8 +264,8 @@ func (p *Options) addActions(decisions []Decision) {
 		switch d.Step {
 		case Delete:
 			t.Actions = append(t.Actions, record.Action{
-				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(sdk.KindDelete), Object: copyName(d.Copy),
-				QueueManager: p.Target.ManagerName(), After: []string{}, Reason: d.Reason, Outcome: string(sdk.Planned),
+				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: sdk.KindDelete, Object: copyName(d.Copy),
+				QueueManager: p.Target.ManagerName(), After: []string{}, Reason: d.Reason, Outcome: sdk.Planned,
 			})
 		case Mark:
 			t.Objects = append(t.Objects, record.Object{
@@ -298,9 +297,9 @@ func (p *Options) finishRecord(decisions []Decision, err error) {
 	}
 	actions := rec.Targets[0].Actions
 	for i := range actions {
-		actions[i].Outcome, actions[i].Evidence = string(sdk.Done), "deleted from the store"
+		actions[i].Outcome, actions[i].Evidence = sdk.Done, "deleted from the store"
 		if !deleted[actions[i].Object] {
-			actions[i].Outcome, actions[i].Evidence = string(sdk.Skipped), "not deleted"
+			actions[i].Outcome, actions[i].Evidence = sdk.Skipped, "not deleted"
 		}
 	}
 	rec.Run.Outcome = operation.Applied

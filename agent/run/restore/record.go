@@ -8,7 +8,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -38,11 +37,11 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 	}
 	for i, result := range results {
 		action := record.Action{
-			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(sdk.KindCommand), Object: result.Name(), QueueManager: result.Segment.QueueManager,
-			After: []string{}, Reason: "requested by " + r.Owner(), Outcome: string(result.State), Evidence: result.Evidence,
+			ID: fmt.Sprintf("restore-%d", i+1), Kind: sdk.KindCommand, Object: result.Name(), QueueManager: result.Segment.QueueManager,
+			After: []string{}, Reason: "requested by " + r.Owner(), Outcome: result.State, Evidence: result.Evidence,
 		}
 		// On IBM i the statements create a save file, restore from it, and delete it.
-		if len(result.Statements) > 1 && drivers.For(r.Target).Info().SaveFiles {
+		if len(result.Statements) > 1 {
 			action.Language, action.Prepare, action.Command = "CL", result.Statements[:1], result.Statements[1]
 		}
 		t.Actions = append(t.Actions, action)
@@ -54,7 +53,7 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 func finishRecord(rec *record.Record, results []Result, now time.Time) {
 	for i, result := range results {
 		action := &rec.Targets[0].Actions[i]
-		action.Outcome, action.Evidence = string(result.State), result.Evidence
+		action.Outcome, action.Evidence = result.State, result.Evidence
 	}
 	rec.Run.Outcome = restoreOutcome(results)
 	rec.Run.Finished = now.Format(time.RFC3339)
@@ -121,8 +120,8 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 			}
 		}
 		for k := range t.Actions {
-			if a := &t.Actions[k]; a.Outcome == string(sdk.Planned) {
-				a.Outcome, a.Evidence = string(sdk.Unknown), "the restore was interrupted; check the list of segments to see whether it exists"
+			if a := &t.Actions[k]; a.Outcome == sdk.Planned {
+				a.Outcome, a.Evidence = sdk.Unknown, "the restore was interrupted; check the list of segments to see whether it exists"
 			}
 		}
 	}

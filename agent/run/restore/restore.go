@@ -78,7 +78,7 @@ type Result struct {
 // [connect.ErrNotLocal] or [*ledger.LeaseHeldError], or comes from the connection or the context.
 // Other ledger errors are logged and never stop a restore.
 func Run(ctx context.Context, opts Options) ([]Result, error) {
-	if drivers.For(opts.Target).Info().Migrates { // z/OS migrates its logs instead of using stores
+	if opts.Target.Platform == mq.ZOS { // z/OS migrates its logs instead of using stores
 		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	r := &restorer{Options: opts}

@@ -5,9 +5,9 @@ package summary
 import (
 	"cmp"
 
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -95,7 +95,7 @@ type NamedPoint struct {
 func RecoveryPoints(target record.Target) []NamedPoint {
 	recovery := target.Recovery
 	points := []NamedPoint{{"restart", recovery.Restart}, {"media", recovery.Media}}
-	if !drivers.Info(target.Platform).MediaPoint && recovery.Media == nil {
+	if mq.Platform(target.Platform) == mq.ZOS && recovery.Media == nil {
 		points = points[:1]
 	}
 	// Needs may repeat the restart and media recovery points; list each only once.
@@ -129,5 +129,5 @@ func FailureLabel(target record.Target) string {
 
 // Outcome returns the state of an action, which is Planned if none was recorded.
 func Outcome(action record.Action) sdk.State {
-	return cmp.Or(sdk.State(action.Outcome), sdk.Planned)
+	return cmp.Or(action.Outcome, sdk.Planned)
 }

@@ -32,7 +32,7 @@ func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention p
 		return Snapshot{}, err
 	}
 	s := New(observed)
-	s.Identity, s.StablePositions = driver, driver.Info().StablePositions
+	s.Identity, s.StablePositions = driver, target.Platform == mq.ZOS
 	return s, nil
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/core/mq"
@@ -48,7 +47,7 @@ output to --transcript to generate the full job.`,
 			}
 			firstGroupFlag := slices.IndexFunc(groupFlagNames, cmd.Flags().Changed) // -1 if none was given
 			switch {
-			case drivers.For(mq.Target{Platform: platform}).Info().SharingGroups:
+			case platform == mq.ZOS:
 				warnings, err := options.SetGroup(cmd.Context(), group)
 				for _, warning := range warnings {
 					a.Log.Warn("names missing from the transcript", "why", warning)

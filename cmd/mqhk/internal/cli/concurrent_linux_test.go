@@ -118,7 +118,7 @@ func (ct *crashTest) waitOutcome(p *process) (outcome, reason string) {
 			outcome, reason = "refused", target.Error
 		}
 		for _, a := range target.Actions {
-			if a.Outcome == string(sdk.Done) {
+			if a.Outcome == sdk.Done {
 				outcome = "worked"
 			}
 		}

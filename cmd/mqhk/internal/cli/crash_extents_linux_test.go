@@ -233,7 +233,7 @@ func (ect *extentCrashTest) checkHistory(outcomes ...string) {
 		ect.must(json.Unmarshal([]byte(ect.mqhk("history", run.ID, "--format", "json")), &rec))
 		for _, t := range rec.Targets {
 			for _, a := range t.Actions {
-				if a.Kind == string(sdk.KindDelete) && slices.Contains(outcomes, a.Outcome) {
+				if a.Kind == sdk.KindDelete && slices.Contains(outcomes, string(a.Outcome)) {
 					named[filepath.Base(a.Object)] = run.ID
 				}
 			}

@@ -99,7 +99,7 @@ func runExitError(record record.Record, failOn string) error {
 			failed, incomplete = true, true
 		}
 		for _, action := range target.Actions {
-			switch sdk.State(action.Outcome) {
+			switch action.Outcome {
 			case sdk.Done:
 				done = true
 			case sdk.Failed, sdk.Unknown:

@@ -7,6 +7,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // If several exit codes apply to a run, the first of ExitPlugin, ExitFailed and
@@ -15,7 +16,7 @@ func TestRunExitError(t *testing.T) {
 	targetWithOutcomes := func(outcomes ...string) record.Target {
 		var target record.Target
 		for _, o := range outcomes {
-			target.Actions = append(target.Actions, record.Action{Outcome: o})
+			target.Actions = append(target.Actions, record.Action{Outcome: sdk.State(o)})
 		}
 		return target
 	}

@@ -203,7 +203,7 @@ func (n *zosNightsTest) collectRun(scheduled daemon.ScheduledRun, record record.
 	isFirstRun := func(f finding.Finding) bool { return f.Code == finding.FirstRun }
 	if t := record.Targets[0]; !slices.ContainsFunc(t.Findings, isFirstRun) {
 		for _, a := range t.Actions {
-			if a.Outcome == string(sdk.Done) {
+			if a.Outcome == sdk.Done {
 				n.done = append(n.done, doneCommand{scheduled.At, a.QueueManager, a.Command})
 			}
 		}

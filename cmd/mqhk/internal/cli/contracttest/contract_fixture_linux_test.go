@@ -247,7 +247,7 @@ func (s *system) observe(t *testing.T) state {
 
 func describeActions(target record.Target) (actions []string) {
 	for _, a := range target.Actions {
-		actions = append(actions, strings.Join([]string{a.Kind, a.Object, a.QueueManager, a.Command}, " | "))
+		actions = append(actions, strings.Join([]string{string(a.Kind), a.Object, a.QueueManager, a.Command}, " | "))
 	}
 	return actions
 }

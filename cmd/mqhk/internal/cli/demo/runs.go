@@ -91,7 +91,7 @@ func CheckRun(record record.Record) error {
 		}
 	}
 	for _, a := range t.Actions {
-		if a.Outcome != string(sdk.Done) {
+		if a.Outcome != sdk.Done {
 			return fmt.Errorf("%s: %s %s: %s: %s", t.Name, a.Kind, a.Object, a.Outcome, a.Evidence)
 		}
 	}
@@ -154,11 +154,11 @@ func describeBackups(t record.Target) string {
 // the fullest SMDS or, if the run changed any, the fullest of the changed ones.
 func describeDataSets(t record.Target) string {
 	text, highestPercent := "no shared message data sets", -1
-	hasCommands := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(sdk.KindCommand) })
+	hasCommands := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindCommand })
 	for _, o := range t.Objects {
 		usedPercent, err := strconv.Atoi(o.Attributes["used_percent"])
 		actionIndex := slices.IndexFunc(t.Actions, func(a record.Action) bool {
-			return a.Kind == string(sdk.KindCommand) && a.Object == o.Name+"/"+o.Owner
+			return a.Kind == sdk.KindCommand && a.Object == o.Name+"/"+o.Owner
 		})
 		// Skip a data set that is not the fullest so far, or that the run left unchanged
 		// while it changed others.

@@ -243,7 +243,7 @@ func (s *site) checkNothingRepeated(target string, rounds int) {
 		must(s.t, err)
 		for _, t := range rec.Targets {
 			for _, action := range t.Actions {
-				if name := action.Kind + " " + action.Object; action.Outcome == "done" || action.Kind == "delete" && action.Outcome == "failed" {
+				if name := string(action.Kind) + " " + action.Object; action.Outcome == "done" || action.Kind == "delete" && action.Outcome == "failed" {
 					if attempted[name] {
 						s.t.Errorf("%s: %s was repeated", target, name)
 					}
