@@ -17,9 +17,8 @@ func suggest(word string, known []string) string {
 		return "none is defined"
 	case len(known) <= 12:
 		return "expected one of " + strings.Join(slices.Sorted(slices.Values(known)), ", ")
-	default:
-		return ""
 	}
+	return ""
 }
 
 // closestWord returns the known word with the smallest edit distance from word. It

@@ -38,26 +38,26 @@ type runbookFact struct{ Label, Value, Note string }
 
 func (r Runbook) facts() []runbookFact {
 	facts := []runbookFact{{"Method", string(r.Method), "for " + strings.Join(r.Members, ", ")}}
-	if r.Loss == nil {
+	if r.DataLoss == nil {
 		return facts
 	}
-	point := runbookFact{"Recovery point", "ENDRBA=" + r.Point.RBA.String(), "time " + formatUTC(r.Point.At)}
+	point := runbookFact{"Recovery point", "ENDRBA=" + r.RecoveryPoint.EndRBA.String(), "time " + formatUTC(r.RecoveryPoint.At)}
 	if r.Group != "" {
-		point.Value = "ENDLRSN=" + r.Point.LRSN.String()
+		point.Value = "ENDLRSN=" + r.RecoveryPoint.EndLRSN.String()
 	}
 	loss := runbookFact{"Data-loss window", "unknown", "give the time of the disaster with --lost-at"}
 	switch {
-	case r.Point.At.IsZero():
+	case r.RecoveryPoint.At.IsZero():
 		loss.Note = "the recovery point has no time"
-	case r.Loss.TotalSeconds != nil:
-		until := r.Point.At.Add(time.Duration(*r.Loss.TotalSeconds * float64(time.Second))).Round(time.Millisecond)
-		loss.Value, loss.Note = formatSeconds(*r.Loss.TotalSeconds), "if the primary site is lost at "+formatUTC(until)
+	case r.DataLoss.TotalSeconds != nil:
+		until := r.RecoveryPoint.At.Add(time.Duration(*r.DataLoss.TotalSeconds * float64(time.Second))).Round(time.Millisecond)
+		loss.Value, loss.Note = formatSeconds(*r.DataLoss.TotalSeconds), "if the primary site is lost at "+formatUTC(until)
 	case r.Group != "":
-		loss.Value = "at least " + formatSeconds(r.Loss.DiscardedSeconds)
+		loss.Value = "at least " + formatSeconds(r.DataLoss.DiscardedSeconds)
 	}
 	facts = append(facts, point, loss)
 	if r.Group != "" {
-		facts = append(facts, runbookFact{"Shipped log discarded", formatSeconds(r.Loss.DiscardedSeconds), "from the recovery point to the latest end of log"})
+		facts = append(facts, runbookFact{"Shipped log discarded", formatSeconds(r.DataLoss.DiscardedSeconds), "from the recovery point to the latest end of log"})
 	}
 	return facts
 }

@@ -97,14 +97,14 @@ func (b *builder) findPoint() {
 	if len(members) == 0 {
 		return
 	}
-	first, point := members[0], &b.book.Point
+	first, point := members[0], &b.book.RecoveryPoint
 	var latest time.Time
 	for _, m := range members {
 		end, ok := m.last.EndLRSN.Time()
 		if !ok {
 			end = m.last.EndTime
 		}
-		m.timeline = Timeline{Member: m.Name, Archive: slices.Concat(m.newest[:]...)[0].DataSet, EndRBA: m.last.End, EndLRSN: m.last.EndLRSN, End: end}
+		m.timeline = Timeline{Member: m.Name, NewestArchive: slices.Concat(m.newest[:]...)[0].DataSet, EndRBA: m.last.End, EndLRSN: m.last.EndLRSN, End: end}
 		switch order, ok := m.last.EndLRSN.Compare(first.last.EndLRSN); {
 		case !ok && b.Group != "":
 			b.refusePrint(m, m.last.Line, "print all BSDSs with the same version of CSQJU004", "its LRSNs have %d bytes, but those of %s have %d", m.last.EndLRSN.Width(), first.Name, first.last.EndLRSN.Width())
@@ -117,19 +117,19 @@ func (b *builder) findPoint() {
 	}
 	var err error
 	if point.At = first.timeline.End; b.Group != "" {
-		point.LRSN, _ = first.last.EndLRSN.Sub(1) // readPrint rejected zero
-	} else if point.RBA, err = first.last.End.Add(1); err != nil {
+		point.EndLRSN, _ = first.last.EndLRSN.Sub(1) // readPrint rejected zero
+	} else if point.EndRBA, err = first.last.End.Add(1); err != nil {
 		b.refusePrint(first, first.last.Line, "recover to an older archive log, then convert a version 1 BSDS with CSQJUCNV", "ENDRBA would be %s plus 1, which does not fit the BSDS", first.last.End)
 	}
-	b.book.Window.To, b.book.Loss = point.At, &Loss{}
+	b.book.Window.To, b.book.DataLoss = point.At, &Loss{}
 	if point.At.IsZero() {
 		b.unchecked("The print has no time for the end of the log, so the data-loss window is unknown.")
 		return
 	}
-	b.book.Loss.DiscardedSeconds = latest.Sub(point.At).Seconds()
+	b.book.DataLoss.DiscardedSeconds = latest.Sub(point.At).Seconds()
 	if !b.Disaster.IsZero() {
-		total := max(b.Disaster.Sub(point.At).Seconds(), b.book.Loss.DiscardedSeconds)
-		b.book.Loss.TotalSeconds = &total
+		total := max(b.Disaster.Sub(point.At).Seconds(), b.book.DataLoss.DiscardedSeconds)
+		b.book.DataLoss.TotalSeconds = &total
 	}
 }
 
@@ -142,7 +142,7 @@ func (b *builder) checkPageSets() {
 	}
 	for _, m := range b.membersWithLog() {
 		b.requireLog(m, m.from, "restart")
-		b.requireLog(m, m.rbaAt(b.book.Point.LRSN), "restart")
+		b.requireLog(m, m.rbaAt(b.book.RecoveryPoint.EndLRSN), "restart")
 		pageSets := slices.Clone(m.PageSets)
 		if len(pageSets) == 0 {
 			pageSets = []PageSet{{DataSet: "each page set"}}
@@ -185,20 +185,20 @@ func (b *builder) addEvent(events *[]Event, name string, at time.Time) {
 // checkEnd checks that a backup in the log of m ended before the recovery point. It uses
 // the most exact of the known positions.
 func (b *builder) checkEnd(m *member, what string, backup Backup, fix string) {
-	point, rba := b.book.Point, cmp.Or(backup.End, backup.Start)
+	point, rba := b.book.RecoveryPoint, cmp.Or(backup.End, backup.Start)
 	var log bsds.Log
 	if entries := m.listed.Containing(m.sameWidth(rba)); len(entries) > 0 {
 		log = entries[0].Log
 	}
-	order, byLRSN := backup.EndLRSN.Compare(point.LRSN)
+	order, byLRSN := backup.EndLRSN.Compare(point.EndLRSN)
 	switch {
 	case rba.Value() > m.last.End.Value():
 		b.refuse(m.Name, fix, "%s (RBA %s) is newer than the end of the archived log (RBA %s)", what, rba, m.last.End)
-	case order > 0 || point.LRSN.Before(log.StartLRSN):
-		b.refuse(m.Name, fix, "%s (LRSN %s) is not before the recovery point (LRSN %s)", what, cmp.Or(backup.EndLRSN, log.StartLRSN), point.LRSN)
-	case backup.EndLRSN.Known() && point.LRSN.Known() && !byLRSN:
-		b.refuse(m.Name, "specify it with as many digits as in the print", "the LRSN of %s has %d bytes, but the print has %d", what, backup.EndLRSN.Width(), point.LRSN.Width())
-	case byLRSN, backup.End.Known() && (b.Group == "" || isLRSN(log.EndLRSN) && log.EndLRSN.Value() <= point.LRSN.Value()+1):
+	case order > 0 || point.EndLRSN.Before(log.StartLRSN):
+		b.refuse(m.Name, fix, "%s (LRSN %s) is not before the recovery point (LRSN %s)", what, cmp.Or(backup.EndLRSN, log.StartLRSN), point.EndLRSN)
+	case backup.EndLRSN.Known() && point.EndLRSN.Known() && !byLRSN:
+		b.refuse(m.Name, "specify it with as many digits as in the print", "the LRSN of %s has %d bytes, but the print has %d", what, backup.EndLRSN.Width(), point.EndLRSN.Width())
+	case byLRSN, backup.End.Known() && (b.Group == "" || isLRSN(log.EndLRSN) && log.EndLRSN.Value() <= point.EndLRSN.Value()+1):
 	case backup.At.IsZero() || point.At.IsZero():
 		b.unchecked("%s: %s must have ended before the recovery point.", m.Name, what)
 	case backup.At.Truncate(time.Second).After(point.At):
@@ -306,7 +306,7 @@ func (b *builder) checkStructureBackup(s Structure) {
 	// Without StartLRSN, the backup started between the start of the archive log that holds
 	// it and its own end. Only a gap after its end is certain to matter.
 	earliest, latest := s.Backup.StartLRSN, s.Backup.StartLRSN
-	if entries := owner.listed.Containing(owner.sameWidth(s.Backup.Start)); latest.Width() != b.book.Point.LRSN.Width() && len(entries) > 0 {
+	if entries := owner.listed.Containing(owner.sameWidth(s.Backup.Start)); latest.Width() != b.book.RecoveryPoint.EndLRSN.Width() && len(entries) > 0 {
 		earliest, latest = entries[0].Log.StartLRSN, entries[0].Log.EndLRSN
 		if at, ok := bsds.LRSNAt(s.Backup.At); ok && at.Before(latest) {
 			latest = at

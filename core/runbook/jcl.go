@@ -229,9 +229,9 @@ func (b *builder) changeStatements(m *member) string {
 
 func (b *builder) restartParameter() string {
 	if b.Group != "" {
-		return "ENDLRSN=" + b.book.Point.LRSN.String()
+		return "ENDLRSN=" + b.book.RecoveryPoint.EndLRSN.String()
 	}
-	return "ENDRBA=" + shortRBA(b.book.Point.RBA)
+	return "ENDRBA=" + shortRBA(b.book.RecoveryPoint.EndRBA)
 }
 
 // shortRBA omits leading zero bytes. It keeps two bytes, because CSQJU003 checks the last

@@ -27,9 +27,9 @@ type Runbook struct {
 	Method  Method   `json:"method"`
 
 	// Point, Window and Loss are set for the method Logs only.
-	Point  Point  `json:"recovery_point,omitzero"`
-	Window Window `json:"window,omitzero"`
-	Loss   *Loss  `json:"data_loss,omitempty"`
+	RecoveryPoint Point  `json:"recovery_point,omitzero"`
+	Window        Window `json:"window,omitzero"`
+	DataLoss      *Loss  `json:"data_loss,omitempty"`
 
 	MustMatch []string `json:"must_match"` // what must be the same at both sites
 	Warnings  []string `json:"warnings"`
@@ -39,9 +39,9 @@ type Runbook struct {
 
 // Point is the recovery point: an RBA for a single queue manager, an LRSN for a group.
 type Point struct {
-	RBA  bsds.RBA  `json:"end_rba,omitzero"`
-	LRSN bsds.LRSN `json:"end_lrsn,omitzero"`
-	At   time.Time `json:"at,omitzero"`
+	EndRBA  bsds.RBA  `json:"end_rba,omitzero"`
+	EndLRSN bsds.LRSN `json:"end_lrsn,omitzero"`
+	At      time.Time `json:"at,omitzero"`
 }
 
 // Window is the period in which a recovery point can lie. Unknown times are zero.
@@ -56,7 +56,7 @@ type Timeline struct {
 	Member           string    `json:"member"`
 	PageSetBackups   []Event   `json:"page_set_backups,omitempty"`
 	StructureBackups []Event   `json:"structure_backups,omitempty"`
-	Archive          string    `json:"newest_archive"`
+	NewestArchive    string    `json:"newest_archive"`
 	EndRBA           bsds.RBA  `json:"end_rba"`
 	EndLRSN          bsds.LRSN `json:"end_lrsn,omitzero"`
 	End              time.Time `json:"end,omitzero"`

@@ -80,7 +80,7 @@ func TestRecoveryLRSN(t *testing.T) {
 			wantText(t, bsdsJob(book, name), "CRESTART CREATE,ENDLRSN="+want+"\n")
 		}
 		if want == "B7133C7222C4" {
-			wantText(t, fmt.Sprintf("%s, %.2f", book.Point.At, book.Loss.DiscardedSeconds), "2002-01-22 12:39:01.9", ", 221.24")
+			wantText(t, fmt.Sprintf("%s, %.2f", book.RecoveryPoint.At, book.DataLoss.DiscardedSeconds), "2002-01-22 12:39:01.9", ", 221.24")
 		}
 	}
 }
@@ -265,7 +265,7 @@ func TestGolden(t *testing.T) {
 
 // format shows every field of a runbook.
 func format(book runbook.Runbook) string {
-	lines := []string{fmt.Sprint(book.Group, book.Members, book.Method), fmt.Sprintf("point %v", book.Point), fmt.Sprintf("window %v to %v", book.Window.From, book.Window.To)}
+	lines := []string{fmt.Sprint(book.Group, book.Members, book.Method), fmt.Sprintf("point %v", book.RecoveryPoint), fmt.Sprintf("window %v to %v", book.Window.From, book.Window.To)}
 	list := func(label string, items []string) {
 		for _, item := range items {
 			lines = append(lines, label+": "+item)
@@ -274,8 +274,8 @@ func format(book runbook.Runbook) string {
 	for _, timeline := range book.Window.Timelines {
 		lines = append(lines, fmt.Sprint(timeline))
 	}
-	if book.Loss != nil && book.Loss.TotalSeconds != nil {
-		lines = append(lines, fmt.Sprintf("loss %g s, in total %g s", book.Loss.DiscardedSeconds, *book.Loss.TotalSeconds))
+	if book.DataLoss != nil && book.DataLoss.TotalSeconds != nil {
+		lines = append(lines, fmt.Sprintf("loss %g s, in total %g s", book.DataLoss.DiscardedSeconds, *book.DataLoss.TotalSeconds))
 	}
 	list("match", book.MustMatch)
 	list("warning", book.Warnings)

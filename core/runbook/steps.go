@@ -216,7 +216,7 @@ func (b *builder) addStart(m *member) {
 	step := Step{ID: "start", Member: m.Name, Title: "Start " + m.Name, Commands: []string{m.Prefix + " START QMGR"},
 		Text: "Add PARM(name) if the system parameter module is not CSQZPARM."}
 	if b.Method == Logs {
-		rba := b.book.Point.RBA.String()
+		rba := b.book.RecoveryPoint.EndRBA.String()
 		step.Text += " Reply Y to CSQJ245D, with its reply number in place of nn. This discards the log after the recovery point."
 		if b.Group != "" {
 			rba = "rba"

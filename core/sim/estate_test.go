@@ -169,7 +169,7 @@ func TestPowerFailureOnIBMi(t *testing.T) {
 		if !e.Now().Equal(saved.Until) { // data may have been written up to that time
 			t.Errorf("clock = %s, want the end of the step, %s", e.Now(), saved.Until)
 		}
-		if got := e.Status().Managers[0].State; got != ibmi.Crashed {
+		if got := e.Status().QueueManagers[0].State; got != ibmi.Crashed {
 			t.Errorf("state after the power failure = %s, want crashed", got)
 		}
 		if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)"); err != nil {
@@ -221,7 +221,7 @@ func TestFailedResumeCrashesOneManager(t *testing.T) {
 		if len(e.Problems()) != 1 || !strings.Contains(e.Problems()[0].Error(), "ORDERS") {
 			t.Errorf("problems = %v, want one about ORDERS", e.Problems())
 		}
-		states := e.Status().Managers
+		states := e.Status().QueueManagers
 		if states[0].State != ibmi.Crashed || states[1].State != ibmi.Running {
 			t.Errorf("states = %s and %s, want crashed and running", states[0].State, states[1].State)
 		}

@@ -75,13 +75,13 @@ func (f *ibmiFixture) put(size int) error {
 func TestIBMiFaults(t *testing.T) {
 	cases := map[string][]ibmiFaultCase{
 		"crash": {{nil, func(f *ibmiFixture) {
-			if got := f.estate.Status().Managers[0]; got.State != ibmi.Crashed || got.Work != nil {
+			if got := f.estate.Status().QueueManagers[0]; got.State != ibmi.Crashed || got.Work != nil {
 				f.Errorf("status after the crash: %+v", got)
 			}
 			f.expectCL("", startManager)
 		}}},
 		"ipl": {{nil, func(f *ibmiFixture) {
-			if got := f.estate.Status().Managers[0]; got.State != ibmi.Crashed || got.Attached != "AMQA000002" {
+			if got := f.estate.Status().QueueManagers[0]; got.State != ibmi.Crashed || got.Attached != "AMQA000002" {
 				f.Errorf("status after the IPL: %+v", got)
 			}
 			f.expectCL("", startManager)
@@ -89,7 +89,7 @@ func TestIBMiFaults(t *testing.T) {
 			f.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,")
 		}}},
 		"damage": {{[]string{"APP.ORDERS"}, func(f *ibmiFixture) {
-			if got := f.estate.Status().Managers[0].Work.Damaged; got != 1 {
+			if got := f.estate.Status().QueueManagers[0].Work.Damaged; got != 1 {
 				f.Errorf("%d damaged queues, want 1", got)
 			}
 			if err := f.put(1); !errors.Is(err, engine.ErrDamaged) {
@@ -150,7 +150,7 @@ func TestIBMiFaults(t *testing.T) {
 					f.Error(err)
 				}
 			}
-			if got := f.estate.Status().Managers[0].Attached; got != "AMQA000001" {
+			if got := f.estate.Status().QueueManagers[0].Attached; got != "AMQA000001" {
 				f.Errorf("attached receiver = %s, want it to stay AMQA000001", got)
 			}
 			f.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS'", "CPI70E3")
@@ -179,13 +179,13 @@ func TestIBMiFaults(t *testing.T) {
 			}},
 		},
 		"clock-back": {{[]string{"1h"}, func(f *ibmiFixture) {
-			if st := f.estate.Status(); st.Managers[0].Clock.Sub(st.Time) != -time.Hour {
-				f.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
+			if st := f.estate.Status(); st.QueueManagers[0].Clock.Sub(st.Time) != -time.Hour {
+				f.Errorf("system clock = %s, estate time = %s", st.QueueManagers[0].Clock, st.Time)
 			}
 		}}},
 		"clock-forward": {{[]string{"90m"}, func(f *ibmiFixture) {
-			if st := f.estate.Status(); st.Managers[0].Clock.Sub(st.Time) != 90*time.Minute {
-				f.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
+			if st := f.estate.Status(); st.QueueManagers[0].Clock.Sub(st.Time) != 90*time.Minute {
+				f.Errorf("system clock = %s, estate time = %s", st.QueueManagers[0].Clock, st.Time)
 			}
 		}}},
 		"open-unit": {
@@ -193,14 +193,14 @@ func TestIBMiFaults(t *testing.T) {
 			{[]string{"APP.ORDERS", "prepared"}, func(f *ibmiFixture) {
 				f.expectCL("", endManager)
 				f.expectCL("", startManager)
-				if got := f.estate.Status().Managers[0].Work.UnitsOfWork; got != 1 {
+				if got := f.estate.Status().QueueManagers[0].Work.UnitsOfWork; got != 1 {
 					f.Errorf("%d units of work in doubt, want 1", got)
 				}
 			}},
 		},
 		// "end-unit" ends unit of work 1, which prepareFault has opened with one put.
 		"end-unit": {{[]string{"1", "commit"}, func(f *ibmiFixture) {
-			if got := f.estate.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 1 {
+			if got := f.estate.Status().QueueManagers[0].Work; got.UnitsOfWork != 0 || got.Messages != 1 {
 				f.Errorf("work status after the commit: %+v", got)
 			}
 		}}},

@@ -21,14 +21,14 @@ func TestCLParametersTakeEffect(t *testing.T) {
 	wantMediaPoint := func(want string) func(*ibmiFixture) {
 		return func(f *ibmiFixture) {
 			f.expectCL("", startManager)
-			if got := f.estate.Status().Managers[0].Media.Receiver; got != want {
+			if got := f.estate.Status().QueueManagers[0].Media.Receiver; got != want {
 				f.Errorf("the media point is in %s, want %s", got, want)
 			}
 		}
 	}
 	wantMessages := func(want int) func(*ibmiFixture) {
 		return func(f *ibmiFixture) {
-			if got := f.estate.Status().Managers[0].Work; got.Messages != want || got.UnitsOfWork != 0 {
+			if got := f.estate.Status().QueueManagers[0].Work; got.Messages != want || got.UnitsOfWork != 0 {
 				f.Errorf("work status %+v, want %d messages and no units of work", got, want)
 			}
 		}
@@ -48,7 +48,7 @@ func TestCLParametersTakeEffect(t *testing.T) {
 		"RSVMQMTRN commits an in-doubt put":   {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*COMMIT)", wantMessages(2)},
 		"RSVMQMTRN backs out an in-doubt put": {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*BACKOUT)", wantMessages(1)},
 		"DLTJRNRCV ignores exit programs": {[]string{exitVeto, "on"}, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*IGNINQMSG *IGNEXITPGM)", func(f *ibmiFixture) {
-			if got := f.estate.Status().Managers[0].Receivers; got != 1 {
+			if got := f.estate.Status().QueueManagers[0].Receivers; got != 1 {
 				f.Errorf("%d receivers remain, want 1", got)
 			}
 		}},

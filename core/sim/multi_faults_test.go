@@ -28,7 +28,7 @@ func TestMultiFaults(t *testing.T) {
 	recoverQueue := []string{"rcrmqobj", "-m", "QM1", "-t", "qlocal", "A"}
 	cases := map[string][]multiFaultCase{
 		"crash": {{nil, func(m multiFixture) {
-			if got := m.estate.Status().Managers[0]; got.State != "Ended unexpectedly" || got.Work != nil {
+			if got := m.estate.Status().QueueManagers[0]; got.State != "Ended unexpectedly" || got.Work != nil {
 				m.Errorf("status after the crash: %+v", got)
 			}
 			m.mustRun("strmqm", "QM1")
@@ -38,7 +38,7 @@ func TestMultiFaults(t *testing.T) {
 		}}},
 		"damage": {
 			{[]string{"A"}, func(m multiFixture) {
-				if got := m.estate.Status().Managers[0].Work.Damaged; got != 1 {
+				if got := m.estate.Status().QueueManagers[0].Work.Damaged; got != 1 {
 					m.Errorf("%d damaged queues, want 1", got)
 				}
 				if err := m.put(1); !errors.Is(err, engine.ErrDamaged) {
@@ -52,7 +52,7 @@ func TestMultiFaults(t *testing.T) {
 			// If the queue manager object is damaged, the queue manager ends
 			// pre-emptively and recovers the object at restart.
 			{[]string{"*qmgr"}, func(m multiFixture) {
-				if got := m.estate.Status().Managers[0].State; got != "Ended preemptively" {
+				if got := m.estate.Status().QueueManagers[0].State; got != "Ended preemptively" {
 					m.Errorf("state = %s, want Ended preemptively", got)
 				}
 				m.mustRun("strmqm", "QM1")
@@ -93,13 +93,13 @@ func TestMultiFaults(t *testing.T) {
 			if putErr == nil {
 				m.Error("the file system never fills")
 			}
-			if got := m.estate.Status().Managers[0].Free; got == nil || *got > 64<<10 {
+			if got := m.estate.Status().QueueManagers[0].Free; got == nil || *got > 64<<10 {
 				m.Error("free space is missing or above the limit")
 			}
 			if _, err := m.estate.InjectFault(m.Context(), "QM1", "file-system", "none"); err != nil {
 				m.Error(err)
 			}
-			if got := m.estate.Status().Managers[0].Free; got != nil {
+			if got := m.estate.Status().QueueManagers[0].Free; got != nil {
 				m.Errorf("%d bytes are free, want no limit", *got)
 			}
 		}}},
@@ -107,13 +107,13 @@ func TestMultiFaults(t *testing.T) {
 		"backup":  {{check: nil}},
 		"restore": {{check: nil}},
 		"clock-back": {{[]string{"1h"}, func(m multiFixture) {
-			if st := m.estate.Status(); st.Managers[0].Clock.Sub(st.Time) != -time.Hour {
-				m.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
+			if st := m.estate.Status(); st.QueueManagers[0].Clock.Sub(st.Time) != -time.Hour {
+				m.Errorf("system clock = %s, estate time = %s", st.QueueManagers[0].Clock, st.Time)
 			}
 		}}},
 		"clock-forward": {{[]string{"90m"}, func(m multiFixture) {
-			if st := m.estate.Status(); st.Managers[0].Clock.Sub(st.Time) != 90*time.Minute {
-				m.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
+			if st := m.estate.Status(); st.QueueManagers[0].Clock.Sub(st.Time) != 90*time.Minute {
+				m.Errorf("system clock = %s, estate time = %s", st.QueueManagers[0].Clock, st.Time)
 			}
 		}}},
 		// An application puts a message on A and leaves its unit of work open, or in doubt
@@ -127,7 +127,7 @@ func TestMultiFaults(t *testing.T) {
 			{[]string{"A", "prepared"}, func(m multiFixture) {
 				m.mustRun("endmqm", "-i", "QM1")
 				m.mustRun("strmqm", "QM1")
-				if got := m.estate.Status().Managers[0].Work.UnitsOfWork; got != 1 {
+				if got := m.estate.Status().QueueManagers[0].Work.UnitsOfWork; got != 1 {
 					m.Errorf("%d units of work in doubt, want 1", got)
 				}
 			}},
@@ -135,7 +135,7 @@ func TestMultiFaults(t *testing.T) {
 		// prepareFault opens a unit of work with a second message, and replaces "1" with
 		// the number of that unit.
 		"end-unit": {{[]string{"1", "commit"}, func(m multiFixture) {
-			if got := m.estate.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 2 {
+			if got := m.estate.Status().QueueManagers[0].Work; got.UnitsOfWork != 0 || got.Messages != 2 {
 				m.Errorf("work status after the commit: %+v", got)
 			}
 		}}},

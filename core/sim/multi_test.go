@@ -290,7 +290,7 @@ func TestTwoPlatformsInOneEstate(t *testing.T) {
 			t.Error(diff)
 		}
 		var placements []string
-		for _, m := range e.Status().Managers {
+		for _, m := range e.Status().QueueManagers {
 			placements = append(placements, m.Name+" on "+m.System)
 		}
 		if diff := cmp.Diff([]string{"ORDERS on SYS1", "QM1 on SYS2", "QM2 on SYS2"}, placements); diff != "" {
@@ -362,7 +362,7 @@ func TestUnreadableManagerStaysListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = e.Close(context.WithoutCancel(t.Context())) }()
-	statuses := e.Status().Managers
+	statuses := e.Status().QueueManagers
 	i := slices.IndexFunc(statuses, func(m sim.ManagerStatus) bool { return m.Name == "QM2" })
 	if len(statuses) != 3 || i < 0 || statuses[i].State != "not readable" || !strings.Contains(statuses[i].Problem, "qm.ini") || statuses[i].System != "SYS1" || statuses[i].Work != nil {
 		t.Errorf("queue manager statuses: %+v", statuses)

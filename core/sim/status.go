@@ -10,11 +10,11 @@ import (
 
 // Status describes an estate for display.
 type Status struct {
-	Dir      string          `json:"folder"`
-	Time     time.Time       `json:"time"`
-	Zone     string          `json:"zone"`
-	NoSync   bool            `json:"no_sync"`
-	Managers []ManagerStatus `json:"queue_managers"`
+	Dir           string          `json:"dir"`
+	Time          time.Time       `json:"time"`
+	Zone          string          `json:"zone"`
+	NoSync        bool            `json:"no_sync"`
+	QueueManagers []ManagerStatus `json:"queue_managers"`
 }
 
 // ManagerStatus describes a queue manager and its log.
@@ -66,7 +66,7 @@ type WorkStatus struct {
 	Damaged     int `json:"damaged"` // number of damaged queues
 	UnitsOfWork int `json:"units_of_work"`
 	// Oldest is the start of the oldest logged unit of work, or zero if there is none.
-	Oldest time.Time `json:"oldest_unit_of_work,omitzero"`
+	OldestUnitOfWork time.Time `json:"oldest_unit_of_work,omitzero"`
 }
 
 func (w *WorkStatus) addQueue(depth int, isDamaged bool) {
@@ -80,8 +80,8 @@ func (w *WorkStatus) addQueue(depth int, isDamaged bool) {
 // addUnit counts a unit of work. started is zero if it has no log record yet.
 func (w *WorkStatus) addUnit(started time.Time) {
 	w.UnitsOfWork++
-	if !started.IsZero() && (w.Oldest.IsZero() || started.Before(w.Oldest)) {
-		w.Oldest = started
+	if !started.IsZero() && (w.OldestUnitOfWork.IsZero() || started.Before(w.OldestUnitOfWork)) {
+		w.OldestUnitOfWork = started
 	}
 }
 
@@ -98,12 +98,12 @@ func (e *Estate) Status() Status {
 	for _, s := range e.systems {
 		for _, m := range s.managers() {
 			if isTarget(m) {
-				st.Managers = append(st.Managers, e.managerStatus(s, m))
+				st.QueueManagers = append(st.QueueManagers, e.managerStatus(s, m))
 			}
 		}
 	}
 	for _, unreadable := range e.unreadableManagers() {
-		st.Managers = append(st.Managers, e.unreadableStatus(unreadable))
+		st.QueueManagers = append(st.QueueManagers, e.unreadableStatus(unreadable))
 	}
 	return st
 }

@@ -22,8 +22,8 @@ type Queue struct {
 	InDoubt     int `json:"in_doubt"`    // put or got by a unit of work that is in doubt
 
 	// Only at the primary site.
-	LostLater         int `json:"lost_after_point"` // not committed by the recovery point
-	LostNonPersistent int `json:"lost_nonpersistent"`
+	LostAfterPoint    int `json:"lost_after_point"` // not committed by the recovery point
+	LostNonPersistent int `json:"lost_non_persistent"`
 
 	// Wrong counts the messages that the recovery should have returned and did not, or
 	// returned and should not have, or changed.
@@ -53,9 +53,9 @@ func (d *drill) readPrimary() (p primaryState, err error) {
 	}
 	lrsn := d.shipment.LRSN
 	if d.report.Method == runbook.Logs {
-		lrsn = d.report.Point.LRSN.Value()
+		lrsn = d.report.RecoveryPoint.EndLRSN.Value()
 	}
-	p.putLater, p.gotLater, err = g.CommittedAfter(lrsn, d.report.Point.RBA.Value())
+	p.putLater, p.gotLater, err = g.CommittedAfter(lrsn, d.report.RecoveryPoint.EndRBA.Value())
 	return p, err
 }
 
@@ -91,7 +91,7 @@ func (d *drill) compare() error {
 		case !m.Persistent:
 			q.LostNonPersistent++
 		case primary.putLater[m.ID] || !m.Committed:
-			q.LostLater++
+			q.LostAfterPoint++
 		default:
 			q.Wrong++
 			wrong++

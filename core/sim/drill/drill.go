@@ -43,8 +43,8 @@ type Report struct {
 	Method runbook.Method `json:"method"`
 	Steps  []StepResult   `json:"steps,omitempty"`
 
-	Point  runbook.Point `json:"recovery_point,omitzero"`
-	LostAt time.Time     `json:"primary_lost_at,omitzero"`
+	RecoveryPoint runbook.Point `json:"recovery_point,omitzero"`
+	PrimaryLostAt time.Time     `json:"primary_lost_at,omitzero"`
 
 	Queues       []Queue `json:"queues,omitempty"`
 	UnitsInDoubt int     `json:"units_in_doubt"`
@@ -167,7 +167,7 @@ func (d *drill) readSet() (err error) {
 	case d.Method != "" && d.Method != method:
 		return fmt.Errorf("%w: the recovery set in %s is for the method %s; leave out the method", sim.ErrUsage, d.Set, method)
 	}
-	d.report.Method, d.report.LostAt = method, d.primary.Now()
+	d.report.Method, d.report.PrimaryLostAt = method, d.primary.Now()
 	return nil
 }
 
@@ -198,8 +198,8 @@ func (d *drill) createSite(ctx context.Context, dir string) (*sim.Estate, error)
 
 // runRecovery runs the steps for the alternative site, and compares the two sites.
 func (d *drill) runRecovery(ctx context.Context, book runbook.Runbook) error {
-	if d.report.Point = book.Point; book.Method != runbook.Logs {
-		d.report.Point.At = d.shipment.At
+	if d.report.RecoveryPoint = book.RecoveryPoint; book.Method != runbook.Logs {
+		d.report.RecoveryPoint.At = d.shipment.At
 	}
 	g := d.site.Group(d.Target)
 	o := operator{estate: d.site, group: g, manual: map[string]func() error{

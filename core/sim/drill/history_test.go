@@ -322,13 +322,13 @@ func (h *history) verifyCounts(queues []Queue, recovered, inDoubt map[string]boo
 			case recovered[name]:
 				want.Recovered++
 			case !gotAtPrimary[name] && (u.committed != 0 || u.prepared != 0 && u.backedOut == 0):
-				want.LostLater++
+				want.LostAfterPoint++
 			}
 		}
 	}
 	for _, q := range queues {
 		got.InDoubt, got.Redelivered = got.InDoubt+q.InDoubt, got.Redelivered+q.Redelivered
-		got.Recovered, got.LostLater = got.Recovered+q.Recovered, got.LostLater+q.LostLater
+		got.Recovered, got.LostAfterPoint = got.Recovered+q.Recovered, got.LostAfterPoint+q.LostAfterPoint
 	}
 	if got != want {
 		h.t.Errorf("the report counts %+v, want %+v", got, want)

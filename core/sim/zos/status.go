@@ -23,8 +23,8 @@ type MemberStatus struct {
 	RestartRBA uint64                  `json:"restart_rba"` // log position from which a restart would read
 	Archives   int                     `json:"archives"`    // number of archive logs that the bootstrap data set lists
 	QueueStatus
-	UnitsOfWork int       `json:"units_of_work"`
-	OldestUnit  time.Time `json:"oldest_unit_of_work,omitzero"`
+	UnitsOfWork      int       `json:"units_of_work"`
+	OldestUnitOfWork time.Time `json:"oldest_unit_of_work,omitzero"`
 }
 
 // StructureStatus describes a coupling facility structure and its shared queues.
@@ -35,7 +35,7 @@ type StructureStatus struct {
 	QueueStatus
 	BackupMember string       `json:"backup_member,omitempty"` // the member that ran the last backup
 	BackupTime   time.Time    `json:"backup_time,omitzero"`
-	SCM          SCMStatus    `json:"storage_class_memory,omitzero"`
+	SCM          SCMStatus    `json:"scm,omitzero"`
 	DataSets     []SMDSStatus `json:"data_sets,omitempty"`
 }
 
@@ -43,7 +43,7 @@ type StructureStatus struct {
 type QueueStatus struct {
 	Queues        int `json:"queues"`
 	Messages      int `json:"messages"`
-	NonPersistent int `json:"nonpersistent"`
+	NonPersistent int `json:"non_persistent"`
 }
 
 // SMDSStatus describes a shared message data set.
@@ -68,7 +68,7 @@ func (g *Group) Status() Status {
 			QueueStatus: countMessages(m.Queues), UnitsOfWork: len(units),
 		}
 		if len(units) > 0 {
-			ms.OldestUnit = lrsnTime(units[0].ID).In(zone)
+			ms.OldestUnitOfWork = lrsnTime(units[0].ID).In(zone)
 		}
 		status.Members = append(status.Members, ms)
 	}

@@ -15,7 +15,7 @@ policy "c" {
     targets  = ["ibmi/*"]
     strategy = "conservtive" # ERROR: invalid value for strategy: "conservtive" is not valid; did you mean "conservative"?
     stratgey = "x"           # ERROR: did you mean "strategy"?
-    unsaved  = "keep"        # ERROR: expected one of delete, hold, save
+    unsaved  = "keep"        # ERROR: expected one of defer, delete, save
     colour   = "red"         # ERROR: task has no argument "colour"; expected one of
     limit {                  # ERROR: task has no block "limit"; did you mean "limits"?
       max_deletes = 1

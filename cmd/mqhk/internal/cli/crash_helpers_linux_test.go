@@ -194,7 +194,7 @@ func (ct *crashTest) managerState() string {
 	e, err := sim.OpenReadOnly(ct.t.Context(), ct.path("estate"))
 	ct.must(err)
 	defer func() { ct.must(e.Close(ct.t.Context())) }()
-	return e.Status().Managers[0].State
+	return e.Status().QueueManagers[0].State
 }
 
 // startManagerCL is the IBM i command that starts the queue manager.

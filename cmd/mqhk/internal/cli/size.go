@@ -87,21 +87,21 @@ The longest unit of work must then be shortened.`,
 // sizeResult is the output of "mqhk size log". The figures are described at
 // [sizing.LogSize].
 type sizeResult struct {
-	Schema    string `json:"schema"`
-	Type      string `json:"log_type"`
-	Pages     int    `json:"log_file_pages"`
-	Primary   int    `json:"log_primary_files"`
-	Secondary int    `json:"log_secondary_files"`
+	Schema            string `json:"schema"`
+	LogType           string `json:"log_type"`
+	LogFilePages      int    `json:"log_file_pages"`
+	LogPrimaryFiles   int    `json:"log_primary_files"`
+	LogSecondaryFiles int    `json:"log_secondary_files"`
 
-	AverageRate    int64         `json:"average_bytes_per_second"`
-	PeakRate       int64         `json:"peak_bytes_per_second"`
-	Checkpoint     float64       `json:"checkpoint_seconds"`
-	RestartSpan    int64         `json:"restart_span_bytes"`
-	ActiveLogBytes int64         `json:"active_log_bytes"`
-	ExtentsPerDay  float64       `json:"extents_per_day"`
-	Files          int64         `json:"files"`
-	FileSystem     int64         `json:"file_system_bytes"`
-	Steps          []sizing.Step `json:"steps"`
+	AverageBytesPerSecond int64         `json:"average_bytes_per_second"`
+	PeakBytesPerSecond    int64         `json:"peak_bytes_per_second"`
+	CheckpointSeconds     float64       `json:"checkpoint_seconds"`
+	RestartSpanBytes      int64         `json:"restart_span_bytes"`
+	ActiveLogBytes        int64         `json:"active_log_bytes"`
+	ExtentsPerDay         float64       `json:"extents_per_day"`
+	Files                 int64         `json:"files"`
+	FileSystemBytes       int64         `json:"file_system_bytes"`
+	Steps                 []sizing.Step `json:"steps"`
 }
 
 func (a *app) sizeLog(opts *sizeOptions) error {
@@ -116,9 +116,9 @@ func (a *app) sizeLog(opts *sizeOptions) error {
 		return cliutil.Usagef("%w", err)
 	}
 	result := sizeResult{
-		Schema: sizeSchema, Type: opts.logType, Pages: size.FilePages, Primary: size.Primary, Secondary: size.Secondary,
-		AverageRate: size.AverageRate, PeakRate: size.PeakRate, Checkpoint: size.CheckpointInterval.Seconds(), RestartSpan: size.RestartSpan, ActiveLogBytes: size.ActiveLogBytes,
-		ExtentsPerDay: size.ExtentsPerDay, Files: size.Files, FileSystem: size.FileSystemBytes, Steps: size.Steps,
+		Schema: sizeSchema, LogType: opts.logType, LogFilePages: size.FilePages, LogPrimaryFiles: size.Primary, LogSecondaryFiles: size.Secondary,
+		AverageBytesPerSecond: size.AverageRate, PeakBytesPerSecond: size.PeakRate, CheckpointSeconds: size.CheckpointInterval.Seconds(), RestartSpanBytes: size.RestartSpan, ActiveLogBytes: size.ActiveLogBytes,
+		ExtentsPerDay: size.ExtentsPerDay, Files: size.Files, FileSystemBytes: size.FileSystemBytes, Steps: size.Steps,
 	}
 	return a.PrintResult(result, func() string { return formatSize(result) })
 }
@@ -166,16 +166,16 @@ func (s *sizeOptions) parse() error {
 func formatSize(r sizeResult) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Log:\n   LogPrimaryFiles=%d\n   LogSecondaryFiles=%d\n   LogFilePages=%d\n   LogType=%s\n\n",
-		r.Primary, r.Secondary, r.Pages, strings.ToUpper(r.Type))
+		r.LogPrimaryFiles, r.LogSecondaryFiles, r.LogFilePages, strings.ToUpper(r.LogType))
 	logTypeOption := "-lc"
-	if r.Type == "linear" {
+	if r.LogType == "linear" {
 		logTypeOption = "-ll"
 	}
 	fmt.Fprintf(&b, "Equivalent crtmqm options: %s -lf %d -lp %d -ls %d\nLogFilePages cannot be "+
 		"changed later; changes to the file counts take effect at a restart.\n\n",
-		logTypeOption, r.Pages, r.Primary, r.Secondary)
-	fmt.Fprintf(&b, "Required file system space: %s for %s in active/.\n", humanize.Bytes(r.FileSystem), humanize.Count(r.Files, "file"))
-	fmt.Fprintf(&b, "Average log rate: %.1f extents per day, %s per second.\n\nCalculation\n", r.ExtentsPerDay, humanize.Bytes(r.AverageRate))
+		logTypeOption, r.LogFilePages, r.LogPrimaryFiles, r.LogSecondaryFiles)
+	fmt.Fprintf(&b, "Required file system space: %s for %s in active/.\n", humanize.Bytes(r.FileSystemBytes), humanize.Count(r.Files, "file"))
+	fmt.Fprintf(&b, "Average log rate: %.1f extents per day, %s per second.\n\nCalculation\n", r.ExtentsPerDay, humanize.Bytes(r.AverageBytesPerSecond))
 	for _, s := range r.Steps {
 		fmt.Fprintf(&b, "  %s: %s\n      %s\n    = %s\n    source: %s\n", s.What, s.Result, s.Formula, s.Numbers, s.Rule)
 	}

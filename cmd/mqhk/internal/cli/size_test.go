@@ -28,15 +28,15 @@ func TestSizeLogJSON(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatal(err)
 	}
-	if r.Schema != "mqhk.size/v1" || r.Type != "circular" || r.Pages != 4096 || r.Primary != 3 || r.Secondary != 2 ||
-		r.PeakRate != 45_590 || r.RestartSpan != 25_580_940 || r.Checkpoint != 500 || r.Files != 5 || r.FileSystem != 5*4098*4096 {
+	if r.Schema != "mqhk.size/v1" || r.LogType != "circular" || r.LogFilePages != 4096 || r.LogPrimaryFiles != 3 || r.LogSecondaryFiles != 2 ||
+		r.PeakBytesPerSecond != 45_590 || r.RestartSpanBytes != 25_580_940 || r.CheckpointSeconds != 500 || r.Files != 5 || r.FileSystemBytes != 5*4098*4096 {
 		t.Errorf("unexpected result: %+v", r)
 	}
 	if len(r.Steps) < 8 || r.Steps[0].Numbers != "750 + 2048" {
 		t.Errorf("unexpected calculation steps: %+v", r.Steps)
 	}
 	out, _ = runSizeLog(t, 0, "--puts", "10", "--length", "2KiB", "--longest", "1m", "--release", "5.3", "--format", "json")
-	if err := json.Unmarshal([]byte(out), &r); err != nil || r.Pages != 1024 || r.Primary != 8 || r.Secondary != 4 {
+	if err := json.Unmarshal([]byte(out), &r); err != nil || r.LogFilePages != 1024 || r.LogPrimaryFiles != 8 || r.LogSecondaryFiles != 4 {
 		t.Errorf("release 5.3: %v, result %+v", err, r)
 	}
 }

@@ -22,15 +22,15 @@ type smdsOptions struct {
 type smdsResult struct {
 	Schema string `json:"schema"`
 	blockChoice
-	RecommendedBlockSize int64         `json:"recommended_dsblock"`
-	SecondaryBytes       int64         `json:"secondary_bytes"`
-	Choices              []blockChoice `json:"choices"`
-	Growth               []growthStep  `json:"growth"`
+	RecommendedBlockBytes int64         `json:"recommended_block_bytes"`
+	SecondaryBytes        int64         `json:"secondary_bytes"`
+	Choices               []blockChoice `json:"choices"`
+	Growth                []growthStep  `json:"growth"`
 }
 
 // blockChoice holds the space that the messages need with one DSBLOCK.
 type blockChoice struct {
-	BlockSize        int64 `json:"dsblock"`
+	BlockBytes       int64 `json:"block_bytes"`
 	BlocksPerMessage int64 `json:"blocks_per_message"`
 	UsedBytes        int64 `json:"used_bytes"`
 	UnsharedBytes    int64 `json:"unshared_bytes"` // if no two messages share a block
@@ -79,11 +79,11 @@ The exit status is 1 if one data set cannot hold the messages.`,
 }
 
 func (o *smdsOptions) calculate() (smdsResult, error) {
-	r := smdsResult{Schema: "mqhk.size.smds/v1", RecommendedBlockSize: sizing.RecommendedBlockSize(o.length)}
+	r := smdsResult{Schema: "mqhk.size.smds/v1", RecommendedBlockBytes: sizing.RecommendedBlockSize(o.length)}
 	if err := cmp.Or(o.validate(), checkRange("buffers", o.buffers, 1, sizing.MaxBuffers), checkRange("secondary", o.secondary, 0, sizing.MaxExtendedSize)); err != nil {
 		return r, err
 	}
-	blockSize := cmp.Or(o.blockSize, r.RecommendedBlockSize)
+	blockSize := cmp.Or(o.blockSize, r.RecommendedBlockBytes)
 	if !sizing.ValidBlockSize(blockSize) {
 		return r, cliutil.Usagef("invalid --dsblock %d: use a power of two from 8KiB to 1MiB", blockSize)
 	}
@@ -105,7 +105,7 @@ func (o *smdsOptions) calculate() (smdsResult, error) {
 func (o *smdsOptions) choice(blockSize int64) blockChoice {
 	used, perMessage := sizing.UsedBlocks(o.messages, o.length, o.queues, blockSize), sizing.DivideUp(sizing.StoredSize(o.length), blockSize)
 	return blockChoice{
-		BlockSize: blockSize, BlocksPerMessage: perMessage, UsedBytes: used * blockSize, UnsharedBytes: o.messages * perMessage * blockSize,
+		BlockBytes: blockSize, BlocksPerMessage: perMessage, UsedBytes: used * blockSize, UnsharedBytes: o.messages * perMessage * blockSize,
 		PrimaryBytes: sizing.PrimarySize(used, blockSize), BufferBytes: o.buffers * blockSize,
 	}
 }
@@ -119,7 +119,7 @@ func formatBlockSize(size int64) string {
 }
 
 func (o *smdsOptions) write(out *cliutil.Text, r smdsResult) {
-	out.Printf("Structure: DSBLOCK(%s) DSBUFS(%d)\n  DSBLOCK cannot be changed once a data set has been opened.\n", formatBlockSize(r.BlockSize), o.buffers)
+	out.Printf("Structure: DSBLOCK(%s) DSBUFS(%d)\n  DSBLOCK cannot be changed once a data set has been opened.\n", formatBlockSize(r.BlockBytes), o.buffers)
 	out.Printf("  The buffers take %s of memory in each member.\n", humanize.Bytes(r.BufferBytes))
 	if r.BufferBytes > 1<<30 {
 		out.Statusf(cliutil.Warning("  WARNING"), " Check real and auxiliary storage with your z/OS systems programmer first.\n")
@@ -132,10 +132,10 @@ func (o *smdsOptions) write(out *cliutil.Text, r smdsResult) {
 	choices.Row("DSBLOCK", "BLOCKS/MESSAGE", "USED", "UNSHARED", "PRIMARY", "BUFFERS", "")
 	for _, c := range r.Choices {
 		note := ""
-		if c.BlockSize == r.RecommendedBlockSize {
+		if c.BlockBytes == r.RecommendedBlockBytes {
 			note = "recommended"
 		}
-		choices.Row(formatBlockSize(c.BlockSize), c.BlocksPerMessage, humanize.Bytes(c.UsedBytes), humanize.Bytes(c.UnsharedBytes), humanize.Bytes(c.PrimaryBytes), humanize.Bytes(c.BufferBytes), note)
+		choices.Row(formatBlockSize(c.BlockBytes), c.BlocksPerMessage, humanize.Bytes(c.UsedBytes), humanize.Bytes(c.UnsharedBytes), humanize.Bytes(c.PrimaryBytes), humanize.Bytes(c.BufferBytes), note)
 	}
 	out.Table(&choices)
 	out.Printf("Each block of a message takes one I/O. Messages on the same queue share blocks;\nUNSHARED is the space if they do not, as when gets leave single messages behind.\n")

@@ -54,26 +54,26 @@ type structureOptions struct {
 
 // structureResult is the output of "mqhk size structure".
 type structureResult struct {
-	Schema       string           `json:"schema"`
-	Members      int64            `json:"members"`
-	AdminEntries int64            `json:"admin_entries"`
-	AdminNeeded  int64            `json:"admin_needed_bytes"` // from IBM's table
-	AdminBytes   int64            `json:"admin_bytes"`        // at least the minimum
-	Application  *applicationSize `json:"application,omitempty"`
-	CFRM         string           `json:"cfrm"`
+	Schema           string           `json:"schema"`
+	Members          int64            `json:"members"`
+	AdminEntries     int64            `json:"admin_entries"`
+	AdminNeededBytes int64            `json:"admin_needed_bytes"` // from IBM's table
+	AdminBytes       int64            `json:"admin_bytes"`        // at least the minimum
+	Application      *applicationSize `json:"application,omitempty"`
+	CFRM             string           `json:"cfrm"`
 }
 
 // applicationSize describes the application structures. Messages, Elements and Bytes are
 // for each of them, and the other figures for all together.
 type applicationSize struct {
-	Structures  int64  `json:"structures"`
-	Messages    int64  `json:"messages"`
-	Elements    int64  `json:"elements_per_message"`
-	Bytes       int64  `json:"bytes"`
-	Offload     string `json:"offload,omitempty"` // smds or db2, if the messages are too large for a structure
-	BackupBytes int64  `json:"backup_bytes"`
-	DB2Segments int64  `json:"db2_segments_per_message,omitempty"`
-	DB2Rows     int64  `json:"db2_rows,omitempty"`
+	Structures            int64  `json:"structures"`
+	Messages              int64  `json:"messages"`
+	ElementsPerMessage    int64  `json:"elements_per_message"`
+	Bytes                 int64  `json:"bytes"`
+	Offload               string `json:"offload,omitempty"` // smds or db2, if the messages are too large for a structure
+	BackupBytes           int64  `json:"backup_bytes"`
+	DB2SegmentsPerMessage int64  `json:"db2_segments_per_message,omitempty"`
+	DB2Rows               int64  `json:"db2_rows,omitempty"`
 }
 
 // NewStructureCommand returns the command mqhk size structure.
@@ -121,8 +121,8 @@ func (o *structureOptions) calculate() (structureResult, error) {
 	case o.offload != "" && o.offload != "db2" && (o.offload != "smds" || o.level < 5):
 		return structureResult{}, cliutil.Usagef("invalid --offload %q: use db2, or smds with --cflevel 5", o.offload)
 	}
-	r := structureResult{Schema: "mqhk.size.structure/v1", Members: o.members, AdminEntries: o.members * sizing.AdminEntriesPerMember, AdminNeeded: sizing.AdminSize(o.members)}
-	r.AdminBytes = max(r.AdminNeeded, sizing.MinAdminSize)
+	r := structureResult{Schema: "mqhk.size.structure/v1", Members: o.members, AdminEntries: o.members * sizing.AdminEntriesPerMember, AdminNeededBytes: sizing.AdminSize(o.members)}
+	r.AdminBytes = max(r.AdminNeededBytes, sizing.MinAdminSize)
 	r.CFRM = o.cfrmStatement("CSQ_ADMIN", r.AdminBytes)
 	if o.peak == (peak{queues: 1}) { // no flag describes messages
 		return r, nil
@@ -141,8 +141,8 @@ func (o *structureOptions) calculateApplication() (*applicationSize, error) {
 		return nil, err
 	}
 	s := &applicationSize{
-		Structures: max(sizing.DivideUp(o.queues, sizing.MaxQueuesPerStructure), sizing.DivideUp(o.messages, sizing.MaxMessagesPerStructure)),
-		Elements:   sizing.Elements(o.length), BackupBytes: sizing.BackupSize(o.messages, o.length),
+		Structures:         max(sizing.DivideUp(o.queues, sizing.MaxQueuesPerStructure), sizing.DivideUp(o.messages, sizing.MaxMessagesPerStructure)),
+		ElementsPerMessage: sizing.Elements(o.length), BackupBytes: sizing.BackupSize(o.messages, o.length),
 	}
 	switch {
 	case s.Structures > sizing.MaxStructures:
@@ -153,16 +153,16 @@ func (o *structureOptions) calculateApplication() (*applicationSize, error) {
 	case o.level == 3:
 		return nil, cliutil.Usagef("--cflevel 3 does not support messages over 63 KB; use 4 or 5")
 	case o.level == 4:
-		s.Elements, s.Offload = sizing.Elements(sizing.Level4OffloadedSize), "db2"
+		s.ElementsPerMessage, s.Offload = sizing.Elements(sizing.Level4OffloadedSize), "db2"
 	default:
-		s.Elements, s.Offload = sizing.OffloadedElements, cmp.Or(o.offload, "smds")
+		s.ElementsPerMessage, s.Offload = sizing.OffloadedElements, cmp.Or(o.offload, "smds")
 	}
 	if s.Offload == "db2" {
-		s.DB2Segments = sizing.DB2Segments(o.length)
-		s.DB2Rows = o.messages * s.DB2Segments
+		s.DB2SegmentsPerMessage = sizing.DB2Segments(o.length)
+		s.DB2Rows = o.messages * s.DB2SegmentsPerMessage
 	}
 	s.Messages = sizing.DivideUp(o.messages, s.Structures)
-	s.Bytes = sizing.RoundUp(sizing.StructureSize(s.Messages, s.Elements), 1<<20)
+	s.Bytes = sizing.RoundUp(sizing.StructureSize(s.Messages, s.ElementsPerMessage), 1<<20)
 	return s, nil
 }
 
@@ -174,10 +174,10 @@ func (o *structureOptions) cfrmStatement(name string, bytes int64) string {
 
 func (o *structureOptions) write(out *cliutil.Text, r structureResult) {
 	out.Printf("Administration structure: %s\n  For %s: %s list entries and %d KB (MQ V6 planning table). The minimum is 10 MB.\n",
-		humanize.Bytes(r.AdminBytes), humanize.Count(r.Members, "member"), humanize.Comma(r.AdminEntries), r.AdminNeeded>>10)
+		humanize.Bytes(r.AdminBytes), humanize.Count(r.Members, "member"), humanize.Comma(r.AdminEntries), r.AdminNeededBytes>>10)
 	if s := r.Application; s != nil {
 		out.Printf("\nApplication structures: %d of %s\n  Each holds %s messages of 1 entry and %d elements, at %d elements per entry.\n",
-			s.Structures, humanize.Bytes(s.Bytes), humanize.Comma(s.Messages), s.Elements, sizing.ElementsPerEntry)
+			s.Structures, humanize.Bytes(s.Bytes), humanize.Comma(s.Messages), s.ElementsPerMessage, sizing.ElementsPerEntry)
 		switch {
 		case s.Offload == "smds":
 			out.Printf("  The bodies are in shared message data sets; size these with mqhk size smds.\n")
@@ -190,7 +190,7 @@ func (o *structureOptions) write(out *cliutil.Text, r structureResult) {
 			sizing.MaxQueuesPerStructure, humanize.Comma(sizing.MaxMessagesPerStructure), sizing.MaxStructures)
 		if s.DB2Rows > 0 {
 			out.Printf("\nDb2: %s of up to 511 KB per message\n  %s rows (%s) in CSQ.ADMIN_B_MESSAGES, and %s in its LOB table spaces.\n",
-				humanize.Count(s.DB2Segments, "segment"), humanize.Comma(s.DB2Rows), humanize.Bytes(s.DB2Rows*sizing.DB2RowSize), humanize.Bytes(o.messages*o.length))
+				humanize.Count(s.DB2SegmentsPerMessage, "segment"), humanize.Comma(s.DB2Rows), humanize.Bytes(s.DB2Rows*sizing.DB2RowSize), humanize.Bytes(o.messages*o.length))
 		}
 		out.Printf("\nBackup: %s\n  BACKUP CFSTRUCT writes this to the active log at the peak, if all messages are persistent.\n", humanize.Bytes(s.BackupBytes))
 	}

@@ -75,13 +75,13 @@ func (r drillResult) write(out *cliutil.Text, keep string) {
 		return
 	}
 	const layout = "2006-01-02 15:04:05 MST"
-	out.Printf("\nRecovery point:     %s", r.Point.At.In(r.LostAt.Location()).Format(layout))
-	if r.Point.LRSN.Known() {
-		out.Printf(" (ENDLRSN=%s)", r.Point.LRSN)
-	} else if r.Point.RBA.Known() {
-		out.Printf(" (ENDRBA=%s)", r.Point.RBA)
+	out.Printf("\nRecovery point:     %s", r.RecoveryPoint.At.In(r.PrimaryLostAt.Location()).Format(layout))
+	if r.RecoveryPoint.EndLRSN.Known() {
+		out.Printf(" (ENDLRSN=%s)", r.RecoveryPoint.EndLRSN)
+	} else if r.RecoveryPoint.EndRBA.Known() {
+		out.Printf(" (ENDRBA=%s)", r.RecoveryPoint.EndRBA)
 	}
-	out.Printf("\nPrimary site lost:  %s, %d seconds later\n\n", r.LostAt.Format(layout), r.LostAt.Sub(r.Point.At).Round(time.Second)/time.Second)
+	out.Printf("\nPrimary site lost:  %s, %d seconds later\n\n", r.PrimaryLostAt.Format(layout), r.PrimaryLostAt.Sub(r.RecoveryPoint.At).Round(time.Second)/time.Second)
 	columns := 7
 	if r.NotCompared != "" {
 		columns = 4
@@ -89,7 +89,7 @@ func (r drillResult) write(out *cliutil.Text, keep string) {
 	var table cliutil.Table
 	table.Row([]any{"QUEUE", "OWNER", "RECOVERED", "IN DOUBT", "REDELIVERED", "LOST LATER", "LOST NONPERSISTENT"}[:columns]...)
 	for _, q := range r.Queues {
-		table.Row([]any{q.Name, cmp.Or(q.Member, "shared"), q.Recovered, q.InDoubt, q.Redelivered, q.LostLater, q.LostNonPersistent}[:columns]...)
+		table.Row([]any{q.Name, cmp.Or(q.Member, "shared"), q.Recovered, q.InDoubt, q.Redelivered, q.LostAfterPoint, q.LostNonPersistent}[:columns]...)
 		if q.Wrong > 0 {
 			table.Detailf("wrongly missing, present or changed: %s", humanize.Count(q.Wrong, "message"))
 		}

@@ -125,7 +125,7 @@ func (o *runbookOptions) build(ctx context.Context, a *cliutil.App, target strin
 	}
 	book.Target = cmp.Or(book.Group, book.Members[0])
 	for _, t := range book.Window.Timelines {
-		book.RecoverySet = append(book.RecoverySet, fmt.Sprintf("%s: the archive logs up to %s.", t.Member, t.Archive))
+		book.RecoverySet = append(book.RecoverySet, fmt.Sprintf("%s: the archive logs up to %s.", t.Member, t.NewestArchive))
 	}
 	if len(book.RecoverySet) > 0 && len(o.prints) == 0 {
 		book.RecoverySet = append(append(book.RecoverySet, set.Contents...), "If the site has newer or older archive logs than these, create the runbook again with --print.")

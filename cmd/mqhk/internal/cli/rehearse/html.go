@@ -58,10 +58,10 @@ type failureCell struct{ Class, Text string }
 
 func (r *result) writeHTML(a *cliutil.App) error {
 	p := page{result: r, Failure: r.failureRows(), Bars: []barChart{
-		r.barChart("Peak disk use", func(p policyResult) int64 { return p.PeakDisk }),
-		r.barChart("Typical disk use", func(p policyResult) int64 { return p.TypicalDisk }),
-		r.barChart("Archive volume", func(p policyResult) int64 { return p.Archive }),
-		r.barChart("Log read by all recoveries", func(p policyResult) int64 { return p.LogRead }),
+		r.barChart("Peak disk use", func(p policyResult) int64 { return p.PeakDiskBytes }),
+		r.barChart("Typical disk use", func(p policyResult) int64 { return p.TypicalDiskBytes }),
+		r.barChart("Archive volume", func(p policyResult) int64 { return p.ArchiveBytes }),
+		r.barChart("Log read by all recoveries", func(p policyResult) int64 { return p.LogReadBytes }),
 	}}
 	p.layOutDiskUse()
 	var out strings.Builder
@@ -83,17 +83,17 @@ func (p *page) layOutDiskUse() {
 	x := func(night int) chart.Percent { return chart.PercentOf(float64(night-1), float64(nights-1)) }
 	var peak int64
 	for _, policy := range p.Policies {
-		peak = max(peak, policy.PeakDisk)
+		peak = max(peak, policy.PeakDiskBytes)
 	}
 	for i, policy := range p.Policies {
 		// The limit fixes the vertical axis. The line of a trial that ended early is padded
 		// to fix the horizontal one, and cut off afterwards.
 		series := sdk.Chart{Limits: []sdk.ChartLimit{{Value: float64(peak) / mib}}}
 		for n := range nights {
-			series.Values = append(series.Values, sdk.ChartValue{At: at(n), Value: float64(policy.Disk[min(n, len(policy.Disk)-1)]) / mib})
+			series.Values = append(series.Values, sdk.ChartValue{At: at(n), Value: float64(policy.DiskBytes[min(n, len(policy.DiskBytes)-1)]) / mib})
 		}
 		p.Axis, _ = chart.SeriesGraph(series)
-		p.Lines = append(p.Lines, line{policy.Policy, strings.Join(strings.Fields(p.Axis.Measured)[:len(policy.Disk)], " "), i % lineStyles})
+		p.Lines = append(p.Lines, line{policy.Policy, strings.Join(strings.Fields(p.Axis.Measured)[:len(policy.DiskBytes)], " "), i % lineStyles})
 	}
 	for night := 1; night <= nights; night += 7 * (1 + nights/100) {
 		p.Nights = append(p.Nights, chart.Tick{At: x(night), Label: fmt.Sprint(night)})
@@ -132,14 +132,14 @@ func (r *result) failureRows() []failureRow {
 }
 
 func (r recoveryResult) cell(noun string) failureCell {
-	read := "read " + humanize.Bytes(r.LogRead)
+	read := "read " + humanize.Bytes(r.LogReadBytes)
 	switch {
 	case r.Error != "":
-		return failureCell{"bad", "recovery failed; lost " + humanize.Count(r.Lost, "message")}
-	case r.Lost > 0:
-		return failureCell{"bad", "lost " + humanize.Count(r.Lost, "message")}
-	case r.Restored > 0:
-		return failureCell{"warn", "restored " + humanize.Count(r.Restored, noun) + ", " + read}
+		return failureCell{"bad", "recovery failed; lost " + humanize.Count(r.MessagesLost, "message")}
+	case r.MessagesLost > 0:
+		return failureCell{"bad", "lost " + humanize.Count(r.MessagesLost, "message")}
+	case r.SegmentsRestored > 0:
+		return failureCell{"warn", "restored " + humanize.Count(r.SegmentsRestored, noun) + ", " + read}
 	}
 	return failureCell{"", read}
 }

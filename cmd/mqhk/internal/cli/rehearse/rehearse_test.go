@@ -34,7 +34,7 @@ func checkSameWorkload(t *testing.T, r *result) {
 		if p.Messages != r.Policies[0].Messages {
 			t.Errorf("%s had %d messages, %s had %d", p.Policy, p.Messages, r.Policies[0].Policy, r.Policies[0].Messages)
 		}
-		if ratio := float64(p.LogWritten) / float64(r.BytesPerDay*int64(r.Nights)); ratio < 0.7 || ratio > 1.4 {
+		if ratio := float64(p.LogWrittenBytes) / float64(r.LogBytesPerDay*int64(r.Nights)); ratio < 0.7 || ratio > 1.4 {
 			t.Errorf("%s wrote %.2f times the announced log", p.Policy, ratio)
 		}
 	}
@@ -46,10 +46,10 @@ func TestBundledPoliciesOnIBMi(t *testing.T) {
 	restoredFor := map[string][]string{}
 	for _, p := range r.Policies {
 		for _, recovery := range p.Recoveries {
-			if recovery.Restored > 0 {
+			if recovery.SegmentsRestored > 0 {
 				restoredFor[p.Policy] = append(restoredFor[p.Policy], recovery.Failure)
 			}
-			if recovery.LogRead < r.SegmentBytes {
+			if recovery.LogReadBytes < r.SegmentBytes {
 				t.Errorf("%s: %+v read less than a receiver", p.Policy, recovery)
 			}
 		}
@@ -59,7 +59,7 @@ func TestBundledPoliciesOnIBMi(t *testing.T) {
 		t.Errorf("recoveries that needed a restore (-want +got):\n%s", diff)
 	}
 	conservative, fast, aggressive := r.Policies[0], r.Policies[1], r.Policies[2]
-	if conservative.PeakDisk <= fast.PeakDisk || fast.TypicalDisk < aggressive.TypicalDisk || conservative.Archive != 0 || fast.Archive == 0 || aggressive.Archive <= fast.Archive {
+	if conservative.PeakDiskBytes <= fast.PeakDiskBytes || fast.TypicalDiskBytes < aggressive.TypicalDiskBytes || conservative.ArchiveBytes != 0 || fast.ArchiveBytes == 0 || aggressive.ArchiveBytes <= fast.ArchiveBytes {
 		t.Errorf("disk use must fall and the archive must grow from row to row: %v", r.Table())
 	}
 }
@@ -89,7 +89,7 @@ func TestMinAgeOnLinux(t *testing.T) {
   }
 }
 `)
-	if p := s.rehearse(0, "--nights", "4", "--policy", "aged").Policies[0]; p.Deleted == 0 {
+	if p := s.rehearse(0, "--nights", "4", "--policy", "aged").Policies[0]; p.SegmentsDeleted == 0 {
 		t.Errorf("no extent was deleted: %+v", p)
 	}
 }
@@ -117,13 +117,13 @@ func TestGroup(t *testing.T) {
 	r := s.rehearse(0, "--platform", "zos", "--nights", "8", "--policy", "delete", "--policy", "keep")
 	checkSameWorkload(t, r)
 	often, rarely := r.Policies[0], r.Policies[1]
-	if often.Deleted == 0 || rarely.Deleted > 0 || often.Disk[7] >= rarely.Disk[7] {
+	if often.SegmentsDeleted == 0 || rarely.SegmentsDeleted > 0 || often.DiskBytes[7] >= rarely.DiskBytes[7] {
 		t.Errorf("only the first policy must delete archive logs: %+v", r.Policies)
 	}
-	if a, b := often.Recoveries[0], rarely.Recoveries[0]; a.Failure != "failed structure" || a.LogRead == 0 || a.LogRead >= b.LogRead {
+	if a, b := often.Recoveries[0], rarely.Recoveries[0]; a.Failure != "failed structure" || a.LogReadBytes == 0 || a.LogReadBytes >= b.LogReadBytes {
 		t.Errorf("frequent backups must shorten the recovery: %+v, %+v", a, b)
 	}
-	if restart := often.Recoveries[1]; restart.Failure != "crash" || restart.LogRead == 0 {
+	if restart := often.Recoveries[1]; restart.Failure != "crash" || restart.LogReadBytes == 0 {
 		t.Errorf("restart: %+v", restart)
 	}
 }
@@ -175,12 +175,12 @@ policy "careless" {
 
 	r := s.rehearse(cliutil.ExitCritical, args...)
 	careless, conservative := r.Policies[0], r.Policies[1]
-	if !careless.Stopped || careless.Lost == 0 || !conservative.succeeded() {
+	if !careless.Stopped || careless.MessagesLost == 0 || !conservative.succeeded() {
 		t.Fatalf("only careless must lose messages: %+v", r.Policies)
 	}
 	var text cliutil.Text
 	r.writeText(&text)
-	for _, want := range []string{fmt.Sprintf(" 0 of 1 %d ", careless.Lost), "FAILED careless did not recover from the damaged queue in night 3", "AMQ6767"} {
+	for _, want := range []string{fmt.Sprintf(" 0 of 1 %d ", careless.MessagesLost), "FAILED careless did not recover from the damaged queue in night 3", "AMQ6767"} {
 		if !strings.Contains(strings.Join(strings.Fields(text.String()), " "), want) {
 			t.Errorf("%q is missing in:\n%s", want, &text)
 		}
@@ -224,7 +224,7 @@ policy "own" {
 }
 `, filepath.Join(s.config, "hook")), 0o600)
 	p := s.rehearse(0, "--nights", "4", "--policy", "own").Policies[0]
-	if p.Archive == 0 || p.Restores != 1 || p.Runs != 8 {
+	if p.ArchiveBytes == 0 || p.Restores != 1 || p.Runs != 8 {
 		t.Errorf("the policy did not use its temporary store: %+v", p)
 	}
 	if files, _ := filepath.Glob(filepath.Join(s.config, "*")); len(files) != 3 {
@@ -302,7 +302,7 @@ func TestLike(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := strings.Join((&result{scenario: got}).Setup(), "\n")
-		if got.Platform != want.platform || math.Abs(float64(got.Like.BytesPerDay>>20)/want.mibPerDay-1) > 0.02 || !strings.Contains(text, want.text) {
+		if got.Platform != want.platform || math.Abs(float64(got.Like.LogBytesPerDay>>20)/want.mibPerDay-1) > 0.02 || !strings.Contains(text, want.text) {
 			t.Errorf("%s: platform %s\n%s", file, got.Platform, text)
 		}
 	}
@@ -320,8 +320,8 @@ func TestLike(t *testing.T) {
 
 func TestBrowser(t *testing.T) {
 	r := result{scenario: &scenario{Platform: mq.IBMi, Nights: 4}, Policies: []policyResult{
-		{Policy: "<img>", PeakDisk: 4 << 20, Disk: []int64{1 << 20, 4 << 20, 2 << 20, 0}, Recoveries: []recoveryResult{{Restored: 2}, {}}},
-		{Policy: "stopped", PeakDisk: 1 << 20, Disk: []int64{0, 0, 1 << 20}, Stopped: true, Lost: 5, Recoveries: []recoveryResult{{Lost: 5, Error: "AMQ7432"}}},
+		{Policy: "<img>", PeakDiskBytes: 4 << 20, DiskBytes: []int64{1 << 20, 4 << 20, 2 << 20, 0}, Recoveries: []recoveryResult{{SegmentsRestored: 2}, {}}},
+		{Policy: "stopped", PeakDiskBytes: 1 << 20, DiskBytes: []int64{0, 0, 1 << 20}, Stopped: true, MessagesLost: 5, Recoveries: []recoveryResult{{MessagesLost: 5, Error: "AMQ7432"}}},
 	}}
 	file := filepath.Join(t.TempDir(), "rehearsal.html")
 	tab := browser.Start(t, "file://"+file)

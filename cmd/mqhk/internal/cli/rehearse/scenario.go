@@ -28,22 +28,22 @@ var startTime = time.Date(2026, time.January, 5, 6, 0, 0, 0, time.UTC)
 
 // scenario is what all trials of a rehearsal have in common.
 type scenario struct {
-	Platform     mq.Platform `json:"platform"`
-	Nights       int         `json:"nights"`
-	Seed         uint64      `json:"seed"`
-	SegmentBytes int64       `json:"segment_bytes"`
-	BytesPerDay  int64       `json:"log_bytes_per_day"` // the rate for which the workload is sized
-	Like         *scale      `json:"like,omitempty"`
+	Platform       mq.Platform `json:"platform"`
+	Nights         int         `json:"nights"`
+	Seed           uint64      `json:"seed"`
+	SegmentBytes   int64       `json:"segment_bytes"`
+	LogBytesPerDay int64       `json:"log_bytes_per_day"` // the rate for which the workload is sized
+	Like           *scale      `json:"like,omitempty"`
 }
 
 // scale relates a scenario to the real target of --like.
 type scale struct {
-	Target       string  `json:"target"`
-	SegmentBytes int64   `json:"segment_bytes"`
-	BytesPerDay  int64   `json:"log_bytes_per_day"`
-	Hours        float64 `json:"observed_hours"` // the period over which the rate was measured
-	SizeFactor   float64 `json:"size_factor"`    // real segment size divided by the simulated one
-	RateFactor   float64 `json:"rate_factor"`    // real log rate divided by the simulated one
+	Target         string  `json:"target"`
+	SegmentBytes   int64   `json:"segment_bytes"`
+	LogBytesPerDay int64   `json:"log_bytes_per_day"`
+	ObservedHours  float64 `json:"observed_hours"` // the period over which the rate was measured
+	SizeFactor     float64 `json:"size_factor"`    // real segment size divided by the simulated one
+	RateFactor     float64 `json:"rate_factor"`    // real log rate divided by the simulated one
 }
 
 func newScenario(ctx context.Context, user *service.Service, opts options) (*scenario, error) {
@@ -59,7 +59,7 @@ func newScenario(ctx context.Context, user *service.Service, opts options) (*sce
 	if !ok {
 		return nil, cliutil.Usagef("invalid --platform %q: use ibmi, multiplatforms or zos", opts.platform)
 	}
-	s.SegmentBytes, s.BytesPerDay = model.segmentBytes, model.segmentBytes*model.segmentsPerDay
+	s.SegmentBytes, s.LogBytesPerDay = model.segmentBytes, model.segmentBytes*model.segmentsPerDay
 	return s, nil
 }
 
@@ -69,10 +69,10 @@ func (s *scenario) scaleDown(rate service.LogRate) {
 	s.Platform = rate.Target.Platform
 	s.SegmentBytes = min(models[s.Platform].segmentBytes, maxSegment, max(rate.SegmentBytes/page*page, minSegment))
 	segmentsPerDay := min(float64(rate.BytesPerDay)/float64(rate.SegmentBytes), maxSegmentsPerDay)
-	s.BytesPerDay = max(int64(segmentsPerDay*float64(s.SegmentBytes)), 1)
+	s.LogBytesPerDay = max(int64(segmentsPerDay*float64(s.SegmentBytes)), 1)
 	s.Like = &scale{
-		Target: rate.Target.Name, SegmentBytes: rate.SegmentBytes, BytesPerDay: rate.BytesPerDay, Hours: rate.Period.Hours(),
-		SizeFactor: float64(rate.SegmentBytes) / float64(s.SegmentBytes), RateFactor: float64(rate.BytesPerDay) / float64(s.BytesPerDay),
+		Target: rate.Target.Name, SegmentBytes: rate.SegmentBytes, LogBytesPerDay: rate.BytesPerDay, ObservedHours: rate.Period.Hours(),
+		SizeFactor: float64(rate.SegmentBytes) / float64(s.SegmentBytes), RateFactor: float64(rate.BytesPerDay) / float64(s.LogBytesPerDay),
 	}
 }
 
@@ -86,7 +86,7 @@ func (s *scenario) createEstate(ctx context.Context, e *sim.Estate) error {
 	if err != nil {
 		return err
 	}
-	messages := float64(s.BytesPerDay) / model.logPerMessage
+	messages := float64(s.LogBytesPerDay) / model.logPerMessage
 	profile.Messages, profile.Weekend, profile.CatchUp = workload.Messages{Persistent: messages}, 1, true
 	profile.Sizes = workload.Distribution{Min: 60, Typical: 200, Max: 2000}
 	profile.Queues[0].MinDepth = 1 + int(messages*model.backlogDays)

@@ -121,9 +121,9 @@ func (t *trial) openUnit(ctx context.Context) error {
 func (t *trial) measureDisk(justFreed int64) error {
 	size, err := t.sizeOf(models[t.Platform].logFiles)
 	if err == nil && t.Platform == mq.ZOS { // a run does not report migrated logs as freed
-		before := t.result.Archive
-		t.result.Archive, err = t.sizeOf(migratedFiles)
-		justFreed += max(t.result.Archive-before, 0)
+		before := t.result.ArchiveBytes
+		t.result.ArchiveBytes, err = t.sizeOf(migratedFiles)
+		justFreed += max(t.result.ArchiveBytes-before, 0)
 	}
 	last := len(t.disk) - 1
 	t.disk[last] = max(t.disk[last], size+justFreed)
@@ -160,7 +160,7 @@ func (t *trial) onRun(_ daemon.ScheduledRun, rec record.Record) error {
 		}
 	}
 	summary := service.Summarize(rec)
-	r.Deleted += summary.CompletedDeletes
+	r.SegmentsDeleted += summary.CompletedDeletes
 	if summary.BytesFreed > 0 || summary.Archived > 0 {
 		return t.measureDisk(summary.BytesFreed)
 	}
@@ -174,10 +174,10 @@ func (t *trial) injectFailure(ctx context.Context, f scheduledFailure) error {
 		return fmt.Errorf("%s in night %d: %w", f.Name, f.night, err)
 	}
 	r := t.result
-	recovery := recoveryResult{Night: f.night, Failure: f.Name, LogRead: outcome.LogRead, Restored: outcome.Restored}
+	recovery := recoveryResult{Night: f.night, Failure: f.Name, LogReadBytes: outcome.LogRead, SegmentsRestored: outcome.Restored}
 	// The workload's count still includes the messages that were lost earlier.
-	recovery.Lost = max(simcli.Lost(outcome.Before, outcome.After)-r.Lost, 0)
-	r.LogRead, r.Restored, r.Lost = r.LogRead+recovery.LogRead, r.Restored+recovery.Restored, r.Lost+recovery.Lost
+	recovery.MessagesLost = max(simcli.Lost(outcome.Before, outcome.After)-r.MessagesLost, 0)
+	r.LogReadBytes, r.SegmentsRestored, r.MessagesLost = r.LogReadBytes+recovery.LogReadBytes, r.SegmentsRestored+recovery.SegmentsRestored, r.MessagesLost+recovery.MessagesLost
 	if outcome.Restored > 0 {
 		r.Restores++
 	}
@@ -193,13 +193,13 @@ func (t *trial) injectFailure(ctx context.Context, f scheduledFailure) error {
 func (t *trial) finish(ctx context.Context) error {
 	r := t.result
 	sorted := slices.Sorted(slices.Values(t.disk))
-	r.Disk, r.PeakDisk, r.TypicalDisk = t.disk, slices.Max(sorted), sorted[len(sorted)/2]
+	r.DiskBytes, r.PeakDiskBytes, r.TypicalDiskBytes = t.disk, slices.Max(sorted), sorted[len(sorted)/2]
 	list, err := t.app.Service().ListCopies(ctx, service.CopyFilter{})
 	if err != nil {
 		return err
 	}
 	for _, c := range list.Copies {
-		r.Archive += c.Bytes
+		r.ArchiveBytes += c.Bytes
 	}
 	return t.update(ctx, func(e *sim.Estate) error {
 		r.Messages, _ = e.Workload(targetName).Counts()
@@ -208,13 +208,13 @@ func (t *trial) finish(ctx context.Context) error {
 		}
 		if group := e.Group(targetName); group != nil {
 			for _, m := range group.Status().Members {
-				r.LogWritten += int64(m.LogBytes)
+				r.LogWrittenBytes += int64(m.LogBytes)
 			}
 		} else if qmgr := e.Engine(targetName); qmgr != nil {
-			r.LogWritten = int64(qmgr.Status().End.LSN)
+			r.LogWrittenBytes = int64(qmgr.Status().End.LSN)
 		}
 		final, err := simcli.TakeSnapshot(e, targetName)
-		r.Lost = max(r.Lost, simcli.Lost(final, final))
+		r.MessagesLost = max(r.MessagesLost, simcli.Lost(final, final))
 		return err
 	})
 }

@@ -89,7 +89,7 @@ func ParseLocalTime(text string, zone *time.Location) (time.Time, error) {
 // advanceResult is the output of sim advance.
 type advanceResult struct {
 	Time      time.Time            `json:"time"`
-	Workloads []sim.WorkloadResult `json:"worked"`
+	Workloads []sim.WorkloadResult `json:"workloads"`
 }
 
 func (a *app) advance(ctx context.Context, e *sim.Estate, duration time.Duration) error {

@@ -33,7 +33,7 @@ func writeStatus(out *cliutil.Text, status sim.Status) {
 	if status.NoSync {
 		out.Printf("Writes are not synced to disk (--no-sync); a power failure may damage the estate.\n")
 	}
-	for _, m := range status.Managers {
+	for _, m := range status.QueueManagers {
 		out.Printf("\n")
 		out.Table(managerTable(status, m))
 	}
@@ -121,8 +121,8 @@ func addQueues(t *cliutil.Table, work *sim.WorkStatus) {
 	if work.Damaged > 0 {
 		damaged = fmt.Sprintf(", %d damaged", work.Damaged)
 	}
-	if !work.Oldest.IsZero() {
-		oldest = ", the oldest since " + work.Oldest.Format(time.DateTime)
+	if !work.OldestUnitOfWork.IsZero() {
+		oldest = ", the oldest since " + work.OldestUnitOfWork.Format(time.DateTime)
 	}
 	addRow(t, "queues", "%d with %s%s", work.Queues, humanize.Count(work.Messages, "message"), damaged)
 	addRow(t, "units of work", "%d open%s", work.UnitsOfWork, oldest)
@@ -151,7 +151,7 @@ func addZOS(t *cliutil.Table, status *simzos.Status) {
 			text += ", " + formatQueues(m.QueueStatus, "private")
 		}
 		if m.UnitsOfWork > 0 {
-			text += fmt.Sprintf(", open units of work: %d (oldest %s)", m.UnitsOfWork, m.OldestUnit.Format(time.DateTime))
+			text += fmt.Sprintf(", open units of work: %d (oldest %s)", m.UnitsOfWork, m.OldestUnitOfWork.Format(time.DateTime))
 		}
 		t.Row("member "+m.Name, text)
 	}
