@@ -7,31 +7,9 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins/sdk"
 )
-
-// storedAction is the format in which a sdk.Action is stored in the audit log.
-// Existing ledgers depend on it, so fields may be added, but their JSON names must not
-// change. The two types are converted directly into each other, which makes the compiler
-// check that they have the same fields.
-type storedAction struct {
-	ID           string             `json:"id"`
-	QueueManager string             `json:"queue_manager"`
-	Kind         sdk.Kind           `json:"kind"`
-	Command      sdk.Command        `json:"command,omitzero"`
-	Object       string             `json:"object,omitempty"`
-	Items        []string           `json:"items,omitempty"`
-	Segment      recovery.SegmentID `json:"segment,omitzero"`
-	Fingerprint  string             `json:"fingerprint,omitempty"`
-	Store        string             `json:"store,omitempty"`
-	DependsOn    []string           `json:"after,omitempty"`
-	Timeout      time.Duration      `json:"within,omitempty"` // nanoseconds
-	Reason       string             `json:"reason,omitempty"`
-}
 
 // gzipWriters holds unused writers. Allocating one costs more than compressing a small record.
 var gzipWriters sync.Pool

@@ -27,9 +27,9 @@ var ErrNoIntent = errors.New("no such intent is open")
 
 // intentBody is the body of an intent row.
 type intentBody struct {
-	Epoch   int64          `json:"epoch"`
-	Task    string         `json:"task"` // as POLICY/TASK; the row has the task of the lease
-	Actions []storedAction `json:"actions"`
+	Epoch   int64        `json:"epoch"`
+	Task    string       `json:"task"` // as POLICY/TASK; the row has the task of the lease
+	Actions []sdk.Action `json:"actions"`
 }
 
 // intentRow is a row of the open_intent table.
@@ -57,10 +57,7 @@ func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []sdk.A
 	if err := checkBatch(actions); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
-	body := intentBody{Epoch: lease.epoch, Task: run.Policy, Actions: make([]storedAction, len(actions))}
-	for i, a := range actions {
-		body.Actions[i] = storedAction(a)
-	}
+	body := intentBody{Epoch: lease.epoch, Task: run.Policy, Actions: actions}
 	return l.update(ctx, op, func(w *writeTx) error {
 		if err := lease.checkOwnership(w.ctx, w.tx, rejectExpired); err != nil {
 			return err
@@ -185,7 +182,7 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 		if index >= len(intent.Actions) || intent.Actions[index].ID != open.Action.ID {
 			return nil, &IntegrityError{Row: loadedSeq, Detail: "it does not contain action " + open.Action.ID + ", which is indexed as open"}
 		}
-		open.Run, open.At, open.Action = logRow.Run, logRow.timestamp(), sdk.Action(intent.Actions[index])
+		open.Run, open.At, open.Action = logRow.Run, logRow.timestamp(), intent.Actions[index]
 	}
 	return list, nil
 }

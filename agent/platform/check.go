@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
@@ -62,19 +63,40 @@ func (n Needs) Filter(uses ...Use) []Use {
 
 // CheckResult is the result of testing one query or authority.
 type CheckResult struct {
-	Description string `json:"what"` // the JSON keys are fixed and predate the field names
-	Uses        []Use  `json:"for"`
+	Description string `json:"description"`
+	Uses        []Use  `json:"uses"`
 	// Optional is set if mqhk can work although the check fails. Each plan then reports
 	// the missing data.
-	Optional bool     `json:"wanted,omitempty"`
-	Verdict  Verdict  `json:"verdict"`
-	Detail   string   `json:"detail,omitempty"` // the response, or the reason for the verdict
-	LogDir   string   `json:"log,omitempty"`    // set only by the check that found the log directory
-	Queries  []string `json:"questions"`        // the queries that were sent
+	Optional bool    `json:"optional,omitempty"`
+	Verdict  Verdict `json:"verdict"`
+	Detail   string  `json:"detail,omitempty"`  // the response, or the reason for the verdict
+	LogDir   string  `json:"log_dir,omitempty"` // set only by the check that found the log directory
+	MQSC     bool    `json:"-"`                 // on Multiplatforms, the check needs only MQSC commands and no access to the host
 	// Grant lists the commands with which an administrator can fix the problem. They
 	// grant everything that mqhk needs on the object, not only what is missing, because
 	// on IBM i a private authority replaces the public one.
 	Grant []string `json:"grant,omitempty"`
+}
+
+// Checklist collects the results of a driver's checks.
+type Checklist struct {
+	Needs
+	Results []CheckResult
+}
+
+// Add runs a check and appends its result, unless the target is checked for none of the
+// uses. The Description of the result continues description.
+func (l *Checklist) Add(description string, optional bool, check func() CheckResult, uses ...Use) {
+	if uses = l.Filter(uses...); len(uses) > 0 {
+		result := check()
+		result.Description, result.Uses, result.Optional = strings.TrimSpace(description+" "+result.Description), uses, optional
+		l.Results = append(l.Results, result)
+	}
+}
+
+// Result returns the result of a check. Empty commands in grant make [Check] omit all.
+func (v Verdict) Result(detail string, grant ...string) CheckResult {
+	return CheckResult{Verdict: v, Detail: detail, Grant: grant}
 }
 
 // Check runs the driver's preflight checks on a target, for the uses that needs selects.
@@ -118,17 +140,7 @@ func FailureText(err error) string {
 	case errors.As(err, &refused):
 		return "refused: " + refused.Reason
 	case errors.As(err, &queryErr):
-		return FirstLine(queryErr.Body)
+		return mq.FirstLine(queryErr.Body)
 	}
 	return err.Error()
-}
-
-// FirstLine returns the first line of a response.
-func FirstLine(body []byte) string {
-	for i, b := range body {
-		if b == '\n' || b == '\r' {
-			return string(body[:i])
-		}
-	}
-	return string(body)
 }

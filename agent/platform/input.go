@@ -95,13 +95,31 @@ func InvalidNotef(format string, args ...any) error {
 	return &InvalidNoteError{fmt.Sprintf(format, args...)}
 }
 
-// RejectPageSets returns an error if r is a note of a page set backup. Drivers of
-// platforms without page sets call it.
-func (r NoteRequest) RejectPageSets(target mq.Target) error {
-	if r.Kind != NotePageSetBackup {
-		return nil
+// ResolveSegmentNote implements [InputParser.ResolveNote] for a platform whose notes name a
+// segment, from which the log is kept. A position is free text there.
+//
+// A data backup with neither segment nor position is taken to start now. backupStart
+// returns both for it, from the current recovery points.
+func ResolveSegmentNote(ctx context.Context, parser InputParser, source NoteSource, target mq.Target, r NoteRequest,
+	backupStart func(recovery.Inventory) (segment, position string, err error)) (NoteSet, error) {
+	note, err := r.SingleNote(parser, target)
+	noun := target.Platform.SegmentNoun()
+	switch {
+	case r.Kind == NotePageSetBackup:
+		return NoteSet{}, InvalidNotef("%s note for %s: only z/OS has page sets; note a backup of the data as %s", r.Kind, target, NoteDataBackup)
+	case err != nil || note.Segment != "":
+		return NoteSet{Notes: []Note{note}}, err
+	case note.Kind != NoteDataBackup || note.Position != "":
+		return NoteSet{}, InvalidNotef("%s note for %s names no %s: add --segment NAME", note.Kind, target, noun)
 	}
-	return InvalidNotef("%s note for %s: only z/OS has page sets; note a backup of the data as %s", r.Kind, target, NoteDataBackup)
+	inventory, err := source.Inventory(ctx)
+	if err == nil {
+		note.Segment, note.Position, err = backupStart(inventory)
+	}
+	if err != nil {
+		return NoteSet{}, fmt.Errorf("no note recorded for %s: %w; name the oldest %s that the backup needs with --segment", target.Name, err, noun)
+	}
+	return NoteSet{Notes: []Note{note}}, nil
 }
 
 // SingleNote validates r as a note on a single queue manager (not a queue-sharing group),

@@ -9,11 +9,17 @@ package platform
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -58,4 +64,171 @@ type Tracker interface {
 type SpaceReader interface {
 	// LogSpace returns its size and free space. It needs fewer queries than Observe.
 	LogSpace(ctx context.Context, querier mq.Querier, target mq.Target) (observe.PoolSpace, error)
+}
+
+// Snapshot is the agent's own observation of a target's log, against which the deletion
+// guard checks a plugin's plan.
+type Snapshot struct {
+	Inventories []recovery.Inventory // one per queue manager
+	Segments    map[recovery.SegmentID]SegmentInfo
+
+	// Reverted is set if the log was reverted to an older state, for example by a restore
+	// of the disk, and no run in apply mode has recorded that yet. The first such run
+	// refuses to delete anything, so that the operator notices.
+	Reverted bool
+
+	// A restore leaves a tenth of the disk free for further logging, but at least MinReserve
+	// and at most MaxReserve segments.
+	MinReserve, MaxReserve int
+
+	// These fields are set on platforms whose segments are files in a directory
+	// (Multiplatforms).
+	Lineage   string // identifies the log for the ledger and the sidecar file; empty if unknown
+	Forked    string // the lineage to adopt if the content of the extents shows a revert
+	Directory string
+	Foreign   map[string]bool // names in Directory that are not segments
+	Reusable  []File          // empty extents that the queue manager keeps for reuse
+	NotLocal  string          // why this host must not write to Directory; empty if it may
+
+	// Locate returns the place of a stored copy in the log, or false if the copy belongs to
+	// another log or cannot be placed. It is nil on a platform without stores.
+	Locate func(recovery.Copy) (recovery.Place, bool)
+
+	// Decider replaces [recovery.Decide] on a platform with additional rules. It is
+	// not safe for concurrent use.
+	Decider func(Retention) recovery.Decision
+}
+
+// SegmentInfo is the metadata of a segment that its inventory does not hold.
+type SegmentInfo struct {
+	Metadata store.Metadata           // written to the manifest of a copy
+	CopiedBy func(recovery.Copy) bool // reports whether a copy in a store is a copy of this segment
+	Modified time.Time                // Multiplatforms: when the extent was last written; zero if unknown
+	LogCopy  int                      // z/OS: 1 or 2 with dual logging, otherwise 0
+	Migrated bool                     // z/OS: the segment has been migrated, that is, moved to cheaper storage
+}
+
+// File is a file in the log directory.
+type File struct {
+	Name  string
+	Bytes int64
+}
+
+// Retention is what one task requires to be kept.
+type Retention struct {
+	Rule        recovery.RetentionRule
+	Generations int  // z/OS: number of backups of the page sets (queue storage) whose logs are kept; 0 means all
+	Migrate     bool // z/OS: decide which segments to migrate instead of which to delete
+}
+
+// Decide returns a verdict for each segment under one task's retention.
+func (s Snapshot) Decide(r Retention) recovery.Decision {
+	if s.Decider != nil {
+		return s.Decider(r)
+	}
+	return recovery.Decide(s.Inventories, r.Rule)
+}
+
+// LogIdentity tells whether two observations are of the same log. A queue manager that is
+// deleted and created again has a new log, whose segments reuse the old names. An
+// incarnation is the text that tells such logs apart in inventories, manifests and saved
+// plans. Each platform defines its format; on Multiplatforms it is like
+// "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1".
+type LogIdentity interface {
+	// SameLog reports whether the logs of two incarnations share the named segment. If
+	// there is no evidence either way, same is true and known is false.
+	SameLog(a, b, segment string) (same, known bool)
+	// ContinuesLog reports whether a later incarnation is known to describe the same log
+	// as an earlier one.
+	ContinuesLog(earlier, later string) bool
+	// SameStart reports whether the queue manager is known not to have restarted between
+	// the observations of two incarnations.
+	SameStart(a, b string) bool
+}
+
+// OpaqueIdentity is the [LogIdentity] of a platform whose incarnations can only be
+// compared as whole strings. To tell whether a stored copy belongs to a segment, such a
+// platform uses the segment's own metadata instead.
+type OpaqueIdentity struct{}
+
+// SameLog reports that there is no evidence either way.
+func (OpaqueIdentity) SameLog(_, _, _ string) (same, known bool) { return true, false }
+
+// ContinuesLog reports whether the incarnations are equal.
+func (OpaqueIdentity) ContinuesLog(earlier, later string) bool { return earlier == later }
+
+// SameStart returns false, because the incarnations do not record restarts.
+func (OpaqueIdentity) SameStart(_, _ string) bool { return false }
+
+// RecoverySet describes the logs and backups from which a target is recovered at another
+// site.
+type RecoverySet struct {
+	runbook.Input
+	Contents  []string // sentences that say which logs and backups were chosen
+	Unchecked []string // assumptions, and data that could not be read
+}
+
+// RecoverySetReader is implemented by a driver whose platform has a runbook for recovery at
+// another site.
+type RecoverySetReader interface {
+	// RecoverySet reads the set that ends with the target's newest archive logs.
+	RecoverySet(ctx context.Context, querier mq.Querier, target mq.Target, method runbook.Method, history RecoveryHistory) (RecoverySet, error)
+}
+
+// RecoveryHistory provides the entries of the ledger that no query returns. Its methods
+// return nothing if the ledger is missing or damaged.
+type RecoveryHistory interface {
+	// EndedNotes returns the ended notes on a queue manager.
+	EndedNotes(ctx context.Context, queueManager string) []Note
+	// Deletions returns the segments that runs have deleted since a time, and when.
+	Deletions(ctx context.Context, since time.Time) map[string]time.Time
+}
+
+// ErrNotInstalled means that a host has no IBM MQ installation in the places searched.
+var ErrNotInstalled = errors.New("IBM MQ was not found on this host")
+
+// QueueManager describes a queue manager or queue-sharing group that was found behind a
+// connection. Properties that could not be determined are empty.
+type QueueManager struct {
+	Name          string `json:"name"`
+	Status        string `json:"status,omitempty"`         // as dspmq prints it
+	Version       string `json:"version,omitempty"`        // of its installation
+	Bin           string `json:"bin,omitempty"`            // directory of its installation's commands
+	LogType       string `json:"log_type,omitempty"`       // linear, circular or replicated
+	LogManagement string `json:"log_management,omitempty"` // of a linear log: manual, automatic or archive
+	Problem       string `json:"problem,omitempty"`        // why a plan for it would fail now
+
+	Platform mq.Platform `json:"platform"`
+	Library  string      `json:"library,omitempty"` // on IBM i
+	Members  []string    `json:"members,omitempty"` // of a queue-sharing group
+	Backup   string      `json:"backup_queue_manager,omitempty"`
+	Zone     string      `json:"zone,omitempty"` // as Area/City
+}
+
+// ZoneName returns the first time zone that one of the candidates names, or "". A candidate
+// is a name or a path in the time zone database.
+func ZoneName(candidates ...string) string {
+	for _, name := range candidates {
+		if _, after, ok := strings.Cut(name, "zoneinfo/"); ok {
+			name = strings.TrimPrefix(after, "posix/")
+		}
+		if _, err := time.LoadLocation(name); err == nil && name != "" && name != "Local" {
+			return name
+		}
+	}
+	return ""
+}
+
+// Unsupported implements the methods of [connect.Writer] that only some platforms have. A
+// driver's writer embeds it, and overrides those of its platform.
+type Unsupported struct{}
+
+// Migrate fails: only z/OS migrates segments.
+func (Unsupported) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
+	return mq.Response{}, sdk.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
+}
+
+// MarkArchived fails: only Multiplatforms has SET LOG ARCHIVED.
+func (Unsupported) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
+	return mq.Response{}, sdk.Failed, fmt.Errorf("marking %s as archived: %w", id, errors.ErrUnsupported)
 }

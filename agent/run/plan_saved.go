@@ -12,7 +12,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/planfile"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -49,9 +48,17 @@ func (r *runner) addToSavedPlan(j job, plugin record.Plugin, planned jobPlan) {
 	if !r.isSaving || planned.blocked || len(planned.plan.Actions) == 0 {
 		return
 	}
+	rec := planned.record
+	task := planfile.Task{
+		Target: rec.Name, Platform: j.target.Platform, Policy: rec.Policy, PolicyDigest: rec.PolicyDigest, Task: rec.Task,
+		Plugin: plugin, Totals: rec.Totals, Findings: rec.Findings, Actions: planned.plan.Actions,
+	}
+	for _, manager := range planned.plan.Decision.Managers {
+		task.Logs = append(task.Logs, planfile.NewLog(manager.Inventory))
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.toSave = append(r.toSave, savedTask(j, plugin, planned.plan))
+	r.toSave = append(r.toSave, task)
 }
 
 // selectSavedJobs returns only the jobs in the saved plan, if there is one, each with its
@@ -63,10 +70,10 @@ func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
 	var selected []job
 	for _, t := range r.SavedPlan.Tasks {
 		i := slices.IndexFunc(jobs, func(j job) bool {
-			return j.policy.Name == t.Policy && j.task.Name == t.Task && j.target.Name == t.Target && string(j.target.Platform) == t.Platform
+			return j.policy.Name == t.Policy && j.task.Name == t.Task && j.target.Name == t.Target && j.target.Platform == t.Platform
 		})
 		if i < 0 {
-			return nil, &planfile.RejectedError{Reason: planfile.TargetUnknown, Task: t.String(), Why: "the task or the target is no longer configured"}
+			return nil, t.Reject(planfile.TargetUnknown, "the task or the target is no longer configured")
 		}
 		j := jobs[i]
 		j.saved = &t
@@ -125,10 +132,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	if err := r.SavedPlan.Check(r.Now(), *j.saved, current); err != nil {
 		return jobPlan{}, err
 	}
-	plan := sdk.Plan{Actions: make([]sdk.Action, len(j.saved.Actions))}
-	for i, a := range j.saved.Actions {
-		plan.Actions[i] = a.Planned()
-	}
+	plan := sdk.Plan{Actions: slices.Clone(j.saved.Actions)}
 	if j.needsSnapshot(plan.Actions...) {
 		plan.Decision = snap.Decide(j.constraint().retention())
 	} else if err := r.refreshCommandItems(ctx, j, plan.Actions, cache); err != nil {
@@ -165,10 +169,7 @@ func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []sdk.Act
 		}
 		freshIndex := slices.IndexFunc(fresh.Actions, func(f sdk.Action) bool { return f.Command == a.Command })
 		if freshIndex < 0 {
-			return &planfile.RejectedError{
-				Reason: planfile.CommandOutdated, Task: j.saved.String(),
-				Why: fmt.Sprintf("the plugin no longer plans %s; make a new plan", a.Command.Text),
-			}
+			return j.saved.Reject(planfile.CommandOutdated, "the plugin no longer plans %s; make a new plan", a.Command.Text)
 		}
 		saved[i].Items = fresh.Actions[freshIndex].Items
 	}
@@ -193,33 +194,4 @@ func alignVerdictsWithActions(plan sdk.Plan) {
 			}
 		}
 	}
-}
-
-// savedTask returns the saved form of a job's plan.
-func savedTask(j job, plugin record.Plugin, plan sdk.Plan) planfile.Task {
-	task := planfile.Task{
-		Target: j.target.Name, Platform: string(j.target.Platform),
-		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
-		Plugin: plugin, Strategy: j.task.Strategy.String(), Guarantee: guaranteeRecord(effectiveStrategy(j)),
-		Findings: append(append([]finding.Finding{}, plan.Findings...), plan.Decision.Findings...),
-		Managers: []planfile.QueueManager{}, Actions: []planfile.Action{},
-	}
-	for _, manager := range plan.Decision.Managers {
-		m := planfile.NewQueueManager(manager.Inventory)
-		if j.onZOS() {
-			restart := snapshot.RestartPosition(manager.Inventory)
-			m.Restart = &restart
-		}
-		task.Managers = append(task.Managers, m)
-		for i, s := range manager.Inventory.Segments {
-			countSegment(&task.Totals, s, manager.Verdicts[i])
-		}
-	}
-	// "Unsaved" is unrelated to saving the plan: the system has no record of a backup of
-	// these segments.
-	unsaved := unsavedSegments(plan)
-	for _, a := range plan.Actions {
-		task.Actions = append(task.Actions, planfile.NewAction(a, a.Kind == sdk.KindDelete && unsaved[a.Segment]))
-	}
-	return task
 }

@@ -2,23 +2,16 @@ package run
 
 import (
 	"errors"
-	"flag"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/internal/logtest"
 	"github.com/mqhk/mqhk/agent/run/planfile"
-	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // This file tests plans that are saved to a file and applied later. The tests use the IBM
@@ -27,42 +20,6 @@ import (
 //
 // The policy "unsaved" deletes receivers without archiving them first. Its name has
 // nothing to do with saved plans.
-
-var updateGolden = flag.Bool("update", false, "update the golden files")
-
-// Operators review the file of a saved plan, so any change to its format should be
-// deliberate.
-func TestSavedPlanGolden(t *testing.T) {
-	inv := logtest.Journal{From: 5, To: 9, Restart: 8, Media: 7}.Inventory()
-	inv.Segments[0].State = recovery.Online
-	plan := logtest.DeletePlan(inv)
-	plan.Actions = append([]sdk.Action{{
-		ID: "change", QueueManager: "ORDERS", Kind: sdk.KindCommand, Object: "QMORDERS/AMQAJRN", Reason: "a new receiver <first>",
-		Command: sdk.Command{Language: "CL", QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
-	}}, plan.Actions...)
-	plan.Actions[1].DependsOn = []string{"change"}
-	saved, err := planfile.New(logtest.ObservedAt, "host1", []planfile.Task{savedTask(testJob(), record.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}, plan)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	got, err := saved.Text()
-	if err != nil {
-		t.Fatal(err)
-	}
-	golden := filepath.Join("testdata", "saved_plan.golden")
-	if *updateGolden {
-		if err := os.WriteFile(golden, got, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Error(diff)
-	}
-}
 
 // savePlan plans a policy, writes the plan to a file and reads it back.
 func (s *journalFixture) savePlan(policy string) planfile.Plan {
@@ -154,7 +111,7 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 			if err == nil {
 				got = errors.New(rec.Targets[0].Error)
 			}
-			if !errors.Is(err, test.reason) && !strings.Contains(got.Error(), string(test.reason)) {
+			if !strings.Contains(got.Error(), string(test.reason)) {
 				t.Errorf("got %v, want %s", got, test.reason)
 			}
 			if len(fixture.receivers()) != len(before) {

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/run/internal/logtest"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/logtest"
 )
 
 // This file tests the detection of discontinuities. A snapshot is the state of a queue

@@ -209,13 +209,13 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 // and there is no problem.
 func checkStoreContents(ctx context.Context, state run.AgentState, block policies.Store, targets []mq.Target) (check platform.CheckResult, ok bool) {
 	backend := state.Stores[block.Name]
-	check = platform.CheckResult{Description: "store " + block.Name + " " + block.Path, Queries: []string{"stat " + block.Path}}
+	check = platform.CheckResult{Description: "store " + block.Name + " " + block.Path}
 	var err error
 	remote, isRemote := backend.(store.Remote)
 	if isRemote {
 		check = platform.CheckResult{
-			Description: "store " + block.Name + " " + remote.Location(), Queries: []string{"list " + remote.Location()},
-			Verdict: platform.Yes, Detail: "can be listed; writing is not tested",
+			Description: "store " + block.Name + " " + remote.Location(),
+			Verdict:     platform.Yes, Detail: "can be listed; writing is not tested",
 		}
 		err = remote.Ping(ctx)
 	}
@@ -240,7 +240,7 @@ func checkStoreContents(ctx context.Context, state run.AgentState, block policie
 // Private means that only its owner has access, as with mode 0700, which the ledger and
 // the stores use. uses lists the operations that depend on the directory.
 func checkDirectory(label, path string, uses []platform.Use) platform.CheckResult {
-	check := platform.CheckResult{Description: label + " " + path, Uses: uses, Verdict: platform.No, Queries: []string{"stat " + path}}
+	check := platform.CheckResult{Description: label + " " + path, Uses: uses, Verdict: platform.No}
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -297,7 +297,7 @@ func checkSeparateFileSystem(block policies.Store, backend store.Store, logDir s
 	}
 	check = platform.CheckResult{
 		Description: fmt.Sprintf("store %s is on a different file system from the log in %s", block.Name, logDir), Uses: []platform.Use{platform.ForSave},
-		Verdict: platform.Yes, Queries: []string{"stat " + block.Path, "stat " + logDir},
+		Verdict: platform.Yes,
 	}
 	switch same, err := localStore.SharesFilesystem(logDir); {
 	case err != nil:

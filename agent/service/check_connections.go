@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -36,7 +35,7 @@ func checkTarget(ctx context.Context, conn connection, target mq.Target, needs p
 	for _, block := range conn.remote {
 		probe, advice := probeQuery(block.Kind, target)
 		_, err := reader.Query(ctx, probe)
-		check := connectionResult(describeConnection(block), err, probe.String())
+		check := connectionResult(describeConnection(block), err)
 		if errors.As(err, new(*mq.QueryError)) && !strings.Contains(check.Detail, "; ") {
 			check.Detail += advice
 		}
@@ -54,7 +53,7 @@ func checkTarget(ctx context.Context, conn connection, target mq.Target, needs p
 	_, isMQSCOnly := querier.(mqscOnly)
 	for _, c := range results {
 		logDir = cmp.Or(logDir, c.LogDir)
-		if !isMQSCOnly || slices.ContainsFunc(c.Queries, func(q string) bool { return strings.HasPrefix(q, string(mq.MQSC)) }) {
+		if !isMQSCOnly || c.MQSC {
 			checks = append(checks, c)
 		}
 	}
@@ -80,8 +79,8 @@ func probeQuery(kind string, target mq.Target) (q mq.Query, advice string) {
 	return q, advice
 }
 
-func connectionResult(description string, err error, queries ...string) platform.CheckResult {
-	check := platform.CheckResult{Description: description, Uses: []platform.Use{platform.ForPlan}, Verdict: platform.Yes, Queries: append([]string{}, queries...)}
+func connectionResult(description string, err error) platform.CheckResult {
+	check := platform.CheckResult{Description: description, Uses: []platform.Use{platform.ForPlan}, Verdict: platform.Yes}
 	if err != nil {
 		check.Verdict, check.Detail = platform.No, platform.FailureText(err)
 	}

@@ -148,7 +148,7 @@ func (r *RunRequest) validateAndLoadPlan() (*planfile.Plan, error) {
 		if defaultPolicies && !slices.Contains(r.Policies, t.Policy) {
 			r.Policies = append(r.Policies, t.Policy)
 		}
-		if name := t.Platform + "/" + t.Target; defaultTargets && !slices.Contains(r.Targets, name) {
+		if name := string(t.Platform) + "/" + t.Target; defaultTargets && !slices.Contains(r.Targets, name) {
 			r.Targets = append(r.Targets, name)
 		}
 	}

@@ -15,87 +15,102 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// checker runs the preflight checks of one target ("mqhk target check"). This file checks
-// the user profile and the queries; check_authority.go checks the authorities to objects.
-// A failed check suggests a grant: a CL command that gives the missing authority.
+// checker runs the preflight checks of one queue manager. The checks of authorities to
+// objects are in check_authority.go.
 type checker struct {
+	platform.Checklist
 	ctx     context.Context
-	target  mq.Target
+	name    string
 	querier mq.Querier
-	needs   platform.Needs // selects the operations to check, such as planning or deleting
 	user    profile
 }
 
-// run checks the user profile, the queries and the object authorities.
-func (c *checker) run() []platform.CheckResult {
-	results := []platform.CheckResult{c.checkProfile()}
-	state, err := ibmi.ReadJournal(c.ctx, c.querier, c.target)
+// Preflight checks that the connection's user profile can run the queries that planning
+// needs and has the required authorities to objects.
+func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
+	c := &checker{Checklist: platform.Checklist{Needs: needs}, ctx: ctx, name: target.Name, querier: querier}
+	c.Results = append(c.Results, c.checkProfile())
+	state, err := ibmi.ReadJournal(ctx, querier, target)
 	if err != nil {
 		return nil // the context has ended
 	}
-	objects := newManagerObjects(c.target, state)
-	for _, check := range objects.queryChecks(c.user) {
-		if result, ok := c.checkQuery(check); ok {
-			results = append(results, result)
-		}
+	m := newManagerObjects(target, state)
+
+	// The queries have the same text as in core/observe/ibmi, so that a transcript can answer them.
+	const plan, images = platform.ForPlan, platform.ForImages
+	const mandatory, optional = false, true
+	joinAdmins := c.user.joinAdminsCommand()
+	c.Add("mqs.ini", optional, c.queryCheck(mq.File, mqsIni, nil, "CHGAUT OBJ('"+mqsIni+"') USER("+c.user.name+") DTAAUT(*R)"), plan)
+	c.Add("JOURNAL_INFO shows the journal", mandatory, c.queryCheck(mq.SQL, "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='"+m.library+"'",
+		requireTable(1, "JOURNAL_NAME", "JOURNAL_LIBRARY", "NUMBER_JOURNAL_RECEIVERS"), ""), plan)
+	c.Add("JOURNAL_RECEIVER_INFO lists the receivers", mandatory,
+		c.queryCheck(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='"+m.library+"' JOURNAL_NAME='"+m.journal+"'", m.validateReceiverList, ""), plan)
+	c.Add("AMQJRNINF can be read", mandatory, c.queryCheck(mq.UsrSpc, m.library+"/AMQJRNINF", validateJournalInfo, ""), plan)
+	c.Add("MESSAGE_QUEUE_INFO can be read", optional,
+		c.queryCheck(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='"+m.library+"' MESSAGE_QUEUE_NAME='QMQMMSG'",
+			requireTable(0, "MESSAGE_ID", "MESSAGE_TEXT", "MESSAGE_TIMESTAMP"), ""), plan)
+	c.Add("queue manager status", optional, c.queryCheck(mq.MQSC, "DISPLAY QMSTATUS ALL", nil, joinAdmins), plan)
+	c.Add("queue depths", mandatory, c.queryCheck(mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", nil, joinAdmins), images)
+	c.Add("free space in the ASP", mandatory, c.queryCheck(mq.Space, "*SYSTEM", nil, ""), images)
+
+	for _, req := range m.requirements(needs.Stores, c.user) {
+		authorities, uses := req.authoritiesFor(needs)
+		c.Add(fmt.Sprintf("%s %s %s %s", req.description, req.object, req.object.kind, strings.Join(authorities, " ")), req.optional,
+			func() platform.CheckResult { return c.checkRequirement(req, authorities, m) }, uses...)
 	}
-	for _, req := range objects.requirements(c.needs.Stores, c.user) {
-		if result, ok := c.checkRequirement(req, objects); ok {
-			results = append(results, result)
-		}
-	}
-	return results
+	return c.Results
 }
 
-// query sends a query and records it in result.
-func (c *checker) query(result *platform.CheckResult, language mq.Language, text string) ([]byte, error) {
-	q := mq.Query{Language: language, QueueManager: c.target.Name, Text: text}
-	result.Queries = append(result.Queries, q.String())
-	response, err := c.querier.Query(c.ctx, q)
+func (c *checker) query(language mq.Language, text string) ([]byte, error) {
+	response, err := c.querier.Query(c.ctx, mq.Query{Language: language, QueueManager: c.name, Text: text})
 	return response.Body, err
+}
+
+// queryCheck returns a check that a query succeeds. validate, if not nil, returns the
+// problem with a response, or "". grant, if not empty, is the command that authorizes the query.
+func (c *checker) queryCheck(language mq.Language, text string, validate func([]byte) string, grant string) func() platform.CheckResult {
+	return func() platform.CheckResult {
+		body, err := c.query(language, text)
+		if err == nil && validate != nil && validate(body) != "" {
+			return platform.No.Result(validate(body))
+		} else if err == nil {
+			return platform.Yes.Result("")
+		}
+		switch cause, message := classifyFailure(err); {
+		case cause == causeUnknown:
+			return platform.Unknown.Result(message)
+		case cause == causeDenied && grant != "":
+			return platform.No.Result(message, grant)
+		default:
+			return platform.No.Result(message)
+		}
+	}
+}
+
+// checkProfile looks up the user profile and sets c.user. The user in c.Needs takes
+// precedence over the name that the system reports.
+func (c *checker) checkProfile() platform.CheckResult {
+	result := platform.CheckResult{Description: "user profile", Uses: []platform.Use{platform.ForPlan}, Optional: true, Verdict: platform.Unknown}
+	body, err := c.query(mq.CL, "DSPUSRPRF USRPRF(*CURRENT) TYPE(*BASIC) OUTPUT(*PRINT)")
+	if err == nil {
+		c.user = parseProfile(string(body))
+	}
+	c.user.groupsKnown = c.user.groupsKnown && (c.User == "" || strings.EqualFold(c.user.name, c.User))
+	name := cmp.Or(c.User, c.user.name)
+	c.user.name = cmp.Or(name, userPlaceholder)
+	switch {
+	case err != nil && strings.HasPrefix(platform.FailureText(err), "CPF2204"): // user profile not found
+		result.Optional, result.Verdict, result.Detail = false, platform.No, platform.FailureText(err)
+	case name == "":
+		result.Detail = "the user profile is unknown; replace " + userPlaceholder + " in the grants with its name"
+	default:
+		result.Description, result.Verdict, result.Detail = "user profile "+name, platform.Yes, strings.Join(c.user.specialAuthorities, " ")
+	}
+	return result
 }
 
 // mqsIni is the path of the file that lists the library of each queue manager.
 const mqsIni = "/QIBM/UserData/mqm/mqs.ini"
-
-// queryCheck is a query that must succeed.
-type queryCheck struct {
-	description string
-	operations  []platform.Use // the operations that need the query, such as planning
-	optional    bool           // mqhk can work without the query
-	language    mq.Language
-	text        string
-	// validate, if not nil, returns the problem with a response, or "" if there is none.
-	validate func([]byte) string
-	// grant is the command that authorizes the query. It is empty if the check of an
-	// object in check_authority.go already suggests that command.
-	grant string
-}
-
-// queryChecks returns the queries that a plan sends, for the library and journal of
-// this queue manager. Each must have the same text as in core/observe/ibmi, so that a
-// recorded transcript can answer it. An ASP (auxiliary storage pool) is a set of disks.
-func (m managerObjects) queryChecks(user profile) []queryCheck {
-	plan := []platform.Use{platform.ForPlan}
-	return []queryCheck{
-		{description: "mqs.ini", operations: plan, optional: true, language: mq.File, text: mqsIni,
-			grant: "CHGAUT OBJ('" + mqsIni + "') USER(" + user.name + ") DTAAUT(*R)"},
-		{description: "JOURNAL_INFO shows the journal", operations: plan, language: mq.SQL,
-			text:     "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='" + m.library + "'",
-			validate: requireTable(1, "JOURNAL_NAME", "JOURNAL_LIBRARY", "NUMBER_JOURNAL_RECEIVERS")},
-		{description: "JOURNAL_RECEIVER_INFO lists the receivers", operations: plan, language: mq.SQL,
-			text:     "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='" + m.library + "' JOURNAL_NAME='" + m.journal + "'",
-			validate: m.validateReceiverList},
-		{description: "AMQJRNINF can be read", operations: plan, language: mq.UsrSpc, text: m.library + "/AMQJRNINF", validate: validateJournalInfo},
-		{description: "MESSAGE_QUEUE_INFO can be read", operations: plan, optional: true, language: mq.SQL,
-			text:     "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='" + m.library + "' MESSAGE_QUEUE_NAME='QMQMMSG'",
-			validate: requireTable(0, "MESSAGE_ID", "MESSAGE_TEXT", "MESSAGE_TIMESTAMP")},
-		{description: "queue manager status", operations: plan, optional: true, language: mq.MQSC, text: "DISPLAY QMSTATUS ALL", grant: user.joinAdminsCommand()},
-		{description: "queue depths", operations: []platform.Use{platform.ForImages}, language: mq.MQSC,
-			text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", grant: user.joinAdminsCommand()},
-		{description: "free space in the ASP", operations: []platform.Use{platform.ForImages}, language: mq.Space, text: "*SYSTEM"},
-	}
-}
 
 // requireTable returns a validator for a table with the given columns and at least
 // minRows rows.
@@ -135,34 +150,6 @@ func validateJournalInfo(body []byte) string {
 		return fmt.Sprintf("it has %d characters, expected 37", len(body))
 	}
 	return ""
-}
-
-// checkQuery runs one check. It returns false if the check is skipped, because it
-// concerns none of the operations that c.needs selects.
-func (c *checker) checkQuery(check queryCheck) (platform.CheckResult, bool) {
-	result := platform.CheckResult{Description: check.description, Uses: c.needs.Filter(check.operations...), Optional: check.optional, Verdict: platform.Yes}
-	if len(result.Uses) == 0 {
-		return result, false
-	}
-	body, err := c.query(&result, check.language, check.text)
-	if err == nil {
-		if check.validate != nil {
-			result.Detail = check.validate(body)
-		}
-		if result.Detail != "" {
-			result.Verdict = platform.No
-		}
-		return result, true
-	}
-	cause, message := classifyFailure(err)
-	result.Detail, result.Verdict = message, platform.Unknown
-	if cause != causeUnknown {
-		result.Verdict = platform.No
-	}
-	if cause == causeDenied && check.grant != "" {
-		result.Grant = []string{check.grant}
-	}
-	return result, true
 }
 
 // mqAdministrators is the group profile whose members administer IBM MQ.
@@ -256,33 +243,6 @@ func parseGroups(output, label string) ([]string, bool) {
 	return names, len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return !groupName.MatchString(name) })
 }
 
-// checkProfile looks up the user profile and sets c.user. A user name in c.needs takes
-// precedence over the name that the system reports.
-func (c *checker) checkProfile() platform.CheckResult {
-	result := platform.CheckResult{Description: "user profile", Uses: []platform.Use{platform.ForPlan}, Optional: true, Verdict: platform.Unknown}
-	body, err := c.query(&result, mq.CL, "DSPUSRPRF USRPRF(*CURRENT) TYPE(*BASIC) OUTPUT(*PRINT)")
-	if err == nil {
-		c.user = parseProfile(string(body))
-	} else if _, message := classifyFailure(err); strings.HasPrefix(message, "CPF2204") { // user profile not found
-		result.Optional, result.Verdict, result.Detail = false, platform.No, message
-		c.user.name = cmp.Or(c.needs.User, userPlaceholder)
-		return result
-	}
-	if c.needs.User != "" {
-		c.user.groupsKnown = c.user.groupsKnown && strings.EqualFold(c.user.name, c.needs.User)
-		c.user.name = c.needs.User
-	}
-	switch {
-	case c.user.name == "":
-		c.user.name = userPlaceholder
-		result.Detail = "the user profile is unknown; replace " + userPlaceholder + " in the grants with its name"
-	default:
-		result.Verdict, result.Detail = platform.Yes, strings.Join(c.user.specialAuthorities, " ")
-		result.Description += " " + c.user.name
-	}
-	return result
-}
-
 // Message IDs that explain why a query failed.
 var (
 	notAuthorizedIDs        = []string{"CPF9802", "CPF2189", "CPF2217", "CPF222E", "CPFA09C", "AMQ8135"}
@@ -292,9 +252,6 @@ var (
 
 // messageID matches the ID at the start of a message, such as CPF9802.
 var messageID = lazyregexp.New(`^\s*((?:CPF|AMQ|SQL|CPD)[0-9A-F]{4})`)
-
-// detailLibraryDenied is the text that a check reports for causeLibraryDenied.
-const detailLibraryDenied = "the user is not authorized to its library"
 
 // failureCause is the reason why a query failed.
 type failureCause int

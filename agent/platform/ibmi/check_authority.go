@@ -11,7 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
-	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // This file holds the preflight checks ("mqhk target check") of the user's authorities to
@@ -31,9 +30,6 @@ type requirement struct {
 	object      object
 	byOperation map[platform.Use][]string // the authorities that each operation needs
 	optional    bool                      // mqhk works without the authorities, but observes less
-	// receivers is set only if object stands for all receivers, with a name such as
-	// AMQA*. It lists the individual receivers to test.
-	receivers []object
 	// createLibraryCommand, if set, is suggested when object is a library that does not
 	// exist.
 	createLibraryCommand string
@@ -61,7 +57,7 @@ type managerObjects struct {
 	library, journal string
 	receiverPrefix   string // the start of every receiver's name, such as AMQA
 	// receivers are the receivers to test, at most maxTestedReceivers.
-	receivers        []recovery.SegmentID
+	receivers        []object
 	listedReceivers  int // number of receivers that the user can list
 	journalReceivers int // number of receivers that the journal reports; 0 if unknown
 	messageQueues    []object
@@ -82,7 +78,7 @@ func newManagerObjects(target mq.Target, state ibmi.JournalState) managerObjects
 	}
 	objects.receiverPrefix = objects.journal[:min(4, len(objects.journal))] // the receivers of AMQAJRN are named AMQA000000 and so on
 	for _, r := range state.Receivers {
-		objects.receivers = append(objects.receivers, r.ID)
+		objects.receivers = append(objects.receivers, object{r.ID.Library, r.ID.Name, "*JRNRCV"})
 	}
 	if n := len(objects.receivers); n > maxTestedReceivers {
 		objects.receivers = slices.Concat(objects.receivers[:maxTestedReceivers/2], objects.receivers[n-maxTestedReceivers/2:])
@@ -117,7 +113,7 @@ func (m managerObjects) requirements(stores []connect.Store, user profile) []req
 		{description: "journal", object: object{m.library, m.journal, "*JRN"}, byOperation: map[platform.Use][]string{
 			platform.ForPlan: {"*OBJOPR", "*READ"}, platform.ForDelete: {"*OBJOPR"}, platform.ForImages: {"*OBJOPR", "*OBJMGT", "*UPD"}, platform.ForRestore: {"*OBJOPR", "*OBJMGT"},
 		}},
-		{description: "receivers", object: object{m.library, m.receiverPrefix + "*", "*JRNRCV"}, receivers: m.receiverObjects(), byOperation: map[platform.Use][]string{
+		{description: "receivers", object: object{m.library, m.receiverPrefix + "*", "*JRNRCV"}, byOperation: map[platform.Use][]string{
 			platform.ForPlan: {"*OBJOPR", "*READ"}, platform.ForDelete: {"*OBJOPR", "*OBJEXIST", "*READ"}, platform.ForSave: saveReceiver, platform.ForImages: {"*OBJMGT", "*USE"},
 		}},
 		{description: "user space", object: object{m.library, "AMQJRNINF", "*USRSPC"}, byOperation: map[platform.Use][]string{platform.ForPlan: {"*USE"}}},
@@ -127,9 +123,13 @@ func (m managerObjects) requirements(stores []connect.Store, user profile) []req
 	}
 	reqs = append(reqs, commandRequirements(user)...)
 	for _, store := range stores {
-		if store.Library != "" {
+		library := object{"QSYS", store.Library, "*LIB"}
+		// One GRTOBJAUT must grant all authorities to an object, so it has only one requirement.
+		if i := slices.IndexFunc(reqs, func(r requirement) bool { return r.object == library }); i >= 0 {
+			reqs[i].byOperation[platform.ForSave], reqs[i].byOperation[platform.ForRestore] = addToLibrary, addToLibrary
+		} else if store.Library != "" {
 			reqs = append(reqs, requirement{
-				description: "save file library", object: object{"QSYS", store.Library, "*LIB"},
+				description: "save file library", object: library,
 				byOperation:          map[platform.Use][]string{platform.ForSave: addToLibrary, platform.ForRestore: addToLibrary},
 				createLibraryCommand: "CRTLIB LIB(" + store.Library + ") AUT(*EXCLUDE)",
 			})
@@ -138,15 +138,7 @@ func (m managerObjects) requirements(stores []connect.Store, user profile) []req
 	if !user.hasSpecial("*SAVSYS") { // RSTOBJ restores the receiver's original owner
 		reqs = append(reqs, requirement{description: "owner of the receivers", object: object{"QSYS", "QMQM", "*USRPRF"}, byOperation: map[platform.Use][]string{platform.ForRestore: {"*ADD"}}})
 	}
-	return mergeRequirements(reqs)
-}
-
-func (m managerObjects) receiverObjects() []object {
-	objects := make([]object, len(m.receivers))
-	for i, id := range m.receivers {
-		objects[i] = object{id.Library, id.Name, "*JRNRCV"}
-	}
-	return objects
+	return reqs
 }
 
 // commandRequirements returns the requirements for the commands that mqhk runs. A command
@@ -173,109 +165,80 @@ func commandRequirements(user profile) []requirement {
 	})
 }
 
-// mergeRequirements combines the requirements for the same object, so that one GRTOBJAUT
-// command can grant all its authorities.
-func mergeRequirements(reqs []requirement) []requirement {
-	var merged []requirement
-	for _, req := range reqs {
-		i := slices.IndexFunc(merged, func(a requirement) bool { return a.object == req.object })
-		if i < 0 {
-			merged = append(merged, req)
-			continue
-		}
-		for operation, authorities := range req.byOperation {
-			merged[i].byOperation[operation] = unionAuthorities(merged[i].byOperation[operation], authorities)
-		}
+// checkRequirement tests whether the user has the authorities to the object of req.
+func (c *checker) checkRequirement(req requirement, authorities []string, m managerObjects) (result platform.CheckResult) {
+	grant, err := grantCommand(req.object, c.user.name, authorities)
+	if err != nil {
+		grant = "" // platform.Check explains that it is not printed
 	}
-	return merged
-}
-
-// checkRequirement tests whether the user has the authorities in req. It returns false,
-// and tests nothing, if the operations that c.needs selects need no authority on the
-// object.
-func (c *checker) checkRequirement(req requirement, manager managerObjects) (platform.CheckResult, bool) {
-	authorities, operations := req.authoritiesFor(c.needs)
-	if len(operations) == 0 {
-		return platform.CheckResult{}, false
-	}
-	result := platform.CheckResult{Description: fmt.Sprintf("%s %s %s %s", req.description, req.object, req.object.kind, strings.Join(authorities, " ")), Uses: operations, Optional: req.optional, Verdict: platform.Yes}
+	grant = cmp.Or(req.joinGroupCommand, grant)
 	objects := []object{req.object}
-	if req.object.kind == "*JRNRCV" { // journal receivers
-		objects = req.receivers
-		c.checkReceiverCount(&result, manager)
+	result.Verdict = platform.Yes
+	switch {
+	case req.object.name == deleteCommand:
+		return c.lookUpCommandAuthority(grant)
+	case req.object.kind != "*JRNRCV":
+	// JOURNAL_RECEIVER_INFO silently omits the receivers to which the user has no authority.
+	case m.journalReceivers > 0 && m.listedReceivers == 0:
+		return platform.No.Result(fmt.Sprintf("none of %d receivers is listed", m.journalReceivers), grant)
+	case m.journalReceivers > m.listedReceivers:
+		return platform.No.Result(fmt.Sprintf("%d of %d receivers are listed", m.listedReceivers, m.journalReceivers), grant)
+	case m.listedReceivers == 0:
+		return platform.Unknown.Result("no receiver was listed, so none could be tested")
+	default:
+		if objects = m.receivers; m.listedReceivers > len(objects) {
+			result.Detail = fmt.Sprintf("%d of %d were tested", len(objects), m.listedReceivers)
+		}
 	}
 	for _, o := range objects {
-		c.testObject(&result, req, o, authorities)
-	}
-	// If the only failure came from checkReceiverCount, no fix has been suggested yet.
-	if result.Verdict == platform.No && len(result.Grant) == 0 && req.object.kind == "*JRNRCV" {
-		c.suggestFix(&result, req, authorities)
-	}
-	return result, true
-}
-
-// checkReceiverCount detects receivers to which the user has no authority. The SQL view
-// JOURNAL_RECEIVER_INFO silently omits them, so it lists fewer than the journal reports.
-func (c *checker) checkReceiverCount(result *platform.CheckResult, manager managerObjects) {
-	switch {
-	case manager.listedReceivers == 0:
-		result.Verdict, result.Detail = platform.Unknown, "no receiver was listed, so none could be tested"
-		if manager.journalReceivers > 0 {
-			result.Verdict, result.Detail = platform.No, fmt.Sprintf("none of %d receivers is listed", manager.journalReceivers)
+		text, err := chkobjCommand(o, authorities)
+		if err == nil {
+			_, err = c.query(mq.CL, text)
 		}
-	case manager.journalReceivers > manager.listedReceivers:
-		result.Verdict, result.Detail = platform.No, fmt.Sprintf("%d of %d receivers are listed", manager.listedReceivers, manager.journalReceivers)
-	case manager.listedReceivers > len(manager.receivers):
-		result.Detail = fmt.Sprintf("%d of %d were tested", len(manager.receivers), manager.listedReceivers)
+		if err == nil {
+			continue
+		}
+		switch cause, message := classifyFailure(err); {
+		case cause == causeDenied:
+			return platform.No.Result(message, grant)
+		case cause == causeNotFound && req.createLibraryCommand != "":
+			return platform.No.Result(message, req.createLibraryCommand, grant)
+		case cause == causeNotFound:
+			return platform.No.Result(message)
+		case cause == causeLibraryDenied:
+			result = platform.Unknown.Result("the user is not authorized to its library")
+		default:
+			result = platform.Unknown.Result(message)
+		}
 	}
+	return result
 }
 
-// testObject tests the authorities on o, which is req.object or one of req.receivers.
-// Several receivers share one result, so it keeps the worst verdict: No is worse than
-// Unknown, which is worse than Yes.
-func (c *checker) testObject(result *platform.CheckResult, req requirement, o object, authorities []string) {
-	if o.name == deleteCommand {
-		c.lookUpCommandAuthority(result, req, authorities)
-		return
+// lookUpCommandAuthority checks the authority to deleteCommand. An authority granted to the
+// user takes precedence over that of QMQMADM, which takes precedence over the public one.
+func (c *checker) lookUpCommandAuthority(grant string) platform.CheckResult {
+	body, err := c.query(mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+deleteCommand+"' AND OBJECT_TYPE='*CMD'")
+	table, tableErr := mq.ReadTable(body)
+	if err := cmp.Or(err, tableErr); err != nil {
+		return platform.Unknown.Result(platform.FailureText(err))
 	}
-	text, err := chkobjCommand(o, authorities)
-	if err == nil {
-		_, err = c.query(result, mq.CL, text)
-	}
-	if err == nil || result.Verdict == platform.No {
-		return
-	}
-	cause, message := classifyFailure(err)
-	result.Detail = message
-	switch cause {
-	case causeDenied:
-		result.Verdict = platform.No
-		c.suggestFix(result, req, authorities)
-	case causeNotFound:
-		result.Verdict = platform.No
-		if o.kind == "*LIB" && req.createLibraryCommand != "" {
-			result.Grant = []string{req.createLibraryCommand}
-			if text, err := grantCommand(req.object, c.user.name, authorities); err == nil {
-				result.Grant = append(result.Grant, text)
+	for _, user := range []string{c.user.name, mqAdministrators, "*PUBLIC"} {
+		for _, privilege := range table.Rows() {
+			// The holder's name is in one of two columns.
+			if privilege.Text("AUTHORIZATION_NAME")+privilege.Text("AUTHORIZATION_USER") != user || privilege.Text("SYSTEM_OBJECT_NAME") != deleteCommand {
+				continue
 			}
+			result := commandAuthorityVerdict(privilege).Result(user + " has " + privilege.Text("OBJECT_AUTHORITY"))
+			if result.Verdict == platform.No {
+				result.Grant = []string{grant}
+			}
+			return result
 		}
-	case causeLibraryDenied:
-		result.Verdict, result.Detail = platform.Unknown, detailLibraryDenied
-	default:
-		result.Verdict = platform.Unknown
 	}
-}
-
-// suggestFix sets result.Grant to the command with which an administrator can give the
-// user the authorities.
-func (c *checker) suggestFix(result *platform.CheckResult, req requirement, authorities []string) {
-	if req.object.kind == "*CMD" && req.joinGroupCommand != "" {
-		result.Grant = []string{req.joinGroupCommand}
-		return
+	if c.user.hasSpecial("*ALLOBJ") { // gives access to all objects
+		return platform.Yes.Result("*ALLOBJ")
 	}
-	if text, err := grantCommand(req.object, c.user.name, authorities); err == nil {
-		result.Grant = []string{text}
-	}
+	return platform.Unknown.Result("the user cannot see the command's authorities")
 }
 
 // deleteCommand is the command that deletes receivers. The authority to it is read from
@@ -286,41 +249,6 @@ const deleteCommand = "DLTJRNRCV"
 
 // sufficientForCommand lists the predefined authorities that allow a command to be run.
 var sufficientForCommand = []string{"*USE", "*CHANGE", "*ALL"}
-
-// lookUpCommandAuthority sets the verdict for a command from the SQL view
-// OBJECT_PRIVILEGES. An authority granted to the user takes precedence over that of the
-// MQ administrators' group, QMQMADM, which takes precedence over the public authority.
-func (c *checker) lookUpCommandAuthority(result *platform.CheckResult, req requirement, authorities []string) {
-	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+req.object.name+"' AND OBJECT_TYPE='*CMD'")
-	if err != nil {
-		result.Verdict = platform.Unknown
-		_, result.Detail = classifyFailure(err)
-		return
-	}
-	table, err := mq.ReadTable(body)
-	if err != nil {
-		result.Verdict, result.Detail = platform.Unknown, err.Error()
-		return
-	}
-	for _, user := range []string{c.user.name, mqAdministrators, "*PUBLIC"} {
-		for _, privilege := range table.Rows() {
-			// The holder's name is in one of these two columns.
-			holder := privilege.Text("AUTHORIZATION_NAME") + privilege.Text("AUTHORIZATION_USER")
-			if holder != user || privilege.Text("SYSTEM_OBJECT_NAME") != req.object.name {
-				continue
-			}
-			result.Detail = user + " has " + privilege.Text("OBJECT_AUTHORITY")
-			if result.Verdict = commandAuthorityVerdict(privilege); result.Verdict == platform.No {
-				c.suggestFix(result, req, authorities)
-			}
-			return
-		}
-	}
-	result.Verdict, result.Detail = platform.Unknown, "the user cannot see the command's authorities"
-	if slices.Contains(c.user.specialAuthorities, "*ALLOBJ") { // gives access to all objects
-		result.Verdict, result.Detail = platform.Yes, "*ALLOBJ"
-	}
-}
 
 // commandAuthorityVerdict returns whether a row of OBJECT_PRIVILEGES includes the
 // authority *USE, either as a predefined set or as individual authorities.

@@ -212,7 +212,8 @@ func (f *userFixture) perform(operation platform.Use) error {
 		return f.plan()
 	case platform.ForDelete:
 		f.runAsAdmin("CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
-		oldest := f.objects().receivers[0]
+		first := f.objects().receivers[0]
+		oldest := recovery.SegmentID{QueueManager: "ORDERS", Library: first.library, Name: first.name}
 		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
 			_, _, err := w.Remove(ctx, connect.Removal{Segment: oldest, Unsaved: true})
 			return err
@@ -223,7 +224,8 @@ func (f *userFixture) perform(operation platform.Use) error {
 				f.sendCL(ctx, w, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"))
 		})
 	case platform.ForSave:
-		oldest := f.objects().receivers[0]
+		first := f.objects().receivers[0]
+		oldest := recovery.SegmentID{QueueManager: "ORDERS", Library: first.library, Name: first.name}
 		defer f.discard(oldest)
 		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
 			content, err := w.Save(ctx, oldest, vault)
@@ -268,7 +270,8 @@ func (f *userFixture) plan() error {
 // restore saves and deletes the oldest receiver as an administrator, then restores it as
 // MQHK.
 func (f *userFixture) restore() error {
-	oldest := f.objects().receivers[0]
+	first := f.objects().receivers[0]
+	oldest := recovery.SegmentID{QueueManager: "ORDERS", Library: first.library, Name: first.name}
 	defer f.discard(oldest)
 	var content []byte
 	w, err := f.gate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})

@@ -48,23 +48,16 @@ func TestCheckRequirement(t *testing.T) {
 		{"not authorized", "CPF9802: Not authorized to object MQVAULT.\nmore", platform.No, []string{grant}, "CPF9802: Not authorized to object MQVAULT."},
 		{"translated message", "CPF9802: Keine Berechtigung", platform.No, []string{grant}, "CPF9802: Keine Berechtigung"},
 		{"not found", "CPF9810: Library not found.", platform.No, []string{"CRTLIB LIB(MQVAULT)", grant}, "CPF9810: Library not found."},
-		{"library not authorized", "CPF9820: Not authorized to use library.", platform.Unknown, nil, detailLibraryDenied},
+		{"library not authorized", "CPF9820: Not authorized to use library.", platform.Unknown, nil, "the user is not authorized to its library"},
 		{"unrecognized message", "CPF9999: Function check.", platform.Unknown, nil, "CPF9999: Function check."},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": test.chkobjResponse}, user: profile{name: "MQHK"}}
-			got, ok := c.checkRequirement(req, managerObjects{})
-			if !ok || got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
-				t.Errorf("ran: %t, result: %+v; want verdict %s, grants %q, detail %q", ok, got, test.want, test.grants, test.detail)
-			}
-			if want := "CL : CHKOBJ OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) AUT(*READ *ADD)"; !slices.Equal(got.Queries, []string{want}) {
-				t.Errorf("queries: %q, want %q", got.Queries, want)
+			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) AUT(*READ *ADD)": test.chkobjResponse}, user: profile{name: "MQHK"}}
+			got := c.checkRequirement(req, []string{"*READ", "*ADD"}, managerObjects{})
+			if got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
+				t.Errorf("ran:, result: %+v; want verdict %s, grants %q, detail %q", got, test.want, test.grants, test.detail)
 			}
 		})
-	}
-	c := &checker{ctx: t.Context(), querier: fakeSystem{}, needs: platform.Needs{Uses: []platform.Use{platform.ForPlan}}}
-	if got, ok := c.checkRequirement(req, managerObjects{}); ok {
-		t.Errorf("the check ran although a plan does not need it: %+v", got)
 	}
 }
 
@@ -90,7 +83,7 @@ func TestCheckDeleteCommand(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := &checker{ctx: t.Context(), querier: fakeSystem{"QSYS2.OBJECT_PRIVILEGES": header + test.rows}, user: profile{name: "MQHK"}}
-			got, _ := c.checkRequirement(req, managerObjects{})
+			got := c.checkRequirement(req, []string{"*USE"}, managerObjects{})
 			if got.Verdict != test.want || (got.Verdict == platform.No) != (len(got.Grant) == 1) {
 				t.Errorf("result: %+v; want verdict %s, and a grant only with verdict no", got, test.want)
 			}
@@ -98,7 +91,7 @@ func TestCheckDeleteCommand(t *testing.T) {
 	}
 	for name, system := range map[string]fakeSystem{"no response": {}, "empty response": {"QSYS2": ""}, "no such service": {"QSYS2": "SQL0204: not found"}} {
 		c := &checker{ctx: t.Context(), querier: system, user: profile{name: "MQHK"}}
-		if got, _ := c.checkRequirement(req, managerObjects{}); got.Verdict != platform.Unknown {
+		if got := c.checkRequirement(req, []string{"*USE"}, managerObjects{}); got.Verdict != platform.Unknown {
 			t.Errorf("%s: got %+v, want verdict unknown", name, got)
 		}
 	}
@@ -165,9 +158,9 @@ func TestCheckManyReceivers(t *testing.T) {
 		if req.object.kind != "*JRNRCV" {
 			continue
 		}
-		result, _ := c.checkRequirement(req, objects)
-		if len(result.Queries) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || req.object.name != "AMQB*" {
-			t.Errorf("%s: got %d queries and detail %q; want 64 receivers named AMQB* to be tested and to pass", req.object, len(result.Queries), result.Detail)
+		result := c.checkRequirement(req, []string{"*USE"}, objects)
+		if len(objects.receivers) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || req.object.name != "AMQB*" {
+			t.Errorf("%s: got %d receivers and detail %q; want 64 receivers named AMQB* to be tested and to pass", req.object, len(objects.receivers), result.Detail)
 		}
 	}
 }

@@ -6,12 +6,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
@@ -123,9 +127,64 @@ func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]sdk.
 	return []sdk.Command{savf.create, savf.restore, savf.delete}, nil
 }
 
-// Preflight checks that the connection's user profile can run the queries that planning
-// needs and has the required authorities to objects.
-func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
-	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs}
-	return c.run()
+// ParseSegment validates a journal receiver name, written as RECEIVER or
+// LIBRARY/RECEIVER, and returns it in upper case.
+func (Driver) ParseSegment(name string) (string, error) {
+	upper := strings.ToUpper(name)
+	for part := range strings.SplitSeq(upper, "/") {
+		if err := cl.CheckName(part); err != nil {
+			return "", fmt.Errorf("%q: %w; write it as RECEIVER or LIBRARY/RECEIVER", name, err)
+		}
+	}
+	return upper, nil
+}
+
+// ParseRange converts a receiver name or a range FIRST..LAST to upper case. It does not
+// validate the names, because they may end in @TIME to select one of several stored
+// receivers with the same name.
+func (Driver) ParseRange(text string) (string, error) { return strings.ToUpper(text), nil }
+
+// ResolveNote implements [platform.InputParser].
+func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
+	return platform.ResolveSegmentNote(ctx, d, source, target, request, d.backupStart)
+}
+
+// backupStart returns the receiver with the older of the startup and media recovery points.
+func (d Driver) backupStart(inventory recovery.Inventory) (receiver, position string, err error) {
+	oldest := recovery.Position(math.MaxUint64)
+	for _, required := range inventory.Required {
+		if kind := required.Kind; kind == recovery.Restart || kind == recovery.Media || kind == recovery.Published {
+			oldest = min(oldest, required.From)
+		}
+	}
+	i := slices.IndexFunc(inventory.Segments, func(s recovery.Segment) bool { return s.From == oldest })
+	if i >= 0 && inventory.HasRecoveryPoints() {
+		if name, err := d.ParseSegment(inventory.Segments[i].ID.String()); err == nil { // a lost receiver may have no name
+			return name, "", nil
+		}
+	}
+	return "", "", errors.New("the receivers of the startup and media recovery points are not both known (mqhk plan says why)")
+}
+
+// Discover returns the queue managers in the system's mqs.ini, with their libraries.
+func Discover(ctx context.Context, t connect.CLTransport) (found []platform.QueueManager, err error) {
+	reader, err := t.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, reader.Close()) }()
+	response, err := reader.Query(ctx, mq.Query{Language: mq.File, Text: mqsIni})
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %s; check that IBM MQ is installed and that the user may read the file", mqsIni, platform.FailureText(err))
+	}
+	for _, stanza := range mqini.Parse(response.Body).All("QueueManager") {
+		manager := platform.QueueManager{Platform: mq.IBMi}
+		manager.Name, _ = stanza.Get("Name")
+		manager.Library, _ = stanza.Get("Library")
+		if err := cl.CheckName(manager.Library); err != nil {
+			manager.Library, manager.Problem = "", "the Library in mqs.ini is an "+err.Error()
+		}
+		found = append(found, manager)
+	}
+	return found, nil
 }

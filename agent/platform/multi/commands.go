@@ -84,14 +84,9 @@ func (Driver) RestoreCommands(id recovery.SegmentID, store connect.Store) ([]sdk
 	return nil, nil
 }
 
-// markArchivedCommand returns SET LOG ARCHIVED for a log extent (Snnnnnnn.LOG). Like the
-// queue manager, it rejects extents kept for reuse (Rnnnnnnn.LOG).
+// markArchivedCommand returns SET LOG ARCHIVED for a log extent (Snnnnnnn.LOG).
 func markArchivedCommand(id recovery.SegmentID) (sdk.Command, error) {
-	kind, _, err := mq.ParseExtent(id.Name)
-	if err == nil && kind != mq.LogExtent {
-		err = fmt.Errorf("%s is kept by the queue manager for reuse", id.Name)
-	}
-	if err != nil {
+	if _, err := closedExtentNumber(id.Name, logStatus{}); err != nil { // validates only the name
 		return sdk.Command{}, fmt.Errorf("cannot mark it as archived: %w", err)
 	}
 	command := mqsc.Command{Verb: "SET", Params: []mqsc.Param{{Keyword: "LOG"}, {Keyword: "ARCHIVED", Values: []string{strings.ToUpper(id.Name)}}}}

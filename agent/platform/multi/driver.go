@@ -5,6 +5,8 @@ package multi
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -121,12 +123,94 @@ func (Driver) ContinuesLog(earlier, later string) bool { return multi.ContinuesL
 // SameStart implements [platform.LogIdentity].
 func (Driver) SameStart(a, b string) bool { return multi.SameStart(a, b) }
 
-// Preflight checks that mqhk has the access that it needs: it checks the user that it
-// runs as, the queries of a plan and the file permissions.
-func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
-	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs, cache: map[mq.Query]cachedResponse{}}
-	c.gather()
-	c.checkQueries()
-	c.checkPermissions()
-	return c.results
+// ParseSegment accepts S0000123.LOG and S0000123. It rejects the empty extents
+// (Rnnnnnnn.LOG) that the queue manager keeps for reuse.
+func (Driver) ParseSegment(name string) (string, error) {
+	name = strings.ToUpper(name)
+	if !strings.Contains(name, ".") {
+		name += ".LOG"
+	}
+	switch letter, _, err := mq.ParseExtent(name); {
+	case err != nil:
+		return "", fmt.Errorf("%w: write it as S0000123.LOG", err)
+	case letter != mq.LogExtent:
+		return "", fmt.Errorf("%s is kept for reuse and holds no log", name)
+	}
+	return name, nil
+}
+
+// ParseRange accepts an extent or a range A..B. Each extent may end in @CHECKSUM, which
+// selects one of several copies.
+func (d Driver) ParseRange(text string) (string, error) {
+	var bounds []string
+	for bound := range strings.SplitSeq(strings.ToUpper(text), "..") {
+		name, checksum, hasChecksum := strings.Cut(bound, "@")
+		name, err := d.ParseSegment(name)
+		if err != nil {
+			return "", err
+		}
+		if hasChecksum {
+			name += "@" + checksum
+		}
+		bounds = append(bounds, name)
+	}
+	return strings.Join(bounds, ".."), nil
+}
+
+// ResolveNote implements [platform.InputParser].
+func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
+	return platform.ResolveSegmentNote(ctx, d, source, target, request, backupStart)
+}
+
+// backupStart returns the first extent that a data backup taken now requires, and both
+// recovery points as text. That extent is the older of the restart point and the media
+// recovery point (IBM MQ documentation, "Backing up queue manager data").
+//
+// A recovery point that is known only from the error log is rejected: the backup could
+// appear to require less log than it does.
+func backupStart(inventory recovery.Inventory) (extent, position string, err error) {
+	const unknown = "the restart and media recovery points are not both known"
+	restart, media := oldestRequiredExtent(inventory, recovery.Restart), oldestRequiredExtent(inventory, recovery.Media)
+	if restart == "" || media == "" {
+		reasons := []string{unknown}
+		for _, f := range inventory.Findings {
+			if f.BlocksDeletion {
+				reasons = append(reasons, f.Message)
+			}
+		}
+		return "", "", errors.New(strings.Join(reasons, "; "))
+	}
+	for _, required := range inventory.Required {
+		if required.FromErrorLog {
+			return "", "", fmt.Errorf("%s; only the error log reports %s (%s)", unknown, required.Name, required.Source)
+		}
+	}
+	return olderExtent(restart, media), "RECLOG=" + restart + " MEDIALOG=" + media, nil
+}
+
+// oldestRequiredExtent returns the oldest extent in which a required range of the
+// given kind starts, or "" if there is none.
+func oldestRequiredExtent(inventory recovery.Inventory, kind recovery.RangeKind) string {
+	oldest := ""
+	for _, required := range inventory.Required {
+		if letter, _, err := mq.ParseExtent(required.Name); required.Kind != kind || err != nil || letter != mq.LogExtent {
+			continue
+		}
+		if oldest == "" {
+			oldest = required.Name
+		}
+		oldest = olderExtent(oldest, required.Name)
+	}
+	return oldest
+}
+
+// olderExtent returns the older of two valid extent names. Extent numbers wrap
+// from 9999999 to 0.
+func olderExtent(a, b string) string {
+	_, first, _ := mq.ParseExtent(a)
+	_, second, _ := mq.ParseExtent(b)
+	if mq.ExtentDistance(first, second) < 0 {
+		return b
+	}
+	return a
 }

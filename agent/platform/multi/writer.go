@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
@@ -30,6 +30,7 @@ import (
 //   - RECLOG is the oldest extent that a restart needs.
 //   - ARCHLOG is the oldest extent that has yet to be marked as archived.
 type writer struct {
+	platform.Unsupported
 	*session
 	sem     *semaphore.Weighted // serializes operations and guards the fields below
 	logDirs map[string]*logDir  // by queue manager
@@ -88,15 +89,16 @@ func (w *writer) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State,
 	case !validQueueManagerName.MatchString(c.QueueManager):
 		return connect.Refuse(c, fmt.Sprintf("%q is not a valid queue manager name", c.QueueManager))
 	}
-	var argv []string
-	switch c.Language {
-	case mq.MQSC: // sent to runmqsc on standard input
-	case mq.CTL:
-		if argv, err = w.rcdmqimgArgs(c); err != nil {
+	argv, err := classify.ControlArgs(c.Text)
+	switch {
+	case c.Language == mq.MQSC: // sent to runmqsc on standard input
+	case c.Language != mq.CTL || err != nil || !strings.EqualFold(argv[0], "rcdmqimg"):
+		return connect.Refuse(c, "only MQSC commands and rcdmqimg can be sent to Multiplatforms")
+	default:
+		if err := checkControlScope(c.QueueManager, c.Text); err != nil {
 			return connect.Refuse(c, err.Error())
 		}
-	default:
-		return connect.Refuse(c, "only MQSC and control commands can be sent to Multiplatforms")
+		argv[0] = "rcdmqimg"
 	}
 	if err := w.lock(ctx); err != nil {
 		return mq.Response{}, sdk.Failed, fmt.Errorf("%s: %w", c.Text, err)
@@ -113,24 +115,6 @@ func (w *writer) Do(ctx context.Context, c sdk.Command) (mq.Response, sdk.State,
 		err = connect.NewExitError(result)
 	}
 	return commandOutcome(ctx, c, start, mq.Response{Body: result.CombinedOutput(), At: w.host.Now()}, err)
-}
-
-// rcdmqimgArgs returns the arguments for rcdmqimg. It requires -m, without which the
-// command would act on the default queue manager.
-func (w *writer) rcdmqimgArgs(c sdk.Command) ([]string, error) {
-	args, err := classify.ControlArgs(c.Text)
-	switch {
-	case err != nil:
-		return nil, err
-	case !strings.EqualFold(args[0], "rcdmqimg"):
-		return nil, fmt.Errorf("%s is not a supported control command", args[0])
-	}
-	i := slices.Index(args, "-m")
-	isRepeated := i >= 0 && slices.Contains(args[i+1:], "-m")
-	if i < 0 || isRepeated || i+1 == len(args) || args[i+1] != c.QueueManager {
-		return nil, fmt.Errorf("it must name only queue manager %s, as -m %s", c.QueueManager, c.QueueManager)
-	}
-	return append([]string{"rcdmqimg"}, args[1:]...), nil
 }
 
 func (w *writer) sendMQSC(ctx context.Context, c sdk.Command) (mq.Response, sdk.State, error) {
@@ -172,11 +156,6 @@ func commandOutcome(ctx context.Context, c sdk.Command, start time.Time, respons
 	default:
 		return response, sdk.Unknown, fmt.Errorf("%s: %w", c.Text, err)
 	}
-}
-
-// Migrate fails: only z/OS migrates segments.
-func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
-	return mq.Response{}, sdk.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
 // MarkArchived tells the queue manager that an extent has been archived, so that it may
@@ -318,11 +297,8 @@ func (w *writer) remove(ctx context.Context, removals ...connect.Removal) (int, 
 	// These errors show that the remaining files were not deleted. After any other, such
 	// as a timeout, the outcome is unknown.
 	state := sdk.Unknown
-	if errors.As(err, new(*connect.ExitError)) ||
-		errors.As(err, new(*fs.PathError)) ||
-		errors.Is(err, connect.ErrNotSent) ||
-		errors.Is(err, connect.ErrFileChanged) ||
-		errors.Is(err, connect.ErrUnsupportedOS) {
+	if errors.As(err, new(*connect.ExitError)) || errors.As(err, new(*fs.PathError)) ||
+		errors.Is(err, connect.ErrNotSent) || errors.Is(err, connect.ErrFileChanged) || errors.Is(err, connect.ErrUnsupportedOS) {
 		state = sdk.Failed
 	}
 	if state == sdk.Unknown && n > 1 {
@@ -364,55 +340,43 @@ func (w *writer) Sync(ctx context.Context) error {
 	return nil
 }
 
-// Save opens a closed extent for reading, so that the caller can copy it to a store. It
-// changes nothing.
-func (w *writer) Save(ctx context.Context, id recovery.SegmentID, _ connect.Store) (connect.Content, error) {
+// inLogDir calls do with exclusive use of the writer, for the log directory and the latest
+// status of a queue manager. An error gets the prefix doing.
+func (w *writer) inLogDir(ctx context.Context, queueManager, doing string, do func(*logDir, logStatus) error) error {
 	if err := w.lock(ctx); err != nil {
-		return connect.Content{}, fmt.Errorf("saving extent %s: %w", id, err)
+		return fmt.Errorf("%s: %w", doing, err)
 	}
 	defer w.unlock()
-	content, err := w.save(ctx, id)
-	if err != nil {
-		return connect.Content{}, fmt.Errorf("saving extent %s: %w", id, err)
-	}
-	return content, nil
-}
-
-func (w *writer) save(ctx context.Context, id recovery.SegmentID) (connect.Content, error) {
-	dir, err := w.logDirOf(ctx, id.QueueManager)
-	if err != nil {
-		return connect.Content{}, err
-	}
-	status := w.latestStatus(id.QueueManager)
-	if _, err := closedExtentNumber(id.Name, status); err != nil {
-		return connect.Content{}, err
-	}
-	return dir.Open(ctx, id.Name)
-}
-
-// Discard deletes the temporary file of an interrupted Restore.
-func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, _ connect.Store) error {
-	err := w.lock(ctx)
+	dir, err := w.logDirOf(ctx, queueManager)
 	if err == nil {
-		defer w.unlock()
-		err = w.discard(ctx, id)
+		err = do(dir, w.latestStatus(queueManager))
 	}
 	if err != nil {
-		return fmt.Errorf("deleting the temporary file of %s: %w", id, err)
+		return fmt.Errorf("%s: %w", doing, err)
 	}
 	return nil
 }
 
-func (w *writer) discard(ctx context.Context, id recovery.SegmentID) error {
-	// With an empty status, this only validates the name.
-	if _, err := closedExtentNumber(id.Name, logStatus{}); err != nil {
+// Save opens a closed extent for reading, so that the caller can copy it to a store. It
+// changes nothing.
+func (w *writer) Save(ctx context.Context, id recovery.SegmentID, _ connect.Store) (content connect.Content, err error) {
+	err = w.inLogDir(ctx, id.QueueManager, "saving extent "+id.String(), func(dir *logDir, status logStatus) (err error) {
+		if _, err = closedExtentNumber(id.Name, status); err == nil {
+			content, err = dir.Open(ctx, id.Name)
+		}
 		return err
-	}
-	dir, err := w.logDirOf(ctx, id.QueueManager)
-	if err != nil {
-		return err
-	}
-	return dir.Discard(ctx, id.Name)
+	})
+	return content, err
+}
+
+// Discard deletes the temporary file of an interrupted Restore.
+func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, _ connect.Store) error {
+	return w.inLogDir(ctx, id.QueueManager, "deleting the temporary file of "+id.String(), func(dir *logDir, _ logStatus) error {
+		if _, err := closedExtentNumber(id.Name, logStatus{}); err != nil { // validates only the name
+			return err
+		}
+		return dir.Discard(ctx, id.Name)
+	})
 }
 
 // Restore recreates an extent with the size, owner and mode of the other extents. It also
@@ -420,24 +384,13 @@ func (w *writer) discard(ctx context.Context, id recovery.SegmentID) error {
 // a restart. It returns [connect.ErrExists] if the extent exists, and
 // [connect.ErrNotLocal] if another host may be writing the log.
 func (w *writer) Restore(ctx context.Context, archived recovery.Copy, _ connect.Store, content io.Reader) (mq.Response, error) {
-	id := archived.Segment
-	err := w.lock(ctx)
-	if err == nil {
-		defer w.unlock()
-		err = w.restore(ctx, archived, content)
-	}
-	if err != nil {
-		return mq.Response{}, fmt.Errorf("restoring extent %s: %w", id, err)
-	}
-	return mq.Response{At: w.host.Now()}, nil
+	err := w.inLogDir(ctx, archived.Segment.QueueManager, "restoring extent "+archived.Segment.String(), func(dir *logDir, status logStatus) error {
+		return w.restore(ctx, dir, status, archived, content)
+	})
+	return mq.Response{At: w.host.Now()}, err
 }
 
-func (w *writer) restore(ctx context.Context, archived recovery.Copy, content io.Reader) error {
-	dir, err := w.logDirOf(ctx, archived.Segment.QueueManager)
-	if err != nil {
-		return err
-	}
-	status := w.latestStatus(archived.Segment.QueueManager)
+func (w *writer) restore(ctx context.Context, dir *logDir, status logStatus, archived recovery.Copy, content io.Reader) error {
 	if kind := cmp.Or(status.logType, string(dir.settings.Type.Value)); kind == string(mqini.Circular) {
 		return fmt.Errorf("%w: the log is circular", errSelfManaged)
 	}

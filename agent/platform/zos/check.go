@@ -66,7 +66,7 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		queries.sent = nil
 		var err error
 		if group, err = zos.Read(ctx, queries, target, wanted); err != nil {
-			return append(results, platform.CheckResult{Description: check.description, Uses: uses, Verdict: platform.Unknown, Detail: err.Error(), Queries: []string{}})
+			return append(results, platform.CheckResult{Description: check.description, Uses: uses, Verdict: platform.Unknown, Detail: err.Error()})
 		}
 		problems := slices.DeleteFunc(slices.Clone(group.Findings), func(f finding.Finding) bool { return slices.Contains(earlierProblems, f) })
 		result := queries.evaluate(problems)
@@ -91,8 +91,7 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 
 // checkMembers compares the members that the group reports with the configuration.
 func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []platform.CheckResult {
-	queries := []string{mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY GROUP"}.String()}
-	configured := platform.CheckResult{Description: "every member is configured", Uses: needs.Filter(forAll...), Verdict: platform.Yes, Queries: queries}
+	configured := platform.CheckResult{Description: "every member is configured", Uses: needs.Filter(forAll...), Verdict: platform.Yes}
 	for _, m := range group.Members {
 		if !target.Owns(m.Name) {
 			configured.Verdict = platform.No
@@ -104,7 +103,7 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 	}
 	// The backup member is the one that runs BACKUP CFSTRUCT. This check is optional,
 	// because a task can name its own backup member or a fallback.
-	backup := platform.CheckResult{Description: "backup member is active", Uses: []platform.Use{platform.ForBackup}, Optional: true, Verdict: platform.No, Queries: queries}
+	backup := platform.CheckResult{Description: "backup member is active", Uses: []platform.Use{platform.ForBackup}, Optional: true, Verdict: platform.No}
 	switch m, ok := group.Member(target.Backup); {
 	case target.Backup == "":
 		backup.Detail = `no backup member is configured; set "backup_queue_manager" in the sharing_group block`
@@ -159,10 +158,9 @@ func (l *cachingQuerier) neededConnection() string {
 // queries failed and the system rejected none of them: they then got no response, so the
 // verdict is unknown.
 func (l *cachingQuerier) evaluate(problems []finding.Finding) platform.CheckResult {
-	result := platform.CheckResult{Verdict: platform.Yes, Queries: []string{}}
+	result := platform.CheckResult{Verdict: platform.Yes}
 	anyFailed, anyRejected := false, false
 	for _, q := range l.sent {
-		result.Queries = append(result.Queries, q.String())
 		err := l.cache[q].err
 		anyFailed = anyFailed || err != nil
 		anyRejected = anyRejected || errors.As(err, new(*mq.QueryError))

@@ -168,3 +168,9 @@ func writesLog(c mqsc.Command) bool {
 	verb := strings.ToUpper(c.Verb)
 	return verb == "BACKUP" || strings.HasPrefix(verb, "ARC")
 }
+
+// ParseSegment converts a data set name to upper case.
+func (Driver) ParseSegment(name string) (string, error) { return strings.ToUpper(name), nil }
+
+// ParseRange converts a data set name, or a range of names A..B, to upper case.
+func (Driver) ParseRange(text string) (string, error) { return strings.ToUpper(text), nil }

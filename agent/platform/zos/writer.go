@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
@@ -51,16 +52,19 @@ func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 		return struct {
 			writer
 			connect.Clock
-		}{writer{submitter}, clock}, nil
+		}{writer{Submitter: submitter}, clock}, nil
 	}
-	return writer{submitter}, nil
+	return writer{Submitter: submitter}, nil
 }
 
 // LocalLogPath supports [connect.Gate.LocalLogPath].
 func (d dialer) LocalLogPath(string) string { return d.transport.LocalDir() }
 
 // writer changes a queue-sharing group or a stand-alone queue manager.
-type writer struct{ connect.Submitter }
+type writer struct {
+	connect.Submitter
+	platform.Unsupported
+}
 
 // Do sends an MQSC command. Done means that the command was accepted; an
 // asynchronous command such as BACKUP CFSTRUCT can still fail.
@@ -154,11 +158,6 @@ func (writer) Sync(context.Context) error { return nil }
 // for any segment of the target.
 func (w writer) Discard(ctx context.Context, _ recovery.SegmentID, _ connect.Store) error {
 	return connect.CancelJobs(ctx, w.Submitter)
-}
-
-// MarkArchived fails: SET LOG has no ARCHIVED parameter on z/OS.
-func (writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Response, sdk.State, error) {
-	return mq.Response{}, sdk.Failed, fmt.Errorf("marking %s as archived on z/OS: %w", id, errors.ErrUnsupported)
 }
 
 // Save fails with [connect.ErrNoStores].

@@ -60,7 +60,7 @@ func TestOutcomeFromReply(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			system := &fakeSystem{body: test.reply, err: test.err}
-			w := writer{system}
+			w := writer{Submitter: system}
 			var state sdk.State
 			var err error
 			switch {

@@ -1,21 +1,28 @@
 package planfile
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"sort"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// Reason is why a saved plan is rejected. Test for it with [errors.Is].
+// Reason is why a saved plan is rejected.
 type Reason string
 
-// The reasons, in the order in which [Plan.Check] tests them.
+// The reasons.
 const (
 	TooOld             Reason = "too-old"                  // made more than 24 hours ago, or in the future
-	TargetUnknown      Reason = "target-unknown"           // the target is not in the plan, or cannot be observed
+	TargetUnknown      Reason = "target-unknown"           // the target is not configured, or cannot be observed
 	PolicyDiffers      Reason = "policy-differs"           // the policy has changed
 	PluginDiffers      Reason = "plugin-differs"           // the plugin's name, version or binary has changed
 	IncarnationChanged Reason = "incarnation-changed"      // the queue manager or its journal was re-created
@@ -24,9 +31,6 @@ const (
 	SegmentChanged     Reason = "segment-changed"          // a segment in the plan was modified or replaced
 	CommandOutdated    Reason = "command-outdated"         // z/OS: the plugin no longer plans one of its commands
 )
-
-// Error returns the reason's code.
-func (r Reason) Error() string { return string(r) }
 
 // RejectedError reports why a saved plan is not applied to a target.
 type RejectedError struct {
@@ -38,9 +42,6 @@ type RejectedError struct {
 func (e *RejectedError) Error() string {
 	return fmt.Sprintf("saved plan rejected (%s): %s: %s", e.Reason, e.Task, e.Why)
 }
-
-// Unwrap returns the reason.
-func (e *RejectedError) Unwrap() error { return e.Reason }
 
 const (
 	maxAge       = 24 * time.Hour // how long a plan may wait for approval
@@ -60,90 +61,235 @@ type State struct {
 // Check returns a [*RejectedError] with the first reason why a task of the plan must not
 // be applied now, or nil. Recovery points that have moved forward are accepted. Anything
 // that cannot be compared counts as changed.
-func (p Plan) Check(now time.Time, task Task, current State) error {
-	reject := func(reason Reason, format string, args ...any) error {
-		return &RejectedError{reason, task.String(), fmt.Sprintf(format, args...)}
-	}
-	saved, known := p.Find(task.Policy, task.Task, task.Target)
-	age := now.Sub(p.Created)
-	switch {
+func (p Plan) Check(now time.Time, saved Task, current State) error {
+	switch age := now.Sub(p.Created); {
 	case age > maxAge:
-		return reject(TooOld, "it was made at %s, %s ago, and is valid for %s", p.Created.Format(time.RFC3339), age.Round(time.Second), maxAge)
+		return saved.Reject(TooOld, "it was made at %s, %s ago, and is valid for %s", p.Created.Format(time.RFC3339), age.Round(time.Second), maxAge)
 	case age < -maxClockSkew:
-		return reject(TooOld, "it was made at %s, but this host's clock shows %s", p.Created.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
-	case !known:
-		return reject(TargetUnknown, "it is not in the plan")
-	}
-	for _, m := range saved.Managers {
-		if _, ok := inventoryOf(current.Inventories, m.Name); !ok {
-			return reject(TargetUnknown, "there is no current data for queue manager %s", m.Name)
-		}
-	}
-	switch {
+		return saved.Reject(TooOld, "it was made at %s, but this host's clock shows %s", p.Created.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	case saved.PolicyDigest != current.PolicyDigest:
-		return reject(PolicyDiffers, "the policy has changed: its digest was %s and is now %s", saved.PolicyDigest, current.PolicyDigest)
-	case saved.Plugin != current.Plugin:
-		return reject(PluginDiffers, "it was planned by %s, but the plugin is now %s", describePlugin(saved.Plugin), describePlugin(current.Plugin))
+		return saved.Reject(PolicyDiffers, "the policy has changed: its digest was %s and is now %s", saved.PolicyDigest, current.PolicyDigest)
+	case saved.Plugin != current.Plugin || saved.Plugin.SHA256 == "":
+		return saved.Reject(PluginDiffers, "it was planned by %s, but the plugin is now %s", describePlugin(saved.Plugin), describePlugin(current.Plugin))
 	}
-	for _, m := range saved.Managers {
-		inv, _ := inventoryOf(current.Inventories, m.Name)
-		if m.Incarnation == "" || !current.Identity.ContinuesLog(m.Incarnation, inv.Incarnation) {
-			return reject(IncarnationChanged, "%s was %q and is now %q", m.Name, m.Incarnation, inv.Incarnation)
+	existing := make(map[recovery.SegmentID][]recovery.Segment) // in the logs that were compared
+	for _, log := range saved.Logs {
+		found := slices.DeleteFunc(slices.Clone(current.Inventories), func(inv recovery.Inventory) bool { return inv.QueueManager != log.QueueManager })
+		if len(found) != 1 {
+			return saved.Reject(TargetUnknown, "there is no current data for queue manager %s", log.QueueManager)
 		}
-		if why := m.regression(inv); why != "" {
-			return reject(PointRegressed, "%s: %s", m.Name, why)
+		inv := found[0]
+		if log.Incarnation == "" || !current.Identity.ContinuesLog(log.Incarnation, inv.Incarnation) {
+			return saved.Reject(IncarnationChanged, "%s was %q and is now %q", log.QueueManager, log.Incarnation, inv.Incarnation)
 		}
-	}
-	if reason, why := saved.checkSegments(current.Inventories); reason != "" {
-		return reject(reason, "%s", why)
-	}
-	return nil
-}
-
-// inventoryOf returns the inventory of the named queue manager. It returns false unless
-// there is exactly one such inventory.
-func inventoryOf(inventories []recovery.Inventory, name string) (recovery.Inventory, bool) {
-	var found recovery.Inventory
-	matches := 0
-	for _, inv := range inventories {
-		if inv.QueueManager == name {
-			found = inv
-			matches++
+		if why := log.regression(inv, saved.Platform); why != "" {
+			return saved.Reject(PointRegressed, "%s: %s", log.QueueManager, why)
 		}
-	}
-	return found, matches == 1
-}
-
-func describePlugin(p record.Plugin) string {
-	return fmt.Sprintf("%s %s (SHA-256 %s)", p.Name, p.Version, p.SHA256)
-}
-
-// checkSegments returns a reason and its details if a segment that the task's actions
-// refer to is missing or has changed, and empty strings otherwise. A missing segment is
-// reported in preference to a changed one.
-func (t Task) checkSegments(inventories []recovery.Inventory) (Reason, string) {
-	existing := make(map[recovery.SegmentID][]recovery.Segment)
-	for _, inv := range inventories {
 		for _, s := range inv.Segments {
 			if s.State != recovery.Absent {
 				existing[s.ID] = append(existing[s.ID], s)
 			}
 		}
 	}
-	var reason Reason
-	var why string
-	for _, a := range t.Actions {
-		id := recovery.SegmentID(a.Segment)
-		switch found := existing[id]; {
-		case !a.hasSegment(): // nothing to check
+	for _, a := range saved.Actions {
+		switch found := existing[a.Segment]; {
+		case a.Kind != sdk.KindArchive && a.Kind != sdk.KindMarkArchived && a.Kind != sdk.KindDelete:
 		case len(found) == 0:
-			return SegmentMissing, fmt.Sprintf("%s is no longer on the system", id)
-		case reason != "": // keep the first change, but continue to look for a missing segment
+			return saved.Reject(SegmentMissing, "%s is no longer on the system", a.Segment)
 		case len(found) > 1:
-			reason, why = SegmentChanged, fmt.Sprintf("%s is listed twice", id)
+			return saved.Reject(SegmentChanged, "%s is listed twice", a.Segment)
 		case a.Fingerprint == "" || found[0].Fingerprint != a.Fingerprint:
-			reason, why = SegmentChanged, fmt.Sprintf("%s was %q and is now %q", id, a.Fingerprint, found[0].Fingerprint)
+			return saved.Reject(SegmentChanged, "%s was %q and is now %q", a.Segment, a.Fingerprint, found[0].Fingerprint)
 		}
 	}
-	return reason, why
+	return nil
+}
+
+// Reject returns a [*RejectedError] for the task.
+func (t Task) Reject(reason Reason, format string, args ...any) error {
+	return &RejectedError{reason, t.String(), fmt.Sprintf(format, args...)}
+}
+
+func describePlugin(p record.Plugin) string {
+	return fmt.Sprintf("%s %s (SHA-256 %s)", p.Name, p.Version, p.SHA256)
+}
+
+// Log is the state of a queue manager's log when the plan was made. If one of its recovery
+// points moves back, the segments that the plan deletes may be needed again.
+type Log struct {
+	QueueManager string  `json:"queue_manager"`
+	Incarnation  string  `json:"incarnation"` // changes if the log is re-created
+	Points       []Point `json:"points"`
+	// Segments names the segments from the oldest point onwards, oldest first. A missing
+	// segment whose name is unknown is "".
+	Segments []string `json:"segments"`
+}
+
+// Point is a recovery point, and the index of its segment in a list: Log.Segments for a
+// saved point, and the result of writtenSegments for a current one.
+type Point struct {
+	recovery.RequiredRange
+	Index int `json:"index"`
+}
+
+// NewLog returns the state that a plan saves for one queue manager.
+func NewLog(inv recovery.Inventory) Log {
+	written := writtenSegments(inv.Segments)
+	l := Log{QueueManager: inv.QueueManager, Incarnation: inv.Incarnation, Points: recoveryPoints(inv, written)}
+	oldest := len(written)
+	if len(l.Points) > 0 {
+		oldest = max(l.Points[0].Index, 0)
+	}
+	for i := range l.Points {
+		l.Points[i].Index -= oldest
+	}
+	for _, s := range written[oldest:] {
+		l.Segments = append(l.Segments, segmentName(s.ID))
+	}
+	return l
+}
+
+// recoveryPoints returns the queue manager's own recovery points, oldest first. These only
+// move forward, whereas holds, notes and units of work come and go.
+func recoveryPoints(inv recovery.Inventory, written []recovery.Segment) (points []Point) {
+	for _, r := range inv.Required {
+		if slices.Contains([]recovery.RangeKind{recovery.Restart, recovery.Media, recovery.Published, recovery.PageSet, recovery.Structure}, r.Kind) {
+			points = append(points, Point{r, segmentIndex(written, r)})
+		}
+	}
+	slices.SortStableFunc(points, func(a, b Point) int { return a.Index - b.Index })
+	return points
+}
+
+// regression returns a message if a current recovery point is older than the saved one or
+// cannot be compared with it. Otherwise it returns "".
+//
+// It is stricter than recovery.MovedBack, which ignores points whose segments no longer
+// exist. That is sufficient for two snapshots of one run, but hours can pass before a
+// plan is approved. Every saved kind of point must therefore still be known, and must be
+// shown not to have moved back.
+func (l Log) regression(current recovery.Inventory, p mq.Platform) string {
+	var earlier recovery.Inventory
+	for _, point := range l.Points {
+		earlier.Required = append(earlier.Required, point.RequiredRange)
+	}
+	if p == mq.ZOS {
+		return snapshot.RestartRegression(earlier, current)
+	}
+	if why := recovery.MovedBack(earlier, current); why != "" {
+		return why
+	}
+	segments := writtenSegments(current.Segments)
+	points := recoveryPoints(current, segments)
+	for i, saved := range l.Points {
+		isSameKind := func(p Point) bool { return p.Kind == saved.Kind }
+		switch k := slices.IndexFunc(points, isSameKind); {
+		case slices.ContainsFunc(l.Points[:i], isSameKind): // only the oldest of a kind counts
+		case k < 0:
+			return fmt.Sprintf("the %s point was %s and is now unknown", saved.Kind, saved.describe())
+		case points[k].isBefore(saved) || !l.isAtOrAfter(saved, segments, points[k]):
+			return fmt.Sprintf("the %s point was %s and is now %s: cannot verify that it has not moved backwards", saved.Kind, saved.describe(), points[k].describe())
+		}
+	}
+	return ""
+}
+
+func (p Point) describe() string {
+	return strings.TrimSuffix("in "+cmp.Or(p.Name, "an unnamed segment")+" at "+p.Entry, " at ")
+}
+
+// hasDuplicates reports whether a name in l.Segments stands for several segments.
+func (l Log) hasDuplicates() bool {
+	names := slices.DeleteFunc(slices.Sorted(slices.Values(l.Segments)), func(name string) bool { return name == "" })
+	return len(slices.Compact(names)) < len(names)
+}
+
+// writtenSegments returns the segments that contain log data. It omits those that are
+// empty or waiting for reuse, which an inventory lists after the newest segment in no
+// particular order.
+func writtenSegments(segments []recovery.Segment) []recovery.Segment {
+	return slices.DeleteFunc(slices.Clone(segments), func(s recovery.Segment) bool {
+		return s.State == recovery.Empty || s.State == recovery.Reuse
+	})
+}
+
+// segmentIndex returns the index of the segment that a required range names. If the range
+// names no listed segment, it returns the index of the segment in which the range begins,
+// or -1 if the range begins before all segments.
+//
+// The named segment can be newer than the one in which the range begins: if several
+// segments match the time of a recovery point, the range begins in the oldest of them.
+func segmentIndex(segments []recovery.Segment, required recovery.RequiredRange) int {
+	// the last segment that starts at or before the range
+	from := sort.Search(len(segments), func(i int) bool { return segments[i].From > required.From }) - 1
+	if required.Name != "" {
+		for i := max(from, 0); i < len(segments); i++ {
+			if segments[i].ID.Name == required.Name {
+				return i
+			}
+		}
+	}
+	return from
+}
+
+func segmentName(id recovery.SegmentID) string {
+	if id.Name == "" {
+		return ""
+	}
+	return id.String()
+}
+
+// isBefore reports whether p and other are in the same segment, were reported by the same
+// message or command, and p has the earlier time. If the system's clock was set back, a
+// point that has advanced also looks earlier; the operator must then make a new plan.
+func (p Point) isBefore(other Point) bool {
+	// The first word of Source names the message or command.
+	source, _, _ := strings.Cut(p.Source, " ")
+	otherSource, _, _ := strings.Cut(other.Source, " ")
+	at, err := mq.ParseTimestamp(p.Entry)
+	otherAt, otherErr := mq.ParseTimestamp(other.Entry)
+	return p.Name == other.Name && source == otherSource && err == nil && otherErr == nil &&
+		!at.IsZero() && at.WholeSeconds().Before(otherAt.WholeSeconds().Time)
+}
+
+// isAtOrAfter reports whether currentPoint is known to be in the same segment as the
+// saved point, or in a newer one. currentPoint.Index is an index into segments, the
+// current list, and saved.Index is an index into l.Segments, the saved list.
+//
+// For example, let the saved list be A B C, with the saved point in B:
+//   - If B still exists, the current point must be in B or after it in the current list.
+//   - If B has been deleted, which is normal once it is no longer required, the current
+//     point may be in C, which follows B in the saved list.
+//   - It may also be in a segment D that is not in the saved list, provided that A or C
+//     still exists and precedes D. D is then newer than all saved segments.
+func (l Log) isAtOrAfter(saved Point, segments []recovery.Segment, currentPoint Point) bool {
+	if currentPoint.Index < 0 || saved.Index < 0 || saved.Index >= len(l.Segments) || l.hasDuplicates() {
+		return false
+	}
+	currentIndexByName := make(map[string]int, len(segments)) // -1 for an empty or duplicate name, which identifies no segment
+	for i, s := range segments {
+		name := segmentName(s.ID)
+		if _, duplicate := currentIndexByName[name]; duplicate || name == "" {
+			currentIndexByName[name] = -1
+			continue
+		}
+		currentIndexByName[name] = i
+	}
+	if savedIndex, ok := currentIndexByName[l.Segments[saved.Index]]; ok && savedIndex >= 0 {
+		return currentPoint.Index >= savedIndex
+	}
+	currentName := segmentName(segments[currentPoint.Index].ID)
+	if currentIndexByName[currentName] < 0 {
+		return false
+	}
+	followsSaved := false // a segment from the saved list precedes currentPoint
+	for i, name := range l.Segments {
+		if name == currentName {
+			return i > saved.Index
+		}
+		if currentIndex, ok := currentIndexByName[name]; ok && currentIndex >= 0 && currentIndex < currentPoint.Index {
+			followsSaved = true
+		}
+	}
+	return followsSaved
 }

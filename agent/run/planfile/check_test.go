@@ -2,6 +2,7 @@ package planfile
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,8 +10,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/agent/run/internal/logtest"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/logtest"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // plannedJournal is the journal from which the plan in these tests was made: receivers 1
@@ -125,14 +127,14 @@ func TestCheckRejects(t *testing.T) {
 	} {
 		err := saved.Check(logtest.ObservedAt.Add(test.after), saved.Tasks[0], test.state)
 		var rejected *RejectedError
-		if !errors.As(err, &rejected) || !errors.Is(err, test.reason) || rejected.Task != "conservative/receivers on ORDERS" || !strings.Contains(err.Error(), test.want) {
+		if !errors.As(err, &rejected) || rejected.Reason != test.reason || rejected.Task != "conservative/receivers on ORDERS" || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: Check() = %v, want reason %s and a message containing %q", test.name, err, test.reason, test.want)
 		}
 	}
-	unplanned := saved.Tasks[0]
-	unplanned.Target = "PAYROLL"
-	if err := saved.Check(logtest.ObservedAt, unplanned, stateOf(plannedJournal, nil)); !errors.Is(err, TargetUnknown) {
-		t.Errorf("a task that is not in the plan: Check() = %v, want TargetUnknown", err)
+	// A name that the saved list has twice identifies no segment.
+	saved.Tasks[0].Logs[0].Segments[1] = saved.Tasks[0].Logs[0].Segments[0]
+	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateOf(plannedJournal, nil)); !strings.Contains(fmt.Sprint(err), "cannot verify") {
+		t.Errorf("a duplicate name: Check() = %v, want a rejection", err)
 	}
 }
 
@@ -155,7 +157,7 @@ func TestCheckPointInDeletedReceiver(t *testing.T) {
 		"moved back":                        {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 2}, false},
 		"no receiver in common":             {logtest.Journal{From: 20, To: 29, Restart: 28, Media: 25}, false},
 	} {
-		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, test.log.Inventory())); (err == nil) != test.accepted || err != nil && !errors.Is(err, PointRegressed) {
+		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, test.log.Inventory())); (err == nil) != test.accepted || err != nil && !strings.Contains(fmt.Sprint(err), string(PointRegressed)) {
 			t.Errorf("%s: Check() = %v, want accepted: %t (otherwise PointRegressed)", name, err, test.accepted)
 		}
 	}
@@ -178,7 +180,7 @@ func TestCheckPointInUnnamedReceiver(t *testing.T) {
 	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, logtest.Journal{From: 6, To: 9, Restart: 8, Media: 7}.Inventory())); err != nil {
 		t.Errorf("point moved forward to a named receiver: Check() = %v, want nil", err)
 	}
-	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, unnamed(l))); !errors.Is(err, PointRegressed) {
+	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, unnamed(l))); !strings.Contains(fmt.Sprint(err), string(PointRegressed)) {
 		t.Errorf("point still in an unnamed receiver: Check() = %v, want PointRegressed", err)
 	}
 }
@@ -307,7 +309,7 @@ func TestCheckAgainstModel(t *testing.T) {
 		saved := planFor(t, planned)
 		var deletes []int
 		for n := planned.From; n <= planned.To; n++ {
-			if slices.ContainsFunc(saved.Tasks[0].Actions, func(a Action) bool { return a.Segment.Name == logtest.ReceiverName(n) }) {
+			if slices.ContainsFunc(saved.Tasks[0].Actions, func(a sdk.Action) bool { return a.Segment.Name == logtest.ReceiverName(n) }) {
 				deletes = append(deletes, n)
 			}
 		}

@@ -8,186 +8,137 @@
 package planfile
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
+	"io/fs"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Schema identifies the file format. Other versions are rejected, because a plan is
-// applied exactly or not at all. Some JSON keys, such as "marks" and "line",
-// differ from the field names; they are part of the format and of a plan's ID.
-const Schema = "mqhk.plan/v1"
+// applied exactly or not at all.
+const Schema = "mqhk.plan/v2"
+
+// Errors from reading a plan.
+var (
+	ErrNotAPlan = errors.New("not a saved plan")
+	ErrVersion  = errors.New("the plan was saved by another version of mqhk; make a new plan")
+	ErrModified = errors.New("the plan was modified after it was saved; make a new plan")
+)
 
 // Plan is a plan that was saved to be reviewed, approved and applied once.
 type Plan struct {
-	Schema  string        `json:"schema"`
-	ID      string        `json:"id"`   // hexadecimal SHA-256 of the other fields
-	Created time.Time     `json:"made"` // by the clock of Host
-	Host    string        `json:"host"`
-	Totals  record.Totals `json:"totals"` // of all tasks
-	Tasks   []Task        `json:"tasks"`
+	Schema  string    `json:"schema"`
+	ID      string    `json:"id"`      // hexadecimal SHA-256 of the other fields
+	Created time.Time `json:"created"` // by the clock of Host
+	Host    string    `json:"host"`
+	Tasks   []Task    `json:"tasks"`
 }
 
 // Task holds the actions of one task on one target, and the state that they were planned
 // from.
 type Task struct {
 	Target       string            `json:"target"`
-	Platform     string            `json:"platform"`
+	Platform     mq.Platform       `json:"platform"`
 	Policy       string            `json:"policy"`
-	PolicyDigest string            `json:"policy_digest"` // a hash of the policy, to detect changes
+	PolicyDigest string            `json:"policy_digest"`
 	Task         string            `json:"task"`
 	Plugin       record.Plugin     `json:"plugin"`
-	Strategy     string            `json:"strategy"`
-	Guarantee    record.Guarantee  `json:"guarantee"`
-	Totals       record.Totals     `json:"totals"`
-	Findings     []finding.Finding `json:"findings"`
-	Managers     []QueueManager    `json:"queue_managers"`
-	Actions      []Action          `json:"actions"`
-}
-
-// QueueManager is the state of a queue manager's log when the plan was made.
-type QueueManager struct {
-	Name        string  `json:"name"`
-	Incarnation string  `json:"incarnation"` // identifies the log; changes if the log is re-created
-	Observed    string  `json:"observed"`    // RFC 3339, by the queue manager's clock; empty if unknown
-	Points      []Point `json:"marks"`
-	// Segments names the segments from the oldest recovery point onwards, oldest first. A
-	// missing segment whose name is unknown is "".
-	Segments []string `json:"line"`
-	// Restart is the oldest log position that a restart needs. It is set only on
-	// platforms where positions from different observations can be compared (z/OS).
-	// [Plan.Check] then compares it instead of Points.
-	Restart *recovery.Position `json:"restart,omitempty"`
-}
-
-// Point is a recovery point: the oldest log entry that one kind of recovery needs.
-type Point struct {
-	Kind    string `json:"kind"`    // a recovery.RangeKind, such as "restart" or "media"
-	Segment string `json:"segment"` // as named by MQ; may be empty
-	Entry   string `json:"entry"`   // time of the oldest entry, as reported by MQ
-	Source  string `json:"source"`  // the message or command that reported it
-	// Position is an index into QueueManager.Segments. Positions from different plans
-	// cannot be compared.
-	Position int `json:"position"`
-}
-
-// ErrInvalid means that the tasks cannot be saved as a plan.
-var ErrInvalid = errors.New("cannot save the plan")
-
-// New returns a plan of the tasks. It returns an error wrapping [ErrInvalid] if the plan
-// could not be applied exactly: for example, if a task lacks its plugin's hash, an action
-// lacks its segment, or a name is not valid UTF-8.
-func New(created time.Time, host string, tasks []Task) (Plan, error) {
-	p := Plan{Schema: Schema, Created: created.UTC().Round(0), Host: host, Tasks: slices.Clone(tasks)}
-	for _, t := range p.Tasks {
-		p.Totals.Add(t.Totals)
-	}
-	if err := p.validate(); err != nil {
-		return Plan{}, fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	var err error
-	if p.ID, err = p.digest(); err != nil {
-		return Plan{}, fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	text, err := p.Text()
-	if err != nil {
-		return Plan{}, fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	// JSON replaces invalid UTF-8, which would change the name of a segment.
-	if read, err := parse(text); err != nil || !reflect.DeepEqual(read, p) {
-		return Plan{}, fmt.Errorf("%w: it contains text that is not valid UTF-8", ErrInvalid)
-	}
-	return p, nil
-}
-
-// Find returns the plan's entry for a task on a target.
-func (p Plan) Find(policy, task, target string) (Task, bool) {
-	for _, t := range p.Tasks {
-		if t.Policy == policy && t.Task == task && t.Target == target {
-			return t, true
-		}
-	}
-	return Task{}, false
+	Totals       record.Totals     `json:"totals"`   // for the reviewer
+	Findings     []finding.Finding `json:"findings"` // for the reviewer
+	Logs         []Log             `json:"logs"`
+	Actions      []sdk.Action      `json:"actions"`
 }
 
 func (t Task) String() string { return t.Policy + "/" + t.Task + " on " + t.Target }
 
-// Action is the saved form of a [sdk.Action].
-type Action struct {
-	ID           string   `json:"id"`
-	QueueManager string   `json:"queue_manager"`
-	Kind         sdk.Kind `json:"kind"`
-	Command      Command  `json:"command,omitzero"`
-	Object       string   `json:"object"`
-	Items        []string `json:"items"`
-	Segment      Segment  `json:"segment,omitzero"`
-	Fingerprint  string   `json:"fingerprint,omitempty"`
-	Store        string   `json:"store,omitempty"`
-	DependsOn    []string `json:"after"`
-	Timeout      Duration `json:"within,omitzero"` // zero means the default
-	Reason       string   `json:"reason"`
-	// Unsaved is set if the segment is deleted without ever having been saved.
-	Unsaved bool `json:"unsaved,omitempty"`
+// New returns a plan of the tasks.
+func New(created time.Time, host string, tasks []Task) (Plan, error) {
+	p := Plan{Schema: Schema, Created: created.UTC().Round(0), Host: host, Tasks: slices.Clone(tasks)}
+	var err error
+	p.ID, err = p.digest()
+	return p, err
 }
 
-// Command is the saved form of a [sdk.Command].
-type Command struct {
-	Language     mq.Language `json:"language"`
-	QueueManager string      `json:"queue_manager"`
-	Text         string      `json:"text"`
+// digest returns the SHA-256 of the plan's text with an empty ID.
+func (p Plan) digest() (string, error) {
+	p.ID = ""
+	text, err := p.Text()
+	return fmt.Sprintf("%x", sha256.Sum256(text)), err
 }
 
-// Segment is the saved form of a [recovery.SegmentID].
-type Segment struct {
-	QueueManager string `json:"queue_manager"`
-	Library      string `json:"library,omitempty"`
-	Name         string `json:"name"`
+// Text returns the plan as it is stored in its file and in the ledger.
+func (p Plan) Text() ([]byte, error) {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false) // for readability
+	encoder.SetIndent("", "  ")
+	err := encoder.Encode(p)
+	return text.Bytes(), err
 }
 
-// Duration is a duration that is saved as text, such as "2m0s".
-type Duration time.Duration
-
-// MarshalText writes the duration with its units.
-func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
-
-// UnmarshalText reads a duration with its units.
-func (d *Duration) UnmarshalText(text []byte) error {
-	parsed, err := time.ParseDuration(string(text))
+// Write writes a plan to a new file that only its owner can access. It never replaces a
+// file. [Read] rejects a file that a crash left incomplete.
+func Write(path string, p Plan) error {
+	text, err := p.Text()
 	if err != nil {
-		return fmt.Errorf("within: %w", err)
+		return err
 	}
-	*d = Duration(parsed)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("writing the plan to %s: the file already exists", path)
+	} else if err != nil {
+		return fmt.Errorf("writing the plan: %w", err)
+	}
+	_, err = f.Write(text)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return fmt.Errorf("writing the plan: %w", errors.Join(err, os.Remove(path)))
+	}
 	return nil
 }
 
-// NewAction returns the saved form of an action.
-func NewAction(a sdk.Action, unsaved bool) Action {
-	return Action{
-		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: Command(a.Command),
-		Object: a.Object, Items: append([]string{}, a.Items...), Segment: Segment(a.Segment),
-		Fingerprint: a.Fingerprint, Store: a.Store, DependsOn: append([]string{}, a.DependsOn...),
-		Timeout: Duration(a.Timeout), Reason: a.Reason, Unsaved: unsaved,
+// Read reads a plan from a file. The error wraps [ErrNotAPlan], [ErrVersion],
+// [ErrModified] or a file system error.
+func Read(path string) (Plan, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return Plan{}, fmt.Errorf("reading the plan: %w", err)
 	}
+	p, err := parse(text)
+	if err != nil {
+		return Plan{}, fmt.Errorf("reading the plan in %s: %w", path, err)
+	}
+	return p, nil
 }
 
-// Planned returns the action as the plugin planned it.
-func (a Action) Planned() sdk.Action {
-	return sdk.Action{
-		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: sdk.Command(a.Command),
-		Object: a.Object, Items: append([]string(nil), a.Items...), Segment: recovery.SegmentID(a.Segment),
-		Fingerprint: a.Fingerprint, Store: a.Store, DependsOn: append([]string(nil), a.DependsOn...),
-		Timeout: time.Duration(a.Timeout), Reason: a.Reason,
+// parse decodes a plan, and rejects any modification other than white space.
+func parse(text []byte) (Plan, error) {
+	var p Plan
+	switch err := json.Unmarshal(text, &p); {
+	case p.Schema != "" && p.Schema != Schema:
+		return Plan{}, fmt.Errorf("%w: its schema is %q, this mqhk reads %q", ErrVersion, p.Schema, Schema)
+	case err != nil:
+		return Plan{}, fmt.Errorf("%w: %w", ErrNotAPlan, err)
+	case p.Schema == "":
+		return Plan{}, fmt.Errorf("%w: the schema is missing", ErrNotAPlan)
 	}
-}
-
-func (a Action) hasSegment() bool {
-	return a.Kind == sdk.KindArchive || a.Kind == sdk.KindMarkArchived || a.Kind == sdk.KindDelete
+	// The ID detects changed values. Encoding the plan again detects the changes that the
+	// decoder ignores, such as a duplicate key that shows a reviewer another value.
+	var given, again bytes.Buffer
+	encoded, encodeErr := p.Text()
+	id, digestErr := p.digest()
+	err := errors.Join(encodeErr, digestErr, json.Compact(&given, text), json.Compact(&again, encoded))
+	if err != nil || id != p.ID || !bytes.Equal(given.Bytes(), again.Bytes()) {
+		return Plan{}, ErrModified
+	}
+	return p, nil
 }

@@ -1,20 +1,23 @@
 package planfile
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
-	"reflect"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/internal/logtest"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/internal/testutil/logtest"
 )
 
 var journalPluginRecord = record.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}
@@ -22,11 +25,11 @@ var journalPluginRecord = record.Plugin{Name: "journal", Version: "1.0.0", SHA25
 // taskFor returns a task that deletes the receivers that no recovery requires.
 func taskFor(inv recovery.Inventory) Task {
 	task := Task{
-		Target: "ORDERS", Platform: string(mq.IBMi), Policy: "conservative", PolicyDigest: "d1", Task: "receivers",
-		Plugin: journalPluginRecord, Managers: []QueueManager{NewQueueManager(inv)},
+		Target: "ORDERS", Platform: mq.IBMi, Policy: "conservative", PolicyDigest: "d1", Task: "receivers",
+		Plugin: journalPluginRecord, Logs: []Log{NewLog(inv)},
 	}
 	for _, a := range logtest.DeletePlan(inv).Actions {
-		task.Actions = append(task.Actions, NewAction(a, false))
+		task.Actions = append(task.Actions, a)
 		task.Totals.Delete++
 	}
 	return task
@@ -60,69 +63,119 @@ func planText(t *testing.T, saved Plan) []byte {
 	return text
 }
 
-// An action is unchanged after conversion to its saved form and back. The test sets the
-// fields by reflection, so that it covers fields that are added later.
-func TestActionRoundTrip(t *testing.T) {
-	var a sdk.Action
-	setAllFields(t, reflect.ValueOf(&a).Elem())
-	a.Kind = sdk.KindDelete
-	if diff := cmp.Diff(a, NewAction(a, true).Planned()); diff != "" {
+// A plan is read back as it was written. The journal has the receivers 1 to 9, and
+// recovery needs those from 5 onwards, so the plan deletes 4.
+func TestWriteAndRead(t *testing.T) {
+	saved := planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5})
+	path := filepath.Join(t.TempDir(), "friday.plan")
+	if err := Write(path, saved); err != nil {
+		t.Fatal(err)
+	}
+	read, err := Read(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(saved, read); diff != "" {
 		t.Error(diff)
 	}
-}
-
-// setAllFields sets every field to a non-zero value.
-func setAllFields(t *testing.T, v reflect.Value) {
-	t.Helper()
-	switch v.Kind() {
-	case reflect.Struct:
-		for i := range v.NumField() {
-			setAllFields(t, v.Field(i))
-		}
-	case reflect.Slice:
-		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-		setAllFields(t, v.Index(0))
-	case reflect.String:
-		v.SetString("x")
-	case reflect.Int64:
-		v.SetInt(7)
-	default:
-		t.Fatalf("setAllFields does not support type %s", v.Type())
+	info, err := os.Stat(path)
+	if err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("file mode = %v, %v; want 0600", info.Mode(), err)
 	}
 }
 
-// In both tables, the key is a part of the expected error message.
-func TestNewRejectsInvalidTasks(t *testing.T) {
-	validTask := func() Task { return planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}).Tasks[0] }
-	for want, change := range map[string]func(*Task){
-		"plugin's SHA-256 is missing":                            func(task *Task) { task.Plugin.SHA256 = "" },
-		"target is missing":                                      func(task *Task) { task.Target = "" },
-		"action ID \"delete-AMQA000001\" is empty or duplicated": func(task *Task) { task.Actions[1].ID = task.Actions[0].ID },
-		`depends on "none", which is not in`:                     func(task *Task) { task.Actions[0].DependsOn = []string{"none"} },
-		`unknown kind "sweep"`:                                   func(task *Task) { task.Actions[0].Kind = "sweep" },
-		"the segment name is missing":                            func(task *Task) { task.Actions[0].Segment.Name = "" },
-		"has no fingerprint":                                     func(task *Task) { task.Actions[0].Fingerprint = "" },
-		"no state for PAYROLL":                                   func(task *Task) { task.Actions[0].Segment.QueueManager = "PAYROLL" },
-		"name \"ORDERS\" is empty or duplicated":                 func(task *Task) { task.Managers = append(task.Managers, task.Managers[0]) },
-		"is beyond the newest segment":                           func(task *Task) { task.Managers[0].Points[0].Position = 5 },
-		"AMQA000005 is listed twice":                             func(task *Task) { task.Managers[0].Segments[1] = task.Managers[0].Segments[0] },
-		"not valid UTF-8":                                        func(task *Task) { task.Actions[0].Segment.Name = "AMQA\xff" },
+// Any edit other than white space is detected.
+func TestParseRejectsModifiedPlan(t *testing.T) {
+	text := planText(t, planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}))
+	edit := func(old, replacement string) []byte {
+		edited := bytes.Replace(text, []byte(old), []byte(replacement), 1)
+		if bytes.Equal(edited, text) {
+			t.Fatalf("%q is not in the plan", old)
+		}
+		return edited
+	}
+	for name, test := range map[string]struct {
+		text []byte
+		want error
+	}{
+		"unchanged":           {text, nil},
+		"other white space":   {bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n\t")), nil},
+		"segment name edited": {edit(`"name": "AMQA000001"`, `"name": "AMQA000008"`), ErrModified},
+		"plan ID edited":      {edit(`"id": "`, `"id": "0`), ErrModified},
+		"action ID edited":    {edit(`"delete-AMQA000001"`, `"delete-AMQA000009"`), ErrModified},
+		"duplicate key":       {edit(`"host": "host1"`, `"host": "host2", "host": "host1"`), ErrModified},
+		"upper-case key":      {edit(`"host"`, `"HOST"`), ErrModified},
+		"extra field":         {edit(`"host": "host1"`, `"host": "host1", "force": true`), ErrModified},
+		"trailing data":       {append(bytes.Clone(text), "{}"...), ErrNotAPlan},
+		"truncated":           {text[:len(text)-3], ErrNotAPlan},
+		"empty":               {nil, ErrNotAPlan},
+		"empty schema":        {[]byte(`{"schema": ""}`), ErrNotAPlan},
+		"a JSON array":        {[]byte(`[]`), ErrNotAPlan},
+		"another version":     {edit(Schema, "mqhk.plan/v1"), ErrVersion},
+		"a report":            {[]byte(`{"schema": "mqhk.report/v1"}`), ErrVersion},
 	} {
-		task := validTask()
-		change(&task)
-		if _, err := New(logtest.ObservedAt, "host1", []Task{task}); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
-			t.Errorf("New() = %v, want ErrInvalid with %q", err, want)
-		}
-	}
-	for want, err := range map[string]error{
-		"on ORDERS is listed twice": errorOf(New(logtest.ObservedAt, "host1", []Task{validTask(), validTask()})),
-		"it has no tasks":           errorOf(New(logtest.ObservedAt, "host1", nil)),
-		"creation time is missing":  errorOf(New(time.Time{}, "host1", []Task{validTask()})),
-	} {
-		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
-			t.Errorf("New() = %v, want ErrInvalid with %q", err, want)
+		if _, err := parse(test.text); !errors.Is(err, test.want) {
+			t.Errorf("%s: parse() = %v, want %v", name, err, test.want)
 		}
 	}
 }
 
-func errorOf[T any](_ T, err error) error { return err }
+func TestConcurrentWritesDoNotOverwrite(t *testing.T) {
+	saved := planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5})
+	dir := t.TempDir()
+	path := filepath.Join(dir, "friday.plan")
+	var wrote atomic.Int32
+	var group sync.WaitGroup
+	for range 8 {
+		group.Go(func() {
+			switch err := Write(path, saved); {
+			case err == nil:
+				wrote.Add(1)
+			case !strings.Contains(err.Error(), "already exists"):
+				t.Error(err)
+			}
+		})
+	}
+	group.Wait()
+	entries, err := os.ReadDir(dir)
+	if err != nil || wrote.Load() != 1 || len(entries) != 1 {
+		t.Errorf("%d writes succeeded, the directory contains %v, %v; want one write and one file", wrote.Load(), entries, err)
+	}
+	if _, err := Read(path); err != nil {
+		t.Error(err)
+	}
+}
+
+// Any text that parse accepts is written back unchanged, apart from white space.
+func FuzzParse(f *testing.F) {
+	saved, err := New(logtest.ObservedAt, "host1", []Task{taskFor(logtest.Journal{From: 1, To: 5, Restart: 4, Media: 3}.Inventory())})
+	if err != nil {
+		f.Fatal(err)
+	}
+	text, err := saved.Text()
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(text)
+	f.Add(bytes.ReplaceAll(text, []byte("  "), nil))
+	f.Add(bytes.Replace(text, []byte("AMQA000001"), []byte("AMQA000004"), 1))
+	f.Add(text[:len(text)/2])
+	f.Add([]byte(`{"schema":"mqhk.plan/v2","id":"","created":"2026-05-28T02:00:00Z","tasks":null}`))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		read, err := parse(text)
+		if err != nil {
+			return
+		}
+		again, err := read.Text()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var input, output bytes.Buffer
+		if err := errors.Join(json.Compact(&input, text), json.Compact(&output, again)); err != nil || !bytes.Equal(input.Bytes(), output.Bytes()) {
+			t.Errorf("parse accepted %q, but Text() returns %q: %v", text, again, err)
+		}
+		for _, task := range read.Tasks {
+			_ = read.Check(read.Created, task, State{Identity: platform.OpaqueIdentity{}}) // must not panic
+		}
+	})
+}

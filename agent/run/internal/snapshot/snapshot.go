@@ -159,7 +159,7 @@ func Discontinuity(earlier, later Snapshot) string {
 		// On z/OS the names of active log data sets are reused, so compare the log
 		// positions (RBAs) instead of the segment names.
 		if later.StablePositions {
-			why = RestartRegression(RestartPosition(before), after)
+			why = RestartRegression(before, after)
 		}
 		if why != "" {
 			return strings.TrimSpace(before.QueueManager + ": " + why)
@@ -168,24 +168,15 @@ func Discontinuity(earlier, later Snapshot) string {
 	return ""
 }
 
-// RestartPosition returns the oldest log position that the queue manager needs for a
-// restart, or 0 if that position is unknown.
-func RestartPosition(inv recovery.Inventory) recovery.Position {
-	for _, required := range inv.Required {
-		if required.Kind == recovery.Restart {
-			return required.From
-		}
-	}
-	return 0
-}
-
-// RestartRegression returns a message if the restart point in current lies before
-// earlierPoint, and otherwise "". It also returns "" if the current restart point is
-// unknown, because that already blocks deletion.
-func RestartRegression(earlierPoint recovery.Position, current recovery.Inventory) string {
-	for _, required := range current.Required {
-		if required.Kind == recovery.Restart && required.From < earlierPoint {
-			return fmt.Sprintf("the restart point moved back from the log at RBA %X to the log at RBA %X", earlierPoint, required.From)
+// RestartRegression compares log positions, which on z/OS are the same in every snapshot. It
+// returns a message if the restart point has moved back, and otherwise "". An unknown restart
+// point is no regression, because it already blocks deletion.
+func RestartRegression(earlier, later recovery.Inventory) string {
+	for _, before := range earlier.Required {
+		for _, after := range later.Required {
+			if before.Kind == recovery.Restart && after.Kind == recovery.Restart && after.From < before.From {
+				return fmt.Sprintf("the restart point moved back from the log at RBA %X to the log at RBA %X", before.From, after.From)
+			}
 		}
 	}
 	return ""
