@@ -85,7 +85,7 @@ type Target struct {
 	PolicyDigest string            `json:"policy_digest"`     // digest of the policy text
 	Task         string            `json:"task"`              // name of the task
 	Plugin       string            `json:"plugin"`            // name of the task's plugin
-	Strategy     string            `json:"strategy"`          // conservative, fast-startup or aggressive
+	Strategy     string            `json:"strategy"`          // conservative, fast-startup or aggressive; empty if the plugin has no strategies
 	Allow        []string          `json:"allow,omitempty"`   // the task's allow list, if it is not the default
 	Observed     string            `json:"observed"`          // observation time, by the target's clock
 	Error        string            `json:"error,omitempty"`   // why planning or applying stopped
@@ -123,10 +123,10 @@ type LogSpace struct {
 // Recovery describes the recovery points, what the policy guarantees about recovery, and
 // whether each recovery could start.
 type Recovery struct {
-	Restart   *Point    `json:"restart"`   // restart recovery point (AMQ7460, RECLOG); nil if unknown
-	Media     *Point    `json:"media"`     // media recovery point (AMQ7462, MEDIALOG); nil if unknown
-	Needs     []Point   `json:"needs"`     // the start of every range of the log that must be kept
-	Guarantee Guarantee `json:"guarantee"` // what the policy guarantees after a failure
+	Restart   *Point    `json:"restart,omitempty"` // restart recovery point (AMQ7460, RECLOG); absent if unknown
+	Media     *Point    `json:"media,omitempty"`   // media recovery point (AMQ7462, MEDIALOG); absent if unknown
+	Needs     []Point   `json:"needs"`             // the start of every range of the log that must be kept
+	Guarantee Guarantee `json:"guarantee"`         // what the policy guarantees after a failure
 	Readiness Readiness `json:"readiness"`
 }
 
@@ -176,7 +176,7 @@ type Scenario struct {
 //   - delete: eligible for deletion
 //   - archive+delete: eligible for deletion once it is in the store
 //   - archive: copied to the store and kept
-//   - hold: no recovery needs it on the system, but something else prevents deletion
+//   - defer: no recovery needs it on the system, but something else prevents deletion
 //   - archived: needed, and only in a store
 //   - lost: needed, and neither on the system nor in a store
 //

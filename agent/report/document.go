@@ -1,25 +1,27 @@
 package report
 
-// tone is the emphasis of a text. It selects the colour in text output.
-type tone uint8
+import "github.com/mqhk/mqhk/agent/report/chart"
+
+// tone is the emphasis of a text. It selects a colour, and is the CSS class in HTML.
+type tone string
 
 const (
-	toneNormal tone = iota
-	toneGood
-	toneWarning
-	toneError
-	toneDim
+	toneNormal  tone = ""
+	toneGood    tone = "good"
+	toneWarning tone = "warn"
+	toneError   tone = "bad"
+	toneDim     tone = "dim"
 )
 
-// cell is a piece of text with a tone: a table cell, a paragraph or a line of a list. The
-// text is not escaped yet; the renderers escape it.
+// cell is a piece of text: a table cell, a paragraph or a line of a list. The renderers
+// escape it.
 type cell struct {
-	text string
-	tone tone
+	Text string
+	Tone tone
 }
 
-func plain(text string) cell             { return cell{text: text} }
-func styled(tone tone, text string) cell { return cell{text: text, tone: tone} }
+func plain(text string) cell             { return cell{Text: text} }
+func styled(tone tone, text string) cell { return cell{Text: text, Tone: tone} }
 
 // row returns a table row of plain cells.
 func row(texts ...string) (cells []cell) {
@@ -29,73 +31,96 @@ func row(texts ...string) (cells []cell) {
 	return cells
 }
 
-// document is the content of a report, independent of the output format. Each block has
-// one of the types below. [renderText] and [renderMarkdown] convert a document to output.
-type document struct{ blocks []any }
+// table is a table with a header, or else a list of names and values.
+type table struct {
+	Header  []string
+	Rows    [][]cell
+	Numeric map[int]bool // by column; these are aligned on the right
 
-// Block types of a document.
-type (
-	heading struct { // level 1 for a target, 2 for a section of it
-		level int
-		text  string
+	// Layout in text.
+	flexible []int // columns that share the remaining width; by default the last
+	noWrap   bool  // one line per row, however wide
+}
+
+// numeric returns a value for table.Numeric.
+func numeric(columns ...int) map[int]bool {
+	set := map[int]bool{}
+	for _, i := range columns {
+		set[i] = true
 	}
-	paragraph    struct{ cell }
-	line         struct{ cell }        // a paragraph that is not wrapped
-	command      struct{ text string } // a line to copy into a shell
-	sectionBreak struct{}              // a blank line that also ends the current section
-	list         struct{ items [][]cell }
-	table        struct {
-		header       []string // empty for a table of names and values
-		rows         [][]cell
-		rightAligned []int // indexes of numeric columns
-		flexible     []int // columns that share the remaining width; by default the last
-		noWrap       bool  // one line per row, however wide
-		compact      bool  // the header is in upper case, and has no line under it
-	}
-	figure       struct{ lines []string } // preformatted and already escaped
-	propertyList struct {                 // the attributes of one object
-		title      string
-		properties []property
-	}
+	return set
+}
+
+// blockKind is the kind of a [block]. The template "blocks" uses these values too.
+type blockKind string
+
+const (
+	headingBlock    blockKind = "heading"    // cell
+	subheadingBlock blockKind = "subheading" // cell; text indents what follows
+	paragraphBlock  blockKind = "paragraph"  // cell
+	lineBlock       blockKind = "line"       // cell, not wrapped
+	codeBlock       blockKind = "code"       // Lines, to be copied exactly
+	breakBlock      blockKind = "break"      // a blank line that also ends the indentation
+	listBlock       blockKind = "list"       // Items, each with one or more lines
+	tableBlock      blockKind = "table"      // Table
+	lanesBlock      blockKind = "lanes"      // Lanes; HTML only
+	graphsBlock     blockKind = "graphs"     // Graphs; HTML only
+	foldedBlock     blockKind = "folded"     // cell as the title of Blocks; HTML only
 )
 
-type property struct{ name, value string }
-
-func (d *document) addHeading(level int, text string) {
-	d.blocks = append(d.blocks, heading{level, text})
+// block is one part of a [document]. Its kind determines which fields are set.
+type block struct {
+	Kind blockKind
+	cell
+	Lines  []string
+	Items  [][]cell
+	Table  table
+	Lanes  chart.Lanes
+	Graphs []chart.Graph
+	Blocks document
 }
-func (d *document) addParagraph(c cell)      { d.blocks = append(d.blocks, paragraph{c}) }
-func (d *document) addFigure(lines []string) { d.blocks = append(d.blocks, figure{lines}) }
 
-func (d *document) addLine(c cell)         { d.blocks = append(d.blocks, line{c}) }
-func (d *document) addCommand(text string) { d.blocks = append(d.blocks, command{text}) }
-func (d *document) addBreak()              { d.blocks = append(d.blocks, sectionBreak{}) }
+// document is the content of a report. [renderText], [renderMarkdown] and the HTML template
+// "blocks" convert it to output.
+type document []block
+
+func (d *document) add(b block)               { *d = append(*d, b) }
+func (d *document) addHeading(text string)    { d.add(block{Kind: headingBlock, cell: plain(text)}) }
+func (d *document) addSubheading(text string) { d.add(block{Kind: subheadingBlock, cell: plain(text)}) }
+func (d *document) addParagraph(c cell)       { d.add(block{Kind: paragraphBlock, cell: c}) }
+func (d *document) addCode(lines ...string)   { d.add(block{Kind: codeBlock, Lines: lines}) }
+func (d *document) addBreak()                 { d.add(block{Kind: breakBlock}) }
 
 // addTable adds a table unless it has no rows.
 func (d *document) addTable(t table) {
-	if len(t.rows) > 0 {
-		d.blocks = append(d.blocks, t)
+	if len(t.Rows) > 0 {
+		d.add(block{Kind: tableBlock, Table: t})
 	}
 }
 
-// addList adds a list unless it is empty. Each item has one or more lines.
+// addList adds a list unless it is empty.
 func (d *document) addList(items [][]cell) {
 	if len(items) > 0 {
-		d.blocks = append(d.blocks, list{items})
+		d.add(block{Kind: listBlock, Items: items})
 	}
 }
 
-// addProperties adds a property list unless it is empty.
-func (d *document) addProperties(props propertyList) {
-	if len(props.properties) > 0 {
-		d.blocks = append(d.blocks, props)
+// addTableSection adds a table under a subheading, unless it has no rows.
+func (d *document) addTableSection(title string, t table) {
+	if len(t.Rows) > 0 {
+		d.addSubheading(title)
+		d.addTable(t)
 	}
 }
 
-// toneIf returns yes if condition is true, and no otherwise.
-func toneIf(condition bool, yes, no tone) tone {
-	if condition {
-		return yes
+// addListSection adds a list of texts under a subheading, unless it is empty.
+func (d *document) addListSection(title string, texts []string) {
+	var items [][]cell
+	for _, text := range texts {
+		items = append(items, row(text))
 	}
-	return no
+	if len(items) > 0 {
+		d.addSubheading(title)
+		d.addList(items)
+	}
 }

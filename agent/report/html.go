@@ -1,20 +1,29 @@
 package report
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
 	"fmt"
 	"html/template"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
+	"unicode/utf8"
 
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/chart"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// maxHTMLSize is the size in bytes above which an HTML report leaves out details of
-// targets. Mail and ticket systems commonly reject attachments of 10 MB.
+// maxHTMLSize is the size in bytes above which an HTML report leaves out the sections
+// of further targets. Mail and ticket systems commonly reject attachments of 10 MB.
 const maxHTMLSize = 9_500_000
 
 var (
@@ -64,154 +73,238 @@ func executeTemplate(name string, data any) (template.HTML, error) {
 	return template.HTML(EscapeLines(out.String())), nil
 }
 
-// renderHTML renders a record as a self-contained page of at most maxSize bytes, unless
-// the summary alone is larger.
-func renderHTML(rec record.Record, options Options, maxSize int) (string, error) {
-	page, targets := newHTMLPage(rec, options)
+// htmlPage is the data of the template "page".
+type htmlPage struct {
+	Run                  record.Run
+	DryRun               bool
+	Title, Mode, Outcome string
+	Banner               cell
+	Links                []Link
+	Figures              []keyFigure
+	Fleet                []fleetRow
+	Problems             []problem
+	Sections             []template.HTML   // rendered from the template "target"
+	Anchors              map[string]string // ID of the section, by target and by label of a row
+	Omitted              int               // targets without a section
+	RunInfo              document
+}
+
+// keyFigure is a number at the top of a page.
+type keyFigure struct {
+	Label, Value, Note string
+	Tone               tone
+}
+
+// fleetRow is a row of the table of targets.
+type fleetRow struct {
+	Name, Policy, Platform, Problem string
+	State, Recoverable              sortableCell
+	Numbers                         []sortableCell
+}
+
+// sortableCell is a table cell with the number by which its column is sorted.
+type sortableCell struct {
+	cell
+	Key int64
+}
+
+// targetSection is the data of the template "target".
+type targetSection struct {
+	ID             string // not derived from the name, which is untrusted
+	Name, Platform string
+	State          cell
+	Tasks          []taskSection
+}
+
+// taskSection shows one task, or several that are alternatives.
+type taskSection struct {
+	Title  string
+	Blocks document
+}
+
+// renderHTML renders a self-contained page of at most maxSize bytes, unless the summary
+// alone is larger.
+func renderHTML(o overview, options Options, maxSize int) (string, error) {
+	page := newHTMLPage(o, options)
+	for i, t := range o.targets {
+		page.Anchors[t.name] = "t" + strconv.Itoa(i+1)
+		for _, r := range t.rows {
+			page.Anchors[r.label()] = page.Anchors[t.name]
+		}
+	}
+	page.Omitted = len(o.targets)
 	frame, err := executeTemplate("page", page)
 	if err != nil {
 		return "", err
 	}
-	const sizeNoteRoom = 1000
-	complete, err := page.addSections(targets, maxSize-len(frame)-sizeNoteRoom)
-	if err != nil {
-		return "", err
+	room := maxSize - len(frame)
+	for _, t := range o.targets {
+		var section template.HTML
+		if room >= 0 {
+			if section, err = executeTemplate("target", o.section(t, page.Anchors[t.name])); err != nil {
+				return "", err
+			}
+		}
+		if room -= len(section); room >= 0 {
+			page.Sections, page.Omitted = append(page.Sections, section), page.Omitted-1
+			continue
+		}
+		delete(page.Anchors, t.name)
+		for _, r := range t.rows {
+			delete(page.Anchors, r.label())
+		}
 	}
-	page.explainOmissions(complete, targets)
 	html, err := executeTemplate("page", page)
 	return string(html), err
 }
 
-// addSections renders the sections of the targets, which are ordered worst first, in at
-// most room bytes. It first gives each target its charts, and then adds the detailed
-// tables for as long as they fit. It returns the number of complete sections.
-func (p *htmlPage) addSections(targets []*htmlTarget, room int) (complete int, err error) {
-	p.Sections = make([]template.HTML, len(targets))
-	for _, withDetails := range []bool{false, true} {
-		for i, target := range targets {
-			if withDetails && target.Omitted {
-				continue
-			}
-			section, err := executeTemplate("target", target.section(withDetails))
-			if err != nil {
-				return 0, err
-			}
-			growth := len(section) - len(p.Sections[i])
-			switch {
-			case growth > room && withDetails:
-				return complete, nil
-			case growth > room:
-				target.Omitted = true
-				continue
-			case withDetails:
-				complete++
-			}
-			p.Sections[i], room = section, room-growth
+// newHTMLPage returns the page without the sections of the targets.
+func newHTMLPage(o overview, options Options) htmlPage {
+	mode, result := o.headline()
+	p := htmlPage{
+		Run: o.Run, DryRun: o.DryRun, Title: humanize.Count(len(o.targets), "target"), Mode: mode, Outcome: capitalize(result.Text),
+		Banner: banner(o.Record), Links: options.Links, Problems: o.summaryProblems(), Anchors: map[string]string{},
+	}
+	if len(o.targets) == 1 {
+		p.Title = o.targets[0].name
+	}
+	addRunInfo(&p.RunInfo, o.Run)
+	if !o.hasCounts() || len(o.Targets) == 0 {
+		return p
+	}
+	p.Figures = o.keyFigures()
+	for _, t := range o.targets {
+		for _, r := range t.rows {
+			p.Fleet = append(p.Fleet, newFleetRow(r))
 		}
 	}
-	return complete, nil
+	return p
 }
 
-// explainOmissions states on the page which details were left out.
-func (p *htmlPage) explainOmissions(complete int, targets []*htmlTarget) {
-	if complete == len(targets) {
-		return
+func capitalize(text string) string {
+	_, size := utf8.DecodeRuneInString(text)
+	return strings.ToUpper(text[:size]) + text[size:]
+}
+
+func (r result) platformName() string {
+	if len(r.plans) == 0 {
+		return ""
 	}
-	omitted := 0
-	for _, target := range targets {
-		if target.Omitted {
-			omitted++
+	names := map[string]string{"ibmi": "IBM i", "multiplatforms": "Multiplatforms", "zos": "z/OS"}
+	return cmp.Or(names[r.plans[0].Platform], r.plans[0].Platform)
+}
+
+func newFleetRow(r result) fleetRow {
+	number := func(n int64, format func(int64) string) sortableCell {
+		if n == 0 {
+			return sortableCell{styled(toneDim, format(n)), n}
 		}
+		return sortableCell{plain(format(n)), n}
 	}
-	p.SizeNote = fmt.Sprintf("To keep this file under 10 MB, detailed tables are included for %s of %s, worst first.", humanize.Comma(complete), humanize.Count(len(targets), "target"))
-	if omitted > 0 {
-		p.SizeNote += " The charts of " + humanize.Count(omitted, "target") + " are also left out."
+	c := r.changes
+	row := fleetRow{
+		Name: r.name, Policy: cmp.Or(r.policy, strings.Join(policyNames(r.plans), ", ")), Platform: r.platformName(), Problem: r.mainProblem(),
+		State:       sortableCell{r.stateCell(), int64(monitor.OK.Compare(r.health.State))},
+		Recoverable: sortableCell{r.recoverable.cell(), int64(r.recoverable)},
+		Numbers: []sortableCell{
+			number(int64(c.deleted), humanize.Comma), number(int64(c.archived), humanize.Comma),
+			number(c.freed, humanize.Bytes), number(int64(c.other), humanize.Comma),
+		},
 	}
-	p.SizeNote += " For all details, use --format json, or plan fewer targets with --target."
-}
-
-// htmlCell is a [cell] for the templates, which can read only exported fields.
-type htmlCell struct {
-	Text, Class string
-	Meter       string // width of a bar next to the text, such as "91%"
-}
-
-func newHTMLCell(c cell) htmlCell {
-	classes := [...]string{toneGood: "good", toneWarning: "warn", toneError: "bad", toneDim: "dim"}
-	return htmlCell{Text: c.text, Class: classes[c.tone]}
-}
-
-func newHTMLCells(cells []cell) []htmlCell {
-	result := make([]htmlCell, len(cells))
-	for i, c := range cells {
-		result[i] = newHTMLCell(c)
+	if c.waiting > 0 {
+		row.Numbers[0].Text += " of " + humanize.Comma(c.deleted+c.waiting)
 	}
-	return result
+	return row
 }
 
-// htmlBlock is a block of a [document] for the templates. One of its fields is set.
-type htmlBlock struct {
-	Heading    string
-	Paragraph  *htmlCell
-	List       [][]htmlCell
-	Table      *htmlTable
-	Properties *htmlTable
-	Figure     string
-}
-
-type htmlTable struct {
-	Caption string
-	Header  []htmlCell // empty for a table of names and values
-	Rows    [][]htmlCell
-}
-
-// newHTMLBlocks converts the blocks of a document. It leaves out the top-level headings,
-// which the templates supply, and the notes that the page shows once at its end.
-func newHTMLBlocks(d document) (blocks []htmlBlock) {
-	for _, block := range d.blocks {
-		switch b := block.(type) {
-		case heading:
-			if b.level > 1 {
-				blocks = append(blocks, htmlBlock{Heading: b.text})
-			}
-		case paragraph:
-			if b.text != sizesNote && b.text != recoveryKindsNote {
-				blocks = append(blocks, htmlBlock{Paragraph: new(newHTMLCell(b.cell))})
-			}
-		case list:
-			var items [][]htmlCell
-			for _, item := range b.items {
-				items = append(items, newHTMLCells(item))
-			}
-			blocks = append(blocks, htmlBlock{List: items})
-		case table:
-			blocks = append(blocks, htmlBlock{Table: newHTMLTable(b)})
-		case propertyList:
-			t := &htmlTable{Caption: b.title}
-			for _, p := range b.properties {
-				t.Rows = append(t.Rows, []htmlCell{{Text: p.name}, {Text: p.value}})
-			}
-			blocks = append(blocks, htmlBlock{Properties: t})
-		case figure:
-			blocks = append(blocks, htmlBlock{Figure: strings.Join(b.lines, "\n")})
-		}
-	}
-	return blocks
-}
-
-func newHTMLTable(t table) *htmlTable {
-	convert := func(cells []cell) []htmlCell {
-		result := newHTMLCells(cells)
-		for _, i := range t.rightAligned {
-			if i < len(result) {
-				result[i].Class = strings.TrimSpace(result[i].Class + " num")
+// keyFigures returns the figures of a plan or apply with at least one target.
+func (o overview) keyFigures() []keyFigure {
+	worst := o.targets[0]
+	state := keyFigure{"Status", strings.ToUpper(worst.stateCell().Text), worst.mainProblem(), worst.stateCell().Tone}
+	least := slices.MaxFunc(o.targets, func(a, b target) int { return cmp.Compare(a.recoverable, b.recoverable) })
+	recovery := keyFigure{Label: "Recoverable", Value: capitalize(least.recoverable.cell().Text), Tone: least.recoverable.cell().Tone}
+	if len(o.targets) > 1 {
+		n := 0
+		for _, t := range o.targets {
+			if t.recoverable == recoverable || t.recoverable == recoverableAfterRestore {
+				n++
 			}
 		}
-		return result
+		state.Note, recovery.Value = o.describeStates(), humanize.Comma(n)+" of "+humanize.Comma(len(o.targets))
 	}
-	result := &htmlTable{Header: convert(row(t.header...))}
-	for _, cells := range t.rows {
-		result.Rows = append(result.Rows, convert(cells))
+	if o.hasAlternatives { // they cannot be added up
+		recovery.Note = "under the weakest policy"
+		return []keyFigure{state, recovery}
 	}
-	return result
+	labels := []string{"Deleted", "Archived", "Space freed"}
+	if o.DryRun {
+		labels = []string{"To delete", "To archive", "Space to free"}
+	}
+	total, noun := o.total(), humanize.Plural(commonNoun(o.Targets))
+	return []keyFigure{
+		state, recovery,
+		{Label: labels[0], Value: humanize.Comma(total.deleted), Note: noun},
+		{Label: labels[1], Value: humanize.Comma(total.archived), Note: noun},
+		{Label: labels[2], Value: humanize.Bytes(total.freed), Note: "on the targets"},
+	}
+}
+
+// section builds the section of a target: for each task its charts and main table, with
+// the details folded.
+func (o overview) section(t target, id string) targetSection {
+	s := targetSection{ID: id, Name: t.name, Platform: t.platformName(), State: t.stateCell()}
+	for _, g := range o.tasks(t) {
+		// Alternatives share one observation, so the first that succeeded stands for all.
+		first := g.Plans[max(slices.IndexFunc(g.Plans, func(p record.Target) bool { return p.Error == "" }), 0)]
+		task := taskSection{Title: joinTexts(", policy ", "Task "+cmp.Or(first.Task, o.Run.Mode), strings.Join(policyNames(g.Plans), ", "))}
+		d := &task.Blocks
+		addCharts(d, g, first)
+		switch {
+		case !o.hasCounts():
+			d.addTable(actionTable(first))
+		case summary.HasNoLog(first):
+			d.addTable(objectSummary(slices.Clone(first.Objects)))
+		case g.HasAlternatives():
+			d.addTable(effectTable(g))
+		default:
+			d.addTable(segmentSummary(first, o.DryRun))
+		}
+		for _, plan := range g.Plans {
+			addReclaim(d, plan)
+			details := block{Kind: foldedBlock, cell: plain(joinTexts(" of policy ", "Details and actions", plan.Policy))}
+			o.addPlan(&details.Blocks, plan)
+			d.add(details)
+		}
+		s.Tasks = append(s.Tasks, task)
+	}
+	if problems := groupProblems(t); len(problems) > 0 {
+		all := block{Kind: foldedBlock, cell: plain(fmt.Sprintf("All findings (%d)", len(t.health.Findings)))}
+		addProblems(&all.Blocks, problems, nil, true)
+		s.Tasks = append(s.Tasks, taskSection{Blocks: document{all}})
+	}
+	return s
+}
+
+// addCharts adds a timeline of each log in plan, which is one of the plans in g, and the
+// charts of its plugin.
+func addCharts(d *document, g summary.Group, plan record.Target) {
+	for _, manager := range repeat.Distinct(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
+		var logs []chart.Log
+		for _, p := range g.Plans {
+			if own := slices.DeleteFunc(slices.Clone(p.Segments), func(s record.Segment) bool { return s.QueueManager != manager }); len(own) > 0 {
+				logs = append(logs, chart.Log{Name: g.Label(p), Segments: own})
+			}
+		}
+		points := slices.DeleteFunc(slices.Clone(plan.Recovery.Needs), func(p record.Point) bool { return p.QueueManager != manager })
+		d.add(block{Kind: lanesBlock, Lanes: chart.Timeline("Plan for the log of "+manager+", oldest first", segmentNoun(plan.Platform), logs, points)})
+	}
+	graphs := block{Kind: graphsBlock}
+	for _, c := range plan.Charts {
+		if graph, ok := chart.SeriesGraph(c); ok && c.Kind == sdk.ChartSeries {
+			graphs.Graphs = append(graphs.Graphs, graph)
+		} else if c.Kind == sdk.ChartWindow {
+			d.add(block{Kind: lanesBlock, Lanes: chart.Window(c)})
+		}
+	}
+	d.add(graphs)
 }

@@ -7,17 +7,34 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// encodeJSON encodes a record as indented JSON, without HTML escaping. The record must
-// have been passed to [Normalize].
+// JSONReport is the JSON report of a run.
+type JSONReport struct {
+	record.Record
+	Targets []JSONTarget `json:"targets"` // one entry for each task of each policy on each target
+}
+
+// JSONTarget is the result of one task of one policy on one target.
+type JSONTarget struct {
+	record.Target
+	Health monitor.Health `json:"health"` // according to this task; a target has the worst state of its tasks
+}
+
+// encodeJSON encodes a record as indented JSON, without HTML escaping.
 func encodeJSON(rec record.Record) (string, error) {
+	Normalize(&rec)
+	report := JSONReport{Record: rec, Targets: []JSONTarget{}}
+	for _, t := range rec.Targets {
+		report.Targets = append(report.Targets, JSONTarget{t, healthOf(rec, t)})
+	}
 	var out strings.Builder
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", "  ")
-	if err := encoder.Encode(rec); err != nil {
+	if err := encoder.Encode(report); err != nil {
 		return "", err
 	}
 	return escapeInvisible(out.String()), nil
@@ -62,7 +79,6 @@ func Normalize(rec *record.Record) {
 		rec.Schema = record.Schema
 	}
 	rec.Run.Plugins = cloneNonNil(rec.Run.Plugins)
-	rec.Run.Skipped = slices.Clone(rec.Run.Skipped)
 	rec.Targets = cloneNonNil(rec.Targets)
 	for i := range rec.Targets {
 		normalizeTarget(&rec.Targets[i])

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
@@ -10,88 +9,70 @@ import (
 // renderMarkdown renders a document as GitHub Flavored Markdown. All text is escaped, so
 // that a queue name cannot end a table cell or become a link, an image or HTML.
 func renderMarkdown(d document) string {
-	var out strings.Builder
-	for i, block := range d.blocks {
-		if _, isBreak := block.(sectionBreak); i > 0 && !isBreak {
-			out.WriteByte('\n')
-		}
-		switch b := block.(type) {
-		case heading:
-			fmt.Fprintf(&out, "%s %s\n", strings.Repeat("#", b.level+1), escapeMarkdown(b.text))
-		case paragraph:
-			out.WriteString(markdownCell(b.cell) + "\n")
-		case line:
-			out.WriteString(markdownCell(b.cell) + "\n")
-		case command:
-			out.WriteString(markdownCode([]string{plaintext.EscapeControl(b.text)}))
-		case list:
-			for _, item := range b.items {
-				out.WriteString(markdownItem(item))
+	var parts []string
+	for _, b := range d {
+		var lines []string
+		switch b.Kind {
+		case headingBlock:
+			lines = []string{"## " + markdownCell(b.cell)}
+		case subheadingBlock:
+			lines = []string{"### " + markdownCell(b.cell)}
+		case paragraphBlock, lineBlock:
+			lines = []string{markdownCell(b.cell)}
+		case codeBlock:
+			lines = markdownCode(b.Lines)
+		case listBlock:
+			for _, item := range b.Items {
+				lines = append(lines, "- "+joinMarkdown(item, "<br>\n  "))
 			}
-		case table:
-			out.WriteString(markdownTable(b))
-		case propertyList:
-			out.WriteString(markdownProperties(b))
-		case figure:
-			out.WriteString(markdownCode(b.lines))
+		case tableBlock:
+			lines = markdownTable(b.Table)
+		default: // a break, or HTML only
+			continue
 		}
+		parts = append(parts, strings.Join(lines, "\n")+"\n")
 	}
-	return out.String()
+	return strings.Join(parts, "\n")
 }
 
 // markdownCode returns a code block. Its fence is longer than any run of backquotes in it.
-func markdownCode(lines []string) string {
-	fence := strings.Repeat("`", longestRepetition(lines, '`')+3)
-	return fmt.Sprintf("%stext\n%s\n%s\n", fence, strings.Join(lines, "\n"), fence)
+func markdownCode(lines []string) []string {
+	text, fence := EscapeLines(strings.Join(lines, "\n")), "```"
+	for strings.Contains(text, fence) {
+		fence += "`"
+	}
+	return []string{fence + "text", text, fence}
 }
 
-func markdownItem(item []cell) string {
-	var texts []string
-	for _, c := range item {
-		texts = append(texts, markdownCell(c))
-	}
-	return "- " + strings.Join(texts, "<br>\n  ") + "\n"
-}
-
-func markdownProperties(props propertyList) string {
-	t := table{header: []string{escapeMarkdown(props.title), ""}}
-	for _, prop := range props.properties {
-		t.rows = append(t.rows, row(prop.name, prop.value))
-	}
-	return markdownTable(t)
-}
-
-func markdownTable(t table) string {
-	columns := len(t.rows[0])
-	head := t.header
-	if len(head) == 0 { // Markdown tables require a header
-		head = make([]string, columns)
-	}
-	rules := make([]string, columns)
-	for i := range rules {
-		rules[i] = "---"
-	}
-	for _, i := range t.rightAligned {
-		rules[i] = "--:"
-	}
-	var out strings.Builder
-	writeRow := func(cells []string) { out.WriteString("| " + strings.Join(cells, " | ") + " |\n") }
-	writeRow(head)
-	writeRow(rules)
-	for _, cells := range t.rows {
-		var texts []string
-		for _, c := range cells {
-			texts = append(texts, markdownCell(c))
+func markdownTable(t table) []string {
+	header, rule := make([]cell, len(t.Rows[0])), "|" // Markdown requires a header
+	copy(header, row(t.Header...))
+	for i := range header {
+		if t.Numeric[i] {
+			rule += " --: |"
+		} else {
+			rule += " --- |"
 		}
-		writeRow(texts)
 	}
-	return out.String()
+	lines := []string{"| " + joinMarkdown(header, " | ") + " |", rule}
+	for _, cells := range t.Rows {
+		lines = append(lines, "| "+joinMarkdown(cells, " | ")+" |")
+	}
+	return lines
+}
+
+func joinMarkdown(cells []cell, separator string) string {
+	texts := make([]string, len(cells))
+	for i, c := range cells {
+		texts[i] = markdownCell(c)
+	}
+	return strings.Join(texts, separator)
 }
 
 // markdownCell escapes a cell and makes it bold if text output would show it in red.
 func markdownCell(c cell) string {
-	text := escapeMarkdown(c.text)
-	if c.tone == toneError && text != "" {
+	text := escapeMarkdown(c.Text)
+	if c.Tone == toneError && text != "" {
 		return "**" + text + "**"
 	}
 	return text
@@ -134,22 +115,4 @@ func opensBlock(text string, i int) bool {
 func opensLink(text string, i int) bool {
 	rest := text[i:]
 	return strings.HasPrefix(rest, "://") || rest[0] == '.' && strings.HasSuffix(strings.ToLower(text[:i]), "www")
-}
-
-// longestRepetition returns the greatest number of consecutive occurrences of r in any
-// line.
-func longestRepetition(lines []string, r rune) int {
-	longest := 0
-	for _, l := range lines {
-		count := 0
-		for _, c := range l {
-			if c != r {
-				count = 0
-				continue
-			}
-			count++
-			longest = max(longest, count)
-		}
-	}
-	return longest
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"slices"
 
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/shell"
@@ -22,42 +23,49 @@ type Invocation struct {
 
 // addNextCommands suggests how to investigate the worst problem and, after a dry run, how
 // to carry out the plan.
-func addNextCommands(d *document, rec record.Record, o overview, options Options) {
-	inv := options.Invocation
-	if inv.Command == "" || len(o.rows) == 0 {
+func addNextCommands(d *document, o overview, options Options) {
+	rec, inv := o.Record, options.Invocation
+	if inv.Command == "" || len(o.targets) == 0 || isOperation(rec.Run) {
 		return
 	}
 	suggest := func(purpose string, args ...string) {
 		if line, ok := shell.Line(slices.Concat([]string{"mqhk"}, args, inv.Global)...); ok {
-			d.addCommand("Next: " + line + "  # " + purpose)
+			d.addCode("Next: " + line + "  # " + purpose)
 		}
 	}
-	worst := o.rows[0]
+	worst := o.targets[0]
+	isCritical := func(r result) bool { return r.health.State == monitor.Critical }
 	isUnreachable := slices.ContainsFunc(worst.plans, func(p record.Target) bool { return p.Failure == "connection" || p.Failure == "authentication" })
 	switch {
 	case isUnfinished(rec.Run):
 		suggest("see the open actions", "status")
 	case isUnreachable && inv.Command != "history":
 		suggest("test the connection", slices.Concat([]string{"target", "check", worst.name}, inv.sourceFlags())...)
-	case options.Detail != Summary || worst.status() == statusOK || worst.worstProblem().code == string(finding.FirstRun):
-	case !o.isSingleTarget():
+	case options.Verbose || worst.mainProblem() == "" || worst.worst().Code == finding.FirstRun:
+	case len(o.targets) > 1:
 		suggest("look at the worst target", inv.showAgain(rec, []string{worst.name})...)
-	case worst.status() >= statusCritical:
+	case isCritical(worst.result):
 		suggest("see the details", append(inv.showAgain(rec, inv.Targets), "--verbose")...)
 	}
 
-	// Applying is not suggested if it would do nothing, or if the only target is in trouble.
-	canApply := slices.ContainsFunc(o.rows, func(r overviewRow) bool {
-		return r.changes.deleted+r.changes.archived+r.changes.other > 0 && r.status() < statusCritical
+	// Applying is not suggested if it would do nothing, or if it cannot succeed. A full disk
+	// is critical too, but an apply relieves it.
+	preventsApply := func(f finding.Finding) bool {
+		return f.BlocksDeletion || f.Code == finding.TaskFailed || f.Code == finding.GuaranteeViolated
+	}
+	canApply := slices.ContainsFunc(o.targets, func(t target) bool {
+		return slices.ContainsFunc(t.rows, func(r result) bool {
+			return r.changes.deleted+r.changes.archived+r.changes.other > 0 && !slices.ContainsFunc(r.health.Findings, preventsApply)
+		})
 	})
 	switch {
 	case inv.Command == "history":
-	case isFirstRun(rec) && inv.SavedPlan == "" && worst.status() < statusCritical:
+	case isFirstRun(rec) && inv.SavedPlan == "" && !isCritical(worst.result):
 		suggest("review the plan, then repeat this run", inv.selection("plan", inv.Targets)...)
 	case !rec.DryRun || !canApply:
 	case inv.SavedPlan != "":
 		suggest("apply this plan", slices.Concat([]string{"run", "--plan", inv.SavedPlan, "--apply"}, inv.sourceFlags())...)
-	case o.alternatives:
+	case o.hasAlternatives:
 		names := inv.Policies // these may be files
 		if len(names) == 0 {
 			names = policyNames(rec.Targets)

@@ -2,166 +2,199 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// overview is the content of the first screen of a report, in every format: one row per
-// target and the problems that need action, both worst first.
+// overview is a run, arranged by target.
 type overview struct {
-	rows     []overviewRow
-	problems []problemGroup
-	// alternatives is set if a dry run planned several policies for one target. Such a
-	// target has one row per policy, and the rows cannot be added up.
-	alternatives bool
+	record.Record
+	targets []target // worst first
+	// hasAlternatives is set if a dry run planned several policies for one target. The rows
+	// cannot be added up then.
+	hasAlternatives bool
 }
 
-// overviewRow summarizes the plans for one target.
-type overviewRow struct {
-	name, platform string
-	policy         string          // set only if the target has one row per policy
-	plans          []record.Target // one per task; empty if all tasks were skipped
-	problems       []problem       // worst first
-	changes        changes
-	recoverable    recoverability
+// target is all that a run has about one target.
+type target struct {
+	result
+	rows []result // the target itself, or one per policy if they are alternatives
 }
 
-// status returns the status of the row's worst problem.
-func (r overviewRow) status() status { return r.worstProblem().status }
+// result summarizes one or more plans for a target.
+type result struct {
+	name, policy string          // policy is set only for an alternative
+	plans        []record.Target // empty if all tasks were skipped
+	health       monitor.Health
+	changes      changes
+	recoverable  recoverability
+}
 
-// worstProblem returns the row's worst problem, or the zero problem if it has none.
-func (r overviewRow) worstProblem() problem {
-	if len(r.problems) == 0 {
-		return problem{}
+func newOverview(rec record.Record) overview {
+	o := overview{Record: rec}
+	for _, plans := range repeat.Group(rec.Targets, func(p record.Target) string { return p.Name }) {
+		t := target{result: newResult(rec, plans, "")}
+		t.rows = []result{t.result}
+		// The tasks of an apply run one after the other, so they are never alternatives.
+		if groups := summary.GroupTargets(plans); rec.DryRun && slices.ContainsFunc(groups, summary.Group.HasAlternatives) {
+			o.hasAlternatives, t.rows = true, nil
+			label := func(p record.Target) string {
+				return groups[slices.IndexFunc(groups, func(g summary.Group) bool { return g.Plans[0].Plugin == p.Plugin })].Label(p)
+			}
+			for _, alternative := range repeat.Group(plans, label) {
+				t.rows = append(t.rows, newResult(rec, alternative, label(alternative[0])))
+			}
+		}
+		o.targets = append(o.targets, t)
 	}
-	return r.problems[0]
+	for _, s := range rec.Run.Skipped {
+		if !slices.ContainsFunc(o.targets, func(t target) bool { return t.name == s.Target }) {
+			r := result{name: s.Target, health: monitor.OfTasks(rec.DryRun)}
+			o.targets = append(o.targets, target{r, []result{r}})
+		}
+	}
+	slices.SortStableFunc(o.targets, func(a, b target) int {
+		return cmp.Or(a.health.State.Compare(b.health.State), monitor.CompareFindings(a.worst(), b.worst()), cmp.Compare(a.name, b.name))
+	})
+	return o
 }
 
-// label names the row in a sentence.
-func (r overviewRow) label() string {
+func newResult(rec record.Record, plans []record.Target, policy string) result {
+	r := result{name: plans[0].Name, policy: policy, plans: plans, health: healthOf(rec, plans...)}
+	for _, plan := range plans {
+		c := countChanges(plan, rec.DryRun)
+		// An apply would skip these segments. With a transcript there is no apply: the
+		// operator submits the commands.
+		if rec.DryRun && hasFinding(plan, finding.OptInRequired) && !slices.Contains(rec.Run.Transcripts, plan.Name) {
+			c = changes{waiting: c.waiting + c.deleted, other: c.other}
+		}
+		r.changes.add(c)
+		r.recoverable = max(r.recoverable, planRecoverability(plan))
+	}
+	return r
+}
+
+// healthOf returns the health according to some of the plans in rec. The tasks of an
+// unfinished run have no results, so they say nothing about it.
+func healthOf(rec record.Record, plans ...record.Target) monitor.Health {
+	if isUnfinished(rec.Run) {
+		plans = nil
+	}
+	return monitor.OfTasks(rec.DryRun, plans...)
+}
+
+// label names the result in a sentence.
+func (r result) label() string {
 	if r.policy == "" {
 		return r.name
 	}
 	return r.name + " (" + r.policy + ")"
 }
 
-func newOverview(rec record.Record) overview {
-	var o overview
-	o.rows, o.alternatives = groupPlans(rec)
-	for i := range o.rows {
-		r := &o.rows[i]
-		if isUnfinished(rec.Run) {
-			r.problems = append(r.problems, problem{status: statusFailed, code: "unfinished", text: "the run has no recorded result"})
-		}
-		for _, plan := range r.plans {
-			r.problems = append(r.problems, planProblems(plan, rec.DryRun)...)
-			c := countChanges(plan, rec.DryRun)
-			// An apply would skip these segments. With a transcript there is no apply: the
-			// operator submits the commands.
-			if rec.DryRun && hasFinding(plan, finding.OptInRequired) && !slices.Contains(rec.Run.Transcripts, plan.Name) {
-				c = changes{waiting: c.waiting + c.deleted, other: c.other}
-			}
-			r.changes.add(c)
-			r.recoverable = max(r.recoverable, planRecoverability(plan))
-		}
+// worst returns the worst finding that needs action, or the zero finding.
+func (r result) worst() finding.Finding {
+	if len(r.health.Findings) == 0 || r.health.Findings[0].Severity == finding.Info {
+		return finding.Finding{}
 	}
-	o.addSkipped(rec.Run.Skipped)
-	for _, r := range o.rows {
-		slices.SortStableFunc(r.problems, compareProblems)
-	}
-	o.sortRows()
-	o.problems = groupProblems(o.rows)
-	if o.alternatives { // notes matter only once a policy has been chosen
-		o.problems = slices.DeleteFunc(o.problems, func(g problemGroup) bool { return g.status == statusOK })
-	}
-	return o
+	return r.health.Findings[0]
 }
 
-// groupPlans distributes the plans over rows, and reports whether any are alternatives.
-// The tasks of an apply run one after the other, so they are never alternatives.
-func groupPlans(rec record.Record) (rows []overviewRow, alternatives bool) {
-	type key struct{ name, platform, policy string }
-	groups := summary.GroupTargets(rec.Targets)
-	hasAlternatives := map[key]bool{}
-	for _, g := range groups {
-		if rec.DryRun && g.HasAlternatives() {
-			hasAlternatives[key{name: g.Plans[0].Name, platform: g.Plans[0].Platform}] = true
-		}
+// mainProblem returns the code of the worst finding, with its percentage if it has one.
+func (r result) mainProblem() string {
+	f := r.worst()
+	if f.Measurement.Unit == finding.Percent {
+		return fmt.Sprintf("%s (%.0f%%)", f.Code, f.Measurement.Value)
 	}
-	index := map[key]int{}
-	for _, g := range groups {
-		for _, plan := range g.Plans {
-			k := key{name: plan.Name, platform: plan.Platform}
-			if hasAlternatives[k] {
-				k.policy = g.Label(plan)
-			}
-			if _, seen := index[k]; !seen {
-				index[k] = len(rows)
-				rows = append(rows, overviewRow{name: k.name, platform: k.platform, policy: k.policy})
-			}
-			rows[index[k]].plans = append(rows[index[k]].plans, plan)
-		}
-	}
-	return rows, len(hasAlternatives) > 0
+	return string(f.Code)
 }
 
-// addSkipped adds a problem for each task that another agent had locked or already run.
-func (o *overview) addSkipped(skipped []record.Skipped) {
-	for _, s := range skipped {
-		i := slices.IndexFunc(o.rows, func(r overviewRow) bool { return r.name == s.Target })
-		if i < 0 {
-			i = len(o.rows)
-			o.rows = append(o.rows, overviewRow{name: s.Target})
-		}
-		o.rows[i].problems = append(o.rows[i].problems, problem{status: statusWarning, code: "skipped", text: "task " + s.Task + ": " + s.Reason})
-	}
+// stateStyles has the words for each state: in a table, after the name of a target, and
+// after a number of targets.
+var stateStyles = map[monitor.State]struct {
+	cell
+	sentence, counted string
+}{
+	monitor.OK:       {styled(toneGood, "ok"), "is ok", "ok"},
+	monitor.Unknown:  {styled(toneWarning, "UNKNOWN"), "was not checked", "not checked"},
+	monitor.Warning:  {styled(toneWarning, "WARNING"), "has warnings", "with warnings"},
+	monitor.Critical: {styled(toneError, "CRITICAL"), "is CRITICAL", "critical"},
 }
 
-// sortRows puts the target with the worst problem first. The rows of one target stay
-// together, in the order of the policies.
-func (o *overview) sortRows() {
-	worst := map[string]problem{}
-	for _, r := range o.rows {
-		if p := r.worstProblem(); compareProblems(p, worst[r.name]) < 0 {
-			worst[r.name] = p
-		}
-	}
-	slices.SortStableFunc(o.rows, func(a, b overviewRow) int {
-		return cmp.Or(compareProblems(worst[a.name], worst[b.name]), cmp.Compare(a.name, b.name))
+func (r result) stateCell() cell { return stateStyles[r.health.State].cell }
+
+// problem holds the findings that have the same severity, code, effect and remedy.
+type problem struct {
+	finding.Finding              // without what differs between the occurrences
+	Occurrences     []occurrence // worst first
+}
+
+// occurrence is one message of a [problem], with the targets that have it.
+type occurrence struct {
+	Targets []string
+	Text    string
+}
+
+// Title returns the severity as shown in a list of problems.
+func (p problem) Title() cell {
+	tones := map[finding.Severity]tone{finding.Info: toneDim, finding.Warning: toneWarning}
+	return styled(cmp.Or(tones[p.Severity], toneError), strings.ToUpper(p.Severity.String()))
+}
+
+// explanatoryCodes are the informational findings that a summary shows, because they say
+// why mqhk deletes less than it could, or what it does not check.
+var explanatoryCodes = []finding.Code{
+	finding.FirstRun, finding.LimitReached, finding.CheckSkipped, finding.OptInRequired, finding.OnHold,
+	finding.StoppedOnRequest, finding.CircularLog, finding.DeletionSkipped,
+}
+
+// summaryProblems returns the problems that a summary shows.
+func (o overview) summaryProblems() []problem {
+	return slices.DeleteFunc(groupProblems(o.targets...), func(p problem) bool {
+		return p.Severity == finding.Info && (o.hasAlternatives || !slices.Contains(explanatoryCodes, p.Code))
 	})
 }
 
-func (o overview) isSingleTarget() bool {
-	return len(o.rows) > 0 && o.rows[0].name == o.rows[len(o.rows)-1].name
-}
-
-// total adds up the changes of all rows. It is meaningless if they are alternatives.
-func (o overview) total() (total changes) {
-	for _, r := range o.rows {
-		total.add(r.changes)
+// groupProblems groups the findings of targets, worst first. A finding that a target has
+// under every policy is listed once, without the policies.
+func groupProblems(targets ...target) (problems []problem) {
+	type located struct {
+		finding.Finding
+		target string
 	}
-	return total
-}
-
-// statusCounts holds a number of targets for each status.
-type statusCounts [statusFailed + 1]int
-
-// targetsByStatus counts the targets by the status of their worst row.
-func (o overview) targetsByStatus() (worst status, counts statusCounts, total int) {
-	byTarget := map[string]status{}
-	for _, r := range o.rows {
-		byTarget[r.name] = max(byTarget[r.name], r.status())
+	var all []located
+	for _, t := range targets {
+		for _, r := range t.rows {
+			for _, f := range r.health.Findings {
+				name := t.name
+				if len(t.rows) > 1 && slices.ContainsFunc(t.rows, func(other result) bool { return !slices.Contains(other.health.Findings, f) }) {
+					name = r.label()
+				}
+				f.Message = strings.TrimPrefix(f.Message, t.name+": ")
+				all = append(all, located{f, name})
+			}
+		}
 	}
-	for _, s := range byTarget {
-		counts[s]++
-		worst = max(worst, s)
+	slices.SortStableFunc(all, func(a, b located) int { return monitor.CompareFindings(a.Finding, b.Finding) })
+	common := func(f located) finding.Finding {
+		return finding.Finding{Code: f.Code, Severity: f.Severity, BlocksDeletion: f.BlocksDeletion, Remedy: f.Remedy}
 	}
-	return worst, counts, len(byTarget)
+	for _, alike := range repeat.Group(all, common) {
+		p := problem{Finding: common(alike[0])}
+		for _, same := range repeat.Group(alike, func(f located) string { return f.Message }) {
+			p.Occurrences = append(p.Occurrences, occurrence{repeat.Distinct(same, func(f located) string { return f.target }), same[0].Message})
+		}
+		problems = append(problems, p)
+	}
+	return problems
 }
 
 // changes counts what a dry run would do, or what an apply did.
@@ -182,29 +215,21 @@ func (c *changes) add(other changes) {
 
 // countChanges counts a plan's changes. In a dry run, segments that wait for a store are
 // left out. In an apply, only actions that succeeded count.
-func countChanges(plan record.Target, isDryRun bool) (c changes) {
+func countChanges(plan record.Target, isDryRun bool) changes {
 	counted := sdk.Done
 	if isDryRun {
 		counted = sdk.Planned
 	}
+	byKind := map[sdk.Kind]int{}
 	for _, action := range plan.Actions {
-		if summary.Outcome(action) != counted {
-			continue
-		}
-		switch action.Kind {
-		case sdk.KindDelete:
-			c.deleted++
-		case sdk.KindArchive:
-			c.archived++
-		case sdk.KindCommand, sdk.KindCustom:
-			c.other++
-		default:
+		if summary.Outcome(action) == counted {
+			byKind[action.Kind]++
 		}
 	}
+	c := changes{deleted: byKind[sdk.KindDelete], archived: byKind[sdk.KindArchive], other: byKind[sdk.KindCommand] + byKind[sdk.KindCustom]}
 	switch t := plan.Totals; {
 	case isDryRun && plan.Error == "":
-		c.deleted, c.archived, c.freed = t.Delete-t.Waiting, t.Archive, t.BytesFreed-t.BytesWaiting
-		c.waiting = t.Waiting
+		c.deleted, c.archived, c.freed, c.waiting = t.Delete-t.Waiting, t.Archive, t.BytesFreed-t.BytesWaiting, t.Waiting
 		if lacksStore(plan) {
 			c.archived = 0
 		}
@@ -235,14 +260,20 @@ func (r recoverability) cell() cell {
 	}[r]
 }
 
-// planRecoverability returns the worst outlook of all kinds of recovery: as observed
+func scenarioRecoverability(s record.Scenario) recoverability {
+	return cmp.Or(map[recovery.Readiness]recoverability{
+		recovery.Immediate: recoverable, recovery.RestoreFirst: recoverableAfterRestore, recovery.Impossible: notRecoverable,
+	}[recovery.ParseReadiness(s.Ready)], recoverabilityUnknown)
+}
+
+// planRecoverability returns the worst readiness of all kinds of recovery: as observed
 // after an apply, or else as expected after the plan. Plugin cfbackup, which manages no
 // log, states it as the verdict of an object of kind "recovery".
 func planRecoverability(plan record.Target) (worst recoverability) {
-	if plan.Error != "" && plan.ReadBack == nil {
+	switch {
+	case plan.Error != "" && plan.ReadBack == nil:
 		return recoverabilityUnknown
-	}
-	if summary.HasNoLog(plan) {
+	case summary.HasNoLog(plan):
 		verdicts := map[string]recoverability{"yes": recoverable, "no": notRecoverable}
 		for _, object := range plan.Objects {
 			if object.Kind == "recovery" && plan.Plugin == "cfbackup" {
@@ -250,31 +281,35 @@ func planRecoverability(plan record.Target) (worst recoverability) {
 			}
 		}
 		return worst
-	}
-	if hasFinding(plan, finding.CircularLog) {
+	case hasFinding(plan, finding.CircularLog):
 		return notAssessed // a circular log has no media recovery
+	case hasFinding(plan, finding.NoRoomToRestore) || hasFinding(plan, finding.SegmentDamaged):
+		return notRecoverable // also if only a noted backup is affected, which has no scenario
 	}
-	if hasFinding(plan, finding.NoRoomToRestore) || hasFinding(plan, finding.SegmentDamaged) {
-		return notRecoverable // also if only a noted backup is affected, which has no outlook
-	}
+	r := plan.Recovery.Readiness
 	if plan.ReadBack != nil {
-		plan.Recovery.Readiness = plan.ReadBack.Readiness
+		r = plan.ReadBack.Readiness
 	}
-	byReadiness := map[recovery.Readiness]recoverability{
-		recovery.Immediate: recoverable, recovery.RestoreFirst: recoverableAfterRestore, recovery.Impossible: notRecoverable,
-	}
-	for _, o := range outlooks(plan) {
-		worst = max(worst, cmp.Or(byReadiness[recovery.ParseReadiness(o.expected.Ready)], recoverabilityUnknown))
-	}
-	// The planned outlook assumes that a store is available. Without one, the segments stay
-	// on the system.
+	worst = max(scenarioRecoverability(r.Restart), scenarioRecoverability(r.MediaRecovery), scenarioRecoverability(r.StartupDamage))
+	// The plan assumes that a store is available. Without one, the segments stay on the system.
 	if worst == recoverableAfterRestore && plan.ReadBack == nil && lacksStore(plan) && plan.Totals.Archived == 0 {
 		worst = recoverable
 	}
-	// A critical finding usually means that data is missing or contradictory. For example,
-	// the loss of a stopped queue manager's newest extent cannot be seen.
-	if worst == recoverable && summary.CountCritical(plan) > 0 {
+	// Deletion is usually blocked because data is missing or contradictory. For example, the
+	// loss of a stopped queue manager's newest extent cannot be seen.
+	if worst == recoverable && summary.IsBlocked(plan) {
 		return recoverabilityUnknown
 	}
 	return worst
 }
+
+// lacksStore reports whether the task has no usable store to archive to.
+func lacksStore(plan record.Target) bool { return hasFinding(plan, finding.StoreUnusable) }
+
+func hasFinding(plan record.Target, code finding.Code) bool {
+	return slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.Code == code })
+}
+
+// isUnfinished reports whether the run was killed or is still running. The ledger then has
+// only its targets and tasks, and the actions that it has announced.
+func isUnfinished(run record.Run) bool { return run.Outcome == "unfinished" }

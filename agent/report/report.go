@@ -1,7 +1,7 @@
 // Package report renders the record of a run as terminal text, JSON, Markdown or HTML for
 // a change ticket, or a script of commands for an operator to submit.
 //
-// Text and Markdown are rendered from the same document, so they have the same content.
+// Text, Markdown and HTML are rendered from the same [document] blocks.
 // Text from target systems, files and plugins is escaped by the renderers, not by the
 // code that builds the document.
 package report
@@ -24,7 +24,7 @@ type Format string
 const (
 	Text     Format = "text"     // plain ASCII, optionally coloured
 	JSON     Format = "json"     // the record itself, schema mqhk.report/v1
-	Markdown Format = "markdown" // the same content as Text at level Details
+	Markdown Format = "markdown" // the same content as verbose Text
 	HTML     Format = "html"     // one self-contained page with charts
 	Script   Format = "script"   // commands for an operator to submit
 )
@@ -46,26 +46,15 @@ const (
 	MinimumWidth = 80
 )
 
-// Detail is the level of detail of a text or Markdown report.
-type Detail int
-
-// Levels of detail. Each includes the one before it.
-const (
-	Summary      Detail = iota // the outcome, one row per target, and the problems
-	Details                    // a section for each task on each target
-	EverySegment               // one row per segment and per action instead of one per range
-)
-
 // Options control how a record is rendered. The zero value selects a summary as
 // uncoloured text, [DefaultWidth] columns wide.
 type Options struct {
 	Format     Format
-	Detail     Detail // raised to Details for Markdown, which is meant for change requests
-	Colour     bool   // use terminal colours (text only)
-	Width      int    // in columns; 0 means DefaultWidth; raised to MinimumWidth if lower
+	Verbose    bool // add the details of each task; Markdown and HTML always have them
+	Colour     bool // use terminal colours (text only)
+	Width      int  // in columns; 0 means DefaultWidth; raised to MinimumWidth if lower
 	Invocation Invocation
-	Previous   Previous // HTML only
-	Links      []Link   // HTML only: the pages that lead to the report, outermost first
+	Links      []Link // HTML only: the pages that lead to the report, outermost first
 }
 
 // Link is a link to another page.
@@ -80,25 +69,21 @@ func (o Options) width() int {
 
 // Write renders rec to w without modifying it.
 func Write(w io.Writer, rec record.Record, options Options) error {
-	Normalize(&rec)
-	if options.Format != JSON && options.Format != Script {
-		convertTimes(&rec, reportZone(rec))
-	}
 	var text string
 	switch options.Format {
 	case Text, "":
-		text = renderText(buildDocument(rec, options), options)
+		text = renderText(buildDocument(newOverview(rec), options), options)
 	case Markdown:
-		options.Detail = max(options.Detail, Details)
-		text = renderMarkdown(buildDocument(rec, options))
+		options.Verbose = true
+		text = renderMarkdown(buildDocument(newOverview(rec), options))
 	case HTML:
-		page, err := renderHTML(rec, options, maxHTMLSize)
+		page, err := renderHTML(newOverview(rec), options, maxHTMLSize)
 		if err != nil {
 			return fmt.Errorf("writing the report of run %s as HTML: %w", plaintext.EscapeControl(rec.Run.ID), err)
 		}
 		text = page
 	case Script:
-		text = script.Render(rec, banner(rec).text)
+		text = script.Render(rec, banner(rec).Text)
 	case JSON:
 		encoded, err := encodeJSON(rec)
 		if err != nil {

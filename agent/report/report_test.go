@@ -1,180 +1,177 @@
 package report
 
 import (
-	"errors"
+	"encoding/json"
+	"flag"
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"unicode"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/agent/report/internal/fixture"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// The records in these tests come from package fixture; fixture.Figure1 is a dry run
-// that plans to delete two of six receivers. See golden_test.go for render and
-// goldenRecords.
+var update = flag.Bool("update", false, "rewrite the golden files")
 
-func TestParseFormat(t *testing.T) {
-	for _, name := range []string{"text", "JSON", "markdown", "Script"} {
-		if _, err := ParseFormat(name); err != nil {
-			t.Error(err)
-		}
+// load returns one of the records in testdata, which are JSON reports of examples/*.mqt.
+func load(t *testing.T, name string) (rec record.Record) {
+	t.Helper()
+	data, err := os.ReadFile("testdata/" + name + ".json")
+	if err == nil {
+		err = json.Unmarshal(data, &rec)
 	}
-	if _, err := ParseFormat("pdf"); err == nil || !strings.Contains(err.Error(), "text, json, markdown, html, script") {
-		t.Errorf("ParseFormat(\"html\") returned %v, want an error listing the formats", err)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return rec
 }
 
-type closedWriter struct{}
-
-var errClosed = errors.New("closed")
-
-func (closedWriter) Write([]byte) (int, error) { return 0, errClosed }
-
-func TestWriteErrors(t *testing.T) {
-	if err := Write(closedWriter{}, fixture.Figure1(), Options{}); !errors.Is(err, errClosed) {
-		t.Errorf("writing to a closed writer returned %v, want errClosed", err)
+func render(t rapid.TB, rec record.Record, options Options) string {
+	var out strings.Builder
+	if err := Write(&out, rec, options); err != nil {
+		t.Fatal(err)
 	}
-	if err := Write(&strings.Builder{}, fixture.Figure1(), Options{Format: "pdf"}); err == nil {
-		t.Error("Write accepted an unknown format")
-	}
+	return out.String()
 }
 
-// The first and the last line of a report say whether it is a dry run.
-func TestModeFirstAndLast(t *testing.T) {
-	for name, build := range goldenRecords {
-		wantFirst, wantLast := "DRY RUN: ", "DRY RUN: nothing was changed"
-		if name == "applied" {
-			wantFirst, wantLast = "APPLY: ", "APPLY: this run changed systems. Of 957 actions: 1 done"
-		}
-		for _, f := range []Format{Text, Markdown, Script} {
-			lines := strings.Split(strings.TrimSpace(render(t, build(), Options{Format: f})), "\n")
-			first, last := lines[0], lines[len(lines)-1]
-			if f == Script { // script lines are shorter, so the banner may wrap
-				last = strings.Join(lines[len(lines)-2:], " ")
-			}
-			if !strings.Contains(first, wantFirst) || !strings.Contains(last, wantLast) {
-				t.Errorf("%s as %s: first line %q, last line %q; want %q and %q", name, f, first, last, wantFirst, wantLast)
-			}
-		}
-	}
+// fleet returns a dry run on four targets, one in each state and one with a fuller disk.
+func fleet(t *testing.T) record.Record {
+	t.Helper()
+	rec := load(t, "qm1")
+	healthy, fuller := rec.Targets[0], rec.Targets[0]
+	healthy.Name, healthy.Findings, healthy.Reclaim = "HEALTHY", nil, nil
+	fuller.Name, fuller.Reclaim, fuller.Totals.BytesFreed = "QM2", nil, 1<<30
+	fuller.Findings = []finding.Finding{{Code: finding.DiskFilling, Severity: finding.Warning, Message: "nearly full", Measurement: finding.Measurement{Value: 94, Unit: finding.Percent}}}
+	rec.Targets[0].Reclaim = nil
+	rec.Targets = slices.Concat([]record.Target{healthy, rec.Targets[0], fuller}, load(t, "receivers-lost").Targets)
+	return rec
 }
 
-// The banner is based on the outcomes of the actions, even if they contradict the
-// record's DryRun flag.
-func TestBannerUsesActionOutcomes(t *testing.T) {
-	r := fixture.Figure1()
-	r.Targets[0].Actions[0].Outcome = "done"
-	if b := banner(r); !strings.HasPrefix(b.text, "NOT A DRY RUN") {
-		t.Errorf("banner of a dry run with a completed action: %q", b.text)
+// failedApply returns an apply that deleted one extent, and does not know about the next.
+func failedApply(t *testing.T) record.Record {
+	t.Helper()
+	rec := load(t, "qm1")
+	rec.DryRun, rec.Run.Mode, rec.Run.Outcome, rec.Targets[0].Reclaim = false, "apply", "partial", nil
+	actions := rec.Targets[0].Actions
+	for i := range actions {
+		actions[i].Outcome = sdk.Skipped
 	}
-	r.DryRun, r.Targets[0].Actions = false, nil
-	if b := banner(r); !strings.Contains(b.text, "no action was performed and nothing was changed") || !strings.HasPrefix(b.text, "APPLY") {
-		t.Errorf("banner of an apply without actions: %q", b.text)
-	}
+	actions[0].Outcome, actions[1].Outcome, actions[1].Evidence = sdk.Done, sdk.Unknown, "the connection was lost"
+	return rec
 }
 
-// The banner counts only completed actions as changes, and actions with an unknown
-// outcome as possible changes. The record has two actions. Each case gives the kind of
-// the first action, the outcomes of the first and the second, and the expected banner.
-func TestBannerAfterFailures(t *testing.T) {
-	for _, test := range []struct{ kind, first, second, want string }{
-		{"delete", "failed", "failed", "APPLY: no known changes: all attempted changes failed. Of 2 actions: 0 done, 2 failed."},
-		{"delete", "failed", "skipped", "APPLY: no known changes: all attempted changes failed. Of 2 actions: 0 done, 1 failed, 1 skipped."},
-		{"delete", "unknown", "failed", "APPLY: this run may have changed systems: the outcome of 1 action is unknown. Of 2 actions: 0 done, 1 failed, 1 with unknown outcome."},
-		{"delete", "pending", "retry", "APPLY: this run may have changed systems: the outcome of 2 actions is unknown. Of 2 actions: 0 done, 1 pending, 1 to be retried."},
-		{"delete", "done", "failed", "APPLY: this run changed systems. Of 2 actions: 1 done, 1 failed."},
-		{"delete", "skipped", "skipped", "APPLY: this run was allowed to change systems; nothing was changed. Of 2 actions: 0 done, 2 skipped."},
-		{"alert", "done", "failed", "APPLY: no known changes: all attempted changes failed. Of 2 actions: 1 done, 1 failed."},
+func TestGolden(t *testing.T) {
+	for name, text := range map[string]string{
+		"fleet.txt":        render(t, fleet(t), Options{Invocation: Invocation{Command: "plan"}}),
+		"failed-apply.txt": render(t, failedApply(t), Options{Verbose: true}),
+		"orders.txt":       render(t, load(t, "orders"), Options{}),
+		"qm1.md":           render(t, load(t, "qm1"), Options{Format: Markdown}),
+		"qsg1-narrow.txt":  render(t, load(t, "qsg1"), Options{Verbose: true, Width: MinimumWidth}),
 	} {
-		r := fixture.Figure1()
-		r.DryRun = false
-		actions := r.Targets[0].Actions
-		actions[0].Kind, actions[0].Outcome, actions[1].Outcome = sdk.Kind(test.kind), sdk.State(test.first), sdk.State(test.second)
-		if b := banner(r); b.text != test.want {
-			t.Errorf("outcomes %s and %s: banner %q, want %q", test.first, test.second, b.text, test.want)
-		}
-	}
-}
-
-// mqhk cannot check a custom action, which the plugin performs itself. The summary warns
-// as soon as the task allows one, because the plugin may plan it later in the run.
-func TestCustomActionWarning(t *testing.T) {
-	for _, test := range []struct {
-		kind  string
-		allow []string
-		want  bool
-	}{
-		{"custom", nil, true},
-		{"delete", []string{"delete", "custom"}, true},
-		{"delete", []string{"delete"}, false},
-	} {
-		r := fixture.Figure1()
-		r.Targets[0].Actions[0].Kind, r.Targets[0].Allow = sdk.Kind(test.kind), test.allow
-		if got := strings.Contains(render(t, r, Options{Width: 200}), "the deletion guard does not check"); got != test.want {
-			t.Errorf("action %s, allow %v: warning shown: %t, want %t", test.kind, test.allow, got, test.want)
-		}
-	}
-}
-
-// Plans of different policies for one target are alternatives, so their totals must not
-// be added up. The totals of different targets are added up: here 1000 and 6 receivers.
-func TestNoTotalsForAlternatives(t *testing.T) {
-	if !strings.Contains(render(t, fixture.NewRecord(append(fixture.ThreePolicies().Targets, fixture.Figure1().Targets...)...), Options{Detail: Details}), "No totals:") {
-		t.Error("alternative plans were summed")
-	}
-	if !strings.Contains(render(t, fixture.NewRecord(fixture.LongChain().Targets[0], fixture.Figure1().Targets[0]), Options{Detail: Details}), "1006 receivers") {
-		t.Error("the sum over two targets is missing")
-	}
-}
-
-func TestTextFitsWidth(t *testing.T) {
-	for name, build := range goldenRecords {
-		for _, width := range []int{MinimumWidth, 80, DefaultWidth, 132} {
-			for _, detail := range []Detail{Summary, Details, EverySegment} {
-				for _, l := range strings.Split(render(t, build(), Options{Width: width, Detail: detail}), "\n") {
-					if len(l) > width {
-						t.Errorf("%s: line has %d columns, limit is %d: %q", name, len(l), width, l)
-					}
-				}
-			}
-		}
-	}
-}
-
-// Colour adds ANSI escape codes to the text report and changes nothing else.
-func TestColour(t *testing.T) {
-	coloured := render(t, fixture.Lost(), Options{Colour: true})
-	if !strings.Contains(coloured, "\x1b[1;31mCRITICAL") {
-		t.Error("CRITICAL is not shown in bold red")
-	}
-	for _, code := range []string{"\x1b[32m", "\x1b[33m", "\x1b[1;31m", "\x1b[2m", "\x1b[0m"} {
-		coloured = strings.ReplaceAll(coloured, code, "")
-	}
-	if coloured != render(t, fixture.Lost(), Options{}) {
-		t.Error("coloured output differs in more than escape codes")
-	}
-}
-
-// Untrusted text cannot control a terminal in any format.
-func TestUntrustedTextEscaped(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		r := fixture.Hostile(t)
-		for _, o := range []Options{{Format: Text, Detail: Detail(rapid.IntRange(0, 2).Draw(t, "detail"))}, {Format: Script}, {Format: Markdown}, {Format: HTML}} {
-			var out strings.Builder
-			if err := Write(&out, r, o); err != nil {
+		file := "testdata/" + name + ".golden"
+		if *update {
+			if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			for _, c := range out.String() {
-				// Reject ASCII and Latin-1 control characters, the right-to-left override
-				// (U+202E) and the line separator (U+2028). The text format must also be
-				// pure ASCII.
-				if c != '\n' && (c < ' ' || c == 0x7f || o.Format == Text && c > '~' || c >= 0x80 && c < 0xa0 || c == '\u202e' || c == '\u2028') {
-					t.Fatalf("%s output contains %q", o.Format, c)
-				}
+		}
+		want, err := os.ReadFile(file)
+		if diff := cmp.Diff(string(want), text); err != nil || diff != "" {
+			t.Errorf("%s: %v (-want +got; -update rewrites it):\n%s", name, err, diff)
+		}
+	}
+}
+
+// No format says that nothing was changed unless the record proves it.
+func TestBannerDoesNotTrustTheMode(t *testing.T) {
+	marked, unfinished := failedApply(t), failedApply(t)
+	marked.DryRun, unfinished.Run.Outcome = true, "unfinished"
+	for want, rec := range map[string]record.Record{"NOT A DRY RUN": marked, "UNFINISHED": unfinished, "this run changed systems": failedApply(t)} {
+		for _, format := range []Format{Text, Markdown, HTML, Script} {
+			if text := render(t, rec, Options{Format: format}); !strings.Contains(text, want) || strings.Contains(text, "nothing was changed") {
+				t.Errorf("%s report does not say only %q:\n%s", format, want, text)
 			}
+		}
+	}
+}
+
+func TestHTMLSizeLimit(t *testing.T) {
+	rec := fleet(t)
+	limit := len(render(t, rec, Options{Format: HTML})) - 1
+	page, err := renderHTML(newOverview(rec), Options{}, limit)
+	if err != nil || len(page) > limit || !strings.Contains(page, "the last 1 of the targets") || strings.Contains(page, `"#t4"`) || !strings.Contains(page, `id="t3"`) {
+		t.Errorf("want at most %d bytes, without the section of the last target or a link to it; got %d, error %v", limit, len(page), err)
+	}
+}
+
+var hostileFragments = []string{"\x1b[2J", "\r\n", "\u202e", "\u009b1m", "|", "`", "```", "[a](b)", "<script>", `"><img onerror=a>`, "\xff", "\u2028", "é", "- ", "\x00"}
+
+// corrupt calls replace for every string in v, including map values.
+func corrupt(v reflect.Value, replace func(string) string) {
+	switch v.Kind() {
+	case reflect.String:
+		if v.CanSet() {
+			v.SetString(replace(v.String()))
+		}
+	case reflect.Pointer:
+		if !v.IsNil() {
+			corrupt(v.Elem(), replace)
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			corrupt(v.Field(i), replace)
+		}
+	case reflect.Slice:
+		for i := range v.Len() {
+			corrupt(v.Index(i), replace)
+		}
+	case reflect.Map:
+		for _, key := range v.MapKeys() {
+			v.SetMapIndex(key, reflect.ValueOf(replace(v.MapIndex(key).String())))
+		}
+	default:
+	}
+}
+
+// hostile loads a record and appends text to every nth string in it.
+func hostile(t *testing.T, name string, n int, text string) record.Record {
+	t.Helper()
+	rec, count := load(t, name), 0
+	corrupt(reflect.ValueOf(&rec), func(s string) string {
+		if count++; count%n == 0 {
+			return s + text
+		}
+		return s
+	})
+	return rec
+}
+
+var markdownFence = regexp.MustCompile("(?s)```+text\n.*?\n```+\n")
+
+// Text from a target or a plugin cannot control a terminal or become markup.
+func TestHostileText(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		text := strings.Join(rapid.SliceOfN(rapid.SampledFrom(hostileFragments), 1, 5).Draw(rt, "fragments"), "")
+		rec := hostile(t, rapid.SampledFrom([]string{"qm1", "receivers-lost", "qsg1"}).Draw(rt, "record"), rapid.IntRange(1, 7).Draw(rt, "n"), text)
+		options := rapid.SampledFrom([]Options{{}, {Verbose: true}, {Format: Markdown}, {Format: HTML}, {Format: JSON}}).Draw(rt, "options")
+		out := render(rt, rec, options)
+		if i := strings.IndexFunc(out, func(r rune) bool { return r != '\n' && (!unicode.IsPrint(r) || options.Format == "" && r > '~') }); i >= 0 {
+			rt.Fatalf("unprintable character in %q", out[i:min(i+40, len(out))])
+		}
+		if options.Format == Markdown {
+			out = markdownFence.ReplaceAllString(out, "") + "<script>" // HTML has one of its own
+		}
+		isMarkup := options.Format == Markdown || options.Format == HTML
+		if isMarkup && (strings.Count(out, "<script>") != 1 || strings.Contains(out, "<img")) || options.Format == Markdown && strings.Contains(out, "[a](") {
+			rt.Fatalf("markup was injected:\n%s", out)
 		}
 	})
 }

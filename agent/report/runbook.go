@@ -33,19 +33,16 @@ func formatUTC(t time.Time) string {
 
 func formatSeconds(s float64) string { return strconv.FormatFloat(s, 'f', 3, 64) + " seconds" }
 
-// runbookFact is a line of the summary.
-type runbookFact struct{ Label, Value, Note string }
-
-func (r Runbook) facts() []runbookFact {
-	facts := []runbookFact{{"Method", string(r.Method), "for " + strings.Join(r.Members, ", ")}}
+func (r Runbook) facts() []keyFigure {
+	facts := []keyFigure{{Label: "Method", Value: string(r.Method), Note: "for " + strings.Join(r.Members, ", ")}}
 	if r.DataLoss == nil {
 		return facts
 	}
-	point := runbookFact{"Recovery point", "ENDRBA=" + r.RecoveryPoint.EndRBA.String(), "time " + formatUTC(r.RecoveryPoint.At)}
+	point := keyFigure{Label: "Recovery point", Value: "ENDRBA=" + r.RecoveryPoint.EndRBA.String(), Note: "time " + formatUTC(r.RecoveryPoint.At)}
 	if r.Group != "" {
 		point.Value = "ENDLRSN=" + r.RecoveryPoint.EndLRSN.String()
 	}
-	loss := runbookFact{"Data-loss window", "unknown", "give the time of the disaster with --lost-at"}
+	loss := keyFigure{Label: "Data-loss window", Value: "unknown", Note: "give the time of the disaster with --lost-at"}
 	switch {
 	case r.RecoveryPoint.At.IsZero():
 		loss.Note = "the recovery point has no time"
@@ -57,42 +54,31 @@ func (r Runbook) facts() []runbookFact {
 	}
 	facts = append(facts, point, loss)
 	if r.Group != "" {
-		facts = append(facts, runbookFact{"Shipped log discarded", formatSeconds(r.DataLoss.DiscardedSeconds), "from the recovery point to the latest end of log"})
+		facts = append(facts, keyFigure{Label: "Shipped log discarded", Value: formatSeconds(r.DataLoss.DiscardedSeconds), Note: "from the recovery point to the latest end of log"})
 	}
 	return facts
 }
 
-func (d *document) addSection(title string, items []string) {
-	var cells [][]cell
-	for _, item := range items {
-		cells = append(cells, row(item))
-	}
-	if len(cells) > 0 {
-		d.addHeading(2, title)
-		d.addList(cells)
-	}
-}
-
 func (r Runbook) addNotes(d *document) {
 	// Warnings come first, because one of them can say not to use the runbook.
-	d.addSection("Warnings", r.Warnings)
-	d.addSection("Assumed or not checked", r.Unchecked)
-	d.addSection("Recovery set", r.RecoverySet)
-	d.addSection("Must be the same at both sites", r.MustMatch)
+	d.addListSection("Warnings", r.Warnings)
+	d.addListSection("Assumed or not checked", r.Unchecked)
+	d.addListSection("Recovery set", r.RecoverySet)
+	d.addListSection("Must be the same at both sites", r.MustMatch)
 }
 
 // eventTable lists the events of the recovery window with their times.
 func (r Runbook) eventTable() table {
-	t := table{header: []string{"Queue manager", "Time", "Event"}}
+	t := table{Header: []string{"Queue manager", "Time", "Event"}}
 	for _, line := range r.Window.Timelines {
 		for _, e := range line.PageSetBackups {
-			t.rows = append(t.rows, row(line.Member, formatUTC(e.At), "backup of "+e.Name))
+			t.Rows = append(t.Rows, row(line.Member, formatUTC(e.At), "backup of "+e.Name))
 		}
 		for _, e := range line.StructureBackups {
-			t.rows = append(t.rows, row(line.Member, formatUTC(e.At), "BACKUP CFSTRUCT("+e.Name+")"))
+			t.Rows = append(t.Rows, row(line.Member, formatUTC(e.At), "BACKUP CFSTRUCT("+e.Name+")"))
 		}
 		end := strings.TrimSuffix(fmt.Sprintf("end of log: RBA %s, LRSN %s", line.EndRBA, line.EndLRSN), ", LRSN ")
-		t.rows = append(t.rows, row(line.Member, formatUTC(line.End), end))
+		t.Rows = append(t.Rows, row(line.Member, formatUTC(line.End), end))
 	}
 	return t
 }
@@ -131,20 +117,17 @@ func (r Runbook) parts() []runbookPart {
 // Text renders the runbook as plain text. A job that is in JobFiles is named, not printed.
 func (r Runbook) Text() string {
 	var d document
-	d.addHeading(1, r.Title())
+	d.addHeading(r.Title())
 	var summary table
 	for _, f := range r.facts() {
-		summary.rows = append(summary.rows, row(f.Label, f.Value+" ("+f.Note+")"))
+		summary.Rows = append(summary.Rows, row(f.Label, f.Value+" ("+f.Note+")"))
 	}
 	d.addTable(summary)
 	d.addParagraph(plain("mqhk runs none of these steps. Times are in UTC."))
 	r.addNotes(&d)
-	if events := r.eventTable(); len(events.rows) > 0 {
-		d.addHeading(2, "Recovery window")
-		d.addTable(events)
-	}
+	d.addTableSection("Recovery window", r.eventTable())
 	for _, part := range r.parts() {
-		d.addHeading(1, part.Title)
+		d.addHeading(part.Title)
 		for _, s := range part.Steps {
 			s.addTo(&d, r.JobFiles[s.Number])
 		}
@@ -157,14 +140,14 @@ func (s numberedStep) addTo(d *document, jobFile string) {
 	if s.Destructive {
 		title += "  [DESTRUCTIVE]"
 	}
-	d.addHeading(2, title)
+	d.addSubheading(title)
 	d.addParagraph(plain(s.Text))
 	addLines := func(label string, lines []string) {
 		if len(lines) > 0 {
 			d.addParagraph(plain(label))
 		}
 		for _, text := range lines {
-			d.addCommand(indent + text)
+			d.addCode(indent + text)
 		}
 	}
 	addLines("Data sets:", s.DataSets)
@@ -177,7 +160,7 @@ func (s numberedStep) addTo(d *document, jobFile string) {
 	d.addParagraph(plain(fmt.Sprintf("Submit %s. Stop if a return code is above %d.", cmp.Or(jobFile, "this job"), s.Job.MaxReturnCode)))
 	if jobFile == "" {
 		d.addBreak() // ends the indentation: JCL starts in column 1
-		d.addFigure(strings.Split(EscapeLines(strings.TrimSuffix(s.Job.JCL, "\n")), "\n"))
+		d.addCode(strings.Split(strings.TrimSuffix(s.Job.JCL, "\n"), "\n")...)
 	}
 }
 
@@ -187,7 +170,7 @@ func (r Runbook) HTML() (string, error) {
 	r.addNotes(&notes)
 	events.addTable(r.eventTable())
 	page, err := executeTemplate("runbook", map[string]any{
-		"Title": r.Title(), "Facts": r.facts(), "Notes": newHTMLBlocks(notes), "Events": newHTMLBlocks(events), "Chart": r.lanes(), "Parts": r.parts(),
+		"Title": r.Title(), "Facts": r.facts(), "Notes": notes, "Events": events, "Chart": r.lanes(), "Parts": r.parts(),
 	})
 	return string(page), err
 }

@@ -8,184 +8,73 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// addSegments adds the table of the target's segments. It has one row per [segmentRange]
-// or, at level [EverySegment], one row per segment.
-func addSegments(d *document, target record.Target, isDryRun bool, options Options) {
-	if len(target.Segments) == 0 {
-		return
-	}
-	title := capitalize(humanize.Plural(segmentNoun(target.Platform)))
-	library := commonLibrary(target)
-	if library != "" {
-		title += " in library " + library
-	}
-	d.addHeading(2, title+", oldest first")
-	if !isDryRun {
-		target.Segments = slices.Clone(target.Segments)
-		replaceVerdictsWithResults(target.Segments, target.Actions)
-	}
-	showManager := hasSeveralQueueManagers(target)
-	qualify := func(manager, segmentLibrary, text string) string {
-		if library == "" && segmentLibrary != "" {
-			text = segmentLibrary + "/" + text
-		}
-		if showManager {
-			text = manager + ": " + text
-		}
-		return text
-	}
-	if options.Detail >= EverySegment {
-		d.addTable(verboseSegmentTable(target, qualify))
-		return
-	}
-	t := table{header: []string{segmentNoun(target.Platform), "count", "size", "state", "verdict", "reason"}, rightAligned: []int{1, 2}}
-	for _, r := range segmentRanges(target.Segments) {
-		t.rows = append(t.rows, []cell{
-			plain(qualify(r.QueueManager, r.Library, r.Name())), plain(formatRangeCount(r)), plain(segmentSize(r.Bytes)),
-			plain(r.States), styled(verdictTone(r.Verdict), r.Verdict), plain(formatReason(r.Reason, r.Explanation)),
-		})
-	}
-	d.addTable(t)
+// segmentRange is one or more segments of a queue manager, oldest first, that have the
+// same verdict for the same reason.
+type segmentRange []record.Segment
+
+// contiguousRanges cuts segments into the fewest ranges, preserving their order.
+func contiguousRanges(segments []record.Segment) [][]record.Segment {
+	return repeat.Split(segments, func(a, b record.Segment) bool { return rangeKey(a) == rangeKey(b) })
 }
 
-// formatRangeCount formats the number of segments in a range. For missing segments the
-// number is a lower bound, because mqhk may not know all of them.
-func formatRangeCount(r segmentRange) string {
-	if r.Count > 1 && (r.Verdict == recovery.Lost.String() || r.Verdict == recovery.Keep.String() && r.States == "absent") {
-		return "at least " + strconv.Itoa(r.Count)
+// shortRanges is like contiguousRanges. On z/OS, where the two copies of each archive log
+// alternate and often have different verdicts, a range need not be contiguous.
+func shortRanges(platform string, segments []record.Segment) [][]record.Segment {
+	if mq.Platform(platform) == mq.ZOS {
+		return repeat.Group(segments, rangeKey)
 	}
-	return strconv.Itoa(r.Count)
+	return contiguousRanges(segments)
 }
 
-// verboseSegmentTable returns a table with one row per segment. qualify adds the queue
-// manager and the library to a segment's name where they are needed.
-func verboseSegmentTable(target record.Target, qualify func(manager, library, text string) string) table {
-	t := table{header: []string{segmentNoun(target.Platform), "opened", "size", "state", "verdict", "reason"}, rightAligned: []int{2}}
-	for _, s := range target.Segments {
-		t.rows = append(t.rows, []cell{
-			plain(qualify(s.QueueManager, s.Library, s.Name)), plain(cmp.Or(s.Opened, "-")), plain(segmentSize(s.Bytes)),
-			plain(s.State), styled(verdictTone(s.Verdict), s.Verdict), plain(formatReason(s.Reason, s.Explanation)),
-		})
-	}
-	return t
+func rangeKey(s record.Segment) [5]string {
+	return [5]string{s.QueueManager, s.Library, s.Verdict, s.Reason, s.Explanation}
 }
 
-func hasSeveralQueueManagers(target record.Target) bool {
-	for _, segment := range target.Segments {
-		if segment.QueueManager != target.Segments[0].QueueManager {
-			return true
+func (r segmentRange) name() string { return formatRange(r[0].Name, r[len(r)-1].Name) }
+
+// timestampQualifiers matches the date and time in an archive log's name (TSTAMP).
+var timestampQualifiers = lazyregexp.New(`\.[DE]\d{5,7}\.T\d{7}\.`)
+
+// shortName is like name, but shortens data set names: it masks their date and time, and
+// does not repeat their leading qualifiers.
+func (r segmentRange) shortName() string {
+	first, last := timestampQualifiers.ReplaceAllString(r[0].Name, ".**."), timestampQualifiers.ReplaceAllString(r[len(r)-1].Name, ".**.")
+	shared := 0
+	for i := 0; first != last && i < min(len(first), len(last)) && first[i] == last[i]; i++ {
+		if first[i] == '.' {
+			shared = i + 1
 		}
 	}
-	return false
+	return formatRange(first, last[shared:])
 }
 
-// formatReason joins a searchable reason code and its explanation.
-func formatReason(reason, explanation string) string {
-	if reason == "" || explanation == "" {
-		return reason + explanation
+// count formats the number of segments. For missing ones it is a lower bound, because mqhk
+// may not know all of them.
+func (r segmentRange) count() string {
+	isAbsent := r[0].Verdict == recovery.Keep.String() && r[0].State == recovery.Absent.String()
+	if len(r) > 1 && (r[0].Verdict == recovery.Lost.String() || isAbsent) {
+		return "at least " + strconv.Itoa(len(r))
 	}
-	return reason + ": " + explanation
+	return strconv.Itoa(len(r))
 }
 
-// commonLibrary returns the IBM i library that contains all of the target's segments, or
-// "" if there is no such library.
-func commonLibrary(target record.Target) string {
-	library := ""
-	for i, segment := range target.Segments {
-		if i > 0 && segment.Library != library {
-			return ""
-		}
-		library = segment.Library
+func (r segmentRange) size() string {
+	var bytes int64
+	for _, s := range r {
+		bytes += s.Bytes
 	}
-	return library
+	return formatSize(bytes)
 }
-
-// verdictTone returns the tone in which a verdict is shown. recovery.Defer means that
-// no recovery needs the segment but something else prevents its deletion, such as a minimum
-// age or a lagging remote journal. It does not imply an operator's hold in the ledger.
-func verdictTone(verdict string) tone {
-	if verdict == notDeleted || verdict == resultUnknown {
-		return toneWarning
-	}
-	switch recovery.ParseVerdictKind(verdict) {
-	case recovery.Delete, recovery.ArchiveDelete, recovery.Defer:
-		return toneWarning
-	case recovery.Lost:
-		return toneError
-	case recovery.Archived, recovery.Archive:
-		return toneDim
-	default:
-		return toneGood
-	}
-}
-
-// segmentRange is a sequence of consecutive segments with the same queue manager,
-// library, verdict and reason.
-type segmentRange struct {
-	QueueManager string
-	Library      string
-	First, Last  string // names of the oldest and newest segment
-	Count        int
-	Bytes        int64 // total size
-	Verdict      string
-	Reason       string
-	Explanation  string
-	States       string // "saved", or "3 online, 5 saved" in order of first appearance
-}
-
-// segmentRanges partitions segments into the fewest ranges, preserving their order.
-func segmentRanges(segments []record.Segment) []segmentRange {
-	var ranges []segmentRange
-	for _, alike := range repeat.Split(segments, inSameRange) {
-		ranges = append(ranges, makeRange(alike))
-	}
-	return ranges
-}
-
-func inSameRange(a, b record.Segment) bool {
-	return a.QueueManager == b.QueueManager && a.Library == b.Library &&
-		a.Verdict == b.Verdict && a.Reason == b.Reason && a.Explanation == b.Explanation
-}
-
-func makeRange(segments []record.Segment) segmentRange {
-	oldest := segments[0]
-	r := segmentRange{
-		QueueManager: oldest.QueueManager, Library: oldest.Library,
-		First: oldest.Name, Last: segments[len(segments)-1].Name, Count: len(segments),
-		Verdict: oldest.Verdict, Reason: oldest.Reason, Explanation: oldest.Explanation,
-		States: summarizeStates(segments),
-	}
-	for _, segment := range segments {
-		r.Bytes += segment.Bytes
-	}
-	return r
-}
-
-// summarizeStates returns the value of segmentRange.States for the given segments.
-func summarizeStates(segments []record.Segment) string {
-	var states []string
-	counts := map[string]int{}
-	for _, segment := range segments {
-		if counts[segment.State]++; !slices.Contains(states, segment.State) {
-			states = append(states, segment.State)
-		}
-	}
-	if len(states) == 1 {
-		return states[0]
-	}
-	for i, state := range states {
-		states[i] = fmt.Sprintf("%d %s", counts[state], state)
-	}
-	return strings.Join(states, ", ")
-}
-
-// Name returns "FIRST .. LAST", or a single name.
-func (r segmentRange) Name() string { return formatRange(r.First, r.Last) }
 
 func formatRange(first, last string) string {
 	if first == last {
@@ -194,11 +83,161 @@ func formatRange(first, last string) string {
 	return first + " .. " + last
 }
 
-// segmentSize formats the size of a segment. Segments are never empty, so 0 means that
-// the size is unknown or the segment is not on the system.
-func segmentSize(bytes int64) string {
+// formatSize formats the size of segments. They are never empty, so 0 means that the size
+// is unknown or that they are not on the system.
+func formatSize(bytes int64) string {
 	if bytes == 0 {
 		return "-"
 	}
 	return humanize.Bytes(bytes)
+}
+
+// Results for a segment that an apply did not delete as planned.
+const (
+	notDeleted    = "NOT deleted"
+	resultUnknown = "UNKNOWN"
+)
+
+func verdictCell(verdict string) cell {
+	switch kind := recovery.ParseVerdictKind(verdict); {
+	case verdict == notDeleted || verdict == resultUnknown || kind.Deletes() || kind == recovery.Defer:
+		return styled(toneWarning, verdict)
+	case kind == recovery.Lost:
+		return styled(toneError, verdict)
+	case kind == recovery.Archived || kind == recovery.Archive:
+		return styled(toneDim, verdict)
+	}
+	return styled(toneGood, verdict)
+}
+
+// segmentResults returns a copy of the plan's segments, and the heading for their verdicts.
+// After an apply, each verdict that called for an action is replaced with what was done.
+func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segment, heading string) {
+	segments = slices.Clone(plan.Segments)
+	if isDryRun {
+		return segments, "verdict"
+	}
+	type key struct {
+		kind             sdk.Kind
+		manager, segment string
+	}
+	outcomes := make(map[key]sdk.State, len(plan.Actions))
+	for _, a := range plan.Actions {
+		_, name := mq.SplitPath(a.Object)
+		outcomes[key{a.Kind, a.QueueManager, name}] = a.Outcome
+	}
+	for i, s := range segments {
+		deletion := outcomes[key{sdk.KindDelete, s.QueueManager, s.Name}]
+		switch archived := outcomes[key{sdk.KindArchive, s.QueueManager, s.Name}] == sdk.Done; {
+		case deletion == sdk.Unknown || deletion == sdk.Pending:
+			segments[i].Verdict = resultUnknown
+		case archived && deletion == sdk.Done:
+			segments[i].Verdict = "archived, deleted"
+		case deletion == sdk.Done:
+			segments[i].Verdict = "deleted"
+		case archived:
+			segments[i].Verdict = "archived"
+		case recovery.ParseVerdictKind(s.Verdict).Deletes():
+			segments[i].Verdict = notDeleted
+		}
+	}
+	return segments, "result"
+}
+
+// isBlocked reports whether a finding of the plan prevents the deletion of s. The reason
+// of such a segment is the finding's code.
+func isBlocked(plan record.Target, s record.Segment) bool {
+	return slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.BlocksDeletion && string(f.Code) == s.Reason }) &&
+		s.Verdict == recovery.Defer.String()
+}
+
+// shortReasons replaces explanations that are long, or that repeat the table of recovery
+// points.
+var shortReasons = map[string]string{
+	"needed-restart":      "needed for a restart",
+	"needed-media":        "needed for media recovery",
+	"needed-page-set":     "needed to recover page sets",
+	"needed-structure":    "needed to recover structures",
+	"needed-unit-of-work": "needed by an open unit of work",
+	"other-copy":          "other copy; in a later run",
+}
+
+// segmentSummary has one short row for each range. If there are too many to show, missing
+// segments come first and kept ones last.
+func segmentSummary(plan record.Target, isDryRun bool) table {
+	segments, heading := segmentResults(plan, isDryRun)
+	for i, s := range plan.Segments {
+		switch {
+		case isBlocked(plan, s):
+			segments[i].Explanation = "deletion blocked; see above"
+		case s.Verdict == recovery.ArchiveDelete.String() && lacksStore(plan):
+			segments[i].Explanation = "waiting for a store"
+		case s.Verdict == recovery.Keep.String():
+			segments[i].Explanation = cmp.Or(shortReasons[s.Reason], s.Explanation)
+		}
+	}
+	ranges := shortRanges(plan.Platform, segments)
+	if len(ranges) > maxSummaryRows {
+		rank := map[string]int{recovery.Lost.String(): -1, resultUnknown: -1, recovery.Keep.String(): 1}
+		slices.SortStableFunc(ranges, func(a, b []record.Segment) int { return rank[a[0].Verdict] - rank[b[0].Verdict] })
+	}
+	t := table{Header: []string{humanize.Plural(segmentNoun(plan.Platform)), "count", "size", heading, "reason"}, Numeric: numeric(1, 2)}
+	for _, alike := range ranges {
+		r := segmentRange(alike)
+		t.Rows = append(t.Rows, append(row(r.shortName(), r.count(), r.size()), verdictCell(r[0].Verdict), plain(cmp.Or(r[0].Explanation, r[0].Reason))))
+	}
+	return t
+}
+
+// addSegments adds the table of all ranges, with full names and reasons.
+func addSegments(d *document, plan record.Target, isDryRun bool) {
+	segments, heading := segmentResults(plan, isDryRun)
+	noun := segmentNoun(plan.Platform)
+	for _, log := range repeat.Split(segments, func(a, b record.Segment) bool { return a.QueueManager == b.QueueManager && a.Library == b.Library }) {
+		t := table{Header: []string{noun, "count", "size", "state", heading, "reason"}, Numeric: numeric(1, 2)}
+		for _, alike := range contiguousRanges(log) {
+			r, states := segmentRange(alike), repeat.Distinct(alike, func(s record.Segment) string { return s.State })
+			t.Rows = append(t.Rows, append(row(r.name(), r.count(), r.size(), strings.Join(states, ", ")), verdictCell(r[0].Verdict), plain(joinTexts(": ", r[0].Reason, r[0].Explanation))))
+		}
+		title := joinTexts(" in library ", capitalize(humanize.Plural(noun))+" of "+log[0].QueueManager, log[0].Library)
+		d.addTableSection(title+", oldest first", t)
+	}
+}
+
+// joinTexts joins the texts that are not empty.
+func joinTexts(separator string, texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(s string) bool { return s == "" }), separator)
+}
+
+// verdictComparison shows the verdicts of several policies side by side, with one row for
+// each range of segments that every policy treats alike.
+func verdictComparison(g summary.Group) table {
+	first := g.Plans[0]
+	t := table{Header: []string{humanize.Plural(segmentNoun(first.Platform)), "count"}, Numeric: numeric(1)}
+	id := func(s record.Segment) [3]string { return [3]string{s.QueueManager, s.Library, s.Name} }
+	verdicts := map[[3]string][]cell{}
+	for i, plan := range g.Plans {
+		t.Header, t.flexible = append(t.Header, g.Label(plan)), append(t.flexible, i+2)
+		for _, s := range plan.Segments {
+			c := verdictCell(s.Verdict)
+			if isBlocked(plan, s) {
+				c.Text += " (blocked)"
+			} else if s.Verdict == recovery.Keep.String() || s.Verdict == recovery.Defer.String() {
+				c.Text += " (" + strings.TrimPrefix(s.Reason, "needed-") + ")"
+			}
+			if verdicts[id(s)] == nil {
+				verdicts[id(s)] = slices.Repeat(row("-"), len(g.Plans))
+			}
+			verdicts[id(s)][i] = c
+		}
+	}
+	// End a range wherever any policy's verdict changes.
+	segments := slices.Clone(first.Segments)
+	for i, s := range segments {
+		segments[i].Reason, segments[i].Explanation = "", fmt.Sprint(verdicts[id(s)])
+	}
+	for _, r := range shortRanges(first.Platform, segments) {
+		t.Rows = append(t.Rows, append(row(segmentRange(r).shortName(), segmentRange(r).count()), verdicts[id(r[0])]...))
+	}
+	return t
 }

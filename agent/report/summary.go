@@ -1,74 +1,100 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file builds the beginning of every report: the outcome in one line, a table of
-// the targets, and the problems that need action.
-
-// addSummary adds the outcome, the table of targets and the problems.
-func addSummary(d *document, rec record.Record, o overview) {
-	mode, result := outcome(rec, o)
-	d.addLine(styled(result.tone, mode+": "+result.text))
-	if len(o.rows) == 0 {
+// buildDocument builds the content of the text and Markdown reports.
+func buildDocument(o overview, options Options) (d document) {
+	mode, result := o.headline()
+	d.add(block{Kind: lineBlock, cell: styled(result.Tone, mode+": "+result.Text)})
+	if len(o.targets) == 0 {
 		d.addParagraph(styled(toneWarning, "No targets: no policy task matched a target, so nothing was inspected or planned."))
-		return
-	}
-	if !isUnfinished(rec.Run) { // its counts are unknown
+	} else if o.hasCounts() {
 		d.addBreak()
-		d.addTable(overviewTable(rec, o))
+		d.addTable(o.table())
 	}
-	addProblems(d, o.problems)
+	if options.Verbose || isOperation(o.Run) {
+		addProblems(&d, groupProblems(o.targets...), o.Run.Skipped, true)
+		for _, t := range o.targets {
+			o.addDetails(&d, t)
+		}
+		d.addHeading("About this run")
+		addRunInfo(&d, o.Run)
+		d.addBreak()
+	} else {
+		addProblems(&d, o.summaryProblems(), o.Run.Skipped, false)
+		if len(o.targets) == 1 && o.hasCounts() {
+			o.addTargetSummary(&d)
+		}
+		for _, plan := range o.Targets {
+			if isUnfinished(o.Run) {
+				d.addTableSection(fmt.Sprintf("Actions of %s/%s on %s", plan.Policy, plan.Task, plan.Name), actionTable(plan))
+			}
+			addReclaim(&d, plan)
+		}
+		d.addBreak()
+		addFooter(&d, o.Record)
+	}
+	d.addParagraph(banner(o.Record))
+	addNextCommands(&d, o, options)
+	return d
 }
 
-// outcome returns the mode of a run, such as "DRY RUN", and its result in one line, such
+// hasCounts reports whether the record says how many segments each target loses.
+func (o overview) hasCounts() bool { return !isUnfinished(o.Run) && !isOperation(o.Run) }
+
+// headline returns the mode of a run, such as "DRY RUN", and its result in one line, such
 // as "would delete 5 extents (80.0 MiB). 25 targets: 1 critical, 24 ok."
-func outcome(rec record.Record, o overview) (mode string, result cell) {
-	mode, changed := describeChanges(rec)
-	if changed.tone == toneError {
+func (o overview) headline() (mode string, result cell) {
+	if isOperation(o.Run) {
+		return strings.ToUpper(o.Run.Mode), plain(describeOperation(o.Record))
+	}
+	mode, changed := describeChanges(o.Record)
+	if changed.Tone == toneError {
 		return mode, changed // the record is incomplete or contradicts itself
 	}
-	if len(rec.Run.Simulated) > 0 {
+	if len(o.Run.Simulated) > 0 {
 		mode += " (simulated)"
 	}
-	worst, counts, total := o.targetsByStatus()
-	text := describeTotal(rec, o.total())
+	text := o.describeTotal()
 	switch {
-	case total == 0:
+	case len(o.targets) == 0:
 		return mode, styled(toneWarning, "no targets.")
-	case o.alternatives:
+	case o.hasAlternatives:
 		text = "comparison of policies"
-	case isFirstRun(rec):
+	case isFirstRun(o.Record):
 		text = "no changes; the first run is always a dry run"
 	}
-	if rec.Run.Outcome == "interrupted" {
+	if o.Run.Outcome == "interrupted" {
 		text = "INTERRUPTED; " + text
 	}
-	statuses := humanize.Count(total, "target") + ": " + describeCounts(counts, statusOK)
-	if total == 1 {
-		statuses = o.rows[0].name + [...]string{statusOK: " is ok", statusWarning: " has warnings", statusCritical: " is CRITICAL", statusFailed: " FAILED"}[worst]
+	worst := stateStyles[o.targets[0].health.State]
+	states := o.targets[0].name + " " + worst.sentence
+	if len(o.targets) > 1 {
+		states = humanize.Count(len(o.targets), "target") + ": " + o.describeStates()
 	}
-	return mode, styled(worst.cell().tone, text+". "+statuses+".")
+	return mode, styled(worst.Tone, text+". "+states+".")
 }
 
-// describeCounts lists the numbers of targets whose status is least or worse, as in "1
-// critical, 24 ok".
-func describeCounts(counts statusCounts, least status) string {
+// describeStates counts the targets by state, as in "1 critical, 24 ok".
+func (o overview) describeStates() string {
 	var parts []string
-	for s, label := range slices.Backward([]string{statusOK: "ok", statusWarning: "with warnings", statusCritical: "critical", statusFailed: "failed"}) {
-		if counts[s] > 0 && status(s) >= least {
-			parts = append(parts, humanize.Comma(counts[s])+" "+label)
-		}
+	for _, alike := range repeat.Group(o.targets, func(t target) monitor.State { return t.health.State }) {
+		parts = append(parts, humanize.Comma(len(alike))+" "+stateStyles[alike[0].health.State].counted)
 	}
 	return strings.Join(parts, ", ")
 }
@@ -80,93 +106,122 @@ func isFirstRun(rec record.Record) bool {
 		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return !hasFinding(t, finding.FirstRun) })
 }
 
+// total adds up the changes of all targets. It is meaningless if they have alternatives.
+func (o overview) total() (total changes) {
+	for _, t := range o.targets {
+		total.add(t.changes)
+	}
+	return total
+}
+
 // describeTotal describes what a run would change, or changed.
-func describeTotal(rec record.Record, c changes) string {
-	archive, remove, run, nothing := "archived", "deleted", "ran", "no changes completed"
-	prefix := ""
-	if rec.DryRun {
+func (o overview) describeTotal() string {
+	c, noun, otherNoun := o.total(), commonNoun(o.Targets), "command"
+	prefix, archive, remove, run, nothing := "", "archived", "deleted", "ran", "no changes completed"
+	if o.DryRun {
 		prefix, archive, remove, run, nothing = "would ", "archive", "delete", "run", "nothing would change"
+	}
+	hasStartedCustom := false
+	for _, plan := range o.Targets {
+		for _, a := range plan.Actions {
+			if a.Kind == sdk.KindCustom {
+				otherNoun, hasStartedCustom = "action", hasStartedCustom || !o.DryRun && a.Outcome != sdk.Skipped
+			}
+		}
 	}
 	var parts []string
 	if c.other > 0 {
-		noun := "command"
-		if slices.ContainsFunc(rec.Targets, hasCustomAction) {
-			noun = "action"
-		}
-		parts = append(parts, run+" "+humanize.Count(c.other, noun))
+		parts = append(parts, run+" "+humanize.Count(c.other, otherNoun))
 	}
 	switch {
 	case c.archived > 0 && c.deleted > 0:
 		parts = append(parts, fmt.Sprintf("%s %d", archive, c.archived))
 	case c.archived > 0:
-		parts = append(parts, archive+" "+humanize.Count(c.archived, commonNoun(rec.Targets)))
+		parts = append(parts, archive+" "+humanize.Count(c.archived, noun))
 	}
 	if c.deleted > 0 {
-		parts = append(parts, remove+" "+humanize.Count(c.deleted, commonNoun(rec.Targets)))
+		parts = append(parts, remove+" "+humanize.Count(c.deleted, noun))
 		if c.freed > 0 { // 0 means unknown
 			parts[len(parts)-1] += " (" + humanize.Bytes(c.freed) + ")"
 		}
 	}
 	switch {
 	case len(parts) > 0:
-	case !rec.DryRun && slices.ContainsFunc(rec.Targets, hasStartedCustomAction):
+		return prefix + humanize.List(parts)
+	case hasStartedCustom:
 		return "no action succeeded, but a failed custom action may have made changes"
 	case c.waiting > 0:
-		return humanize.Count(c.waiting, commonNoun(rec.Targets)) + " cannot be deleted yet"
-	default:
-		return nothing
+		return humanize.Count(c.waiting, noun) + " cannot be deleted yet"
 	}
-	return prefix + humanize.List(parts)
+	return nothing
 }
 
-// overviewTable returns the table of targets, worst first.
-func overviewTable(rec record.Record, o overview) table {
-	t := table{header: []string{"target", "status", "to delete", "to archive", "frees", "recoverable"}, rightAligned: []int{2, 3, 4}, noWrap: true, compact: true}
-	if !rec.DryRun {
-		copy(t.header[2:], []string{"deleted", "archived", "freed"})
+// commonNoun returns the term for a log segment that all plans share, or "segment".
+func commonNoun(plans []record.Target) string {
+	if platforms := repeat.Distinct(plans, func(p record.Target) string { return p.Platform }); len(platforms) == 1 {
+		return segmentNoun(platforms[0])
+	}
+	return segmentNoun("")
+}
+
+// table returns the table of targets, worst first.
+func (o overview) table() table {
+	t := table{Header: []string{"target", "status", "to delete", "to archive", "frees", "recoverable"}, Numeric: numeric(2, 3, 4), noWrap: true}
+	if !o.DryRun {
+		copy(t.Header[2:], []string{"deleted", "archived", "freed"})
 	}
 	// A single target's problems follow directly below the table.
-	showProblem := !o.isSingleTarget() && slices.ContainsFunc(o.rows, func(r overviewRow) bool { return r.status() > statusOK })
+	showProblem := len(o.targets) > 1 && o.targets[0].mainProblem() != ""
 	if showProblem {
-		t.header = append(t.header, "main problem")
+		t.Header = append(t.Header, "main problem")
 	}
-	for _, r := range o.rows {
-		deleted := strconv.Itoa(r.changes.deleted)
-		if r.changes.waiting > 0 {
-			deleted += " of " + strconv.Itoa(r.changes.deleted+r.changes.waiting)
+	for _, target := range o.targets {
+		for _, r := range target.rows {
+			deleted := strconv.Itoa(r.changes.deleted)
+			if r.changes.waiting > 0 {
+				deleted += " of " + strconv.Itoa(r.changes.deleted+r.changes.waiting)
+			}
+			cells := []cell{plain(r.label()), r.stateCell(), plain(deleted), plain(strconv.Itoa(r.changes.archived)),
+				plain(formatSize(r.changes.freed)), r.recoverable.cell(), plain(r.mainProblem())}
+			t.Rows = append(t.Rows, cells[:len(t.Header)])
 		}
-		cells := []cell{plain(r.label()), r.status().cell(), plain(deleted), plain(strconv.Itoa(r.changes.archived)),
-			plain(segmentSize(r.changes.freed)), r.recoverable.cell()}
-		if showProblem {
-			cells = append(cells, plain(r.worstProblem().label()))
-		}
-		t.rows = append(t.rows, cells)
 	}
 	return t
 }
 
-// maxListed limits the texts per problem code, and the names per list, in a summary.
+// maxListed limits the messages per problem, and the names per list, in a summary.
 const maxListed = 3
 
-// addProblems lists the problems. To keep the list short, a warning has its remedy only if
-// it is the worst problem; the detailed report has all remedies.
-func addProblems(d *document, groups []problemGroup) {
+// blocksDeletionNote follows a finding that blocks deletion.
+const blocksDeletionNote = "This blocks deletion."
+
+// addProblems lists problems and skipped tasks. Unless inFull is set, it shortens long
+// lists, and a warning has its remedy only if it is the worst problem.
+func addProblems(d *document, problems []problem, skipped []record.Skipped, inFull bool) {
 	var items [][]cell
-	for i, g := range groups {
-		title := g.status.title()
-		title.text += " " + g.code + ":"
+	for i, p := range problems {
 		var item []cell
-		for _, o := range g.occurrences[:min(len(g.occurrences), maxListed)] {
-			item = append(item, plain(abbreviateList(o.targets)+": "+o.text))
+		for n, o := range p.Occurrences {
+			if inFull {
+				item = append(item, plain(strings.Join(o.Targets, ", ")+": "+o.Text))
+			} else if n < maxListed {
+				item = append(item, plain(abbreviateList(o.Targets)+": "+o.Text))
+			}
 		}
-		item[0] = styled(toneIf(g.status == statusOK, toneNormal, title.tone), title.text+" "+item[0].text)
-		if more := len(g.occurrences) - maxListed; more > 0 {
+		item[0] = styled(p.Title().Tone, fmt.Sprintf("%s %s: %s", p.Title().Text, p.Code, item[0].Text))
+		if more := len(p.Occurrences) - len(item); more > 0 {
 			item = append(item, plain(fmt.Sprintf("and %d more", more)))
 		}
-		if g.remedy != "" && (i == 0 && g.status == statusWarning || g.status >= statusCritical) {
-			item = append(item, plain("Remedy: "+g.remedy))
+		if p.BlocksDeletion {
+			item = append(item, plain(blocksDeletionNote))
+		}
+		if p.Remedy != "" && (inFull || p.Severity >= finding.Critical || i == 0 && p.Severity == finding.Warning) {
+			item = append(item, plain("Remedy: "+p.Remedy))
 		}
 		items = append(items, item)
+	}
+	for _, s := range skipped {
+		items = append(items, []cell{styled(toneWarning, fmt.Sprintf("SKIPPED: %s: task %s: %s", s.Target, s.Task, s.Reason))})
 	}
 	if len(items) > 0 {
 		d.addBreak()
@@ -184,22 +239,21 @@ func abbreviateList(names []string) string {
 
 // addFooter adds the time of the oldest observation and, if there is only one, the policy.
 func addFooter(d *document, rec record.Record) {
-	policies := policyNames(rec.Targets)
-	observed := ""
+	var oldest time.Time
 	for _, plan := range rec.Targets {
-		if observed == "" || plan.Observed != "" && plan.Observed < observed {
-			observed = plan.Observed
+		if at, err := time.Parse(time.RFC3339, plan.Observed); err == nil && (oldest.IsZero() || at.Before(oldest)) {
+			oldest = at
 		}
 	}
-	var facts []string
-	if observed != "" {
-		facts = append(facts, "Observed "+observed+".")
+	text := ""
+	if !oldest.IsZero() {
+		text = "Observed " + oldest.Format(time.RFC3339) + ". "
 	}
-	if len(policies) == 1 {
-		facts = append(facts, "Policy "+policies[0]+".")
+	if policies := policyNames(rec.Targets); len(policies) == 1 {
+		text += "Policy " + policies[0] + ". "
 	}
-	if len(facts) > 0 {
-		d.addParagraph(styled(toneDim, strings.Join(facts, " ")+" Add --verbose for details."))
+	if text != "" {
+		d.addParagraph(styled(toneDim, text+"Add --verbose for details."))
 	}
 }
 
@@ -207,9 +261,105 @@ func policyNames(plans []record.Target) []string {
 	return repeat.Distinct(plans, func(p record.Target) string { return p.Policy })
 }
 
-// isSegmentAction reports whether an action handles one segment, so that the table of
-// segments already describes it.
-func isSegmentAction(action record.Action) bool {
-	kind := action.Kind
-	return kind == sdk.KindArchive || kind == sdk.KindMarkArchived || kind == sdk.KindDelete
+// StaleAge is the age above which the data behind a plan causes a warning. A queue
+// manager's log and recovery points change every day.
+const StaleAge = 24 * time.Hour
+
+// banner states whether the run changed anything, and whether its data is simulated or old.
+func banner(rec record.Record) cell {
+	mode, c := describeChanges(rec)
+	c.Text = mode + ": " + c.Text
+	if len(rec.Run.Simulated) > 0 {
+		c.Text += " SIMULATED: " + abbreviateList(rec.Run.Simulated) + "."
+	}
+	started, _ := time.Parse(time.RFC3339, rec.Run.Started) // if it is invalid, no transcript counts as old
+	if slices.ContainsFunc(rec.Targets, func(t record.Target) bool {
+		observed, err := time.Parse(time.RFC3339, t.Observed)
+		return err == nil && started.Sub(observed) > StaleAge && slices.Contains(rec.Run.Transcripts, t.Name)
+	}) {
+		c.Text += " OLD DATA: a transcript is more than a day old."
+	}
+	return c
+}
+
+// countOutcomes counts the actions of a run by outcome. changed is the number of those that
+// are done and are not alerts, which change nothing.
+func countOutcomes(rec record.Record) (outcomes map[sdk.State]int, total, changed int) {
+	outcomes = map[sdk.State]int{}
+	for _, plan := range rec.Targets {
+		total += len(plan.Actions)
+		for _, a := range plan.Actions {
+			if outcomes[summary.Outcome(a)]++; a.Outcome == sdk.Done && a.Kind != sdk.KindAlert {
+				changed++
+			}
+		}
+	}
+	return outcomes, total, changed
+}
+
+// describeChanges returns the mode of the run, and whether it changed anything. If the
+// record is marked as a dry run although an action was attempted, it says so instead of
+// trusting the mark.
+func describeChanges(rec record.Record) (mode string, changes cell) {
+	outcomes, total, changed := countOutcomes(rec)
+	attempted := total - outcomes[sdk.Planned] - outcomes[sdk.Skipped]
+	text := "this run was allowed to change systems; nothing was changed."
+	switch unresolved := attempted - outcomes[sdk.Done] - outcomes[sdk.Failed]; {
+	case isUnfinished(rec.Run) && !rec.DryRun:
+		return "UNFINISHED", styled(toneError, "this run was killed or is still running, and may have changed systems. See mqhk status.")
+	case rec.DryRun && attempted == 0:
+		return "DRY RUN", styled(toneGood, "nothing was changed on any system.")
+	case rec.DryRun:
+		return "NOT A DRY RUN", styled(toneError, fmt.Sprintf("the record is marked as a dry run, but %s reached a system.", humanize.Count(attempted, "action")))
+	case total == 0:
+		return "APPLY", styled(toneWarning, "this run was allowed to change systems; no action was performed and nothing was changed.")
+	case changed > 0:
+		text = "this run changed systems."
+	case unresolved > 0:
+		text = fmt.Sprintf("this run may have changed systems: the outcome of %s is unknown.", humanize.Count(unresolved, "action"))
+	case outcomes[sdk.Failed] > 0:
+		text = "no known changes: all attempted changes failed."
+	}
+	labels := map[sdk.State]string{sdk.Unknown: "with unknown outcome", sdk.Planned: "not started", sdk.Retry: "to be retried"}
+	parts := []string{fmt.Sprintf("%d done", outcomes[sdk.Done])}
+	for _, state := range []sdk.State{sdk.Failed, sdk.Unknown, sdk.Pending, sdk.Retry, sdk.Skipped, sdk.Planned} {
+		if n := outcomes[state]; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, cmp.Or(labels[state], string(state))))
+		}
+	}
+	return "APPLY", styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", text, humanize.Count(total, "action"), strings.Join(parts, ", ")))
+}
+
+// isOperation reports whether a run worked on a store. Its record has actions, but no plan.
+func isOperation(run record.Run) bool {
+	return run.Mode == "restore" || run.Mode == "prune" || run.Mode == "verify"
+}
+
+// describeOperation returns the result of a restore, prune or verification.
+func describeOperation(rec record.Record) string {
+	outcomes, total, _ := countOutcomes(rec)
+	var parts []string
+	switch {
+	case isUnfinished(rec.Run):
+		return "The run was killed or is still running; its result is unknown."
+	case rec.Run.Mode == "restore":
+		return fmt.Sprintf("Restored %d of %s.", outcomes[sdk.Done], humanize.Count(total, commonNoun(rec.Targets)))
+	case rec.Run.Mode == "prune" && rec.DryRun:
+		parts = append(parts, fmt.Sprintf("Dry run: %s eligible for deletion from the store.", humanize.Count(total, "archived copy")))
+	case rec.Run.Mode == "prune":
+		parts = append(parts, fmt.Sprintf("Deleted %d of %s from the store.", outcomes[sdk.Done], humanize.Count(total, "archived copy")))
+	}
+	for _, plan := range rec.Targets {
+		if rec.Run.Mode == "verify" {
+			for _, store := range plan.Objects {
+				parts = append(parts, fmt.Sprintf("Store %s has %s of %s.", store.Name, store.Reason, plan.Name))
+			}
+		} else if n := len(plan.Objects); n > 0 {
+			parts = append(parts, fmt.Sprintf("Selected %s to be marked for later deletion.", humanize.Count(n, "copy")))
+		}
+		if plan.Error != "" {
+			parts = append(parts, "The task failed.")
+		}
+	}
+	return cmp.Or(strings.Join(parts, " "), "The stores have no copies of this target.")
 }

@@ -4,59 +4,61 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// This file builds the part of the summary that is shown only if a run has a single
-// target: its recovery points, segment ranges, other objects and commands.
-
-// maxSummaryRows limits the length of each of these tables.
+// maxSummaryRows limits the length of each table in the summary of a target.
 const maxSummaryRows = 15
 
-func addTargetSummary(d *document, rec record.Record, o overview) {
+// addTargetSummary adds what a summary shows if a run has a single target: its recovery
+// points, segment ranges, other objects and commands.
+func (o overview) addTargetSummary(d *document) {
 	var objects []record.Object
-	for _, g := range summary.GroupTargets(rec.Targets) {
-		g.Plans = slices.DeleteFunc(g.Plans, func(p record.Target) bool { return p.Error != "" && len(p.Actions) == 0 })
+	for _, g := range summary.GroupTargets(o.Targets) {
+		g.Plans = slices.DeleteFunc(g.Plans, hasNoPlan)
 		switch {
 		case len(g.Plans) == 0:
 		case summary.HasNoLog(g.Plans[0]):
 			objects = append(objects, g.Plans[0].Objects...)
-		case o.alternatives && g.HasAlternatives():
+		case o.DryRun && g.HasAlternatives():
 			addShortTable(d, pointSummary(g.Plans[0]))
 			addShortTable(d, verdictComparison(g))
 		default:
 			for _, plan := range g.Plans {
 				addShortTable(d, pointSummary(plan))
-				addShortTable(d, rangeSummary(plan, rec.DryRun))
+				addShortTable(d, segmentSummary(plan, o.DryRun))
 			}
 		}
 	}
 	addShortTable(d, objectSummary(objects))
-	if !o.alternatives {
-		addShortTable(d, commandSummary(rec.Targets))
+	if !o.hasAlternatives {
+		addShortTable(d, commandSummary(o.Targets))
 	}
 }
 
+// hasNoPlan reports whether a task failed before it had planned anything.
+func hasNoPlan(plan record.Target) bool { return plan.Error != "" && len(plan.Actions) == 0 }
+
 // addShortTable adds at most maxSummaryRows rows of t.
 func addShortTable(d *document, t table) {
-	if len(t.rows) == 0 {
+	total := len(t.Rows)
+	if total == 0 {
 		return
 	}
-	total := len(t.rows)
-	t.rows, t.compact = t.rows[:min(total, maxSummaryRows)], true
+	t.Rows = t.Rows[:min(total, maxSummaryRows)]
 	d.addBreak()
 	d.addTable(t)
-	if total > len(t.rows) {
-		d.addList([][]cell{{styled(toneDim, fmt.Sprintf("%s not shown; add --verbose", humanize.Count(total-len(t.rows), "more row")))}})
+	if total > len(t.Rows) {
+		d.addList([][]cell{{styled(toneDim, humanize.Count(total-len(t.Rows), "more row")+" not shown; add --verbose")}})
 	}
 }
 
@@ -68,7 +70,7 @@ func pointSummary(plan record.Target) table {
 	case mq.Platform(plan.Platform) == mq.ZOS:
 		return memberPointSummary(plan)
 	}
-	t := table{header: []string{"recovery point", segmentNoun(plan.Platform), "source"}}
+	t := table{Header: []string{"recovery point", segmentNoun(plan.Platform), "source"}}
 	location := func(p summary.NamedPoint) string {
 		if p.Point == nil {
 			return ""
@@ -81,7 +83,7 @@ func pointSummary(plan record.Target) table {
 		if first := together[0]; first.Point != nil {
 			cells[1], cells[2] = plain(location(first)), plain(first.Point.Source)
 		}
-		t.rows = append(t.rows, cells)
+		t.Rows = append(t.Rows, cells)
 	}
 	return t
 }
@@ -97,10 +99,10 @@ func memberPointSummary(plan record.Target) table {
 	for i, s := range plan.Segments {
 		age[s.Name] = i + 1
 	}
-	t := table{header: []string{"recovery points"}}
+	t := table{Header: []string{"recovery points"}}
 	kinds := repeat.Group(plan.Recovery.Needs, func(p record.Point) string { return p.Kind })
 	for i, points := range kinds {
-		t.header, t.flexible = append(t.header, points[0].Kind), append(t.flexible, i+1)
+		t.Header, t.flexible = append(t.Header, points[0].Kind), append(t.flexible, i+1)
 	}
 	for _, segments := range repeat.Group(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
 		member := segments[0].QueueManager
@@ -113,7 +115,7 @@ func memberPointSummary(plan record.Target) table {
 			}
 			cells = append(cells, plain(text))
 		}
-		t.rows = append(t.rows, cells)
+		t.Rows = append(t.Rows, cells)
 	}
 	if len(kinds) == 0 {
 		return table{}
@@ -121,175 +123,10 @@ func memberPointSummary(plan record.Target) table {
 	return t
 }
 
-// rangeSummary has one row for each range of segments with the same verdict and reason.
-// If there are too many to show, missing segments come first and kept ones last.
-func rangeSummary(plan record.Target, isDryRun bool) table {
-	t := table{header: []string{humanize.Plural(segmentNoun(plan.Platform)), "count", "size", "verdict", "reason"}, rightAligned: []int{1, 2}}
-	segments := slices.Clone(plan.Segments)
-	for i, s := range segments {
-		segments[i].Explanation = shortReason(s)
-		if s.Verdict == recovery.ArchiveDelete.String() && lacksStore(plan) {
-			segments[i].Explanation = "waiting for a store"
-		}
-	}
-	if !isDryRun {
-		t.header[3] = "result"
-		replaceVerdictsWithResults(segments, plan.Actions)
-	}
-	ranges := summaryRanges(plan.Platform, segments)
-	if len(ranges) > maxSummaryRows {
-		rank := map[string]int{recovery.Lost.String(): -1, resultUnknown: -1, recovery.Keep.String(): 1}
-		slices.SortStableFunc(ranges, func(a, b segmentRange) int { return rank[a.Verdict] - rank[b.Verdict] })
-	}
-	for _, r := range ranges {
-		t.rows = append(t.rows, []cell{
-			plain(shortRange(r.First, r.Last)), plain(formatRangeCount(r)), plain(segmentSize(r.Bytes)),
-			styled(verdictTone(r.Verdict), r.Verdict), plain(r.Explanation),
-		})
-	}
-	return t
-}
-
-// replaceVerdictsWithResults replaces each verdict that calls for an action with what an
-// apply did.
-func replaceVerdictsWithResults(segments []record.Segment, actions []record.Action) {
-	type key struct {
-		kind             sdk.Kind
-		manager, segment string
-	}
-	outcomes := make(map[key]sdk.State, len(actions))
-	for _, a := range actions {
-		_, name := mq.SplitPath(a.Object)
-		outcomes[key{a.Kind, a.QueueManager, name}] = summary.Outcome(a)
-	}
-	for i, s := range segments {
-		deletion := outcomes[key{sdk.KindDelete, s.QueueManager, s.Name}]
-		archived, deleted := outcomes[key{sdk.KindArchive, s.QueueManager, s.Name}] == sdk.Done, deletion == sdk.Done
-		switch kind := recovery.ParseVerdictKind(s.Verdict); {
-		case deletion == sdk.Unknown || deletion == sdk.Pending:
-			segments[i].Verdict = resultUnknown
-		case archived && deleted:
-			segments[i].Verdict = "archived, deleted"
-		case deleted:
-			segments[i].Verdict = "deleted"
-		case archived:
-			segments[i].Verdict = "archived"
-		case kind == recovery.Delete || kind == recovery.ArchiveDelete:
-			segments[i].Verdict = notDeleted
-		}
-	}
-}
-
-// Results for a segment that an apply did not delete as planned.
-const (
-	notDeleted    = "NOT deleted"
-	resultUnknown = "UNKNOWN"
-)
-
-// summaryRanges is like segmentRanges. On z/OS, where the two copies of each archive log
-// alternate and often have different verdicts, a range need not be contiguous.
-func summaryRanges(platform string, segments []record.Segment) []segmentRange {
-	if mq.Platform(platform) == mq.ZOS {
-		segments = slices.Concat(repeat.Group(segments, func(s record.Segment) [3]string { return [3]string{s.QueueManager, s.Verdict, s.Explanation} })...)
-	}
-	return segmentRanges(segments)
-}
-
-// shortReasons replaces explanations that are long, or that repeat the table of recovery
-// points.
-var shortReasons = map[string]string{
-	"needed-restart":      "needed for a restart",
-	"needed-media":        "needed for media recovery",
-	"needed-page-set":     "needed to recover page sets",
-	"needed-structure":    "needed to recover structures",
-	"needed-unit-of-work": "needed by an open unit of work",
-	"other-copy":          "other copy; in a later run",
-}
-
-// shortReason returns the reason for a segment's verdict, without the details that a
-// summary shows elsewhere.
-func shortReason(s record.Segment) string {
-	if isBlocked(s) {
-		return "deletion blocked; see above"
-	}
-	if s.Verdict == recovery.Keep.String() && shortReasons[s.Reason] != "" {
-		return shortReasons[s.Reason]
-	}
-	return cmp.Or(s.Explanation, s.Reason)
-}
-
-// isBlocked reports whether a critical finding prevents the deletion of a segment.
-func isBlocked(s record.Segment) bool {
-	return strings.HasPrefix(s.Explanation, recovery.BlockedPrefix)
-}
-
-// timestampQualifiers matches the date and time in an archive log's name (TSTAMP).
-var timestampQualifiers = lazyregexp.New(`\.[DE]\d{5,7}\.T\d{7}\.`)
-
-// shortRange is like formatRange, but shortens data set names: it masks their date and
-// time, and does not repeat their leading qualifiers.
-func shortRange(first, last string) string {
-	first, last = timestampQualifiers.ReplaceAllString(first, ".**."), timestampQualifiers.ReplaceAllString(last, ".**.")
-	if first == last {
-		return first
-	}
-	return first + " .. " + strings.TrimPrefix(last, sharedQualifiers(first, last))
-}
-
-// sharedQualifiers returns the longest common prefix of a and b that ends with a dot.
-func sharedQualifiers(a, b string) string {
-	end := 0
-	for i := 0; i < min(len(a), len(b)) && a[i] == b[i]; i++ {
-		if a[i] == '.' {
-			end = i + 1
-		}
-	}
-	return a[:end]
-}
-
-// verdictComparison shows the verdicts of several policies side by side, with one row for
-// each range of segments that every policy treats alike.
-func verdictComparison(g summary.Group) table {
-	t := table{header: []string{humanize.Plural(segmentNoun(g.Plans[0].Platform)), "count"}, rightAligned: []int{1}}
-	type name struct{ manager, library, segment string }
-	verdicts := map[name][]cell{}
-	for i, plan := range g.Plans {
-		t.header, t.flexible = append(t.header, g.Label(plan)), append(t.flexible, i+2)
-		for _, s := range plan.Segments {
-			key := name{s.QueueManager, s.Library, s.Name}
-			if verdicts[key] == nil {
-				verdicts[key] = slices.Repeat(row("-"), len(g.Plans))
-			}
-			verdicts[key][i] = shortVerdict(s)
-		}
-	}
-	// Make segmentRanges split wherever any policy's verdict changes.
-	segments := slices.Clone(g.Plans[0].Segments)
-	for i, s := range segments {
-		segments[i].Explanation = fmt.Sprint(verdicts[name{s.QueueManager, s.Library, s.Name}])
-	}
-	for _, r := range summaryRanges(g.Plans[0].Platform, segments) {
-		t.rows = append(t.rows, append(row(shortRange(r.First, r.Last), formatRangeCount(r)), verdicts[name{r.QueueManager, r.Library, r.First}]...))
-	}
-	return t
-}
-
-// shortVerdict returns a segment's verdict, with the reason code if the segment stays.
-func shortVerdict(s record.Segment) cell {
-	c := styled(verdictTone(s.Verdict), s.Verdict)
-	switch kind := recovery.ParseVerdictKind(s.Verdict); {
-	case isBlocked(s):
-		c.text += " (blocked)"
-	case kind == recovery.Keep || kind == recovery.Defer:
-		c.text += " (" + strings.TrimPrefix(s.Reason, "needed-") + ")"
-	}
-	return c
-}
-
 // objectSummary has one row for each set of objects of the same kind, verdict and reason.
 // It shortens the text in objects.
 func objectSummary(objects []record.Object) table {
-	t := table{header: []string{"objects", "verdict", "details"}}
+	t := table{Header: []string{"objects", "verdict", "details"}}
 	for i, o := range objects {
 		switch {
 		case o.Kind == "structure" && o.Verdict == "yes":
@@ -314,7 +151,7 @@ func objectSummary(objects []record.Object) table {
 		if first.Reason != "" {
 			details += ": " + first.Reason
 		}
-		t.rows = append(t.rows, row(kind, label(first.Verdict), details))
+		t.Rows = append(t.Rows, row(kind, first.Verdict, details))
 	}
 	return t
 }
@@ -322,11 +159,15 @@ func objectSummary(objects []record.Object) table {
 // describeObject returns an object's name with its most important attribute.
 func describeObject(object record.Object) string {
 	name := object.Name
-	if object.Kind == "data-set" && object.Owner != "" { // each member has one per structure
-		name += "/" + object.Owner
+	if object.Kind == "data-set" { // each member has one per structure
+		name = joinTexts("/", name, object.Owner)
 	}
-	if age := describeBackupAge(object); age != "" {
-		return name + " (backup " + age + " old)"
+	if seconds, err := strconv.Atoi(object.Attributes["backup_age_seconds"]); err == nil {
+		age := time.Duration(seconds) * time.Second
+		if age < time.Hour {
+			return fmt.Sprintf("%s (backup %.0f min old)", name, age.Minutes())
+		}
+		return fmt.Sprintf("%s (backup %g h old)", name, age.Round(30*time.Minute).Hours())
 	}
 	if used := object.Attributes["used_percent"]; used != "" {
 		return name + " (" + used + "% used)"
@@ -337,12 +178,11 @@ func describeObject(object record.Object) string {
 // commandSummary lists the actions that do not handle a segment, such as backups and
 // media images.
 func commandSummary(plans []record.Target) table {
-	t := table{header: []string{"action", "outcome", "details"}}
+	t := table{Header: []string{"action", "outcome", "details"}}
 	for _, plan := range plans {
-		for _, action := range plan.Actions {
-			if state := summary.Outcome(action); !isSegmentAction(action) {
-				details := cmp.Or(action.Command, strings.Trim(action.Object+": "+action.Reason, ": "))
-				t.rows = append(t.rows, []cell{plain(string(action.Kind)), styled(outcomeTone(state), string(state)), plain(details)})
+		for _, a := range plan.Actions {
+			if !isSegmentAction(a) {
+				t.Rows = append(t.Rows, []cell{plain(string(a.Kind)), outcomeCell(a), plain(cmp.Or(a.Command, joinTexts(": ", a.Object, a.Reason)))})
 			}
 		}
 	}

@@ -1,63 +1,23 @@
 package report
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 )
 
-// indent precedes the content of a section.
-const indent = "  "
+// Dimensions of text output. Text is ASCII when it is measured, so one byte is one column.
+const (
+	indent           = "  "
+	gutter           = "  " // between the columns of a table
+	minFlexibleWidth = 14
+	maxFixedWidth    = 46 // fits a quoted z/OS data set name
+)
 
-// renderText renders a document as plain ASCII. A line exceeds the width only if a single
-// word does.
-func renderText(d document, options Options) string {
-	p := &textPrinter{width: options.width(), colour: options.Colour}
-	for i, block := range d.blocks {
-		if i > 0 && p.needsBlankLine(d.blocks[i-1], block) {
-			p.out.WriteByte('\n')
-		}
-		switch b := block.(type) {
-		case heading:
-			p.printHeading(b)
-		case paragraph:
-			p.printParagraph(b.cell)
-		case line:
-			p.printLines([]string{p.colorize(plaintext.ASCII(b.text), b.tone)})
-		case command:
-			p.printLines([]string{plaintext.EscapeControl(b.text)})
-		case sectionBreak:
-			p.prefix = ""
-			p.out.WriteByte('\n')
-		case list:
-			p.printList(b)
-		case table:
-			p.printTable(b)
-		case propertyList:
-			p.printProperties(b)
-		case figure:
-			p.printLines(b.lines)
-		}
-	}
-	return p.out.String()
-}
+var ansiCodes = map[tone]string{toneGood: "32", toneWarning: "33", toneError: "1;31", toneDim: "2"}
 
-// needsBlankLine reports whether a blank line must separate block from the previous
-// block. One is needed between two tables, and between an unindented table and a
-// paragraph.
-func (p *textPrinter) needsBlankLine(previous, block any) bool {
-	_, afterTable := previous.(table)
-	switch block.(type) {
-	case table:
-		return afterTable
-	case paragraph:
-		return afterTable && p.prefix == ""
-	default:
-		return false
-	}
-}
-
-// textPrinter writes the blocks of a [document] as wrapped, indented text.
+// textPrinter writes a [document] as wrapped, indented text.
 type textPrinter struct {
 	out    strings.Builder
 	width  int
@@ -65,109 +25,200 @@ type textPrinter struct {
 	prefix string // current indentation
 }
 
-func (p *textPrinter) printLines(lines []string) {
-	for _, l := range lines {
-		p.out.WriteString(strings.TrimRight(p.prefix+l, " ") + "\n")
-	}
-}
-
-func (p *textPrinter) printHeading(h heading) {
-	p.prefix = ""
-	text := plaintext.Wrap(plaintext.ASCII(h.text), p.width)
-	if h.level == 1 {
-		longest := 0
-		for _, l := range strings.Split(text, "\n") {
-			longest = max(longest, len(l))
+// renderText renders a document as plain text. Words are never split, so a long one can
+// exceed the width.
+func renderText(d document, options Options) string {
+	p := &textPrinter{width: options.width(), colour: options.Colour}
+	for i, b := range d {
+		if i > 0 && d[i-1].Kind == tableBlock && (b.Kind == tableBlock || b.Kind == paragraphBlock) {
+			p.out.WriteByte('\n')
 		}
-		text += "\n" + strings.Repeat("=", longest)
-	}
-	p.out.WriteString("\n" + text + "\n")
-	if h.level > 1 {
-		p.prefix = indent
-	}
-}
-
-func (p *textPrinter) printParagraph(c cell) {
-	text := plaintext.Wrap(plaintext.ASCII(c.text), p.width-len(p.prefix))
-	for _, l := range strings.Split(text, "\n") {
-		p.printLines([]string{p.colorize(l, c.tone)})
-	}
-}
-
-// printList writes a bulleted list. Each cell of an item starts a new line, and only the
-// item's first line has a bullet.
-func (p *textPrinter) printList(l list) {
-	for _, item := range l.items {
-		for i, c := range item {
-			lead := "  "
-			if i == 0 {
-				lead = "* "
+		switch b.Kind {
+		case headingBlock:
+			p.prefix = ""
+			p.printLine("")
+			p.printWrapped("", b.cell)
+			p.printLine(strings.Repeat("=", min(len(plaintext.ASCII(b.Text)), p.width)))
+		case subheadingBlock:
+			p.prefix = ""
+			p.printLine("")
+			p.printWrapped("", b.cell)
+			p.prefix = indent
+		case paragraphBlock:
+			p.printWrapped("", b.cell)
+		case lineBlock:
+			p.printLine(p.colorize(plaintext.ASCII(b.Text), b.Tone))
+		case codeBlock:
+			for _, line := range b.Lines {
+				p.printLine(plaintext.EscapeControl(line))
 			}
-			for _, text := range strings.Split(plaintext.Wrap(plaintext.ASCII(c.text), p.width-len(p.prefix)-2), "\n") {
-				p.printLines([]string{lead + p.colorize(text, c.tone)})
-				lead = "  "
-			}
+		case breakBlock:
+			p.prefix = ""
+			p.printLine("")
+		case listBlock:
+			p.printList(b.Items)
+		case tableBlock:
+			p.printTable(b.Table)
+		default: // HTML only
 		}
 	}
+	return p.out.String()
 }
 
-// colorize adds the colour for a tone, such as warning or error, to text that is already
-// converted to ASCII and wrapped.
+func (p *textPrinter) printLine(line string) {
+	p.out.WriteString(strings.TrimRight(p.prefix+line, " ") + "\n")
+}
+
+// printWrapped writes a cell after lead, and indents its further lines as far.
+func (p *textPrinter) printWrapped(lead string, c cell) {
+	for _, line := range wrap(plaintext.ASCII(c.Text), p.width-len(p.prefix)-len(lead)) {
+		p.printLine(lead + p.colorize(line, c.Tone))
+		lead = strings.Repeat(" ", len(lead))
+	}
+}
+
+func (p *textPrinter) printList(items [][]cell) {
+	for _, item := range items {
+		lead := "* "
+		for _, c := range item {
+			p.printWrapped(lead, c)
+			lead = "  "
+		}
+	}
+}
+
+func wrap(text string, width int) []string { return strings.Split(plaintext.Wrap(text, width), "\n") }
+
 func (p *textPrinter) colorize(text string, t tone) string {
-	// These are the ANSI codes for green, yellow, bold red and dim.
-	codes := map[tone]string{toneGood: "32", toneWarning: "33", toneError: "1;31", toneDim: "2"}
-	if !p.colour || codes[t] == "" || text == "" {
+	if !p.colour || t == toneNormal || text == "" {
 		return text
 	}
-	start, reset := "\x1b["+codes[t]+"m", "\x1b[0m"
-	return start + strings.ReplaceAll(text, "\n", reset+"\n"+start) + reset
+	return "\x1b[" + ansiCodes[t] + "m" + text + "\x1b[0m"
 }
 
-// printProperties writes a property list. Properties that fit in half a line are arranged
-// in two columns, which are read downwards. Longer properties follow below them.
-func (p *textPrinter) printProperties(props propertyList) {
-	p.printParagraph(plain(props.title))
-	outer := p.prefix
-	p.prefix += indent
-	defer func() { p.prefix = outer }()
-
-	lineWidth, valueColumn := p.width-len(p.prefix), 0
-	for _, prop := range props.properties {
-		valueColumn = max(valueColumn, len(plaintext.ASCII(prop.name))+gutter)
+// printTable writes a table without borders, so that command-line tools can extract its
+// columns. If it is too wide even with wrapped cells, as when a row has two z/OS data set
+// names, each row becomes a list of names and values.
+func (p *textPrinter) printTable(t table) {
+	var rows [][]cell
+	if len(t.Header) > 0 {
+		rows = append(rows, row(t.Header...))
 	}
-	var short, long []string
-	for _, prop := range props.properties {
-		lines := formatProperty(plaintext.ASCII(prop.name), plaintext.ASCII(prop.value), valueColumn, lineWidth)
-		if len(lines) == 1 && len(lines[0])+gutter <= lineWidth/2 {
-			short = append(short, lines[0])
-		} else {
-			long = append(long, lines...)
+	for _, cells := range t.Rows {
+		rows = append(rows, slices.Clone(cells))
+	}
+	for r, cells := range rows {
+		for i := range cells {
+			text := cells[i].Text
+			if r == 0 && len(t.Header) > 0 {
+				text = strings.ToUpper(text)
+			}
+			cells[i].Text = plaintext.ASCII(text)
 		}
 	}
-	left, right := short[:(len(short)+1)/2], short[(len(short)+1)/2:]
-	for i := range right {
-		left[i] = appendAt(left[i], lineWidth/2, right[i])
-	}
-	p.printLines(left)
-	p.printLines(long)
-}
-
-// formatProperty returns the lines of a property with the value starting at column. If a
-// word of the value does not fit there, the value goes below the name.
-func formatProperty(name, value string, column, width int) []string {
-	lines := strings.Split(plaintext.Wrap(value, width-column), "\n")
-	lead := name
-	for i, l := range lines {
-		if column+len(l) > width {
-			below := strings.ReplaceAll("\n"+plaintext.Wrap(value, width-len(indent)), "\n", "\n"+indent)
-			return strings.Split(name+below, "\n")
+	limits := p.columnLimits(t, rows)
+	widths, total := make([]int, len(limits)), len(p.prefix)-len(gutter)
+	for i, limit := range limits {
+		for _, cells := range rows {
+			for _, line := range wrap(cells[i].Text, limit) {
+				widths[i] = max(widths[i], len(line))
+			}
 		}
-		lines[i], lead = appendAt(lead, column, l), ""
+		total += widths[i] + len(gutter)
 	}
-	return lines
+	if total > p.width && !t.noWrap && len(t.Header) > 0 {
+		p.printRowsAsLists(t)
+		return
+	}
+	for _, cells := range rows {
+		p.printRow(cells, limits, widths, t.Numeric)
+	}
 }
 
-// appendAt pads line with spaces up to column and appends text.
-func appendAt(line string, column int, text string) string {
-	return line + strings.Repeat(" ", column-len(line)) + text
+// printRow writes a row on as many lines as its cells need when wrapped to limits.
+func (p *textPrinter) printRow(cells []cell, limits, widths []int, numeric map[int]bool) {
+	columns, height := make([][]string, len(cells)), 0
+	for i, c := range cells {
+		columns[i] = wrap(c.Text, limits[i])
+		height = max(height, len(columns[i]))
+	}
+	for n := range height {
+		parts := make([]string, len(cells))
+		for i, lines := range columns {
+			text := ""
+			if n < len(lines) {
+				text = lines[n]
+			}
+			padding := strings.Repeat(" ", widths[i]-len(text))
+			if parts[i] = p.colorize(text, cells[i].Tone); numeric[i] {
+				parts[i] = padding + parts[i]
+			} else {
+				parts[i] += padding
+			}
+		}
+		p.printLine(strings.Join(parts, gutter))
+	}
+}
+
+func (p *textPrinter) printRowsAsLists(t table) {
+	var items [][]cell
+	for _, cells := range t.Rows {
+		var item []cell
+		for i, c := range cells {
+			item = append(item, styled(c.Tone, t.Header[i]+": "+c.Text))
+		}
+		items = append(items, item)
+	}
+	p.printList(items)
+}
+
+// columnLimits returns the maximum width of each column. A fixed column gets the width of
+// its widest cell, and the flexible columns share the remaining width. If that is too
+// narrow for their words, the fixed columns are narrowed and wrapped too.
+func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
+	limits, longestWords := make([]int, len(rows[0])), make([]int, len(rows[0]))
+	for _, cells := range rows {
+		for i, c := range cells {
+			limits[i] = max(limits[i], len(c.Text))
+			for word := range strings.FieldsSeq(c.Text) {
+				longestWords[i] = max(longestWords[i], len(word))
+			}
+		}
+	}
+	if t.noWrap {
+		return limits
+	}
+	flexible := t.flexible
+	if len(flexible) == 0 {
+		flexible = []int{len(limits) - 1}
+	}
+	remaining, minWidth := p.width-len(p.prefix)-len(gutter)*(len(limits)-1), minFlexibleWidth
+	for i := range limits {
+		if limits[i] = min(limits[i], maxFixedWidth); slices.Contains(flexible, i) {
+			minWidth, limits[i] = max(minWidth, min(longestWords[i], 2*minFlexibleWidth)), 0
+		}
+		remaining -= limits[i]
+	}
+	for remaining < minWidth*len(flexible) && shrinkWidest(limits, longestWords) {
+		remaining++
+	}
+	for _, i := range flexible {
+		limits[i] = max(remaining/len(flexible), minWidth)
+	}
+	return limits
+}
+
+// shrinkWidest narrows by one the widest column that is wider than its longest word. It
+// reports whether there was such a column.
+func shrinkWidest(limits, longestWords []int) bool {
+	widest := -1
+	for i, limit := range limits {
+		if limit > longestWords[i] && (widest < 0 || limit > limits[widest]) {
+			widest = i
+		}
+	}
+	if widest >= 0 {
+		limits[widest]--
+	}
+	return widest >= 0
 }

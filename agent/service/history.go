@@ -103,21 +103,6 @@ func (s *Service) RunRecord(ctx context.Context, id string) (result record.Recor
 	return result, err
 }
 
-// PreviousRuns returns the runs with which to compare rec; see
-// [ledger.Ledger.PreviousRuns]. It returns none if there is no ledger.
-func (s *Service) PreviousRuns(ctx context.Context, rec record.Record) (runs []record.Record, err error) {
-	if len(rec.Run.Transcripts) > 0 {
-		s = s.withoutSimulatorState()
-	}
-	err = s.readLedger(ctx, func(l *ledger.Ledger, _ string) (err error) {
-		if l != nil {
-			runs, err = l.PreviousRuns(ctx, rec)
-		}
-		return err
-	})
-	return runs, err
-}
-
 func newRunSummary(r ledger.Summary) RunSummary {
 	summary := RunSummary{
 		ID: r.ID, Mode: r.Mode, DryRun: r.DryRun, Started: r.Started, Finished: r.Finished, Outcome: r.Outcome, Host: r.Host,

@@ -210,7 +210,6 @@ func (h *handler) runReport(r *http.Request) (runReport, error) {
 	if t := rec.Targets; len(t) > 0 && !slices.ContainsFunc(t, func(other record.Target) bool { return other.Name != t[0].Name }) {
 		options.Links[1] = report.Link{Text: t[0].Name, URL: targetURL(t[0].Name)}
 	}
-	options.Previous.Runs, options.Previous.Err = h.daemon.Ledger().PreviousRuns(r.Context(), rec)
 	return runReport{rec, options}, nil
 }
 

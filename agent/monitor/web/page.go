@@ -79,7 +79,7 @@ func writeReport(w http.ResponseWriter, r runReport) error {
 }
 
 // badge is the data of the report's template "badge".
-type badge struct{ Text, Class string }
+type badge struct{ Text, Tone string }
 
 // newBadge accepts a [daemon.Health], the outcome of a run, or the state of an agent.
 func newBadge(status any) badge {
@@ -87,14 +87,14 @@ func newBadge(status any) badge {
 	if !ok {
 		text = string(status.(daemon.Health))
 	}
-	b := badge{Text: strings.ReplaceAll(text, "-", " "), Class: "dim"}
+	b := badge{Text: strings.ReplaceAll(text, "-", " "), Tone: "dim"}
 	switch status {
 	case daemon.HealthOK, run.Applied, ledger.AgentRunning:
-		b.Class = "good"
+		b.Tone = "good"
 	case daemon.HealthOverdue, daemon.HealthWarning, run.Partial, run.Interrupted:
-		b.Class = "warn"
+		b.Tone = "warn"
 	case daemon.HealthFailed, daemon.HealthCritical, run.Failed, ledger.AgentLost:
-		b.Class = "bad"
+		b.Tone = "bad"
 	}
 	return b
 }
@@ -129,7 +129,7 @@ func (d fleetData) WorstClass() string {
 	if i < 0 {
 		return ""
 	}
-	return newBadge(daemon.Healths[i]).Class
+	return newBadge(daemon.Healths[i]).Tone
 }
 
 // CountAgents returns the number of agents in a state.

@@ -64,7 +64,7 @@ var verdictStyles = map[recovery.VerdictKind]Style{
 	recovery.Delete:        {"delete", "eligible for deletion"},
 	recovery.ArchiveDelete: {"archive-delete", "archive, then delete"},
 	recovery.Archive:       {"archive", "archive and keep"},
-	recovery.Defer:      {"defer", "deletion deferred"},
+	recovery.Defer:         {"defer", "deletion deferred"},
 	recovery.Archived:      {"archived", "required, in store only"},
 	recovery.Lost:          {"lost", "required but missing"},
 }

@@ -6,11 +6,10 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 )
 
-// These tests use fixture.SharingGroup. Its Targets[0] has two structure backups
+// These tests use testdata/group.json. Its Targets[0] has two structure backups
 // followed by two ARCHIVE LOG commands, and its Targets[1] deletes two archive logs.
 
 // inStreamData returns the lines of a JCL script that are neither JCL statements nor
@@ -30,7 +29,7 @@ func countJobs(text string) int { return strings.Count(text, " JOB (") }
 // Every line is non-empty and fits the JCL width. All in-stream data, which starts after
 // "DD *", is terminated by "/*".
 func TestJCLWellFormed(t *testing.T) {
-	text := Render(fixture.SharingGroup(), testBanner)
+	text := Render(loadRecord(t, "group"), testBanner)
 	inData := false
 	for _, l := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
 		if len(l) > jclWidth || l == "" || l != plaintext.ASCII(l) {
@@ -60,7 +59,7 @@ func TestJCLWellFormed(t *testing.T) {
 
 // Backups are asynchronous, so an action that depends on one starts a new job.
 func TestJCLNewJobAfterBackup(t *testing.T) {
-	r := fixture.SharingGroup()
+	r := loadRecord(t, "group")
 	r.Targets = r.Targets[:1]
 	text := Render(r, testBanner)
 	if countJobs(text) != 3 { // one for each of the two backups, and one for the ARCHIVE LOG commands
@@ -83,7 +82,7 @@ func TestJCLNewJobAfterBackup(t *testing.T) {
 // Backups that do not depend on each other share one job, with a pause between them.
 // Their steps have no COND parameter, so a rejected backup does not block the others.
 func TestJCLStaggersBackups(t *testing.T) {
-	r := fixture.SharingGroup()
+	r := loadRecord(t, "group")
 	r.Targets = r.Targets[:1]
 	actions := r.Targets[0].Actions[:2]
 	for i := range actions {
@@ -116,7 +115,7 @@ func TestJCLBlocksUnsafeActions(t *testing.T) {
 		"command is not for z/OS":              func(a *record.Action) { a.Language = "CL" },
 		"action is already done":               func(a *record.Action) { a.Outcome = "done" },
 	} {
-		r := fixture.SharingGroup()
+		r := loadRecord(t, "group")
 		r.Targets = r.Targets[:1]
 		r.Targets[0].Actions = r.Targets[0].Actions[:1]
 		change(&r.Targets[0].Actions[0])
@@ -129,7 +128,7 @@ func TestJCLBlocksUnsafeActions(t *testing.T) {
 // A long MQSC command is continued on a second line with +. The first line of in-stream
 // data is the COMMAND statement for CSQUTIL.
 func TestJCLFoldsLongCommands(t *testing.T) {
-	r := fixture.SharingGroup()
+	r := loadRecord(t, "group")
 	r.Targets = r.Targets[:1]
 	a := &r.Targets[0].Actions[0]
 	r.Targets[0].Actions = r.Targets[0].Actions[:1]
@@ -142,7 +141,7 @@ func TestJCLFoldsLongCommands(t *testing.T) {
 
 // A new job starts every maxJobSteps (200) steps, so 450 deletes need three jobs.
 func TestJCLStepLimit(t *testing.T) {
-	r := fixture.SharingGroup()
+	r := loadRecord(t, "group")
 	archive := r.Targets[1]
 	first := archive.Actions[0]
 	archive.Actions = nil
@@ -160,7 +159,7 @@ func TestJCLStepLimit(t *testing.T) {
 // Each HMIGRATE command, which moves an archive log to cheaper storage, is a separate TSO
 // step (program IKJEFT1A) with its own return code.
 func TestJCLMigrateSteps(t *testing.T) {
-	r := fixture.SharingGroup()
+	r := loadRecord(t, "group")
 	r.Targets = r.Targets[1:]
 	for i := range r.Targets[0].Actions {
 		a := &r.Targets[0].Actions[i]

@@ -59,9 +59,9 @@ func Render(rec record.Record, banner string) string {
 func planBlocker(g summary.Group, plan record.Target) string {
 	switch {
 	case plan.Error != "":
-		return summary.FailureLabel(plan) + ": " + plan.Error
-	case summary.CountCritical(plan) > 0 && !isRemedial(plan):
-		return "Critical findings block deletion on this target. All commands below are commented out."
+		return "The task failed: " + plan.Error
+	case summary.IsBlocked(plan) && !isRemedial(plan):
+		return "Findings block deletion on this target. All commands below are commented out."
 	case g.HasAlternatives():
 		return "Several policies were planned for this target. Their plans are mutually exclusive, so " +
 			"all commands are commented out. Generate the script again for a single policy."

@@ -1,6 +1,8 @@
 package script
 
 import (
+	"encoding/json"
+	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -10,14 +12,45 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 const testBanner = "DRY RUN"
+
+func loadRecord(t *testing.T, name string) (rec record.Record) {
+	t.Helper()
+	data, err := os.ReadFile("testdata/" + name + ".json")
+	if err == nil {
+		err = json.Unmarshal(data, &rec)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rec
+}
+
+// hostileRecord generates a record whose strings try to end a comment or inject a command.
+func hostileRecord(t *rapid.T) record.Record {
+	fragment := rapid.SampledFrom([]string{"\x1b[2J", "\r\n", "\n", "\u202e", "*/", "/*", "|", "`", "';", "\xff", "\u2028", "é", "+", "-", "AMQA000001", " ", "0", "\x00"})
+	text := func() string { return strings.Join(rapid.SliceOfN(fragment, 0, 5).Draw(t, "text"), "") }
+	oneOf := func(values ...string) string { return rapid.SampledFrom(values).Draw(t, "value") }
+	return record.Record{DryRun: true, Targets: []record.Target{{
+		Name: text(), Platform: oneOf("ibmi", "multiplatforms", "zos", "other"), Policy: text(), Task: text(), Plugin: text(),
+		Strategy: text(), Observed: text(), Error: oneOf("", "", "", "\x1b"), Unanswered: []string{text()},
+		Recovery: record.Recovery{Media: &record.Point{Kind: text(), Segment: text(), Position: text(), Source: text()}},
+		Segments: []record.Segment{{Name: text()}},
+		Objects:  []record.Object{{Name: text(), Attributes: map[string]string{"recover_command": text()}}},
+		Findings: []finding.Finding{{Severity: finding.Critical, BlocksDeletion: rapid.Bool().Draw(t, "blocks"), Code: finding.Code(text()), Message: text()}},
+		Actions: []record.Action{{
+			ID: text(), Kind: sdk.Kind(oneOf("delete", "archive", "custom")), Object: text(), Language: oneOf("CL", "MQSC", "CTL", ""),
+			Command: "DLTJRNRCV " + text(), Reason: text(), Outcome: sdk.State(oneOf("planned", "done")), Evidence: text(),
+		}},
+	}}}
+}
 
 // commandLines returns the lines of a CL script that are not comments.
 func commandLines(text string) []string {
@@ -31,9 +64,9 @@ func commandLines(text string) []string {
 }
 
 // The script for an IBM i plan consists of the CL commands that delete the two eligible
-// receivers. Figure1 is the basic sample plan, with six receivers.
+// receivers.
 func TestCLScript(t *testing.T) {
-	got := commandLines(Render(fixture.Figure1(), testBanner))
+	got := commandLines(Render(loadRecord(t, "receivers"), testBanner))
 	want := []string{
 		"DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*NONE)",
 		"DLTJRNRCV JRNRCV(QMORDERS/AMQA000002) DLTOPT(*NONE)",
@@ -47,13 +80,15 @@ func TestCLScript(t *testing.T) {
 // depends on it. No case may leave a command in the script.
 func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 	modified := func(modify func(*record.Target)) record.Record {
-		r := fixture.Figure1()
+		r := loadRecord(t, "receivers")
 		modify(&r.Targets[0])
 		return r
 	}
+	alternatives := loadRecord(t, "receivers")
+	alternatives.Targets = append(alternatives.Targets, alternatives.Targets[0])
+	alternatives.Targets[1].Policy = "other"
 	for name, r := range map[string]record.Record{
-		// alternative plans for one target
-		"several policies": fixture.ThreePolicies(),
+		"several policies": alternatives,
 		"a critical finding": modified(func(t *record.Target) {
 			t.Findings = []finding.Finding{finding.New(finding.RecoveryPointMissing, "AMQ7462 is not known.")}
 		}),
@@ -81,7 +116,7 @@ func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 // The save (SAVOBJ) of a receiver precedes its delete (DLTJRNRCV), even if the plan lists
 // them in reverse order.
 func TestScriptSavesFirst(t *testing.T) {
-	r := fixture.Archived()
+	r := loadRecord(t, "archived")
 	actions := r.Targets[0].Actions
 	slices.Reverse(actions)
 	got := commandLines(Render(r, testBanner))
@@ -187,7 +222,7 @@ func FuzzCommentAndFold(f *testing.F) {
 // Untrusted text cannot escape from a comment or add a line to a script.
 func TestUntrustedTextCannotInject(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r := fixture.Hostile(t)
+		r := hostileRecord(t)
 		checkScript(t, Render(r, testBanner), r.Targets[0])
 	})
 }
@@ -220,7 +255,7 @@ func checkScript(t *rapid.T, text string, target record.Target) {
 			t.Fatalf("neither comment nor statement: %q", l)
 		}
 	}
-	if commandCount > 0 && (commandCount > 1 || summary.CountCritical(target) > 0 || target.Error != "") {
+	if commandCount > 0 && (commandCount > 1 || summary.IsBlocked(target) || target.Error != "") {
 		t.Fatalf("the script has %d statements, want at most one, and none in a blocked plan", commandCount)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -84,7 +83,7 @@ func (e shellEnv) plan() record.Target {
 func (e shellEnv) run(target record.Target) (string, error) {
 	e.t.Helper()
 	file := filepath.Join(e.dir, "script")
-	if err := os.WriteFile(file, []byte(Render(fixture.NewRecord(target), testBanner)), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(Render(record.Record{DryRun: true, Targets: []record.Target{target}}, testBanner)), 0o600); err != nil {
 		e.t.Fatal(err)
 	}
 	if output, err := exec.CommandContext(e.t.Context(), "sh", "-n", file).CombinedOutput(); err != nil {
@@ -182,7 +181,7 @@ func TestShellScriptDoesNotArchive(t *testing.T) {
 			if input, err := os.ReadFile(filepath.Join(e.binDir, "input")); err == nil {
 				t.Errorf("unexpected runmqsc input %s", input)
 			}
-			if text := Render(fixture.NewRecord(target), testBanner); !strings.Contains(strings.ReplaceAll(text, "\n# ", " "), "mqhk run --apply") {
+			if text := Render(record.Record{DryRun: true, Targets: []record.Target{target}}, testBanner); !strings.Contains(strings.ReplaceAll(text, "\n# ", " "), "mqhk run --apply") {
 				t.Errorf("the script does not recommend mqhk run --apply:\n%s", text)
 			}
 		})

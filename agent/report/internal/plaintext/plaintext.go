@@ -1,4 +1,4 @@
-// Package plaintext escapes, truncates and wraps text for reports.
+// Package plaintext escapes and wraps text for reports.
 //
 // Names and messages come from target systems, files and plugins and are not
 // trusted. Terminal escapes, carriage returns and bidirectional controls are replaced
@@ -49,15 +49,6 @@ func escapeRunes(text string, isAllowed func(rune) bool) string {
 		i += size
 	}
 	return out.String()
-}
-
-// TruncateLeft shortens a name to width columns by replacing its start with "..". It
-// keeps the end, which is the part that distinguishes consecutive segments.
-func TruncateLeft(name string, width int) string {
-	if len(name) <= width {
-		return name
-	}
-	return ".." + name[len(name)-width+2:]
 }
 
 // Wrap breaks ASCII text at spaces into lines of at most width columns. A longer word is

@@ -4,6 +4,7 @@ package summary
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -53,16 +54,9 @@ func (g Group) Label(plan record.Target) string {
 	return name
 }
 
-// CountCritical returns the number of critical findings of a target. A single critical
-// finding blocks all deletion on the target.
-func CountCritical(target record.Target) int {
-	n := 0
-	for _, f := range target.Findings {
-		if f.Severity >= finding.Critical {
-			n++
-		}
-	}
-	return n
+// IsBlocked reports whether a finding blocks all deletion in a plan.
+func IsBlocked(target record.Target) bool {
+	return slices.ContainsFunc(target.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
 }
 
 // HasNoLog reports whether a plan is about objects other than log segments, such as the
@@ -105,26 +99,6 @@ func RecoveryPoints(target record.Target) []NamedPoint {
 		}
 	}
 	return points
-}
-
-// FailureLabel returns a short description of why a task failed on a target.
-func FailureLabel(target record.Target) string {
-	switch target.Failure {
-	case "", "plugin":
-		return "NO PLAN, plugin " + target.Plugin + " failed"
-	case "connection":
-		return "CONNECTION FAILED"
-	case "authentication":
-		return "AUTHENTICATION FAILED"
-	case "claimed":
-		return "SKIPPED, locked by another agent"
-	case "interrupted":
-		return "NOT STARTED"
-	case "plan-refused":
-		return "SAVED PLAN REJECTED"
-	default:
-		return "ABORTED"
-	}
 }
 
 // Outcome returns the state of an action, which is Planned if none was recorded.

@@ -104,7 +104,7 @@ func (ct *crashTest) killApply(n int) {
 // writes its report.
 func TestBrokenPipe(t *testing.T) {
 	ct := newCrashTest(newFixture(t, "images", 1))
-	plan := []string{"plan", "--policy", "images", "--policy", "saves", "--policy", "least", "-vv"}
+	plan := []string{"plan", "--policy", "images", "--policy", "saves", "--policy", "least", "-v"}
 	for _, test := range []struct {
 		name        string
 		args        []string

@@ -44,9 +44,9 @@ func addNoRateLimitFlag(cmd *cobra.Command, selection *service.Selection) {
 	cmd.Flags().BoolVar(&selection.NoRateLimit, "no-limit", false, "ignore the rate limits of the stores when saving")
 }
 
-// addDetailFlag adds --verbose to a command that prints a report.
-func addDetailFlag(cmd *cobra.Command, detail *report.Detail) {
-	cmd.Flags().CountVarP((*int)(detail), "verbose", "v", "show the details of each target; -vv also lists every segment and action")
+// addVerboseFlag adds --verbose to a command that prints a report.
+func addVerboseFlag(cmd *cobra.Command, verbose *bool) {
+	cmd.Flags().BoolVarP(verbose, "verbose", "v", false, "show all findings and the details of each target")
 }
 
 // invocation describes a plan or run command to the report, which suggests the next one.

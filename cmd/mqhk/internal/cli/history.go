@@ -27,7 +27,7 @@ type historyOptions struct {
 	since   string
 	outcome string
 	limit   int
-	detail  report.Detail
+	verbose bool
 }
 
 func (a *app) historyCommand() *cobra.Command {
@@ -52,7 +52,7 @@ report of that run, in any --format. A run ID begins with the start time in UTC.
 	cmd.Flags().StringVar(&opts.since, "since", "", "list only runs started since `TIME`, such as 7d (ago) or 2026-05-28T00:00:00+02:00")
 	cmd.Flags().StringVar(&opts.outcome, "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
 	cmd.Flags().IntVar(&opts.limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all")
-	addDetailFlag(cmd, &opts.detail)
+	addVerboseFlag(cmd, &opts.verbose)
 	cmd.AddCommand(a.historyVerifyCommand(), a.historyAcceptCommand(), a.historyImportCommand())
 	return cmd
 }
@@ -68,14 +68,14 @@ func (a *app) historyShow(ctx context.Context, id string, opts historyOptions) e
 		return err
 	}
 	if record.Run.Mode == service.RestoreMode && format == report.Text {
-		return a.PrintText(record, func(out *cliutil.Text) { writeRestoreRecord(out, record, opts.detail > report.Summary) })
+		return a.PrintText(record, func(out *cliutil.Text) { writeRestoreRecord(out, record, opts.verbose) })
 	}
 	if opts.target != "" {
 		if record = record.Only(opts.target); len(record.Targets) == 0 && len(record.Run.Skipped) == 0 {
 			return cliutil.Usagef("run %s has no target %q; omit --target to see its targets", id, opts.target)
 		}
 	}
-	return a.WriteReport(ctx, record, report.Options{Format: format, Detail: opts.detail, Invocation: report.Invocation{Command: "history"}})
+	return a.WriteReport(record, report.Options{Format: format, Verbose: opts.verbose, Invocation: report.Invocation{Command: "history"}})
 }
 
 func (a *app) historyList(ctx context.Context, opts historyOptions) error {

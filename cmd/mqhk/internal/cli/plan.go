@@ -21,7 +21,7 @@ import (
 type planOptions struct {
 	service.Selection
 	output           string
-	detail           report.Detail
+	verbose          bool
 	detailedExitCode bool
 	failOn           string
 	need             string
@@ -53,7 +53,7 @@ are suggestions and are not part of the plan.`,
 	a.addSelectionFlags(cmd, &opts.Selection)
 	addNoRateLimitFlag(cmd, &opts.Selection)
 	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "save the plan to `FILE` for mqhk run --plan; the file must not exist")
-	addDetailFlag(cmd, &opts.detail)
+	addVerboseFlag(cmd, &opts.verbose)
 	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with status 2 if the plan has actions")
 	cmd.Flags().StringVar(&opts.need, "need", "", "show ways to free `SIZE`, such as 20GiB, and the effect of each on recovery")
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
@@ -83,11 +83,11 @@ func (a *app) plan(ctx context.Context, opts planOptions) error {
 	if format == report.Script {
 		a.warnIfStale(record)
 	}
-	options := report.Options{Format: format, Detail: opts.detail, Invocation: invocation("plan", opts.Selection, "")}
+	options := report.Options{Format: format, Verbose: opts.verbose, Invocation: invocation("plan", opts.Selection, "")}
 	if err == nil {
 		options.Invocation.SavedPlan = opts.output
 	}
-	if writeErr := a.WriteReport(ctx, record, options); writeErr != nil {
+	if writeErr := a.WriteReport(record, options); writeErr != nil {
 		return writeErr
 	}
 	// The record decides the exit code if Plan returned no error. It also does so if it

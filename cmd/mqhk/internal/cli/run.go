@@ -16,8 +16,8 @@ import (
 // runOptions holds the flags of mqhk run.
 type runOptions struct {
 	service.RunRequest
-	detail report.Detail
-	failOn string
+	verbose bool
+	failOn  string
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -49,7 +49,7 @@ A signal stops the run after the current action. See docs/going-live.md.`,
 	addNoRateLimitFlag(cmd, &opts.Selection)
 	cmd.Flags().BoolVar(&opts.Apply, "apply", false, "perform the planned actions, including deletions")
 	cmd.Flags().StringVar(&opts.PlanFile, "plan", "", "check the plan that mqhk plan -o saved in `FILE`, or with --apply apply it (once only)")
-	addDetailFlag(cmd, &opts.detail)
+	addVerboseFlag(cmd, &opts.verbose)
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
 	cmd.Flags().DurationVar(&opts.Lease, "lease", 0, "how long the lease on a target lasts without renewal, at least 1s (default 2m)")
 	_ = cmd.Flags().MarkHidden("lease") // the flag is for tests; MarkHidden fails only for an unknown flag
@@ -68,9 +68,9 @@ func (a *app) run(ctx context.Context, opts runOptions) error {
 	if err != nil && len(record.Targets) == 0 {
 		return err
 	}
-	options := report.Options{Format: format, Detail: opts.detail, Invocation: invocation("run", opts.Selection, opts.PlanFile)}
+	options := report.Options{Format: format, Verbose: opts.verbose, Invocation: invocation("run", opts.Selection, opts.PlanFile)}
 	// The report is written even after an interruption, to show what was done.
-	return cmp.Or(a.WriteReport(ctx, record, options), err, runExitError(record, opts.failOn))
+	return cmp.Or(a.WriteReport(record, options), err, runExitError(record, opts.failOn))
 }
 
 // runExitError returns the error that sets the exit code of a run. The first case that

@@ -4,7 +4,6 @@ package cliutil
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -166,8 +165,8 @@ func (a *App) PrintJSON(value any) error {
 }
 
 // WriteReport writes the report of a plan or run to standard output. It adds the
-// properties of the terminal, the global flags and, for HTML, the earlier runs to options.
-func (a *App) WriteReport(ctx context.Context, result record.Record, options report.Options) error {
+// properties of the terminal and the global flags to options.
+func (a *App) WriteReport(result record.Record, options report.Options) error {
 	setGCPercent(defaultGCPercent) // undo the tuning in gc.go: the plugins have exited, so memory is no longer scarce
 	options.Colour, options.Width = UseColor(a.Stdout), min(terminalWidth(a.Stdout), 160)
 	if a.ConfigPath != "" {
@@ -175,9 +174,6 @@ func (a *App) WriteReport(ctx context.Context, result record.Record, options rep
 	}
 	if a.StateDir != "" {
 		options.Invocation.Global = append(options.Invocation.Global, "--state", a.StateDir)
-	}
-	if options.Format == report.HTML {
-		options.Previous.Runs, options.Previous.Err = a.Service().PreviousRuns(ctx, result)
 	}
 	if err := report.Write(a.Stdout, result, options); err != nil {
 		return Failed(fmt.Errorf("writing the report: %w", err))

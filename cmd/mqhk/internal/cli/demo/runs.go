@@ -57,7 +57,7 @@ func formatRunLine(when, target, plugin, result string) string {
 func (s *session) printRun(scheduled daemon.ScheduledRun, record record.Record) error {
 	name := scheduled.At.Format("2006-01-02-1504-") + scheduled.Task.Policy.Tasks[0].Name + ".txt"
 	var fullReport strings.Builder
-	if err := report.Write(&fullReport, record, report.Options{Format: report.Text, Detail: report.Details}); err != nil {
+	if err := report.Write(&fullReport, record, report.Options{Format: report.Text, Verbose: true}); err != nil {
 		return err
 	}
 	if err := s.write(fullReport.String(), reportsDir, name); err != nil {

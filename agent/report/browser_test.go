@@ -1,0 +1,41 @@
+package report
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/internal/testutil/browser"
+)
+
+// The tab fails the test if the page loads another file or violates its security policy.
+func TestBrowser(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "report.html")
+	b := browser.Start(t, "file://"+file)
+	open := func(rec record.Record) {
+		b.Check(os.WriteFile(file, []byte(render(t, rec, Options{Format: HTML})), 0o600))
+		b.Do(chromedp.Navigate("file://" + file))
+	}
+	const listed = `shown("#fleet tbody a").map((e) => e.textContent)`
+
+	open(fleet(t))
+	b.Expect(listed, "ORDERS,QM2,QM1,HEALTHY")
+	b.Expect(`all(".target").every((e) => e.querySelector(".lane rect").getBoundingClientRect().width > 0)`, "true")
+	b.Do(chromedp.Click(chromedp.CSS("#fleet th:nth-child(7) button")))
+	b.Expect(listed+"[0]", "QM2") // 1 GiB sorts above 80 MiB
+	b.Do(chromedp.Click(chromedp.CSS("#only-problems")), chromedp.SendKeys(chromedp.CSS("#filter"), "multiplatforms"))
+	b.Expect(listed, "QM2,QM1")
+	b.Do(chromedp.Click(chromedp.CSS("#fleet tr:not([hidden]) a")), chromedp.WaitVisible(chromedp.CSS(".target:target details[open]")))
+	b.Expect(`all(".target:target h3")[0].textContent`, "QM2")
+
+	b.Do(chromedp.EmulateViewport(375, 700))
+	for _, rec := range []record.Record{load(t, "qsg1"), hostile(t, "qsg1", 1, strings.Join(hostileFragments, ""))} {
+		open(rec)
+		b.Expect(`all("script, img, [onerror]").length`, "1")
+		b.Expect(`all("details").forEach((e) => e.open = true), document.documentElement.scrollWidth`, "375")
+	}
+}

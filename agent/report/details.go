@@ -1,0 +1,285 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// tasks groups the plans of a target. A group has several only if they are alternatives.
+func (o overview) tasks(t target) (groups []summary.Group) {
+	if o.DryRun {
+		return summary.GroupTargets(t.plans)
+	}
+	for i := range t.plans {
+		groups = append(groups, summary.Group{Plans: t.plans[i : i+1]})
+	}
+	return groups
+}
+
+// addDetails adds a section for each plan of a target, after the comparison of any
+// alternatives.
+func (o overview) addDetails(d *document, t target) {
+	for _, g := range o.tasks(t) {
+		if g.HasAlternatives() && !summary.HasNoLog(g.Plans[0]) {
+			d.addHeading(fmt.Sprintf("%s (%s): comparison of %d policies", t.name, g.Plans[0].Platform, len(g.Plans)))
+			d.addTable(effectTable(g))
+		}
+		for _, plan := range g.Plans {
+			d.addHeading(joinTexts(": policy ", fmt.Sprintf("%s (%s)", plan.Name, plan.Platform), plan.Policy))
+			o.addPlan(d, plan)
+			addReclaim(d, plan)
+		}
+	}
+}
+
+// pairs returns a table of names and values, leaving out the empty values.
+func pairs(namesAndValues ...string) (t table) {
+	for pair := range slices.Chunk(namesAndValues, 2) {
+		if pair[1] != "" {
+			t.Rows = append(t.Rows, row(pair...))
+		}
+	}
+	return t
+}
+
+// addPlan adds the details of one task of one policy on one target.
+func (o overview) addPlan(d *document, plan record.Target) {
+	d.addTable(pairs("task", joinTexts(", plugin ", plan.Task, plan.Plugin), "strategy", plan.Strategy, "allow", strings.Join(plan.Allow, ", "),
+		"observed", plan.Observed, "policy digest", plan.PolicyDigest))
+	d.addListSection("Missing data", plan.Unanswered)
+	if hasNoPlan(plan) {
+		d.addParagraph(styled(toneError, "The task failed. Nothing was planned or changed."))
+		return
+	}
+	if o.hasCounts() && !summary.HasNoLog(plan) {
+		addRecoveryPoints(d, plan)
+		addSegments(d, plan, o.DryRun)
+		d.addTableSection("Effect of the plan", effectTable(summary.Group{Plans: []record.Target{plan}}))
+	}
+	d.addTableSection("Objects", objectTable(plan))
+	for _, object := range plan.Objects {
+		var attributes []string
+		for _, name := range slices.Sorted(maps.Keys(object.Attributes)) {
+			attributes = append(attributes, strings.ReplaceAll(name, "_", " "), object.Attributes[name])
+		}
+		d.addTableSection("Attributes of "+object.Kind+" "+joinTexts(" of ", object.Name, object.Owner), pairs(attributes...))
+	}
+	d.addSubheading("Actions")
+	if d.addTable(actionTable(plan)); len(plan.Actions) == 0 {
+		d.addParagraph(plain("None."))
+	}
+	if after := plan.ReadBack; after != nil {
+		t := pairs("observed", after.Observed, "confirmed deleted", fmt.Sprintf("%d, freeing %s", after.Deleted, humanize.Bytes(after.BytesFreed)),
+			"on the system", humanize.Count(after.Segments, segmentNoun(plan.Platform))+", "+humanize.Bytes(after.Bytes))
+		for i, s := range scenarios(after.Readiness) {
+			t.Rows = append(t.Rows, []cell{plain(scenarioNames[i]), scenarioCell(s)})
+		}
+		d.addTableSection("Verification after apply", t)
+	}
+}
+
+// addRecoveryPoints lists the recovery points, and how to check them without mqhk.
+func addRecoveryPoints(d *document, plan record.Target) {
+	t := table{Header: []string{"point", segmentNoun(plan.Platform), "oldest entry", "source"}}
+	for _, p := range summary.RecoveryPoints(plan) {
+		if p.Point == nil {
+			t.Rows = append(t.Rows, []cell{plain(p.Name), styled(toneWarning, "unknown"), plain("-"), plain("-")})
+			continue
+		}
+		if mq.Platform(plan.Platform) == mq.ZOS {
+			p.Name += " of " + p.Point.QueueManager
+		}
+		t.Rows = append(t.Rows, row(p.Name, cmp.Or(p.Point.Segment, "-"), cmp.Or(p.Point.Position, "-"), p.Point.Source))
+	}
+	d.addTableSection("Recovery points", t)
+	if check := drivers.ManualCheck(plan.Platform); check != "" && len(plan.Segments) > 0 {
+		library := cmp.Or(plan.Segments[len(plan.Segments)-1].Library, "the queue manager's library")
+		d.addParagraph(styled(toneDim, "To check manually: "+strings.ReplaceAll(check, "{library}", library)))
+	}
+}
+
+// scenarioNames has the names of the results of [scenarios].
+var scenarioNames = []string{"restart", "media recovery", "restart with a damaged object"}
+
+func scenarios(r record.Readiness) []record.Scenario {
+	return []record.Scenario{r.Restart, r.MediaRecovery, r.StartupDamage}
+}
+
+// scenarioCell says whether a recovery can start and where its segments are, as in
+// "restore-first: 1 on the system, 2 in the store (AMQA000044 .. AMQA000045)".
+func scenarioCell(s record.Scenario) cell {
+	if recovery.ParseReadiness(s.Ready) == recovery.ReadinessUnknown {
+		return styled(toneWarning, "unknown")
+	}
+	text := fmt.Sprintf("%s: %d on the system", s.Ready, s.OnSystem)
+	if s.InStore > 0 {
+		text += fmt.Sprintf(", %d in the store (%s)", s.InStore, formatRange(s.First, s.Last))
+	}
+	if s.Missing > 0 {
+		text += fmt.Sprintf(", at least %d missing", s.Missing)
+	}
+	return styled(scenarioRecoverability(s).cell().Tone, text)
+}
+
+// effectTable has a column for each plan, with the space that it frees and its effect on
+// recovery.
+func effectTable(g summary.Group) table {
+	t := table{Header: []string{"after the plan"}}
+	for _, name := range slices.Concat([]string{"eligible for deletion", "waiting for a store", "to archive", "deferred", "kept", "space still in use"}, scenarioNames) {
+		t.Rows = append(t.Rows, row(name))
+	}
+	for _, plan := range g.Plans {
+		t.Header, t.flexible = append(t.Header, g.Label(plan)), append(t.flexible, len(t.Header))
+		n, guarantee := plan.Totals, plan.Recovery.Guarantee
+		column := row(fmt.Sprintf("%d, freeing %s", n.Delete-n.Waiting, humanize.Bytes(n.BytesFreed-n.BytesWaiting)), strconv.Itoa(n.Waiting),
+			strconv.Itoa(n.Archive), strconv.Itoa(n.Defer), strconv.Itoa(n.Keep), humanize.Bytes(n.BytesKept+n.BytesWaiting))
+		for i, guaranteed := range []string{guarantee.Restart, guarantee.MediaRecovery, guarantee.StartupDamage} {
+			s := scenarios(plan.Recovery.Readiness)[i]
+			c := scenarioCell(s)
+			if guaranteed != s.Ready && recovery.ParseReadiness(guaranteed) != recovery.ReadinessUnknown {
+				c.Text += "; guaranteed: " + guaranteed
+			}
+			column = append(column, c)
+		}
+		for i, c := range column {
+			if hasNoPlan(plan) {
+				c = styled(toneError, "no plan")
+			}
+			t.Rows[i] = append(t.Rows[i], c)
+		}
+	}
+	if !slices.ContainsFunc(g.Plans, func(p record.Target) bool { return p.Totals.Waiting > 0 }) {
+		t.Rows = slices.Delete(t.Rows, 1, 2)
+	}
+	return t
+}
+
+// objectTable lists the plugin's verdict on each object that it inspected.
+func objectTable(plan record.Target) table {
+	t := table{Header: []string{"kind", "name", "owner", "verdict", "reason"}}
+	for _, object := range plan.Objects {
+		t.Rows = append(t.Rows, row(object.Kind, object.Name, object.Owner, object.Verdict, object.Reason))
+	}
+	return t
+}
+
+// isSegmentAction reports whether an action handles one segment.
+func isSegmentAction(a record.Action) bool {
+	return a.Kind == sdk.KindArchive || a.Kind == sdk.KindMarkArchived || a.Kind == sdk.KindDelete
+}
+
+func outcomeCell(a record.Action) cell {
+	tones := map[sdk.State]tone{sdk.Done: toneGood, sdk.Failed: toneError, sdk.Unknown: toneError, sdk.Pending: toneWarning, sdk.Retry: toneWarning, sdk.Skipped: toneWarning}
+	return styled(tones[a.Outcome], string(summary.Outcome(a)))
+}
+
+// actionTable lists the actions. Those on segments share a row if they have the same kind
+// and outcome, unless they need attention.
+func actionTable(plan record.Target) table {
+	t := table{Header: []string{"action", "object", "count", "outcome", "details"}, Numeric: numeric(2)}
+	for _, alike := range repeat.Group(plan.Actions, func(a record.Action) [4]string {
+		if !isSegmentAction(a) || outcomeCell(a).Tone == toneError {
+			return [4]string{a.ID, a.Object}
+		}
+		return [4]string{"", a.QueueManager, string(a.Kind), string(a.Outcome)}
+	}) {
+		first, last := alike[0], alike[len(alike)-1]
+		details := joinTexts("; ", first.Command, first.Reason, first.Evidence)
+		if len(alike) > 1 {
+			details = "first: " + details
+		}
+		objects := formatRange(first.Object, last.Object)
+		if isSegmentAction(first) { // the command has the directory or library
+			objects = formatRange(baseName(first.Object), baseName(last.Object))
+		}
+		t.Rows = append(t.Rows, append(row(string(first.Kind), objects, strconv.Itoa(len(alike))), outcomeCell(first), plain(details)))
+	}
+	return t
+}
+
+// baseName returns the name of a segment without its directory or library.
+func baseName(path string) string {
+	_, name := mq.SplitPath(path)
+	return name
+}
+
+// addRunInfo identifies the run and the plugins that it used.
+func addRunInfo(d *document, run record.Run) {
+	due := run.Key
+	if run.Late {
+		due += ", late: catching up on a missed run"
+	}
+	info := pairs("run", cmp.Or(run.ID, "(not recorded)"), "mode", run.Mode, "outcome", run.Outcome, "started", run.Started, "finished", run.Finished,
+		"host", run.Host, "due", due, "triggered", run.Trigger, "saved plan", run.Plan)
+	for _, p := range run.Plugins {
+		info.Rows = append(info.Rows, row("plugin "+p.Name, joinTexts(", SHA-256 ", p.Version, p.SHA256)))
+	}
+	d.addTable(info)
+}
+
+// addReclaim adds the answer to "mqhk plan --need", if the plan has one.
+func addReclaim(d *document, plan record.Target) {
+	reclaim := plan.Reclaim
+	if reclaim == nil {
+		return
+	}
+	noun := segmentNoun(plan.Platform)
+	d.addSubheading(fmt.Sprintf("Options to free %s on %s (policy %s), lowest recovery impact first", humanize.Bytes(reclaim.Bytes), plan.Name, plan.Policy))
+	d.addParagraph(describeReclaim(*reclaim, noun))
+	steps := table{Header: []string{"gives up", humanize.Plural(noun), "count", "to archive", "frees", "total", "recoverable"}, Numeric: numeric(2, 3, 4, 5)}
+	var items [][]cell
+	for _, step := range reclaim.Steps {
+		worst := max(scenarioRecoverability(step.Readiness.Restart), scenarioRecoverability(step.Readiness.MediaRecovery))
+		steps.Rows = append(steps.Rows, append(row(step.Cost, formatRange(baseName(step.First), baseName(step.Last)), strconv.Itoa(step.Segments),
+			strconv.Itoa(step.Save), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), worst.cell()))
+		item := row(joinTexts("; archived to store ", step.Cost+": "+step.Explanation, step.Store))
+		for _, missing := range step.Missing {
+			item = append(item, styled(toneError, "Prerequisite not met: "+missing))
+		}
+		items = append(items, append(item, plain("How: "+step.Instructions)))
+	}
+	d.addTable(steps)
+	d.addList(items)
+	retained := table{Header: []string{"retained", "count", "size", "reason"}, Numeric: numeric(1, 2)}
+	for _, r := range reclaim.Retained {
+		retained.Rows = append(retained.Rows, row(formatRange(baseName(r.First), baseName(r.Last)), strconv.Itoa(r.Segments), formatSize(r.Bytes),
+			joinTexts("; ", joinTexts(": ", r.Reason, r.Explanation), r.Hint)))
+	}
+	d.addTable(retained)
+	for _, hint := range reclaim.Hints {
+		d.addList([][]cell{row("Pinned: " + hint)})
+	}
+	d.addParagraph(styled(toneDim, "This section is advice only: the actions in this report follow the current policy. Each step includes the steps before it."))
+}
+
+// describeReclaim states which step, if any, frees enough space.
+func describeReclaim(reclaim record.Reclaim, noun string) cell {
+	if reclaim.Blocked != "" {
+		return styled(toneError, "DELETION BLOCKED for every step: "+reclaim.Blocked)
+	}
+	var total int64
+	for _, step := range reclaim.Steps {
+		if total = step.TotalBytes; step.SegmentsToDelete == 0 {
+			continue
+		}
+		text := fmt.Sprintf("The step that gives up %q frees enough space", step.Cost)
+		if step.SegmentsToDelete < step.Segments {
+			text += fmt.Sprintf(": it covers %s, of which the oldest %d would suffice", humanize.Count(step.Segments, noun), step.SegmentsToDelete)
+		}
+		return plain(text + ".")
+	}
+	return styled(toneError, "NOT ENOUGH: all steps together free "+humanize.Bytes(total)+".")
+}
