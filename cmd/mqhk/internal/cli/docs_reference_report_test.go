@@ -157,6 +157,7 @@ func TestReportsMatchSchema(t *testing.T) {
 	}
 	validate(`"reclaim"`, "plan", "--transcript", repositoryRoot+"/examples/qm1.mqt", "--need", "150MiB")
 
+	t.Chdir(dir) // the simulator keeps its files in the working directory
 	mqhk("sim", "init", "ORDERS", "--threshold", "512KiB", "--no-sync", "--configure")
 	mqhk("sim", "workload", "ORDERS", "office", "--seed", "7")
 	mqhk("sim", "advance", "3h")
