@@ -55,3 +55,31 @@ func TestUnknownErrorKeepsText(t *testing.T) {
 		t.Errorf("a panic came back as %#v", decoded)
 	}
 }
+
+// roundTripResponse encodes a response or error, checks the size and order of the parts,
+// and decodes them.
+func roundTripResponse(t *testing.T, response mq.Response, err error) (mq.Response, error) {
+	t.Helper()
+	var body []byte
+	parts := EncodeResponse(7, response, err)
+	for i, message := range parts {
+		part := message.GetResponse()
+		body = append(body, part.GetBody()...)
+		if len(part.GetBody()) > PartSize || part.GetId() != 7 || part.GetLast() != (i == len(parts)-1) {
+			t.Fatalf("part %d of %d: %d bytes, id %d, last %t", i, len(parts), len(part.GetBody()), part.GetId(), part.GetLast())
+		}
+	}
+	return DecodeResponse(parts[len(parts)-1].GetResponse(), body)
+}
+
+// Bodies of sizes around PartSize arrive unchanged. The byte 0x81 is not valid UTF-8.
+func TestResponseRoundTrip(t *testing.T) {
+	at := time.Date(2026, 5, 28, 2, 0, 0, 5, time.UTC)
+	for _, size := range []int{0, 1, PartSize - 1, PartSize, PartSize + 1, 5 * PartSize} {
+		want := mq.Response{Body: bytes.Repeat([]byte{0x81}, size), At: at}
+		got, err := roundTripResponse(t, want, nil)
+		if err != nil || !bytes.Equal(want.Body, got.Body) || !got.At.Equal(at) {
+			t.Errorf("%d bytes: came back as %d bytes, %s, %v", size, len(got.Body), got.At, err)
+		}
+	}
+}

@@ -20,9 +20,8 @@ var goBlock = lazyregexp.New("(?ms)^```go\n(.*?)^```$")
 func TestPluginsPage(t *testing.T) {
 	skipIfShort(t)
 	runner := newPageRunner(t, "plugins.md")
-	// Linking without debug information is faster. With -trimpath, the build cache can
-	// supply the SDK although its directory is new.
-	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-w -trimpath")
+	// Linking without debug information is faster.
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-w")
 	t.Setenv("CGO_ENABLED", "0") // as in the release build
 	t.Setenv("GOPROXY", "off")
 	// Adapt the commands of the page to the test. Each command runs in a new shell, where
@@ -42,7 +41,7 @@ func TestPluginsPage(t *testing.T) {
 	if example == nil {
 		t.Fatal("the page has no Go example")
 	}
-	const header = "package main\n\nimport (\n\t\"github.com/mqhk/mqhk/core/mq\"\n\t\"github.com/mqhk/mqhk/plugins\"\n)\n\n"
+	const header = "package main\n\nimport (\n\t\"github.com/mqhk/mqhk/core/mq\"\n\t\"github.com/mqhk/mqhk/plugins/sdk\"\n)\n\n"
 	if err := os.WriteFile(filepath.Join(runner.dir, "example.go"), []byte(header+example[1]), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -211,8 +211,8 @@ func TestFaultyProcessesFailChecks(t *testing.T) {
 	for defect, want := range map[string]struct{ check, message string }{
 		"prints":                    {"standard-output", `"got here"`},
 		"writes to descriptor 1":    {"standard-output", `"got there"`},
-		"depends on map order":      {"determinism", `"Name": "B"`},
-		"depends on its process ID": {"determinism", `"Reason"`},
+		"depends on map order":      {"determinism", `"name": "B"`},
+		"depends on its process ID": {"determinism", `"reason"`},
 		"exits when a query fails":  {"no-answers", "exit status 3"},
 		"ignores its context":       {"deadline", "the plugin was still running"},
 		"does not stop":             {"stop", "stopping the plugin while idle"},

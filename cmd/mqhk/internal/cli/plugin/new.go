@@ -2,7 +2,6 @@ package plugin
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"embed"
 	"errors"
@@ -10,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"text/template"
@@ -18,7 +19,6 @@ import (
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
 
-	"github.com/mqhk/mqhk"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -41,15 +41,15 @@ var templatePaths = map[string]string{
 	"gitignore":      ".gitignore",
 }
 
-// sdkDir is the directory of a new module that holds its copy of the SDK.
-const sdkDir = "third_party/mqhk"
+// sdkModule is the module that holds the plugin SDK.
+const sdkModule = "github.com/mqhk/mqhk"
 
 // scaffold describes the plugin module that "mqhk plugin new" generates. The templates
 // use its exported fields.
 type scaffold struct {
 	Name     string // of the plugin
 	Module   string // Go module path
-	Checkout string // checkout of mqhk to build against; empty to copy the embedded SDK
+	Checkout string // checkout of mqhk to build against; empty to download the module
 	dir      string // output directory
 }
 
@@ -62,8 +62,8 @@ func (a *app) pluginNewCommand() *cobra.Command {
 are filling up. It includes tests, a transcript, a policy and a README. See
 docs/plugins.md for the next steps.
 
-The module gets a copy of the plugin SDK in ` + sdkDir + `, so you need only Go
-to build it. Go downloads the SDK's dependencies as usual.
+The module requires the version of mqhk that generated it. If mqhk was built from
+a checkout that still exists, a replace directive points to that checkout.
 
 The directory must be new or empty; no file is overwritten.`,
 		Example: `  mqhk plugin new depths
@@ -78,7 +78,7 @@ The directory must be new or empty; no file is overwritten.`,
 	flags := cmd.Flags()
 	flags.StringVar(&opts.dir, "dir", "", "output `DIR` (default mqhk-plugin-NAME)")
 	flags.StringVar(&opts.Module, "module", "", "`PATH` of the module (default example.com/mqhk-plugin-NAME)")
-	flags.StringVar(&opts.Checkout, "replace", "", "build against the mqhk checkout in `DIR` instead of a copy of the SDK")
+	flags.StringVar(&opts.Checkout, "replace", "", "build against the mqhk checkout in `DIR`")
 	return cmd
 }
 
@@ -114,6 +114,7 @@ func (s *scaffold) validateAndSetDefaults(builtins []string) error {
 		return cliutil.Usagef("--module: %v", err)
 	}
 	if s.Checkout == "" {
+		s.Checkout = buildCheckout()
 		return nil
 	}
 	checkout, err := filepath.Abs(s.Checkout)
@@ -145,23 +146,7 @@ func (s *scaffold) files() (map[string][]byte, error) {
 		}
 		files[string(path)] = content
 	}
-	var err error
-	files["go.mod"], files["go.sum"], err = s.modFiles()
-	if err == nil && s.Checkout == "" {
-		err = addSDK(files)
-	}
-	return files, err
-}
-
-// addSDK adds the files of the embedded SDK to files, under sdkDir.
-func addSDK(files map[string][]byte) error {
-	return fs.WalkDir(mqhk.SDK, ".", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		files[sdkDir+"/"+path], err = mqhk.SDK.ReadFile(path)
-		return err
-	})
+	return files, s.addModFiles(files)
 }
 
 // render executes a template. The delimiters are [[ and ]], because Go source contains {{
@@ -215,6 +200,9 @@ func (s *scaffold) nextSteps() string {
 		{"mqhk", "plugin", "lock", s.Name},
 		{"mqhk", "plan", "--policy", s.Name, "--transcript", "testdata/queues.mqt"},
 	}
+	if s.Checkout == "" {
+		lines = slices.Insert(lines, 1, []string{"go", "mod", "tidy"})
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "Created plugin %s in %s. Next steps:\n\n", s.Name, s.dir)
 	for _, args := range lines {
@@ -225,60 +213,45 @@ func (s *scaffold) nextSteps() string {
 	return b.String()
 }
 
-// sdkModules lists the modules that plugins/sdk/serve and plugins/sdk/plugintest depend on. A
-// test compares it with the import graph.
-var sdkModules = []string{
-	"github.com/dustin/go-humanize",
-	"github.com/fatih/color",
-	"github.com/golang/protobuf",
-	"github.com/hashicorp/go-hclog",
-	"github.com/hashicorp/go-plugin",
-	"github.com/hashicorp/yamux",
-	"github.com/mattn/go-colorable",
-	"github.com/mattn/go-isatty",
-	"github.com/oklog/run",
-	"golang.org/x/net",
-	"golang.org/x/sys",
-	"golang.org/x/text",
-	"google.golang.org/genproto/googleapis/rpc",
-	"google.golang.org/grpc",
-	"google.golang.org/protobuf",
+// buildCheckout returns the checkout that this program was built from, or "" if it is not
+// on this machine. A module that "go install" downloaded is not a checkout.
+func buildCheckout() string {
+	_, file, _, _ := runtime.Caller(0)
+	root, found := strings.CutSuffix(file, "/cmd/mqhk/internal/cli/plugin/new.go")
+	if !found || !filepath.IsAbs(root) || strings.Contains(filepath.Base(root), "@") {
+		return ""
+	}
+	if _, err := os.Stat(filepath.Join(root, "go.mod")); err != nil {
+		return ""
+	}
+	return root
 }
 
-// placeholderVersion is the version of mqhk that the generated go.mod requires. Go never
-// looks it up, because a replace directive points to a directory.
-const placeholderVersion = "v0.0.0"
-
-// modFiles returns go.mod and go.sum for a new plugin, with the dependency versions that
-// mqhk was built with.
-func (s *scaffold) modFiles() (mod, sum []byte, err error) {
-	mod, modErr := mqhk.SDK.ReadFile("go.mod")
-	sum, sumErr := mqhk.SDK.ReadFile("go.sum")
-	if err := errors.Join(modErr, sumErr); err != nil {
-		return nil, nil, fmt.Errorf("reading the embedded SDK: %w", err)
-	}
-	mqhkMod, err := modfile.Parse("go.mod", mod, nil)
-	if err != nil {
-		return nil, nil, fmt.Errorf("parsing the go.mod of mqhk: %w", err)
-	}
-	file := new(modfile.File)
-	if err := file.AddModuleStmt(s.Module); err != nil {
-		return nil, nil, fmt.Errorf("writing go.mod: %w", err)
-	}
-	if err := file.AddGoStmt(mqhkMod.Go.Version); err != nil {
-		return nil, nil, fmt.Errorf("writing go.mod: %w", err)
-	}
-	requires := []*modfile.Require{{Mod: module.Version{Path: mqhkMod.Module.Mod.Path, Version: placeholderVersion}}}
-	for _, r := range mqhkMod.Require {
-		if slices.Contains(sdkModules, r.Mod.Path) {
-			requires = append(requires, &modfile.Require{Mod: r.Mod, Indirect: true})
+// addModFiles adds go.mod to files. With a checkout, it copies the checkout's requirements
+// and go.sum, so that the plugin builds from the modules that are already downloaded.
+func (s *scaffold) addModFiles(files map[string][]byte) error {
+	if s.Checkout == "" {
+		version := "latest" // "go mod tidy" resolves it
+		if info, ok := debug.ReadBuildInfo(); ok && module.CanonicalVersion(info.Main.Version) == info.Main.Version && info.Main.Version != "" {
+			version = info.Main.Version
 		}
+		files["go.mod"] = fmt.Appendf(nil, "module %s\n\ngo 1.26\n\nrequire %s %s\n", s.Module, sdkModule, version)
+		return nil
 	}
-	file.SetRequireSeparateIndirect(requires)
-	if err := file.AddReplace(mqhkMod.Module.Mod.Path, "", cmp.Or(s.Checkout, "./"+sdkDir), ""); err != nil {
-		return nil, nil, fmt.Errorf("writing go.mod: %w", err)
+	text, modErr := os.ReadFile(filepath.Join(s.Checkout, "go.mod"))
+	sum, sumErr := os.ReadFile(filepath.Join(s.Checkout, "go.sum"))
+	checkout, parseErr := modfile.Parse("go.mod", text, nil)
+	if err := errors.Join(modErr, sumErr, parseErr); err != nil {
+		return cliutil.Usagef("%s is not a checkout of mqhk: %v", s.Checkout, err)
 	}
-	file.Cleanup()
-	mod, err = file.Format()
-	return mod, sum, err
+	if checkout.Go == nil || modfile.ModulePath(text) != sdkModule {
+		return cliutil.Usagef("%s is not a checkout of mqhk: its go.mod is for another module", s.Checkout)
+	}
+	mod := fmt.Appendf(nil, "module %s\n\ngo %s\n\nrequire %s v0.0.0\n\nrequire (\n", s.Module, checkout.Go.Version, sdkModule)
+	for _, r := range checkout.Require {
+		mod = fmt.Appendf(mod, "\t%s %s // indirect\n", r.Mod.Path, r.Mod.Version)
+	}
+	files["go.mod"] = fmt.Appendf(mod, ")\n\nreplace %s => %s\n", sdkModule, modfile.AutoQuote(s.Checkout))
+	files["go.sum"] = sum
+	return nil
 }
