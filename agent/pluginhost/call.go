@@ -1,6 +1,7 @@
 package pluginhost
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -114,8 +114,11 @@ func (p *Process) newCall(name string, querier mq.Querier, events Events, target
 // runAction runs a Confirm or Perform call and checks that the result is for the given
 // action.
 func (c *call) runAction(ctx context.Context, open streamOpener, action sdk.Action) (sdk.Result, error) {
-	stringTable, message := wire.EncodeAction(action)
-	if err := c.run(ctx, open, &wire.Start{Strings: stringTable, Action: message}, nil); err != nil {
+	start, err := wire.EncodeAction(action)
+	if err != nil {
+		return sdk.Result{}, err
+	}
+	if err := c.run(ctx, open, start, nil); err != nil {
 		return sdk.Result{}, err
 	}
 	switch {
@@ -133,10 +136,9 @@ func (c *call) runAction(ctx context.Context, open streamOpener, action sdk.Acti
 // ID that a plugin sent.
 const maxQuotedName = 100
 
-// rowCost is the number of bytes counted against Settings.MaxPlanSize for each row of a
-// plan (a segment, verdict, action and so on), in addition to the row's encoded size. An
-// empty row is encoded in only two bytes, but takes more memory.
-const rowCost = 128
+// objectCost is the number of bytes counted against Settings.MaxPlanSize for each JSON
+// object of a plan. An empty object is encoded in only two bytes, but takes more memory.
+const objectCost = 128
 
 // callStream is the host's end of one stream.
 type callStream = grpc.BidiStreamingClient[wire.FromHost, wire.FromPlugin]
@@ -251,9 +253,7 @@ func (c *call) handle(ctx context.Context, message *wire.FromPlugin) (done bool,
 
 // addPlanPart adds one part to the plan, enforcing the size limit.
 func (c *call) addPlanPart(part *wire.PlanPart) (done bool, err error) {
-	rows := len(part.GetSegments()) + len(part.GetVerdicts()) + len(part.GetRequiredRanges()) + len(part.GetCopies()) +
-		len(part.GetInventoryFindings()) + len(part.GetDecisionFindings()) + len(part.GetObjects()) + len(part.GetActions()) + len(part.GetFindings())
-	c.planSize += int64(proto.Size(part)) + int64(rows)*rowCost
+	c.planSize += int64(len(part.GetJson()) + bytes.Count(part.GetJson(), []byte("{"))*objectCost)
 	if limit := c.process.settings.MaxPlanSize; c.planSize > limit {
 		return true, c.pluginError(&LimitError{Plugin: c.process.source.Name, Call: c.name, Resource: "bytes of a plan", Limit: limit, Got: c.planSize})
 	}
@@ -300,14 +300,9 @@ func awaitDeadline(ctx context.Context) {
 	}
 }
 
-// callError classifies the error of a failed call as an exceeded limit, a stop, a
+// callError classifies the error of a failed call as a stop, a
 // timeout, a crash or an error from the plugin.
 func (p *Process) callError(ctx context.Context, name string, startTime time.Time, err error) error {
-	if limitErr := p.limitErr.Load(); limitErr != nil {
-		exceeded := *limitErr
-		exceeded.Call = name
-		return &exceeded
-	}
 	if pastDeadline(ctx) || status.Code(err) == codes.DeadlineExceeded {
 		awaitDeadline(ctx)
 	}

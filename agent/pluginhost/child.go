@@ -40,7 +40,6 @@ type child struct {
 	socketDir string     // socket directory
 	log       *outputLog // receives the plugin's output
 	name      string
-	tree      *processTree // tracks the plugin's descendants
 
 	stdout     *os.File      // the host's read end
 	stderr     *os.File      // the host's read end
@@ -62,14 +61,14 @@ type child struct {
 
 // newChild prepares a process, without starting it. The process inherits no environment
 // variables other than env.
-func newChild(source Source, b binary, env []string, dir string, log *outputLog, tree *processTree) *child {
+func newChild(source Source, b binary, env []string, dir string, log *outputLog) *child {
 	return &child{
 		cmd: &exec.Cmd{
 			Path: b.path,
 			Args: append([]string{filepath.Base(b.path)}, source.Args...),
 			Env:  append(env, goplugin.EnvUnixSocketDir+"="+dir),
 		},
-		binary: b, socketDir: dir, log: log, name: source.Name, tree: tree,
+		binary: b, socketDir: dir, log: log, name: source.Name,
 		stdoutLines: &lineWriter{emit: log.addStdoutLine},
 		stderrDone:  make(chan struct{}), stdoutDone: make(chan struct{}), exited: make(chan struct{}),
 	}
@@ -119,12 +118,7 @@ func (c *child) start() (err error) {
 func (c *child) run(started chan<- error, childEnds []*os.File) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	err := c.tree.launch([]*os.File{c.stdout, c.stderr, c.lifeline}, func() (int, error) {
-		if err := c.cmd.Start(); err != nil {
-			return 0, err
-		}
-		return c.cmd.Process.Pid, nil
-	})
+	err := c.cmd.Start()
 	closeFiles(childEnds)
 	if err == nil {
 		c.markStarted()
@@ -141,7 +135,6 @@ func (c *child) run(started chan<- error, childEnds []*os.File) {
 	if exitedUnreaped {
 		c.killGroupIfUnreaped()
 	}
-	c.tree.leaderExited()
 	err = c.cmd.Wait()
 	if !exitedUnreaped {
 		killGroup(c.cmd.Process)

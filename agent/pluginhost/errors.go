@@ -76,7 +76,7 @@ func (e *PluginError) Unwrap() error { return e.Err }
 // *PluginError if the process is still running. Call is empty if no call was running.
 type LimitError struct {
 	Plugin, Call string
-	Resource     string // "bytes of resident memory", "bytes of a plan" or "queries"
+	Resource     string // "bytes of a plan" or "queries"
 	Limit, Got   int64
 }
 

@@ -63,18 +63,6 @@ func (h hostProcess) kill() {
 	_ = h.Wait()
 }
 
-// sleepers returns the PIDs of the sleep processes that this test binary's plugins
-// started. A sleeper represents any process that a plugin leaves behind.
-func sleepers() []int {
-	var found []int
-	for pid := range allPIDs() {
-		if p, err := readProc(pid); err == nil && !p.zombie && strings.HasSuffix(cmdline(pid), sleepArg) && strings.Contains(cmdline(pid), "sleep") {
-			found = append(found, pid)
-		}
-	}
-	return found
-}
-
 // waitUntil polls cond for up to a minute.
 func waitUntil(t *testing.T, description string, cond func() bool) {
 	t.Helper()
@@ -85,20 +73,12 @@ func waitUntil(t *testing.T, description string, cond func() bool) {
 	}
 }
 
-// When a host starts a plugin, it first kills the plugins that dead hosts left behind;
-// this cleanup is called a sweep. If the environment variable envNoSweep is set, the
-// sweeps of other processes leave a test host's plugin alone, so that only the mechanism
-// under test can end it. The value "no signal" also disables the parent-death signal,
-// which Linux sends to a process when its parent dies.
-const envNoSweep = "MQHK_TEST_ALONE"
+// envDeathMode set to "no signal" disables the signal that Linux sends to a plugin when
+// its parent dies.
+const envDeathMode = "MQHK_TEST_DEATH"
 
 func init() {
-	mode, ok := os.LookupEnv(envNoSweep)
-	if !ok {
-		return
-	}
-	hostID = func() string { return "no process" } // hostAlive treats this as running
-	if mode == "no signal" {
+	if os.Getenv(envDeathMode) == "no signal" {
 		deathSignal = 0
 	}
 }
@@ -117,7 +97,7 @@ func TestPluginDiesWithTheHost(t *testing.T) {
 		{"signal", script, "signal"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			t.Setenv(envNoSweep, test.mode)
+			t.Setenv(envDeathMode, test.mode)
 			base := checkLeaks(t)
 			host := startHost(t, base, test.plugin)
 			var pid int
@@ -132,7 +112,14 @@ func TestPluginDiesWithTheHost(t *testing.T) {
 				_ = unix.PidfdSendSignal(plugin, unix.SIGKILL, nil, 0)
 				t.Fatal("the plugin outlived its host")
 			}
-			triggerSweep(t, base)
+			// The next start removes the killed host's socket directory; checkLeaks verifies that.
+			p, err := Start(t.Context(), fakeSource(wellBehaved), Settings{SocketBase: base})
+			if err == nil {
+				err = p.Stop()
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
 		})
 	}
 }
@@ -142,89 +129,13 @@ func TestPluginDiesWithTheHost(t *testing.T) {
 func (h hostProcess) scriptPID(t *testing.T) (pid int) {
 	t.Helper()
 	waitUntil(t, "the script runs", func() bool {
-		for _, child := range descendants(h.Process.Pid) {
+		for _, child := range children(h.Process.Pid) {
 			// The host runs a plugin through file descriptor 4; see child_linux.go.
-			if strings.Contains(cmdline(child.pid), "/proc/self/fd/4") {
-				pid = child.pid
+			if strings.Contains(cmdline(child), "/proc/self/fd/4") {
+				pid = child
 			}
 		}
 		return pid != 0
 	})
 	return pid
-}
-
-// triggerSweep starts and stops a plugin, which cleans up the directories and processes
-// that dead hosts left in base.
-func triggerSweep(t *testing.T, base string) {
-	t.Helper()
-	p, err := Start(t.Context(), fakeSource(wellBehaved), Settings{SocketBase: base})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Stop(); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// After a host is killed, the next host to start a plugin removes its socket directory
-// and kills its plugin's descendants, even those in another session. The directory and
-// processes of a running host are untouched.
-func TestNextStartSweeps(t *testing.T) {
-	program, err := buildMisbehave()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, test := range []struct {
-		name       string
-		dirRemoved bool
-		hostAlive  bool
-	}{{name: "host is killed"}, {name: "host is killed and its directory removed", dirRemoved: true}, {name: "host is still running", hostAlive: true}} {
-		t.Run(test.name, func(t *testing.T) {
-			base := checkLeaks(t)
-			// With the behaviour "setsid", the plugin in testdata/misbehave leaves a
-			// sleeper in a new session.
-			host := startHost(t, base, program, "setsid", sleepArg, program)
-			host.pluginPID(t)
-			// Find the sleep process before killing the host: afterwards, any mqhk on
-			// this machine may kill it.
-			var pids []int
-			waitUntil(t, "one sleeper runs", func() bool { pids = sleepers(); return len(pids) == 1 })
-			sleeper := openPidfd(t, pids[0])
-			if !test.hostAlive {
-				host.kill()
-			}
-			dirs, _ := filepath.Glob(filepath.Join(base, "mqhk-*"))
-			if len(dirs) != 1 {
-				t.Fatalf("socket directories = %v, want one", dirs)
-			}
-			nextBase := base
-			if test.dirRemoved {
-				if err := os.RemoveAll(dirs[0]); err != nil {
-					t.Fatal(err)
-				}
-				nextBase = t.TempDir()
-				if !fitsSocketPath(nextBase) {
-					nextBase = ""
-				}
-			}
-			secondHost := startHost(t, nextBase, wellBehaved)
-			secondHost.pluginPID(t)
-			if test.hostAlive {
-				if exitsWithin(t, sleeper, 100*time.Millisecond) {
-					t.Error("the sleeper of a running host was killed")
-				}
-				if _, err := os.Stat(dirs[0]); err != nil {
-					t.Error(err)
-				}
-				host.kill()
-			} else if !exitsWithin(t, sleeper, time.Minute) {
-				t.Error("the sleeper is still running")
-			}
-			if _, err := os.Stat(dirs[0]); err == nil && !test.hostAlive {
-				t.Error("the directory still exists")
-			}
-			secondHost.kill()
-			triggerSweep(t, base)
-		})
-	}
 }

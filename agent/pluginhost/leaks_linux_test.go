@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -46,25 +47,23 @@ func checkLeaks(t *testing.T) (base string) {
 }
 
 // listResources returns a set of descriptions of everything that a plugin could leak:
-// descendants of this process, processes whose environment (see [marker]) names a socket
+// children of this process, processes whose environment names a socket
 // directory in base, sleep processes (see sleepArg), open descriptors, and files in base.
 func listResources(base string) map[string]bool {
 	resources := make(map[string]bool)
-	self := os.Getpid()
-	for _, p := range descendants(self) {
-		resources[fmt.Sprintf("process %d started at %d: %s", p.pid, p.start, cmdline(p.pid))] = true
+	for _, pid := range children(os.Getpid()) {
+		resources[fmt.Sprintf("child %d: %s", pid, cmdline(pid))] = true
 	}
-	for pid := range allPIDs() {
-		m, err := readMarker(pid)
-		isMarked := err == nil && strings.HasPrefix(m.dir, base)
+	for _, pid := range numberedEntries("/proc") {
+		environ, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
+		isMarked := strings.Contains(string(environ), "PLUGIN_UNIX_SOCKET_DIR="+base)
 		if isSleeper := strings.HasSuffix(cmdline(pid), sleepArg); isMarked || isSleeper {
 			resources[fmt.Sprintf("process %d: %s", pid, cmdline(pid))] = true
 		}
 	}
-	fds, _ := readDirNames("/proc/self/fd")
-	for _, fd := range fds {
-		if target, err := os.Readlink("/proc/self/fd/" + fd); err == nil && !strings.HasPrefix(target, "/proc/") {
-			resources["file descriptor "+fd+" of "+target] = true
+	for _, fd := range numberedEntries("/proc/self/fd") {
+		if target, err := os.Readlink(fmt.Sprint("/proc/self/fd/", fd)); err == nil && !strings.HasPrefix(target, "/proc/") {
+			resources[fmt.Sprintf("file descriptor %d of %s", fd, target)] = true
 		}
 	}
 	files, _ := filepath.Glob(filepath.Join(base, "*", "*"))
@@ -80,7 +79,7 @@ func listResources(base string) map[string]bool {
 var sleepArg = fmt.Sprintf("600.%d", os.Getpid())
 
 func cmdline(pid int) string {
-	data, _ := os.ReadFile(procPath(pid, "cmdline"))
+	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	return strings.TrimSpace(strings.ReplaceAll(string(data), "\x00", " "))
 }
 
@@ -93,4 +92,22 @@ func addedKeys(before, after map[string]bool) []string {
 		}
 	}
 	return added
+}
+
+// numberedEntries returns the names in dir that are numbers.
+func numberedEntries(dir string) (numbers []int) {
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		if n, err := strconv.Atoi(entry.Name()); err == nil {
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers
+}
+
+func children(parent int) []int {
+	return slices.DeleteFunc(numberedEntries("/proc"), func(pid int) bool {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		return !strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", parent))
+	})
 }

@@ -31,23 +31,18 @@ var crashExitWait = 500 * time.Millisecond
 // Process is a running plugin. Its methods are safe for concurrent use. Each call is
 // limited by its context and by Settings.CallTimeout.
 type Process struct {
-	source        Source
-	settings      Settings
-	binary        binary
-	socketDir     string
-	marker        marker                     // environment variables by which the plugin's processes are recognized
-	tree          *processTree               // the plugin and its descendants; nil if the start failed early
-	orphansKilled <-chan struct{}            // closed once plugins that outlived an earlier mqhk process have been killed
-	limitErr      atomic.Pointer[LimitError] // set if the plugin was killed for using too much memory
-	dirLock       *flock.Flock               // marks socketDir as in use
-	log           *outputLog
-	client        *goplugin.Client
-	child         atomic.Pointer[child] // the operating system process; nil until the go-plugin library launches the plugin
-	inMemory      *serve.InMemory       // replaces client and child; see StartInMemory
+	source    Source
+	settings  Settings
+	binary    binary
+	socketDir string
+	dirLock   *flock.Flock // marks socketDir as in use
+	log       *outputLog
+	client    *goplugin.Client
+	child     atomic.Pointer[child] // the operating system process; nil until the go-plugin library launches the plugin
+	inMemory  *serve.InMemory       // replaces client and child; see StartInMemory
 
-	launching     sync.WaitGroup // goroutines that start the plugin
-	memoryWatcher sync.WaitGroup // the watchMemory goroutine
-	service       wire.PluginClient
+	launching sync.WaitGroup // goroutines that start the plugin
+	service   wire.PluginClient
 
 	description                      sdk.Description
 	hasCheck, hasConfirm, hasPerform bool // the optional calls that the plugin implements
@@ -84,7 +79,7 @@ func (p *Process) PID() int {
 // Exited returns a channel that is closed when the process has exited.
 func (p *Process) Exited() <-chan struct{} { return p.child.Load().exited }
 
-// Stop asks the plugin to exit, and kills it and its descendants if it has not done so
+// Stop asks the plugin to exit, and kills it and its process group if it has not done so
 // within Settings.StopTimeout. Running calls return ErrStopped. Stop may be called more
 // than once. Its error describes anything that could not be cleaned up.
 func (p *Process) Stop() error {
@@ -95,12 +90,9 @@ func (p *Process) Stop() error {
 // stop ends the plugin, killing it after the grace period, and releases its resources.
 func (p *Process) stop(grace time.Duration) error {
 	p.endLifetime(ErrStopped)
-	p.memoryWatcher.Wait()
 	var err error
-	if p.tree != nil {
+	if p.client != nil {
 		err = p.terminate(grace)
-		p.tree.release()
-		<-p.orphansKilled // has its own timeout
 	}
 	if p.inMemory != nil {
 		err = p.inMemory.Stop(grace)
@@ -118,33 +110,23 @@ func (p *Process) stop(grace time.Duration) error {
 	return err
 }
 
-// terminate asks the process to exit, and kills it and its descendants after the grace
+// terminate asks the process to exit, and kills it and its process group after the grace
 // period. go-plugin's Kill can block on a hung or suspended process, so it runs in a
 // goroutine.
 func (p *Process) terminate(grace time.Duration) error {
-	p.tree.scan() // record descendants while their parents are alive
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		p.launching.Wait()
-		if p.client != nil {
-			p.client.Kill()
-		}
+		p.client.Kill()
 	}()
 	c := p.child.Load()
-	if !waitFor(grace, done) {
-		p.tree.scan()
-		if c != nil {
-			c.killGroupIfUnreaped()
-		}
-		_ = p.tree.killDescendants(killTimeout) // a process outside the group may hold the pipes that Kill waits on
+	if !waitFor(grace, done) && c != nil {
+		c.killGroupIfUnreaped()
 	}
 	var err error
 	if !waitFor(killTimeout, done) {
 		err = fmt.Errorf("plugin %s: the process did not exit after being killed", p.source.Name)
-	}
-	if killErr := p.tree.killDescendants(killTimeout); killErr != nil && err == nil { // includes processes started during shutdown
-		err = fmt.Errorf("plugin %s: %w", p.source.Name, killErr)
 	}
 	if c != nil {
 		// Wait briefly for the exit, then close the lifeline: the pipe whose closing
@@ -164,34 +146,5 @@ func waitFor(timeout time.Duration, done <-chan struct{}) bool {
 		return true
 	case <-timer.C:
 		return false
-	}
-}
-
-// memoryPollInterval is how often a plugin's memory is measured. Faster growth must be
-// limited by the system (ulimit, systemd's MemoryMax).
-const memoryPollInterval = 200 * time.Millisecond
-
-// watchMemory kills the plugin if it exceeds Settings.MaxMemory. Each poll also records
-// new descendants, which are harder to attribute to the plugin once their parent has
-// exited.
-func (p *Process) watchMemory() {
-	ticker := time.NewTicker(memoryPollInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-p.lifetime.Done():
-			return
-		case <-ticker.C:
-		}
-		used := p.tree.residentBytes()
-		if used <= p.settings.MaxMemory {
-			continue
-		}
-		p.limitErr.Store(&LimitError{Plugin: p.source.Name, Resource: "bytes of resident memory", Limit: p.settings.MaxMemory, Got: used})
-		if c := p.child.Load(); c != nil {
-			c.killGroupIfUnreaped()
-		}
-		_ = p.tree.killDescendants(killTimeout) // Stop reports survivors
-		return
 	}
 }

@@ -93,10 +93,8 @@ func TestHashedFileRunsAfterReplacement(t *testing.T) {
 	}
 	defer opened.close()
 	// Start the process by hand, without the handshake that Start would wait for.
-	tree := newProcessTree(marker{dir: t.TempDir(), host: hostID()})
-	defer tree.release()
 	env := []string{envPlugin + "=exit before handshake"} // makes the fake plugin exit with status 3
-	c := newChild(Source{Name: "fake"}, opened, env, t.TempDir(), newOutputLog(slog.DiscardHandler, "fake", 200), tree)
+	c := newChild(Source{Name: "fake"}, opened, env, t.TempDir(), newOutputLog(slog.DiscardHandler, "fake", 200))
 	if err := c.start(); err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,6 @@ type Settings struct {
 	MaxPlanSize          int64         // bytes of one plan in memory; default 512 MiB
 	MaxConcurrentQueries int           // per call; default 32
 	MaxQueries           int           // queries and commands per call; default 100000
-	MaxMemory            int64         // resident bytes of the plugin and its descendants; default 2 GiB
 	LogRate              int           // log records per second, with bursts of ten times that; default 200
 	Env                  []string      // names of inherited variables; default [DefaultEnv]
 	SocketBase           string        // parent of the socket directory; default os.TempDir, or /tmp if that is too long
@@ -34,7 +33,6 @@ func (s Settings) withDefaults() Settings {
 	s.MaxPlanSize = cmp.Or(s.MaxPlanSize, 512<<20)
 	s.MaxConcurrentQueries = cmp.Or(s.MaxConcurrentQueries, 32)
 	s.MaxQueries = cmp.Or(s.MaxQueries, 100_000)
-	s.MaxMemory = cmp.Or(s.MaxMemory, 2<<30)
 	s.LogRate = cmp.Or(s.LogRate, 200)
 	if s.Env == nil {
 		s.Env = DefaultEnv()

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
-	"sync"
 	"syscall"
 	"time"
 
@@ -96,10 +94,8 @@ func lockSocketDir(dir string) (*flock.Flock, error) {
 // socketDirName matches the names that makeSocketDir creates.
 var socketDirName = lazyregexp.New(`^mqhk-[0-9]+$`)
 
-// sweep removes the socket directories of dead hosts that are next to ownDir, and kills
-// the plugin processes that those hosts left behind. It recognizes them by their
-// [marker], environment variables that name the socket directory. Errors are ignored,
-// because a leftover directory is harmless.
+// sweep removes the socket directories of dead hosts that are next to ownDir. Errors are
+// ignored, because a leftover directory is harmless.
 func sweep(ownDir string, now time.Time) {
 	base, ownName := filepath.Split(ownDir)
 	root, err := os.OpenRoot(base)
@@ -115,14 +111,9 @@ func sweep(ownDir string, now time.Time) {
 		}
 		info, err := root.Lstat(name)
 		isOld := err == nil && now.Sub(info.ModTime()) >= sweepAfter
-		switch {
-		case isAbandoned(dir) && (canRenameOpenFiles || isOld):
-			killOrphans(func(m marker) bool { return m.dir == dir })
-		case isOld && wasNeverLocked(dir): // no plugin was started, so there is nothing to kill
-		default:
-			continue
+		if isAbandoned(dir) && (canRenameOpenFiles || isOld) || isOld && wasNeverLocked(dir) {
+			_ = root.RemoveAll(name) // does not follow symbolic links
 		}
-		_ = root.RemoveAll(name) // does not follow symbolic links
 	}
 }
 
@@ -172,18 +163,3 @@ func readDirNames(path string) ([]string, error) {
 	defer dir.Close()
 	return dir.Readdirnames(-1)
 }
-
-// killOrphansOnce kills, once per process, the plugins of dead hosts that sweep does not
-// find, because their socket directory has another parent or has been removed. It runs in
-// the background; [Process.Stop] waits for the returned channel to be closed.
-var killOrphansOnce = sync.OnceValue(func() <-chan struct{} {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		killOrphans(func(m marker) bool {
-			_, err := os.Lstat(m.dir)
-			return errors.Is(err, fs.ErrNotExist) || isAbandoned(m.dir)
-		})
-	}()
-	return done
-})

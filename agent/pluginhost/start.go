@@ -56,7 +56,7 @@ func Start(ctx context.Context, source Source, settings Settings) (*Process, err
 
 // StartInMemory is like [Start] for a built-in plugin, but serves it in this process, which
 // saves tests about 60 ms of CPU time. Calls use the same protocol. The limits on
-// memory, message size and start time do not apply, and the methods PID, Protocol and Exited
+// message size and start time do not apply, and the methods PID, Protocol and Exited
 // must not be called.
 func StartInMemory(ctx context.Context, plugin sdk.Plugin, settings Settings) (*Process, error) {
 	settings, name := settings.withDefaults(), plugin.Describe().Name
@@ -93,14 +93,7 @@ func (p *Process) prepare() (err error) {
 	if p.dirLock, err = lockSocketDir(p.socketDir); err != nil {
 		return err
 	}
-	// Remove the directories and processes that dead mqhk processes left behind.
 	sweep(p.socketDir, time.Now())
-	p.orphansKilled = killOrphansOnce()
-	// The marker is passed in the plugin's environment, and identifies the plugin's
-	// processes and their descendants.
-	p.marker = marker{dir: p.socketDir, host: hostID()}
-	p.tree = newProcessTree(p.marker)
-	p.memoryWatcher.Go(p.watchMemory)
 	p.client = goplugin.NewClient(p.clientConfig())
 	return nil
 }
@@ -110,8 +103,8 @@ func (p *Process) clientConfig() *goplugin.ClientConfig {
 		HandshakeConfig:  serve.Handshake(),
 		VersionedPlugins: serve.Versions(nil),
 		RunnerFunc: func(_ hclog.Logger, cmd *exec.Cmd, _ string) (runner.Runner, error) {
-			env := pluginEnvironment(p.settings.Env, slices.Concat(p.source.Env, cmd.Env, p.marker.environment())...)
-			c := newChild(p.source, p.binary, env, p.socketDir, p.log, p.tree)
+			env := pluginEnvironment(p.settings.Env, slices.Concat(p.source.Env, cmd.Env)...)
+			c := newChild(p.source, p.binary, env, p.socketDir, p.log)
 			p.child.Store(c)
 			// If the plugin is already being stopped, stop may have missed this child. The error
 			// keeps go-plugin from starting it.
@@ -201,9 +194,6 @@ func (p *Process) abortStart(ctx context.Context, err error) error {
 		failure.Exit, _ = c.waitExit(startExitWait)
 	}
 	p.stopOnce.Do(func() { p.stopErr = p.stop(0 /* grace period */) }) //nolint:contextcheck // cleanup must run even if ctx is done
-	if limitErr := p.limitErr.Load(); limitErr != nil {
-		failure.Err = limitErr
-	}
 	if p.stopErr != nil {
 		failure.Err = errors.Join(failure.Err, p.stopErr)
 	}

@@ -123,7 +123,7 @@ func FuzzMessages(f *testing.F) {
 		{Message: &wire.FromPlugin_Cancel{Cancel: &wire.Cancel{Id: 1}}},
 		{Message: &wire.FromPlugin_Progress{Progress: &wire.Progress{Done: -1, Label: "\x1b"}}},
 		{Message: &wire.FromPlugin_LogRecord{LogRecord: &wire.LogRecord{Level: 99, Attributes: []*wire.LogAttribute{{}}}}},
-		{Message: &wire.FromPlugin_Plan{Plan: &wire.PlanPart{Manager: 7}}},
+		{Message: &wire.FromPlugin_Plan{Plan: &wire.PlanPart{Json: []byte(`{"actions":[{}]}`), Last: true}}},
 		{Message: &wire.FromPlugin_Failure{Failure: &wire.Failure{Kind: 3}}},
 	} {
 		data, err := proto.Marshal(m)

@@ -2,22 +2,17 @@
 // together with its descendants.
 package procgroup
 
-import (
-	"os/exec"
-	"sync/atomic"
-)
+import "os/exec"
 
 // KillOnCancel configures cmd, before it is started, to run in a new process group that
 // is killed when its context ends.
 func KillOnCancel(cmd *exec.Cmd) {
-	used.Store(true)
 	configure(cmd, killSignal)
 }
 
 // TerminateOnCancel is like [KillOnCancel], but sends SIGTERM. Use [Kill] for processes
 // that ignore SIGTERM.
 func TerminateOnCancel(cmd *exec.Cmd) {
-	used.Store(true)
 	configure(cmd, termSignal)
 }
 
@@ -29,10 +24,3 @@ func Kill(cmd *exec.Cmd) {
 		kill(cmd)
 	}
 }
-
-var used atomic.Bool
-
-// Used reports whether this process has called [KillOnCancel] or [TerminateOnCancel]. If
-// it has not, an orphaned process cannot be a descendant of a command that was started
-// with this package.
-func Used() bool { return used.Load() }

@@ -141,9 +141,6 @@ func checkFindings(run *checkRun) {
 			if !findingCodePattern.MatchString(string(f.Code)) {
 				run.failf("%s: finding code %q must be lower-case words joined by hyphens, such as queue-filling", requestLabel(request), f.Code)
 			}
-			if f.Severity > finding.Critical {
-				run.failf("%s: finding %s has invalid severity %d", requestLabel(request), f.Code, f.Severity)
-			}
 			if strings.TrimSpace(f.Message) == "" || strings.ContainsAny(f.Message, "\r\n") {
 				run.failf("%s: finding %s has text %q; it must be one non-empty line", requestLabel(request), f.Code, f.Message)
 			}

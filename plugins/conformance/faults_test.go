@@ -241,14 +241,14 @@ func planFaults(tree string) []faultyPlugin {
 		{"determinism", "depends on the clock", withPlan(func(plan *sdk.Plan) {
 			time.Sleep(time.Millisecond) // advance the fake clock
 			plan.Objects[0].Reason = time.Now().String()
-		}), `"Reason"`},
+		}), `"reason"`},
 		{"determinism", "keeps state between plans", withPlanHook(func(_ context.Context, r sdk.Request, _ sdk.Host, plan *sdk.Plan) error {
 			stateLock <- struct{}{}
 			defer func() { <-stateLock }()
 			plansSoFar++
 			plan.Objects[0].Owner = fmt.Sprint(plansSoFar > 50)
 			return nil
-		}), `"Owner": "true"`},
+		}), `"owner": "true"`},
 		{"determinism", "fails intermittently", withPlanHook(func(context.Context, sdk.Request, sdk.Host, *sdk.Plan) error {
 			if attempts.Add(1)%7 == 0 {
 				return errors.New("the seventh")
@@ -256,7 +256,6 @@ func planFaults(tree string) []faultyPlugin {
 			return nil
 		}), "fails intermittently: the seventh"},
 		{"findings", "invalid code", withPlan(func(plan *sdk.Plan) { plan.Findings[0].Code = "Queue deep" }), "joined by hyphens"},
-		{"findings", "invalid severity", withPlan(func(plan *sdk.Plan) { plan.Findings[0].Severity = 9 }), "severity"},
 		{"findings", "no text", withPlan(func(plan *sdk.Plan) { plan.Findings[0].Message = "" }), "non-empty"},
 		{"findings", "nameless object", withPlan(func(plan *sdk.Plan) { plan.Objects[0].Name = "" }), "an object"},
 		{"standard-output", "prints", withPlan(func(*sdk.Plan) { fmt.Println("got here") }), `"got here"`},

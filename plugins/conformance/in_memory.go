@@ -205,8 +205,11 @@ func (m *memoryInstance) Perform(ctx context.Context, action sdk.Action, querier
 
 // runAction runs a Confirm or Perform call and returns its result.
 func (c *streamingCall) runAction(ctx context.Context, s stream, action sdk.Action) (sdk.Result, error) {
-	stringTable, message := wire.EncodeAction(action)
-	if err := c.run(ctx, s, &wire.Start{Strings: stringTable, Action: message}, nil); err != nil {
+	start, err := wire.EncodeAction(action)
+	if err != nil {
+		return sdk.Result{}, err
+	}
+	if err := c.run(ctx, s, start, nil); err != nil {
 		return sdk.Result{}, err
 	}
 	switch {

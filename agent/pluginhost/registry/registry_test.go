@@ -170,7 +170,7 @@ func TestInvalidLockFile(t *testing.T) {
 	fx.must(os.WriteFile(file, []byte(valid[:len(valid)/2]), 0o600))
 	fx.assertLockFileRejected("")
 	fx.must(os.WriteFile(file, []byte(valid+valid[strings.Index(valid, `plugin "`):]), 0o600))
-	fx.assertLockFileRejected("plugin locked twice")
+	fx.assertLockFileRejected("plugin defined twice")
 }
 
 // assertLockFileRejected checks that listing, starting and locking all fail with

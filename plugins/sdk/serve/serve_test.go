@@ -304,11 +304,11 @@ func TestProgressIsThrottled(t *testing.T) {
 // A Start message with an invalid request must give a Failure message and must not crash
 // the server.
 func FuzzStart(f *testing.F) {
-	f.Add("receivers", int64(1), int32(0), uint32(0))
-	f.Fuzz(func(t *testing.T, name string, number int64, kind int32, ref uint32) {
+	f.Add("receivers", int64(1), int32(0))
+	f.Fuzz(func(t *testing.T, name string, number int64, kind int32) {
 		start := &wire.Start{
 			Request: &wire.Request{Task: name, Round: number, Config: []*wire.Setting{{Name: name}, {}}},
-			Strings: []string{name}, Action: &wire.Action{Id: ref, Items: []uint32{ref}}, LogLevel: kind,
+			Action:  []byte(name), LogLevel: kind,
 		}
 		sent, err := runPlan(t, io.Discard, nil, startMessage(start))
 		if err != nil || len(sent) != 1 || sent[0].GetFailure() == nil {

@@ -114,7 +114,7 @@ func (s *server) Perform(stream callStream) error {
 // the result.
 func (s *server) serveAction(callName string, stream callStream, fn func(*session, sdk.Action) (sdk.Result, error)) error {
 	return s.serve(callName, stream, func(session *session, start *callStart) error {
-		action, err := wire.DecodeAction(start.message.GetStrings(), start.message.GetAction())
+		action, err := wire.DecodeAction(start.message)
 		if err != nil {
 			return err
 		}

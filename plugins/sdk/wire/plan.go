@@ -21,11 +21,11 @@ func EncodePlan(plan sdk.Plan, send func(*PlanPart) error) error {
 		return err
 	}
 	for ; len(data) > PartSize; data = data[PartSize:] {
-		if err := send(&PlanPart{Strings: []string{string(data[:PartSize])}}); err != nil {
+		if err := send(&PlanPart{Json: data[:PartSize]}); err != nil {
 			return err
 		}
 	}
-	return send(&PlanPart{Strings: []string{string(data)}, Last: true})
+	return send(&PlanPart{Json: data, Last: true})
 }
 
 // PlanDecoder assembles a plan from the parts that [EncodePlan] produces.
@@ -36,9 +36,7 @@ type PlanDecoder struct {
 
 // Add appends the next part.
 func (d *PlanDecoder) Add(part *PlanPart) error {
-	for _, chunk := range part.GetStrings() {
-		d.data = append(d.data, chunk...)
-	}
+	d.data = append(d.data, part.GetJson()...)
 	d.done = part.GetLast()
 	return nil
 }

@@ -18,7 +18,6 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -59,7 +58,7 @@ func misbehaveAtStart(behaviour string) {
 	case "stop itself at the start":
 		suspend()
 	case "leave a child and hang in start":
-		leaveSleeper("setsid")
+		leaveSleeper()
 		blockForever()
 	case "ignore SIGTERM":
 		signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
@@ -67,8 +66,6 @@ func misbehaveAtStart(behaviour string) {
 		fmt.Fprintln(os.Stderr, `{"@message":42}`)
 		fmt.Fprintln(os.Stderr, `{"@level":null,"@message":[],"@timestamp":{}}`)
 		_, _ = os.Stderr.Write([]byte{0xff, 0, '\x1b', ']', '\n'})
-	case "allocate as a child":
-		allocateMemory()
 	}
 }
 
@@ -123,16 +120,11 @@ func (m faultyPlugin) Plan(ctx context.Context, _ sdk.Request, host sdk.Host) (s
 		}
 		_, _ = os.Stderr.Write(bytes.Repeat([]byte("x"), 4<<20)) // one line
 		fmt.Fprintln(os.Stderr, "\nthe last word")
-	case "a child", "setsid", "setsid, clean", "setsid, clean, closed", "own group, clean":
-		leaveSleeper(string(m))
+	case "a child":
+		leaveSleeper()
 	case "leave a child and exit":
-		leaveSleeper("setsid, clean, closed")
+		leaveSleeper()
 		os.Exit(7)
-	case "allocate memory":
-		allocateMemory()
-	case "allocate memory in a child":
-		_ = exec.Command("setsid", os.Args[3], "allocate as a child").Start()
-		blockForever()
 	case "a million queries":
 		for i := range 1_000_000 {
 			if _, err := host.Query(ctx, newQuery(fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i))); err != nil {
@@ -180,35 +172,13 @@ func newQuery(text string) mq.Query {
 	return mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: text}
 }
 
-// leaveSleeper starts an orphaned sleep process. mode says how the process tries to
-// escape from the host: by a new session ("setsid"), its own process group ("own group"),
-// an empty environment ("clean") and closed descriptors ("closed").
-func leaveSleeper(mode string) {
-	sleep := "sleep " + os.Args[2]
-	script := map[string]string{
-		"a child":               sleep + " &",
-		"setsid":                "setsid " + sleep + " &",
-		"setsid, clean":         "setsid env -i " + sleep + " &",
-		"setsid, clean, closed": "exec 3>&- 4>&-; setsid env -i " + sleep + " </dev/null >/dev/null 2>&1 &",
-		"own group, clean":      "set -m; env -i " + sleep + " </dev/null >/dev/null 2>&1 &",
-	}[mode]
-	shell := exec.Command("/bin/sh", "-c", script)
+// leaveSleeper starts an orphaned sleep process.
+func leaveSleeper() {
+	shell := exec.Command("/bin/sh", "-c", "sleep "+os.Args[2]+" &")
 	shell.Stdout, shell.Stderr = os.Stdout, os.Stderr
 	if err := shell.Run(); err != nil {
 		fmt.Fprintln(os.Stderr, "leaving a child:", err)
 	}
-	time.Sleep(50 * time.Millisecond) // give setsid time to run
-}
-
-// allocateMemory allocates 1 GiB, slowly enough for the host to notice.
-func allocateMemory() {
-	var blocks [][]byte
-	for range 128 {
-		blocks = append(blocks, bytes.Repeat([]byte{1}, 8<<20))
-		time.Sleep(20 * time.Millisecond)
-	}
-	blockForever()
-	_ = blocks
 }
 
 // suspend suspends this process with SIGSTOP. It also blocks, because the signal may take

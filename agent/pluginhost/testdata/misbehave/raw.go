@@ -62,13 +62,10 @@ func (r *rawServer) handle(s stream) error {
 	}
 	switch r.behaviour {
 	case "an enormous reply":
-		return s.Send(plan(&wire.PlanPart{Strings: []string{strings.Repeat("x", 64<<20)}, Last: true}))
+		return s.Send(plan(&wire.PlanPart{Json: make([]byte, 64<<20), Last: true}))
 	case "an endless plan":
 		for {
-			part := &wire.PlanPart{Objects: make([]*wire.Object, 1000)}
-			for i := range part.Objects {
-				part.Objects[i] = &wire.Object{}
-			}
+			part := &wire.PlanPart{Json: []byte(strings.Repeat("{},", 1000))}
 			if err := s.Send(plan(part)); err != nil {
 				return err
 			}
