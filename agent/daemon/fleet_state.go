@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
@@ -171,7 +172,7 @@ func newFleetRun(rec record.Record, t record.Target) *FleetRun {
 	if t.ReadBack != nil {
 		r.BytesFreed = t.ReadBack.BytesFreed
 	}
-	for _, f := range t.Findings {
+	for _, f := range monitor.OfTasks(rec.DryRun, t).Found() {
 		switch f.Severity {
 		case finding.Info:
 			r.Findings.Info++

@@ -64,6 +64,13 @@ func newHealth(findings []finding.Finding, hasRun bool) Health {
 	return h
 }
 
+// Found returns the findings other than the failures of the task and of its actions.
+func (h Health) Found() []finding.Finding {
+	return slices.DeleteFunc(slices.Clone(h.Findings), func(f finding.Finding) bool {
+		return f.Severity == finding.Critical && (f.Code == finding.TaskFailed || f.Code == finding.ActionFailed)
+	})
+}
+
 // CompareFindings orders findings worst first. Within one severity, the one about the
 // fullest resource comes first, because it is the closest to an outage.
 func CompareFindings(a, b finding.Finding) int {

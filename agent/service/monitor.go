@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
@@ -42,6 +43,12 @@ func ParseThreshold(text string) (Threshold, error) {
 
 // Includes reports whether a finding of the given severity counts as a failure.
 func (t Threshold) Includes(severity finding.Severity) bool { return t.enabled && severity >= t.lowest }
+
+// ReachedBy reports whether the health of a target in a run counts as a failure.
+func (t Threshold) ReachedBy(rec record.Record) bool {
+	worst, found := finding.MaxSeverity(monitor.OfTasks(rec.DryRun, rec.Targets...).Findings)
+	return found && t.Includes(worst)
+}
 
 // StatusLimits are the conditions under which a monitor considers a task healthy.
 // The zero value checks nothing.

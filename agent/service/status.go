@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/daemon/schedule"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -245,7 +246,7 @@ func (s *TaskStatus) addLastResult(ctx context.Context, l *ledger.Ledger, target
 			continue
 		}
 		s.Outcome, s.Error, s.Reason = run.RecordedOutcome(last, t), t.Error, FailureReason(t)
-		for _, f := range t.Findings {
+		for _, f := range monitor.OfTasks(last.DryRun, t).Found() {
 			if status := (FindingStatus{f.Severity, f.Code}); !slices.Contains(s.Findings, status) {
 				s.Findings = append(s.Findings, status)
 			}

@@ -27,7 +27,7 @@ const (
 )
 
 func structureFailed(text string) finding.Finding {
-	return finding.ForTarget("QM1", finding.StructureFailed, "%s", text)
+	return finding.ForTarget("QM1", finding.StructureFailed, "%s", text).About(strings.Fields(text)[0])
 }
 
 // withDaemon runs test on a fake clock that starts at midnight UTC.
@@ -48,13 +48,15 @@ func TestFindingIsSentOnce(t *testing.T) {
 
 		d.stop()
 		d = startDaemon(t, d.ledger, in, hook("ops"))
-		d.run("QM1", "", structureFailed("APP1 failed 3 hours ago"))
+		d.run("QM1", "", structureFailed("APP1 failed 3 hours ago in CF01"))
 		in.expect(t, time.Hour)
 
-		d.run("QM1", "", structureFailed("APP1 failed"), structureFailed("APP2 failed"))
-		in.expect(t, time.Hour, found)
-		d.run("QM1", "", structureFailed("APP2 failed"))
+		d.run("QM1", "", structureFailed("APP1 failed"), structureFailed("S2 failed"))
+		wantText(t, in.expect(t, time.Hour, found).Text, "S2 failed")
+		d.run("QM1", "", structureFailed("S2 failed"))
 		in.expect(t, time.Hour)
+		d.run("QM1", "", structureFailed("APP1 failed again"), structureFailed("S2 failed"))
+		in.expect(t, time.Hour, found)
 		d.run("QM1", "")
 		wantText(t, in.expect(t, time.Hour, findingResolved).Text, "first seen 2000-01-01 00:00 UTC")
 		d.run("QM1", "", structureFailed("APP1 failed"))

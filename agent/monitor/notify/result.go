@@ -2,18 +2,19 @@ package notify
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -59,7 +60,7 @@ type problem struct {
 	code    string // empty for a failure
 	text    string
 	run     string   // ID of the run, if it was recorded
-	objects []string // see objectNames
+	objects []string // of the findings, escaped so that they contain no space
 }
 
 func (p problem) event(s subject, at time.Time) Event {
@@ -87,7 +88,7 @@ func runResult(r daemon.Result, now time.Time) (result, bool) {
 	}
 	res := result{
 		target: r.Scheduled.Task.Targets[0], task: r.Scheduled.Task.Name(), at: now,
-		problems: findingProblems(runID, t, finding.Critical),
+		problems: findingProblems(runID, r.Record.DryRun, t, finding.Critical),
 		complete: runID != "" && reason == "" && !service.Unreachable(t) && t.ActionsComplete(r.Record.DryRun),
 	}
 	if reason != "" {
@@ -108,39 +109,25 @@ func configResult(err error, now time.Time) result {
 
 // findingProblems returns a problem for each code among the findings of one severity,
 // which is critical or warning.
-func findingProblems(runID string, t record.Target, severity finding.Severity) []problem {
+func findingProblems(runID string, dryRun bool, t record.Target, severity finding.Severity) []problem {
 	kind := policies.OnCritical
 	if severity == finding.Warning {
 		kind = eventWarning
 	}
 	var problems []problem
-	findings := slices.DeleteFunc(slices.Clone(t.Findings), func(f finding.Finding) bool { return f.Severity != severity })
+	findings := slices.DeleteFunc(monitor.OfTasks(dryRun, t).Found(), func(f finding.Finding) bool { return f.Severity != severity })
 	for _, group := range repeat.Group(findings, func(f finding.Finding) finding.Code { return f.Code }) {
-		var texts []string
+		var texts, objects []string
 		for _, f := range group {
 			texts = append(texts, strings.TrimPrefix(f.Message, t.Name+": "))
+			if f.Object != "" {
+				objects = append(objects, url.PathEscape(f.Object))
+			}
 		}
 		text := strings.Join(texts, "; ")
-		problems = append(problems, problem{kind: kind, code: report.Printable(string(group[0].Code)), text: excerpt(text), run: runID, objects: objectNames(text)})
+		problems = append(problems, problem{kind: kind, code: report.Printable(string(group[0].Code)), text: excerpt(text), run: runID, objects: objects})
 	}
 	return problems
-}
-
-var (
-	upperCaseName = lazyregexp.New(`\b[A-Z][A-Z0-9_.$#@]+[A-Z0-9]\b`)
-	logAddress    = lazyregexp.New(`^[0-9A-F]{8,}$`)
-)
-
-// maxObjects limits the names that are stored for one problem.
-const maxObjects = 100
-
-// objectNames returns the upper-case names in a finding's text, such as those of queues
-// and structures. They distinguish a second failed structure from the first. Numbers,
-// times and segment names are ignored, because they change while a problem lasts.
-func objectNames(text string) []string {
-	names := slices.DeleteFunc(upperCaseName.FindAllString(repeat.Pattern(text), -1), logAddress.MatchString)
-	slices.Sort(names)
-	return slices.Compact(names)
 }
 
 // changes are updates to the notified state. A nil value removes the entry.
@@ -156,9 +143,16 @@ func compare(config policies.Channel, results map[subject]result, sent map[ledge
 			e := p.event(s, r.at)
 			old, known := sent[s.key(p.code)]
 			objects := strings.Fields(old.Objects)
+			if count := len(objects); r.complete { // an object that has recovered may fail again
+				objects = slices.DeleteFunc(objects, func(name string) bool { return !slices.Contains(p.objects, name) })
+				if len(objects) < count && !r.at.Before(old.At) {
+					old.Objects = strings.Join(objects, " ")
+					changed[s.key(p.code)] = &old
+				}
+			}
 			count := len(objects)
 			for _, name := range p.objects {
-				if len(objects) < maxObjects && !slices.Contains(objects, name) {
+				if !slices.Contains(objects, name) {
 					objects = append(objects, name)
 				}
 			}

@@ -159,7 +159,7 @@ func currentProblems(ctx context.Context, l *ledger.Ledger, fleet *daemon.Fleet)
 				}
 			}
 			i := slices.IndexFunc(rec.Targets, func(t record.Target) bool { return s == subject{t.Name, schedule.Name(t.Policy, t.Task)} })
-			for _, p := range slices.Concat(findingProblems(rec.Run.ID, rec.Targets[i], finding.Critical), findingProblems(rec.Run.ID, rec.Targets[i], finding.Warning)) {
+			for _, p := range slices.Concat(findingProblems(rec.Run.ID, rec.DryRun, rec.Targets[i], finding.Critical), findingProblems(rec.Run.ID, rec.DryRun, rec.Targets[i], finding.Warning)) {
 				events = append(events, p.event(s, task.Last.Finished))
 			}
 		}

@@ -146,23 +146,20 @@ func planExitError(record record.Record, opts planOptions) error {
 	if err != nil {
 		return err
 	}
-	failed, pluginFailed, hasSevereFinding, hasActions := false, false, false, false
+	var failed, pluginFailed, hasActions bool
 	for _, t := range record.Targets {
 		if t.Error != "" {
 			failed = true
 			pluginFailed = pluginFailed || t.Failure == run.FailedPlugin
 		}
 		hasActions = hasActions || len(t.Actions) > 0
-		for _, f := range t.Findings {
-			hasSevereFinding = hasSevereFinding || threshold.Includes(f.Severity)
-		}
 	}
 	switch {
 	case pluginFailed:
 		return cliutil.Exit(cliutil.ExitPlugin, nil)
 	case failed:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
-	case hasSevereFinding:
+	case threshold.ReachedBy(record):
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	case hasActions && opts.detailedExitCode:
 		return cliutil.Exit(cliutil.ExitActions, nil)

@@ -88,7 +88,7 @@ func runExitError(record record.Record, failOn string) error {
 	if err := planExitError(record, planOptions{failOn: failOn}); cliutil.ExitCode(err) == cliutil.ExitPlugin {
 		return err
 	}
-	var done, failed, incomplete, hasSevereFinding bool
+	var done, failed, incomplete bool
 	for _, skipped := range record.Run.Skipped {
 		if !skipped.AlreadyRun { // it is no failure if another agent has already run the task
 			failed, incomplete = true, true
@@ -110,14 +110,11 @@ func runExitError(record record.Record, failOn string) error {
 				incomplete = incomplete || !target.Withheld(action)
 			}
 		}
-		for _, f := range target.Findings {
-			hasSevereFinding = hasSevereFinding || threshold.Includes(f.Severity)
-		}
 	}
 	switch {
 	case failed && !done:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
-	case incomplete || hasSevereFinding:
+	case incomplete || threshold.ReachedBy(record):
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	}
 	return nil
