@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -33,7 +34,7 @@ const maxRounds = 3
 type applier struct {
 	*runner
 	job        job
-	pluginInfo *runningPlugin   // the plugin as first started; used only for its description, which a restart does not change
+	pluginInfo Plugin           // the plugin as first started; used only for its description, which a restart does not change
 	lease      *operation.Lease // the lease that gives this job the sole right to change the target
 	watch      *operation.Watch // nil until the lease is taken
 	writer     connect.Writer
@@ -48,17 +49,13 @@ type applier struct {
 	// still unknown, and which must not be sent again. The key is the action's
 	// idempotencyKey, which identifies it across runs. The value is the text that
 	// explains what is known about the outcome.
-	unresolved       map[string]string
-	actionIndex      map[string]int                   // index in record.Actions, by action ID
-	unrecorded       []sdk.Result                     // delete results not yet written to the ledger
-	deleteStopReason string                           // why this run deletes no more segments; empty if it continues
-	verifiedAt       map[recovery.SegmentID]time.Time // when this run made and verified a segment's copy
-	// deletedBytes and deletedFingerprints hold the size and the fingerprint of each
-	// segment that this run deleted. The fingerprint distinguishes segments with the same
-	// name.
-	deletedBytes        map[recovery.SegmentID]int64
-	deletedFingerprints map[recovery.SegmentID]string
-	reconcileFindings   []finding.Finding // from checking the unfinished actions of earlier runs; reported with the plan's findings
+	unresolved        map[string]string
+	actionIndex       map[string]int                   // index in record.Actions, by action ID
+	unrecorded        []sdk.Result                     // delete results not yet written to the ledger
+	deleteStopReason  string                           // why this run deletes no more segments; empty if it continues
+	verifiedAt        map[recovery.SegmentID]time.Time // when this run made and verified a segment's copy
+	deleted           []recovery.Segment               // by this run
+	reconcileFindings []finding.Finding                // from checking the unfinished actions of earlier runs; reported with the plan's findings
 
 	connectionFailures connectionFailures
 
@@ -70,13 +67,11 @@ type applier struct {
 func (r *runner) newApplier(j job) *applier {
 	return &applier{
 		runner: r, job: j, shared: &targetState{},
-		results:             map[string]sdk.Result{},
-		unresolved:          map[string]string{},
-		loggedFailures:      map[resultKey]bool{},
-		actionIndex:         map[string]int{},
-		verifiedAt:          map[recovery.SegmentID]time.Time{},
-		deletedBytes:        map[recovery.SegmentID]int64{},
-		deletedFingerprints: map[recovery.SegmentID]string{},
+		results:        map[string]sdk.Result{},
+		unresolved:     map[string]string{},
+		loggedFailures: map[resultKey]bool{},
+		actionIndex:    map[string]int{},
+		verifiedAt:     map[recovery.SegmentID]time.Time{},
 	}
 }
 
@@ -141,7 +136,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if a.job.pluginErr != nil {
 		return record.Target{}, a.job.pluginErr
 	}
-	known, err := a.isKnownTarget(ctx, a.job)
+	known, err := a.Ledger.HasObserved(ctx, a.job.target.Name)
 	if err != nil {
 		return record.Target{}, err
 	}
@@ -172,7 +167,9 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 		if request := operation.StopRequested(ctx); request != nil && (err != nil || !rec.ActionsComplete(false)) {
 			rec, err = a.stoppedRecord(rec, request, err)
 		}
-		err = errors.Join(err, a.closeWriter())
+		if a.writer != nil {
+			err = errors.Join(err, a.writer.Close())
+		}
 	}()
 	// Determine the outcome of actions that earlier runs left unfinished.
 	if err := a.reconcile(ctx); err != nil {
@@ -218,16 +215,6 @@ func (a *applier) openWriter(ctx context.Context) error {
 	return nil
 }
 
-func (a *applier) closeWriter() error {
-	if a.writer == nil {
-		return nil
-	}
-	if err := a.writer.Close(); err != nil {
-		return fmt.Errorf("closing the connection to %s: %w", a.job.target, err)
-	}
-	return nil
-}
-
 func (a *applier) indexActions() {
 	for i, action := range a.record.Actions {
 		a.actionIndex[action.ID] = i
@@ -247,16 +234,15 @@ func (a *applier) planFirstRun(ctx context.Context) (record.Target, error) {
 }
 
 // plan makes the plan for one round.
-func (a *applier) plan(ctx context.Context) (jobPlan, error) {
-	var planned jobPlan
-	var planErr error
-	err := a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) {
-		planned, planErr = a.planJob(ctx, a.job, a.shared.queryCache(cache.Source()))
+func (a *applier) plan(ctx context.Context) (planned jobPlan, err error) {
+	err = a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) (err error) {
+		planned, err = a.planJob(ctx, a.job, a.shared.queryCache(cache.Source()))
+		return err
 	})
 	if planned.snapshot.Locate != nil {
 		a.shared.planned = planned.snapshot
 	}
-	return planned, errors.Join(err, planErr)
+	return planned, err
 }
 
 // runRounds executes the plan, and plans again as long as the plugin asks for it, up to
@@ -292,29 +278,22 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 		return nil
 	}
 	a.shared.invalidate() // the target is about to change, so cached responses become stale
-	if err := a.openWriter(ctx); err != nil {
-		a.skipRemaining(planned.plan.Actions, err.Error())
-		return err
-	}
-	// Later rounds keep the guard, so that the delete limits cover all rounds. It is
-	// replaced only if its snapshot has no log (no inventories).
-	if a.guard == nil || len(a.guard.snapshot.Inventories) == 0 {
-		a.guard = newDeletionGuard(a.job.target, a.constraintsFor(a.job), planned.snapshot, a.Now, a.takeSnapshot)
-	}
 	start := time.Now()
-	err := a.recheckPlan(ctx, planned.plan.Actions)
-	if err == nil && a.round == 1 {
-		err = a.checkLogContent(ctx) // compares extents with their archived copies
-	}
-	if err == nil {
-		err = a.consumeSavedPlan(ctx)
-	}
+	err := a.prepareRound(ctx, planned)
 	if err != nil {
 		a.skipRemaining(planned.plan.Actions, err.Error())
 		return err
 	}
-	stopLogging := a.logWhenCanceled(ctx)
-	err = a.perform(ctx, a.skipArchivesWithoutStore(planned.plan))
+	stopLogging := context.AfterFunc(ctx, func() {
+		a.Log.InfoContext(ctx, "stopping; waiting for the current action to end", "target", a.job.target.Name)
+	})
+	lacksStore := a.lacksStore(a.job, planned.plan) // the findings give the reason
+	for _, action := range planned.plan.Actions {
+		if lacksStore && action.Kind == sdk.KindArchive {
+			a.setResult(action, resultf(sdk.Skipped, "no usable store"))
+		}
+	}
+	err = a.perform(ctx, planned.plan.Actions)
 	stopLogging()
 	a.logUnsuccessful()
 	a.Log.Info("plan executed", "run", a.ID, "target", a.job.target.Name, "policy", a.job.policy.Name, "task", a.job.task.Name,
@@ -322,20 +301,32 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 	return err
 }
 
-// recheckPlan has the deletion guard check the whole plan again, against a fresh
-// snapshot, before the first action runs.
-func (a *applier) recheckPlan(ctx context.Context, actions []sdk.Action) error {
-	if !a.job.needsSnapshot(actions...) {
-		return nil
-	}
-	a.guard.invalidate()
-	if err := a.guard.refresh(ctx); err != nil {
+// prepareRound opens the writer, and has the deletion guard check the whole plan again,
+// against a fresh snapshot, before the first action runs.
+func (a *applier) prepareRound(ctx context.Context, planned jobPlan) error {
+	if err := a.openWriter(ctx); err != nil {
 		return err
 	}
-	if stop := a.guard.checkPlan(actions); stop != nil {
-		return stop
+	// Later rounds keep the guard, so that the delete limits cover all rounds. It is
+	// replaced only if its snapshot has no log (no inventories).
+	if a.guard == nil || len(a.guard.snapshot.Inventories) == 0 {
+		a.guard = newDeletionGuard(a.job.target, a.constraintsFor(a.job), planned.snapshot, a.Now, a.takeSnapshot)
 	}
-	return nil
+	if a.job.needsSnapshot(planned.plan.Actions...) {
+		a.guard.invalidate()
+		if err := a.guard.refresh(ctx); err != nil {
+			return err
+		}
+		if stop := a.guard.checkPlan(planned.plan.Actions); stop != nil {
+			return stop
+		}
+	}
+	if a.round == 1 {
+		if err := a.checkLogContent(ctx); err != nil {
+			return err
+		}
+	}
+	return a.consumeSavedPlan(ctx)
 }
 
 // nextRound advances the plugin's request to the next round and adds the results so far.
@@ -392,4 +383,118 @@ func (a *applier) checkConfig() error {
 		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
 	}
 	return nil
+}
+
+// readBack takes a final snapshot to verify that the deleted segments are gone and that
+// the policy's recovery guarantee holds. It stores the snapshot in the ledger for later
+// runs.
+func (a *applier) readBack(ctx context.Context) error {
+	snap, err := a.takeSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.recordSnapshot(ctx, a.job, snap); err != nil {
+		return err
+	}
+	result := &record.ReadBack{}
+	result.Segments, result.Bytes = snap.Totals()
+	for _, s := range a.deleted {
+		// If the fingerprint differs, the listed segment is a new one with the same name.
+		if current, ok := snap.Segment(s.ID); ok && current.Fingerprint == s.Fingerprint {
+			a.record.Findings = append([]finding.Finding{finding.New(finding.RunStopped,
+				"%s: %s was deleted but is still listed", a.job.target.Name, s.ID)}, a.record.Findings...)
+			continue
+		}
+		result.Deleted++
+		result.BytesFreed += s.Bytes
+	}
+	for _, inv := range snap.Inventories {
+		if !inv.Observed.IsZero() {
+			result.Observed = inv.Observed.Format(time.RFC3339)
+		}
+	}
+	if outlooks := currentOutlooks(snap.Inventories); len(outlooks) > 0 {
+		// In a queue-sharing group, a member whose outlook is unknown must not hide one that
+		// violates the guarantee.
+		violating := slices.DeleteFunc(slices.Clone(outlooks), func(o recovery.Outlook) bool {
+			return guaranteeViolation(a.record.Recovery.Guarantee, outlookRecord(o)) == ""
+		})
+		if len(violating) > 0 {
+			outlooks = violating[:1]
+		}
+		result.Readiness = outlookRecord(worstOutlook(outlooks))
+	}
+	a.record.ReadBack = result
+	if violation := guaranteeViolation(a.record.Recovery.Guarantee, result.Readiness); violation != "" {
+		a.record.Findings = append([]finding.Finding{finding.New(finding.GuaranteeViolated, "%s: %s", a.job.target.Name, violation)}, a.record.Findings...)
+	}
+	reportRoom(a.record, &result.Readiness, snap, nil, func() (observe.PoolSpace, error) { return a.Env().LogSpace(ctx, a.job.target) })
+	return nil
+}
+
+// guaranteeViolation describes the first kind of recovery whose readiness is worse than
+// the policy guarantees, or returns "". A greater recovery.Readiness value is worse.
+func guaranteeViolation(guarantee record.Guarantee, found record.Readiness) string {
+	for _, kind := range []struct {
+		name, guaranteed string
+		found            record.Scenario
+	}{
+		{"restart", guarantee.Restart, found.Restart}, {"media recovery", guarantee.MediaRecovery, found.MediaRecovery},
+		{"restart with a damaged startup object", guarantee.StartupDamage, found.StartupDamage},
+	} {
+		guaranteed, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.Ready)
+		if guaranteed != recovery.ReadinessUnknown && actual > guaranteed {
+			return fmt.Sprintf("%s: the policy guarantees %q, but it is now %q", kind.name, guaranteed, actual)
+		}
+	}
+	return ""
+}
+
+// reassess is the final check for a task that does not manage the log, and for which
+// readBack therefore does not run. Suppose that the plan had a critical finding, such as
+// a coupling facility structure without a backup, and that all its commands succeeded.
+// reassess then plans again, so that the report shows whether the finding remains. The
+// actions of the new plan are ignored.
+func (a *applier) reassess(ctx context.Context) {
+	rec := a.record
+	notDone := func(action record.Action) bool { return action.Outcome != sdk.Done }
+	// Plan again only on a platform that reads the log on demand (z/OS), and only in the
+	// situation described above. A saved plan is never planned again.
+	if !a.job.onZOS() || !rec.NoLog || !hasCriticalFinding(*rec) || a.job.saved != nil ||
+		len(rec.Actions) == 0 || slices.ContainsFunc(rec.Actions, notDone) {
+		return
+	}
+	a.nextRound()
+	planned, err := a.plan(ctx)
+	if err != nil {
+		a.Log.Warn("cannot observe the result of the actions", "target", a.job.target.Name, "task", a.job.name(), "err", err)
+		return
+	}
+	if hasNewMissingData(*rec, planned.record) {
+		return // a finding may be absent only because its source did not respond
+	}
+	// Report the new findings, and add each earlier finding whose code no longer occurs.
+	// Such a finding is marked as resolved, unless it is only informational or reports an
+	// action whose outcome is unknown.
+	findings := planned.record.Findings
+	for _, f := range rec.Findings {
+		if slices.ContainsFunc(planned.record.Findings, func(current finding.Finding) bool { return current.Code == f.Code }) {
+			continue
+		}
+		if f.Severity > finding.Info && f.Code != finding.OutcomeUnknown {
+			f.Severity, f.Message = finding.Info, f.Message+" (resolved by this run)"
+		}
+		findings = append(findings, f)
+	}
+	slices.SortStableFunc(findings, func(x, y finding.Finding) int { return int(y.Severity) - int(x.Severity) })
+	rec.Observed, rec.Objects, rec.Charts, rec.Findings = planned.record.Observed, planned.record.Objects, planned.record.Charts, findings
+}
+
+// hasNewMissingData reports whether a later plan lacks data that an earlier one had.
+func hasNewMissingData(earlier, later record.Target) bool {
+	missing := []finding.Code{finding.NoResponse, finding.NotChecked, finding.ResponseInvalid}
+	return slices.ContainsFunc(later.Unanswered, func(q string) bool { return !slices.Contains(earlier.Unanswered, q) }) ||
+		slices.ContainsFunc(later.Findings, func(f finding.Finding) bool {
+			return slices.Contains(missing, f.Code) && !slices.Contains(earlier.Findings, f)
+		})
 }

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/progress"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -32,195 +35,166 @@ const (
 	deleteTimeout  = 2 * time.Minute
 )
 
-// perform runs the actions of one round in dependency order. An action is skipped if one
-// of its dependencies did not succeed. There are three phases, which repeat until no
-// action makes progress:
+// perform runs the actions of one round. There are three phases, which repeat until no
+// action gets a result:
 //
 //   - Archive actions run first, so that the deletion guard needs only one new snapshot
 //     of the target to see all their copies.
 //   - Deletes follow in batches.
-//   - Commands run last.
-//
-// Each phase takes the pending actions. It returns those that still have no result, and
-// whether it ran or skipped any.
+//   - Commands run last, because confirming one, such as recording media images, can take
+//     an hour while the disk fills up.
 //
 // An error ends the round and skips the remaining actions. The error is a *StopError, or
 // comes from the context, the connection or the ledger.
 func (a *applier) perform(ctx context.Context, actions []sdk.Action) error {
-	pending := actions
-	for progressed := true; progressed && len(pending) > 0; {
-		progressed = false
-		for _, phase := range []func(context.Context, []sdk.Action) ([]sdk.Action, bool, error){
-			a.performArchives, a.performDeletes, a.performOthers,
-		} {
-			remaining, phaseProgressed, err := phase(ctx, pending)
-			pending, progressed = remaining, progressed || phaseProgressed
-			if err != nil {
-				a.skipRemaining(pending, err.Error())
-				return err
-			}
+	for before := -1; len(a.results) > before; {
+		before = len(a.results)
+		err := a.performReady(ctx, actions, sdk.KindArchive, sdk.KindMarkArchived, sdk.KindAlert)
+		if err == nil {
+			err = errors.Join(a.performDeletes(ctx, actions), a.syncDeletes(ctx))
+		}
+		if err == nil {
+			err = a.performReady(ctx, actions, sdk.KindArchive, sdk.KindMarkArchived, sdk.KindAlert, sdk.KindCommand, sdk.KindCustom)
+		}
+		if err != nil {
+			a.skipRemaining(actions, err.Error())
+			return err
 		}
 	}
-	a.skipRemaining(pending, "its dependencies did not run")
+	a.skipRemaining(actions, "its dependencies did not run")
 	return nil
 }
 
-// performArchives runs the ready archive, mark-archived and alert actions, and returns
-// the actions that have not run.
-func (a *applier) performArchives(ctx context.Context, pending []sdk.Action) (remaining []sdk.Action, progressed bool, err error) {
+// performReady runs the ready actions of the given kinds in plan order. The oldest extents
+// are thus marked as archived, and MQ can reuse their space, before newer ones are copied.
+func (a *applier) performReady(ctx context.Context, actions []sdk.Action, kinds ...sdk.Kind) error {
 	var total int64
-	for _, action := range pending {
-		if action.Kind == sdk.KindArchive {
+	for _, action := range actions {
+		if action.Kind == sdk.KindArchive && a.isPending(action) {
 			total += a.segmentBytes(action)
 		}
 	}
 	a.archiveMeter = a.ShowProgress.Start("archiving "+a.job.target.Name, total, progress.Bytes)
 	defer a.archiveMeter.Finish()
-	return a.performReadyExcept(ctx, pending, sdk.KindDelete, sdk.KindCommand, sdk.KindCustom)
-}
-
-// performOthers runs all ready actions except deletes. It runs after the deletes because
-// confirming a command, such as recording media images, can take an hour while the disk
-// fills up.
-func (a *applier) performOthers(ctx context.Context, pending []sdk.Action) (remaining []sdk.Action, progressed bool, err error) {
-	return a.performReadyExcept(ctx, pending, sdk.KindDelete)
-}
-
-// performReadyExcept runs the ready actions in plan order, except those of the deferred
-// kinds, and returns the actions that have not run. It skips the actions that have a
-// failed dependency.
-//
-// Archive actions for segments that are files are collected into batches of
-// maxParallelArchives. The actions of a batch run at the same time.
-func (a *applier) performReadyExcept(ctx context.Context, pending []sdk.Action, deferred ...sdk.Kind) (remaining []sdk.Action, progressed bool, err error) {
-	var batch []sdk.Action // archive actions that have been collected but have not run
-	// The actions in remaining[waitingFrom:] were set aside since the last batch ran, so
-	// they may be waiting for the current batch.
-	waitingFrom := 0
-	remaining = make([]sdk.Action, 0, len(pending))
-	for i, action := range pending {
-		ready, skipReason := a.isReady(action)
-		if skipReason != "" {
-			a.setResult(action, sdk.Skipped, skipReason)
-			progressed = true
-			continue
-		}
-		if !ready || slices.Contains(deferred, action.Kind) {
-			remaining = append(remaining, action)
+	for i, action := range actions {
+		if !a.isReady(action, nil) || !slices.Contains(kinds, action.Kind) {
 			continue
 		}
 		if ctx.Err() != nil {
-			return slices.Concat(remaining, batch, pending[i:]), progressed, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
-		progressed = true
-		if a.canRunInParallel(action) {
-			batch = append(batch, action)
-			if len(batch) < maxParallelArchives {
-				continue
+		group := []sdk.Action{action}
+		// Two files are copied at a time: the second keeps the store's compression workers busy
+		// while the first waits for the disk. Receivers are saved by commands in a single job.
+		if action.Kind == sdk.KindArchive && a.guard.snapshot.Directory != "" {
+			later := actions[i+1:]
+			if k := slices.IndexFunc(later, func(next sdk.Action) bool { return next.Kind == sdk.KindArchive }); k >= 0 && a.isReady(later[k], nil) {
+				group = append(group, later[k])
 			}
-			err = a.archiveParallel(ctx, batch)
-			batch = nil
-			if err == nil {
-				remaining, err = a.performDependents(ctx, remaining, waitingFrom)
-			}
-			waitingFrom = len(remaining)
-		} else {
-			err = a.performOne(ctx, action)
 		}
-		if err != nil {
-			return slices.Concat(remaining, batch, pending[i+1:]), progressed, err
+		if err := a.performGroup(ctx, group); err != nil {
+			return err
 		}
 	}
-	return remaining, progressed, a.archiveParallel(ctx, batch) // the last, incomplete batch
+	return nil
 }
 
-// performDependents is called after a batch of archive actions. It runs the actions in
-// remaining[waitingFrom:] that have now become ready, other than deletes, and returns
-// remaining without them. The oldest extents are thus marked as archived, and MQ can
-// reuse their space, before newer ones are copied.
-func (a *applier) performDependents(ctx context.Context, remaining []sdk.Action, waitingFrom int) ([]sdk.Action, error) {
-	waiting := remaining[:waitingFrom]
-	for i, action := range remaining[waitingFrom:] {
-		if ready, _ := a.isReady(action); !ready || action.Kind == sdk.KindDelete || ctx.Err() != nil {
-			waiting = append(waiting, action)
-			continue
-		}
-		if err := a.performOne(ctx, action); err != nil {
-			return append(waiting, remaining[waitingFrom+i+1:]...), err
-		}
+func (a *applier) isPending(action sdk.Action) bool {
+	_, hasResult := a.results[action.ID]
+	return !hasResult
+}
+
+// isReady reports whether an action has no result yet, and each of its dependencies has
+// succeeded or is in batch. If one ended without success, it skips the action.
+func (a *applier) isReady(action sdk.Action, batch map[string]bool) bool {
+	if !a.isPending(action) {
+		return false
 	}
-	return waiting, nil
-}
-
-// isReady reports whether all dependencies of an action have succeeded. If a dependency
-// ended without success, the action can never run, and skipReason names that dependency.
-func (a *applier) isReady(action sdk.Action) (ready bool, skipReason string) {
-	ready = true
+	ready := true
 	for _, id := range action.DependsOn {
-		switch result, hasResult := a.results[id]; {
-		case !hasResult:
-			ready = false
-		case result.State != sdk.Done:
-			return false, fmt.Sprintf("it depends on %s, whose outcome is %s", id, result.State)
+		state := a.results[id].State
+		if state != "" && state != sdk.Done {
+			a.setResult(action, resultf(sdk.Skipped, "it depends on %s, whose outcome is %s", id, state))
+			return false
 		}
+		ready = ready && (state == sdk.Done || batch[id])
 	}
-	return ready, ""
+	return ready
 }
 
-// performOne runs a single action other than a delete. It records the intent before and
-// the result afterwards.
-func (a *applier) performOne(ctx context.Context, action sdk.Action) error {
-	if action.Kind == sdk.KindAlert {
-		a.Log.Warn("alert", "target", a.job.target.Name, "policy", a.job.policy.Name, "action", action.ID, "object", action.Object, "why", action.Reason)
-		a.setResult(action, sdk.Done, "logged")
+// performGroup runs one action other than a delete, or several archive actions at the same
+// time. It records the intents before and the results afterwards. If one intent cannot be
+// recorded, no action runs.
+func (a *applier) performGroup(ctx context.Context, group []sdk.Action) error {
+	if first := group[0]; first.Kind == sdk.KindAlert {
+		a.Log.Warn("alert", "target", a.job.target.Name, "policy", a.job.policy.Name, "action", first.ID, "object", first.Object, "why", first.Reason)
+		a.setResult(first, resultf(sdk.Done, "logged"))
+		return nil
+	} else if why, ok := a.unresolved[idempotencyKey(first)]; ok { // an earlier run may have performed it
+		a.setResult(first, resultf(sdk.Skipped, "not sent again: %s", why))
 		return nil
 	}
-	// An earlier run may have performed the same action without learning its outcome.
-	if why, ok := a.unresolved[idempotencyKey(action)]; ok {
-		a.setResult(action, sdk.Skipped, "not sent again: "+why)
-		return nil
-	}
-	if err := a.recordIntent(ctx, []sdk.Action{action}); err != nil {
-		a.setResult(action, sdk.Skipped, err.Error())
-		return err
-	}
-	var result sdk.Result
-	var runErr error // ends the run
-	switch action.Kind {
-	case sdk.KindCommand:
-		result = a.sendCommand(ctx, action)
-	case sdk.KindArchive:
-		if a.job.onZOS() { // z/OS moves a log to cheaper storage instead of copying it to a store
-			size := a.segmentBytes(action)
-			result, runErr = a.migrate(ctx, action)
-			a.archiveMeter.Add(size)
+	var intentErr error
+	for i := range group {
+		if intentErr = a.recordIntent(ctx, group[i:i+1]); intentErr != nil {
+			if i == 0 {
+				return intentErr
+			}
+			group = group[:i]
 			break
 		}
-		result = a.archive(ctx, action)
-		a.rememberVerified(action.Segment, result.State)
-	case sdk.KindMarkArchived:
-		result, runErr = a.markArchived(ctx, action)
-	case sdk.KindCustom:
-		result, runErr = a.performCustom(ctx, action)
-	default:
-		result = sdk.Result{State: sdk.Failed, Evidence: fmt.Sprintf("this action is not supported on %s", a.job.target.Platform.DisplayName())}
 	}
-	result.Action = action.ID
-	a.guard.invalidate() // the target may have changed, so the guard needs a new snapshot
-	a.setResult(action, result.State, result.Evidence)
-	return errors.Join(runErr, a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, []sdk.Result{result}))
+	results, errs := make([]sdk.Result, len(group)), make([]error, len(group))
+	var wg sync.WaitGroup
+	for i, action := range group {
+		if results[i] = notAttempted(intentErr); intentErr == nil {
+			wg.Go(func() { results[i], errs[i] = a.performOne(ctx, action) })
+		}
+	}
+	wg.Wait()
+	a.guard.invalidate() // the target may have changed
+	for i, action := range group {
+		if results[i] = a.setResult(action, results[i]); action.Kind == sdk.KindArchive && results[i].State == sdk.Done {
+			a.verifiedAt[action.Segment] = a.Now()
+		}
+	}
+	return errors.Join(intentErr, errors.Join(errs...), a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, results))
 }
 
-// idempotencyKey returns a key by which a later run identifies the same command or custom
-// action in a new plan. The key is empty for an action on a segment, because a snapshot
-// shows whether such an action took place.
-func idempotencyKey(a sdk.Action) string {
-	switch a.Kind {
-	case sdk.KindCommand, sdk.KindCustom:
-		return fmt.Sprintf("%s %q %q %v", a.Kind, a.Object, a.Items, a.Command)
-	default:
-		return ""
+// performOne runs an action whose intent is recorded. An error ends the run.
+func (a *applier) performOne(ctx context.Context, action sdk.Action) (sdk.Result, error) {
+	switch {
+	case action.Kind == sdk.KindCommand:
+		return a.sendCommand(ctx, action), nil
+	case action.Kind == sdk.KindCustom:
+		return a.performCustom(ctx, action)
+	case action.Kind == sdk.KindMarkArchived:
+		return a.markArchived(ctx, action)
+	case action.Kind != sdk.KindArchive:
+		return resultf(sdk.Failed, "unknown kind of action %q", action.Kind), nil
+	case a.job.onZOS():
+		return a.migrate(ctx, action)
 	}
+	evidence, err := a.archive(ctx, action)
+	if request := operation.StopRequested(ctx); err != nil && request != nil {
+		return resultf(sdk.Skipped, "not copied: %v", request), nil
+	} else if err != nil {
+		return resultf(sdk.Failed, "%s", strings.ReplaceAll(err.Error(), "\n", "; ")), nil
+	}
+	return resultf(sdk.Done, "%s", evidence), nil
+}
+
+func resultf(state sdk.State, format string, args ...any) sdk.Result {
+	return sdk.Result{State: state, Evidence: fmt.Sprintf(format, args...)}
+}
+
+// notAttempted returns the result of an action that a reason, a string or an error, prevented.
+func notAttempted(reason any) sdk.Result { return resultf(sdk.Skipped, "not attempted: %v", reason) }
+
+// actionContext returns the context of a call that changes the target. Canceling the run
+// must not interrupt such a call halfway.
+func actionContext(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), timeout)
 }
 
 // recordIntent makes the intent to perform actions durable; no action runs without one.
@@ -233,11 +207,56 @@ func (a *applier) recordIntent(ctx context.Context, actions []sdk.Action) error 
 	if request := operation.StopRequested(ctx); request != nil {
 		return request
 	}
-	err := a.Ledger.RecordIntent(ctx, a.lease.Lease, actions)
+	return a.stopIfLeaseLost(a.Ledger.RecordIntent(ctx, a.lease.Lease, actions))
+}
+
+// checkLease returns an error unless the ledger confirms that this run still holds the
+// lease on the target, and no stop was requested. It is the last check before each destructive step.
+func (a *applier) checkLease(ctx context.Context) error {
+	err := a.lease.CheckQuickly(ctx)
+	if request := operation.StopRequested(ctx); request != nil {
+		return request
+	}
+	return a.stopIfLeaseLost(err)
+}
+
+func (a *applier) stopIfLeaseLost(err error) error {
 	if errors.Is(err, ledger.ErrLeaseLost) {
 		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
 	}
 	return err
+}
+
+// setResult records and logs an action's result, and returns it with the action's ID.
+func (a *applier) setResult(action sdk.Action, result sdk.Result) sdk.Result {
+	result.Action = action.ID
+	a.results[action.ID] = result
+	if i, ok := a.actionIndex[action.ID]; ok {
+		a.record.Actions[i].Outcome, a.record.Actions[i].Evidence = result.State, result.Evidence
+	}
+	a.logResult(actionResult{action: action, state: result.State, evidence: result.Evidence})
+	return result
+}
+
+// skipRemaining marks the actions that have no result yet as skipped.
+func (a *applier) skipRemaining(actions []sdk.Action, why string) {
+	for _, action := range actions {
+		if a.isPending(action) {
+			a.setResult(action, notAttempted(why))
+		}
+	}
+}
+
+// idempotencyKey returns a key by which a later run identifies the same command or custom
+// action in a new plan. The key is empty for an action on a segment, because a snapshot
+// shows whether such an action took place.
+func idempotencyKey(a sdk.Action) string {
+	switch a.Kind {
+	case sdk.KindCommand, sdk.KindCustom:
+		return fmt.Sprintf("%s %q %q %v", a.Kind, a.Object, a.Items, a.Command)
+	default:
+		return ""
+	}
 }
 
 // maxConnectionFailures is the number of consecutive connection failures after which the
@@ -274,33 +293,96 @@ func (f *connectionFailures) check() error {
 	return &operation.ConnectionError{Err: fmt.Errorf("stopped after %d consecutive connection failures: %w", maxConnectionFailures, f.last)}
 }
 
-// checkLease returns an error unless the ledger confirms that this run still holds the
-// lease on the target, and no stop was requested. It is the last check before each destructive step.
-func (a *applier) checkLease(ctx context.Context) error {
-	err := a.lease.CheckQuickly(ctx)
-	if request := operation.StopRequested(ctx); request != nil {
-		return request
-	}
-	if errors.Is(err, ledger.ErrLeaseLost) {
-		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
-	}
-	return err
+// actionResult is an action with its result.
+type actionResult struct {
+	action   sdk.Action
+	state    sdk.State
+	evidence string
+	run      string // the earlier run that intended the action; empty for this run
 }
 
-// setResult records and logs an action's result.
-func (a *applier) setResult(action sdk.Action, state sdk.State, evidence string) {
-	a.results[action.ID] = sdk.Result{Action: action.ID, State: state, Evidence: evidence}
-	if i, ok := a.actionIndex[action.ID]; ok {
-		a.record.Actions[i].Outcome, a.record.Actions[i].Evidence = state, evidence
-	}
-	a.logResult(actionResult{action: action, state: state, evidence: evidence})
+// resultKey is equal for results that differ only in their segment.
+type resultKey struct {
+	kind         sdk.Kind
+	state        sdk.State
+	pattern, run string
 }
 
-// skipRemaining marks the actions that have no result yet as skipped.
-func (a *applier) skipRemaining(actions []sdk.Action, why string) {
-	for _, action := range actions {
-		if _, hasResult := a.results[action.ID]; !hasResult {
-			a.setResult(action, sdk.Skipped, "not attempted: "+why)
+func (r actionResult) key() resultKey {
+	return resultKey{r.action.Kind, r.state, repeat.Pattern(r.evidence), r.run}
+}
+
+// logAttrs returns the log attributes for a group of similar results. The evidence is
+// that of the first.
+func (a *applier) logAttrs(group ...actionResult) []any {
+	first := group[0]
+	attrs := []any{"target", a.job.target.Name, "policy", a.job.policy.Name}
+	if first.run != "" {
+		attrs = append(attrs, "run", first.run)
+	}
+	if len(group) == 1 {
+		attrs = append(attrs, "action", first.action.ID, "object", first.action.Object)
+	} else {
+		objects := repeat.Range(group, func(r actionResult) string { return ObjectName(r.action) })
+		attrs = append(attrs, "kind", first.action.Kind, "actions", len(group), "objects", objects)
+	}
+	return append(attrs, "outcome", first.state, "evidence", first.evidence)
+}
+
+// ObjectName returns the short name of an action's object: the segment if it has one.
+func ObjectName(action sdk.Action) string {
+	if action.Segment.Name != "" {
+		return action.Segment.String()
+	}
+	return action.Object
+}
+
+// logResult logs the first failure of each kind as a warning at once, because the plan may
+// run for hours. It leaves repeated failures and skipped actions to logUnsuccessful.
+//
+//nolint:contextcheck,nolintlint // the log handlers do not use the context
+func (a *applier) logResult(result actionResult) {
+	level := slog.LevelDebug
+	if result.state != sdk.Done && result.state != sdk.Planned {
+		a.unsuccessful = append(a.unsuccessful, result)
+		if result.state != sdk.Skipped && !a.loggedFailures[result.key()] {
+			a.loggedFailures[result.key()], level = true, slog.LevelWarn
 		}
+	}
+	if ctx := context.Background(); a.Log.Enabled(ctx, level) { // the attributes are costly in a large plan
+		a.Log.Log(ctx, level, "action", a.logAttrs(result)...)
+	}
+}
+
+// logUnsuccessful logs one warning for each group of similar results since its last call.
+func (a *applier) logUnsuccessful() {
+	// Results arrive out of order, and a range must go from the first action to the last.
+	slices.SortStableFunc(a.unsuccessful, func(x, y actionResult) int { return a.actionIndex[x.action.ID] - a.actionIndex[y.action.ID] })
+	for _, group := range repeat.Group(a.unsuccessful, actionResult.key) {
+		switch skipped := group[0].state == sdk.Skipped; {
+		case skipped && len(group) == 1:
+			a.Log.Warn("action", a.logAttrs(group...)...)
+		case skipped:
+			a.Log.Warn("actions skipped", a.logAttrs(group...)...)
+		case len(group) > 1 && group[0].state != sdk.Failed:
+			a.Log.Warn("actions have no confirmed outcome", a.logAttrs(group...)...)
+		case len(group) > 1:
+			a.Log.Warn("actions failed for the same reason", a.logAttrs(group...)...)
+		}
+	}
+	a.unsuccessful = nil
+	clear(a.loggedFailures)
+}
+
+// logReconciled logs the outcomes that were found for open intents. outcomes[i] belongs to
+// intents[i].
+func (a *applier) logReconciled(intents []ledger.OpenIntent, outcomes []ledger.Reconciliation) {
+	results := make([]actionResult, len(intents))
+	for i, intent := range intents {
+		results[i] = actionResult{intent.Action, outcomes[i].State, outcomes[i].Evidence, intent.Run}
+		a.Log.Debug("reconciled an open intent", a.logAttrs(results[i])...)
+	}
+	for _, group := range repeat.Group(results, actionResult.key) {
+		a.Log.Info("reconciled open intents of an earlier run", a.logAttrs(group...)...)
 	}
 }

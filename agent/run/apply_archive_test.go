@@ -72,10 +72,9 @@ func (s *journalFixture) journalState() ibmi.JournalState {
 	s.t.Helper()
 	r := newRunner(s.options(connect.Plan, "conservative"))
 	var state ibmi.JournalState
-	s.must(r.Env().Observe(s.t.Context(), s.target, func(cache *querycache.Cache) {
-		var err error
+	s.must(r.Env().Observe(s.t.Context(), s.target, func(cache *querycache.Cache) (err error) {
 		state, err = ibmi.ReadJournal(s.t.Context(), cache.View(), s.target)
-		s.must(err)
+		return err
 	}))
 	return state
 }
@@ -153,9 +152,8 @@ func TestArchiveRejectsChangedOrUnknownSegment(t *testing.T) {
 		{Segment: first.ID, Fingerprint: first.Fingerprint + " and again", Store: "vault"},
 		{Segment: logtest.ReceiverID(999), Fingerprint: first.Fingerprint, Store: "vault"},
 	} {
-		result := a.archive(t.Context(), action)
-		if result.State != sdk.Failed || !strings.Contains(result.Evidence, "not the segment that was planned") {
-			t.Errorf("archive result %s, want failed: %s", result.State, result.Evidence)
+		if _, err := a.archive(t.Context(), action); err == nil || !strings.Contains(err.Error(), "not the segment that was planned") {
+			t.Errorf("archive returned %v, want a refusal", err)
 		}
 	}
 	if len(writerSpy.saved) > 0 || len(spy.metadata) > 0 {

@@ -271,7 +271,7 @@ func TestSimilarResultsAreLoggedOnce(t *testing.T) {
 		action := sdk.Action{ID: fmt.Sprint(kind, "-", n), Kind: kind, Object: "/log/" + name, Segment: recovery.SegmentID{Name: name}}
 		a.actionIndex[action.ID] = len(a.record.Actions)
 		a.record.Actions = append(a.record.Actions, record.Action{ID: action.ID})
-		a.setResult(action, state, evidence)
+		a.setResult(action, sdk.Result{State: state, Evidence: evidence})
 		if got := a.record.Actions[a.actionIndex[action.ID]]; got.Outcome != state || got.Evidence != evidence {
 			t.Errorf("recorded %+v, want %s: %s", got, state, evidence)
 		}

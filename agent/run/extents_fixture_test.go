@@ -22,7 +22,6 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/dirstore"
@@ -344,12 +343,8 @@ func (f fakeCommands) Run(ctx context.Context, argv []string, stdin io.Reader) (
 func (s *extentFixture) takeSnapshot() snapshot.Snapshot {
 	s.t.Helper()
 	r := newRunner(s.options(connect.Plan, "saved"))
-	var snap snapshot.Snapshot
-	s.must(r.Env().Observe(s.t.Context(), s.target, func(cache *querycache.Cache) {
-		var err error
-		snap, err = snapshot.Take(s.t.Context(), cache.View(), s.target, platform.Retention{})
-		s.must(err)
-	}))
+	snap, err := r.Env().Snapshot(s.t.Context(), s.target, platform.Retention{})
+	s.must(err)
 	return snap
 }
 

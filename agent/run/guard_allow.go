@@ -136,7 +136,7 @@ func (j job) reportMissingOptIn(planned *jobPlan) {
 func (a *applier) withholdWithoutOptIn(actions []sdk.Action) []sdk.Action {
 	toRun, withheld, missing := a.job.splitByOptIn(actions)
 	for _, action := range withheld {
-		a.setResult(action, sdk.Planned, fmt.Sprintf("not run: the task does not allow %q", a.job.optIn(action.Kind)))
+		a.setResult(action, resultf(sdk.Planned, "not run: the task does not allow %q", a.job.optIn(action.Kind)))
 	}
 	if len(withheld) > 0 {
 		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.OptInRequired,

@@ -139,14 +139,14 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	fixture.must(err)
 	before := fixture.receivers()
 
-	// The plugin's default allow list no longer includes "delete".
+	// The plugin's default allow list no longer includes "delete". The policy's digest covers it.
 	fixture.allow = map[string]policies.Capabilities{"journal": policies.Actions(policies.AllowArchive, policies.AllowAlert)}
 	opts := fixture.options(connect.Apply, "conservative")
 	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
 	fixture.must(err)
-	if f := rec.Targets[0].Findings[0]; f.Code != finding.ActionRefused || !strings.Contains(f.Message, `allow = ["archive", "delete", "alert"]`) {
-		t.Errorf("findings %v, want ActionRefused with the allow line first", rec.Targets[0].Findings)
+	if got := rec.Targets[0]; got.Failure != FailedSavedPlan || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
+		t.Errorf("with another default: failure %s, error %s", got.Failure, got.Error)
 	}
 
 	// The task now has its own allow list, so the policy differs from the one that was

@@ -308,7 +308,7 @@ func (s *journalFixture) applierWithLostLease() (*applier, *spyDialer) {
 	s.must(err)
 	s.t.Cleanup(a.lease.StopRenewing)
 	s.must(a.openWriter(s.t.Context()))
-	s.t.Cleanup(func() { s.must(a.closeWriter()) })
+	s.t.Cleanup(func() { s.must(a.writer.Close()) })
 	snap, err := a.takeSnapshot(s.t.Context())
 	s.must(err)
 	a.guard = newDeletionGuard(s.target, nil, snap, time.Now, a.takeSnapshot)
@@ -322,12 +322,12 @@ func TestActionsRequireLease(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	a, writerSpy := fixture.applierWithLostLease()
 	first := a.guard.snapshot.Inventories[0].Segments[0]
-	for name, result := range map[string]sdk.Result{
-		"command": a.sendCommand(t.Context(), sdk.Action{ID: "do", Kind: sdk.KindCommand, QueueManager: "ORDERS",
-			Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: changeReceiver}}),
-		"archive": a.archive(t.Context(), sdk.Action{ID: "save", Kind: sdk.KindArchive, QueueManager: "ORDERS",
-			Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"}),
+	for name, action := range map[string]sdk.Action{
+		"command": {ID: "do", Kind: sdk.KindCommand, QueueManager: "ORDERS", Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: changeReceiver}},
+		"archive": {ID: "save", Kind: sdk.KindArchive, QueueManager: "ORDERS", Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"},
 	} {
+		result, err := a.performOne(t.Context(), action)
+		fixture.must(err)
 		// "not s" matches both "not sent" and "not saved".
 		if result.State != sdk.Failed || !strings.Contains(result.Evidence, "not s") || !strings.Contains(result.Evidence, ledger.ErrLeaseLost.Error()) {
 			t.Errorf("%s: state %s, evidence %s", name, result.State, result.Evidence)

@@ -163,22 +163,14 @@ const observeTimeout = 10 * time.Minute
 func (a *applier) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	var snap snapshot.Snapshot
-	var observeErr error
-	err := a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) {
-		view := cache.View()
-		if snap, observeErr = snapshot.Take(ctx, view, a.job.target, a.job.constraint().retention()); observeErr == nil {
-			snap.ReadStartTime(ctx, view, a.job.target)
-		}
-	})
 	if a.watch != nil { // if the snapshot shows a new hold, the run stops for that and not for a refusal by the guard
-		a.watch.Check(ctx)
+		defer a.watch.Check(ctx)
 	}
-	return snap, errors.Join(err, observeErr)
+	return a.Env().Snapshot(ctx, a.job.target, a.job.constraint().retention())
 }
 
 // recordSnapshot stores a snapshot in the ledger for later runs, unless this run records
-// nothing or the platform keeps no history of its log (ObserveOnDemand).
+// nothing or the platform keeps no history of its log (z/OS).
 // A dry run does not record a reverted log, so the next apply detects it too.
 func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
 	if !r.isRecorded || j.onZOS() || snap.Reverted && r.Gate.Mode() != connect.Apply {
@@ -213,18 +205,6 @@ func (r *runner) rememberReverted(target string, isReverted bool) bool {
 	revertedEarlier := r.reverted[target]
 	r.reverted[target] = revertedEarlier || isReverted
 	return revertedEarlier && !isReverted
-}
-
-// isKnownTarget reports whether an earlier run has observed the job's target.
-func (r *runner) isKnownTarget(ctx context.Context, j job) (bool, error) {
-	if r.Ledger == nil {
-		return false, nil
-	}
-	known, err := r.Ledger.HasObserved(ctx, j.target.Name)
-	if errors.Is(err, ledger.ErrNotExist) {
-		return false, nil
-	}
-	return known, err
 }
 
 // writeSidecar brings the file beside the log up to date. A failure does not block the

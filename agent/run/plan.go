@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -21,25 +22,23 @@ import (
 // job is one task on one target. The jobs share a query cache, so they see the same
 // responses. Planning changes nothing, so different plugins can run in parallel.
 func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target) {
-	if !slices.ContainsFunc(jobs, func(j job) bool { return j.pluginErr == nil }) {
-		for i, j := range jobs {
-			out[i] = r.failedRecord(j, j.pluginErr)
-		}
-		return // no need to connect
-	}
-	err := r.Env().Observe(ctx, jobs[0].target, func(cache *querycache.Cache) {
-		forEachParallel(maxParallelPlugins, r.groupByPlugin(jobs), func(group jobGroup) {
-			for _, i := range group {
-				planned, err := r.planJob(ctx, jobs[i], cache)
-				if err != nil {
-					planned.record = r.failedRecord(jobs[i], replaceCancellation(ctx, err))
+	err := errIfNoUsablePlugin(jobs)
+	if err == nil {
+		err = r.Env().Observe(ctx, jobs[0].target, func(cache *querycache.Cache) error {
+			forEachParallel(maxParallelPlugins, r.groupByPlugin(jobs), func(group jobGroup) {
+				for _, i := range group {
+					planned, err := r.planJob(ctx, jobs[i], cache)
+					if err != nil {
+						planned.record = r.failedRecord(jobs[i], replaceCancellation(ctx, err))
+					}
+					jobs[i].reportMissingOptIn(&planned)
+					out[i] = planned.record
 				}
-				jobs[i].reportMissingOptIn(&planned)
-				out[i] = planned.record
-			}
+			})
+			r.recordLogSpace(ctx, jobs, cache, out)
+			return nil
 		})
-		r.recordLogSpace(ctx, jobs, cache, out)
-	})
+	}
 	if err != nil {
 		for i, j := range jobs {
 			out[i] = r.failedRecord(j, cmp.Or(j.pluginErr, replaceCancellation(ctx, err)))
@@ -81,7 +80,8 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (j
 		return jobPlan{}, j.pluginErr
 	}
 	if r.isRecorded && r.Gate.Mode() != connect.Apply { // in an apply, the watch does this
-		r.Env().AdoptSidecar(ctx, cache.Source(), j.target)
+		sidecar, _ := operation.ReadSidecar(ctx, cache.Source(), j.target.ManagerName()) // the plan reports an error
+		r.Env().AdoptSidecar(ctx, j.target, sidecar)
 	}
 	if err := r.liftRestoreHolds(ctx, j.target, cache); err != nil {
 		return jobPlan{}, err
@@ -108,7 +108,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 	// this plugin's access to the cache, which notes its failed and refused queries
 	var view *querycache.View
 	var plan sdk.Plan
-	plugin, err := r.callPlugin(ctx, j, func(p *runningPlugin) error {
+	plugin, err := r.callPlugin(ctx, j, func(p Plugin) error {
 		var err error
 		view = cache.View()
 		plan, err = p.Plan(ctx, j.request, view, r.progress(j.target))

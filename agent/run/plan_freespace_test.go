@@ -71,27 +71,27 @@ func TestFreeSpaceSteps(t *testing.T) {
 		// met is whether the steps should free the requested space.
 		met bool
 	}{
-		{name: "the current policy frees enough", bytesToFree: 200, steps: "nothing:100-101 rebuild:102-103", met: true},
+		{name: "the current policy frees enough", bytesToFree: 200, steps: "nothing:100-101 media-recovery:102-103", met: true},
 		{name: "no space requested"},
-		{name: "more is requested than can be freed", bytesToFree: 401, steps: "nothing:100-101 rebuild:102-103"},
+		{name: "more is requested than can be freed", bytesToFree: 401, steps: "nothing:100-101 media-recovery:102-103"},
 		{name: "the task names no store", bytesToFree: 300, change: func(_ *runner, j *job, _ *jobPlan) { j.task.Store = "" },
-			steps: "nothing:100-101 rebuild:102-103+", missing: "names no store", met: true},
+			steps: "nothing:100-101 media-recovery:102-103+", missing: "names no store", met: true},
 		{name: "store not configured", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
-			steps: "nothing:100-101 rebuild:102-103+", missing: "not configured", met: true},
+			steps: "nothing:100-101 media-recovery:102-103+", missing: "not configured", met: true},
 		{name: "the store is on the log's disk", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Stores["vault"] = connect.Store{Kind: "directory", OnDisk: true}
-		}, steps: "nothing:100-101 rebuild:102-103+", missing: "file system of the log", met: true},
+		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "file system of the log", met: true},
 		{name: "the store is external", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
-			steps: "nothing:100-101 rebuild:102-103+", missing: "the site must save them first", met: true},
+			steps: "nothing:100-101 media-recovery:102-103+", missing: "the site must save them first", met: true},
 		{name: "another policy applies", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Constraints = func(mq.Target) []Constraint {
 				return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
 			}
-		}, steps: "nothing:100-101 rebuild:102-103+", missing: "policy nightly, which also applies to this target, retains 2 of them", met: true},
+		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "policy nightly, which also applies to this target, retains 2 of them", met: true},
 		{name: "an exceeded limit does not block", bytesToFree: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.request.Retention.MaxPercent = 10
 			p.record.Findings = []finding.Finding{finding.New(finding.PercentLimitExceeded, "QM1: 2 of 6")}
-		}, steps: "limits:100-101 rebuild:102-103", met: true},
+		}, steps: "limits:100-101 media-recovery:102-103", met: true},
 		{name: "the plan has a critical finding", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.record.Findings = []finding.Finding{finding.New(finding.RecoveryPointPinned, "QM1: Q1"), finding.New(finding.LogNotIdentified, "QM1: no amqhlctl.lfh")}
 		}, blocked: "QM1: no amqhlctl.lfh"},
@@ -138,7 +138,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 }
 
 // formatSteps formats the steps in the notation described at TestFreeSpaceSteps, such as
-// "nothing:100-101 rebuild:102-103+".
+// "nothing:100-101 media-recovery:102-103+".
 func formatSteps(reclaim record.Reclaim) string {
 	var results []string
 	for _, s := range reclaim.Steps {

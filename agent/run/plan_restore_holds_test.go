@@ -81,10 +81,11 @@ func TestInterruptedRunLiftsNoHolds(t *testing.T) {
 	r.isRecorded = true
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := r.Env().Observe(t.Context(), fixture.target, func(cache *querycache.Cache) {
+	err := r.Env().Observe(t.Context(), fixture.target, func(cache *querycache.Cache) error {
 		if err := r.liftRestoreHolds(ctx, fixture.target, cache); err == nil {
 			t.Error("liftRestoreHolds returned no error with a canceled context")
 		}
+		return nil
 	})
 	fixture.must(err)
 	if len(fixture.holds()) == 0 {

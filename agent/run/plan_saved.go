@@ -156,7 +156,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 // commands.
 func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []sdk.Action, cache *querycache.Cache) error {
 	var fresh sdk.Plan
-	_, err := r.callPlugin(ctx, j, func(p *runningPlugin) (err error) {
+	_, err := r.callPlugin(ctx, j, func(p Plugin) (err error) {
 		fresh, err = p.Plan(ctx, j.request, cache.View(), r.progress(j.target))
 		return err
 	})

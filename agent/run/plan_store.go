@@ -44,20 +44,15 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	case j.target.Platform == mq.IBMi && settings.Library == "":
 		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver", name)
 	}
-	switch err := r.checkStore(name, logPath); {
+	var err error
+	if backend, ok := r.Backends[name].(store.Local); ok {
+		err = backend.CheckLog(logPath)
+	}
+	switch {
 	case err != nil:
 		return oneFinding(finding.StoreUnusable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
 	case settings.OnDisk:
 		return oneFinding(finding.StoreSameFilesystem, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
-	}
-	return nil
-}
-
-// checkStore returns an error if it is known in advance that the named store would reject
-// copies of the log at logPath.
-func (r *runner) checkStore(name, logPath string) error {
-	if backend, ok := r.Backends[name].(store.Local); ok {
-		return backend.CheckLog(logPath)
 	}
 	return nil
 }
@@ -67,23 +62,6 @@ func (r *runner) lacksStore(j job, plan sdk.Plan) bool {
 	return slices.ContainsFunc(r.storeFindings(j, r.localLogPath(j, plan)), func(f finding.Finding) bool {
 		return f.Code == finding.StoreUnusable
 	})
-}
-
-// skipArchivesWithoutStore skips the plan's archive actions if there is no usable store,
-// and returns the other actions. The findings give the reason.
-func (a *applier) skipArchivesWithoutStore(plan sdk.Plan) []sdk.Action {
-	if !a.lacksStore(a.job, plan) {
-		return plan.Actions
-	}
-	var others []sdk.Action
-	for _, action := range plan.Actions {
-		if action.Kind == sdk.KindArchive {
-			a.setResult(action, sdk.Skipped, "no usable store")
-		} else {
-			others = append(others, action)
-		}
-	}
-	return others
 }
 
 // deletesAwaitingArchive returns the number and size of the segments whose delete action

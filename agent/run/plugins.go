@@ -3,12 +3,14 @@ package run
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -36,60 +38,247 @@ type Plugin interface {
 	Stop() error
 }
 
-// runningPlugin is a plugin that this run started. It is restarted at most once.
-type runningPlugin struct {
+// Batch holds what the runs of one task at one scheduled time share, because it costs too
+// much to repeat for each target: the plugin processes and the verification of the ledger.
+// The zero value is ready to use, also concurrently.
+type Batch struct {
+	planCheck, applyCheck operation.LedgerCheck // an apply verifies more
+
+	mu      sync.Mutex
+	current map[string]*process // by plugin name
+	started []*process          // including those that were replaced
+}
+
+// process is the result of starting a plugin.
+type process struct {
 	Plugin
-	wasRestarted bool
-	retire       func() // makes later runs of the batch start a new process
+	err   error // a *PluginError
+	start sync.Once
 }
 
-// startPlugin starts a plugin, or returns the batch's process.
-func (r *runner) startPlugin(ctx context.Context, name string) (*runningPlugin, error) {
-	if r.Batch != nil {
-		return r.Batch.plugin(ctx, r.Plugins, name)
+// process returns the batch's process of a plugin, and starts it if there is none. A
+// failure to start is returned to all callers that waited for it; the next call tries again.
+func (b *Batch) process(ctx context.Context, starter Plugins, name string) *process {
+	b.mu.Lock()
+	if b.current == nil {
+		b.current = make(map[string]*process)
 	}
-	p, err := r.Plugins.Start(ctx, name)
-	return &runningPlugin{Plugin: p, retire: func() {}}, err
+	p := b.current[name]
+	if p == nil {
+		p = new(process)
+		b.current[name], b.started = p, append(b.started, p)
+	}
+	b.mu.Unlock()
+	p.start.Do(func() {
+		if p.Plugin, p.err = starter.Start(ctx, name); p.err != nil {
+			p.err = &PluginError{name, p.err}
+			b.retire(name, p)
+		}
+	})
+	return p
 }
 
-// startPlugins starts each plugin that the jobs use, once. A job is one task on one
-// target. The plugins start in parallel, because starting is mostly waiting. A plugin
-// that cannot be started fails only its own jobs.
-func (r *runner) startPlugins(ctx context.Context, jobs []job) {
-	var names []string
-	for _, j := range jobs {
-		if !slices.Contains(names, j.task.Plugin) {
-			names = append(names, j.task.Plugin)
+// retire makes later runs start a new process instead of p.
+func (b *Batch) retire(name string, p *process) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.current[name] == p {
+		delete(b.current, name)
+	}
+}
+
+// Close stops the plugins, in parallel because each may be slow to exit. Call it after the
+// last run has ended.
+func (b *Batch) Close() error {
+	errs := make([]error, len(b.started))
+	var wg sync.WaitGroup
+	for i, p := range b.started {
+		if p.err == nil {
+			wg.Go(func() { errs[i] = p.Stop() })
 		}
 	}
-	var wg sync.WaitGroup
-	for _, name := range names {
-		wg.Go(func() {
-			p, err := r.startPlugin(ctx, name)
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			if err != nil {
-				r.startErrors[name] = &PluginError{name, err}
-				r.Log.Warn("cannot start plugin", "plugin", name, "err", err)
-				return
-			}
-			r.runningPlugins[name] = p
-		})
-	}
 	wg.Wait()
+	return errors.Join(errs...)
 }
 
-// plugin returns the running plugin with that name, or why it did not start.
-func (r *runner) plugin(name string) (*runningPlugin, error) {
+// pluginState is the state of a plugin in one run. It is guarded by runner.mu.
+type pluginState struct {
+	process      *process
+	wasRestarted bool
+	timeouts     int
+}
+
+// plugin returns the run's process of a plugin, or why it did not start.
+func (r *runner) plugin(name string) (*process, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if p, ok := r.runningPlugins[name]; ok {
-		return p, nil
+	return r.plugins[name].process, r.plugins[name].process.err
+}
+
+// restartPlugin replaces a process that died, at most once per run. It returns the new
+// process, or nil if there is none.
+func (r *runner) restartPlugin(ctx context.Context, dead *process, name string) *process {
+	r.batch.retire(name, dead)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	state := r.plugins[name]
+	if state.process == dead && !state.wasRestarted {
+		state.wasRestarted = true
+		_ = dead.Stop() // the caller already has the error
+		if p := r.batch.process(ctx, r.Plugins, name); p.err == nil {
+			state.process = p
+		} else {
+			r.Log.Warn("cannot restart plugin", "plugin", name, "err", p.err)
+		}
 	}
-	if err, ok := r.startErrors[name]; ok {
+	if state.process == dead {
+		return nil
+	}
+	return state.process
+}
+
+// stopPlugins stops the plugins unless other runs use them; see [Batch.Close].
+func (r *runner) stopPlugins() {
+	if r.Batch != nil {
+		return
+	}
+	if err := r.batch.Close(); err != nil {
+		r.Log.Warn("plugin did not stop cleanly", "err", err)
+	}
+}
+
+// pluginRecords returns the plugins that the run started, sorted by name.
+func (r *runner) pluginRecords() []record.Plugin {
+	list := []record.Plugin{}
+	for _, name := range slices.Sorted(maps.Keys(r.plugins)) {
+		if p, err := r.plugin(name); err == nil {
+			list = append(list, pluginRecord(name, p))
+		}
+	}
+	return list
+}
+
+// callRestarting calls the job's plugin. If the process dies, it restarts the plugin and
+// calls it once more. It returns the process that was called last.
+func (r *runner) callRestarting(ctx context.Context, j job, do func(Plugin) error) (*process, error) {
+	p, err := r.plugin(j.task.Plugin)
+	if err != nil {
 		return nil, err
 	}
-	return nil, &PluginError{name, errors.New("not started")}
+	if err = do(p); ctx.Err() == nil && pluginDied(err) {
+		r.Log.Warn("plugin died", "plugin", j.task.Plugin, "target", j.target.String(), "policy", j.policy.Name, "err", err)
+		if restarted := r.restartPlugin(ctx, p, j.task.Plugin); restarted != nil {
+			return restarted, do(restarted)
+		}
+	}
+	return p, err
+}
+
+// callPlugin is like callRestarting, but skips a plugin that has timed out too often. Its
+// error is a *PluginError.
+func (r *runner) callPlugin(ctx context.Context, j job, do func(Plugin) error) (Plugin, error) {
+	name := j.task.Plugin
+	r.mu.Lock()
+	timeouts := r.plugins[name].timeouts
+	r.mu.Unlock()
+	if timeouts >= maxPluginTimeouts {
+		return nil, &PluginError{name, fmt.Errorf("skipped on this target after %d timeouts in this run", timeouts)}
+	}
+	p, err := r.callRestarting(ctx, j, do)
+	if err == nil {
+		return p, nil
+	}
+	if ctx.Err() == nil && errors.As(err, new(*pluginhost.DeadlineError)) {
+		r.batch.retire(name, p) // the process may be stuck
+		r.mu.Lock()
+		r.plugins[name].timeouts++
+		r.mu.Unlock()
+	}
+	return nil, &PluginError{name, err}
+}
+
+// pluginErrors joins the distinct errors of the jobs whose plugin is unusable.
+func pluginErrors(jobs []job) error {
+	var list []error
+	for _, j := range jobs {
+		if j.pluginErr != nil && !slices.ContainsFunc(list, func(err error) bool { return err.Error() == j.pluginErr.Error() }) {
+			list = append(list, j.pluginErr)
+		}
+	}
+	return errors.Join(list...)
+}
+
+// errIfNoUsablePlugin returns the plugin errors if no job has a usable plugin.
+func errIfNoUsablePlugin(jobs []job) error {
+	if slices.ContainsFunc(jobs, func(j job) bool { return j.pluginErr == nil }) {
+		return nil
+	}
+	return pluginErrors(jobs)
+}
+
+// configureJobs starts the plugins, in parallel because that is mostly waiting. It then
+// checks each task's configuration, before any target is queried. An unusable plugin fails
+// only its own jobs.
+func (r *runner) configureJobs(ctx context.Context, jobs []job) error {
+	var wg sync.WaitGroup
+	for _, j := range jobs {
+		if name, state := j.task.Plugin, new(pluginState); r.plugins[name] == nil {
+			r.plugins[name] = state
+			wg.Go(func() {
+				if state.process = r.batch.process(ctx, r.Plugins, name); state.process.err != nil {
+					r.Log.Warn("cannot start plugin", "plugin", name, "err", errors.Unwrap(state.process.err))
+				}
+			})
+		}
+	}
+	wg.Wait()
+	var all policies.Diagnostics
+	for i := range jobs {
+		found, err := r.configure(ctx, &jobs[i])
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.As(err, new(*PluginError)):
+			jobs[i].pluginErr = err
+		case err != nil && !errors.As(err, &found):
+			return err
+		}
+		for _, d := range found { // a task is checked once per target
+			if !slices.ContainsFunc(all, func(known policies.Diagnostic) bool { return known.String() == d.String() }) {
+				all = append(all, d)
+			}
+		}
+	}
+	if len(all) > 0 {
+		return &ConfigError{all}
+	}
+	return nil
+}
+
+// configure builds a job's request and returns the errors that its plugin finds in it. If
+// the configuration does not match the plugin's schema, the error is [policies.Diagnostics].
+func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, error) {
+	plugin, err := r.plugin(j.task.Plugin)
+	if err != nil {
+		return nil, err
+	}
+	config, err := policies.DecodeConfig(j.task.Config, plugin.Describe().Schema)
+	if err != nil {
+		return nil, err
+	}
+	j.request = sdk.Request{
+		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),
+		Config: config, Retention: j.task.RetentionRule(), Store: j.task.Store,
+	}
+	var found []policies.PluginDiagnostic
+	_, err = r.callPlugin(ctx, *j, func(p Plugin) error {
+		diagnostics, err := p.Check(ctx, j.request)
+		for _, d := range diagnostics {
+			found = append(found, policies.PluginDiagnostic{Path: d.Path, Text: d.Text})
+		}
+		return err
+	})
+	return policies.LocateDiagnostics(j.task, found), err
 }
 
 // pluginDied reports whether an error means that the plugin's process has ended. A plugin
@@ -101,55 +290,6 @@ func pluginDied(err error) bool {
 	return killedAtLimit || errors.As(err, new(*pluginhost.CrashError)) || errors.Is(err, pluginhost.ErrStopped)
 }
 
-// restartPlugin replaces a plugin that died, at most once per run. It returns the new
-// process, or false if there is none.
-func (r *runner) restartPlugin(ctx context.Context, failed *runningPlugin, name string) (*runningPlugin, bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if current := r.runningPlugins[name]; current != failed {
-		return current, true // already restarted for another target
-	}
-	if failed.wasRestarted {
-		return nil, false
-	}
-	_ = failed.Stop() // the process is dead, and the caller already has the error
-	p, err := r.startPlugin(ctx, name)
-	if err != nil {
-		r.Log.Warn("cannot restart plugin", "plugin", name, "err", err)
-		failed.wasRestarted = true
-		return nil, false
-	}
-	p.wasRestarted = true
-	r.runningPlugins[name] = p
-	return p, true
-}
-
-// stopPlugins stops all plugins in parallel, because each may be slow to exit.
-func (r *runner) stopPlugins() {
-	if r.Batch != nil {
-		return // other runs use the processes; see Batch.Close
-	}
-	var wg sync.WaitGroup
-	for name, p := range r.runningPlugins {
-		wg.Go(func() {
-			if err := p.Stop(); err != nil {
-				r.Log.Warn("plugin did not stop cleanly", "plugin", name, "err", err)
-			}
-		})
-	}
-	wg.Wait()
-}
-
-// pluginRecords returns the plugins that the run started, sorted by name.
-func (r *runner) pluginRecords() []record.Plugin {
-	list := make([]record.Plugin, 0, len(r.runningPlugins))
-	for name, p := range r.runningPlugins {
-		list = append(list, pluginRecord(name, p))
-	}
-	slices.SortFunc(list, func(a, b record.Plugin) int { return strings.Compare(a.Name, b.Name) })
-	return list
-}
-
 func pluginRecord(name string, p Plugin) record.Plugin {
 	return record.Plugin{Name: name, Version: p.Describe().Version, SHA256: p.SHA256()}
 }
@@ -157,139 +297,6 @@ func pluginRecord(name string, p Plugin) record.Plugin {
 // maxPluginTimeouts is the number of timeouts after which a run stops calling a plugin.
 // Otherwise a hanging plugin would cost one full timeout for each target.
 const maxPluginTimeouts = 2
-
-// callPlugin calls the job's plugin. If the process dies, it restarts the plugin and
-// retries once. It returns the process that answered.
-func (r *runner) callPlugin(ctx context.Context, j job, do func(*runningPlugin) error) (*runningPlugin, error) {
-	name := j.task.Plugin
-	plugin, err := r.plugin(name)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.checkTimeouts(name); err != nil {
-		return nil, &PluginError{name, err}
-	}
-	err = do(plugin)
-	if ctx.Err() == nil && pluginDied(err) {
-		plugin.retire()
-		r.Log.Warn("plugin died", "plugin", name, "target", j.target.String(), "policy", j.policy.Name, "err", err)
-		if restarted, ok := r.restartPlugin(ctx, plugin, name); ok {
-			plugin, err = restarted, do(restarted)
-		}
-	}
-	if err == nil {
-		return plugin, nil
-	}
-	if ctx.Err() == nil && errors.As(err, new(*pluginhost.DeadlineError)) {
-		plugin.retire() // the process may be stuck
-		r.mu.Lock()
-		r.timeouts[name]++
-		r.mu.Unlock()
-	}
-	return nil, &PluginError{name, err}
-}
-
-// checkTimeouts returns an error if the plugin has timed out too often.
-func (r *runner) checkTimeouts(name string) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.timeouts[name] < maxPluginTimeouts {
-		return nil
-	}
-	return &TooManyTimeoutsError{r.timeouts[name]}
-}
-
-// pluginErrors returns the distinct errors of the jobs whose plugin is unusable.
-func pluginErrors(jobs []job) []error {
-	var list []error
-	reported := make(map[string]bool)
-	for _, j := range jobs {
-		if j.pluginErr != nil && !reported[j.pluginErr.Error()] {
-			reported[j.pluginErr.Error()] = true
-			list = append(list, j.pluginErr)
-		}
-	}
-	return list
-}
-
-// errIfNoUsablePlugin returns the plugin errors if no job has a usable plugin.
-func errIfNoUsablePlugin(jobs []job) error {
-	for _, j := range jobs {
-		if j.pluginErr == nil {
-			return nil
-		}
-	}
-	return errors.Join(pluginErrors(jobs)...)
-}
-
-// configureJobs starts the plugins and checks each task's configuration against its
-// plugin's schema, before any target is queried. An unusable plugin fails only its own
-// jobs.
-func (r *runner) configureJobs(ctx context.Context, jobs []job) error {
-	r.startPlugins(ctx, jobs)
-	var diagnostics policies.Diagnostics
-	for i := range jobs {
-		found, err := r.configure(ctx, &jobs[i])
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case errors.As(err, new(*PluginError)):
-			jobs[i].pluginErr = err
-		case err != nil:
-			return err
-		}
-		diagnostics = append(diagnostics, found...)
-	}
-	if len(diagnostics) > 0 {
-		return &ConfigError{uniqueDiagnostics(diagnostics)}
-	}
-	return nil
-}
-
-// configure builds a job's request and returns the errors in its configuration.
-func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, error) {
-	plugin, err := r.plugin(j.task.Plugin)
-	if err != nil {
-		return nil, err
-	}
-	config, err := policies.DecodeConfig(j.task.Config, plugin.Describe().Schema)
-	if err != nil {
-		var found policies.Diagnostics
-		if errors.As(err, &found) {
-			return found, nil
-		}
-		return nil, err
-	}
-	j.request = sdk.Request{
-		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),
-		Config: config, Retention: j.task.RetentionRule(), Store: j.task.Store,
-	}
-	var diagnostics []sdk.Diagnostic
-	_, err = r.callPlugin(ctx, *j, func(p *runningPlugin) error {
-		diagnostics, err = p.Check(ctx, j.request)
-		return err
-	})
-	return policies.LocateDiagnostics(j.task, policyDiagnostics(diagnostics)), err
-}
-
-func policyDiagnostics(list []sdk.Diagnostic) []policies.PluginDiagnostic {
-	diagnostics := make([]policies.PluginDiagnostic, len(list))
-	for i, c := range list {
-		diagnostics[i] = policies.PluginDiagnostic{Path: c.Path, Text: c.Text}
-	}
-	return diagnostics
-}
-
-// uniqueDiagnostics drops the duplicates that arise from checking a task once per target.
-func uniqueDiagnostics(list policies.Diagnostics) policies.Diagnostics {
-	var unique policies.Diagnostics
-	for _, d := range list {
-		if !slices.ContainsFunc(unique, func(k policies.Diagnostic) bool { return k.String() == d.String() }) {
-			unique = append(unique, d)
-		}
-	}
-	return unique
-}
 
 // progress returns the function through which a plugin reports its progress on a target.
 func (r *runner) progress(target mq.Target) func(string) {

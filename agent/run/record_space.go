@@ -26,7 +26,10 @@ func (r *runner) recordLogSpace(ctx context.Context, jobs []job, cache *querycac
 		return
 	}
 	if cache == nil {
-		_ = r.Env().Observe(ctx, target, func(cache *querycache.Cache) { r.recordLogSpace(ctx, jobs, cache, out) })
+		_ = r.Env().Observe(ctx, target, func(cache *querycache.Cache) error {
+			r.recordLogSpace(ctx, jobs, cache, out)
+			return nil
+		})
 		return
 	}
 	space, err := driver.LogSpace(ctx, cache.View(), target)

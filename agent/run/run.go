@@ -5,16 +5,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/progress"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // This file holds the entry points Plan and Run. Both split the work into jobs: a job is
@@ -35,15 +45,12 @@ const (
 // runner holds the state of one run.
 type runner struct {
 	Options
-	isRecorded     bool // snapshots are stored in the ledger
-	isSaving       bool // plans are collected in toSave
-	mu             sync.Mutex
-	runningPlugins map[string]*runningPlugin // by plugin name
-	// startErrors holds why a plugin could not be started, and timeouts how often it has
-	// timed out, by plugin name.
-	startErrors map[string]*PluginError
-	timeouts    map[string]int
-	toSave      []planfile.Task
+	isRecorded bool // snapshots are stored in the ledger
+	isSaving   bool // plans are collected in toSave
+	mu         sync.Mutex
+	batch      *Batch                  // Options.Batch, or else one for this run
+	plugins    map[string]*pluginState // by name
+	toSave     []planfile.Task
 	// lockedUntil holds, by target, when another agent's lease expires.
 	lockedUntil  map[string]string
 	reverted     map[string]bool // targets whose log this run found reverted to an older state
@@ -55,15 +62,14 @@ type runner struct {
 }
 
 func newRunner(opts Options) *runner {
-	return &runner{
-		Options:        opts,
-		ledgerCheck:    cmp.Or(opts.Batch, new(Batch)).ledgerCheck(opts.Gate.Mode()),
-		runningPlugins: make(map[string]*runningPlugin),
-		startErrors:    make(map[string]*PluginError),
-		timeouts:       make(map[string]int),
-		lockedUntil:    make(map[string]string),
-		reverted:       make(map[string]bool),
+	r := &runner{
+		Options: opts, batch: cmp.Or(opts.Batch, new(Batch)),
+		plugins: map[string]*pluginState{}, lockedUntil: map[string]string{}, reverted: map[string]bool{},
 	}
+	if r.ledgerCheck = &r.batch.planCheck; opts.Gate.Mode() == connect.Apply {
+		r.ledgerCheck = &r.batch.applyCheck
+	}
+	return r
 }
 
 // Plan plans every task on every target that it matches. It changes nothing and does not
@@ -112,7 +118,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		return rec, err
 	}
 	outages := r.Ledger.Outages()
-	jobs, leases, err := r.leaseJobs(ctx, jobs, &rec)
+	jobs, err = r.leaseJobs(ctx, jobs, &rec)
 	if err == nil && len(jobs) == 0 && r.Key != "" {
 		// Several agents try each scheduled run, some repeatedly. Only one records it.
 		r.finishRunRecord(ctx, &rec)
@@ -128,34 +134,34 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		err = opts.Ledger.BeginRun(ctx, rec)
 	}
 	if err != nil {
-		for _, lease := range leases {
-			r.Env().ReleaseLease(ctx, lease, Interrupted)
+		for _, j := range jobs {
+			r.Env().ReleaseLease(ctx, j.lease, Interrupted)
 		}
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
 	rec.Targets = r.forEachTarget(ctx, jobs, r.runTarget)
-	jobs, leases = r.skipLockedTargets(ctx, jobs, leases, &rec)
-	for i, lease := range leases {
-		if t := &rec.Targets[i]; lease.TakenFrom != "" {
-			t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", lease.TakenFrom))
+	jobs = r.skipLockedTargets(ctx, jobs, &rec)
+	for i, j := range jobs {
+		if t := &rec.Targets[i]; j.lease.TakenFrom != "" {
+			t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", j.lease.TakenFrom))
 		}
 	}
 	r.finishRunRecord(ctx, &rec)
 	err = FinishRun(ctx, r.Env(), rec)
-	for i, lease := range leases {
+	for i, j := range jobs {
 		outcome := Failed
 		if err == nil {
 			outcome = taskOutcome(rec.Targets[i], rec.DryRun)
 		}
 		succeeded := outcome == Applied || outcome == Planned
 		lostLedger := isLedgerUnavailable(err) || rec.Targets[i].Failure == FailedLedger || r.Ledger.Outages() != outages
-		lostLease := lease.Remaining() <= 0 || r.leaseExpired.Load()
+		lostLease := j.lease.Remaining() <= 0 || r.leaseExpired.Load()
 		cutShort := ctx.Err() != nil || r.Key != "" && (lostLedger || lostLease)
-		notStarted := jobs[i].pluginErr != nil || r.WillRetry && Retryable(rec, nil)
+		notStarted := j.pluginErr != nil || r.WillRetry && Retryable(rec, nil)
 		if cutShort && !succeeded || notStarted {
 			outcome = Interrupted // lets the scheduled run be claimed again
 		}
-		r.Env().ReleaseLease(ctx, lease, outcome)
+		r.Env().ReleaseLease(ctx, j.lease, outcome)
 	}
 	return rec, cmp.Or(err, ctx.Err(), errIfNoUsablePlugin(jobs))
 }
@@ -194,7 +200,7 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 		return nil, err
 	}
 	if r.SavedPlan != nil {
-		return jobs, errors.Join(pluginErrors(jobs)...)
+		return jobs, pluginErrors(jobs)
 	}
 	return jobs, nil
 }
@@ -203,12 +209,10 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 // differs from the task name so that a triggered run does not hide a missed scheduled run.
 func TriggeredName(task string) string { return task + " (triggered)" }
 
-// leaseJobs acquires a lease for each job, and returns the leased jobs and their leases.
+// leaseJobs acquires a lease for each job, and returns the leased jobs.
 // A job is recorded as skipped if another agent holds its lease or its scheduled run has
 // already taken place.
-func (r *runner) leaseJobs(ctx context.Context, jobs []job, rec *record.Record) ([]job, []*operation.Lease, error) {
-	var leased []job
-	var leases []*operation.Lease
+func (r *runner) leaseJobs(ctx context.Context, jobs []job, rec *record.Record) (leased []job, _ error) {
 	for _, j := range jobs {
 		claim := ledger.ScheduledRun{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key}
 		if r.Trigger != "" {
@@ -222,32 +226,30 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job, rec *record.Record) 
 		case errors.Is(err, ledger.ErrAlreadyRun):
 			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Reason: ledger.ErrAlreadyRun.Error(), AlreadyRun: true})
 		case err != nil:
-			return leased, leases, err
+			return leased, err
 		default:
 			j.lease = lease
-			leased, leases = append(leased, j), append(leases, lease)
+			leased = append(leased, j)
 		}
 	}
-	return leased, leases, nil
+	return leased, nil
 }
 
 // skipLockedTargets records as skipped the jobs that failed because another agent held
 // the lease on their target. It releases the leases of these jobs, so that the scheduled
-// run can be retried, and returns the other jobs and their leases.
-func (r *runner) skipLockedTargets(ctx context.Context, jobs []job, leases []*operation.Lease, rec *record.Record) ([]job, []*operation.Lease) {
-	var targets []record.Target
-	var rest []job
-	var restLeases []*operation.Lease
+// run can be retried, and returns the other jobs.
+func (r *runner) skipLockedTargets(ctx context.Context, jobs []job, rec *record.Record) (rest []job) {
+	targets := []record.Target{}
 	for i, t := range rec.Targets {
 		if t.Failure != FailedLocked {
-			targets, rest, restLeases = append(targets, t), append(rest, jobs[i]), append(restLeases, leases[i])
+			targets, rest = append(targets, t), append(rest, jobs[i])
 			continue
 		}
 		rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: t.Name, Task: jobs[i].name(), Reason: t.Error, Until: r.lockedUntil[t.Name]})
-		r.Env().ReleaseLease(ctx, leases[i], Interrupted)
+		r.Env().ReleaseLease(ctx, jobs[i].lease, Interrupted)
 	}
-	rec.Targets = append([]record.Target{}, targets...)
-	return rest, restLeases
+	rec.Targets = targets
+	return rest
 }
 
 // forEachTarget calls do with the jobs of each target, several targets at a time, and
@@ -300,4 +302,273 @@ func forEachParallel[T any](limit int, items []T, do func(T)) {
 		})
 	}
 	wg.Wait()
+}
+
+// ErrNoTarget means that no task of the policies matches any target.
+var ErrNoTarget = errors.New("no task of the policies matches a target")
+
+// noTargetError wraps ErrNoTarget with the names of the targets. A queue-sharing group is
+// listed with its members, because tasks match the group and never a member.
+func noTargetError(targets []mq.Target) error {
+	const maxNames = 5
+	var names []string
+	for _, target := range targets[:min(maxNames, len(targets))] {
+		name := target.String()
+		if target.Group && len(target.Members) > 0 {
+			name += " (" + strings.Join(target.Members, ", ") + ")"
+		}
+		names = append(names, name)
+	}
+	if len(targets) > maxNames {
+		names = append(names, fmt.Sprintf("%d more", len(targets)-maxNames))
+	}
+	return fmt.Errorf("%w: %s", ErrNoTarget, cmp.Or(strings.Join(names, "; "), "there is none"))
+}
+
+// ErrNoConstraints means that the caller did not supply the retention constraints
+// of the configuration. Without them, one policy could delete a segment that
+// another retains.
+var ErrNoConstraints = errors.New("cannot run without the retention constraints of the configuration")
+
+// ErrNotRecorded means that a run could not be claimed or begun in the ledger, or that the
+// ledger was unavailable at its end. A scheduled run can then be claimed again.
+var ErrNotRecorded = errors.New("recording the run")
+
+// Retryable reports whether a run with this result failed only because its plugin could not
+// be started or its targets could not be reached, before any action was attempted.
+func Retryable(rec record.Record, err error) bool {
+	if err != nil {
+		return errors.As(err, new(*PluginError))
+	}
+	return len(rec.Targets) > 0 && !Attempted(rec) &&
+		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure != FailedConnection })
+}
+
+// LedgerFailed reports whether a run with this result failed because of the ledger.
+func LedgerFailed(rec record.Record, err error) bool {
+	return errors.Is(err, ErrNotRecorded) || slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure == FailedLedger })
+}
+
+// Attempted reports whether a run attempted any action.
+func Attempted(rec record.Record) bool {
+	return slices.ContainsFunc(rec.Targets, func(t record.Target) bool {
+		return slices.ContainsFunc(t.Actions, func(a record.Action) bool {
+			return a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
+		})
+	})
+}
+
+// errInterrupted is the error of a task that was canceled before it had a plan. It does
+// not name the target, so that reports can group it.
+var errInterrupted = errors.New("the run was interrupted before the task started")
+
+// replaceCancellation returns errInterrupted if err was caused by the cancellation of the
+// run, and err otherwise.
+func replaceCancellation(ctx context.Context, err error) error {
+	if ctx.Err() != nil && !operation.IsLeaseLost(ctx) && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
+		return errInterrupted
+	}
+	return err
+}
+
+// ConfigError holds the errors that plugins found in task configurations.
+type ConfigError struct{ Diagnostics policies.Diagnostics }
+
+func (e *ConfigError) Error() string { return e.Diagnostics.Error() }
+
+// PluginError reports that a plugin failed or could not be started.
+type PluginError struct {
+	Plugin string
+	Err    error
+}
+
+// Error names the plugin once, although most errors of package pluginhost name it too.
+func (e *PluginError) Error() string {
+	prefix := "plugin " + e.Plugin + ": "
+	return prefix + strings.TrimPrefix(e.Err.Error(), prefix)
+}
+
+func (e *PluginError) Unwrap() error { return e.Err }
+
+// StopError reports why a run stopped on a target before all actions were performed. It
+// is recorded as a finding with the given code, not as a failure of the task.
+type StopError struct {
+	Code finding.Code
+	Why  string
+}
+
+func (e *StopError) Error() string { return e.Why }
+
+func stopErrorf(code finding.Code, format string, args ...any) *StopError {
+	return &StopError{code, fmt.Sprintf(format, args...)}
+}
+
+// These are the values of record.Target.Failure, which classifies the error of a task.
+const (
+	FailedPlugin         = "plugin"
+	FailedConnection     = "connection"
+	FailedAuthentication = "authentication" // credentials, a host key or a certificate were rejected
+	FailedLocked         = "claimed"        // the target is locked by another agent
+	FailedSavedPlan      = "plan-refused"   // the saved plan is out of date
+	FailedInterrupted    = "interrupted"    // the run was canceled before the task started
+	FailedLedger         = "ledger"         // the ledger was unavailable
+	FailedOther          = "other"
+)
+
+// isLedgerUnavailable reports whether err is a ledger error that is likely to be temporary.
+func isLedgerUnavailable(err error) bool {
+	return errors.Is(err, ledger.ErrUnavailable) || errors.Is(err, ledger.ErrBusy)
+}
+
+// failureKind returns the Failed constant that classifies an error.
+func failureKind(err error) string {
+	switch {
+	case errors.Is(err, errInterrupted):
+		return FailedInterrupted
+	case isLedgerUnavailable(err):
+		return FailedLedger
+	case errors.As(err, new(*PluginError)):
+		return FailedPlugin
+	case errors.Is(err, connect.ErrAuthentication):
+		return FailedAuthentication
+	case errors.As(err, new(*operation.ConnectionError)):
+		return FailedConnection
+	case errors.As(err, new(*ledger.LeaseHeldError)):
+		return FailedLocked
+	case errors.As(err, new(*planfile.RejectedError)):
+		return FailedSavedPlan
+	default:
+		return FailedOther
+	}
+}
+
+// Options configures a run.
+type Options struct {
+	ID       string // identifies the run in the ledger and in reports
+	Host     string // the name of the host on which mqhk runs
+	Policies []policies.Policy
+	Targets  []mq.Target
+	Stores   map[string]connect.Store // by store name: the settings that commands need, such as the IBM i library for save files
+	Gate     connect.Gate             // opens the connections; its mode selects a dry run or an apply
+	// Local names the targets whose files are this machine's. Only they can have custom
+	// actions, which a plugin performs on this machine.
+	Local []string
+	// Simulated names the targets that are simulated.
+	Simulated []string
+	// Transcripts names the targets that are read from a transcript.
+	Transcripts []string
+	Plugins     Plugins
+	Log         *slog.Logger
+	Progress    func(target, message string) // optional
+	Now         func() time.Time
+	// Clock is optional; see [operation.Env.AgentTime].
+	Clock func(context.Context, mq.Target) (time.Time, error)
+	// ShowProgress, if set, receives a meter when a task starts to archive segments.
+	ShowProgress progress.Func
+	// After is used to wait. The default is time.After.
+	After func(time.Duration) <-chan time.Time
+	// RecordLogSpace makes [Run], and on IBM i also [Plan], set record.Target.LogSpace, which needs further queries.
+	RecordLogSpace bool
+	// BytesToFree, if positive, adds to each plan a report on how to free that much space
+	// by relaxing the policy.
+	BytesToFree int64
+	// Sequential plans the tasks of a target one at a time, so that a recorded transcript
+	// always has its queries in the same order.
+	Sequential bool
+
+	// Ledger records the run. [Run] requires it. For [Plan] it may be nil or read-only.
+	Ledger *ledger.Ledger
+	// Backends holds the open stores themselves, by the same names as Stores.
+	Backends map[string]store.Store
+	// Constraints returns the retention constraints of all scheduled tasks that may
+	// delete on a target, including tasks outside this run. A segment is deleted only if
+	// all of them permit it. It is required: without it, [Plan], [PlanToSave] and [Run]
+	// return [ErrNoConstraints].
+	Constraints func(mq.Target) []Constraint
+	// CheckConfig returns an error if these options may no longer match the configuration
+	// files. All actions are then blocked. It may be nil.
+	CheckConfig func() error
+	// Key identifies a scheduled run, so that it is performed only once. It is empty for
+	// a manual run. Late is set if the run makes up for a missed scheduled run.
+	Key  string
+	Late bool
+	// Batch, if set, is shared with the other runs that are due at the same time.
+	Batch *Batch
+	// WillRetry is set if the caller repeats the scheduled run after a failure for which
+	// [Retryable] is true. The ledger then does not record the run as completed.
+	WillRetry bool
+	// Trigger says why a run with a Key starts ahead of its schedule; see [TriggeredName].
+	Trigger string
+	// By describes the host and process that perform the run, for display.
+	By string
+	// Lease is how long the run's lease on a target lasts without renewal. A lease is a
+	// lock in the ledger that keeps other agents out. The default is two minutes.
+	Lease time.Duration
+	// SavedPlan, if set, is applied instead of making a new plan.
+	SavedPlan *planfile.Plan
+}
+
+// Env returns the part of the options that a restore or a prune also needs.
+func (o Options) Env() operation.Env {
+	return operation.Env{
+		ID: o.ID, Host: o.Host, By: o.By, Gate: o.Gate, Simulated: o.Simulated,
+		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Backends,
+		Log: o.Log, Now: o.Now, Clock: o.Clock, ShowProgress: o.ShowProgress,
+	}
+}
+
+// job is one task of one policy on one target.
+type job struct {
+	target    mq.Target
+	policy    policies.Policy
+	task      policies.Task
+	request   sdk.Request
+	lease     *operation.Lease // nil unless the run is recorded
+	saved     *planfile.Task   // nil unless a saved plan is applied
+	isLocal   bool             // see Options.Local
+	pluginErr error            // why its plugin is unusable, or nil
+}
+
+// name returns "policy/task".
+func (j job) name() string { return j.policy.Name + "/" + j.task.Name }
+
+func (j job) driver() platform.Driver { return drivers.For(j.target) }
+
+// onZOS reports whether the target is on z/OS. Its log is expensive to read, so the agent
+// does that only for actions on segments and keeps no history of it. It has no stores: an
+// archive action has the system's storage manager move ("migrate") the segment.
+func (j job) onZOS() bool { return j.target.Platform == mq.ZOS }
+
+// constraint returns the retention constraint of the job's own task, with the rule
+// exactly as it is sent to the plugin.
+func (j job) constraint() Constraint {
+	c := ConstraintOf(j.policy, j.task)
+	c.Rule = j.request.Retention
+	return c
+}
+
+// needsSnapshot reports whether the agent must take its own snapshot of the log to check
+// these actions. That is always so, except on z/OS, whose log is expensive to read.
+// There, only actions on segments need a snapshot.
+func (j job) needsSnapshot(actions ...sdk.Action) bool {
+	return !j.onZOS() || slices.ContainsFunc(actions, func(a sdk.Action) bool { return isSegmentAction(a.Kind) })
+}
+
+func isSegmentAction(kind sdk.Kind) bool {
+	return kind == sdk.KindDelete || kind == sdk.KindArchive || kind == sdk.KindMarkArchived
+}
+
+// jobs returns the run's jobs, ordered by target and then by policy.
+func (o Options) jobs() []job {
+	var list []job
+	for _, target := range o.Targets {
+		for _, policy := range o.Policies {
+			for _, task := range policy.Tasks {
+				if target.Matches(task.Targets) {
+					list = append(list, job{target: target, policy: policy, task: task, isLocal: slices.Contains(o.Local, target.Name)})
+				}
+			}
+		}
+	}
+	return list
 }

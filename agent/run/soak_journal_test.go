@@ -190,9 +190,11 @@ func (s *soakFixture) checkAgainstGroundTruth(t record.Target, predicted record.
 		s.rt.Fatalf("night %d: %s are required and have no copy:\n%s", s.tally.night, receiverNames(lost), formatActions(t))
 	}
 	// The agent can predict exactly only if the recovery points that it read are up to
-	// date. A warning can also mean that it had to assume an older point to be safe.
-	hasWarning := slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Severity == finding.Warning })
-	exact := actual.publishedPointsUpToDate && !hasWarning
+	// date, and it did not have to assume an older point to be safe.
+	isUncertain := slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
+		return f.Severity == finding.Warning || f.Code == finding.RecoveryPointUncertain
+	})
+	exact := actual.publishedPointsUpToDate && !isUncertain
 	s.checkPrediction("restart", predicted.Restart, missingForRestart, exact)
 	s.checkPrediction("media recovery", predicted.MediaRecovery, s.missingFrom(actual.media), exact)
 	// A restart that finds a damaged object must recover it too, so it reads both ranges.

@@ -55,7 +55,7 @@ func TestCheckRequirement(t *testing.T) {
 			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) AUT(*READ *ADD)": test.chkobjResponse}, user: profile{name: "MQHK"}}
 			got := c.checkRequirement(req, []string{"*READ", "*ADD"}, managerObjects{})
 			if got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
-				t.Errorf("ran:, result: %+v; want verdict %s, grants %q, detail %q", got, test.want, test.grants, test.detail)
+				t.Errorf("result: %+v; want verdict %s, grants %q, detail %q", got, test.want, test.grants, test.detail)
 			}
 		})
 	}

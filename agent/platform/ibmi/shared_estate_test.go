@@ -44,7 +44,7 @@ func TestTargetsShareEstate(t *testing.T) {
 	fx.must(reader.Close())
 	fx.must(reader.Close())
 	fx.withEstate(func(estate *sim.Estate) {
-		for _, m := range estate.Status().Managers {
+		for _, m := range estate.Status().QueueManagers {
 			if m.State != "RUNNING" || m.Receivers != 3 {
 				t.Errorf("status of the queue manager: %+v, want it running with 3 receivers", m)
 			}

@@ -1,10 +1,18 @@
 package operation
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
@@ -52,4 +60,114 @@ func (e Env) UnmarkAll(ctx context.Context, entries []store.Entry) (err error) {
 		}
 	}
 	return err
+}
+
+// ErrContentDiffers means that a segment's content differs from the stored copy that has
+// the same name.
+var ErrContentDiffers = errors.New("the stored copy is not of this segment: their contents differ")
+
+// CompareWithCopy reads an extent file and returns [ErrContentDiffers] if its SHA-256
+// differs from that of the stored copy c. Extent numbers repeat after a log is reverted
+// to an older state, and only the content tells such extents apart.
+func (e Env) CompareWithCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) error {
+	content, err := writer.Save(ctx, c.Segment, e.Stores[c.Store]) // despite its name, Save only opens an extent for reading
+	if err != nil {
+		return err
+	}
+	sum := sha256.New()
+	_, err = io.Copy(sum, content)
+	if err := errors.Join(err, content.Close()); err != nil {
+		return fmt.Errorf("reading %s: %w", c.Segment, err)
+	}
+	if hex.EncodeToString(sum.Sum(nil)) != c.SHA256 {
+		return ErrContentDiffers
+	}
+	return nil
+}
+
+// CopyTimeout is the default timeout for reading or writing one stored copy.
+const CopyTimeout = time.Hour
+
+// Difference is the result of comparing the extents on disk with their copies.
+type Difference struct {
+	Extents []string // those that differ, newest first; at most two
+	// Diverged is set if the copies are of another timeline: they are a clone's, or from
+	// before a cold start or a restored backup. Otherwise the extents are damaged.
+	Diverged bool
+}
+
+// CompareLog compares the extents that are both on disk and in a store with their copies.
+// Once a reverted log has passed its old recovery points, only this reveals the revert.
+//
+// A wrong diagnosis of divergence would replace good copies with damaged extents, so it
+// takes all of these: two extents differ, the newer differs from its start, as everything
+// after a divergence does, and the queue manager has restarted since the copy was made.
+func (e Env) CompareLog(ctx context.Context, writer connect.Writer, target mq.Target, snap snapshot.Snapshot) Difference {
+	ctx, cancel := context.WithTimeout(ctx, CopyTimeout)
+	defer cancel()
+	d := Difference{Extents: e.differingExtents(ctx, writer, snap)}
+	if len(d.Extents) == 0 {
+		return d
+	}
+	newest, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: target.ManagerName(), Name: d.Extents[0]})
+	d.Diverged = e.madeElsewhere(ctx, target, newest) ||
+		len(d.Extents) > 1 && !snap.Identity.SameStart(newest.Incarnation, snap.Inventories[0].Incarnation) && e.startDiffers(ctx, writer, newest)
+	return d
+}
+
+// startBytes covers the header of an extent and its first two pages of log records.
+const startBytes = 16 << 10
+
+// startDiffers reports whether an extent is known to begin differently from its copy.
+func (e Env) startDiffers(ctx context.Context, writer connect.Writer, c recovery.Copy) bool {
+	readStart := func(content io.ReadCloser, err error) []byte {
+		if err != nil {
+			return nil
+		}
+		defer content.Close()
+		start, _ := io.ReadAll(io.LimitReader(content, startBytes))
+		return start
+	}
+	onDisk, stored := readStart(writer.Save(ctx, c.Segment, e.Stores[c.Store])), readStart(e.Backends[c.Store].Open(ctx, c))
+	return len(onDisk) == len(stored) && !bytes.Equal(onDisk, stored)
+}
+
+// differingExtents compares newest first, and stops at the first extent that matches.
+func (e Env) differingExtents(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot) []string {
+	if snap.Directory == "" { // segments are not files
+		return nil
+	}
+	var names []string
+	for _, c := range slices.Backward(snap.Inventories[0].Copies) {
+		s, exists := snap.Segment(c.Segment)
+		if !exists || s.State != recovery.Online && s.State != recovery.Saved || slices.Contains(names, s.ID.Name) {
+			continue
+		}
+		switch err := e.CompareWithCopy(ctx, writer, c); {
+		case err == nil:
+			return names
+		case errors.Is(err, ErrContentDiffers):
+			names = append(names, s.ID.Name)
+		default: // the queue manager may have removed the extent meanwhile
+			e.Log.Debug("cannot compare extent with its copy", "segment", s.ID.Name, "err", err)
+		}
+		if len(names) == 2 || ctx.Err() != nil {
+			break
+		}
+	}
+	return names
+}
+
+// madeElsewhere reports whether neither the ledger nor the sidecar file knows the run that
+// made a copy, as when it ran on a cloned host.
+func (e Env) madeElsewhere(ctx context.Context, target mq.Target, c recovery.Copy) bool {
+	entries := e.StoredCopies(ctx, target)
+	i := slices.IndexFunc(entries, func(entry store.Entry) bool { return entry.Copy.SHA256 == c.SHA256 })
+	if i < 0 || e.Ledger == nil {
+		return false
+	}
+	run := entries[i].Manifest.Run
+	known, err := e.Ledger.HasRun(ctx, run)
+	sidecar, _, readErr := e.fetchSidecar(ctx, target)
+	return err == nil && (readErr == nil || errors.Is(readErr, errNoSidecar)) && !known && !slices.Contains(sidecar.Runs, run)
 }

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // ApplyTask is the task name of a lease that covers a whole target. Every operation that
@@ -110,3 +113,135 @@ func (e Env) ReleaseLease(ctx context.Context, lease *Lease, outcome string) {
 
 // IsLeaseLost reports whether ctx was canceled because its lease was lost.
 func IsLeaseLost(ctx context.Context) bool { return errors.Is(context.Cause(ctx), ledger.ErrLeaseLost) }
+
+// watchInterval leaves time for one batch of deletes, which takes about a second, within
+// the two seconds in which a hold must take effect.
+const watchInterval = 400 * time.Millisecond
+
+// StopRequest is the cause with which a [Watch] cancels its context.
+type StopRequest struct{ Reason string }
+
+func (r *StopRequest) Error() string { return "stopped because " + r.Reason }
+
+// StopRequested returns the request for which ctx was canceled, or nil.
+func StopRequested(ctx context.Context) *StopRequest {
+	request, _ := errors.AsType[*StopRequest](context.Cause(ctx))
+	return request
+}
+
+// Watch stops a running apply or prune when, in any process, a restore starts on its
+// target or an operator adds a hold or note.
+type Watch struct {
+	Stop func() // ends the watch and cancels its context
+
+	env        Env
+	target     mq.Target
+	removesLog bool
+	holds      []ledger.Hold // that existed at the start
+	notes      []ledger.Note
+	cancel     context.CancelCauseFunc
+}
+
+// Watch returns a context that is canceled with a [*StopRequest]. Call it before observing
+// the target, so that each hold and note is either observed or counts as new. Holds and
+// notes stop only an operation for which removesLog is set; a backup goes ahead.
+func (e Env) Watch(ctx context.Context, target mq.Target, removesLog bool) (context.Context, *Watch, error) {
+	w := &Watch{env: e, target: target, removesLog: removesLog}
+	w.adopt(ctx)
+	var err error
+	if w.holds, w.notes, err = w.readEntries(ctx); err != nil {
+		return ctx, nil, err
+	}
+	watched, cancel := context.WithCancelCause(ctx)
+	var wg sync.WaitGroup
+	w.cancel, w.Stop = cancel, func() {
+		cancel(nil)
+		wg.Wait()
+	}
+	repeat := func(do func(context.Context)) {
+		for {
+			select {
+			case <-watched.Done():
+				return
+			case <-time.After(watchInterval):
+				do(watched)
+			}
+		}
+	}
+	wg.Go(func() { repeat(w.Check) })
+	wg.Go(func() { repeat(w.adopt) }) // separately, because the target may be slow
+	return watched, w, nil
+}
+
+// adopt copies entries that were added through another ledger into this one.
+func (w *Watch) adopt(ctx context.Context) {
+	if w.removesLog {
+		sidecar, _, _ := w.env.fetchSidecar(ctx, w.target) // the operation itself reports an error
+		w.env.AdoptSidecar(ctx, w.target, sidecar)
+	}
+}
+
+// Check cancels the watched context now if there is a reason. An error does not cancel it:
+// without the ledger, the next check of the lease stops the operation.
+func (w *Watch) Check(ctx context.Context) {
+	// A query that is canceled can cost a connection to the ledger.
+	queryCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	switch reason, err := w.stopReason(queryCtx); {
+	case err != nil:
+		w.env.Log.Debug("cannot check for new holds and notes", "target", w.target.Name, "err", err)
+	case reason != "":
+		w.cancel(&StopRequest{reason})
+	}
+}
+
+// stopReason describes what has arrived since the watch started, or returns "".
+func (w *Watch) stopReason(ctx context.Context) (string, error) {
+	err := w.env.Ledger.CheckUnclaimed(ctx, w.target.Name, RestoreTask)
+	if restore, ok := errors.AsType[*ledger.LeaseHeldError](err); ok {
+		return fmt.Sprintf("a restore was started (%s)", restore.By), nil
+	} else if err != nil {
+		return "", err
+	}
+	holds, notes, err := w.readEntries(ctx)
+	for _, h := range holds {
+		if !slices.Contains(w.holds, h) {
+			return fmt.Sprintf("hold %d was added (%s)", h.ID, h.Reason), nil
+		}
+	}
+	for _, n := range notes {
+		if !slices.Contains(w.notes, n) && !w.advancesReplay(n) {
+			return fmt.Sprintf("note %d was added (%s)", n.ID, n.Kind), nil
+		}
+	}
+	return "", err
+}
+
+// readEntries returns the holds and the notes that can keep some of the target's log.
+func (w *Watch) readEntries(ctx context.Context) (holds []ledger.Hold, notes []ledger.Note, err error) {
+	if !w.removesLog {
+		return nil, nil, nil
+	}
+	for _, name := range append([]string{w.target.Name}, w.target.Members...) {
+		ownHolds, holdsErr := w.env.Ledger.Holds(ctx, name)
+		ownNotes, notesErr := w.env.Ledger.Notes(ctx, name)
+		if err := errors.Join(holdsErr, notesErr); err != nil {
+			return nil, nil, err
+		}
+		holds, notes = append(holds, ownHolds...), append(notes, ownNotes...)
+	}
+	return holds, slices.DeleteFunc(notes, func(n ledger.Note) bool {
+		return n.Kind == ledger.Saved || n.Kind == ledger.Shipped && w.target.Platform != mq.ZOS
+	}), nil
+}
+
+// advancesReplay reports whether n records a replay that keeps no more than the site's last
+// known one. Scripts add such notes too often to stop for each.
+func (w *Watch) advancesReplay(n ledger.Note) bool {
+	for _, known := range slices.Backward(w.notes) {
+		if known.Kind == ledger.Replayed && known.Text == n.Text {
+			return n.Kind == ledger.Replayed && known.Segment != "" && known.Segment <= n.Segment
+		}
+	}
+	return false
+}

@@ -4,10 +4,13 @@
 package operation
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -16,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -83,8 +87,8 @@ func (e *ConnectionError) Unwrap() error { return e.Err }
 var ErrNoLedger = errors.New("a ledger is required")
 
 // Observe opens a read-only connection to a target and calls do with an empty query
-// cache.
-func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.Cache)) error {
+// cache. It returns the error of do, or a [*ConnectionError].
+func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.Cache) error) error {
 	reader, err := e.Gate.Reader(ctx, target)
 	if err != nil {
 		return &ConnectionError{err}
@@ -94,8 +98,19 @@ func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.
 			e.Log.Warn("closing the connection", "target", target.String(), "err", err)
 		}
 	}()
-	do(querycache.New(reader))
-	return nil
+	return do(querycache.New(reader))
+}
+
+// Snapshot observes the target's log over a new connection.
+func (e Env) Snapshot(ctx context.Context, target mq.Target, retention platform.Retention) (snap snapshot.Snapshot, err error) {
+	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
+		view := cache.View()
+		if snap, err = snapshot.Take(ctx, view, target, retention); err == nil {
+			snap.ReadStartTime(ctx, view, target)
+		}
+		return err
+	})
+	return snap, err
 }
 
 // LogSpace returns the size and free space of the file system or ASP of a target's log.
@@ -104,8 +119,11 @@ func (e Env) LogSpace(ctx context.Context, target mq.Target) (space observe.Pool
 	if !ok {
 		return space, errors.ErrUnsupported
 	}
-	connectErr := e.Observe(ctx, target, func(cache *querycache.Cache) { space, err = driver.LogSpace(ctx, cache.View(), target) })
-	return space, errors.Join(connectErr, err)
+	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
+		space, err = driver.LogSpace(ctx, cache.View(), target)
+		return err
+	})
+	return space, err
 }
 
 // ManualPolicy is the policy name in the record of a command such as restore.
@@ -127,4 +145,154 @@ func (e Env) NewRecord(target mq.Target, task string) record.Record {
 		ID: e.ID, Mode: task, Host: e.Host, Started: e.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
 		Simulated: e.Simulated, Plugins: []record.Plugin{},
 	}}
+}
+
+// verifiedFor is how long a [LedgerCheck] relies on a successful verification. It is short,
+// because a run may wait for hours while the database is restored from a backup.
+const verifiedFor = 5 * time.Second
+
+// LedgerCheck checks whether the ledger can be trusted. Once it has found the ledger
+// damaged, it does not verify it again, so use a new LedgerCheck for each operation. The
+// zero value is ready to use.
+type LedgerCheck struct {
+	mu         sync.Mutex
+	damage     error     // wraps a *ledger.IntegrityError
+	verifiedAt time.Time // end of the last successful verification
+}
+
+// Findings returns a finding if the ledger is damaged, because it may then lack holds and
+// notes. It skips a target whose holds and notes do not come from the ledger, such as a
+// transcript.
+func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]finding.Finding, error) {
+	if !e.Gate.HasAgentState(target) || e.Ledger == nil {
+		return nil, nil
+	}
+	err := c.verify(ctx, e)
+	if errors.As(err, new(*ledger.IntegrityError)) {
+		return []finding.Finding{finding.New(finding.LedgerBroken, "%s: %v", target.Name, err)}, nil
+	}
+	return nil, err
+}
+
+// verify verifies the ledger. A dry run verifies only the hash chain, which covers the
+// holds and notes that its report depends on.
+func (c *LedgerCheck) verify(ctx context.Context, e Env) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.damage != nil || time.Since(c.verifiedAt) < verifiedFor {
+		return c.damage
+	}
+	err := e.Ledger.VerifyIncrementally(ctx, e.Gate.Mode() == connect.Apply)
+	if err == nil {
+		c.verifiedAt = time.Now()
+	} else if errors.As(err, new(*ledger.IntegrityError)) {
+		c.damage = err
+	}
+	return err
+}
+
+// CheckStore returns an error wrapping store.ErrMissing if the ledger shows that segments
+// were archived to the named store and their directory is gone. The zero target
+// selects all targets. A store that was never used need not exist.
+func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, name string, target mq.Target) error {
+	catalog, ok := backends[name].(store.Catalog)
+	// There is nothing to check if the store cannot be inspected, there is no ledger, or
+	// the queue manager's directory exists.
+	if !ok || l == nil || target.Name != "" && catalog.CheckExists(ctx, target.ManagerName()) == nil {
+		return nil
+	}
+	targets, err := l.ArchivedTargets(ctx, name, target.Name)
+	for _, archived := range targets {
+		err = cmp.Or(err, catalog.CheckExists(ctx, archived.ManagerName()))
+	}
+	return err
+}
+
+// errNoSidecar means that the connection has no sidecar file, as on z/OS or in a transcript.
+var errNoSidecar = errors.New("the connection cannot read files")
+
+// ReadSidecar reads the file beside the log of a queue manager. The result is empty if
+// there is no such file.
+func ReadSidecar(ctx context.Context, target mq.Querier, queueManager string) (ledger.Sidecar, error) {
+	sidecar, _, err := readSidecar(ctx, target, queueManager)
+	if errors.Is(err, errNoSidecar) {
+		err = nil
+	}
+	return sidecar, err
+}
+
+func readSidecar(ctx context.Context, target mq.Querier, queueManager string) (sidecar ledger.Sidecar, content []byte, err error) {
+	response, err := target.Query(ctx, mq.Query{Language: mq.Sidecar, QueueManager: queueManager, Text: connect.SidecarName})
+	if errors.As(err, new(*mq.NoResponseError)) || errors.As(err, new(*mq.RefusedError)) {
+		return sidecar, nil, errNoSidecar
+	} else if err != nil {
+		return sidecar, nil, fmt.Errorf("cannot read the holds and notes of other ledgers: %w", err)
+	}
+	if sidecar, err = ledger.ParseSidecar(response.Body); err != nil {
+		return ledger.Sidecar{}, nil, fmt.Errorf("the file %s beside the log is damaged (%w); check that this ledger has all holds and notes, then delete the file", connect.SidecarName, err)
+	}
+	return sidecar, response.Body, nil
+}
+
+// fetchSidecar is like readSidecar, over a new connection.
+func (e Env) fetchSidecar(ctx context.Context, target mq.Target) (sidecar ledger.Sidecar, content []byte, err error) {
+	if target.Platform == mq.ZOS {
+		return sidecar, nil, errNoSidecar
+	}
+	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
+		sidecar, content, err = readSidecar(ctx, cache.Source(), target.ManagerName())
+		return err
+	})
+	return sidecar, content, err
+}
+
+// AdoptSidecar copies the holds and notes of other ledgers into this one, so that they can
+// be listed and ended here. An observation honours them either way, and reports a damaged
+// ledger, so an error is only logged.
+func (e Env) AdoptSidecar(ctx context.Context, target mq.Target, sidecar ledger.Sidecar) {
+	if e.Ledger == nil || len(sidecar.Holds)+len(sidecar.Notes)+len(sidecar.Ended) == 0 {
+		return
+	}
+	if err := e.Ledger.Adopt(context.WithoutCancel(ctx), target.Name, sidecar); err != nil {
+		e.Log.Debug("cannot adopt the holds and notes of other ledgers", "target", target.Name, "err", err)
+	}
+}
+
+// WriteSidecar brings the file beside the target's log up to date with the ledger. It also
+// applies update, unless that is nil. It needs a gate in apply mode, and does nothing on
+// z/OS or for a transcript.
+func (e Env) WriteSidecar(ctx context.Context, target mq.Target, update func(*ledger.Sidecar)) error {
+	sidecar, old, err := e.fetchSidecar(ctx, target)
+	if errors.Is(err, errNoSidecar) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	// On IBM i, restoring the data brings back an older file. The hold that precedes such
+	// a recovery saves the entries here, and lifting it writes them again.
+	e.AdoptSidecar(ctx, target, sidecar)
+	if update != nil {
+		update(&sidecar)
+	}
+	if sidecar, err = e.Ledger.Merge(ctx, target.Name, sidecar); err != nil {
+		return err
+	}
+	now, err := e.AgentTime(ctx, target)
+	if err != nil {
+		return err
+	}
+	content, err := sidecar.Encode(now)
+	if err != nil || bytes.Equal(content, old) || old == nil && string(content) == "{}\n" {
+		return err
+	}
+	writer, err := e.Gate.Writer(ctx, target, drivers.For(target))
+	if err != nil {
+		return err
+	}
+	return errors.Join(writer.WriteSidecar(ctx, target.ManagerName(), content), writer.Close())
+}
+
+// NotShared returns the warning for an error from [Env.WriteSidecar].
+func NotShared(err error) string {
+	return fmt.Sprintf("%s beside the log is not up to date, so a host with another ledger may ignore holds and notes until an apply here succeeds in writing it: %v", connect.SidecarName, err)
 }

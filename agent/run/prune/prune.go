@@ -15,7 +15,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
@@ -134,11 +133,7 @@ func unlessStopped(ctx context.Context, err error) error {
 // observe returns a snapshot that is reliable enough to prune. In an apply, it first removes
 // the marks from the copies that are needed, which is safe on any evidence.
 func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked []store.Entry, err error) {
-	var observeErr error
-	err = p.Observe(ctx, p.Target, func(cache *querycache.Cache) {
-		snap, observeErr = snapshot.Take(ctx, cache.View(), p.Target, platform.Retention{})
-	})
-	if err := errors.Join(err, observeErr); err != nil {
+	if snap, err = p.Snapshot(ctx, p.Target, platform.Retention{}); err != nil {
 		return snap, nil, err
 	}
 	if p.Gate.Mode() == connect.Apply {

@@ -122,10 +122,7 @@ func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[
 // such copies exist, or for which they differ in content.
 func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []string) ([]storedSegment, error) {
 	if snap.Directory == "" { // the segments are not extents, which are files in a log directory
-		return slices.DeleteFunc(slices.Clone(all), func(seg storedSegment) bool {
-			same, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation, seg.id().Name)
-			return !same
-		}), nil
+		return slices.DeleteFunc(slices.Clone(all), func(seg storedSegment) bool { return !snap.IsOfLog(seg.copies[0]) }), nil
 	}
 	rangeStarts := make(map[string]recovery.Copy) // by argument FIRST@CHECKSUM..LAST
 	for _, argument := range arguments {
@@ -172,8 +169,7 @@ func mergeCopies(candidates []storedSegment, snap snapshot.Snapshot) (storedSegm
 	anyByChecksum := slices.ContainsFunc(candidates, func(seg storedSegment) bool { return seg.byChecksum })
 	var merged storedSegment
 	for _, seg := range candidates {
-		isOfCurrentLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation, seg.id().Name)
-		isChosen := seg.byChecksum || !anyByChecksum && isOfCurrentLog
+		isChosen := seg.byChecksum || !anyByChecksum && snap.IsOfLog(seg.copies[0])
 		switch {
 		case !isChosen:
 		case merged.copies == nil:

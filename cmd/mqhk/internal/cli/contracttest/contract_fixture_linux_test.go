@@ -218,6 +218,7 @@ type state struct {
 	Copies    []string          // the segments that have an intact copy
 	Remaining []string          // the actions of a new plan
 	Readiness record.Readiness
+	BackedUp  []string // the structures that have a backup
 }
 
 func (s *system) observe(t *testing.T) state {
@@ -231,6 +232,11 @@ func (s *system) observe(t *testing.T) state {
 	for _, segment := range plan.Segments {
 		if segment.State != "absent" {
 			observed.Segments[segment.Name] = segment.State
+		}
+	}
+	for _, object := range plan.Objects {
+		if _, ok := object.Attributes["backup_age_seconds"]; ok && object.Kind == "structure" {
+			observed.BackedUp = append(observed.BackedUp, object.Name)
 		}
 	}
 	if !strings.HasPrefix(s.target, "sharing_group") {

@@ -70,7 +70,7 @@ func scenarios() []scenario {
 		{name: "restored receivers", setup: journal, target: ibmiTarget, store: saveFileStore,
 			task: task("journal", "aggressive", save), restores: true, connections: []string{"ssh"}},
 		{name: "structure backups", setup: groupSetup(), target: groupTarget, store: directoryStore,
-			task: task("cfbackup", "conservative", "config {\nskip_younger = \"30m\"\n}"), actions: []string{"Do"}, connections: []string{"mqweb+zosmf", "mqweb-ltpa", "mqweb"}},
+			task: task("cfbackup", "conservative", "config {\nbackup_window = \"03:00-03:01\"\n}"), actions: []string{"Do"}, connections: []string{"mqweb+zosmf", "mqweb-ltpa", "mqweb"}},
 		{name: "deleted archive logs", setup: backedUp, target: groupTarget, store: directoryStore,
 			task: task("archive", "conservative", `allow = ["delete-archive-logs"]`), actions: []string{"Remove"}, connections: []string{"mqweb+zosmf"}},
 		{name: "migrated archive logs", setup: backedUp, target: groupTarget, store: directoryStore,
