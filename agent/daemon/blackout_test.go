@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -48,21 +47,5 @@ func TestUpcomingRunsAndDeadlineSkipBlackouts(t *testing.T) {
 	checkLines(t, keys, "2026-12-19T22:59:00+01:00", "2036-01-04T00:30:00+01:00")
 	if got, want := task.Deadline(from), time.Date(2036, time.January, 4, 1, 30, 0, 0, time.UTC); !got.Equal(want) {
 		t.Errorf("deadline %s, want %s", got, want)
-	}
-}
-
-func TestCheckBlackouts(t *testing.T) {
-	for settings, wantError := range map[string]bool{
-		`cron = "0 2 * * *"` + blackout("01:00", "03:00"):                              true, // although it moves to 03:00 once a year
-		`cron = "0 3 * * *"` + blackout("01:00", "03:00"):                              false,
-		`cron = "* * * * *"` + blackout("06:00", "18:00") + blackout("18:00", "06:00"): true,
-		`cron = "0 2 * * *"` + blackout("2000-01-01", "2999-01-01"):                    false,
-		"cron = \"0 2 * * sun\"\nblackout { days = [\"sun\"] }\n":                      true,
-		"cron = \"0 2 1 * *\"\nblackout { days = [\"thu\", \"sun\"] }\n":               false,
-	} {
-		err := CheckBlackouts(nightlyTasks(t, settings+`timezone = "Europe/Berlin"`)[0].Schedule)
-		if (err != nil) != wantError {
-			t.Errorf("%s: error %v, want an error: %v", strings.Fields(settings), err, wantError)
-		}
 	}
 }

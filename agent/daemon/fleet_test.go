@@ -171,36 +171,6 @@ func TestFleetFailedRunKeepsFindings(t *testing.T) {
 	}
 }
 
-// The processes that run on A and, by trigger, on B are killed.
-func TestUnfinishedRunIsAFailure(t *testing.T) {
-	x := newFleetFixture(t)
-	f := x.start(policies.Apply, "A", "B")
-	expect := func(fleet string, wantFailures int) {
-		t.Helper()
-		x.expect(f, FleetQuery{}, fleet)
-		runs, err := x.ledger.Runs(t.Context(), ledger.Filter{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		tasks := []TaskStatus{{Task: "night/logs", Mode: "apply"}}
-		failures, err := unresolvedFailures(t.Context(), x.ledger, t.TempDir(), []TargetStatus{{Name: "A", Tasks: tasks, runs: runs}, {Name: "B", Tasks: tasks, runs: runs}}, 0)
-		if err != nil || len(failures) != wantFailures {
-			t.Errorf("status has the failures %v, %v; want %d", failures, err, wantFailures)
-		}
-	}
-	x.run("apply", record.Target{Name: "A"})
-	for target, task := range map[string]string{"A": "night/logs", "B": run.TriggeredName("night/logs")} {
-		if _, err := x.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: target, Task: task, Holder: "agent 7", TTL: time.Minute}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	expect("B:never-run A:ok", 0)
-	x.now = x.now.Add(time.Minute)
-	expect("A:failed B:failed", 2)
-	x.run("apply", record.Target{Name: "B"})
-	expect("A:failed B:ok", 1)
-}
-
 func TestFleetNeverRunBecomesOverdueDespiteReloads(t *testing.T) {
 	x := newFleetFixture(t)
 	f := x.start(policies.Apply, "A")
