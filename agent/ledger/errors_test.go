@@ -107,6 +107,16 @@ func TestDatabaseErrors(t *testing.T) {
 			_, err = Open(ctx, dir, Options{})
 			return err
 		}, nil, "use the newer mqhk"},
+		{"schema before the first supported version", func(t *testing.T) error {
+			dir := createLedger(t)
+			execSQL(t, dir, "PRAGMA user_version = 5")
+			_, err := Open(ctx, dir, Options{})
+			_, readErr := OpenReadOnly(ctx, dir, Options{})
+			if older := new(sqlite.VersionError); !errors.As(readErr, &older) || older.Found != 5 {
+				t.Errorf("OpenReadOnly after Open returned %v, want an error for version 5", readErr)
+			}
+			return err
+		}, nil, "use an empty state directory"},
 		{"no ledger", func(t *testing.T) error {
 			_, err := OpenReadOnly(ctx, stateDir(t), Options{})
 			return err

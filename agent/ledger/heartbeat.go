@@ -14,9 +14,6 @@ const (
 	heartbeatTimeout = 4 * HeartbeatInterval
 	// agentRetention is how long an agent that no longer runs is listed.
 	agentRetention = 7 * 24 * time.Hour
-
-	// agentsSchemaVersion is the first schema version with the table "agent".
-	agentsSchemaVersion = 4
 )
 
 // States of an agent.
@@ -69,9 +66,6 @@ func (l *Ledger) Heartbeat(ctx context.Context, a Agent) error {
 // Agents returns the agents that have run in the last seven days and were not replaced by
 // another on the same host, sorted by host.
 func (l *Ledger) Agents(ctx context.Context) ([]Agent, error) {
-	if l.readOnly && l.version < agentsSchemaVersion {
-		return nil, nil
-	}
 	now, err := l.leaseTime(ctx, l.db, l.clock())
 	if err != nil {
 		return nil, fmt.Errorf("reading the agents: %w", err)

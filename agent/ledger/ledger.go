@@ -79,7 +79,7 @@ type Ledger struct {
 	head      headFile
 	readOnly  bool
 	diskFull  bool          // OpenReadOnly found the file system full
-	version   int           // schema version; valid only if readOnly
+	version   int           // schema version of a shared ledger; 0 if the database is empty
 	writeLock chan struct{} // serializes this process's writers without polling in SQLite
 
 	path string      // of a writable SQLite database; see CheckFile
@@ -176,7 +176,7 @@ func openReadOnly(ctx context.Context, dir string, options Options) (*Ledger, er
 		return nil, err
 	}
 	l := newLedger(db.DB, filepath.Clean(dir), options)
-	l.readOnly, l.version, l.diskFull = true, db.Version, db.DiskFull
+	l.readOnly, l.diskFull = true, db.DiskFull
 	return l, nil
 }
 

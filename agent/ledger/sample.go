@@ -50,9 +50,6 @@ type metric struct {
 // record.Object.
 type metricKey struct{ kind, attribute string }
 
-// samplesSchemaVersion is the first schema version with sample tables.
-const samplesSchemaVersion = 2
-
 const (
 	sampleRetention      = 48 * time.Hour
 	dailySampleRetention = 400 * 24 * time.Hour
@@ -228,9 +225,6 @@ func (l *Ledger) selectedLines(ctx context.Context, target string, selections []
 // sampleLines runs a sample query and formats the result as HISTORY rows, in the order of
 // historyColumns.
 func (l *Ledger) sampleLines(ctx context.Context, query string, args ...any) ([][]string, error) {
-	if l.readOnly && l.version < samplesSchemaVersion {
-		return nil, nil
-	}
 	scan := func(rows *sql.Rows) ([]string, error) {
 		var at, value int64
 		var kind, library, segment string

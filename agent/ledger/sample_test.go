@@ -121,25 +121,6 @@ func TestSampledMetrics(t *testing.T) {
 	}
 }
 
-// A version 1 ledger has no sample tables, and can be read without migration.
-func TestReadOnlyOlderSchema(t *testing.T) {
-	sqliteOnly(t)
-	dir := stateDir(t)
-	l := mustOpen(t, dir, Options{})
-	if _, err := l.db.ExecContext(t.Context(), "DROP TABLE sample; DROP TABLE sample_day; DROP TABLE notified; DROP TABLE notify_lock; DROP TABLE agent; PRAGMA user_version = 1"); err != nil {
-		t.Fatal(err)
-	}
-	old, err := OpenReadOnly(t.Context(), dir, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer old.Close()
-	response, err := old.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: "QSG1", Text: observe.SegmentsQuery})
-	if err != nil || len(response.Body) == 0 {
-		t.Errorf("Query returned %q, %v; want a response", response.Body, err)
-	}
-}
-
 // A query for samples can select a subset of both the daily and the recent samples. For
 // each structure and member, METRIC:largest selects the largest value, and
 // METRIC:before:TIME the last one before that time. METRIC:of:STRUCTURE/MEMBER selects

@@ -27,7 +27,7 @@ func TestShared(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, string){
 		"same schema as SQLite": testSameSchema,
 		"read-only open":        testReadOnlyOpen,
-		"newer schema":          testNewerSchema,
+		"unsupported schema":    testUnsupportedSchema,
 		"clock skew":            testClockSkew,
 		"suspended writer":      testSuspendedWriter,
 		"restored database":     testRestoredDatabase,
@@ -98,12 +98,14 @@ func testReadOnlyOpen(t *testing.T, url string) {
 	}
 }
 
-func testNewerSchema(t *testing.T, url string) {
+func testUnsupportedSchema(t *testing.T, url string) {
 	openHost(t, url)
-	pgtest.Exec(t, url, "INSERT INTO mqhk_schema_version (version_id, is_applied) VALUES (99, true)")
-	for _, open := range []func(context.Context, string, Options) (*Ledger, error){Open, OpenReadOnly} {
-		if _, err := open(t.Context(), stateDir(t), Options{URL: url}); !errors.As(err, new(*sqlite.VersionError)) {
-			t.Errorf("got %v, want a version error", err)
+	for _, version := range []string{"5", "99"} {
+		pgtest.Exec(t, url, "UPDATE mqhk_schema_version SET version_id = "+version+" WHERE version_id > 0")
+		for _, open := range []func(context.Context, string, Options) (*Ledger, error){Open, OpenReadOnly} {
+			if _, err := open(t.Context(), stateDir(t), Options{URL: url}); !errors.As(err, new(*sqlite.VersionError)) {
+				t.Errorf("got %v, want a version error", err)
+			}
 		}
 	}
 }

@@ -80,7 +80,7 @@ func TestNoPlaintextIsWritten(t *testing.T) {
 			t.Errorf("compress=%t: the content or the key was written in plaintext", compress)
 		}
 		// Earlier versions reject, and never overwrite, any schema but v1.
-		if !bytes.Contains(written, []byte(`"schema": "mqhk.manifest/v2"`)) {
+		if !bytes.Contains(written, []byte(`"schema": "mqhk.manifest/v3"`)) {
 			t.Error("the manifest of an encrypted copy does not have schema v2")
 		}
 	}

@@ -16,13 +16,9 @@ import (
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
-// Schema is the manifest format version. Fields may be added to v1, but not renamed or
+// Schema is the manifest format version. Fields may be added, but not renamed or
 // removed.
-const Schema = "mqhk.manifest/v1"
-
-// schemaV2 is the version of a manifest that has a ContentID or Recipients. A version of
-// mqhk that ignored these fields would take the copy for damaged and replace it.
-const schemaV2 = "mqhk.manifest/v2"
+const Schema = "mqhk.manifest/v3"
 
 // errSchema reports a manifest written by another version of mqhk. Such a manifest is
 // never overwritten.
@@ -58,17 +54,17 @@ type Manifest struct {
 	Group          string          `json:"group,omitempty"`
 	Form           Form            `json:"form"`
 	Encoding       Encoding        `json:"encoding,omitempty"`
-	Bytes          int64           `json:"bytes"`                    // size of the uncompressed content
-	SHA256         string          `json:"sha256"`                   // digest of the uncompressed content
-	StoredBytes    int64           `json:"stored_bytes"`             // size of the content file; 0 if another product holds the content
-	FrameBytes     int64           `json:"frame_bytes,omitempty"`    // uncompressed size of each zstd frame; 0 if there are no frames
-	StoredCRC32C   string          `json:"stored_crc32c,omitempty"`  // checksum of the frames and the seek table, before any encryption
-	ContentID      string          `json:"content_id,omitempty"`     // replaces the digest in the name of the content file
-	Recipients     []string        `json:"age_recipients,omitempty"` // public keys to which the content is encrypted; empty if it is not
+	Bytes          int64           `json:"bytes"`                   // size of the uncompressed content
+	SHA256         string          `json:"sha256"`                  // digest of the uncompressed content
+	StoredBytes    int64           `json:"stored_bytes"`            // size of the content file; 0 if another product holds the content
+	FrameBytes     int64           `json:"frame_bytes,omitempty"`   // uncompressed size of each zstd frame; 0 if there are no frames
+	StoredCRC32C   string          `json:"stored_crc32c,omitempty"` // checksum of the frames and the seek table, before any encryption
+	ContentID      string          `json:"content_id,omitempty"`    // replaces the digest in the name of the content file
+	Recipients     []string        `json:"recipients,omitempty"`    // public keys to which the content is encrypted; empty if it is not
 	Origin         string          `json:"origin,omitempty"`
-	RecoveryPoints []RecoveryPoint `json:"marks,omitempty"`
+	RecoveryPoints []RecoveryPoint `json:"recovery_points,omitempty"`
 	Run            string          `json:"run,omitempty"`
-	Created        time.Time       `json:"made"`              // by the agent's clock
+	Created        time.Time       `json:"created"`           // by the agent's clock
 	Verified       time.Time       `json:"verified,omitzero"` // when an apply last read the content; see [Repository.SetVerified]
 	Marked         time.Time       `json:"marked,omitzero"`   // when a prune marked the copy for deletion; zero if it is not marked
 	Damage         *Damage         `json:"damage,omitempty"`  // nil unless the last verification failed
@@ -76,8 +72,8 @@ type Manifest struct {
 
 // Damage records that a copy failed verification.
 type Damage struct {
-	Detected time.Time `json:"found"`
-	Reason   string    `json:"why"`
+	Detected time.Time `json:"detected"`
+	Reason   string    `json:"reason"`
 }
 
 // envelope is the format of a manifest file. SHA256 is the digest of the compacted
@@ -187,11 +183,7 @@ func (m Manifest) encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("writing the manifest of %s: %w", m.ID(), err)
 	}
-	schema := Schema
-	if m.ContentID != "" || m.encrypted() {
-		schema = schemaV2
-	}
-	text, err := json.MarshalIndent(envelope{Schema: schema, Manifest: raw, SHA256: digestOf(raw)}, "", "  ")
+	text, err := json.MarshalIndent(envelope{Schema: Schema, Manifest: raw, SHA256: digestOf(raw)}, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("writing the manifest of %s: %w", m.ID(), err)
 	}
@@ -204,8 +196,8 @@ func parseManifest(text []byte) (Manifest, error) {
 	if err := json.Unmarshal(text, &file); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
-	if file.Schema != Schema && file.Schema != schemaV2 {
-		return Manifest{}, fmt.Errorf("%w: %w: schema %q is not %s or %s", ErrBadManifest, errSchema, file.Schema, Schema, schemaV2)
+	if file.Schema != Schema {
+		return Manifest{}, fmt.Errorf("%w: %w: schema %q is not %s; use the mqhk that wrote it", ErrBadManifest, errSchema, file.Schema, Schema)
 	}
 	var raw bytes.Buffer
 	if err := json.Compact(&raw, file.Manifest); err != nil {

@@ -82,7 +82,7 @@ func assertGolden(t *testing.T, path string, m Manifest) {
 // the digest covers the field.
 func TestManifestUnknownField(t *testing.T) {
 	raw := `{"queue_manager":"QM1","segment":"S0000007.LOG","form":"segment","bytes":1,"sha256":"` + digestOf(nil) +
-		`","stored_bytes":1,"made":"2026-05-28T02:00:00Z","colour":"green"}`
+		`","stored_bytes":1,"created":"2026-05-28T02:00:00Z","colour":"green"}`
 	text := `{"schema":"` + Schema + `","manifest":` + raw + `,"sha256":"` + digestOf([]byte(raw)) + `"}`
 	m, err := parseManifest([]byte(text))
 	if want := (recovery.SegmentID{QueueManager: "QM1", Name: "S0000007.LOG"}); err != nil || m.ID() != want {
@@ -133,7 +133,7 @@ func FuzzParseManifest(f *testing.F) {
 	f.Add(good)
 	f.Add(good[:len(good)/2])
 	f.Add(bytes.ReplaceAll(good, []byte("  "), nil))
-	f.Add([]byte(`{"schema":"mqhk.manifest/v1","manifest":null,"sha256":""}`))
+	f.Add([]byte(`{"schema":"mqhk.manifest/v3","manifest":null,"sha256":""}`))
 	f.Add([]byte(`{}`))
 	f.Add([]byte(`[`))
 	f.Fuzz(func(t *testing.T, text []byte) {

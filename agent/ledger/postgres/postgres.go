@@ -152,11 +152,11 @@ func newConnector(config *pgx.ConnConfig, settings map[string]string) driver.Con
 
 func latestVersion() int {
 	files, _ := migrations.ReadDir("migrations") // embedded
-	return len(files)
+	return sqlite.FirstVersion + len(files) - 1
 }
 
-// schemaVersion returns the schema version, or an error for a later version than this
-// program's. It does not use goose, which would create the version table.
+// schemaVersion returns the schema version, or an error for one that this program cannot
+// read. It does not use goose, which would create the version table.
 func schemaVersion(ctx context.Context, db *sql.DB) (version int, err error) {
 	var hasSchema, hasTable bool
 	err = db.QueryRowContext(ctx, "SELECT current_schema() IS NOT NULL, to_regclass(?) IS NOT NULL", versionTable).Scan(&hasSchema, &hasTable)
@@ -169,7 +169,7 @@ func schemaVersion(ctx context.Context, db *sql.DB) (version int, err error) {
 	if err := db.QueryRowContext(ctx, "SELECT coalesce(max(version_id), 0) FROM "+versionTable).Scan(&version); err != nil {
 		return 0, err
 	}
-	if version > latestVersion() {
+	if version != 0 && version < sqlite.FirstVersion || version > latestVersion() {
 		return 0, &sqlite.VersionError{Found: version, Supported: latestVersion()}
 	}
 	return version, nil

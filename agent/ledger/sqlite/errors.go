@@ -20,12 +20,16 @@ var (
 		"empty directory, in which case the first run on each target only plans")
 )
 
-// VersionError reports a ledger written by a later version of mqhk.
+// VersionError reports a ledger whose schema this version of mqhk cannot read.
 type VersionError struct {
 	Found, Supported int // schema versions
 }
 
 func (e *VersionError) Error() string {
+	if e.Found < FirstVersion {
+		return fmt.Sprintf("the ledger has schema version %d, which this mqhk cannot read; list its holds and notes with the mqhk that wrote it, "+
+			"then use an empty state directory or database and add them again", e.Found)
+	}
 	return fmt.Sprintf("the ledger has schema version %d, but this mqhk supports up to %d; "+
 		"use the newer mqhk, because a ledger cannot be downgraded", e.Found, e.Supported)
 }

@@ -10,7 +10,12 @@ import (
 // application_id).
 const applicationID = 0x4d51484b
 
-// migrations[i] upgrades the schema from version i (PRAGMA user_version) to i+1. Never
+// FirstVersion is the lowest schema version that mqhk reads.
+const FirstVersion = 6
+
+func latestVersion() int { return FirstVersion + len(migrations) - 1 }
+
+// migrations[i] produces the schema version FirstVersion+i (PRAGMA user_version). Never
 // change a released migration; append a new one.
 //
 // Some table and column names are older than the terms that the Go code uses. The tables
@@ -119,10 +124,10 @@ CREATE TABLE point (
 	at       INTEGER NOT NULL, -- nanoseconds since 1970, the target's clock
 	library  TEXT    NOT NULL,
 	segment  TEXT    NOT NULL,
-	position TEXT    NOT NULL
+	position TEXT    NOT NULL,
+	lineage  TEXT    NOT NULL DEFAULT ''
 ) STRICT;
 CREATE INDEX point_target ON point (target, kind, id);
-`, `
 CREATE TABLE sample (
 	target  TEXT    NOT NULL,
 	kind    TEXT    NOT NULL,
@@ -142,7 +147,6 @@ CREATE TABLE sample_day (
 	value   INTEGER NOT NULL,
 	PRIMARY KEY (target, kind, library, segment, day)
 ) STRICT, WITHOUT ROWID;
-`, `
 CREATE TABLE notified (
 	channel TEXT    NOT NULL,
 	target  TEXT    NOT NULL,
@@ -158,7 +162,6 @@ CREATE TABLE notify_lock (
 	holder  TEXT    NOT NULL,
 	until   INTEGER NOT NULL -- nanoseconds since 1970
 ) STRICT, WITHOUT ROWID;
-`, `
 CREATE TABLE agent (
 	id           TEXT    PRIMARY KEY,
 	host         TEXT    NOT NULL,
@@ -169,15 +172,13 @@ CREATE TABLE agent (
 	seen         INTEGER NOT NULL, -- likewise
 	config_error TEXT    NOT NULL
 ) STRICT, WITHOUT ROWID;
-`, `
-ALTER TABLE point ADD COLUMN lineage TEXT NOT NULL DEFAULT '';
 `}
 
 // migrate upgrades the database to the current schema. If several processes try at once,
 // only one does the work.
 func migrate(ctx context.Context, db *sql.DB) error {
 	current, err := schemaVersion(ctx, db)
-	if err != nil || current == len(migrations) {
+	if err != nil || current == latestVersion() {
 		return err
 	}
 	tx, err := db.BeginTx(ctx, nil)
@@ -190,12 +191,12 @@ func migrate(ctx context.Context, db *sql.DB) error {
 	if current, err = schemaVersion(ctx, tx); err != nil {
 		return err
 	}
-	for version := current; version < len(migrations); version++ {
-		if _, err := tx.ExecContext(ctx, migrations[version]); err != nil {
-			return fmt.Errorf("migrating the schema from version %d to %d: %w", version, version+1, Classify(err))
+	for version := max(current+1, FirstVersion); version <= latestVersion(); version++ {
+		if _, err := tx.ExecContext(ctx, migrations[version-FirstVersion]); err != nil {
+			return fmt.Errorf("migrating the schema to version %d: %w", version, Classify(err))
 		}
 	}
-	if _, err := tx.ExecContext(ctx, fmt.Sprintf("PRAGMA user_version = %d", len(migrations))); err != nil {
+	if _, err := tx.ExecContext(ctx, fmt.Sprintf("PRAGMA user_version = %d", latestVersion())); err != nil {
 		return fmt.Errorf("setting the schema version: %w", Classify(err))
 	}
 	if err := tx.Commit(); err != nil {
@@ -210,7 +211,7 @@ type querier interface {
 }
 
 // schemaVersion returns the schema version of the database. It returns ErrNotLedger for
-// another application's file and a *VersionError for a later version.
+// another application's file and a *VersionError for an unsupported version.
 func schemaVersion(ctx context.Context, q querier) (int, error) {
 	var appID, version int
 	err := q.QueryRowContext(ctx, "SELECT application_id, user_version FROM pragma_application_id, pragma_user_version").Scan(&appID, &version)
@@ -219,8 +220,8 @@ func schemaVersion(ctx context.Context, q querier) (int, error) {
 		return 0, fmt.Errorf("reading the schema version: %w", Classify(err))
 	case appID != applicationID:
 		return 0, ErrNotLedger
-	case version > len(migrations):
-		return 0, &VersionError{Found: version, Supported: len(migrations)}
+	case version != 0 && version < FirstVersion, version > latestVersion():
+		return 0, &VersionError{Found: version, Supported: latestVersion()}
 	}
 	return version, nil
 }

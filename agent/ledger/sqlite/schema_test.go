@@ -44,7 +44,7 @@ func TestConcurrentMigration(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if version, err := schemaVersion(t.Context(), db); err != nil || version != len(migrations) {
+	if version, err := schemaVersion(t.Context(), db); err != nil || version != latestVersion() {
 		t.Errorf("got schema version %d, error %v; want the latest version", version, err)
 	}
 }

@@ -139,7 +139,6 @@ func populate(ctx context.Context, path string, options Options, initialize func
 // ReadOnlyDB is a database opened by [OpenReadOnly].
 type ReadOnlyDB struct {
 	*sql.DB
-	Version  int  // schema version, which may be older than the current one
 	DiskFull bool // the file system was full when the database was opened
 }
 
@@ -184,11 +183,10 @@ func connectReadOnly(ctx context.Context, path string, options Options) (ReadOnl
 	if slices.Contains(options.Pragmas, exclusiveLocking) {
 		db.SetMaxOpenConns(1)
 	}
-	version, err := schemaVersion(ctx, db)
-	if err != nil {
+	if _, err := schemaVersion(ctx, db); err != nil {
 		return ReadOnlyDB{}, errors.Join(err, db.Close())
 	}
-	return ReadOnlyDB{DB: db, Version: version}, nil
+	return ReadOnlyDB{DB: db}, nil
 }
 
 func connect(path string, options Options) (*sql.DB, error) {

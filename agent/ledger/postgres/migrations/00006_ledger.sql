@@ -85,9 +85,54 @@ CREATE TABLE point (
 	at       BIGINT NOT NULL,
 	library  TEXT COLLATE "C" NOT NULL,
 	segment  TEXT COLLATE "C" NOT NULL,
-	position TEXT COLLATE "C" NOT NULL
+	position TEXT COLLATE "C" NOT NULL,
+	lineage  TEXT COLLATE "C" NOT NULL DEFAULT ''
 );
 CREATE INDEX point_target ON point (target, kind, id);
 
 -- SQLite has this function built in.
 CREATE FUNCTION instr(body BYTEA, part BYTEA) RETURNS INTEGER LANGUAGE SQL IMMUTABLE RETURN position(part IN body);
+CREATE TABLE sample (
+	target  TEXT COLLATE "C" NOT NULL,
+	kind    TEXT COLLATE "C" NOT NULL,
+	library TEXT COLLATE "C" NOT NULL,
+	segment TEXT COLLATE "C" NOT NULL,
+	at      BIGINT NOT NULL,
+	value   BIGINT NOT NULL,
+	PRIMARY KEY (target, kind, library, segment, at)
+);
+CREATE TABLE sample_day (
+	target  TEXT COLLATE "C" NOT NULL,
+	kind    TEXT COLLATE "C" NOT NULL,
+	library TEXT COLLATE "C" NOT NULL,
+	segment TEXT COLLATE "C" NOT NULL,
+	day     BIGINT NOT NULL,
+	at      BIGINT NOT NULL,
+	value   BIGINT NOT NULL,
+	PRIMARY KEY (target, kind, library, segment, day)
+);
+CREATE TABLE notified (
+	channel TEXT COLLATE "C" NOT NULL,
+	target  TEXT COLLATE "C" NOT NULL,
+	task    TEXT COLLATE "C" NOT NULL,
+	code    TEXT COLLATE "C" NOT NULL,
+	objects TEXT COLLATE "C" NOT NULL,
+	since   BIGINT NOT NULL,
+	at      BIGINT NOT NULL,
+	PRIMARY KEY (channel, target, task, code)
+);
+CREATE TABLE notify_lock (
+	channel TEXT COLLATE "C" PRIMARY KEY,
+	holder  TEXT COLLATE "C" NOT NULL,
+	until   BIGINT NOT NULL
+);
+CREATE TABLE agent (
+	id           TEXT COLLATE "C" PRIMARY KEY,
+	host         TEXT COLLATE "C" NOT NULL,
+	pid          BIGINT NOT NULL,
+	version      TEXT COLLATE "C" NOT NULL,
+	state        TEXT COLLATE "C" NOT NULL,
+	started      BIGINT NOT NULL,
+	seen         BIGINT NOT NULL,
+	config_error TEXT COLLATE "C" NOT NULL
+);

@@ -1,2 +1,0 @@
--- +goose Up
-ALTER TABLE point ADD COLUMN lineage TEXT COLLATE "C" NOT NULL DEFAULT '';
