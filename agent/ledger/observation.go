@@ -37,7 +37,7 @@ type ObservedPoint struct {
 }
 
 // NewObservation extracts an observation from an inventory. It leaves Segments nil if the
-// inventory has a critical finding or lists no log ranges that a recovery requires,
+// inventory has a blocking finding or lists no log ranges that a recovery requires,
 // because it is then unknown which segments are needed.
 func NewObservation(inv recovery.Inventory) Observation {
 	obs := Observation{Target: inv.QueueManager, At: inv.Observed}

@@ -176,9 +176,9 @@ func TestNewObservation(t *testing.T) {
 		len(obs.Points) != 1 || obs.Points[0] != (ObservedPoint{recovery.Restart, "", "B", "e"}) {
 		t.Errorf("observation: %+v", obs)
 	}
-	inv.Findings = []finding.Finding{{Severity: finding.Critical}}
+	inv.Findings = []finding.Finding{{Severity: finding.Critical, BlocksDeletion: true}}
 	if obs := NewObservation(inv); obs.Segments != nil || len(obs.Points) != 1 {
-		t.Errorf("with a critical finding: %+v", obs)
+		t.Errorf("with a blocking finding: %+v", obs)
 	}
 	inv.Findings, inv.Required = nil, nil
 	if obs := NewObservation(inv); obs.Segments != nil {
