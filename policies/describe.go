@@ -52,7 +52,7 @@ var groupPlugins = map[string]string{
 }
 
 var unsavedDescriptions = map[recovery.Unsaved]string{
-	recovery.DeferUnsaved:   "kept until the site has saved it",
+	recovery.DeferUnsaved:  "kept until the site has saved it",
 	recovery.SaveUnsaved:   "saved in the store before it is deleted",
 	recovery.DeleteUnsaved: "deleted WITHOUT A COPY",
 }

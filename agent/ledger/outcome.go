@@ -36,6 +36,7 @@ type outcome struct {
 	Action   string    `json:"action"`
 	State    sdk.State `json:"state"`
 	Evidence string    `json:"evidence,omitempty"`
+	Store    string    `json:"store,omitempty"` // to which an archive action wrote its copy
 }
 
 // isFinal reports whether state is a final outcome, which closes an intent. Retry is
@@ -81,7 +82,7 @@ func (l *Ledger) RecordOutcomes(ctx context.Context, lease *Lease, results []sdk
 				return nil, fmt.Errorf("action %s: %w", r.Action, ErrNoIntent)
 			}
 			delete(ids, r.Action) // rejects a duplicate result
-			outcomes[i] = outcome{id, r.Action, r.State, r.Evidence}
+			outcomes[i] = outcome{Intent: id, Action: r.Action, State: r.State, Evidence: r.Evidence, Store: r.Store}
 		}
 		return outcomes, nil
 	})
@@ -136,7 +137,7 @@ func (l *Ledger) Reconcile(ctx context.Context, lease *Lease, results []Reconcil
 			if err != nil {
 				return nil, fmt.Errorf("intent %d: %w", r.Intent, err)
 			}
-			outcomes[i] = outcome{r.Intent, action, r.State, r.Evidence}
+			outcomes[i] = outcome{Intent: r.Intent, Action: action, State: r.State, Evidence: r.Evidence}
 		}
 		return outcomes, nil
 	})
@@ -213,21 +214,12 @@ func (w *writeTx) indexOutcomes(outcomes []outcome) error {
 	return err
 }
 
-// ArchiveEvidence returns the Evidence text for the result of a successful archive
-// action. Existing ledgers contain this text and [Ledger.ArchivedTargets] searches for
-// its prefix, so the prefix must not change.
-func ArchiveEvidence(cp recovery.Copy) string {
-	return fmt.Sprintf("%s%d bytes, SHA-256 %s", archivePrefix(cp.Store), cp.Bytes, cp.SHA256)
-}
-
-func archivePrefix(store string) string { return "in store " + store + ", " }
-
 // ArchivedTargets returns the labels and queue manager names of the targets that have had a
 // segment archived to the store. A non-empty label limits the search to that target.
 func (l *Ledger) ArchivedTargets(ctx context.Context, store, label string) ([]mq.Target, error) {
 	const from = " FROM trail WHERE kind = '" + kindOutcome + "' AND instr(body, ?) > 0"
 	selected := "SELECT max(seq)" + from + " GROUP BY target"
-	args := []any{[]byte(`"evidence":"` + archivePrefix(store))}
+	args := []any{[]byte(`"store":"` + store + `"`)} // the field outcome.Store
 	if label != "" {
 		selected, args = "SELECT seq"+from+" AND target = ? LIMIT 1", append(args, label)
 	}

@@ -181,7 +181,7 @@ func (a *applier) performOne(ctx context.Context, action sdk.Action) (sdk.Result
 	} else if err != nil {
 		return resultf(sdk.Failed, "%s", strings.ReplaceAll(err.Error(), "\n", "; ")), nil
 	}
-	return resultf(sdk.Done, "%s", evidence), nil
+	return sdk.Result{State: sdk.Done, Evidence: evidence, Store: action.Store}, nil
 }
 
 func resultf(state sdk.State, format string, args ...any) sdk.Result {

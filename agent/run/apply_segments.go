@@ -79,7 +79,7 @@ func (a *applier) archive(ctx context.Context, action sdk.Action) (evidence stri
 	copyCtx, cancelCopy := copyContext(ctx, timeout)
 	defer cancelCopy()
 	stored, err := backend.Put(copyCtx, segment, metadata, item.Reader(buffered))
-	return ledger.ArchiveEvidence(stored), err
+	return fmt.Sprintf("in store %s, %d bytes, SHA-256 %s", stored.Store, stored.Bytes, stored.SHA256), err
 }
 
 // copyContext returns the context for writing or reading a copy. An interrupt lets that

@@ -143,14 +143,14 @@ func (r *runner) verifyNeededCopies(ctx context.Context, target mq.Target, copie
 }
 
 // reportFailedVerification adds the findings to the record of a task that manages the log,
-// with the outlook and the critical findings that follow from the loss of the copies.
+// with the outlook and the blocking findings that follow from the loss of the copies.
 func (r *runner) reportFailedVerification(ctx context.Context, j job, rec *record.Target, findings []finding.Finding) {
 	snap, err := r.newApplier(j).takeSnapshot(ctx)
 	if err != nil {
 		r.Log.Warn("cannot observe the effect of the failed verification", "target", j.target.Name, "err", err)
 	}
 	for _, f := range snap.Decide(j.constraint().retention()).Findings {
-		if f.Severity == finding.Critical && !slices.Contains(rec.Findings, f) {
+		if f.BlocksDeletion && !slices.Contains(rec.Findings, f) {
 			findings = append(findings, f)
 		}
 	}

@@ -32,7 +32,7 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	name := j.task.Store
 	settings, ok := r.Stores[name]
 	oneFinding := func(code finding.Code, format string, args ...any) []finding.Finding {
-		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...)}
+		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...).About(name)}
 	}
 	switch {
 	case j.onZOS():

@@ -49,14 +49,18 @@ func (r *runner) recordLogSpace(ctx context.Context, jobs []job, cache *querycac
 func updateSpaceFindings(t *record.Target, j job) {
 	used := float64(t.LogSpace.Bytes-t.LogSpace.FreeBytes) / float64(t.LogSpace.Bytes) * 100
 	percent, free := math.Ceil(used), humanize.Bytes(t.LogSpace.FreeBytes)
-	if limit := j.request.Config.Int("asp_percent"); limit > 0 && used >= float64(limit) {
-		t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.DiskFilling, "the ASP of the journal receivers is %.0f%% full, %s free", percent, free))
+	limit := float64(j.request.Config.Int("disk_warning_percent"))
+	if j.target.Platform == mq.IBMi && limit > 0 && used >= limit {
+		t.Findings = append(t.Findings, finding.ForTarget(t.Name, finding.DiskFilling, "the ASP of the journal receivers is %.0f%% full, %s free", percent, free).
+			About("ASP").WithUsage(percent))
+		return
 	}
 	i := slices.IndexFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.DiskFilling })
 	if i >= 0 && t.ReadBack != nil && t.ReadBack.BytesFreed > 0 {
-		t.Findings[i] = finding.ForTarget(t.Name, finding.DiskFilling, "after this run, the log file system is %.0f%% full, %s free", percent, free)
-		if used < float64(j.request.Config.Int("file_system_percent")) {
-			t.Findings[i].Severity = finding.Info
+		t.Findings[i] = finding.ForTarget(t.Name, finding.DiskFilling, "after this run, the log file system is %.0f%% full, %s free", percent, free).
+			About(t.Findings[i].Object).WithUsage(percent)
+		if used < limit {
+			t.Findings[i] = t.Findings[i].WithSeverity(finding.Info).WithRemedy("No action needed.")
 		}
 	}
 }

@@ -286,7 +286,7 @@ var generalCatalog = []Entry{
 	// Space is running out. None of these blocks the deletion that would relieve it.
 	{Code: DiskFilling, Severity: Warning, BlocksDeletion: false,
 		Meaning: "The file system or ASP of the log is filling up. This is critical from 95%.",
-		Remedy:  "Enlarge it, or run mqhk plan --need SIZE to see what can be deleted."},
+		Remedy:  "Enlarge it, or run mqhk plan --need SIZE to see what can be deleted. If this usage is normal, raise disk_warning_percent."},
 	{Code: LogFilling, Severity: Warning, BlocksDeletion: false,
 		Meaning: "Restart recovery needs much of the primary log. When the secondary files are full too, units of work are rolled back.",
 		Remedy:  "End the long-running unit of work. If the load is expected, define more primary files and restart the queue manager."},
@@ -297,7 +297,7 @@ var generalCatalog = []Entry{
 		Multiplatforms: "For AMQ6708, run mqhk plan --need SIZE. Otherwise end long units of work, or raise LogPrimaryFiles and LogSecondaryFiles and restart.",
 		ZOS:            "Check for an outstanding reply or tape mount (CSQJ008E) and for allocation errors (CSQJ103E). DEFINE LOG adds an active log without a restart."},
 	{Code: SequenceNearEnd, Severity: Warning, BlocksDeletion: false,
-		Meaning: "The journal's sequence numbers are near their maximum, at which journaling stops. This is critical from 95%.",
+		Meaning: "The journal's sequence numbers are near their maximum, at which journaling stops. This is critical at the maximum.",
 		Remedy:  "End the queue manager and reset them: CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN) SEQOPT(*RESET)."},
 	{Code: ChainLong, Severity: Warning, BlocksDeletion: false,
 		Meaning: "The receiver chain is long, which slows down restart, media recovery and listing.",
@@ -321,7 +321,7 @@ var generalCatalog = []Entry{
 	{Code: OnHold, Severity: Info, BlocksDeletion: false,
 		Meaning: "An operator's hold prevents deletion.",
 		Remedy:  "Lift the hold when it is no longer needed."},
-	{Code: LimitReached, Severity: Warning, BlocksDeletion: false,
+	{Code: LimitReached, Severity: Info, BlocksDeletion: false,
 		Meaning: "More segments are eligible than max_deletes allows in one run.",
 		Remedy:  "No action needed. Later runs delete the rest."},
 	{Code: PercentLimitExceeded, Severity: Critical, BlocksDeletion: true,
@@ -366,7 +366,7 @@ var generalCatalog = []Entry{
 		Remedy: "Run mqhk run --apply before the grace period ends. If a clone ran the prune, give it a store of its own."},
 
 	// Runs and the ledger.
-	{Code: FirstRun, Severity: Warning, BlocksDeletion: false,
+	{Code: FirstRun, Severity: Info, BlocksDeletion: false,
 		Meaning: "The ledger has no record of this target, so this run only records a plan.",
 		Remedy:  "Review the plan, then run again."},
 	{Code: GuardRefused, Severity: Critical, BlocksDeletion: true,

@@ -109,6 +109,18 @@ func (f Finding) WithMeasurement(value float64, unit Unit) Finding {
 	return f
 }
 
+// criticalPercent is the usage from which a disk or a log counts as full.
+const criticalPercent = 95
+
+// WithUsage returns f with the percentage of a disk or log that is in use. It is critical if
+// little space is left.
+func (f Finding) WithUsage(percent float64) Finding {
+	if percent >= criticalPercent {
+		f.Severity = Critical
+	}
+	return f.WithMeasurement(percent, Percent)
+}
+
 // WithSeverity returns f with the given severity. It does not change BlocksDeletion.
 func (f Finding) WithSeverity(severity Severity) Finding {
 	f.Severity = severity

@@ -111,7 +111,8 @@ func (o *Observer) readManifests(rules CopyRules) {
 			continue
 		}
 		if !isYes(row.Text("VERIFIED")) {
-			o.AddFinding(finding.CopyDamaged, "the copy of %s in store %s is damaged or missing and is ignored", id, row.Text("STORE"))
+			o.Report(finding.New(finding.CopyDamaged, "the copy of %s in store %s is damaged or missing and is ignored", id, row.Text("STORE")).
+				About(row.Text("STORE")))
 		}
 		o.Copies = append(o.Copies, recovery.Copy{
 			Segment:  id,

@@ -43,8 +43,16 @@ func NewObserver(ctx context.Context, querier mq.Querier, target mq.Target) Obse
 
 // AddFinding adds a finding about the target to the inventory.
 func (o *Observer) AddFinding(code finding.Code, format string, args ...any) {
-	o.Inventory.Findings = append(o.Inventory.Findings, finding.ForTarget(o.Target.Name, code, format, args...))
+	o.Report(finding.New(code, format, args...))
 }
+
+// Report is like AddFinding, for a finding that has more than a message.
+func (o *Observer) Report(f finding.Finding) {
+	f.Message = o.Target.Name + ": " + f.Message
+	o.Inventory.Findings = append(o.Inventory.Findings, f)
+}
+
+const missingServiceRemedy = "Install the Db2 for i group PTF that provides the service. If the response was recorded without the column, record it again."
 
 // Require sends a query that the plan depends on and returns the response body. On
 // success it sets Observed to the time of the response. A failure adds a critical
@@ -94,11 +102,13 @@ func (o *Observer) AddError(q mq.Query, err error) {
 	case errors.As(err, new(*mq.NoResponseError)):
 		o.AddFinding(finding.NoResponse, "no response to %s", q)
 	case errors.As(err, &missing):
-		o.AddFinding(finding.ResponseInvalid, "%s: %v", q, missing)
+		o.Report(finding.New(finding.ResponseInvalid, "%s: %v", q, missing).
+			WithRemedy(missingServiceRemedy))
 	case q.Language == mq.Store && errors.As(err, &failed):
 		o.AddFinding(finding.StoreUnreadable, "%s", cmp.Or(mq.FirstLine(failed.Body), err.Error())) // the store failed, not the system
 	case errors.As(err, &failed) && serviceMissing.Match(failed.Body):
-		o.AddFinding(finding.ResponseInvalid, "%s: %s", q, mq.FirstLine(failed.Body))
+		o.Report(finding.New(finding.ResponseInvalid, "%s: %s", q, mq.FirstLine(failed.Body)).
+			WithRemedy(missingServiceRemedy))
 	default:
 		o.AddFinding(finding.ResponseInvalid, "%s: %v", q, err)
 	}

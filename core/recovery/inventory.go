@@ -169,7 +169,7 @@ const (
 // core/observe. Segments are in write order, oldest first, with gaps as Absent segments.
 type Inventory struct {
 	QueueManager    string            `json:"queue_manager,omitzero"`
-	SegmentKind     SegmentKind       `json:"segment_kind,omitzero"` // selects finding codes such as segment-missing
+	SegmentKind     SegmentKind       `json:"segment_kind,omitzero"` // receivers, extents or log data sets
 	Incarnation     string            `json:"incarnation,omitzero"`  // identifies the log and changes when it is recreated; until then, recovery points never move back
 	Observed        time.Time         `json:"observed,omitzero"`     // time of the snapshot; ages are relative to it
 	Ordered         bool              `json:"ordered,omitzero"`      // segments must be deleted oldest first (receivers and extents)

@@ -75,9 +75,9 @@ func TestPlanSpace(t *testing.T) {
 		steps, retained string // see formatSteps and formatRetained
 	}{
 		{name: "the policy alone is enough", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 200,
-			steps: "nothing:01/0 rebuild:23/2 restart:4/1 !", retained: "current:5-5*"},
+			steps: "nothing:01/0 media-recovery:23/2 restart:4/1 !", retained: "current:5-5*"},
 		{name: "restart range is kept if the platform requires it", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 500,
-			change: forbidAggressive, steps: "nothing:01/0 rebuild:23/2", retained: "needed-restart:4-4* current:5-5*"},
+			change: forbidAggressive, steps: "nothing:01/0 media-recovery:23/2", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "counts and ages are relaxed first", chain: "sssssssssc", restart: 8, media: 8, goal: 1, change: func(inv *Inventory) {
 			forbidAggressive(inv)
 			for i := range 3 {
@@ -91,11 +91,11 @@ func TestPlanSpace(t *testing.T) {
 			change: forbidAggressive, steps: "nothing:0/0 unsaved:123/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "archived segments are not saved again", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 400,
 			change: func(inv *Inventory) { forbidAggressive(inv); withCopies(2, 3)(inv) },
-			steps:  "nothing:01/0 rebuild:23/0 !", retained: "needed-restart:4-4* current:5-5*"},
+			steps:  "nothing:01/0 media-recovery:23/0 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "fast-startup deletes the media range at no cost", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: FastStartup}, goal: 400,
 			change: forbidAggressive, steps: "nothing:0123/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "a strategy that the platform forbids is replaced with conservative", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: Aggressive}, goal: 400,
-			change: forbidAggressive, steps: "strategy:01/0 rebuild:23/2 !", retained: "needed-restart:4-4* current:5-5*"},
+			change: forbidAggressive, steps: "strategy:01/0 media-recovery:23/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "holds apply under every rule", chain: "sssssc", restart: 4, media: 4, rule: conservative, goal: 1,
 			change: func(inv *Inventory) {
 				forbidAggressive(inv)

@@ -48,13 +48,12 @@ func TestDescribe(t *testing.T) {
 		}
 	}
 	config, err := schema.New(d.Schema, nil)
-	if err != nil || config.Int("behind") != 20 || config.Duration("not_moving") != 7*day || config.Int("file_system_percent") != 80 ||
-		config.Int("log_percent") != 80 || config.Bool("record_images") || config.Int("images_when_behind") != 2 ||
-		config.Int("images_leave_free") != 10 || config.Duration("images_within") != time.Hour {
+	if err != nil || config.Int("lag_warning_segments") != 20 || config.Duration("lag_warning_age") != 7*day || config.Int("disk_warning_percent") != 80 ||
+		config.Bool("record_images") || config.Int("images_when_behind") != 2 {
 		t.Errorf("unexpected default settings %+v, error %v", config.Settings(), err)
 	}
-	for _, invalid := range []map[string]any{{"behind": int64(0)}, {"not_moving": minute - 1}, {"keep": int64(3)}, {"behind": "20"},
-		{"file_system_percent": int64(101)}, {"log_percent": int64(0)}, {"images_when_behind": int64(0)}, {"images_leave_free": int64(91)}, {"images_within": day + 1}} {
+	for _, invalid := range []map[string]any{{"lag_warning_segments": int64(0)}, {"lag_warning_age": minute - 1}, {"keep": int64(3)}, {"lag_warning_segments": "20"},
+		{"disk_warning_percent": int64(101)}, {"images_when_behind": int64(0)}} {
 		if _, err := schema.New(d.Schema, invalid); err == nil {
 			t.Errorf("the invalid settings %v were accepted", invalid)
 		}
@@ -85,7 +84,7 @@ func (h recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 func TestPlanStaysWithinDescription(t *testing.T) {
 	for _, file := range []string{"images.mqt", "media_lag.mqt", "awaiting_archive.mqt", "log_type_missing.mqt"} {
 		tr := openTestdata(t, file)
-		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"behind": int64(1), "record_images": true})
+		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"lag_warning_segments": int64(1), "record_images": true})
 		if err != nil {
 			t.Fatal(err)
 		}

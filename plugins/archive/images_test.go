@@ -153,7 +153,6 @@ func TestImagesSkipped(t *testing.T) {
 		{"the log is replicated", mustReplace(t, mustReplace(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.ImagesNotRecorded, "the log is REPLICATED"},
 		{"not enough space", mustReplace(t, text, "free 85899345920", "free 10738000000"), nil, finding.ImagesNotRecorded,
 			"they would write up to 55.1 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
-		{"images_leave_free reserves the free space", text, map[string]any{"images_leave_free": int64(80)}, finding.ImagesNotRecorded, "80.0 GiB is reserved"},
 		{"queue depths are unknown", withoutBlock(t, text, "MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImagesNotRecorded, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 	}
 	for _, test := range tests {

@@ -72,7 +72,7 @@ func TestGroupExample(t *testing.T) {
 		t.Errorf("under retention: actions %s\nfindings %v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
 	plan = planText(t, exampleText(t), recovery.Conservative)
-	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "may go" || plan.Objects[0].Attributes["in_this_run"] != "3 data sets, 768.0 MiB" {
+	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "delete" || plan.Objects[0].Attributes["in_this_run"] != "3 data sets, 768.0 MiB" {
 		t.Errorf("without retention: actions %s\nfindings %v\nsummary %v", got, plan.Findings, plan.Objects[0])
 	}
 	// The archive logs expire today although the page set backups need them.
@@ -82,7 +82,7 @@ func TestGroupExample(t *testing.T) {
 	}
 	// Under fast-startup the logs are migrated to cheaper storage, which is an archive action.
 	plan = planText(t, exampleText(t, expiringOn("2026.161")...), recovery.FastStartup)
-	if len(plan.Actions) != 3 || plan.Actions[0].Kind != sdk.KindArchive || plan.Objects[0].Verdict != "may be moved" {
+	if len(plan.Actions) != 3 || plan.Actions[0].Kind != sdk.KindArchive || plan.Objects[0].Verdict != "migrate" {
 		t.Errorf("fast-startup: actions %+v", plan.Actions)
 	}
 }

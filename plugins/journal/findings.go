@@ -20,24 +20,24 @@ import (
 // journalFindings returns findings about the journal's configuration and health.
 func journalFindings(state ibmi.JournalState, request sdk.Request) []finding.Finding {
 	var found []finding.Finding
-	add := func(code finding.Code, format string, args ...any) {
-		found = append(found, finding.ForTarget(request.Target.Name, code, format, args...))
-	}
-	journal := state.Journal.Library + "/" + state.Journal.Name
+	name, journal := request.Target.Name, state.Journal.Library+"/"+state.Journal.Name
 	if state.Journal.SystemDeletes {
-		found = append(found, finding.ForTarget(request.Target.Name, finding.OthersMayDelete, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need", journal).Blocking())
+		found = append(found, finding.ForTarget(name, finding.OthersMayDelete, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need", journal).About(journal).Blocking())
 	}
-	if limit := request.Config.Int("long_chain"); limit > 0 && int64(len(state.Receivers)) > limit {
-		add(finding.ChainLong, "%s has %d receivers", journal, len(state.Receivers))
+	if n := len(state.Receivers); n > longChain {
+		found = append(found, finding.ForTarget(name, finding.ChainLong, "%s has %d receivers", journal, n).About(journal).WithMeasurement(float64(n), finding.Count))
 	}
 	for _, text := range state.Messages.Damaged {
-		add(finding.ObjectDamaged, "%s", text)
+		found = append(found, finding.ForTarget(name, finding.ObjectDamaged, "%s", text))
 	}
-	if text := checkSequenceNumber(state); text != "" {
-		add(finding.SequenceNearEnd, "%s: %s", journal, text)
+	if text, severity := checkSequenceNumber(state); text != "" {
+		found = append(found, finding.ForTarget(name, finding.SequenceNearEnd, "%s: %s", journal, text).About(journal).WithSeverity(severity))
 	}
 	return found
 }
+
+// longChain is the number of receivers above which the chain is reported.
+const longChain = 200
 
 // sequenceLimits lists the limits on the sequence numbers of journal entries. They depend
 // on the journal's receiver size option (RCVSIZOPT). The first entry applies if no option
@@ -52,12 +52,12 @@ var sequenceLimits = []struct {
 	{[]string{"MAXOPT3"}, 18446600000000000000, 18446744073709551600},
 }
 
-// checkSequenceNumber returns a warning if the newest receiver's sequence number is near
+// checkSequenceNumber returns a message if the newest receiver's sequence number is near
 // or at its maximum, and "" otherwise. If the size option is unknown, it assumes the
 // lowest limit that the number has not passed.
-func checkSequenceNumber(state ibmi.JournalState) string {
+func checkSequenceNumber(state ibmi.JournalState) (string, finding.Severity) {
 	if len(state.Receivers) == 0 {
-		return ""
+		return "", finding.Info
 	}
 	newest := state.Receivers[len(state.Receivers)-1]
 	number := max(newest.First, newest.Last)
@@ -70,11 +70,11 @@ func checkSequenceNumber(state ibmi.JournalState) string {
 	}
 	switch {
 	case number <= limit.advised:
-		return ""
+		return "", finding.Info
 	case number >= limit.max:
-		return fmt.Sprintf("sequence number %d in %s: journaling has stopped at the maximum of %d", number, newest.ID, limit.max)
+		return fmt.Sprintf("sequence number %d in %s: journaling has stopped at the maximum of %d", number, newest.ID, limit.max), finding.Critical
 	}
-	return fmt.Sprintf("sequence number %d in %s is near the maximum; journaling stops at %d", number, newest.ID, limit.max)
+	return fmt.Sprintf("sequence number %d in %s is near the maximum; journaling stops at %d", number, newest.ID, limit.max), finding.Warning
 }
 
 // recoveryPointFindings reports recovery points that lag behind, and the units of work or
@@ -96,7 +96,8 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 		if kind == recovery.Media {
 			code = finding.MediaPointNotMoving
 		}
-		found = append(found, finding.New(code, "%s: %s", request.Target.Name, text))
+		found = append(found, finding.New(code, "%s: %s", request.Target.Name, text).
+			WithMeasurement(float64(behind), finding.Count))
 		// observe.ReadPins lists the units of work and queues that need old receivers. It
 		// queries the queue manager, so the result is reused for the other recovery
 		// point.
@@ -110,13 +111,13 @@ func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager
 
 // checkLag describes a recovery point's position and reports whether the point lags.
 // behind is the number of receivers that are newer than the one that holds the point. The
-// point lags if behind exceeds the setting "behind", or if it is at least 1 and the
-// point's journal entry is older than the setting "not_moving".
+// point lags if behind exceeds the setting "lag_warning_segments", or if it is at least 1 and the
+// point's journal entry is older than the setting "lag_warning_age".
 func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, request sdk.Request) (string, bool) {
 	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
-	maxBehind := request.Config.Int("behind")
+	maxBehind := request.Config.Int("lag_warning_segments")
 	age, known := entryAge(state, required)
-	maxAge := request.Config.Duration("not_moving")
+	maxAge := request.Config.Duration("lag_warning_age")
 	if known && maxAge > 0 && age > maxAge {
 		text += fmt.Sprintf("; its journal entry is %s old", recoverypoint.FormatAge(age))
 		if since, ok := recoverypoint.UnchangedSince(state.PastPoints, required); ok {

@@ -17,9 +17,8 @@ import (
 // In the transcript, AMQA000006 is the attached receiver. DISPLAY QMSTATUS shows the
 // startup recovery point in AMQA000005 (RECLOG) and the media recovery point in
 // AMQA000003 (MEDIALOG). The settings are thresholds for findings:
-//   - behind: how many receivers a recovery point may lag behind the attached one;
-//   - not_moving: how old the journal entry of a recovery point may be;
-//   - long_chain: how many receivers the journal may have.
+//   - lag_warning_segments: how many receivers a recovery point may lag behind the attached one;
+//   - lag_warning_age: how old the journal entry of a recovery point may be.
 func TestFindings(t *testing.T) {
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	messagesHeader := ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
@@ -32,36 +31,34 @@ func TestFindings(t *testing.T) {
 	}{
 		{"healthy", ordersTranscript, nil, nil},
 		{"the system deletes receivers", edit(t, ordersTranscript, "QSYS,NO,", "QSYS,YES,"), nil, []string{"others-may-delete: QM1: QMQM1/AMQAJRN has DLTRCV(*YES)"}},
-		{"chain at the limit", ordersTranscript, map[string]any{"long_chain": int64(6)}, nil},
-		{"chain over the limit", ordersTranscript, map[string]any{"long_chain": int64(5)}, []string{"chain-long: QMQM1/AMQAJRN has 6 receivers"}},
 		{"a message reports a receiver name clash", ordersTranscript + messagesHeader + "QSYS,QSYSOPR,CPI70E3,2026-05-27-16.00.00,AMQAJRN in QMQM1\n", nil,
 			[]string{"duplicate-segment-name: CPI70E3 on QSYS/QSYSOPR at 2026-05-27 16:00:00: AMQAJRN in QMQM1"}},
 		{"a message reports a damaged object", ordersTranscript + messagesHeader + "QMQM1,QMQMMSG,AMQ7472,2026-05-27-16.00.00,object Q1 damaged\n", nil, []string{"object-damaged: AMQ7472 sent 2026-05-27 16:00:00 object Q1 damaged"}},
 
-		{"lag at the limit", ordersTranscript, map[string]any{"behind": int64(3)}, nil},
-		{"media recovery point lags", ordersTranscript, map[string]any{"behind": int64(2)}, []string{
+		{"lag at the limit", ordersTranscript, map[string]any{"lag_warning_segments": int64(3)}, nil},
+		{"media recovery point lags", ordersTranscript, map[string]any{"lag_warning_segments": int64(2)}, []string{
 			"media-point-not-moving: the media recovery point is 3 receivers behind the attached receiver (AMQA000003, MEDIALOG of DISPLAY QMSTATUS)",
 			"recovery-point-pinned: the media recovery point is held at AMQA000003 by queue DEEP.Q (depth 500)"}},
-		{"both recovery points lag", edit(t, ordersTranscript, "RECLOG(AMQA000005)", "RECLOG(AMQA000004)"), map[string]any{"behind": int64(1)}, []string{
+		{"both recovery points lag", edit(t, ordersTranscript, "RECLOG(AMQA000005)", "RECLOG(AMQA000004)"), map[string]any{"lag_warning_segments": int64(1)}, []string{
 			"restart-point-not-moving: startup recovery point is 2 receivers behind the attached receiver (AMQA000004,",
 			"media-point-not-moving: media recovery point is 3 receivers behind",
 			"recovery-point-pinned: the media recovery point is held at AMQA000003 by queue DEEP.Q"}},
-		{"unit of work holds the startup recovery point", edit(t, edit(t, ordersTranscript, "RECLOG(AMQA000005)", "RECLOG(AMQA000003)"), "UOWLOG(AMQA000005)", "UOWLOG(AMQA000003)"), map[string]any{"behind": int64(2)}, []string{
+		{"unit of work holds the startup recovery point", edit(t, edit(t, ordersTranscript, "RECLOG(AMQA000005)", "RECLOG(AMQA000003)"), "UOWLOG(AMQA000005)", "UOWLOG(AMQA000003)"), map[string]any{"lag_warning_segments": int64(2)}, []string{
 			"restart-point-not-moving: startup recovery point is 3 receivers behind",
 			"recovery-point-pinned: the startup recovery point is held at AMQA000003 by unit of work of connection A1B2 (order.exe, started 2026-05-27 14.30.00)",
 			"media-point-not-moving: ", "recovery-point-pinned: the media recovery point"}},
-		{"the recovery point is older than not_moving", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13 * time.Hour}, []string{
+		{"the recovery point is older than lag_warning_age", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"lag_warning_age": 13 * time.Hour}, []string{
 			"media-point-not-moving: the recovery point is 3 receivers behind the attached receiver (AMQA000003, AMQJRNINF in QMQM1); its journal entry is 13h30m old", "recovery-point-pinned: the media recovery point"}},
 		{"the recovery point is days old", edit(t, ordersTranscript, "CLOCK 2026-05-28", "CLOCK 2026-06-08"), nil, []string{
 			"media-point-not-moving: MEDIALOG of DISPLAY QMSTATUS); its journal entry is 11 days old", "recovery-point-pinned: the media recovery point"}},
-		{"the recovery point is exactly as old as not_moving", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13*time.Hour + 30*time.Minute}, nil},
-		{"an old recovery point is in the attached receiver", edit(t, edit(t, ordersTranscript, "AMQA000003QMQM1     20260527123000000", "AMQA000006QMQM1     20260527153000000"), "RECLOG(AMQA000005) MEDIALOG(AMQA000003)", ""), map[string]any{"not_moving": time.Hour}, nil},
-		{"the current time is unknown", strings.Replace(ordersTranscript, ">>> CLOCK 2026-05-28T02:00:00+02:00\n", "", 1), map[string]any{"not_moving": time.Hour}, nil},
+		{"the recovery point is exactly as old as lag_warning_age", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"lag_warning_age": 13*time.Hour + 30*time.Minute}, nil},
+		{"an old recovery point is in the attached receiver", edit(t, edit(t, ordersTranscript, "AMQA000003QMQM1     20260527123000000", "AMQA000006QMQM1     20260527153000000"), "RECLOG(AMQA000005) MEDIALOG(AMQA000003)", ""), map[string]any{"lag_warning_age": time.Hour}, nil},
+		{"the current time is unknown", strings.Replace(ordersTranscript, ">>> CLOCK 2026-05-28T02:00:00+02:00\n", "", 1), map[string]any{"lag_warning_age": time.Hour}, nil},
 		{"earlier runs show since when the recovery point has not moved", ordersTranscript + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7462,2026-05-27-16.00.00,AMQA000003QMQM1     20260527123000000\nAMQ7460,2026-05-27-16.00.00,AMQA000005QMQM1     20260527143000000\n" +
-			historyHeader + "2026-05-26T20:00:00Z,media,QMQM1,AMQA000002,\n2026-05-27T21:00:00Z,restart,QMQM1,AMQA000005,\n2026-05-27T20:00:00Z,media,QMQM1,AMQA000003,\n", map[string]any{"not_moving": 13 * time.Hour}, []string{
+			historyHeader + "2026-05-26T20:00:00Z,media,QMQM1,AMQA000002,\n2026-05-27T21:00:00Z,restart,QMQM1,AMQA000005,\n2026-05-27T20:00:00Z,media,QMQM1,AMQA000003,\n", map[string]any{"lag_warning_age": 13 * time.Hour}, []string{
 			"media-point-not-moving: its journal entry is 13h30m old and it has not moved since 2026-05-27T20:00:00Z",
 			"recovery-point-pinned: "}},
-		{"with a limit of one receiver, only the media recovery point lags", ordersTranscript, map[string]any{"behind": int64(1)}, []string{"media-point-not-moving: ", "recovery-point-pinned: "}},
+		{"with a limit of one receiver, only the media recovery point lags", ordersTranscript, map[string]any{"lag_warning_segments": int64(1)}, []string{"media-point-not-moving: ", "recovery-point-pinned: "}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -156,7 +156,6 @@ func TestImagesSkipped(t *testing.T) {
 		{"a damaged object", edit(t, text, "QMQM1,QMQMMSG,AMQ7462", "QMQM1,QMQMMSG,AMQ7472,2026-05-21-07.00.00.000000,object Q1 damaged,\nQMQM1,QMQMMSG,AMQ7462"), nil, finding.ImagesNotRecorded, "resolve object-damaged first"},
 		{"not enough space", edit(t, text, "free 32212254720", "free 10738000000"), nil, finding.ImagesNotRecorded,
 			"they would write up to 27.6 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
-		{"larger reserve", text, map[string]any{"images_leave_free": int64(30)}, finding.ImagesNotRecorded, "30.0 GiB is reserved"},
 		{"queue depths unknown", withoutBlock("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImagesNotRecorded, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 		{"queue and receiver sizes unknown", strings.ReplaceAll(noSizes, "AMQA000045,1,SAVED,100400", "AMQA000045,1,SAVED,"), nil, finding.ImagesNotRecorded, "neither queue file sizes (CURFSIZE) nor"},
 		{"storage pool unknown", edit(t, text, "JOURNAL_RECEIVER_ASP_NUMBER", "OTHER"), nil, finding.ImagesNotRecorded, "auxiliary storage pool is not known"},

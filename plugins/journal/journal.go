@@ -91,11 +91,8 @@ func configSchema() schema.Schema {
 		Doc: "Thresholds for findings, and recording of media images. These settings do not change which receivers are retained.",
 		Fields: slices.Concat(
 			terms.LagFields("Report a recovery point whose journal entry is older than this."),
-			[]schema.Field{{Name: "long_chain", Kind: schema.Int, Default: int64(200), Min: 2, Max: 1000000,
-				Doc: "Report a receiver chain with more receivers than this."}},
 			// The agent evaluates this setting. 90 is the default storage threshold of IBM i.
-			[]schema.Field{{Name: "asp_percent", Kind: schema.Int, Default: int64(90), Min: 1, Max: 100,
-				Doc: "Report the auxiliary storage pool (ASP) of the receivers if its usage has reached this percentage."}},
+			terms.DiskFields(90),
 			terms.ImageFields("Attach a new receiver and record media images of all objects (CHGJRN, RCDMQMIMG), then plan again.", minImageLag)),
 	}
 }

@@ -162,12 +162,12 @@ func TestDescribe(t *testing.T) {
 		}
 	}
 	config, err := schema.New(d.Schema, nil)
-	if err != nil || config.Int("behind") != 20 || config.Duration("not_moving") != 7*day || config.Int("long_chain") != 200 ||
-		config.Bool("record_images") || config.Int("images_when_behind") != 2 || config.Int("images_leave_free") != 10 || config.Duration("images_within") != 60*minute {
+	if err != nil || config.Int("lag_warning_segments") != 20 || config.Duration("lag_warning_age") != 7*day || config.Int("disk_warning_percent") != 90 ||
+		config.Bool("record_images") || config.Int("images_when_behind") != 2 {
 		t.Errorf("defaults %+v, %v", config.Settings(), err)
 	}
-	for _, invalid := range []map[string]any{{"behind": int64(0)}, {"long_chain": int64(1)}, {"not_moving": minute - 1}, {"keep": int64(3)}, {"behind": "20"},
-		{"images_when_behind": int64(1)}, {"images_leave_free": int64(0)}, {"images_leave_free": int64(91)}, {"images_within": day + 1}} {
+	for _, invalid := range []map[string]any{{"lag_warning_segments": int64(0)}, {"lag_warning_age": minute - 1}, {"keep": int64(3)}, {"lag_warning_segments": "20"},
+		{"images_when_behind": int64(1)}} {
 		if _, err := schema.New(d.Schema, invalid); err == nil {
 			t.Errorf("the invalid settings %v were accepted", invalid)
 		}
@@ -193,7 +193,7 @@ func TestLanguagesAreDescribed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"behind": int64(1), "record_images": true})
+		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"lag_warning_segments": int64(1), "record_images": true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -208,4 +208,5 @@ type Result struct {
 	State     State         `json:"state"`
 	PollAfter time.Duration `json:"poll_after,omitzero"` // Pending only: delay before the next Confirm
 	Evidence  string        `json:"evidence,omitzero"`   // how the state was determined
+	Store     string        `json:"-"`                   // set by the host: the store to which it archived the segment
 }

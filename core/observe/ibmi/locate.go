@@ -155,7 +155,8 @@ func (jr *journalReader) oldestByTime(lifetimes []lifetime, point recoveryPoint)
 	if other == index {
 		return index, false
 	}
-	jr.AddFinding(finding.RecoveryPointUncertain, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used", point.source, point.entryTime)
+	jr.Report(finding.New(finding.RecoveryPointUncertain, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used", point.source, point.entryTime).
+		WithRemedy("The plan is safe. Set zone in the target to keep fewer receivers."))
 	return other, true
 }
 
@@ -181,9 +182,10 @@ func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, po
 			return index
 		}
 	}
-	jr.AddFinding(finding.RecoveryPointInvalid, "%s reports that the receiver with the entry of %s is not on the "+
+	jr.Report(finding.New(finding.RecoveryPointInvalid, "%s reports that the receiver with the entry of %s is not on the "+
 		"system, but that time falls in %s, which is; if it was restored "+
-		"manually, make the queue manager publish its recovery points again", point.source, point.entryTime, timeline[index].segment.ID)
+		"manually, make the queue manager publish its recovery points again", point.source, point.entryTime, timeline[index].segment.ID).
+		WithRemedy("Find the receiver and restore it before you delete anything."))
 	return beforeAll
 }
 

@@ -121,7 +121,8 @@ func (jr *journalReader) reportNotListed(r missingReceiver) {
 	if len(jr.archive.byName[jr.missingID(r)]) > 0 {
 		where = "which is not listed, and no stored copy with that name links to the chain"
 	}
-	jr.AddFinding(finding.LogGap, "%s %s %s, %s", strings.Join(sources, "; "), verb, r.name, where)
+	jr.Report(finding.New(finding.LogGap, "%s %s %s, %s", strings.Join(sources, "; "), verb, r.name, where).
+		About(r.name).WithRemedy("If the receiver is on the system, grant the user authority to it."))
 }
 
 // mergeIntoNamed merges the recovery points of unnamed into one of the named receivers,

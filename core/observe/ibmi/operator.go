@@ -169,8 +169,9 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 	if count == 0 {
 		return
 	}
-	jr.AddFinding(finding.LogFull, "no entry could be written to %s/%s%s: %s%s",
-		jr.state.Journal.Library, jr.state.Journal.Name, newest.reasonText(), newest.describe(), moreSuffix(count))
+	jr.Report(finding.New(finding.LogFull, "no entry could be written to %s/%s%s: %s%s",
+		jr.state.Journal.Library, jr.state.Journal.Name, newest.reasonText(), newest.describe(), moreSuffix(count)).
+		About(jr.state.Journal.Name).WithSeverity(finding.Critical))
 }
 
 // lastWritten returns the latest time at which the journal is known to have accepted

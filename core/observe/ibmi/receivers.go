@@ -185,7 +185,8 @@ func (jr *journalReader) listReceivers() bool {
 	jr.checkAttached()
 	for _, r := range receivers {
 		if r.SaveDoubt != "" {
-			jr.AddFinding(finding.NotSaved, "%s is %s; it is treated as never saved", r.ID, r.SaveDoubt)
+			jr.Report(finding.New(finding.NotSaved, "%s is %s; it is treated as never saved", r.ID, r.SaveDoubt).
+				About(r.ID.Name).WithRemedy("Save it again now that it is detached, and exclude the attached receiver from the save job."))
 		}
 	}
 	jr.state.Receivers, jr.state.Breaks = jr.chain.receivers, jr.chain.breaks

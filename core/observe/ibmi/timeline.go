@@ -147,7 +147,8 @@ func (jr *journalReader) fillBreaks(timeline []slot) []slot {
 	for i := len(jr.chain.breaks) - 1; i >= 0; i-- {
 		breakIndex := jr.chain.breaks[i]
 		before, after := jr.chain.receivers[breakIndex-1], jr.chain.receivers[breakIndex]
-		jr.AddFinding(finding.LogGap, "no receiver is listed between %s and %s", before.ID, after.ID)
+		jr.Report(finding.New(finding.LogGap, "no receiver is listed between %s and %s", before.ID, after.ID).
+			About(after.ID.Name).WithSeverity(finding.Info).WithRemedy("No action needed. The plan says so if a recovery needs the receiver."))
 		timeline = slices.Insert(timeline, breakIndex, jr.slotsBetween(before.endBoundary(), after.startBoundary())...)
 	}
 	return timeline

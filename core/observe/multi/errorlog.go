@@ -41,7 +41,8 @@ func (r *logReader) readLoggedPoints() {
 		return
 	}
 	r.restart, r.media = loggedPoint(r.loggedMarks.Restart), loggedPoint(r.loggedMarks.Media)
-	r.AddFinding(finding.RecoveryPointUncertain, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source)
+	r.Report(finding.New(finding.RecoveryPointUncertain, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source).
+		WithSeverity(finding.Warning).WithRemedy("Allow DISPLAY QMSTATUS, which reports the current recovery points."))
 }
 
 // readValidLoggedPoints reads and validates the recovery point messages (AMQ7467,
@@ -303,7 +304,12 @@ func (r *logReader) reportLogFailures() {
 		if record.Clock == errlog.UTC {
 			when = record.Time.Format(time.RFC3339)
 		}
-		r.AddFinding(code, "%s (%s; latest %s in %s, line %d)", record.Text, humanize.Count(notice.Count, "occurrence"), when, record.File, record.Line)
+		severity := finding.Critical
+		if r.hasRunSince(record) {
+			severity = finding.Warning
+		}
+		r.Report(finding.New(code, "%s (%s; latest %s in %s, line %d)", record.Text, humanize.Count(notice.Count, "occurrence"), when, record.File, record.Line).
+			About(record.ID).WithMeasurement(float64(notice.Count), finding.Count).WithSeverity(severity))
 	}
 }
 
@@ -334,6 +340,11 @@ func (r *logReader) failureExpired(record errlog.FileRecord) bool {
 	if record.Time.IsZero() || now.Sub(record.Time) <= logFailureWindow {
 		return false
 	}
+	return r.hasRunSince(record)
+}
+
+// hasRunSince reports whether the queue manager is running or was started after record.
+func (r *logReader) hasRunSince(record errlog.FileRecord) bool {
 	started := r.errorLog.Started
 	return r.isRunning || r.status.kind == statusOK || started != nil && started.Clock == record.Clock && started.Time.After(record.Time)
 }

@@ -194,7 +194,8 @@ func (r *logReader) reportGaps() {
 	if last > first {
 		where = fmt.Sprintf("from %s to %s", where, mq.ExtentName(r.origin+last))
 	}
-	r.AddFinding(finding.LogGap, "missing but not needed for recovery: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(r.gaps), "gap"), where)
+	r.Report(finding.New(finding.LogGap, "missing but not needed for recovery: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(r.gaps), "gap"), where).
+		WithMeasurement(float64(count), finding.Count))
 }
 
 // setUnneededSince sets Segment.UnneededSince to the time at which an earlier run first

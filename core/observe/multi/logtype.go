@@ -123,10 +123,11 @@ func (r *logReader) checkManualManagement() {
 		}
 		return
 	}
-	r.AddFinding(finding.LogNotIdentified, "qm.ini implies LogManagement=Manual, but the queue manager holds extents for "+
+	r.Report(finding.New(finding.LogNotIdentified, "qm.ini implies LogManagement=Manual, but the queue manager holds extents for "+
 		"reuse, as it does when it manages the log itself: DISPLAY QMSTATUS reports "+
 		"REUSESZ(%s)%s. If qm.ini was edited, restart the queue manager; if the "+
-		"extents are left over, remove them with RESET QMGR TYPE(REDUCELOG)", reuseSize, reuseFilesText)
+		"extents are left over, remove them with RESET QMGR TYPE(REDUCELOG)", reuseSize, reuseFilesText).
+		WithRemedy("Restart the queue manager if qm.ini was edited. Remove leftover R extents with RESET QMGR TYPE(REDUCELOG)."))
 	log.Management = ""
 	r.setRemover()
 }
@@ -228,6 +229,8 @@ func (r *logReader) checkPrimaryFiles() {
 		// migmqlog command has converted a linear log to circular.
 		r.notChecked("whether all primary log files exist: their numbers do not start at %s", mq.ExtentName(0))
 	} else if len(missing) > 0 {
-		r.AddFinding(finding.SegmentMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, joinNames(missing))
+		r.Report(finding.New(finding.SegmentMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, joinNames(missing)).
+			WithRemedy("Do not stop the queue manager. If the file was moved, move it back. Otherwise save the definitions (dmpmqcfg) and messages, " +
+				"and contact IBM support. If LogPrimaryFiles was just increased, the new files may not be allocated yet."))
 	}
 }

@@ -67,7 +67,7 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 	if err != nil {
 		return skip(finding.Warning, "they would write %s; free space is unknown: %v", size, err)
 	}
-	space := newImageSpace(pool, request.Config.Int("images_leave_free"))
+	space := newImageSpace(pool, leaveFreePercent)
 	if !space.fits(size) {
 		return skip(finding.Warning, "they would write %s; %s", size, space)
 	}

@@ -93,11 +93,12 @@ func PinFindings(target, pointName string, kind recovery.RangeKind, required rec
 	if len(matching) == 0 {
 		return nil
 	}
-	code, names := finding.RecoveryPointPinned, listPins(matching, "more unit", " of work")
+	remedy, names := "End or resolve the units of work. Media images do not move this point.", listPins(matching, "more unit", " of work")
 	if kind == recovery.Media {
-		code, names = finding.RecoveryPointPinned, listQueues(matching)
+		remedy, names = "Record images of the queues. A deep queue is written to the log in full.", listQueues(matching)
 	}
-	return []finding.Finding{finding.New(code, "%s: the %s is held at %s by %s", target, pointName, required.Name, strings.Join(names, ", "))}
+	return []finding.Finding{finding.New(finding.RecoveryPointPinned, "%s: the %s is held at %s by %s", target, pointName, required.Name, strings.Join(names, ", ")).
+		WithRemedy("%s", remedy)}
 }
 
 // listQueues lists queues, deepest first. If there are more than maxListed, the empty

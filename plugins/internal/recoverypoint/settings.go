@@ -9,9 +9,14 @@ import (
 
 // Default values of plugin settings.
 const (
-	defaultBehind    = 20      // setting "behind", in segments
-	defaultNotMoving = 7 * day // setting "not_moving"
-	defaultLeaveFree = 10      // setting "images_leave_free", in percent
+	defaultBehind    = 20      // setting "lag_warning_segments", in segments
+	defaultNotMoving = 7 * day // setting "lag_warning_age"
+)
+
+// Limits for recording media images.
+const (
+	ImageTimeout     = time.Hour
+	leaveFreePercent = 10 // of the file system or ASP
 )
 
 // Terms holds a platform's terminology for messages and setting descriptions. The
@@ -24,13 +29,13 @@ type Terms struct {
 }
 
 // LagFields returns the settings that control when a lagging recovery point is reported.
-// The setting "not_moving" limits the age of a recovery point. Each platform measures
+// The setting "lag_warning_age" limits the age of a recovery point. Each platform measures
 // that age differently, so the caller passes the setting's description.
 func (t Terms) LagFields(notMovingDoc string) []schema.Field {
 	return []schema.Field{
-		{Name: "behind", Kind: schema.Int, Default: int64(defaultBehind), Min: 1, Max: 1000000,
+		{Name: "lag_warning_segments", Kind: schema.Int, Default: int64(defaultBehind), Min: 1, Max: 1000000,
 			Doc: "Report a recovery point that is more than this many " + humanize.Plural(t.Segment) + " behind " + t.Current + "."},
-		{Name: "not_moving", Kind: schema.Duration, Default: defaultNotMoving, Min: int64(time.Minute), Max: int64(366 * day), Doc: notMovingDoc},
+		{Name: "lag_warning_age", Kind: schema.Duration, Default: defaultNotMoving, Min: int64(time.Minute), Max: int64(366 * day), Doc: notMovingDoc},
 	}
 }
 
@@ -41,9 +46,11 @@ func (t Terms) ImageFields(recordDoc string, minLag int64) []schema.Field {
 		{Name: "record_images", Kind: schema.Bool, Default: false, Doc: recordDoc},
 		{Name: "images_when_behind", Kind: schema.Int, Default: int64(2), Min: minLag, Max: 1000000,
 			Doc: "Record images only if the media recovery point is at least this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ", not counting those filled by the previous images."},
-		{Name: "images_leave_free", Kind: schema.Int, Default: int64(defaultLeaveFree), Min: 1, Max: 90,
-			Doc: "Percentage of the " + t.Storage + " that must stay free after recording images."},
-		{Name: "images_within", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
-			Doc: "Timeout for recording images."},
 	}
+}
+
+// DiskFields returns the setting that controls when a filling disk is reported.
+func (t Terms) DiskFields(defaultPercent int64) []schema.Field {
+	return []schema.Field{{Name: "disk_warning_percent", Kind: schema.Int, Default: defaultPercent, Min: 1, Max: 95,
+		Doc: "Report the " + t.Storage + " if its usage has reached this percentage. From 95% the finding is critical."}}
 }

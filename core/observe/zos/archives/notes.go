@@ -73,13 +73,16 @@ func (b *builder) addPageSetBackups(l *memberLog) {
 	notes, notedBackups := b.group.PageSetNotes(l.member.Name, b.rules.MaxBackups())
 	switch {
 	case len(notes) == 0:
-		l.addFinding(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name)
+		l.report(finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name).
+			WithRemedy(noteBackupRemedy))
 	case notedBackups < b.rules.Generations:
-		l.addFinding(finding.BackupUnusable, "%d page set backups are kept (page_set_generations) but only "+
-			"%d noted: the logs that the others need are unknown", b.rules.Generations, notedBackups)
+		l.report(finding.New(finding.BackupUnusable, "%d page set backups are kept (page_set_generations) but only "+
+			"%d noted: the logs that the others need are unknown", b.rules.Generations, notedBackups).
+			WithRemedy(noteBackupRemedy))
 	case notedBackups < b.rules.MaxBackups():
-		l.addFinding(finding.BackupUnusable, "the strategy retains one spare page set backup in addition to the %d that the site "+
-			"keeps, but it is not noted: deletion is blocked until the next backup is noted", b.rules.Generations)
+		l.report(finding.New(finding.BackupUnusable, "the strategy retains one spare page set backup in addition to the %d that the site "+
+			"keeps, but it is not noted: deletion is blocked until the next backup is noted", b.rules.Generations).
+			WithRemedy(noteBackupRemedy))
 	}
 	for _, n := range notes {
 		l.addPageSetBackup(n, b.group.IsFutureNote(n))
@@ -123,7 +126,8 @@ func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
 	case loc == withinLog:
 		l.requireFromIndex(recovery.PageSet, l.oldestForPageSets(index, rba), source)
 	case loc == beforeLog:
-		l.addFinding(finding.BackupUnusable, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source)
+		l.report(finding.New(finding.BackupUnusable, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source).
+			WithRemedy("If you have newer backups, end its note (mqhk note end). Otherwise register the older archive logs again (CSQJU003 NEWLOG) and raise MAXARCH."))
 		l.requireFromIndex(recovery.PageSet, 0, source)
 	default:
 		l.reportUnlocated(rba, loc, source)
@@ -218,3 +222,6 @@ func (b *builder) holdAllForNote(n zos.Note, detail string) {
 		l.holdWholeLog(n.String())
 	}
 }
+
+const noteBackupRemedy = "Make the job that copies the page sets run mqhk note pageset-backup first. " +
+	"For an existing copy, give the restart RBA that DISPLAY USAGE showed when it was taken."

@@ -89,7 +89,8 @@ func (l *memberLog) reportUnlocated(rba bsds.RBA, loc location, source string) {
 	case !rba.Known():
 		l.addFinding(finding.RecoveryPointInvalid, "%s has no RBA", source)
 	default:
-		l.addFinding(finding.RecoveryPointInvalid, "%s has %d bytes, but the RBAs in the BSDS have %d", source, rba.Width(), l.width)
+		l.report(finding.New(finding.RecoveryPointInvalid, "%s has %d bytes, but the RBAs in the BSDS have %d", source, rba.Width(), l.width).
+			WithRemedy("After converting the BSDS (CSQJUCNV), take a new backup and note it. End the notes of backups that you no longer keep."))
 	}
 }
 

@@ -40,7 +40,13 @@ type memberLog struct {
 }
 
 func (l *memberLog) addFinding(code finding.Code, format string, args ...any) {
-	if f := finding.ForTarget(l.member.Name, code, format, args...); !slices.Contains(l.findings, f) {
+	l.report(finding.New(code, format, args...))
+}
+
+// report is like addFinding, for a finding that has its own remedy.
+func (l *memberLog) report(f finding.Finding) {
+	f.Object, f.Message = l.member.Name, l.member.Name+": "+f.Message
+	if !slices.Contains(l.findings, f) {
 		l.findings = append(l.findings, f)
 	}
 }

@@ -38,7 +38,12 @@ type checker struct {
 }
 
 func (c *checker) addFinding(code finding.Code, format string, args ...any) {
-	if f := finding.ForTarget(c.group.Name, code, format, args...); !slices.Contains(c.findings, f) {
+	c.report(finding.New(code, format, args...))
+}
+
+func (c *checker) report(f finding.Finding) {
+	f.Message = c.group.Name + ": " + f.Message
+	if !slices.Contains(c.findings, f) {
 		c.findings = append(c.findings, f)
 	}
 }
@@ -72,7 +77,8 @@ func (c *checker) checkConditionalRestarts(members []zos.Member) {
 	for _, m := range members {
 		for _, record := range m.BSDS.Restarts {
 			if record.Active != bsds.No {
-				c.addFinding(finding.QueueManagerNotRunning, "the BSDS of %s has a conditional restart control record that is not cancelled or completed", m.Name)
+				c.report(finding.New(finding.QueueManagerNotRunning, "the BSDS of %s has a conditional restart control record that is not cancelled or completed", m.Name).
+					About(m.Name).WithRemedy("Finish the recovery. If none is in progress, remove the record from both BSDS copies (CSQJU003 CRESTART CANCEL) before the member starts."))
 			}
 		}
 	}
@@ -96,7 +102,8 @@ func (c *checker) checkCheckpoints(members []zos.Member) {
 				continue // the checkpoint may have been taken after DISPLAY LOG ran
 			}
 			if end.Before(checkpoint.Start) || end.Before(checkpoint.End) {
-				c.addFinding(finding.RecoveryPointInvalid, "the BSDS of %s lists a checkpoint at RBA %s to %s, but the log ends at %s", m.Name, checkpoint.Start, checkpoint.End, end)
+				c.report(finding.New(finding.RecoveryPointInvalid, "the BSDS of %s lists a checkpoint at RBA %s to %s, but the log ends at %s", m.Name, checkpoint.Start, checkpoint.End, end).
+					About(m.Name).WithRemedy("Run CSQJU004 again on the member's own system. If the result is the same, keep all logs and contact IBM support before you restart it."))
 				break
 			}
 		}

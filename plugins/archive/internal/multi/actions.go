@@ -118,7 +118,8 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 		if len(unprotected) > 1 {
 			extents += " to " + unprotected[len(unprotected)-1].Name
 		}
-		found = append(found, finding.New(finding.SegmentAtRisk, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason).Blocking())
+		found = append(found, finding.New(finding.SegmentAtRisk, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason).
+			WithRemedy("Give the task a store. If the backup will not be rolled forward, end its note (mqhk note end).").Blocking())
 	}
 	if waitingCount > 0 {
 		found = append(found, finding.New(finding.StoreUnusable,

@@ -19,18 +19,26 @@ import (
 // check function below returns the text of a warning, or "" if there is no problem.
 func logFindings(facts observemulti.ExtentFacts, request sdk.Request) []finding.Finding {
 	var found []finding.Finding
-	add := func(code finding.Code, text string) {
-		if text != "" {
-			found = append(found, finding.New(code, "%s: %s", request.Target.Name, text))
-		}
+	name, log := request.Target.Name, facts.Log
+	if text := checkActiveSpan(log); text != "" {
+		found = append(found, finding.ForTarget(name, finding.LogFilling, "%s", text))
 	}
-	add(finding.LogFilling, checkActiveSpan(facts.Log))
-	add(finding.LogFilling, checkLogUsage(facts.Log, request.Config.Int("log_percent")))
-	add(finding.DiskFilling, checkFileSystemUsage(facts.Log, request))
-	if suppressed := facts.Log.Suppressed; len(suppressed) > 0 {
-		add(finding.CheckSkipped, "qm.ini suppresses "+strings.Join(suppressed, ", ")+" in the error log")
+	// These percentages are of the primary files and can exceed 100 while MQ works.
+	if text := checkLogUsage(log); text != "" {
+		found = append(found, finding.ForTarget(name, finding.LogFilling, "%s", text).WithMeasurement(float64(max(log.InUse, log.Utilised)), finding.Percent))
 	}
-	add(finding.OthersMayDelete, checkPermissions(facts.Log))
+	if used := float64(log.Size-log.Free) / float64(log.Size) * 100; log.Size > 0 && used >= float64(request.Config.Int("disk_warning_percent")) {
+		percent := math.Ceil(used) // as df does
+		found = append(found, finding.ForTarget(name, finding.DiskFilling, "the file system of %s is %.0f%% full, %s free", log.Directory, percent, humanize.Bytes(log.Free)).
+			About(log.Directory).WithUsage(percent))
+	}
+	if len(log.Suppressed) > 0 {
+		found = append(found, finding.ForTarget(name, finding.CheckSkipped, "qm.ini suppresses %s in the error log", strings.Join(log.Suppressed, ", ")).
+			WithRemedy("Remove the messages from ExcludeMessage and SuppressMessage, and include I in Severities."))
+	}
+	if text := checkPermissions(log); text != "" {
+		found = append(found, finding.ForTarget(name, finding.OthersMayDelete, "%s", text).About(log.Directory))
+	}
 	return found
 }
 
@@ -54,30 +62,17 @@ func checkActiveSpan(log observemulti.Log) string {
 	return text
 }
 
-// checkLogUsage warns if the use of the primary log space has reached limit, which is a
-// percentage.
-func checkLogUsage(log observemulti.Log, limit int64) string {
+// checkLogUsage warns if the use of the primary log space has reached 80%.
+func checkLogUsage(log observemulti.Log) string {
+	const limit = 80
 	var warnings []string
-	if int64(log.InUse) >= limit {
+	if log.InUse >= limit {
 		warnings = append(warnings, fmt.Sprintf("%d%% of the primary log space is in use for restart recovery (LOGINUSE)", log.InUse))
 	}
-	if int64(log.Utilised) >= limit {
+	if log.Utilised >= limit {
 		warnings = append(warnings, fmt.Sprintf("the recent workload needs %d%% of the primary log space (LOGUTIL)", log.Utilised))
 	}
 	return strings.Join(warnings, "; ")
-}
-
-// checkFileSystemUsage warns if usage of the log file system has reached
-// file_system_percent. The percentage is rounded up, as df does.
-func checkFileSystemUsage(log observemulti.Log, request sdk.Request) string {
-	if log.Size <= 0 {
-		return ""
-	}
-	used := float64(log.Size-log.Free) / float64(log.Size) * 100
-	if used < float64(request.Config.Int("file_system_percent")) {
-		return ""
-	}
-	return fmt.Sprintf("the file system of %s is %.0f%% full, %s free", log.Directory, math.Ceil(used), humanize.Bytes(log.Free))
 }
 
 // mqmGroup is the group that owns a queue manager's files.
@@ -141,7 +136,8 @@ func (p planner) archiveGapFindings() []finding.Finding {
 		case s.State != recovery.Absent:
 			return []finding.Finding{finding.New(finding.LogGap, "%s: the archived extents starting at %s have a gap: %s is in no "+
 				"store, so recovery from before it (%s, %s) would stop there",
-				p.request.Target.Name, firstArchived, firstMissing, required.Kind, required.Source)}
+				p.request.Target.Name, firstArchived, firstMissing, required.Kind, required.Source).
+				WithRemedy("Look for the missing extents on other media, or treat the copies before the gap as unusable. Take and note a new data backup.")}
 		case hasVerifiedCopy[s.ID] && firstArchived == "":
 			firstArchived = s.ID.Name
 		case !hasVerifiedCopy[s.ID] && firstArchived != "" && firstMissing == "":

@@ -85,7 +85,7 @@ func (p planner) imageAction(reason string) sdk.Action {
 	return sdk.Action{
 		ID: string(sdk.KindCommand) + "-1", QueueManager: name, Kind: sdk.KindCommand,
 		Command: sdk.Command{Language: mq.CTL, QueueManager: name, Text: fmt.Sprintf(`%s -m %s -t all "*"`, imageCommand, name)},
-		Object:  name, Items: baseline.items(), Reason: reason, Timeout: p.request.Config.Duration("images_within"),
+		Object:  name, Items: baseline.items(), Reason: reason, Timeout: recoverypoint.ImageTimeout,
 	}
 }
 
@@ -100,7 +100,8 @@ func (p planner) imageFailureFindings() []finding.Finding {
 		if meaning := explainExitCode(text); meaning != "" {
 			text += ": " + meaning
 		}
-		return []finding.Finding{finding.New(finding.ImagesNotRecorded, "%s: rcdmqimg: %s: %s", p.request.Target.Name, result.State, text)}
+		return []finding.Finding{finding.New(finding.ImagesNotRecorded, "%s: rcdmqimg: %s: %s", p.request.Target.Name, result.State, text).
+			WithRemedy("Look up the exit code. Recover damaged objects first (rcrmqobj), and retry objects that were in use.")}
 	}
 	return nil
 }

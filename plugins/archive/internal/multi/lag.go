@@ -42,7 +42,8 @@ func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 		text, isLagging := p.checkLag(ctx, point, extentsBehind)
 		if isLagging {
 			mediaLags = mediaLags || kind == recovery.Media
-			found = append(found, finding.New(notMovingCodes[kind], "%s: %s", name, text))
+			found = append(found, finding.New(notMovingCodes[kind], "%s: %s", name, text).
+				WithMeasurement(float64(extentsBehind), finding.Count))
 		} else if kind != recovery.Restart || !p.restartPrecedesMedia() {
 			// Without lag, pins are reported only for a restart point that is the older
 			// of the two points.
@@ -54,7 +55,8 @@ func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 		found = append(found, recoverypoint.PinFindings(name, kind.String()+" recovery point", kind, point, pins)...)
 	}
 	if queues := p.queuesWithoutImage(ctx, mediaLags); len(queues) > 0 {
-		found = append(found, finding.New(finding.RecoveryPointPinned, "%s: queues with no media image since the oldest extent: %s", name, strings.Join(queues, ", ")).WithSeverity(finding.Warning))
+		found = append(found, finding.New(finding.RecoveryPointPinned, "%s: queues with no media image since the oldest extent: %s", name, strings.Join(queues, ", ")).
+			WithRemedy("Record an image of each: rcdmqimg -m QM -t qlocal QUEUE.").WithSeverity(finding.Warning))
 	}
 	return found
 }
@@ -67,9 +69,9 @@ func (p planner) hasCurrentExtent() bool {
 
 // checkLag describes the position of a recovery point and reports whether it lags. It
 // lags in either of two cases:
-//   - It is more extents behind the current extent than the setting "behind" allows.
+//   - It is more extents behind the current extent than the setting "lag_warning_segments" allows.
 //   - It is not in the current extent, and has not moved for longer than the setting
-//     "not_moving" allows. That duration comes from earlier runs, because an extent's
+//     "lag_warning_age" allows. That duration comes from earlier runs, because an extent's
 //     modification time does not show when the recovery point reached it.
 func (p planner) checkLag(ctx context.Context, point recovery.RequiredRange, extentsBehind int) (string, bool) {
 	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", point.Kind, humanize.Count(extentsBehind, terms.Segment), point.Name, point.Source)
@@ -81,7 +83,7 @@ func (p planner) checkLag(ctx context.Context, point recovery.RequiredRange, ext
 		// normal, because no media image was due yet. Its age must be queried: extent
 		// numbers wrap, so a low number does not show that the log is new.
 		created, mayBeAtLogStart = observe.ReadCreationTime(ctx, p.host, p.request.Target)
-		if mayBeAtLogStart && p.age(created) < p.request.Config.Duration("not_moving") {
+		if mayBeAtLogStart && p.age(created) < p.request.Config.Duration("lag_warning_age") {
 			return text, false
 		}
 	}
@@ -89,11 +91,11 @@ func (p planner) checkLag(ctx context.Context, point recovery.RequiredRange, ext
 	switch {
 	case hasHistory:
 		text += fmt.Sprintf("; it has not moved since %s (%s)", unchangedSince.Format(time.RFC3339), recoverypoint.FormatAge(p.age(unchangedSince)))
-		isStalled = p.age(unchangedSince) > p.request.Config.Duration("not_moving")
+		isStalled = p.age(unchangedSince) > p.request.Config.Duration("lag_warning_age")
 	case mayBeAtLogStart:
 		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)", p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
 	}
-	return text, extentsBehind > 0 && isStalled || int64(extentsBehind) > p.request.Config.Int("behind")
+	return text, extentsBehind > 0 && isStalled || int64(extentsBehind) > p.request.Config.Int("lag_warning_segments")
 }
 
 // formatCreated formats the queue manager's creation time. If the target's time zone is

@@ -64,14 +64,8 @@ type planner struct {
 func Fields() []schema.Field {
 	const notMovingDoc = "Report a recovery point that stays in one extent for longer than this. The media recovery point of a log younger than this is not reported."
 	const minImagesWhenBehind = 1 // lowest valid value of the setting images_when_behind
-	percent := func(name, doc string) schema.Field {
-		return schema.Field{Name: name, Kind: schema.Int, Default: int64(80), Min: 1, Max: 100, Doc: doc}
-	}
 	return slices.Concat(
 		terms.LagFields(notMovingDoc),
-		[]schema.Field{
-			percent("file_system_percent", "Report a log file system whose usage has reached this percentage."),
-			percent("log_percent", "Report a log whose use of primary log space (LOGINUSE, LOGUTIL) has reached this percentage."),
-		},
+		terms.DiskFields(80),
 		terms.ImageFields("Record media images of all objects (rcdmqimg), then plan again.", minImagesWhenBehind))
 }

@@ -88,7 +88,8 @@ func (p *planner) bsdsLifetimeFindings(member string, estimate bsdsLifetime) []f
 	return []finding.Finding{p.findingWithSeverity(severity, finding.SegmentAtRisk,
 		"%s: the BSDS holds %d archive logs per copy; at %s, an entry is overwritten "+
 			"after %s, but the oldest backup that needs the log is %s old: %s",
-		member, estimate.Capacity.Value, estimate.formatRate(), recoverypoint.FormatAge(estimate.lifetime), recoverypoint.FormatAge(estimate.backupAge), estimate.oldestBackup)}
+		member, estimate.Capacity.Value, estimate.formatRate(), recoverypoint.FormatAge(estimate.lifetime), recoverypoint.FormatAge(estimate.backupAge), estimate.oldestBackup).
+		About(member).WithRemedy("Raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), use larger active logs, or back up page sets and structures more often.")}
 }
 
 // missingData explains why the lifetime cannot be estimated.

@@ -19,7 +19,8 @@ func (p *planner) catalogFindings(log *archives.Log) []finding.Finding {
 	if n := len(log.Strays); n > 0 {
 		found = append(found, p.newFinding(finding.ForeignFiles, "%s: %s catalogued under its archive prefixes but not in any "+
 			"BSDS of the group; MQ and mqhk ignore such data sets",
-			log.Member, dataSetsAre(n, log.Strays[0].Name, log.Strays[n-1].Name)).WithSeverity(finding.Info))
+			log.Member, dataSetsAre(n, log.Strays[0].Name, log.Strays[n-1].Name)).
+			About(log.Member).WithMeasurement(float64(n), finding.Count).WithSeverity(finding.Info))
 	}
 	return found
 }
@@ -55,7 +56,8 @@ func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 	var found []finding.Finding
 	add := func(severity finding.Severity, names []string, consequence string) {
 		if n := len(names); n > 0 {
-			found = append(found, p.findingWithSeverity(severity, finding.SegmentAtRisk, "%s: %s in the BSDS but not catalogued: %s", log.Member, dataSetsAre(n, names[0], names[n-1]), consequence))
+			found = append(found, p.findingWithSeverity(severity, finding.SegmentAtRisk, "%s: %s in the BSDS but not catalogued: %s", log.Member, dataSetsAre(n, names[0], names[n-1]), consequence).
+				About(log.Member).WithRemedy("Find out who deleted or renamed them, and restore them from the other copy. If neither is readable, back up the structures and page sets now."))
 		}
 	}
 	add(finding.Critical, lost, "this range is needed for recovery and has no other readable copy")

@@ -162,7 +162,8 @@ func (p *planner) expirationFindings(log *archives.Log, ends rangeEnds) []findin
 			severity = finding.Critical
 		}
 		found = append(found, p.findingWithSeverity(severity, finding.SegmentAtRisk, "%s: %s needed for recovery may expire too early: %s expires on %s; %s",
-			log.Member, humanize.Count(len(list), "log range"), first.name, first.date.Format(time.DateOnly), p.describeRangeEnd(first.neededUntil)))
+			log.Member, humanize.Count(len(list), "log range"), first.name, first.date.Format(time.DateOnly), p.describeRangeEnd(first.neededUntil)).
+			About(log.Member).WithRemedy("Take and note the next backups sooner, or keep archive logs longer: ARCRETN for new ones, IDCAMS ALTER for existing ones. Check the management class too."))
 	}
 	return found
 }

@@ -254,7 +254,7 @@ func TestBSDSLifetimeTooShort(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		change func(m *observezos.Member, g *observezos.Group)
-		// The setting own_switches_per_day. A switch is an ARCHIVE LOG command, which
+		// The setting log_switches_per_day. A switch is an ARCHIVE LOG command, which
 		// creates an archive log even on an idle member.
 		switchesPerDay int64
 		severity       string

@@ -122,7 +122,7 @@ const (
 	pageSetIntervalSetting   = "page_set_interval"
 	structureIntervalSetting = "structure_interval"
 	deleteCopySetting        = "delete_copy"
-	switchesPerDaySetting    = "own_switches_per_day"
+	switchesPerDaySetting    = "log_switches_per_day"
 )
 
 const day = 24 * time.Hour

@@ -93,16 +93,16 @@ func (p *planner) objects() []sdk.Object {
 }
 
 // verdict returns the verdict of a report object: nothing is pruned ("nothing goes"), or
-// data sets are eligible for migration ("may be moved") or for deletion ("may go"). The
+// data sets are eligible for migration ("migrate") or for deletion ("delete"). The
 // values appear in JSON reports and must not change.
 func (p *planner) verdict(pruned dataSetCount) string {
 	switch {
 	case pruned.count == 0:
 		return "nothing goes"
 	case p.migrates():
-		return "may be moved"
+		return "migrate"
 	}
-	return "may go"
+	return "delete"
 }
 
 // attributeMap holds the attributes of a report object. Empty values are omitted.

@@ -53,7 +53,7 @@ func groupSetup(then ...string) []string {
 func scenarios() []scenario {
 	const (
 		save   = "store = \"vault\"\nunsaved = \"save\"\n"
-		images = "config {\nrecord_images = true\nimages_within = \"2m\"\n}"
+		images = "config {\nrecord_images = true\n}"
 	)
 	backedUp := groupSetup("sim|mqsc|QMBK|BACKUP CFSTRUCT(*)", "sim|advance|15m", "note|pageset-backup|QSG1|tape 1")
 	journal := []string{"sim|init|QM1|--threshold=256KiB|--no-sync", "sim|workload|QM1|office|--seed=7", "sim|advance|2h", "sim|workload|QM1|stop"}
