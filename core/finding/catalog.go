@@ -290,7 +290,7 @@ var generalCatalog = []Entry{
 	{Code: LogFilling, Severity: Warning, BlocksDeletion: false,
 		Meaning: "Restart recovery needs much of the primary log. When the secondary files are full too, units of work are rolled back.",
 		Remedy:  "End the long-running unit of work. If the load is expected, define more primary files and restart the queue manager."},
-	{Code: LogFull, Severity: Warning, BlocksDeletion: false,
+	{Code: LogFull, Severity: Critical, BlocksDeletion: false,
 		Meaning:        "The queue manager ran out of log space, or journaling stopped. This is critical while it lasts.",
 		Remedy:         "Give the log more space.",
 		IBMi:           "For reason 1, delete the eligible receivers or enlarge the ASP (or MAXSTG of their owner). For reason 4, reset the sequence numbers. Then reply R to the message.",

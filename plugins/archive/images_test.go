@@ -111,7 +111,7 @@ func TestNoImagesInSecondRound(t *testing.T) {
 		"exit code 999: AMQ7047S": "QM1: rcdmqimg: failed: exit code 999: AMQ7047S",
 	} {
 		plan := planWithImages(t, readTestdata(t, "images.mqt"), 2, nil, sdk.Result{Action: "delete-1", State: sdk.Failed}, sdk.Result{Action: "command-1", State: sdk.Failed, Evidence: evidence})
-		if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesNotRecorded, "%s", want) || plan.Replan {
+		if found := imageFindings(plan); len(found) != 1 || found[0].Code != finding.ImagesNotRecorded || found[0].Message != want || plan.Replan {
 			t.Errorf("replan %v, findings %v", plan.Replan, found)
 		}
 		if got := plantest.Verdicts(plan); got != "100-103 delete, 104-130 keep" {

@@ -112,16 +112,16 @@ func TestCheckSequenceNumber(t *testing.T) {
 		// ignored.
 		state := ibmi.JournalState{Journal: ibmi.Journal{SizeOption: test.option}, Receivers: []ibmi.Receiver{
 			{First: 18446744073709551600}, {ID: recovery.SegmentID{Library: "L", Name: "AMQA000002"}, First: 1, Last: test.number}}}
-		got := checkSequenceNumber(state)
+		got, _ := checkSequenceNumber(state)
 		if (got == "") != (test.want == "") || !strings.HasSuffix(got, test.want) {
 			t.Errorf("option %q, number %d: warning %q, want suffix %q", test.option, test.number, got, test.want)
 		}
 		state.Receivers[1].First, state.Receivers[1].Last = test.number, 0 // the attached receiver may have no last sequence number
-		if again := checkSequenceNumber(state); again != got {
+		if again, _ := checkSequenceNumber(state); again != got {
 			t.Errorf("option %q, first number %d: warning %q differs from that for the same last number", test.option, test.number, again)
 		}
 	}
-	if got := checkSequenceNumber(ibmi.JournalState{}); got != "" {
+	if got, _ := checkSequenceNumber(ibmi.JournalState{}); got != "" {
 		t.Errorf("warning without receivers: %q", got)
 	}
 }

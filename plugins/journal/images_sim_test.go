@@ -117,12 +117,12 @@ func (fx *fixture) runDeletes(plan sdk.Plan) {
 	}
 }
 
-func (fx *fixture) journalBytes() int64 { return fx.sim.Status().Managers[0].Bytes }
+func (fx *fixture) journalBytes() int64 { return fx.sim.Status().QueueManagers[0].Bytes }
 
 // rememberMediaPoint adds the current media recovery point to fx.history, as the agent
 // would record it in its ledger.
 func (fx *fixture) rememberMediaPoint() {
-	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
+	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().QueueManagers[0].Media.Receiver)
 }
 
 // Recording media images must advance the media recovery point. The bytes written and the

@@ -1,6 +1,7 @@
 package ibmi
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -51,7 +52,7 @@ func FuzzMessagePoint(f *testing.F) {
 // FuzzReadJournal replaces one response of a fake system with arbitrary bytes; keys names
 // the responses. It checks that the attached receiver and receivers that are absent or
 // have an unknown status are never deleted, that no receiver is deleted while an older
-// one is kept, and that a critical finding blocks deletion.
+// one is kept, and that nothing is deleted despite a blocking finding.
 func FuzzReadJournal(f *testing.F) {
 	keys := []string{"ini", "journal", "receivers", "user space", "user space, second reading", "messages", "operator", "status", "remote", "store", "holds", "history"}
 	for i, key := range keys {
@@ -65,7 +66,7 @@ func FuzzReadJournal(f *testing.F) {
 	f.Fuzz(func(t *testing.T, keyIndex uint8, body []byte) {
 		for name, s := range testSystems() {
 			state := s.with(keys[int(keyIndex)%len(keys)], string(body)).read(t)
-			worst, _ := finding.MaxSeverity(state.Inventory.Findings)
+			blocked := slices.ContainsFunc(state.Inventory.Findings, func(f finding.Finding) bool { return f.BlocksDeletion })
 			for _, strategy := range strategies {
 				manager := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved}).Managers[0]
 				olderKept := false
@@ -75,7 +76,7 @@ func FuzzReadJournal(f *testing.F) {
 						olderKept = olderKept || segment.State != recovery.Absent && segment.State != recovery.Empty
 						continue
 					}
-					if worst == finding.Critical || olderKept || segment.State == recovery.Current || segment.State == recovery.StateUnknown || segment.State == recovery.Absent {
+					if blocked || olderKept || segment.State == recovery.Current || segment.State == recovery.StateUnknown || segment.State == recovery.Absent {
 						t.Errorf("%s, %s: %s is deleted, but is %s; findings %v", name, strategy, segment.ID, segment.State, state.Inventory.Findings)
 					}
 				}

@@ -132,7 +132,7 @@ func (g *Group) fullLogFindings() []finding.Finding {
 			continue
 		}
 		f := finding.ForTarget(g.Name, finding.LogFull, "%s: %d of %d active logs are full and not offloaded", m.Name, waiting, total).
-			About(m.Name).WithMeasurement(float64(waiting), finding.Count).WithSeverity(finding.Critical)
+			About(m.Name).WithMeasurement(float64(waiting), finding.Count)
 		// It is only a warning while a data set that is being written still has space.
 		if waiting < total && slices.ContainsFunc(m.Log.Copies, func(c LogCopy) bool { return c.Full.Value < 100 }) {
 			f.Severity = finding.Warning

@@ -56,7 +56,7 @@ func TestPinFindings(t *testing.T) {
 			continue
 		}
 		want := finding.New(test.code, "QM1: the media recovery point is held at AMQA000003 by %s", test.want)
-		if len(found) != 1 || found[0] != want {
+		if len(found) != 1 || found[0].Code != want.Code || found[0].Message != want.Message {
 			t.Errorf("findings %v\nwant %v", found, want)
 		}
 	}
