@@ -40,7 +40,7 @@ func withDaemon(t *testing.T, channels string, test func(*testing.T, *fakeDaemon
 
 func TestFindingIsSentOnce(t *testing.T) {
 	withDaemon(t, hook("ops"), func(t *testing.T, d *fakeDaemon, in *inbox) {
-		d.run("QM1", "", structureFailed("APP1 failed 59 minutes ago at E0F1A2B3C4D5, see S0000012.LOG"), finding.New(finding.FirstRun, "a warning"))
+		d.run("QM1", "", structureFailed("APP1 failed 59 minutes ago at E0F1A2B3C4D5, see S0000012.LOG"), finding.New(finding.NotSaved, "a warning"))
 		m := in.expect(t, time.Hour, found)
 		wantText(t, m.Text, "APP1 failed", "What to do: ", "mqhk history ", "2000-01-01 00:00 UTC")
 		d.run("QM1", "", structureFailed("APP1 failed 2 hours ago at E0F1A2B3FFFF, see S0000013.LOG"))
@@ -306,7 +306,7 @@ func TestSummary(t *testing.T) {
 		restore.Targets[0].Policy = operation.ManualPolicy
 		recordRun(t, l, restore)
 		for _, target := range []string{"QM1", "QM5"} {
-			rec := newResult(target, "", finding.New(finding.FirstRun, "first run"), finding.New(finding.DiskFilling, "91%% used")).Record
+			rec := newResult(target, "", finding.New(finding.NotSaved, "not saved"), finding.New(finding.DiskFilling, "91%% used")).Record
 			rec.Targets[0].Totals = record.Totals{Delete: 5, BytesFreed: 5 << 30}
 			rec.Targets[0].ReadBack = &record.ReadBack{Deleted: 3, BytesFreed: 3 << 30}
 			recordRun(t, l, rec)

@@ -169,7 +169,7 @@ func TestDiskFullPage(t *testing.T) {
 	runner.run("mqhk run")
 	runner.run("mqhk sim advance 1h30m # exit 0: AMQ6708")
 	runner.run(images + " # exit 69: AMQ7083")
-	runner.run("mqhk run # exit 0: disk-filling")
+	runner.run("mqhk run # exit 3: disk-filling")
 	runner.run("mqhk status --fail-on warning # exit 3: disk-filling")
 	runner.run(archive + " # exit 3: guard-refused")
 
