@@ -19,7 +19,7 @@ import (
 var (
 	// exitComment matches a comment such as "# exit 3: CRITICAL" after a documented
 	// command. It gives the expected exit status and a word that the output must contain.
-	exitComment = lazyregexp.New(`# exit (\d+): (\S+)`)
+	exitComment = lazyregexp.New(`# exit (\d+)(?:: (\S+))?`)
 	// fileBlock matches an HCL code block whose first line names its file.
 	fileBlock = lazyregexp.New("(?ms)^```hcl\n# (\\S+\\.hcl)\n(.*?)^```$")
 	// commandBlock matches a code block of shell commands that starts with mqhk.
