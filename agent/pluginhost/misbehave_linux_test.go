@@ -243,9 +243,6 @@ func TestProtocolViolationsFailOnlyTheCall(t *testing.T) {
 // A plugin that exceeds a resource limit fails the call with a LimitError that names the
 // resource.
 func TestLimits(t *testing.T) {
-	const (
-		longTimeout = time.Minute // long enough that only the limit can end the call
-	)
 	for _, test := range []struct {
 		behaviour, resource string
 		settings            Settings
