@@ -72,7 +72,7 @@ func TestGroupExample(t *testing.T) {
 		t.Errorf("under retention: actions %s\nfindings %v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
 	plan = planText(t, exampleText(t), recovery.Conservative)
-	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "delete" || plan.Objects[0].Attributes["in_this_run"] != "3 data sets, 768.0 MiB" {
+	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "delete" || plan.Objects[0].Attributes["eligible"] != "3 data sets, 768.0 MiB" {
 		t.Errorf("without retention: actions %s\nfindings %v\nsummary %v", got, plan.Findings, plan.Objects[0])
 	}
 	// The archive logs expire today although the page set backups need them.

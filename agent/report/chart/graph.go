@@ -58,10 +58,14 @@ func SeriesGraph(ch sdk.Chart) (Graph, bool) {
 	}
 	g.Measured = strings.Join(measured, " ")
 	if last.Forecast {
-		slices.Reverse(lower)
-		g.Forecast, g.Band = strings.Join(forecast, " "), strings.Join(slices.Concat(upper, lower), " ")
-		g.Notes = append(g.Notes, fmt.Sprintf("Forecast for %s: %s, between %s and %s.",
-			axis.label(last.At), formatValue(last.Value), formatValue(last.Low), formatValue(last.High)))
+		g.Forecast = strings.Join(forecast, " ")
+		note := fmt.Sprintf("Forecast for %s: %s", axis.label(last.At), formatValue(last.Value))
+		if last.Low < last.High {
+			slices.Reverse(lower)
+			g.Band = strings.Join(slices.Concat(upper, lower), " ")
+			note += fmt.Sprintf(", between %s and %s", formatValue(last.Low), formatValue(last.High))
+		}
+		g.Notes = append(g.Notes, note+".")
 	}
 	step := roundStep((high - low) / 4)
 	for i := range 6 {

@@ -82,23 +82,22 @@ func (p *planner) objects() []sdk.Object {
 	}
 	attrs := attributeMap(summary.Attributes)
 	attrs.add("strategy", cmp.Or(p.request.Retention.Strategy.String(), "none"))
-	attrs.add("means", strategyDescriptions[p.request.Retention.Strategy])
+	attrs.add("strategy_description", strategyDescriptions[p.request.Retention.Strategy])
 	if p.logCopy > 0 {
-		attrs.add("this_run", fmt.Sprintf("copy %d", p.logCopy))
+		attrs.add("log_copy", fmt.Sprintf("copy %d", p.logCopy))
 	}
-	attrs.add("in_this_run", pruned.String())
-	attrs.add("not_needed_and_stays", unneeded.String())
+	attrs.add("eligible", pruned.String())
+	attrs.add("unneeded_kept", unneeded.String())
 	all[0] = summary
 	return all
 }
 
-// verdict returns the verdict of a report object: nothing is pruned ("nothing goes"), or
-// data sets are eligible for migration ("migrate") or for deletion ("delete"). The
-// values appear in JSON reports and must not change.
+// verdict returns the verdict of a report object: nothing is pruned ("keep"), or
+// data sets are eligible for migration ("migrate") or for deletion ("delete").
 func (p *planner) verdict(pruned dataSetCount) string {
 	switch {
 	case pruned.count == 0:
-		return "nothing goes"
+		return "keep"
 	case p.migrates():
 		return "migrate"
 	}
@@ -119,18 +118,18 @@ func (p *planner) logObject(logIndex int, pruned, unneeded dataSetCount) sdk.Obj
 	log := &p.facts.Logs[logIndex]
 	attrs := attributeMap{}
 	object := sdk.Object{Kind: kindLog, Name: log.Member, Attributes: attrs, Verdict: p.verdict(pruned)}
-	attrs.add("in_this_run", pruned.String())
-	attrs.add("not_needed_and_stays", unneeded.String())
+	attrs.add("eligible", pruned.String())
+	attrs.add("unneeded_kept", unneeded.String())
 	// The BSDS has room for a limited number of archive logs and then overwrites the
 	// oldest entry. lifetime estimates how long an entry lasts.
 	lifetime := p.bsdsLifetimes[logIndex]
 	if lifetime.Capacity.Known {
-		attrs.add("room", strconv.FormatInt(lifetime.Capacity.Value, 10))
+		attrs.add("bsds_capacity", strconv.FormatInt(lifetime.Capacity.Value, 10))
 	}
 	if lifetime.RateKnown {
 		attrs.add("archives_a_day", perDay(lifetime.PerHour))
 	}
-	attrs.add("lasts", lifetime.formatLifetime())
+	attrs.add("bsds_lifetime", lifetime.formatLifetime())
 	if lifetime.hasBackup {
 		attrs.add("oldest_backup", lifetime.oldestBackup+", "+recoverypoint.FormatAge(lifetime.backupAge)+" ago")
 	}
