@@ -71,7 +71,7 @@ type CheckResult struct {
 	Verdict  Verdict `json:"verdict"`
 	Detail   string  `json:"detail,omitempty"`  // the response, or the reason for the verdict
 	LogDir   string  `json:"log_dir,omitempty"` // set only by the check that found the log directory
-	MQSC     bool    `json:"-"`                 // on Multiplatforms, the check needs only MQSC commands and no access to the host
+	MQSC     bool    `json:"-"`                 // the check sends MQSC commands, so it also works if only mqweb is reachable
 	// Grant lists the commands with which an administrator can fix the problem. They
 	// grant everything that mqhk needs on the object, not only what is missing, because
 	// on IBM i a private authority replaces the public one.

@@ -91,7 +91,7 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 
 // checkMembers compares the members that the group reports with the configuration.
 func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []platform.CheckResult {
-	configured := platform.CheckResult{Description: "every member is configured", Uses: needs.Filter(forAll...), Verdict: platform.Yes}
+	configured := platform.CheckResult{Description: "every member is configured", Uses: needs.Filter(forAll...), Verdict: platform.Yes, MQSC: true}
 	for _, m := range group.Members {
 		if !target.Owns(m.Name) {
 			configured.Verdict = platform.No
@@ -103,7 +103,7 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 	}
 	// The backup member is the one that runs BACKUP CFSTRUCT. This check is optional,
 	// because a task can name its own backup member or a fallback.
-	backup := platform.CheckResult{Description: "backup member is active", Uses: []platform.Use{platform.ForBackup}, Optional: true, Verdict: platform.No}
+	backup := platform.CheckResult{Description: "backup member is active", Uses: []platform.Use{platform.ForBackup}, Optional: true, Verdict: platform.No, MQSC: true}
 	switch m, ok := group.Member(target.Backup); {
 	case target.Backup == "":
 		backup.Detail = `no backup member is configured; set "backup_queue_manager" in the sharing_group block`
@@ -161,6 +161,7 @@ func (l *cachingQuerier) evaluate(problems []finding.Finding) platform.CheckResu
 	result := platform.CheckResult{Verdict: platform.Yes}
 	anyFailed, anyRejected := false, false
 	for _, q := range l.sent {
+		result.MQSC = result.MQSC || q.Language == mq.MQSC
 		err := l.cache[q].err
 		anyFailed = anyFailed || err != nil
 		anyRejected = anyRejected || errors.As(err, new(*mq.QueryError))

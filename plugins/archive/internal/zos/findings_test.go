@@ -23,7 +23,7 @@ import (
 // healthyGroup and the other helpers. dataSetName(c, n) is the name of copy c (1 or 2) of
 // the first member's archive log number n.
 //
-// "nothing goes" is the verdict that a report shows when no data set is eligible.
+// "keep" is the verdict that a report shows when no data set is eligible.
 func TestDeletionBlocked(t *testing.T) {
 	recoverableStructure := func(g *observezos.Group) *observezos.Structure {
 		for i := range g.Structures {
@@ -70,7 +70,7 @@ func TestDeletionBlocked(t *testing.T) {
 				g := healthyGroup(t)
 				c.change(g)
 				plan := planGroup(t, g, newGroupRequest(t, strategy, nil))
-				if len(plan.Actions) > 0 || plantest.Severity(plan, c.code) != "critical" || plan.Objects[0].Verdict != "nothing goes" {
+				if len(plan.Actions) > 0 || plantest.Severity(plan, c.code) != "critical" || plan.Objects[0].Verdict != "keep" {
 					t.Errorf("%s: %d actions, %s is %q\n%v", strategy, len(plan.Actions), c.code, plantest.Severity(plan, c.code), plan.Findings)
 				}
 				for i, f := range plan.Findings {
