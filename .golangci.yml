@@ -87,7 +87,7 @@ linters:
             - {pkg: github.com/mqhk/mqhk/agent, desc: plugins plan and only the agent acts}
             - {pkg: github.com/mqhk/mqhk/cmd/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
         agent:
-          files: ["${config-path}/agent/**", "!${config-path}/agent/service/contract_fixture_linux_test.go"]
+          files: ["${config-path}/agent/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/cmd/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
             - {pkg: github.com/spf13/cobra, desc: flags belong in cmd/mqhk/internal/cli}
@@ -105,7 +105,7 @@ linters:
             - {pkg: github.com/mqhk/mqhk/core/observe/multi, desc: use platform.Driver}
             - {pkg: github.com/mqhk/mqhk/core/observe/zos, desc: use platform.Driver}
         simulator:
-          files: ["$all", "!$test", "!${config-path}/core/sim/**", "!${config-path}/agent/connect/sim/**", "!${config-path}/internal/**"]
+          files: ["$all", "!$test", "!${config-path}/core/sim/**", "!${config-path}/agent/connect/sim/**", "!${config-path}/cmd/mqhk/internal/**", "!${config-path}/internal/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/core/sim, desc: reach the simulator through agent/connect/sim}
         grpc:
@@ -160,7 +160,7 @@ linters:
             - {pkg: github.com/minio/minio-go, desc: only for agent/store/s3store}
             - {pkg: filippo.io/age, desc: only for agent/store}
         test-only:
-          files: ["!$test", "!${config-path}/internal/testutil/**", "!**/fixture/**"]
+          files: ["!$test", "!${config-path}/internal/testutil/**", "!**/fixture/**", "!**/builtintest/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/internal/testutil, desc: only for tests}
             - {pkg: pgregory.net/rapid, desc: only for tests}

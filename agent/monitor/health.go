@@ -107,7 +107,7 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	}
 	// Even if no custom action is planned, the plugin may add one when it plans again
 	// during an apply.
-	isCustom := func(a record.Action) bool { return sdk.Kind(a.Kind) == sdk.KindCustom }
+	isCustom := func(a record.Action) bool { return a.Kind == sdk.KindCustom }
 	if slices.ContainsFunc(t.Actions, isCustom) || slices.Contains(t.Allow, string(sdk.KindCustom)) {
 		findings = append(findings, finding.New(finding.NotChecked, "plugin %s may run custom actions, which the deletion guard does not check", t.Plugin).
 			About(t.Plugin).WithRemedy(`Allow "custom" only for a plugin that you trust.`))
@@ -177,7 +177,7 @@ func actionFindings(t record.Target) []finding.Finding {
 		switch {
 		case notStarted(a): // the evidence only names the preceding action
 			return key
-		case sdk.Kind(a.Kind) == sdk.KindCommand: // each structure is a problem of its own
+		case a.Kind == sdk.KindCommand: // each structure is a problem of its own
 			return key + a.Object
 		}
 		return key + repeat.Pattern(a.Evidence)
