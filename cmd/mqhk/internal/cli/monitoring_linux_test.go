@@ -78,7 +78,7 @@ func TestMetricsOfSimulatedRuns(t *testing.T) {
 
 		dryRun := run("run")
 		expect("mqhk_last_success_timestamp_seconds"+orders, 0)
-		expect("mqhk_cf_backup_timestamp_seconds"+structure, finished(dryRun)-9*60)
+		expect("mqhk_cf_backup_timestamp_seconds"+structure, finished(dryRun)-(9*60+4)) // the age of the estate's backup
 		expect(`mqhk_smds_extents_left{structure="APP1",target="QSG1",task="nightly/data-sets"}`, 254)
 		usedBefore := map[string]float64{}
 		for _, labels := range []string{orders, payments} {
