@@ -153,7 +153,6 @@ linters:
           files: ["$all", "!${config-path}/agent/ledger/postgres/**", "!${config-path}/internal/testutil/pgtest/**"]
           deny:
             - {pkg: github.com/jackc/pgx, desc: only for agent/ledger/postgres}
-            - {pkg: github.com/pressly/goose, desc: only for agent/ledger/postgres}
         stores:
           files: ["$all", "!$test", "!${config-path}/agent/store/**", "!${config-path}/internal/testutil/**"]
           deny:

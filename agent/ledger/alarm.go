@@ -28,12 +28,9 @@ func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
 	return alarms, nil
 }
 
-// activeAlarms returns the alarms that have not been cleared. Each alarm is a row of the
-// audit log (SQL table "trail"), whose rows are never changed. To clear ("lift") an
-// alarm, a row of kind kindLift is appended whose "about" column holds the alarm's row
-// number.
+// activeAlarms returns the alarms that have not been cleared. A lift row clears an alarm.
 func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
-	const notCleared = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT about FROM trail WHERE kind = '" + kindLift + "')"
+	const notCleared = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT ref_seq FROM audit_log WHERE kind = '" + kindLift + "')"
 	return readBodies(ctx, q, "", notCleared, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
 }
 

@@ -22,30 +22,30 @@ import (
 
 // Kinds of audit log rows. The values are stored and hashed, so they must not change.
 const (
-	kindCreated     = "created"  // first row; its random body makes the hash chain unique
-	kindClaim       = "claim"    // a lease was acquired
-	kindRelease     = "release"  // a lease was released
-	kindMissed      = "missed"   // a scheduled run was missed
-	kindBegin       = "begin"    // a run started
-	kindFinish      = "finish"   // a run finished; the body is its record
-	kindIntent      = "intent"   // actions are about to be performed
-	kindOutcome     = "outcome"  // results of intended actions
-	kindHold        = "hold"     // a hold was added
-	kindLift        = "lift"     // a hold, note or alarm ended
-	kindNote        = "note"     // a note was added
-	kindSavePlan    = "keep"     // a plan was saved
-	kindConsumePlan = "take"     // a saved plan was used
-	kindAlarm       = "alarm"    // an archive command failed; cleared by a lift row
-	kindAccepted    = "accepted" // an operator accepted a head file mismatch; see Ledger.Accept
-	kindMismatch    = "mismatch" // a host's head file did not match a shared ledger; the body is text
+	kindCreated     = "created"      // first row; its random body makes the hash chain unique
+	kindClaim       = "claim"        // a lease was acquired
+	kindRelease     = "release"      // a lease was released
+	kindMissed      = "missed"       // a scheduled run was missed
+	kindBegin       = "begin"        // a run started
+	kindFinish      = "finish"       // a run finished; the body is its record
+	kindIntent      = "intent"       // actions are about to be performed
+	kindOutcome     = "outcome"      // results of intended actions
+	kindHold        = "hold"         // a hold was added
+	kindLift        = "lift"         // a hold, note or alarm ended
+	kindNote        = "note"         // a note was added
+	kindSavePlan    = "save-plan"    // a plan was saved
+	kindConsumePlan = "consume-plan" // a saved plan was used
+	kindAlarm       = "alarm"        // an archive command failed; cleared by a lift row
+	kindAccepted    = "accepted"     // an operator accepted a head file mismatch; see Ledger.Accept
+	kindMismatch    = "mismatch"     // a host's head file did not match a shared ledger; the body is text
 )
 
-// row is a row of the audit log, which is stored in the SQL table "trail".
+// row is a row of the audit log.
 type row struct {
 	Seq                     int64  // sequence number, starting at 1
 	At                      string // time of the row, in RFC 3339 format
 	Kind, Target, Task, Run string // for saved plans, Run is the plan ID
-	RefSeq                  int64  // Seq of the row that this one refers to, or 0; SQL column "about"
+	RefSeq                  int64  // Seq of the row that this one refers to, or 0
 	Body                    []byte
 	// Sum is the hash of this row and of the previous row's Sum; see [row.digest].
 	Sum []byte
@@ -79,7 +79,7 @@ type chainTip struct {
 
 func readTip(ctx context.Context, q querier) (chainTip, error) {
 	var tip chainTip
-	err := q.QueryRowContext(ctx, "SELECT seq, sum FROM trail ORDER BY seq DESC LIMIT 1").Scan(&tip.Seq, &tip.Sum)
+	err := q.QueryRowContext(ctx, "SELECT seq, sum FROM audit_log ORDER BY seq DESC LIMIT 1").Scan(&tip.Seq, &tip.Sum)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return chainTip{}, fmt.Errorf("reading the end of the audit log: %w", sqlite.Classify(err))
 	}
@@ -94,7 +94,7 @@ func (w *writeTx) appendRow(r row) (int64, error) {
 		r.Body = []byte{}
 	}
 	r.Sum = r.digest(w.tip.Sum)
-	_, err := w.exec("INSERT INTO trail (seq, at, kind, target, task, run, about, body, sum) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+	_, err := w.exec("INSERT INTO audit_log (seq, at, kind, target, task, run, ref_seq, body, sum) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
 		r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, r.Body, r.Sum)
 	if err != nil {
 		return 0, fmt.Errorf("appending to the audit log: %w", err)
@@ -113,7 +113,7 @@ func (w *writeTx) appendJSON(r row, value any) (int64, error) {
 	return w.appendRow(r)
 }
 
-const rowColumns = "seq, at, kind, target, task, run, about, body, sum"
+const rowColumns = "seq, at, kind, target, task, run, ref_seq, body, sum"
 
 func scanRow(rows *sql.Rows) (row, error) {
 	var r row
@@ -152,7 +152,7 @@ func (l *Ledger) appendAndUpdateHead(ctx context.Context, op string, r row, valu
 // oldest first. copyColumns fills in the fields that come from the row's columns rather
 // than from its body.
 func readBodies[T any](ctx context.Context, q querier, target, condition string, copyColumns func(*T, row)) ([]T, error) {
-	rows, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND "+condition+" ORDER BY seq", target)
+	rows, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE target = ? AND "+condition+" ORDER BY seq", target)
 	if err != nil {
 		return nil, err
 	}

@@ -92,7 +92,7 @@ func (l *Ledger) advanceCheckpoint(ctx context.Context) error {
 // readHoldsSum computes checkpoint.holdsSum from the rows that a query by kind finds, which
 // is how holds and notes are read.
 func readHoldsSum(ctx context.Context, q querier) ([]byte, error) {
-	rows, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM trail WHERE kind IN ('"+kindHold+"', '"+kindNote+"', '"+kindLift+"') ORDER BY seq")
+	rows, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE kind IN ('"+kindHold+"', '"+kindNote+"', '"+kindLift+"') ORDER BY seq")
 	var sum []byte
 	for _, r := range rows {
 		sum = r.digest(sum)

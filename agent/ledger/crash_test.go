@@ -57,7 +57,7 @@ func TestKilledWriter(t *testing.T) {
 func assertAcknowledgedCommits(t *testing.T, l *Ledger, task string, acked map[string]int) {
 	t.Helper()
 	count := func(kind string) (n int) {
-		must(t, l.db.QueryRow("SELECT count(*) FROM trail WHERE task = ? AND kind = ?", task, kind).Scan(&n))
+		must(t, l.db.QueryRow("SELECT count(*) FROM audit_log WHERE task = ? AND kind = ?", task, kind).Scan(&n))
 		return n
 	}
 	intents, outcomes := count(kindIntent), count(kindOutcome)

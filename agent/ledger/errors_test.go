@@ -101,7 +101,7 @@ func TestDatabaseErrors(t *testing.T) {
 			execSQL(t, dir, "PRAGMA user_version = 99")
 			_, err := OpenReadOnly(ctx, dir, Options{})
 			newer := new(sqlite.VersionError)
-			if !errors.As(err, &newer) || newer.Found != 99 || newer.Supported < 2 {
+			if !errors.As(err, &newer) || newer.Found != 99 {
 				t.Errorf("OpenReadOnly returned %v, want a version error", err)
 			}
 			_, err = Open(ctx, dir, Options{})
@@ -109,11 +109,11 @@ func TestDatabaseErrors(t *testing.T) {
 		}, nil, "use the newer mqhk"},
 		{"schema before the first supported version", func(t *testing.T) error {
 			dir := createLedger(t)
-			execSQL(t, dir, "PRAGMA user_version = 5")
+			execSQL(t, dir, "PRAGMA user_version = 6")
 			_, err := Open(ctx, dir, Options{})
 			_, readErr := OpenReadOnly(ctx, dir, Options{})
-			if older := new(sqlite.VersionError); !errors.As(readErr, &older) || older.Found != 5 {
-				t.Errorf("OpenReadOnly after Open returned %v, want an error for version 5", readErr)
+			if older := new(sqlite.VersionError); !errors.As(readErr, &older) || older.Found != 6 {
+				t.Errorf("OpenReadOnly after Open returned %v, want an error for version 6", readErr)
 			}
 			return err
 		}, nil, "use an empty state directory"},

@@ -147,7 +147,7 @@ func (l *Ledger) checkHead(ctx context.Context, q querier, tip chainTip, recorde
 			Detail: fmt.Sprintf("the latest rows are missing: the audit log had %d rows and now has %d", recorded.Rows, tip.Seq)}
 	}
 	var sum []byte
-	if err := q.QueryRowContext(ctx, "SELECT sum FROM trail WHERE seq = ?", recorded.Rows).Scan(&sum); err != nil {
+	if err := q.QueryRowContext(ctx, "SELECT sum FROM audit_log WHERE seq = ?", recorded.Rows).Scan(&sum); err != nil {
 		return fmt.Errorf("reading row %d of the audit log: %w", recorded.Rows, sqlite.Classify(err))
 	}
 	if hex.EncodeToString(sum) != recorded.Sum {

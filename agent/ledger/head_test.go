@@ -147,8 +147,8 @@ func TestDamagedHeadFile(t *testing.T) {
 	t.Run("names an earlier row", func(t *testing.T) {
 		l, dir := populatedLedger(t)
 		var sum []byte
-		// The table "trail" is the audit log. Read the hash of its row 7.
-		must(t, l.db.QueryRow("SELECT sum FROM trail WHERE seq = 7").Scan(&sum))
+		// Read the hash of its row 7.
+		must(t, l.db.QueryRow("SELECT sum FROM audit_log WHERE seq = 7").Scan(&sum))
 		must(t, os.WriteFile(filepath.Join(dir, headName()), fmt.Appendf(nil, "%s\n7 %x\n", headMagic, sum), 0o600))
 		if _, err := l.Verify(ctx); err != nil {
 			t.Error(err)

@@ -45,15 +45,15 @@ type Agent struct {
 func (l *Ledger) Heartbeat(ctx context.Context, a Agent) error {
 	err := l.update(ctx, "recording the agent's heartbeat", func(w *writeTx) error {
 		now := toNanos(w.leaseNow)
-		_, err := w.exec(`INSERT INTO agent (id, host, pid, version, state, started, seen, config_error) VALUES (?, ?, ?, ?, ?, ?, ?, ?)
-			ON CONFLICT (id) DO UPDATE SET state = excluded.state, seen = excluded.seen, config_error = excluded.config_error`,
+		_, err := w.exec(`INSERT INTO agent (id, host, pid, version, state, started, last_seen, config_error) VALUES (?, ?, ?, ?, ?, ?, ?, ?)
+			ON CONFLICT (id) DO UPDATE SET state = excluded.state, last_seen = excluded.last_seen, config_error = excluded.config_error`,
 			a.ID, a.Host, a.PID, a.Version, a.State, now, now, a.ConfigError)
 		if err != nil {
 			return err
 		}
 		// Forget old agents, and those that ended on this host before this one started.
-		_, err = w.exec(`DELETE FROM agent WHERE seen < ?
-			OR host = ? AND id <> ? AND (state = ? OR seen < ?) AND seen <= (SELECT started FROM agent WHERE id = ?)`,
+		_, err = w.exec(`DELETE FROM agent WHERE last_seen < ?
+			OR host = ? AND id <> ? AND (state = ? OR last_seen < ?) AND last_seen <= (SELECT started FROM agent WHERE id = ?)`,
 			now-int64(agentRetention), a.Host, a.ID, AgentStopped, now-int64(heartbeatTimeout), a.ID)
 		return err
 	})
@@ -82,8 +82,8 @@ func (l *Ledger) Agents(ctx context.Context) ([]Agent, error) {
 		}
 		return a, err
 	}
-	agents, err := queryAll(ctx, l.db, scan, `SELECT id, host, pid, version, state, started, seen, config_error FROM agent
-		WHERE seen >= ? ORDER BY host, started, id`, toNanos(now.Add(-agentRetention)))
+	agents, err := queryAll(ctx, l.db, scan, `SELECT id, host, pid, version, state, started, last_seen, config_error FROM agent
+		WHERE last_seen >= ? ORDER BY host, started, id`, toNanos(now.Add(-agentRetention)))
 	if err != nil {
 		return nil, fmt.Errorf("reading the agents: %w", err)
 	}

@@ -15,11 +15,6 @@ import (
 
 // Summary describes a run without its full record. It is read from the SQL tables run and
 // run_target, which index the audit log; see runRow and targetRow.
-//
-// In the queries in this file, run.begun and run.ended are not times but the numbers of
-// the audit log rows that record the run's start and finish; ended is 0 for an unfinished
-// run. In run_target, "good" means succeeded, and "place" is the target's index in the
-// record.
 type Summary struct {
 	ID, Mode          string
 	DryRun            bool
@@ -59,7 +54,7 @@ func (f Filter) whereClause() (string, []any) {
 	// With IN, the database starts from the index on the target instead of reading every run.
 	addIf(f.Target != "", "r.id IN (SELECT run FROM run_target WHERE target = ? AND (task = ? OR ? = ''))", f.Target, f.Task, f.Task)
 	addIf(f.Target == "" && f.Task != "", "EXISTS (SELECT 1 FROM run_target t WHERE t.run = r.id AND t.task = ?)", f.Task)
-	addIf(f.Before != "", "r.begun < (SELECT begun FROM run WHERE id = ?)", f.Before)
+	addIf(f.Before != "", "r.begin_seq < (SELECT begin_seq FROM run WHERE id = ?)", f.Before)
 	addIf(f.Outcome != "", "r.outcome = ?", f.Outcome)
 	addIf(!f.Since.IsZero(), "r.started >= ?", toNanos(f.Since))
 	addIf(!f.Until.IsZero(), "r.started < ?", toNanos(f.Until))
@@ -69,7 +64,7 @@ func (f Filter) whereClause() (string, []any) {
 // Runs returns the runs that match filter, most recently started first.
 func (l *Ledger) Runs(ctx context.Context, filter Filter) ([]Summary, error) {
 	where, args := filter.whereClause()
-	query := "SELECT " + runColumns + " FROM run r WHERE " + where + " ORDER BY r.begun DESC"
+	query := "SELECT " + runColumns + " FROM run r WHERE " + where + " ORDER BY r.begin_seq DESC"
 	if filter.Limit > 0 {
 		query += fmt.Sprintf(" LIMIT %d", filter.Limit)
 	}
@@ -98,12 +93,12 @@ func (l *Ledger) TaskRunIDs(ctx context.Context, target, policy, task string, li
 // That run may be a dry run. It returns ErrNoRun if there is none.
 func (l *Ledger) LastSuccessful(ctx context.Context, target, task string) (Summary, error) {
 	runs, err := l.querySummaries(ctx, "SELECT "+runColumns+` FROM run r JOIN run_target t ON t.run = r.id
-		WHERE t.target = ? AND t.task = ? AND t.good AND r.ended <> 0 ORDER BY r.begun DESC LIMIT 1`, target, task)
+		WHERE t.target = ? AND t.task = ? AND t.succeeded AND r.finish_seq <> 0 ORDER BY r.begin_seq DESC LIMIT 1`, target, task)
 	if err == nil && len(runs) == 0 {
 		err = ErrNoRun
 	}
 	if err != nil {
-		return Summary{}, fmt.Errorf("reading the last good run of %s on %s: %w", task, target, err)
+		return Summary{}, fmt.Errorf("reading the last successful run of %s on %s: %w", task, target, err)
 	}
 	return runs[0], nil
 }
@@ -113,7 +108,7 @@ func (l *Ledger) LastSuccessful(ctx context.Context, target, task string) (Summa
 func (l *Ledger) HasObserved(ctx context.Context, target string) (bool, error) {
 	var observed bool
 	err := l.db.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM run_target t JOIN run r ON r.id = t.run
-		WHERE t.target = ? AND t.observed <> 0 AND r.ended <> 0)`, target).Scan(&observed)
+		WHERE t.target = ? AND t.observed <> 0 AND r.finish_seq <> 0)`, target).Scan(&observed)
 	if err != nil {
 		return false, fmt.Errorf("looking up target %s: %w", target, sqlite.Classify(err))
 	}
@@ -133,9 +128,9 @@ func (l *Ledger) HasRun(ctx context.Context, id string) (bool, error) {
 // record passed to [Ledger.BeginRun].
 func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	var body []byte
-	// The record is in the run's last audit log ("trail") row: the finish row if there is
+	// The record is in the run's last audit log row: the finish row if there is
 	// one, otherwise the begin row.
-	err := l.db.QueryRowContext(ctx, "SELECT t.body FROM run r JOIN trail t ON t.seq = CASE r.ended WHEN 0 THEN r.begun ELSE r.ended END WHERE r.id = ?", id).Scan(&body)
+	err := l.db.QueryRowContext(ctx, "SELECT t.body FROM run r JOIN audit_log t ON t.seq = CASE r.finish_seq WHEN 0 THEN r.begin_seq ELSE r.finish_seq END WHERE r.id = ?", id).Scan(&body)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = ErrNoRun
 	}
@@ -162,7 +157,7 @@ func (l *Ledger) querySummaries(ctx context.Context, query string, args ...any) 
 			ID: r.id, Mode: r.mode, DryRun: r.dryRun, Started: fromNanos(r.started), Finished: fromNanos(r.finished),
 			Outcome: r.outcome, Host: r.host,
 		}
-		summaries[i].Targets, err = queryAll(ctx, l.db, scanTargetSummary, "SELECT "+targetColumns+" FROM run_target t WHERE t.run = ? ORDER BY t.place", r.id)
+		summaries[i].Targets, err = queryAll(ctx, l.db, scanTargetSummary, "SELECT "+targetColumns+" FROM run_target t WHERE t.run = ? ORDER BY t.position", r.id)
 		if err != nil {
 			return nil, err
 		}

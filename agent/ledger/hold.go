@@ -84,7 +84,7 @@ func (h Hold) validate() error {
 
 // HoldTarget returns the target of a hold, whether it is active or not.
 func (l *Ledger) HoldTarget(ctx context.Context, id int64) (target string, err error) {
-	err = l.db.QueryRowContext(ctx, "SELECT target FROM trail WHERE seq = ?", id).Scan(&target)
+	err = l.db.QueryRowContext(ctx, "SELECT target FROM audit_log WHERE seq = ?", id).Scan(&target)
 	return target, err
 }
 
@@ -96,7 +96,7 @@ func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
 		return fmt.Errorf("%s: %w", op, err)
 	}
 	err := l.update(ctx, op, func(w *writeTx) error {
-		found, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq = ? AND "+activeHoldSQL, id)
+		found, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE seq = ? AND "+activeHoldSQL, id)
 		switch {
 		case err != nil:
 			return err
@@ -161,9 +161,8 @@ func (w *writeTx) lift(target string, id int64, body liftBody) error {
 	return err
 }
 
-// activeHoldSQL is an SQL condition that selects the active holds in the audit log (table
-// "trail"): those to which no lift row refers in its column "about".
-const activeHoldSQL = "kind = '" + kindHold + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
+// activeHoldSQL selects the holds to which no lift row refers.
+const activeHoldSQL = "kind = '" + kindHold + "' AND NOT EXISTS (SELECT 1 FROM audit_log o WHERE o.kind = '" + kindLift + "' AND o.ref_seq = audit_log.seq)"
 
 // Holds returns the target's holds that have not been lifted, oldest first. It includes
 // expired holds, because the ledger does not know the time of a simulated target; see

@@ -101,7 +101,7 @@ func readLocalEntries(ctx context.Context, dir string, forImport bool) (entries 
 	if intents > 0 {
 		return nil, fmt.Errorf("it has unfinished actions (%d)", intents)
 	}
-	return queryAll(ctx, db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE "+condition+" ORDER BY seq")
+	return queryAll(ctx, db, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE "+condition+" ORDER BY seq")
 }
 
 // missingEntries removes from entries those that the audit log has. That includes holds and
@@ -113,6 +113,6 @@ func missingEntries(ctx context.Context, q querier, entries []row) ([]row, error
 		r, err := scanRow(rows)
 		present[key(r)] = true
 		return err
-	}, "SELECT "+rowColumns+" FROM trail WHERE kind IN ('"+kindHold+"', '"+kindNote+"')")
+	}, "SELECT "+rowColumns+" FROM audit_log WHERE kind IN ('"+kindHold+"', '"+kindNote+"')")
 	return slices.DeleteFunc(entries, func(r row) bool { return present[key(r)] }), err
 }

@@ -187,10 +187,10 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 	return list, nil
 }
 
-// readIntent reads an intent row from the audit log, which is the table "trail".
+// readIntent reads an intent row from the audit log.
 func (l *Ledger) readIntent(ctx context.Context, seq int64) (row, intentBody, error) {
 	var intent intentBody
-	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq = ? AND kind = ?", seq, kindIntent)
+	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE seq = ? AND kind = ?", seq, kindIntent)
 	switch {
 	case err != nil:
 		return row{}, intent, err

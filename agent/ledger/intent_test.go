@@ -225,14 +225,14 @@ func TestStoredFormat(t *testing.T) {
 	note, err := l.AddNote(ctx, Note{Target: "ORDERS", Kind: Saved, Library: "QMORDERS", Segment: "AMQA000007", Text: "BRMS nightly", By: "job"})
 	must(t, err)
 	must(t, l.Accept(ctx, "operator", "moved"))
-	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq > 1 ORDER BY seq")
+	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE seq > 1 ORDER BY seq")
 	must(t, err)
 	var text strings.Builder
 	for _, r := range found {
 		// The row that Accept writes ends in "was", the old content of the ledger's head
 		// file. Cut it off, because it differs in each ledger.
 		body, _, _ := strings.Cut(string(r.Body), `,"was"`)
-		fmt.Fprintf(&text, "%d %s %s target=%s task=%s run=%s about=%d %s\n", r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, body)
+		fmt.Fprintf(&text, "%d %s %s target=%s task=%s run=%s ref_seq=%d %s\n", r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, body)
 	}
 	assertGolden(t, "stored.txt", strings.NewReplacer(hold.Key, "RANDOM", note.Key, "RANDOM").Replace(text.String()))
 }

@@ -25,9 +25,9 @@ func (l *Ledger) LastSeq(ctx context.Context) (int64, error) {
 // are the last runs in each mode that succeeded, that did not succeed, and that could not
 // observe the target.
 func (l *Ledger) LatestRuns(ctx context.Context, upTo int64) ([]int64, error) {
-	return l.querySeqs(ctx, `SELECT DISTINCT max(r.ended) FROM run r JOIN run_target t ON t.run = r.id
-		WHERE r.ended <> 0 AND r.ended <= ? AND r.mode IN ('plan', 'apply', 'verify', 'prune')
-		GROUP BY t.target, t.policy, t.task, r.mode, r.dry, t.good, t.observed <> 0 ORDER BY 1`, upTo)
+	return l.querySeqs(ctx, `SELECT DISTINCT max(r.finish_seq) FROM run r JOIN run_target t ON t.run = r.id
+		WHERE r.finish_seq <> 0 AND r.finish_seq <= ? AND r.mode IN ('plan', 'apply', 'verify', 'prune')
+		GROUP BY t.target, t.policy, t.task, r.mode, r.dry_run, t.succeeded, t.observed <> 0 ORDER BY 1`, upTo)
 }
 
 // RunsBetween returns, in ascending order, the sequence numbers of the runs that finished
@@ -35,7 +35,7 @@ func (l *Ledger) LatestRuns(ctx context.Context, upTo int64) ([]int64, error) {
 func (l *Ledger) RunsBetween(ctx context.Context, after, upTo int64) ([]int64, error) {
 	// The concatenation keeps SQLite from using the index on kind, which would read an
 	// entry for every run in the ledger.
-	return l.querySeqs(ctx, "SELECT seq FROM trail WHERE seq > ? AND seq <= ? AND kind || '' = '"+kindFinish+"' ORDER BY seq", after, upTo)
+	return l.querySeqs(ctx, "SELECT seq FROM audit_log WHERE seq > ? AND seq <= ? AND kind || '' = '"+kindFinish+"' ORDER BY seq", after, upTo)
 }
 
 func (l *Ledger) querySeqs(ctx context.Context, query string, args ...any) ([]int64, error) {
@@ -53,7 +53,7 @@ func (l *Ledger) querySeqs(ctx context.Context, query string, args ...any) ([]in
 // that row is missing or does not hold a valid record; [Ledger.Verify] reports such damage.
 func (l *Ledger) RunAt(ctx context.Context, seq int64) (record.Record, error) {
 	var body []byte
-	err := l.db.QueryRowContext(ctx, "SELECT body FROM trail WHERE seq = ?", seq).Scan(&body)
+	err := l.db.QueryRowContext(ctx, "SELECT body FROM audit_log WHERE seq = ?", seq).Scan(&body)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return record.Record{}, fmt.Errorf("reading audit log row %d: %w", seq, sqlite.Classify(err))
 	}

@@ -152,8 +152,7 @@ func (lease *Lease) Abandon(ctx context.Context, outcome string) error {
 	return lease.end(ctx, outcome, false /* completed */)
 }
 
-// end implements Release (completed is true) and Abandon (completed is false). The
-// state of a scheduled run is stored in the SQL table "firing".
+// end implements Release (completed is true) and Abandon (completed is false).
 func (lease *Lease) end(ctx context.Context, outcome string, completed bool) error {
 	if err := validateField("outcome", outcome, requiredField); err != nil {
 		return err
@@ -167,7 +166,7 @@ func (lease *Lease) end(ctx context.Context, outcome string, completed bool) err
 			return err
 		}
 		if completed {
-			if _, err := w.exec("UPDATE firing SET state = ?, outcome = ? WHERE target = ? AND task = ? AND key = ?",
+			if _, err := w.exec("UPDATE scheduled_run SET state = ?, outcome = ? WHERE target = ? AND task = ? AND key = ?",
 				StateDone, outcome, run.Target, run.Task, run.Key); err != nil {
 				return err
 			}
@@ -183,7 +182,7 @@ type releaseBody struct {
 	Key       string `json:"key,omitempty"`
 	Epoch     int64  `json:"epoch"`
 	Outcome   string `json:"outcome"`
-	Abandoned bool   `json:"again,omitempty"`
+	Abandoned bool   `json:"abandoned,omitempty"`
 }
 
 // ExpiredLease is a lease that was neither released nor taken over, usually because its

@@ -1,6 +1,6 @@
 // Package ledger durably records what mqhk intended, did and observed.
 //
-// Its core is an append-only audit log (SQL table "trail") of runs, actions, holds, notes
+// Its core is an append-only audit log of runs, actions, holds, notes
 // and saved plans. Each row carries a hash that covers the previous row. The latest hash
 // is also written to a separate file, the head file, so that the removal of rows from the
 // end is detected. Index tables are derived from the audit log, and [Ledger.Verify]
@@ -109,7 +109,7 @@ func newLedger(db *sql.DB, dir string, options Options) *Ledger {
 	return l
 }
 
-// Open opens the ledger in dir and migrates it to the current schema. If necessary it
+// Open opens the ledger in dir. If necessary it
 // creates dir with mode 0700 and the files with mode 0600. It rejects a directory
 // that belongs to or is writable by another user.
 func Open(ctx context.Context, dir string, options Options) (*Ledger, error) {
@@ -154,8 +154,8 @@ func (l *Ledger) startAuditLog(ctx context.Context) error {
 }
 
 // OpenReadOnly opens the ledger in dir for reading; other processes may write to it
-// meanwhile. It returns ErrNotExist if there is no ledger, and does not migrate an
-// older one. Methods that write return ErrReadOnly.
+// meanwhile. It returns ErrNotExist if there is no ledger.
+// Methods that write return ErrReadOnly.
 func OpenReadOnly(ctx context.Context, dir string, options Options) (*Ledger, error) {
 	l, err := openReadOnly(ctx, dir, options)
 	if err != nil {

@@ -115,7 +115,7 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 		}
 	}
 	err := l.update(ctx, op, func(w *writeTx) error {
-		found, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq = ? AND target = ? AND "+activeNoteSQL, id, target)
+		found, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE seq = ? AND target = ? AND "+activeNoteSQL, id, target)
 		switch {
 		case err != nil:
 			return err
@@ -130,10 +130,8 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 	return l.updateHead(ctx)
 }
 
-// activeNoteSQL is an SQL condition that selects the active notes in the audit log (table
-// "trail"). Rows are never changed, so a note is ended ("lifted", like a hold) by a later
-// row of kind kindLift, whose column "about" holds the note's sequence number.
-const activeNoteSQL = "kind = '" + kindNote + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
+// activeNoteSQL selects the notes to which no lift row refers.
+const activeNoteSQL = "kind = '" + kindNote + "' AND NOT EXISTS (SELECT 1 FROM audit_log o WHERE o.kind = '" + kindLift + "' AND o.ref_seq = audit_log.seq)"
 
 // Notes returns the target's active notes, oldest first.
 func (l *Ledger) Notes(ctx context.Context, target string) ([]Note, error) {
@@ -146,7 +144,7 @@ func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
 	if err != nil {
 		return nil, err
 	}
-	endRows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND kind = '"+kindLift+"'", target)
+	endRows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE target = ? AND kind = '"+kindLift+"'", target)
 	if err != nil {
 		return nil, fmt.Errorf("reading the ended notes of %s: %w", target, err)
 	}

@@ -82,7 +82,7 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 	return l.update(ctx, op, func(w *writeTx) error {
 		if obs.Reverted { // the new points must sort last, although the target's clock may have gone back too
 			var latest int64
-			if err := w.tx.QueryRowContext(w.ctx, "SELECT coalesce(max(at), 0) FROM point WHERE target = ?", obs.Target).Scan(&latest); err != nil {
+			if err := w.tx.QueryRowContext(w.ctx, "SELECT coalesce(max(at), 0) FROM recovery_point WHERE target = ?", obs.Target).Scan(&latest); err != nil {
 				return err
 			}
 			obs.At = fromNanos(max(toNanos(obs.At), latest))
@@ -101,18 +101,18 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 	})
 }
 
-// recordUnneeded replaces the target's rows in the unneeded table, which lists the
+// recordUnneeded replaces the target's rows in the table unneeded_segment, which lists the
 // segments that no recovery requires. It preserves the time at which each segment was
 // first listed.
 func (w *writeTx) recordUnneeded(obs Observation) error {
-	const deleteAll = "DELETE FROM unneeded WHERE target = ?"
+	const deleteAll = "DELETE FROM unneeded_segment WHERE target = ?"
 	if !slices.ContainsFunc(obs.Segments, func(s ObservedSegment) bool { return !s.Needed }) {
 		_, err := w.exec(deleteAll, obs.Target) // there is no time to preserve
 		return err
 	}
 	type segmentKey struct{ library, segment, opened string }
 	since := map[segmentKey]int64{}
-	rows, err := w.tx.QueryContext(w.ctx, "SELECT library, segment, opened, at FROM unneeded WHERE target = ?", obs.Target)
+	rows, err := w.tx.QueryContext(w.ctx, "SELECT library, segment, opened, at FROM unneeded_segment WHERE target = ?", obs.Target)
 	if err != nil {
 		return err
 	}
@@ -149,17 +149,17 @@ func (w *writeTx) recordUnneeded(obs Observation) error {
 		}
 		added = append(added, kept...)
 	}
-	return w.insertAll("INSERT INTO unneeded (target, library, segment, opened, at) VALUES %s ON CONFLICT DO NOTHING", added)
+	return w.insertAll("INSERT INTO unneeded_segment (target, library, segment, opened, at) VALUES %s ON CONFLICT DO NOTHING", added)
 }
 
-// recordPoint adds a recovery point to the point table, unless the latest row of its kind
+// recordPoint adds a recovery point to the table recovery_point, unless the latest row of its kind
 // has the same position.
 func (w *writeTx) recordPoint(obs Observation, p ObservedPoint) error {
 	if !isTracked(p.Kind) {
 		return nil
 	}
-	_, err := w.exec(`INSERT INTO point (target, kind, at, library, segment, position, lineage) SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7
-		WHERE NOT EXISTS (SELECT 1 FROM point p WHERE p.id = (SELECT max(id) FROM point WHERE target = ?1 AND kind = ?2)
+	_, err := w.exec(`INSERT INTO recovery_point (target, kind, at, library, segment, position, lineage) SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7
+		WHERE NOT EXISTS (SELECT 1 FROM recovery_point p WHERE p.id = (SELECT max(id) FROM recovery_point WHERE target = ?1 AND kind = ?2)
 			AND p.library = ?4 AND p.segment = ?5 AND p.position = ?6 AND p.lineage = ?7)`,
 		obs.Target, p.Kind.String(), toNanos(obs.At), p.Library, p.Segment, p.Position, obs.Lineage)
 	return err

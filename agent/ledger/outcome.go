@@ -19,8 +19,7 @@ import (
 // left open, for example because it crashed.
 //
 // A [Lease] is a run's time-limited lock on a target and task; its sequence number is
-// called its epoch. The audit log is the table trail, and the table open_intent is an
-// index of the open intents in it.
+// called its epoch. The table open_intent is an index of the open intents.
 
 // outcomeBody is the body of the audit log row that records outcomes.
 type outcomeBody struct {
@@ -216,13 +215,13 @@ func (w *writeTx) indexOutcomes(outcomes []outcome) error {
 // ArchivedTargets returns the labels and queue manager names of the targets that have had a
 // segment archived to the store. A non-empty label limits the search to that target.
 func (l *Ledger) ArchivedTargets(ctx context.Context, store, label string) ([]mq.Target, error) {
-	const from = " FROM trail WHERE kind = '" + kindOutcome + "' AND instr(body, ?) > 0"
+	const from = " FROM audit_log WHERE kind = '" + kindOutcome + "' AND instr(body, ?) > 0"
 	selected := "SELECT max(seq)" + from + " GROUP BY target"
 	args := []any{[]byte(`"store":"` + store + `"`)} // the field outcome.Store
 	if label != "" {
 		selected, args = "SELECT seq"+from+" AND target = ? LIMIT 1", append(args, label)
 	}
-	rows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq IN ("+selected+")", args...)
+	rows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE seq IN ("+selected+")", args...)
 	if err != nil {
 		return nil, err
 	}

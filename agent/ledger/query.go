@@ -134,8 +134,8 @@ func (s Sidecar) AddToHistory(body []byte) (mq.Response, error) {
 }
 
 // historyLines returns CSV rows, oldest first, with two kinds of earlier observation: the
-// segments that runs found to be no longer needed for recovery (table "unneeded"), and
-// the latest maxPositions positions of each recovery point (table "point").
+// segments that runs found to be no longer needed for recovery (table unneeded_segment), and
+// the latest maxPositions positions of each recovery point (table recovery_point).
 func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, error) {
 	scan := func(rows *sql.Rows) ([]string, error) {
 		var at int64
@@ -145,9 +145,9 @@ func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, e
 		return line, err
 	}
 	return queryAll(ctx, l.db, scan, `SELECT at, kind, library, segment, position, lineage FROM (
-			SELECT at, 'unneeded' AS kind, library, segment, '' AS position, '' AS lineage, 0 AS id FROM unneeded WHERE target = ?1
+			SELECT at, 'unneeded' AS kind, library, segment, '' AS position, '' AS lineage, 0 AS id FROM unneeded_segment WHERE target = ?1
 			UNION ALL
-			SELECT at, kind, library, segment, position, lineage, id FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY id DESC) AS newest FROM point WHERE target = ?1) AS points
+			SELECT at, kind, library, segment, position, lineage, id FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY id DESC) AS newest FROM recovery_point WHERE target = ?1) AS points
 			WHERE newest <= ?2
 		) AS history ORDER BY at, id, library, segment`, target, maxPositions)
 }

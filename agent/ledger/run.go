@@ -23,8 +23,7 @@ const Unfinished = "unfinished"
 
 // runRow is a row of the run table. The ledger's audit log (see appendRow) holds the full
 // record of a run twice: in a begin row and in a finish row. The tables run and
-// run_target are indexes for finding those rows. The columns "begun" and "ended" hold
-// beginSeq and finishSeq.
+// run_target are indexes for finding those rows.
 type runRow struct {
 	id                  string
 	beginSeq, finishSeq int64 // sequence numbers of audit log rows; finishSeq is 0 if unfinished
@@ -42,14 +41,13 @@ func (r runRow) unfinished(beginSeq int64) runRow {
 }
 
 // targetRow is a row of the run_target table, which summarizes one task of a run on one
-// target. The table also has a column "place", the index of the target in the run's
+// target. The table also has a column "position", the index of the target in the run's
 // record.
 type targetRow struct {
 	target, task, policy string
 	observed             int64 // Unix nanoseconds; 0 if nothing was observed
-	// succeeded is stored in the column "good"; see record.Target.Succeeded.
-	succeeded bool
-	totals    string // JSON
+	succeeded            bool
+	totals               string // JSON
 }
 
 // BeginRun records the start of a run. The record must have a schema, a run ID and a
@@ -184,8 +182,8 @@ func (w *writeTx) findRun(id string) (runRow, error) {
 
 // indexRun inserts or replaces a run and its targets in the index tables.
 func (w *writeTx) indexRun(r runRow, targets []targetRow) error {
-	_, err := w.exec(`INSERT INTO run (id, begun, ended, mode, dry, started, finished, outcome, host) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
-		ON CONFLICT (id) DO UPDATE SET begun = excluded.begun, ended = excluded.ended, mode = excluded.mode, dry = excluded.dry,
+	_, err := w.exec(`INSERT INTO run (id, begin_seq, finish_seq, mode, dry_run, started, finished, outcome, host) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+		ON CONFLICT (id) DO UPDATE SET begin_seq = excluded.begin_seq, finish_seq = excluded.finish_seq, mode = excluded.mode, dry_run = excluded.dry_run,
 			started = excluded.started, finished = excluded.finished, outcome = excluded.outcome, host = excluded.host`,
 		r.id, r.beginSeq, r.finishSeq, r.mode, r.dryRun, r.started, r.finished, r.outcome, r.host)
 	if err != nil {
@@ -198,12 +196,12 @@ func (w *writeTx) indexRun(r runRow, targets []targetRow) error {
 	for i, t := range targets {
 		rows[i] = []any{r.id, i, t.target, t.task, t.policy, t.observed, t.succeeded, t.totals}
 	}
-	return w.insertAll("INSERT INTO run_target (run, place, target, task, policy, observed, good, totals) VALUES %s", rows)
+	return w.insertAll("INSERT INTO run_target (run, position, target, task, policy, observed, succeeded, totals) VALUES %s", rows)
 }
 
 const (
-	runColumns    = "r.id, r.begun, r.ended, r.mode, r.dry, r.started, r.finished, r.outcome, r.host"
-	targetColumns = "t.target, t.task, t.policy, t.observed, t.good, t.totals"
+	runColumns    = "r.id, r.begin_seq, r.finish_seq, r.mode, r.dry_run, r.started, r.finished, r.outcome, r.host"
+	targetColumns = "t.target, t.task, t.policy, t.observed, t.succeeded, t.totals"
 )
 
 func scanRun(rows *sql.Rows) (runRow, error) {

@@ -16,7 +16,7 @@ var (
 	ErrPlanConsumed = errors.New("this plan has already been used; a saved plan can run only once")
 )
 
-// SavePlan stores a plan in the audit log (SQL table "trail"), so that it can be reviewed
+// SavePlan stores a plan in the audit log, so that it can be reviewed
 // and run later. The plan's ID is stored in the column "run". SavePlan returns
 // ErrPlanExists if the ID has been used before.
 func (l *Ledger) SavePlan(ctx context.Context, id string, plan []byte) error {
@@ -57,9 +57,7 @@ func (l *Ledger) ConsumePlan(ctx context.Context, id, by string) ([]byte, error)
 		if err != nil {
 			return err
 		}
-		// The column "about" is row.RefSeq: a row that marks a plan as used refers to the
-		// row that saved it.
-		uses, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM trail WHERE about = ? AND kind = ?", saved.Seq, kindConsumePlan)
+		uses, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE ref_seq = ? AND kind = ?", saved.Seq, kindConsumePlan)
 		if err != nil {
 			return err
 		}
@@ -81,7 +79,7 @@ func (l *Ledger) ConsumePlan(ctx context.Context, id, by string) ([]byte, error)
 // PlanConsumed reports whether a saved plan has been used.
 func (l *Ledger) PlanConsumed(ctx context.Context, id string) (bool, error) {
 	var consumed bool
-	err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM trail WHERE run = ? AND kind = '"+kindConsumePlan+"')", id).Scan(&consumed)
+	err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM audit_log WHERE run = ? AND kind = '"+kindConsumePlan+"')", id).Scan(&consumed)
 	if err != nil {
 		return false, fmt.Errorf("checking whether plan %s has been used: %w", id, sqlite.Classify(err))
 	}
@@ -105,7 +103,7 @@ func consumedError(r row) error {
 
 // findPlan returns the row of a saved plan, or ErrNoPlan.
 func (w *writeTx) findPlan(id string) (row, error) {
-	found, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM trail WHERE run = ? AND kind = '"+kindSavePlan+"'", id)
+	found, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE run = ? AND kind = '"+kindSavePlan+"'", id)
 	if err != nil {
 		return row{}, err
 	}

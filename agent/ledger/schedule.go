@@ -15,8 +15,7 @@ import (
 var ErrAlreadyRun = errors.New("this scheduled run has already completed")
 
 // ScheduledRun identifies one execution of a task on a target. It also describes a manual
-// run, which has no Key. The state of a run with a Key is stored in the SQL table
-// "firing", an older name for a scheduled run.
+// run, which has no Key.
 type ScheduledRun struct {
 	Target string
 	Task   string        // unique name of the task
@@ -67,7 +66,7 @@ func (l *Ledger) Claim(ctx context.Context, run ScheduledRun) (*Lease, error) {
 			return err
 		}
 		_, err := w.appendJSON(row{Kind: kindClaim, Target: run.Target, Task: run.Task, Run: run.Run}, claimBody{
-			Policy: run.Policy, Key: run.Key, By: run.Holder, Epoch: lease.epoch, Until: lease.until.UTC().Format(time.RFC3339Nano),
+			Policy: run.Policy, Key: run.Key, Holder: run.Holder, Epoch: lease.epoch, Until: lease.until.UTC().Format(time.RFC3339Nano),
 		})
 		return err
 	})
@@ -81,7 +80,7 @@ func (l *Ledger) Claim(ctx context.Context, run ScheduledRun) (*Lease, error) {
 type claimBody struct {
 	Policy string `json:"policy,omitempty"`
 	Key    string `json:"key,omitempty"`
-	By     string `json:"by"`
+	Holder string `json:"holder"`
 	Epoch  int64  `json:"epoch"`
 	Until  string `json:"until"`
 }
@@ -95,7 +94,7 @@ func (w *writeTx) startAttempt(run ScheduledRun) error {
 	}
 	var state, outcome string
 	var attempts int
-	err := w.tx.QueryRowContext(w.ctx, "SELECT state, outcome, attempts FROM firing WHERE target = ? AND task = ? AND key = ?",
+	err := w.tx.QueryRowContext(w.ctx, "SELECT state, outcome, attempts FROM scheduled_run WHERE target = ? AND task = ? AND key = ?",
 		run.Target, run.Task, run.Key).Scan(&state, &outcome, &attempts)
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
@@ -103,7 +102,7 @@ func (w *writeTx) startAttempt(run ScheduledRun) error {
 	case state == StateDone:
 		return fmt.Errorf("%w: %s: %s", ErrAlreadyRun, run.Key, outcome)
 	}
-	_, err = w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, ?, ?, '')
+	_, err = w.exec(`INSERT INTO scheduled_run (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, ?, ?, '')
 		ON CONFLICT (target, task, key) DO UPDATE SET policy = excluded.policy, at = excluded.at, attempts = excluded.attempts, state = excluded.state, outcome = ''`,
 		run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), attempts+1, StateRunning)
 	return err
@@ -171,19 +170,19 @@ type ScheduledRunStatus struct {
 // recorded state, that state is left unchanged, because several agents may detect the
 // same missed run.
 func (l *Ledger) RecordMissed(ctx context.Context, run ScheduledRun, reason string) error {
-	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "key": run.Key, "why": reason} {
+	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "key": run.Key, "reason": reason} {
 		if err := validateField(name, value, requiredField); err != nil {
 			return fmt.Errorf("recording a missed run of %s: %w", run, err)
 		}
 	}
 	return l.update(ctx, "recording a missed run of "+run.String(), func(w *writeTx) error {
-		added, err := w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, 0, ?, ?)
+		added, err := w.exec(`INSERT INTO scheduled_run (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, 0, ?, ?)
 			ON CONFLICT DO NOTHING`, run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), StateMissed, reason)
 		if err != nil || added == 0 {
 			return err
 		}
 		_, err = w.appendJSON(row{Kind: kindMissed, Target: run.Target, Task: run.Task},
-			map[string]string{"policy": run.Policy, "key": run.Key, "why": reason})
+			map[string]string{"policy": run.Policy, "key": run.Key, "reason": reason})
 		return err
 	})
 }
@@ -194,7 +193,7 @@ func (l *Ledger) ScheduledRunState(ctx context.Context, run ScheduledRun) (strin
 		err = rows.Scan(&state)
 		return state, err
 	}
-	states, err := queryAll(ctx, l.db, scan, "SELECT state FROM firing WHERE target = ? AND task = ? AND key = ?", run.Target, run.Task, run.Key)
+	states, err := queryAll(ctx, l.db, scan, "SELECT state FROM scheduled_run WHERE target = ? AND task = ? AND key = ?", run.Target, run.Task, run.Key)
 	if err != nil {
 		return "", fmt.Errorf("reading the state of %s: %w", run, err)
 	}
@@ -217,7 +216,7 @@ func (l *Ledger) ScheduledRuns(ctx context.Context, target, task string, limit i
 		status.At = fromNanos(at)
 		return status, err
 	}
-	list, err := queryAll(ctx, l.db, scan, `SELECT target, task, policy, key, at, attempts, state, outcome FROM firing
+	list, err := queryAll(ctx, l.db, scan, `SELECT target, task, policy, key, at, attempts, state, outcome FROM scheduled_run
 		WHERE target = ? AND task = ? ORDER BY at DESC, key DESC LIMIT ?`, target, task, limit)
 	if err != nil {
 		return nil, fmt.Errorf("reading the scheduled runs of %s on %s: %w", task, target, err)

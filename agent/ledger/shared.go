@@ -149,8 +149,8 @@ func (l *Ledger) reportMismatch(ctx context.Context, mismatch *IntegrityError) e
 // audit log was last accepted.
 func checkNoMismatch(ctx context.Context, q querier) error {
 	var report []byte
-	err := q.QueryRowContext(ctx, "SELECT body FROM trail WHERE kind = '"+kindMismatch+"' AND target = '' "+
-		"AND seq > (SELECT coalesce(max(seq), 0) FROM trail WHERE kind = '"+kindAccepted+"' AND target = '')").Scan(&report)
+	err := q.QueryRowContext(ctx, "SELECT body FROM audit_log WHERE kind = '"+kindMismatch+"' AND target = '' "+
+		"AND seq > (SELECT coalesce(max(seq), 0) FROM audit_log WHERE kind = '"+kindAccepted+"' AND target = '')").Scan(&report)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil

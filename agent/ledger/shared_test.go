@@ -64,7 +64,6 @@ func queryStrings(t *testing.T, l *Ledger, query string) []string {
 	return list
 }
 
-// A migration must be added to both backends, under the same number.
 func testSameSchema(t *testing.T, url string) {
 	local, shared := mustOpen(t, stateDir(t), Options{}), openHost(t, url)
 	want := queryStrings(t, local, `SELECT s.name || '.' || c.name FROM sqlite_schema s, pragma_table_info(s.name) c WHERE s.type = 'table'
@@ -100,7 +99,7 @@ func testReadOnlyOpen(t *testing.T, url string) {
 
 func testUnsupportedSchema(t *testing.T, url string) {
 	openHost(t, url)
-	for _, version := range []string{"5", "99"} {
+	for _, version := range []string{"6", "99"} {
 		pgtest.Exec(t, url, "UPDATE mqhk_schema_version SET version_id = "+version+" WHERE version_id > 0")
 		for _, open := range []func(context.Context, string, Options) (*Ledger, error){Open, OpenReadOnly} {
 			if _, err := open(t.Context(), stateDir(t), Options{URL: url}); !errors.As(err, new(*sqlite.VersionError)) {
@@ -181,7 +180,7 @@ func testRestoredDatabase(t *testing.T, url string) {
 	other, witness := openHost(t, url), mustOpen(t, witnessDir, Options{URL: url})
 	hold, err := witness.AddHold(ctx, Hold{Target: "ORDERS", Reason: "support case"})
 	must(t, err)
-	pgtest.Exec(t, url, fmt.Sprint("DELETE FROM trail WHERE seq >= ", hold.ID))
+	pgtest.Exec(t, url, fmt.Sprint("DELETE FROM audit_log WHERE seq >= ", hold.ID))
 	addRun(t, other, testRecord("run-1", time.Now())) // the audit log is now longer than before
 	requireIntegrityError(t, witness)
 
@@ -195,7 +194,7 @@ func testRestoredDatabase(t *testing.T, url string) {
 		must(t, err)
 	}
 
-	pgtest.Exec(t, url, "DELETE FROM trail")
+	pgtest.Exec(t, url, "DELETE FROM audit_log")
 	_, err = OpenReadOnly(ctx, witnessDir, Options{URL: url})
 	wantError(t, err, "the database is empty")
 }
@@ -282,7 +281,7 @@ func testHeartbeatRecordsHead(t *testing.T, url string) {
 	hold, err := openHost(t, url).AddHold(ctx, Hold{Target: "ORDERS", Reason: "support case"})
 	must(t, err)
 	must(t, agent.Heartbeat(ctx, Agent{ID: "a"}))
-	pgtest.Exec(t, url, fmt.Sprint("DELETE FROM trail WHERE seq >= ", hold.ID))
+	pgtest.Exec(t, url, fmt.Sprint("DELETE FROM audit_log WHERE seq >= ", hold.ID))
 	must(t, agent.Heartbeat(ctx, Agent{ID: "a"}))
 	wantError(t, requireIntegrityError(t, other), "reported: the latest rows are missing")
 }

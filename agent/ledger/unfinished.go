@@ -39,8 +39,8 @@ func (l *Ledger) RunSoFar(ctx context.Context, id string) (record.Record, error)
 
 // addIntendedActions appends the actions of the intents that a run recorded for t's task.
 func (l *Ledger) addIntendedActions(ctx context.Context, run string, t *record.Target) error {
-	rows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+` FROM trail WHERE kind = ? AND target = ? AND run = ?
-		AND seq > (SELECT begun FROM run WHERE id = ?) ORDER BY seq`, kindIntent, t.Name, run, run)
+	rows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+` FROM audit_log WHERE kind = ? AND target = ? AND run = ?
+		AND seq > (SELECT begin_seq FROM run WHERE id = ?) ORDER BY seq`, kindIntent, t.Name, run, run)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (l *Ledger) addIntendedActions(ctx context.Context, run string, t *record.T
 			return errAllFinal
 		}
 		return nil
-	}, "SELECT "+rowColumns+" FROM trail WHERE kind = ? AND target = ? AND seq > ? ORDER BY seq", kindOutcome, t.Name, rows[0].Seq)
+	}, "SELECT "+rowColumns+" FROM audit_log WHERE kind = ? AND target = ? AND seq > ? ORDER BY seq", kindOutcome, t.Name, rows[0].Seq)
 	if errors.Is(err, errAllFinal) {
 		return nil
 	}

@@ -142,7 +142,7 @@ func (l *Ledger) checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool)
 // walkChain verifies the hash chain after a checkpoint, and returns the checkpoint at its end.
 // It adds each row to indexes, unless that is nil.
 func walkChain(ctx context.Context, q querier, verified checkpoint, indexes *indexBuilder) (checkpoint, error) {
-	query, args := "SELECT "+rowColumns+" FROM trail", []any{}
+	query, args := "SELECT "+rowColumns+" FROM audit_log", []any{}
 	if verified.tip.Seq > 0 { // otherwise also read rows with an invalid number below 1
 		query, args = query+" WHERE seq > ?", append(args, verified.tip.Seq)
 	}
@@ -182,10 +182,10 @@ type indexBuilder struct {
 	intents map[int64]intentRow // open intents by ID
 }
 
-// placedTarget is a row of run_target with its column "place".
-type placedTarget struct {
+// positionedTarget is a row of run_target with its column "position".
+type positionedTarget struct {
 	targetRow
-	place int
+	position int
 }
 
 func newIndexBuilder() *indexBuilder {
@@ -210,8 +210,8 @@ func (b *indexBuilder) add(r row) error {
 			run.beginSeq, run.finishSeq = r.RefSeq, r.Seq // a finish row refers to its begin row
 		}
 		sum := maphash.Comparable(b.seed, run)
-		for place, target := range targets {
-			sum += maphash.Comparable(b.seed, placedTarget{target, place})
+		for position, target := range targets {
+			sum += maphash.Comparable(b.seed, positionedTarget{target, position})
 		}
 		b.runs[run.id] = sum
 	case kindIntent:
@@ -286,11 +286,11 @@ func (b *indexBuilder) subtractStoredRuns(ctx context.Context, q querier) error 
 	}
 	return forEachRow(ctx, q, func(rows *sql.Rows) error {
 		var id string
-		var target placedTarget
-		err := target.scan(rows, &id, &target.place)
+		var target positionedTarget
+		err := target.scan(rows, &id, &target.position)
 		b.runs[id] -= maphash.Comparable(b.seed, target)
 		return err
-	}, "SELECT "+targetColumns+", t.run, t.place FROM run_target t")
+	}, "SELECT "+targetColumns+", t.run, t.position FROM run_target t")
 }
 
 func readIntentIndex(ctx context.Context, q querier) (map[int64]intentRow, error) {

@@ -14,7 +14,7 @@ import (
 )
 
 // These tests modify the files of a ledger directly and expect [Ledger.Verify] to notice.
-// The audit log is the SQL table "trail", whose rows are chained by hashes. The head
+// The audit log is the SQL table "audit_log", whose rows are chained by hashes. The head
 // file, outside the database, holds the number of rows and the hash of the last row. The
 // tables run, run_target and open_intent are indexes that are derived from the audit log.
 // An intent is the record of an action that is about to run; it is open until its outcome
@@ -63,19 +63,19 @@ func requireIntegrityError(t *testing.T, l *Ledger) *IntegrityError {
 func TestTamperedRow(t *testing.T) {
 	const tamperedRow = 5
 	for name, statement := range map[string]string{
-		"seq":                        "UPDATE trail SET seq = 1000 WHERE seq = 5",
-		"at":                         "UPDATE trail SET at = '2020-01-01T00:00:00Z' WHERE seq = 5",
-		"kind":                       "UPDATE trail SET kind = 'note' WHERE seq = 5",
-		"target":                     "UPDATE trail SET target = 'PAYROLL' WHERE seq = 5",
-		"task":                       "UPDATE trail SET task = 'other' WHERE seq = 5",
-		"run":                        "UPDATE trail SET run = 'other' WHERE seq = 5",
-		"about":                      "UPDATE trail SET about = 1 WHERE seq = 5",
-		"body":                       "UPDATE trail SET body = (SELECT body FROM trail WHERE seq = 1) WHERE seq = 5",
-		"sum":                        "UPDATE trail SET sum = (SELECT sum FROM trail WHERE seq = 1) WHERE seq = 5",
-		"text moved between columns": "UPDATE trail SET target = '', task = target || task WHERE seq = 5",
-		"deleted":                    "DELETE FROM trail WHERE seq = 5",
-		"swapped": `CREATE TEMP TABLE s AS SELECT * FROM trail WHERE seq IN (5, 6); DELETE FROM trail WHERE seq IN (5, 6);
-			INSERT INTO trail SELECT 11 - seq, at, kind, target, task, run, about, body, sum FROM s`,
+		"seq":                        "UPDATE audit_log SET seq = 1000 WHERE seq = 5",
+		"at":                         "UPDATE audit_log SET at = '2020-01-01T00:00:00Z' WHERE seq = 5",
+		"kind":                       "UPDATE audit_log SET kind = 'note' WHERE seq = 5",
+		"target":                     "UPDATE audit_log SET target = 'PAYROLL' WHERE seq = 5",
+		"task":                       "UPDATE audit_log SET task = 'other' WHERE seq = 5",
+		"run":                        "UPDATE audit_log SET run = 'other' WHERE seq = 5",
+		"ref_seq":                    "UPDATE audit_log SET ref_seq = 1 WHERE seq = 5",
+		"body":                       "UPDATE audit_log SET body = (SELECT body FROM audit_log WHERE seq = 1) WHERE seq = 5",
+		"sum":                        "UPDATE audit_log SET sum = (SELECT sum FROM audit_log WHERE seq = 1) WHERE seq = 5",
+		"text moved between columns": "UPDATE audit_log SET target = '', task = target || task WHERE seq = 5",
+		"deleted":                    "DELETE FROM audit_log WHERE seq = 5",
+		"swapped": `CREATE TEMP TABLE s AS SELECT * FROM audit_log WHERE seq IN (5, 6); DELETE FROM audit_log WHERE seq IN (5, 6);
+			INSERT INTO audit_log SELECT 11 - seq, at, kind, target, task, run, ref_seq, body, sum FROM s`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, _ := populatedLedger(t)
@@ -97,11 +97,11 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 		wantText string
 	}{
 		{"truncated log", func(t *testing.T, l *Ledger, _ string) {
-			_, err := l.db.Exec("DELETE FROM trail WHERE seq > 15")
+			_, err := l.db.Exec("DELETE FROM audit_log WHERE seq > 15")
 			must(t, err)
 		}, "are missing"},
 		{"recomputed chain", func(t *testing.T, l *Ledger, _ string) {
-			found, err := queryAll(context.Background(), l.db, scanRow, "SELECT "+rowColumns+" FROM trail ORDER BY seq")
+			found, err := queryAll(context.Background(), l.db, scanRow, "SELECT "+rowColumns+" FROM audit_log ORDER BY seq")
 			must(t, err)
 			var sum []byte
 			for _, r := range found {
@@ -109,12 +109,12 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 					r.Body = []byte(`{"reason":"another"}`)
 				}
 				sum = r.digest(sum)
-				_, err := l.db.Exec("UPDATE trail SET body = ?, sum = ? WHERE seq = ?", r.Body, sum, r.Seq)
+				_, err := l.db.Exec("UPDATE audit_log SET body = ?, sum = ? WHERE seq = ?", r.Body, sum, r.Seq)
 				must(t, err)
 			}
 		}, "does not match the head file"},
 		{"empty log", func(t *testing.T, l *Ledger, _ string) {
-			_, err := l.db.Exec("DELETE FROM trail")
+			_, err := l.db.Exec("DELETE FROM audit_log")
 			must(t, err)
 		}, "the row is missing"},
 		{"missing head", func(t *testing.T, _ *Ledger, dir string) {
@@ -162,12 +162,12 @@ func TestVerifyIncrementally(t *testing.T) {
 		name, statement string
 		atOnce          bool
 	}{
-		{"deleted hold", "DELETE FROM trail WHERE kind = 'hold'", true},
-		{"changed hold", "UPDATE trail SET target = 'PAYROLL' WHERE kind = 'hold'", true},
-		{"forged lift", "UPDATE trail SET kind = 'lift', about = (SELECT seq FROM trail WHERE kind = 'hold') WHERE seq = 2", true},
-		{"changed new row", "UPDATE trail SET task = 'other' WHERE run = 'new'", true},
-		{"deleted new rows", "DELETE FROM trail WHERE run = 'new'", true},
-		{"changed old row", "UPDATE trail SET task = 'other' WHERE seq = 2", false},
+		{"deleted hold", "DELETE FROM audit_log WHERE kind = 'hold'", true},
+		{"changed hold", "UPDATE audit_log SET target = 'PAYROLL' WHERE kind = 'hold'", true},
+		{"forged lift", "UPDATE audit_log SET kind = 'lift', ref_seq = (SELECT seq FROM audit_log WHERE kind = 'hold') WHERE seq = 2", true},
+		{"changed new row", "UPDATE audit_log SET task = 'other' WHERE run = 'new'", true},
+		{"deleted new rows", "DELETE FROM audit_log WHERE run = 'new'", true},
+		{"changed old row", "UPDATE audit_log SET task = 'other' WHERE seq = 2", false},
 		{"changed index", "UPDATE run SET outcome = 'failed'", false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -206,7 +206,7 @@ func TestVerifyIncrementallyAddsIndexes(t *testing.T) {
 func TestMismatchedHeadIsPreserved(t *testing.T) {
 	ctx := context.Background()
 	l, dir := populatedLedger(t)
-	_, err := l.db.Exec("DELETE FROM trail WHERE seq = (SELECT max(seq) FROM trail)")
+	_, err := l.db.Exec("DELETE FROM audit_log WHERE seq = (SELECT max(seq) FROM audit_log)")
 	must(t, err)
 	path := filepath.Join(dir, headName())
 	before, err := os.ReadFile(path)
@@ -309,7 +309,7 @@ func TestVerifyDetectsStaleIndexPage(t *testing.T) {
 	before, err := os.ReadFile(path)
 	must(t, err)
 	var pageEnd, pageSize int
-	must(t, l.db.QueryRow("SELECT rootpage * page_size, page_size FROM sqlite_schema, pragma_page_size WHERE name = 'trail_kind'").Scan(&pageEnd, &pageSize))
+	must(t, l.db.QueryRow("SELECT rootpage * page_size, page_size FROM sqlite_schema, pragma_page_size WHERE name = 'audit_log_kind'").Scan(&pageEnd, &pageSize))
 	_, err = l.AddHold(t.Context(), Hold{Target: "ORDERS", Reason: "case 4711"})
 	must(t, errors.Join(err, l.Close()))
 	after, err := os.ReadFile(path)

@@ -36,7 +36,7 @@ func takeOverAfter(t *testing.T, url, condition string) {
 	pgtest.Exec(t, url, fmt.Sprintf(`
 		CREATE FUNCTION take_over() RETURNS trigger LANGUAGE plpgsql AS
 			$$ BEGIN UPDATE lease SET epoch = epoch + 1 WHERE task = '%s'; RETURN NULL; END $$;
-		CREATE TRIGGER take_over AFTER INSERT ON trail FOR EACH ROW WHEN (%s) EXECUTE FUNCTION take_over()`, operation.ApplyTask, condition))
+		CREATE TRIGGER take_over AFTER INSERT ON audit_log FOR EACH ROW WHEN (%s) EXECUTE FUNCTION take_over()`, operation.ApplyTask, condition))
 }
 
 // checkFenced applies a policy and lets another agent take over between the intent and the

@@ -167,8 +167,8 @@ func TestNewerManifestIsNotOverwritten(t *testing.T) {
 	editFile(t, globStore(t, repo, "*.json")[0], replaceOnce("manifest/v", "manifest/v9"))
 	_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("content"))
 	assertErrorIs(t, err, ErrBadManifest)
-	if _, errs := listAll(repo, "ORDERS"); len(errs) != 1 {
-		t.Errorf("List returned errors %v, want one", errs)
+	if _, errs := listAll(repo, "ORDERS"); len(errs) != 1 || strings.Contains(errs[0].Error(), "damaged") {
+		t.Errorf("List returned errors %v, want one about the version", errs)
 	}
 }
 

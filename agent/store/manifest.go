@@ -22,7 +22,7 @@ const Schema = "mqhk.manifest/v3"
 
 // errSchema reports a manifest written by another version of mqhk. Such a manifest is
 // never overwritten.
-var errSchema = errors.New("unsupported version")
+var errSchema = errors.New("another version of mqhk wrote it")
 
 const maxManifestBytes = 1 << 20
 
@@ -194,24 +194,24 @@ func (m Manifest) encode() ([]byte, error) {
 func parseManifest(text []byte) (Manifest, error) {
 	var file envelope
 	if err := json.Unmarshal(text, &file); err != nil {
-		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
+		return Manifest{}, fmt.Errorf("%w: it is damaged: %w", ErrBadManifest, err)
 	}
 	if file.Schema != Schema {
-		return Manifest{}, fmt.Errorf("%w: %w: schema %q is not %s; use the mqhk that wrote it", ErrBadManifest, errSchema, file.Schema, Schema)
+		return Manifest{}, fmt.Errorf("%w: %w (schema %q, not %s); restore with that version, and archive to a new store", ErrBadManifest, errSchema, file.Schema, Schema)
 	}
 	var raw bytes.Buffer
 	if err := json.Compact(&raw, file.Manifest); err != nil {
-		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
+		return Manifest{}, fmt.Errorf("%w: it is damaged: %w", ErrBadManifest, err)
 	}
 	if digestOf(raw.Bytes()) != file.SHA256 {
-		return Manifest{}, fmt.Errorf("%w: checksum mismatch", ErrBadManifest)
+		return Manifest{}, fmt.Errorf("%w: it is damaged: checksum mismatch", ErrBadManifest)
 	}
 	var m Manifest
 	if err := json.Unmarshal(raw.Bytes(), &m); err != nil {
-		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
+		return Manifest{}, fmt.Errorf("%w: it is damaged: %w", ErrBadManifest, err)
 	}
 	if err := m.validate(); err != nil {
-		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
+		return Manifest{}, fmt.Errorf("%w: it is damaged: %w", ErrBadManifest, err)
 	}
 	return m, nil
 }

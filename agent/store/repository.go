@@ -181,7 +181,7 @@ func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[re
 }
 
 // Entries implements [Catalog]. Each error names the file, and wraps ErrBadManifest if
-// the manifest is damaged. Iteration continues after such an error.
+// cannot use the manifest. Iteration continues after such an error.
 func (r *Repository) Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		dirs, err := r.queueManagerDirs(ctx, queueManager)

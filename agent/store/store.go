@@ -181,9 +181,9 @@ var (
 	// ErrDamaged reports that the content is missing or does not match its manifest. The
 	// copy is unusable until the segment is archived again.
 	ErrDamaged = errors.New("the copy is damaged")
-	// ErrBadManifest reports that a manifest is invalid or has the wrong file name, so
+	// ErrBadManifest reports that a manifest is damaged, misnamed or of another version, so
 	// the segment it describes is unknown.
-	ErrBadManifest = errors.New("the manifest is damaged")
+	ErrBadManifest = errors.New("cannot use the manifest")
 	// ErrNoKey reports that a copy is encrypted to keys that are not configured. The copy
 	// is not damaged, so it is neither replaced nor pruned.
 	ErrNoKey = errors.New("the copy cannot be decrypted")

@@ -36,8 +36,7 @@ type LogSize struct {
 
 // Step is one formula of the calculation, as shown to the user.
 type Step struct {
-	// the quantity that is calculated
-	What string `json:"what"`
+	Quantity string `json:"quantity"`
 	// the formula in words
 	Formula string `json:"formula"`
 	// the formula with the numbers filled in

@@ -218,10 +218,10 @@ func TestStepsAreComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, step := range s.Steps {
-		if step.What == "" || step.Formula == "" || step.Numbers == "" || step.Result == "" || step.Rule == "" || strings.Contains(step.Numbers, "%!") {
+		if step.Quantity == "" || step.Formula == "" || step.Numbers == "" || step.Result == "" || step.Rule == "" || strings.Contains(step.Numbers, "%!") {
 			t.Errorf("incomplete step: %+v", step)
 		}
-		t.Log(step.What, "=", step.Formula, "=", step.Numbers, "=", step.Result)
+		t.Log(step.Quantity, "=", step.Formula, "=", step.Numbers, "=", step.Result)
 	}
 }
 

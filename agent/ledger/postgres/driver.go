@@ -28,7 +28,7 @@ const lockID = 0x4d51484b
 // beginWrite starts a write transaction. The lock serializes the writers of one ledger,
 // which the hash chain and the leases rely on. With READ COMMITTED, later statements see
 // what the previous writer committed while this one waited.
-var beginWrite = fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SELECT pg_advisory_xact_lock(%d, 'trail'::regclass::oid::int)", lockID)
+var beginWrite = fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SELECT pg_advisory_xact_lock(%d, 'audit_log'::regclass::oid::int)", lockID)
 
 // beginRead starts a snapshot. It blocks no writer, and may read the whole audit log.
 const beginRead = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL statement_timeout = 0; " +

@@ -1,4 +1,4 @@
-// Package postgres opens and migrates the PostgreSQL database of a ledger.
+// Package postgres creates and opens the PostgreSQL database of a ledger.
 //
 // Its connections behave like those of package sqlite, so that package ledger has one
 // implementation: statements use ? placeholders, a write transaction excludes all other
@@ -10,11 +10,10 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"embed"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"strconv"
 	"strings"
 	"time"
@@ -22,8 +21,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
-	"github.com/pressly/goose/v3"
-	"github.com/pressly/goose/v3/lock"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
@@ -36,12 +33,11 @@ const (
 	versionTable       = "mqhk_schema_version"
 )
 
-// The migrations have the same numbers, tables and columns as those of package sqlite,
-// which describes them. Never change a released migration; add a new one. Text columns
-// have the collation "C", so that they sort by bytes, as in SQLite.
+// schema has the same tables and columns as that of package sqlite, which describes them.
+// Text columns have the collation "C", so that they sort by bytes, as in SQLite.
 //
-//go:embed migrations/*.sql
-var migrations embed.FS
+//go:embed schema.sql
+var schema string
 
 // Options configure the connections to a database.
 type Options struct {
@@ -62,8 +58,8 @@ type DB struct {
 	Outages func() int64
 }
 
-// Open connects to the database. Unless options.ReadOnly is set, it migrates the database
-// to the current schema.
+// Open connects to the database. Unless options.ReadOnly is set, it creates the tables
+// of a new ledger.
 func Open(ctx context.Context, options Options) (DB, error) {
 	config, err := parseURL(options.URL)
 	if err != nil {
@@ -75,10 +71,8 @@ func Open(ctx context.Context, options Options) (DB, error) {
 	db.SetMaxOpenConns(maxConnections)
 	db.SetMaxIdleConns(maxConnections)
 	version, err := schemaVersion(ctx, db)
-	if err == nil && version < latestVersion() && !options.ReadOnly {
-		if err = migrate(ctx, config, settings); err == nil {
-			version, err = schemaVersion(ctx, db)
-		}
+	if err == nil && version == 0 && !options.ReadOnly {
+		version, err = create(ctx, db)
 	}
 	if err != nil {
 		return DB{}, errors.Join(err, db.Close())
@@ -150,13 +144,8 @@ func newConnector(config *pgx.ConnConfig, settings map[string]string) driver.Con
 	}))
 }
 
-func latestVersion() int {
-	files, _ := migrations.ReadDir("migrations") // embedded
-	return sqlite.FirstVersion + len(files) - 1
-}
-
 // schemaVersion returns the schema version, or an error for one that this program cannot
-// read. It does not use goose, which would create the version table.
+// read.
 func schemaVersion(ctx context.Context, db *sql.DB) (version int, err error) {
 	var hasSchema, hasTable bool
 	err = db.QueryRowContext(ctx, "SELECT current_schema() IS NOT NULL, to_regclass(?) IS NOT NULL", versionTable).Scan(&hasSchema, &hasTable)
@@ -169,36 +158,18 @@ func schemaVersion(ctx context.Context, db *sql.DB) (version int, err error) {
 	if err := db.QueryRowContext(ctx, "SELECT coalesce(max(version_id), 0) FROM "+versionTable).Scan(&version); err != nil {
 		return 0, err
 	}
-	if version != 0 && version < sqlite.FirstVersion || version > latestVersion() {
-		return 0, &sqlite.VersionError{Found: version, Supported: latestVersion()}
+	if version != 0 && version != sqlite.Version {
+		return 0, &sqlite.VersionError{Found: version}
 	}
 	return version, nil
 }
 
-// migrate upgrades the database to the current schema. If several processes try at once,
-// only one does the work.
-func migrate(ctx context.Context, config *pgx.ConnConfig, settings map[string]string) error {
-	settings = maps.Clone(settings)
-	settings["statement_timeout"] = "0" // building an index can take long
-	// goose holds its lock between transactions too.
-	settings["idle_session_timeout"] = settings["lock_timeout"]
-	db := sql.OpenDB(newConnector(config, settings))
-	defer db.Close()
-	const retrySeconds, attempts = 1, 300
-	locker, err := lock.NewPostgresSessionLocker(lock.WithLockID(lockID), lock.WithLockTimeout(retrySeconds, attempts))
-	if err != nil {
-		return err
+// create creates the tables in one transaction. If several processes try at once, the others
+// wait for the first, fail, and find its tables.
+func create(ctx context.Context, db *sql.DB) (version int, err error) {
+	_, createErr := db.ExecContext(ctx, fmt.Sprintf("CREATE TABLE %s AS SELECT %d AS version_id; %s", versionTable, sqlite.Version, schema))
+	if version, err = schemaVersion(ctx, db); version == 0 && createErr != nil {
+		return 0, fmt.Errorf("creating the tables: %w", createErr)
 	}
-	files, err := fs.Sub(migrations, "migrations")
-	if err != nil {
-		return err
-	}
-	provider, err := goose.NewProvider(goose.DialectPostgres, db, files, goose.WithTableName(versionTable), goose.WithSessionLocker(locker))
-	if err != nil {
-		return err
-	}
-	if _, err := provider.Up(ctx); err != nil {
-		return fmt.Errorf("migrating the schema: %w", classify(ctx, err))
-	}
-	return nil
+	return version, err
 }

@@ -22,16 +22,16 @@ var (
 
 // VersionError reports a ledger whose schema this version of mqhk cannot read.
 type VersionError struct {
-	Found, Supported int // schema versions
+	Found int
 }
 
 func (e *VersionError) Error() string {
-	if e.Found < FirstVersion {
+	if e.Found < Version {
 		return fmt.Sprintf("the ledger has schema version %d, which this mqhk cannot read; list its holds and notes with the mqhk that wrote it, "+
 			"then use an empty state directory or database and add them again", e.Found)
 	}
 	return fmt.Sprintf("the ledger has schema version %d, but this mqhk supports up to %d; "+
-		"use the newer mqhk, because a ledger cannot be downgraded", e.Found, e.Supported)
+		"use the newer mqhk, because a ledger cannot be downgraded", e.Found, Version)
 }
 
 // SQLite result codes that a user can act on (sqlite.org/rescode.html).

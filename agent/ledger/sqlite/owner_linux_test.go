@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"database/sql"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,7 +15,7 @@ func TestOpenRejectsOtherOwner(t *testing.T) {
 		t.Skip("only root can change the owner of a directory")
 	}
 	dir := filepath.Join(t.TempDir(), "state")
-	db, err := Open(t.Context(), dir, Options{}, insertRun)
+	db, err := Open(t.Context(), dir, Options{}, func(*sql.DB) error { return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +26,7 @@ func TestOpenRejectsOtherOwner(t *testing.T) {
 	if err := os.Chown(dir, 65534, 65534); err != nil {
 		t.Skip(err)
 	}
-	if _, err := Open(t.Context(), dir, Options{}, insertRun); err == nil || !strings.Contains(err.Error(), "belongs to user 65534") {
+	if _, err := Open(t.Context(), dir, Options{}, func(*sql.DB) error { return nil }); err == nil || !strings.Contains(err.Error(), "belongs to user 65534") {
 		t.Errorf("Open returned %v, want an error about the owner", err)
 	}
 }

@@ -1,4 +1,4 @@
-// Package sqlite creates, opens and migrates the SQLite database of a ledger.
+// Package sqlite creates and opens the SQLite database of a ledger.
 package sqlite
 
 import (
@@ -43,7 +43,7 @@ type Options struct {
 	immutable bool // read the file without locks or a write-ahead log (WAL)
 }
 
-// Open opens the database in dir and migrates it to the current schema. If
+// Open opens the database in dir. If
 // necessary it creates dir with mode 0700 and the database with mode 0600.
 // initialize is called on a new database before other processes can see it.
 func Open(ctx context.Context, dir string, options Options, initialize func(*sql.DB) error) (*sql.DB, error) {
@@ -60,7 +60,7 @@ func Open(ctx context.Context, dir string, options Options, initialize func(*sql
 	if err != nil {
 		return nil, err
 	}
-	if err := migrate(ctx, db); err != nil {
+	if err := checkVersion(ctx, db); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil
@@ -125,13 +125,10 @@ func populate(ctx context.Context, path string, options Options, initialize func
 		return err
 	}
 	defer func() { err = errors.Join(err, Classify(db.Close())) }()
-	for _, pragma := range []string{"journal_mode = " + sqlitedriver.JournalMode, fmt.Sprintf("application_id = %d", applicationID)} {
-		if _, err := db.ExecContext(ctx, "PRAGMA "+pragma); err != nil {
-			return Classify(err)
-		}
-	}
-	if err := migrate(ctx, db); err != nil {
-		return err
+	_, err = db.ExecContext(ctx, fmt.Sprintf("PRAGMA journal_mode = %s; BEGIN; PRAGMA application_id = %d; PRAGMA user_version = %d; %s COMMIT",
+		sqlitedriver.JournalMode, applicationID, Version, schema))
+	if err != nil {
+		return Classify(err)
 	}
 	return initialize(db)
 }
@@ -142,7 +139,7 @@ type ReadOnlyDB struct {
 	DiskFull bool // the file system was full when the database was opened
 }
 
-// OpenReadOnly opens the database in dir for reading, without migrating it. It
+// OpenReadOnly opens the database in dir for reading. It
 // works on a full or read-only file system.
 func OpenReadOnly(ctx context.Context, dir string, options Options) (ReadOnlyDB, error) {
 	path := filepath.Join(dir, FileName)
@@ -183,7 +180,7 @@ func connectReadOnly(ctx context.Context, path string, options Options) (ReadOnl
 	if slices.Contains(options.Pragmas, exclusiveLocking) {
 		db.SetMaxOpenConns(1)
 	}
-	if _, err := schemaVersion(ctx, db); err != nil {
+	if err := checkVersion(ctx, db); err != nil {
 		return ReadOnlyDB{}, errors.Join(err, db.Close())
 	}
 	return ReadOnlyDB{DB: db}, nil
@@ -227,7 +224,7 @@ func dataSourceName(path string, options Options) string {
 // CheckIntegrity runs SQLite's integrity check on the audit log table or on all
 // tables. It returns a description of the corruption, or "" if there is none.
 func CheckIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) (string, error) {
-	query := "PRAGMA integrity_check(trail)" // "trail" is the audit log table
+	query := "PRAGMA integrity_check(audit_log)"
 	if allTables {
 		query = "PRAGMA integrity_check(1)" // stop at the first error
 	}

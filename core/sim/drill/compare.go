@@ -25,9 +25,9 @@ type Queue struct {
 	LostAfterPoint    int `json:"lost_after_point"` // not committed by the recovery point
 	LostNonPersistent int `json:"lost_non_persistent"`
 
-	// Wrong counts the messages that the recovery should have returned and did not, or
+	// Mismatched counts the messages that the recovery should have returned and did not, or
 	// returned and should not have, or changed.
-	Wrong int `json:"wrong"`
+	Mismatched int `json:"mismatched"`
 }
 
 // primaryState holds the messages of the primary site at the time of its loss.
@@ -82,7 +82,7 @@ func (d *drill) compare() error {
 		case primary.gotLater[m.ID] && !primary.putLater[m.ID]:
 			q.Redelivered++
 		default:
-			q.Wrong++
+			q.Mismatched++
 			wrong++
 		}
 	}
@@ -93,7 +93,7 @@ func (d *drill) compare() error {
 		case primary.putLater[m.ID] || !m.Committed:
 			q.LostAfterPoint++
 		default:
-			q.Wrong++
+			q.Mismatched++
 			wrong++
 		}
 	}

@@ -22,7 +22,7 @@ import (
 // "claim"). It writes an "intent" row before it performs actions, an "outcome" row after
 // them, and a "release" row when it gives up the lease.
 
-// auditRow is a row of the ledger's audit log (the SQL table "trail"), read directly from
+// auditRow is a row of the ledger's audit log, read directly from
 // the database.
 type auditRow struct {
 	seq                     int64 // sequence number of the row
@@ -74,7 +74,7 @@ func (f *fixture) closeDatabase() {
 // lastAuditSeq returns the sequence number of the last audit log row, or 0 if it cannot
 // be read at the moment.
 func (f *fixture) lastAuditSeq() (n int64) {
-	if f.database().QueryRowContext(f.t.Context(), "SELECT coalesce(max(seq), 0) FROM trail").Scan(&n) != nil {
+	if f.database().QueryRowContext(f.t.Context(), "SELECT coalesce(max(seq), 0) FROM audit_log").Scan(&n) != nil {
 		return 0 // another process is opening the database
 	}
 	return n
@@ -84,7 +84,7 @@ func (f *fixture) lastAuditSeq() (n int64) {
 func (f *fixture) auditLog() []auditRow {
 	f.t.Helper()
 	defer f.closeDatabase()
-	rows, err := f.database().QueryContext(f.t.Context(), "SELECT seq, kind, target, task, run, body FROM trail ORDER BY seq")
+	rows, err := f.database().QueryContext(f.t.Context(), "SELECT seq, kind, target, task, run, body FROM audit_log ORDER BY seq")
 	f.must(err)
 	defer rows.Close()
 	var all []auditRow

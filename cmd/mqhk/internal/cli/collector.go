@@ -50,7 +50,7 @@ output to --transcript to generate the full job.`,
 			case platform == mq.ZOS:
 				warnings, err := options.SetGroup(cmd.Context(), group)
 				for _, warning := range warnings {
-					a.Log.Warn("names missing from the transcript", "why", warning)
+					a.Log.Warn("names missing from the transcript", "reason", warning)
 				}
 				if err != nil && cmd.Context().Err() != nil {
 					return cliutil.Failed(err)

@@ -177,7 +177,7 @@ func formatSize(r sizeResult) string {
 	fmt.Fprintf(&b, "Required file system space: %s for %s in active/.\n", humanize.Bytes(r.FileSystemBytes), humanize.Count(r.Files, "file"))
 	fmt.Fprintf(&b, "Average log rate: %.1f extents per day, %s per second.\n\nCalculation\n", r.ExtentsPerDay, humanize.Bytes(r.AverageBytesPerSecond))
 	for _, s := range r.Steps {
-		fmt.Fprintf(&b, "  %s: %s\n      %s\n    = %s\n    source: %s\n", s.What, s.Result, s.Formula, s.Numbers, s.Rule)
+		fmt.Fprintf(&b, "  %s: %s\n      %s\n    = %s\n    source: %s\n", s.Quantity, s.Result, s.Formula, s.Numbers, s.Rule)
 	}
 	b.WriteString("IBM documents all overheads as approximate.\n")
 	return b.String()

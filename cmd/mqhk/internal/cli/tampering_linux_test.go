@@ -39,7 +39,7 @@ func TestMissingStoreIsNotLostReceivers(t *testing.T) {
 func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 	skipIfShort(t)
 	for name, statement := range map[string]string{
-		"hold deleted":  "DELETE FROM trail WHERE kind = 'hold'", // "trail" is the table of the audit log
+		"hold deleted":  "DELETE FROM audit_log WHERE kind = 'hold'",
 		"index changed": "UPDATE run SET host = 'other'",
 	} {
 		t.Run(name, func(t *testing.T) {

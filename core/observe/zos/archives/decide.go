@@ -43,9 +43,9 @@ const (
 	ReasonNotCatalogued    = "not-catalogued"
 	ReasonTape             = "on-tape"
 	ReasonMigrated         = "migrated"
-	ReasonVolumesUnknown   = "volumes-not-known"
+	ReasonVolumesUnknown   = "volumes-unknown"
 	ReasonRetained         = "retained"
-	ReasonRetentionUnknown = "retention-not-known"
+	ReasonRetentionUnknown = "retention-unknown"
 )
 
 // Decide assigns the verdict [recovery.Delete] to every data set that op may be applied

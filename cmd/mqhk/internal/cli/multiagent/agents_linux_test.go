@@ -232,8 +232,8 @@ func (s *site) checkNothingRepeated(target string, rounds int) {
 		}
 	}
 	pgtest.Exec(s.t, s.server.URL, strings.ReplaceAll(fmt.Sprintf(`DO $$ BEGIN
-		ASSERT (SELECT count(*) FROM (SELECT convert_from(body, 'UTF8')::json AS body FROM trail WHERE kind = 'release' AND target = TARGET AND task = '%s') AS r
-			WHERE body->>'again' IS NULL) = %d, 'a scheduled run on ' || TARGET || ' was not completed exactly once';
+		ASSERT (SELECT count(*) FROM (SELECT convert_from(body, 'UTF8')::json AS body FROM audit_log WHERE kind = 'release' AND target = TARGET AND task = '%s') AS r
+			WHERE body->>'abandoned' IS NULL) = %d, 'a scheduled run on ' || TARGET || ' was not completed exactly once';
 		END $$`, task, rounds), "TARGET", "'"+target+"'"))
 	runs, err := s.ledger.Runs(s.t.Context(), ledger.Filter{Target: target})
 	must(s.t, err)

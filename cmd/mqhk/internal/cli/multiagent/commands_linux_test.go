@@ -44,7 +44,7 @@ func TestMoveAndRestoreDatabase(t *testing.T) {
 	s.mqhk(state, "note list", true, "S0000001.LOG")
 
 	s.mqhk(state, "hold QM0 --reason lost", true, `is "url" in the ledger block right?`)
-	pgtest.Exec(t, s.server.URL, "DELETE FROM trail WHERE kind = 'hold'")
+	pgtest.Exec(t, s.server.URL, "DELETE FROM audit_log WHERE kind = 'hold'")
 	s.mqhk(state, "hold QM0 --reason again", true, "warning: deletion is blocked")
 	s.mqhk(state, "note data-backup QM0 --segment S0000002.LOG", true, "warning: deletion is blocked")
 	s.mqhk(state, "history verify", false, "restored from a backup")

@@ -90,8 +90,8 @@ func (r drillResult) write(out *cliutil.Text, keep string) {
 	table.Row([]any{"QUEUE", "OWNER", "RECOVERED", "IN DOUBT", "REDELIVERED", "LOST LATER", "LOST NONPERSISTENT"}[:columns]...)
 	for _, q := range r.Queues {
 		table.Row([]any{q.Name, cmp.Or(q.Member, "shared"), q.Recovered, q.InDoubt, q.Redelivered, q.LostAfterPoint, q.LostNonPersistent}[:columns]...)
-		if q.Wrong > 0 {
-			table.Detailf("wrongly missing, present or changed: %s", humanize.Count(q.Wrong, "message"))
+		if q.Mismatched > 0 {
+			table.Detailf("wrongly missing, present or changed: %s", humanize.Count(q.Mismatched, "message"))
 		}
 	}
 	switch out.Table(&table); {

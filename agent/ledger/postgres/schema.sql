@@ -1,19 +1,18 @@
--- +goose Up
-CREATE TABLE trail (
-	seq    BIGINT PRIMARY KEY,
-	at     TEXT COLLATE "C" NOT NULL,
-	kind   TEXT COLLATE "C" NOT NULL,
-	target TEXT COLLATE "C" NOT NULL,
-	task   TEXT COLLATE "C" NOT NULL,
-	run    TEXT COLLATE "C" NOT NULL,
-	about  BIGINT NOT NULL,
-	body   BYTEA NOT NULL,
-	sum    BYTEA NOT NULL
+CREATE TABLE audit_log (
+	seq     BIGINT PRIMARY KEY,
+	at      TEXT COLLATE "C" NOT NULL,
+	kind    TEXT COLLATE "C" NOT NULL,
+	target  TEXT COLLATE "C" NOT NULL,
+	task    TEXT COLLATE "C" NOT NULL,
+	run     TEXT COLLATE "C" NOT NULL,
+	ref_seq BIGINT NOT NULL,
+	body    BYTEA NOT NULL,
+	sum     BYTEA NOT NULL
 );
-CREATE INDEX trail_kind ON trail (kind, target, seq);
-CREATE UNIQUE INDEX trail_begin ON trail (run) WHERE kind = 'begin';
-CREATE UNIQUE INDEX trail_keep ON trail (run) WHERE kind = 'keep';
-CREATE UNIQUE INDEX trail_once ON trail (about, kind) WHERE kind IN ('finish', 'lift', 'take');
+CREATE INDEX audit_log_kind ON audit_log (kind, target, seq);
+CREATE UNIQUE INDEX audit_log_begin ON audit_log (run) WHERE kind = 'begin';
+CREATE UNIQUE INDEX audit_log_save_plan ON audit_log (run) WHERE kind = 'save-plan';
+CREATE UNIQUE INDEX audit_log_once ON audit_log (ref_seq, kind) WHERE kind IN ('finish', 'lift', 'consume-plan');
 
 CREATE TABLE lease (
 	target TEXT COLLATE "C" NOT NULL,
@@ -23,7 +22,7 @@ CREATE TABLE lease (
 	until  BIGINT NOT NULL,
 	PRIMARY KEY (target, task)
 );
-CREATE TABLE firing (
+CREATE TABLE scheduled_run (
 	target   TEXT COLLATE "C" NOT NULL,
 	task     TEXT COLLATE "C" NOT NULL,
 	key      TEXT COLLATE "C" NOT NULL,
@@ -36,27 +35,27 @@ CREATE TABLE firing (
 );
 
 CREATE TABLE run (
-	id       TEXT COLLATE "C" PRIMARY KEY,
-	begun    BIGINT NOT NULL,
-	ended    BIGINT NOT NULL,
-	mode     TEXT COLLATE "C" NOT NULL,
-	dry      BOOLEAN NOT NULL,
-	started  BIGINT NOT NULL,
-	finished BIGINT NOT NULL,
-	outcome  TEXT COLLATE "C" NOT NULL,
-	host     TEXT COLLATE "C" NOT NULL
+	id         TEXT COLLATE "C" PRIMARY KEY,
+	begin_seq  BIGINT NOT NULL,
+	finish_seq BIGINT NOT NULL,
+	mode       TEXT COLLATE "C" NOT NULL,
+	dry_run    BOOLEAN NOT NULL,
+	started    BIGINT NOT NULL,
+	finished   BIGINT NOT NULL,
+	outcome    TEXT COLLATE "C" NOT NULL,
+	host       TEXT COLLATE "C" NOT NULL
 );
-CREATE INDEX run_begun ON run (begun);
+CREATE INDEX run_begin_seq ON run (begin_seq);
 CREATE TABLE run_target (
-	run      TEXT COLLATE "C" NOT NULL,
-	place    BIGINT NOT NULL,
-	target   TEXT COLLATE "C" NOT NULL,
-	task     TEXT COLLATE "C" NOT NULL,
-	policy   TEXT COLLATE "C" NOT NULL,
-	observed BIGINT NOT NULL,
-	good     BOOLEAN NOT NULL,
-	totals   TEXT COLLATE "C" NOT NULL,
-	PRIMARY KEY (run, place)
+	run       TEXT COLLATE "C" NOT NULL,
+	position  BIGINT NOT NULL,
+	target    TEXT COLLATE "C" NOT NULL,
+	task      TEXT COLLATE "C" NOT NULL,
+	policy    TEXT COLLATE "C" NOT NULL,
+	observed  BIGINT NOT NULL,
+	succeeded BOOLEAN NOT NULL,
+	totals    TEXT COLLATE "C" NOT NULL,
+	PRIMARY KEY (run, position)
 );
 CREATE INDEX run_target_target ON run_target (target, task, run);
 
@@ -70,7 +69,7 @@ CREATE TABLE open_intent (
 	UNIQUE (target, task, epoch, action)
 );
 
-CREATE TABLE unneeded (
+CREATE TABLE unneeded_segment (
 	target  TEXT COLLATE "C" NOT NULL,
 	library TEXT COLLATE "C" NOT NULL,
 	segment TEXT COLLATE "C" NOT NULL,
@@ -78,7 +77,7 @@ CREATE TABLE unneeded (
 	at      BIGINT NOT NULL,
 	PRIMARY KEY (target, library, segment)
 );
-CREATE TABLE point (
+CREATE TABLE recovery_point (
 	id       BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	target   TEXT COLLATE "C" NOT NULL,
 	kind     TEXT COLLATE "C" NOT NULL,
@@ -88,7 +87,7 @@ CREATE TABLE point (
 	position TEXT COLLATE "C" NOT NULL,
 	lineage  TEXT COLLATE "C" NOT NULL DEFAULT ''
 );
-CREATE INDEX point_target ON point (target, kind, id);
+CREATE INDEX recovery_point_target ON recovery_point (target, kind, id);
 
 -- SQLite has this function built in.
 CREATE FUNCTION instr(body BYTEA, part BYTEA) RETURNS INTEGER LANGUAGE SQL IMMUTABLE RETURN position(part IN body);
@@ -133,6 +132,6 @@ CREATE TABLE agent (
 	version      TEXT COLLATE "C" NOT NULL,
 	state        TEXT COLLATE "C" NOT NULL,
 	started      BIGINT NOT NULL,
-	seen         BIGINT NOT NULL,
+	last_seen    BIGINT NOT NULL,
 	config_error TEXT COLLATE "C" NOT NULL
 );
