@@ -109,11 +109,11 @@ linters:
           deny:
             - {pkg: github.com/mqhk/mqhk/core/sim, desc: reach the simulator through agent/connect/sim}
         grpc:
-          files: ["$all", "!${config-path}/plugins/sdk/serve/**", "!${config-path}/agent/pluginhost/**"]
+          files: ["$all", "!${config-path}/plugins/sdk/serve/**", "!${config-path}/plugins/sdk/wire/**", "!${config-path}/agent/pluginhost/**"]
           deny:
-            - {pkg: google.golang.org/grpc, desc: only for plugins/sdk/serve and agent/pluginhost}
-            - {pkg: google.golang.org/protobuf, desc: only for plugins/sdk/serve and agent/pluginhost}
-            - {pkg: github.com/hashicorp/go-plugin, desc: only for plugins/sdk/serve and agent/pluginhost}
+            - {pkg: google.golang.org/grpc, desc: only for the plugin protocol}
+            - {pkg: google.golang.org/protobuf, desc: only for the plugin protocol}
+            - {pkg: github.com/hashicorp/go-plugin, desc: only for the plugin protocol}
         hcl:
           files: ["$all", "!${config-path}/policies/**", "!${config-path}/cmd/mqhk/internal/cli/**"]
           deny:

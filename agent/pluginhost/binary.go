@@ -19,7 +19,7 @@ import (
 type binary struct {
 	path   string
 	file   *os.File
-	sha256 string // for the agent's own executable, this may be empty until the plugin has started
+	sha256 string // empty for the agent's own executable
 	shared bool   // the file is reused by later starts, so it is never closed
 }
 
@@ -32,7 +32,10 @@ var ownBinary = sync.OnceValues(func() (binary, error) {
 	if err != nil {
 		return binary{}, fmt.Errorf("locating the running executable: %w", err)
 	}
-	file, err := os.Open(executablePath(path))
+	file, err := os.Open("/proc/self/exe") // on Linux, valid even if the file was replaced
+	if err != nil {
+		file, err = os.Open(path)
+	}
 	if err != nil {
 		return binary{}, fmt.Errorf("opening the running executable: %w", err)
 	}
@@ -53,23 +56,23 @@ var SelfHash = sync.OnceValues(func() (string, error) {
 	return sum, nil
 })
 
-// openSource opens and hashes the executable of source. On Linux, the immutable copy may
-// be created in tempDir. The agent's own executable is hashed only if source specifies a
-// hash, and is never copied: the system prevents writes to a running executable, and
-// replacing its path does not affect the open file.
-func openSource(source Source, tempDir string) (executable binary, err error) {
+// openSource opens the executable of source and verifies its hash. The agent's own executable
+// is not copied, because the system prevents writes to a running program.
+func openSource(source Source) (binary, error) {
 	if source.Path == "" {
-		executable, err = ownBinary()
-		if err == nil && source.SHA256 != "" {
-			executable.sha256, err = SelfHash()
-		}
-		return executable, err
+		go func() { _, _ = SelfHash() }() // Start needs the result later
+		return ownBinary()
 	}
 	path, err := filepath.Abs(source.Path)
 	if err != nil {
 		return binary{}, fmt.Errorf("finding %s: %w", source.Path, err)
 	}
-	return openBinary(path, tempDir)
+	b, err := openBinary(path, os.TempDir())
+	if err == nil && source.SHA256 != "" && source.SHA256 != b.sha256 {
+		b.close()
+		return binary{}, &HashError{Path: path, Got: b.sha256, Want: source.SHA256}
+	}
+	return b, err
 }
 
 func openBinary(path, tempDir string) (binary, error) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -75,3 +76,16 @@ func copyToTmpfile(file *os.File, dir string) (*os.File, error) {
 }
 
 func descriptorPath(fd int) string { return fmt.Sprintf("/proc/self/fd/%d", fd) }
+
+// bind makes cmd run the open file, because the path may refer to another file by now. The
+// descriptor stays open in the child, so that a script's interpreter can reopen it.
+func (b binary) bind(cmd *exec.Cmd) error {
+	if _, err := os.Stat("/proc/self/fd"); err != nil {
+		if !b.shared {
+			return fmt.Errorf("running a verified plugin requires /proc: %w", err)
+		}
+		return b.verifyPath()
+	}
+	cmd.ExtraFiles, cmd.Path = []*os.File{b.file}, descriptorPath(3)
+	return nil
+}

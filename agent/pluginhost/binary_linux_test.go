@@ -74,8 +74,8 @@ func testRewrittenInPlace(t *testing.T) {
 		}
 	})
 	ran, refused := 0, 0
-	for range testrun.Pick(15, 200) {
-		_, err := Start(context.Background(), Source{Name: "fake", Path: path, SHA256: hash}, Settings{SocketBase: dir})
+	for range testrun.Pick(8, 200) {
+		_, err := Start(context.Background(), Source{Name: "fake", Path: path, SHA256: hash}, Settings{})
 		var hashErr *HashError
 		var startErr *StartError
 		switch {

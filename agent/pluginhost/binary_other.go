@@ -2,9 +2,13 @@
 
 package pluginhost
 
-import "os"
+import (
+	"os"
+	"os/exec"
+)
 
-// sealedCopy returns file itself. On Linux it returns an immutable copy of a plugin's
-// executable, but other platforms cannot execute such a copy and run plugins by path (see
-// docs/limits.md).
+// sealedCopy returns file itself, because only Linux can execute an anonymous copy.
 func sealedCopy(file *os.File, _ string) (*os.File, error) { return file, nil }
+
+// bind checks that cmd, which runs by path, will run the file that was hashed.
+func (b binary) bind(*exec.Cmd) error { return b.verifyPath() }

@@ -4,218 +4,140 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
+	"unicode"
+
+	"golang.org/x/time/rate"
 )
 
-// tailLines is the number of output lines included in errors.
-const tailLines = 20
+const (
+	maxLine   = 4 << 10 // bytes shown of one line
+	tailLines = 20      // lines shown in an error
+	logRate   = 200     // records per second, with bursts of ten times that
+)
 
-// outputLog logs a plugin's standard error, and its standard output after the handshake
-// (the first line, which tells the host where to connect). It keeps the last lines for
-// error messages.
+// sanitize makes untrusted text safe to display: one line of valid UTF-8, of limited length
+// and without terminal escapes.
+func sanitize(text string) string {
+	var b strings.Builder
+	for i, r := range text {
+		switch {
+		case i >= maxLine:
+			return b.String() + "..."
+		case r == '\t' || r == '\n':
+			b.WriteByte(' ')
+		case unicode.IsPrint(r):
+			b.WriteRune(r)
+		default:
+			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
+		}
+	}
+	return b.String()
+}
+
+// outputLog logs a plugin's output and keeps the last lines for error messages.
 type outputLog struct {
-	handler slog.Handler
-	stdout  func(string) // also receives standard output; may be nil
+	logger  *slog.Logger
+	limiter *rate.Limiter
+	warning rate.Sometimes
 
 	mu        sync.Mutex
 	lastLines []string
-	panicLine string // kept separately, because the stack trace may push it out of lastLines
-	limiter   *logLimiter
+	panicLine string // kept separately, because the stack trace pushes it out of lastLines
 }
 
-func newOutputLog(handler slog.Handler, plugin string, rate int) *outputLog {
+func newOutputLog(handler slog.Handler, plugin string) *outputLog {
+	if handler == nil {
+		handler = slog.DiscardHandler
+	}
 	return &outputLog{
-		handler: handler.WithAttrs([]slog.Attr{slog.String("plugin", plugin)}),
-		limiter: newLogLimiter(rate),
+		logger:  slog.New(handler).With("plugin", plugin),
+		limiter: rate.NewLimiter(logRate, 10*logRate),
+		warning: rate.Sometimes{Interval: time.Minute},
 	}
 }
 
-// addLine logs one line of untrusted output.
-func (s *outputLog) addLine(text string) {
-	sanitized := sanitize(text, maxLine)
-	s.mu.Lock()
-	if strings.HasPrefix(text, "panic") || strings.HasPrefix(text, "fatal error: ") {
-		s.panicLine = sanitized
+func (o *outputLog) add(line string) {
+	record, structured := parseRecord(line)
+	if !structured || record.Level >= slog.LevelWarn {
+		o.remember(sanitize(line))
 	}
-	if len(s.lastLines) == tailLines {
-		s.lastLines = slices.Delete(s.lastLines, 0, 1)
-	}
-	s.lastLines = append(s.lastLines, sanitized)
-	allowed, dropped := s.limiter.allow(time.Now()), 0
-	if allowed {
-		dropped = s.limiter.takeDropped()
-	}
-	s.mu.Unlock()
-	if dropped > 0 {
-		s.log(s.limiter.droppedRecord(dropped))
-	}
-	if allowed {
-		s.log(parseLine(text))
+	switch ctx := context.Background(); {
+	case !o.logger.Enabled(ctx, record.Level):
+	case o.limiter.Allow():
+		_ = o.logger.Handler().Handle(ctx, record)
+	default:
+		o.warning.Do(func() { o.logger.Warn("the plugin logs too much; dropping records") })
 	}
 }
 
-func (s *outputLog) addStdoutLine(text string) {
-	s.addLine(text)
-	if s.stdout != nil {
-		s.stdout(sanitize(text, maxLine))
+func (o *outputLog) remember(line string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") {
+		o.panicLine = line
 	}
-}
-
-// close logs how many lines the rate limit dropped since the last line that was logged.
-func (s *outputLog) close() {
-	s.mu.Lock()
-	dropped := s.limiter.takeDropped()
-	s.mu.Unlock()
-	if dropped > 0 {
-		s.log(s.limiter.droppedRecord(dropped))
+	if o.lastLines = append(o.lastLines, line); len(o.lastLines) > tailLines {
+		o.lastLines = o.lastLines[1:]
 	}
 }
 
 // tail returns the last lines, preceded by the panic message if there was one.
-func (s *outputLog) tail() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.panicLine == "" || slices.Contains(s.lastLines, s.panicLine) {
-		return slices.Clone(s.lastLines)
+func (o *outputLog) tail() []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.panicLine == "" || slices.Contains(o.lastLines, o.panicLine) {
+		return slices.Clone(o.lastLines)
 	}
-	return append([]string{s.panicLine, "..."}, s.lastLines...)
+	return append([]string{o.panicLine, "..."}, o.lastLines...)
 }
 
-func (s *outputLog) log(record slog.Record) {
-	ctx := context.Background()
-	if s.handler.Enabled(ctx, record.Level) {
-		_ = s.handler.Handle(ctx, record)
+// parseRecord parses a line in slog's JSON format. Any other line becomes a debug record.
+func parseRecord(line string) (record slog.Record, structured bool) {
+	var fields map[string]any
+	var level slog.Level
+	decoder := json.NewDecoder(strings.NewReader(line))
+	decoder.UseNumber()
+	if decoder.Decode(&fields) != nil || level.UnmarshalText(fmt.Append(nil, fields[slog.LevelKey])) != nil {
+		return slog.NewRecord(time.Now(), slog.LevelDebug, sanitize(line), 0), false
 	}
+	record = slog.NewRecord(time.Now(), level, sanitize(fmt.Sprint(fields[slog.MessageKey])), 0)
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		if key != slog.TimeKey && key != slog.LevelKey && key != slog.MessageKey {
+			record.AddAttrs(slog.String(sanitize(key), sanitize(fmt.Sprint(fields[key]))))
+		}
+	}
+	return record, true
 }
 
-// lineWriter splits its input into lines and passes each to emit. Lines are truncated at
-// maxLine bytes as they arrive, so endless output takes no memory. It is safe for
-// concurrent use.
+// lineWriter passes each line that is not empty to emit. It truncates lines as they arrive,
+// so endless output takes no memory.
 type lineWriter struct {
 	emit func(line string)
-
-	mu        sync.Mutex
-	line      []byte
-	truncated bool
+	line []byte
 }
 
-// Write never fails.
 func (w *lineWriter) Write(data []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	n := len(data)
-	for {
-		head, rest, found := bytes.Cut(data, []byte{'\n'})
-		w.appendToLine(head)
-		if !found {
-			return n, nil
+	const maxBuffer = 32 << 10 // more than maxLine, because a record has several values
+	for part := range bytes.Lines(data) {
+		w.line = append(w.line, part[:min(len(part), maxBuffer-len(w.line))]...)
+		if part[len(part)-1] == '\n' {
+			w.flush()
 		}
-		w.flush()
-		data = rest
 	}
-}
-
-// Close emits an unterminated last line. It never fails.
-func (w *lineWriter) Close() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(w.line) > 0 {
-		w.flush()
-	}
-	return nil
-}
-
-func (w *lineWriter) appendToLine(part []byte) {
-	free := maxLine - len(w.line)
-	if len(part) > free {
-		part, w.truncated = part[:free], true
-	}
-	w.line = append(w.line, part...)
+	return len(data), nil
 }
 
 func (w *lineWriter) flush() {
-	line := string(bytes.TrimSuffix(w.line, []byte{'\r'}))
-	if w.truncated {
-		line += "..."
+	if line := bytes.TrimRight(w.line, "\r\n"); len(line) > 0 {
+		w.emit(string(line))
 	}
-	w.line, w.truncated = w.line[:0], false
-	w.emit(line)
-}
-
-// parseLine converts a line of standard error to a log record. A JSON object in the
-// format of slog or hclog (HashiCorp's logger) keeps its level, message and attributes.
-// Field types are checked, unlike in the parser of the go-plugin library, which panics on
-// {"@message":42}. Any other line becomes a debug record.
-func parseLine(line string) slog.Record {
-	fields, ok := parseJSONObject(line)
-	if !ok {
-		return slog.NewRecord(time.Now(), slog.LevelDebug, sanitize(line, maxLine), 0)
-	}
-	level := slog.LevelInfo
-	if s, ok := popString(fields, "level", "@level"); ok {
-		level = parseLevel(s)
-	}
-	timestamp := time.Now()
-	if stamp, ok := popString(fields, "time", "@timestamp"); ok {
-		if parsed, err := time.Parse(time.RFC3339Nano, stamp); err == nil {
-			timestamp = parsed
-		}
-	}
-	message, ok := popString(fields, "msg", "@message")
-	if !ok {
-		message = line
-	}
-	record := slog.NewRecord(timestamp, level, sanitize(message, maxLine), 0)
-	for _, key := range slices.Sorted(maps.Keys(fields)) {
-		record.AddAttrs(slog.String(sanitize(key, maxLine), sanitize(formatJSONValue(fields[key]), maxLine)))
-	}
-	return record
-}
-
-func parseJSONObject(line string) (fields map[string]any, ok bool) {
-	if len(line) == 0 || line[0] != '{' {
-		return nil, false
-	}
-	err := json.Unmarshal([]byte(line), &fields)
-	return fields, err == nil && fields != nil
-}
-
-// popString removes and returns the first of keys that has a string value.
-func popString(fields map[string]any, keys ...string) (string, bool) {
-	for _, key := range keys {
-		if s, ok := fields[key].(string); ok {
-			delete(fields, key)
-			return s, true
-		}
-	}
-	return "", false
-}
-
-// parseLevel parses a slog or hclog level name. The default is info.
-func parseLevel(s string) slog.Level {
-	var level slog.Level
-	switch {
-	case s == "trace":
-		return slog.LevelDebug
-	case level.UnmarshalText([]byte(s)) == nil:
-		return level
-	default:
-		return slog.LevelInfo
-	}
-}
-
-func formatJSONValue(value any) string {
-	if s, ok := value.(string); ok {
-		return s
-	}
-	data, err := json.Marshal(value)
-	if err != nil {
-		return err.Error()
-	}
-	return string(data)
+	w.line = w.line[:0]
 }

@@ -1,150 +1,207 @@
+// Package pluginhost starts plugins as child processes, calls them and stops them. Built-in
+// plugins run the same way; see [SelfExec].
+//
+// Plugins are untrusted. Each gets its own process group, filtered environment and TLS
+// certificate. Every call has a deadline, and output is sanitized before it is shown.
+// [wire.Client] refuses queries that are not read-only.
 package pluginhost
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
 	"sync"
-	"sync/atomic"
+	"syscall"
 	"time"
 
-	"github.com/gofrs/flock"
+	"github.com/hashicorp/go-hclog"
 	goplugin "github.com/hashicorp/go-plugin"
+	"github.com/hashicorp/go-plugin/runner"
+	"google.golang.org/grpc"
 
+	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/procgroup"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
 	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
 const (
-	// startExitWait is how long to wait for the exit status of a plugin that failed to
-	// start.
-	startExitWait = 500 * time.Millisecond
-	// killTimeout is how long a killed process may take to exit.
-	killTimeout = time.Second
+	startTimeout = 10 * time.Second // for the launch, the handshake and Describe
+	exitTimeout  = 2 * time.Second  // for a process that was asked to exit, was killed or is crashing
 )
 
-// crashExitWait is how long to wait for the exit status of a plugin whose connection broke
-// during a call. Tests raise it, so that their results do not depend on the machine's load.
-var crashExitWait = 500 * time.Millisecond
+// Source identifies the plugin to start.
+type Source struct {
+	Name   string   // if set, the plugin's description must have this name
+	Path   string   // the executable; empty means the running executable
+	Args   []string // without the program name
+	Env    []string // NAME=VALUE, in addition to [procgroup.Environ]
+	SHA256 string   // expected hash of Path in lower-case hex; empty skips the check
+}
 
-// Process is a running plugin. Its methods are safe for concurrent use. Each call is
-// limited by its context and by Settings.CallTimeout.
+// SelfExec returns the source of a built-in plugin, which the running executable serves.
+func SelfExec(name string) Source {
+	return Source{Name: name, Args: []string{"plugin-serve", name}}
+}
+
+// Settings configures a plugin's process.
+type Settings struct {
+	CallTimeout time.Duration // default 10 minutes
+	Log         slog.Handler  // receives the plugin's output; optional
+}
+
+// Process is a running plugin. Its methods are safe for concurrent use.
 type Process struct {
-	source    Source
-	settings  Settings
-	binary    binary
-	socketDir string
-	dirLock   *flock.Flock // marks socketDir as in use
-	log       *outputLog
-	client    *goplugin.Client
-	child     atomic.Pointer[child] // the operating system process; nil until the go-plugin library launches the plugin
-	inMemory  *serve.InMemory       // replaces client and child; see StartInMemory
+	*wire.Client
+	name, sha256 string
+	callTimeout  time.Duration
+	log          *outputLog
+	child        *child // nil in memory
 
-	launching sync.WaitGroup // goroutines that start the plugin
-	service   wire.PluginClient
-
-	description                      sdk.Description
-	hasCheck, hasConfirm, hasPerform bool // the optional calls that the plugin implements
-
-	lifetime    context.Context // cancelled when the host stops the process
-	endLifetime context.CancelCauseFunc
-	stopOnce    sync.Once
-	stopErr     error
+	running     context.Context // ends with Stop
+	cancelCalls context.CancelFunc
+	stop        func() error
 }
 
-// Describe returns the description that the plugin gave at startup.
-func (p *Process) Describe() sdk.Description { return p.description }
-
-// Confirms reports whether the plugin implements Confirm.
-func (p *Process) Confirms() bool { return p.hasConfirm }
-
-// Performs reports whether the plugin implements Perform.
-func (p *Process) Performs() bool { return p.hasPerform }
-
-// SHA256 returns the hash of the plugin's executable in lower-case hex.
-func (p *Process) SHA256() string { return p.binary.sha256 }
-
-// Protocol returns the negotiated protocol version.
-func (p *Process) Protocol() int { return p.client.NegotiatedVersion() }
-
-// PID returns the process ID.
-func (p *Process) PID() int {
-	c := p.child.Load()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.pid
+func newProcess(ctx context.Context, name string, settings Settings) *Process {
+	p := &Process{name: name, callTimeout: cmp.Or(settings.CallTimeout, 10*time.Minute), log: newOutputLog(settings.Log, name)}
+	p.running, p.cancelCalls = context.WithCancel(context.WithoutCancel(ctx))
+	p.stop = func() error { return nil }
+	return p
 }
 
-// Exited returns a channel that is closed when the process has exited.
-func (p *Process) Exited() <-chan struct{} { return p.child.Load().exited }
-
-// Stop asks the plugin to exit, and kills it and its process group if it has not done so
-// within Settings.StopTimeout. Running calls return ErrStopped. Stop may be called more
-// than once. Its error describes anything that could not be cleaned up.
-func (p *Process) Stop() error {
-	p.stopOnce.Do(func() { p.stopErr = p.stop(p.settings.StopTimeout) })
-	return p.stopErr
+// Start launches a plugin and reads its description. The caller must stop the process. The
+// error is a [*StartError]; a failed start leaves no process or directory behind.
+func Start(ctx context.Context, source Source, settings Settings) (*Process, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("plugin handshake timed out after %s", startTimeout))
+	defer cancel()
+	p := newProcess(ctx, source.Name, settings)
+	err := p.launch(ctx, source)
+	if err = cmp.Or(context.Cause(ctx), err); err == nil && source.Path == "" {
+		p.sha256, err = SelfHash()
+	}
+	if err != nil {
+		err = errors.Join(err, p.Stop())
+		return nil, &StartError{Plugin: source.Name, Err: err, Exit: p.child.exitStatus(), Stderr: p.log.tail()}
+	}
+	p.name = cmp.Or(p.name, sanitize(p.Describe().Name))
+	return p, nil
 }
 
-// stop ends the plugin, killing it after the grace period, and releases its resources.
-func (p *Process) stop(grace time.Duration) error {
-	p.endLifetime(ErrStopped)
-	var err error
-	if p.client != nil {
-		err = p.terminate(grace)
+// StartInMemory is like [Start] for a built-in plugin, but serves it in this process, which
+// saves tests about 60 ms of CPU time.
+func StartInMemory(ctx context.Context, plugin sdk.Plugin, settings Settings) (p *Process, err error) {
+	p = newProcess(ctx, plugin.Describe().Name, settings)
+	if p.sha256, err = SelfHash(); err != nil {
+		return nil, err
 	}
-	if p.inMemory != nil {
-		err = p.inMemory.Stop(grace)
+	var stop func()
+	if p.Client, stop, err = serve.InMemory(ctx, plugin, &lineWriter{emit: p.log.add}); err != nil {
+		return nil, err
 	}
-	p.log.close()
-	p.binary.close()
-	if p.dirLock != nil {
-		_ = p.dirLock.Unlock() // the directory is about to be removed
+	p.stop = func() error {
+		stop()
+		return nil
 	}
-	if p.socketDir != "" {
-		if rmErr := os.RemoveAll(p.socketDir); rmErr != nil && err == nil {
-			err = fmt.Errorf("removing the socket directory of plugin %s: %w", p.source.Name, rmErr)
+	return p, nil
+}
+
+func (p *Process) launch(ctx context.Context, source Source) error {
+	if _, inside := os.LookupEnv(wire.Handshake.MagicCookieKey); inside {
+		return errors.New("a plugin process cannot start plugins")
+	}
+	executable, err := openSource(source)
+	if err != nil {
+		return err
+	}
+	defer executable.close()
+	p.sha256 = executable.sha256
+	dir, err := makeSocketDir()
+	if err != nil {
+		return fmt.Errorf("creating a socket directory: %w", err)
+	}
+	defer os.RemoveAll(dir) // the connection outlives the socket's name, so a later crash leaves nothing
+
+	c := newChild(context.WithoutCancel(ctx), executable.path, source.Args, dir, p.log)
+	defer context.AfterFunc(ctx, c.kill)() // go-plugin takes no context, but returns when the process ends
+	client := goplugin.NewClient(&goplugin.ClientConfig{
+		HandshakeConfig:  wire.Handshake,
+		Plugins:          goplugin.PluginSet{},
+		AllowedProtocols: []goplugin.Protocol{goplugin.ProtocolGRPC},
+		AutoMTLS:         true,
+		SkipHostEnv:      true,
+		UnixSocketConfig: &goplugin.UnixSocketConfig{TempDir: dir},
+		RunnerFunc: func(_ hclog.Logger, cmd *exec.Cmd, _ string) (runner.Runner, error) {
+			c.cmd.Env = slices.Concat(procgroup.Environ(nil), source.Env, cmd.Env, []string{goplugin.EnvUnixSocketDir + "=" + dir})
+			return c, executable.bind(c.cmd)
+		},
+		SyncStdout:      &lineWriter{emit: p.log.add},
+		SyncStderr:      &lineWriter{emit: p.log.add},
+		Logger:          hclog.New(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard}),
+		GRPCDialOptions: []grpc.DialOption{grpc.WithIdleTimeout(0)}, // it could not connect again
+	})
+	p.child, p.stop = c, sync.OnceValue(func() error { return c.stop(client.Kill) })
+	protocol, err := client.Client()
+	if err != nil {
+		return err
+	}
+	if p.Client, err = wire.NewClient(ctx, protocol.(*goplugin.GRPCClient).Conn); err != nil {
+		return err
+	}
+	if name := p.Describe().Name; source.Name != "" && name != source.Name {
+		return fmt.Errorf("the plugin reports its name as %.100q", name)
+	}
+	return nil
+}
+
+// makeSocketDir creates a private directory whose path leaves room for a socket's name.
+func makeSocketDir() (string, error) {
+	const maxBase = len(syscall.RawSockaddrUnix{}.Path) - len("/mqhk-socket-0123456789/plugin0123456789\x00")
+	base, err := filepath.Abs(os.TempDir())
+	if err != nil {
+		return "", err
+	}
+	if len(base) > maxBase && runtime.GOOS != "windows" {
+		base = "/tmp"
+	}
+	removeOldSocketDirs(base)
+	dir, err := os.MkdirTemp(base, "mqhk-socket-")
+	if runtime.GOOS == "linux" && errors.Is(err, syscall.ENOSPC) {
+		return os.MkdirTemp("/dev/shm", "mqhk-socket-") // mqhk must be able to free space on a full disk
+	}
+	return dir, err
+}
+
+var socketDirName = lazyregexp.New(`^mqhk-socket-[0-9]+$`)
+
+// removeOldSocketDirs cleans up after hosts that were killed while starting a plugin.
+func removeOldSocketDirs(base string) {
+	entries, _ := os.ReadDir(base) // a leftover directory is harmless
+	for _, entry := range entries {
+		if !entry.IsDir() || !socketDirName.MatchString(entry.Name()) {
+			continue
+		}
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > 10*time.Minute {
+			_ = os.RemoveAll(filepath.Join(base, entry.Name())) // does not follow symbolic links
 		}
 	}
-	return err
 }
 
-// terminate asks the process to exit, and kills it and its process group after the grace
-// period. go-plugin's Kill can block on a hung or suspended process, so it runs in a
-// goroutine.
-func (p *Process) terminate(grace time.Duration) error {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		p.launching.Wait()
-		p.client.Kill()
-	}()
-	c := p.child.Load()
-	if !waitFor(grace, done) && c != nil {
-		c.killGroupIfUnreaped()
-	}
-	var err error
-	if !waitFor(killTimeout, done) {
-		err = fmt.Errorf("plugin %s: the process did not exit after being killed", p.source.Name)
-	}
-	if c != nil {
-		// Wait briefly for the exit, then close the lifeline: the pipe whose closing
-		// tells a surviving plugin to exit.
-		c.waitExit(drainTimeout)
-		c.closeLifeline()
-	}
-	return err
-}
+// SHA256 returns the hash of the plugin's executable in lower-case hex.
+func (p *Process) SHA256() string { return p.sha256 }
 
-// waitFor reports whether done is closed within timeout.
-func waitFor(timeout time.Duration, done <-chan struct{}) bool {
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
-	select {
-	case <-done:
-		return true
-	case <-timer.C:
-		return false
-	}
+// Stop asks the plugin to exit, and kills its process group after at most two seconds.
+// Running calls return ErrStopped. Stop may be called more than once.
+func (p *Process) Stop() error {
+	p.cancelCalls()
+	return p.stop()
 }

@@ -291,7 +291,7 @@ type testHost struct {
 	progress func(string)
 }
 
-func (h testHost) Progress(_, _ int64, message string) { h.progress(message) }
+func (h testHost) Progress(message string) { h.progress(message) }
 
 func (testHost) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
 

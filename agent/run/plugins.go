@@ -284,10 +284,7 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 // pluginDied reports whether an error means that the plugin's process has ended. A plugin
 // that returns an error or times out is still running, and may be serving other targets.
 func pluginDied(err error) bool {
-	// A LimitError means that the agent killed the plugin for exceeding a resource limit,
-	// unless the plugin itself returned the error.
-	killedAtLimit := errors.As(err, new(*pluginhost.LimitError)) && !errors.As(err, new(*pluginhost.PluginError))
-	return killedAtLimit || errors.As(err, new(*pluginhost.CrashError)) || errors.Is(err, pluginhost.ErrStopped)
+	return errors.As(err, new(*pluginhost.CrashError)) || errors.Is(err, pluginhost.ErrStopped)
 }
 
 func pluginRecord(name string, p Plugin) record.Plugin {

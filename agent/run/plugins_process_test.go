@@ -181,27 +181,7 @@ func (p processStarter) Start(ctx context.Context, name string) (Plugin, error) 
 	p.starts.Add(1)
 	source := pluginhost.SelfExec(name)
 	source.Env = append([]string{envBehaviour + "=" + p.behaviour}, p.env...)
-	process, err := pluginhost.Start(ctx, source, p.settings)
-	if err != nil {
-		return nil, err
-	}
-	return processAdapter{process}, nil
-}
-
-// processAdapter adapts a plugin process to the Plugin interface.
-type processAdapter struct{ *pluginhost.Process }
-
-func (p processAdapter) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, _ func(string)) (sdk.Plan, error) {
-	return p.Process.Plan(ctx, request, querier, pluginhost.Events{})
-}
-
-func (p processAdapter) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, _ func(string)) (sdk.Result, error) {
-	return p.Process.Confirm(ctx, action, querier, pluginhost.Events{})
-}
-
-func (p processAdapter) Perform(ctx context.Context, action sdk.Action, querier mq.Querier,
-	do func(context.Context, sdk.Command) (mq.Response, error), _ func(string)) (sdk.Result, error) {
-	return p.Process.Perform(ctx, action, querier, do, pluginhost.Events{})
+	return pluginhost.Start(ctx, source, p.settings)
 }
 
 // onePolicy has a single task, which runs subprocessPlugin ("keeper") on every IBM i

@@ -98,7 +98,6 @@ func TestPluginsStartInParallel(t *testing.T) {
 
 // pluginDied is true only for errors which mean that the plugin's process has ended.
 func TestPluginDied(t *testing.T) {
-	limitErr := &pluginhost.LimitError{Plugin: "x", Resource: "bytes"}
 	for _, test := range []struct {
 		err  error
 		want bool
@@ -107,8 +106,6 @@ func TestPluginDied(t *testing.T) {
 		{&pluginhost.CrashError{Plugin: "x"}, true},
 		{&PluginError{"x", &pluginhost.CrashError{Plugin: "x"}}, true},
 		{fmt.Errorf("plugin x: Plan: %w", pluginhost.ErrStopped), true},
-		{limitErr, true}, // the agent killed the plugin at its memory limit
-		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: limitErr}, false}, // a call failed with the same error, but the plugin still runs
 		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: errors.New("no")}, false},
 		{&pluginhost.DeadlineError{Plugin: "x", Call: "Plan"}, false},
 		{context.Canceled, false},

@@ -1,9 +1,4 @@
-"""Unit tests of the plugin in mqhk-plugin-dlq. Run them with: python3 -I -B dlq_test.py
-
-Numbers that index a decoded message, or that are the first argument of int_field,
-string_field or bytes_field, are protobuf field numbers from
-plugins/sdk/serve/proto/mqhk/plugin/v1/plugin.proto.
-"""
+"""Unit tests of the plugin in mqhk-plugin-dlq. Run them with: python3 -I -B dlq_test.py"""
 
 import base64
 import importlib.machinery
@@ -103,43 +98,6 @@ class DecisionTest(unittest.TestCase):
         self.assertEqual(self.decide("DLQ", *listed), self.decide("DLQ", *reversed(listed)))
 
 
-class EncodingTest(unittest.TestCase):
-    """The plugin's own protobuf encoder and decoder."""
-
-    def test_numbers(self):
-        for number, encoded in [(1, b"\x08\x01"), (300, b"\x08\xac\x02"), (-1, b"\x08" + b"\xff" * 9 + b"\x01")]:
-            self.assertEqual(dlq.int_field(1, number), encoded)
-            self.assertEqual(dlq.signed(dlq.last_value(dlq.decode(encoded), 1)), number)
-        self.assertEqual(dlq.int_field(1, 0), b"")
-
-    def test_strings(self):
-        for value in ["ORDERS.IN", "Größe", "a" * 300, "\udcff"]:
-            self.assertEqual(dlq.string_value(dlq.decode(dlq.string_field(7, value)), 7), value)
-
-    def test_truncated_message(self):
-        """A truncated message is rejected unless it ends exactly between two fields."""
-        message = dlq.string_field(1, "ORDERS.IN") + dlq.int_field(2, 300)
-        for end in range(1, len(message)):
-            try:
-                dlq.decode(message[:end])
-            except IndexError:
-                continue
-            self.assertEqual(end, len(dlq.string_field(1, "ORDERS.IN")))
-
-    def test_settings(self):
-        """Defaults apply, and a wrong range, type or name is rejected."""
-
-        def request(name, value):
-            return {5: [dlq.string_field(1, name) + dlq.bytes_field(2, value)]}  # Request.config
-
-        self.assertEqual(dlq.parse_settings({}), DEFAULTS)
-        self.assertEqual(dlq.parse_settings(request("depth_percent", dlq.int_field(3, 50)))["depth_percent"], 50)
-        for name, value in [("depth_percent", dlq.int_field(3, 101)), ("depth_percent", dlq.int_field(3, -1)),
-                            ("depth_percent", dlq.string_field(1, "50")), ("depth_percents", dlq.int_field(3, 50))]:
-            with self.assertRaisesRegex(dlq.InputError, name):
-                dlq.parse_settings(request(name, value))
-
-
 class ProcessTest(unittest.TestCase):
     def test_shutdown_with_pending_plans(self):
         """Plans that are waiting for a response do not block Shutdown."""
@@ -149,7 +107,7 @@ class ProcessTest(unittest.TestCase):
         done = threading.Event()
         with tempfile.TemporaryDirectory() as socket_dir:
             environment = {dlq.COOKIE[0]: dlq.COOKIE[1], "PLUGIN_UNIX_SOCKET_DIR": socket_dir, "PLUGIN_CLIENT_CERT": public.decode()}
-            plugin = subprocess.Popen([os.path.join(HERE, "mqhk-plugin-dlq")], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment)
+            plugin = subprocess.Popen([os.path.join(HERE, "mqhk-plugin-dlq")], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment)
             try:
                 handshake = plugin.stdout.readline().decode().strip().split("|")  # [3] is the socket, [5] the certificate
                 raw = base64.b64decode(handshake[5] + "=" * (-len(handshake[5]) % 4))
@@ -157,7 +115,7 @@ class ProcessTest(unittest.TestCase):
                 with grpc.secure_channel("unix:" + handshake[3], trust, [("grpc.ssl_target_name_override", "localhost")]) as channel:
                     plans = [open_plan(channel, done) for _ in range(200)]
                     for plan in plans:
-                        while 1 not in dlq.decode(next(plan)):  # wait for FromPlugin.query
+                        while "query" not in dlq.decode(next(plan))[0]:
                             pass
                     channel.unary_unary("/plugin.GRPCController/Shutdown")(b"", timeout=5)
                     self.assertEqual(plugin.wait(timeout=5), 0)
@@ -165,19 +123,19 @@ class ProcessTest(unittest.TestCase):
                 done.set()
                 plugin.kill()
                 plugin.wait()
+                plugin.stdin.close()
                 plugin.stdout.close()
 
 
 def open_plan(channel, done):
     """Starts a plan and never responds to its queries."""
-    target = dlq.bytes_field(4, dlq.string_field(1, "QM1"))
-    start = dlq.bytes_field(1, dlq.bytes_field(1, target))
+    start = dlq.encode({"method": "Plan", "request": {"target": {"name": "QM1"}}})
 
     def messages():
         yield start
         done.wait()
 
-    return channel.stream_stream("/mqhk.plugin.v1.Plugin/Plan")(messages(), timeout=20)
+    return channel.stream_stream("/mqhk.plugin.v1.Plugin/Call")(messages(), timeout=20)
 
 
 if __name__ == "__main__":

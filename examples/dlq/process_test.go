@@ -19,7 +19,7 @@ import (
 )
 
 // cookie is the environment entry that tells a plugin that mqhk started it. It must match
-// plugins/sdk/serve/serve.go.
+// plugins/sdk/wire/message.go.
 const cookie = "MQHK_PLUGIN=b1e6d1a0-mqhk-housekeeping-plugin"
 
 func TestRefusesToRunDirectly(t *testing.T) {
@@ -31,18 +31,17 @@ func TestRefusesToRunDirectly(t *testing.T) {
 }
 
 // The plugin prints one handshake line, "1|1|unix|ADDRESS|grpc|CERTIFICATE", and exits
-// when the lifeline closes. The lifeline is a pipe whose write end is held by the host
-// (mqhk), so it closes if the host is killed.
-func TestHandshakeAndLifeline(t *testing.T) {
+// at the end of standard input.
+func TestHandshakeAndExit(t *testing.T) {
 	needPython(t)
-	lifeline, hostEnd, err := os.Pipe()
+	stdin, hostEnd, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer lifeline.Close()
+	defer stdin.Close()
 	command := exec.CommandContext(t.Context(), "./mqhk-plugin-dlq")
-	command.ExtraFiles = []*os.File{lifeline}
-	command.Env = []string{cookie, "MQHK_PLUGIN_LIFELINE=3", "PLUGIN_UNIX_SOCKET_DIR=" + t.TempDir(), "PLUGIN_CLIENT_CERT=" + certificate(t)}
+	command.Stdin = stdin
+	command.Env = []string{cookie, "PLUGIN_UNIX_SOCKET_DIR=" + t.TempDir(), "PLUGIN_CLIENT_CERT=" + certificate(t)}
 	command.Stderr = os.Stderr
 	stdout, err := command.StdoutPipe()
 	if err != nil {
@@ -67,7 +66,7 @@ func TestHandshakeAndLifeline(t *testing.T) {
 	_ = hostEnd.Close()
 	rest, _ := io.ReadAll(stdout)
 	if err := command.Wait(); err == nil || err.Error() != "exit status 1" || len(rest) > 0 {
-		t.Errorf("after the lifeline closed: exit %v, output %q", err, rest)
+		t.Errorf("after standard input closed: exit %v, output %q", err, rest)
 	}
 }
 

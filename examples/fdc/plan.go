@@ -49,8 +49,8 @@ func (p *planner) plan(ctx context.Context) (sdk.Plan, error) {
 	if err != nil {
 		return sdk.Plan{}, err
 	}
-	for i, dir := range dirs {
-		p.host.Progress(int64(i), int64(len(dirs)), dir)
+	for _, dir := range dirs {
+		p.host.Progress(dir)
 		if err := p.planDir(ctx, dir); err != nil {
 			return sdk.Plan{}, err
 		}

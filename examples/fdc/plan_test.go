@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins/conformance"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/plugintest"
 )
@@ -65,9 +64,9 @@ func transcriptOf(t *testing.T, root string) *transcript.Transcript {
 	return plugintest.Open(t, path)
 }
 
-func readTree(t *testing.T, root string) conformance.Tree {
+func readTree(t *testing.T, root string) fileTree {
 	t.Helper()
-	tree, err := conformance.ReadTree(root)
+	tree, err := newFileTree(root)
 	must(t, err)
 	return tree
 }
@@ -221,6 +220,6 @@ func TestCheckRejectsEmptyKinds(t *testing.T) {
 func TestConforms(t *testing.T) {
 	root := newMQDir(t)
 	plugintest.Conform(t, plugin{}, plugintest.Options{
-		Transcript: transcriptOf(t, root), Settings: map[string]any{settingKeepNewest: int64(1)}, Tree: root,
+		Transcript: transcriptOf(t, root), Settings: map[string]any{settingKeepNewest: int64(1)},
 	})
 }

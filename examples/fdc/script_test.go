@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
-
-	"github.com/mqhk/mqhk/plugins/conformance"
 )
 
 // TestScripts builds mqhk and the plugin, and runs the scripts in testdata/script. They
@@ -33,7 +31,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("PATH", binDir+string(os.PathListSeparator)+env.Getenv("PATH"))
 			env.Setenv("PROGRAMS", binDir)
 			env.Setenv("MQM", "estate/systems/SYS1/var/mqm")
-			env.Values[snapshotsKey{}] = make(map[string]conformance.Tree)
+			env.Values[snapshotsKey{}] = make(map[string]fileTree)
 			env.Setenv("XDG_CONFIG_HOME", filepath.Join(env.WorkDir, "config"))
 			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, "state"))
 			return nil
@@ -94,9 +92,9 @@ func cmdSnapshot(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: snapshot DIR")
 	}
-	tree, err := conformance.ReadTree(ts.MkAbs(args[0]))
+	tree, err := newFileTree(ts.MkAbs(args[0]))
 	ts.Check(err)
-	ts.Value(snapshotsKey{}).(map[string]conformance.Tree)[args[0]] = tree
+	ts.Value(snapshotsKey{}).(map[string]fileTree)[args[0]] = tree
 }
 
 // cmdRemoved implements "removed DIR [FILE]...", which checks that the only change since
@@ -105,14 +103,14 @@ func cmdRemoved(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 1 {
 		ts.Fatalf("usage: removed DIR [FILE]...")
 	}
-	tree, err := conformance.ReadTree(ts.MkAbs(args[0]))
+	tree, err := newFileTree(ts.MkAbs(args[0]))
 	ts.Check(err)
 	var want []string
 	for _, file := range args[1:] {
 		want = append(want, file+": removed")
 	}
 	slices.Sort(want)
-	if got := ts.Value(snapshotsKey{}).(map[string]conformance.Tree)[args[0]].Diff(tree); !slices.Equal(got, want) {
+	if got := ts.Value(snapshotsKey{}).(map[string]fileTree)[args[0]].Diff(tree); !slices.Equal(got, want) {
 		ts.Fatalf("%s changed by %q, want %q", args[0], got, want)
 	}
 }

@@ -132,7 +132,7 @@ func (h countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error
 func TestGroupConformance(t *testing.T) {
 	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
 		Rounds:     testrun.Pick(1, 5),
-		Transcript: plantest.Parse(t, exampleText(t)), Tree: t.TempDir(),
+		Transcript: plantest.Parse(t, exampleText(t)),
 	})
 }
 

@@ -57,7 +57,7 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 	if !request.Target.Group {
 		return sdk.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
 	}
-	host.Progress(0, 0, "reading the group "+request.Target.Name)
+	host.Progress("reading the group " + request.Target.Name)
 	request.Target.Backup = cmp.Or(strings.ToUpper(request.Config.String("backup_queue_manager")), request.Target.Backup)
 	group, err := zos.Read(ctx, host, request.Target, requiredData)
 	if err != nil {
@@ -70,7 +70,7 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 		Actions:  pl.actions(),
 		Findings: slices.Concat(group.Findings, group.Failures(), pl.findings()),
 	}
-	host.Progress(1, 1, "planned")
+	host.Progress("planned")
 	return plan, ctx.Err()
 }
 

@@ -20,7 +20,7 @@ import (
 func TestConformance(t *testing.T) {
 	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
 		Rounds:     testrun.Pick(1, 5),
-		Transcript: plantest.Parse(t, exampleText(t)), Tree: t.TempDir(), Settings: withBackupMember(map[string]any{"recovery_set": true}),
+		Transcript: plantest.Parse(t, exampleText(t)), Settings: withBackupMember(map[string]any{"recovery_set": true}),
 	})
 }
 

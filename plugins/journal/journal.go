@@ -50,7 +50,7 @@ func (p Plugin) Describe() sdk.Description {
 // eligible, and requests a second round. The second plan deletes the receivers that the
 // images have made eligible.
 func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
-	host.Progress(0, 0, "reading the journal of "+request.Target.Name)
+	host.Progress("reading the journal of " + request.Target.Name)
 	state, err := ibmi.ReadJournal(ctx, host, request.Target)
 	if err != nil {
 		return sdk.Plan{}, err
@@ -67,7 +67,7 @@ func (p Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (s
 	plan.Findings = append(plan.Findings, state.Inventory.Findings...)
 	plan.Findings = append(plan.Findings, recoveryPointFindings(ctx, state, decision.Managers[0], request, host)...)
 	plan.Findings = append(plan.Findings, images.Findings...)
-	host.Progress(1, 1, "planned")
+	host.Progress("planned")
 	return plan, ctx.Err()
 }
 

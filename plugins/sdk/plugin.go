@@ -73,12 +73,12 @@ type Description struct {
 
 // Host is a plugin's read-only access to the target and the agent. It is safe for
 // concurrent use and valid only during the call that received it. The host refuses any
-// query that is not a display command.
+// query that is not a display command. Queries run one at a time, and one that has been
+// sent is interrupted only by the end of the call.
 type Host interface {
 	mq.Querier
-	// Progress reports progress to the user. A total of 0 means unknown. Calls may be
-	// dropped if they are too frequent.
-	Progress(done, total int64, label string)
+	// Progress tells the user what the plugin is doing.
+	Progress(step string)
 	// Log returns a logger whose records are forwarded to the agent's log.
 	Log() *slog.Logger
 }

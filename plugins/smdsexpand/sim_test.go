@@ -55,8 +55,8 @@ func (h *simHost) must(err error) {
 	}
 }
 
-func (*simHost) Progress(int64, int64, string) {}
-func (*simHost) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }
+func (*simHost) Progress(string)   {}
+func (*simHost) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // Query passes queries to the simulator, except those for the samples of earlier runs. It
 // answers these as the agent's ledger does: with all samples of the last two days, and

@@ -70,7 +70,7 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 	if !request.Target.Group {
 		return sdk.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
 	}
-	host.Progress(0, 0, "reading the data sets of "+request.Target.Name)
+	host.Progress("reading the data sets of " + request.Target.Name)
 	group, err := zos.Read(ctx, host, request.Target, requiredData)
 	if err != nil {
 		return sdk.Plan{}, err
@@ -95,6 +95,6 @@ func (Plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk
 			plan.Objects = append(plan.Objects, structureObject(s))
 		}
 	}
-	host.Progress(1, 1, "planned")
+	host.Progress("planned")
 	return plan, ctx.Err()
 }

@@ -94,8 +94,8 @@ func TestConformance(t *testing.T) {
 	}
 	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
 		Rounds:     testrun.Pick(1, 5),
-		Transcript: tr, Tree: t.TempDir(),
-		Settings: map[string]any{"alter_buffers": true},
+		Transcript: tr,
+		Settings:   map[string]any{"alter_buffers": true},
 	})
 }
 

@@ -16,12 +16,11 @@ func TestFIFOIsRefused(t *testing.T) {
 	if e := fx.listEntry("fdc"); e.State != Broken || e.SHA256 != "" {
 		t.Errorf("listed as %+v, want state Broken and no hash", e)
 	}
-	fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc"}), Broken)
-	fx.assertRefused(fx.lockError(LockOptions{Plugin: fx.path("fdc"), Platform: "aix/ppc64"}), Broken)
+	fx.assertRefused(fx.lockError("fdc"), Broken)
 	// A FIFO is also refused if it replaces a plugin that is already in the lock file.
 	fx.must(syscall.Unlink(fx.path("fdc")))
 	fx.installScript("fdc", "1.0")
-	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.mustLock("fdc")
 	fx.must(syscall.Unlink(fx.path("fdc")))
 	fx.must(syscall.Mkfifo(fx.path("fdc"), 0o755))
 	fx.assertRefused(fx.startAndStop("fdc"), Broken)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,8 +18,7 @@ import (
 
 // TestMain lets the test binary act as a helper process instead of running tests:
 //
-//   - With the arguments "serve NAME VERSION", or when its file is named
-//     mqhk-plugin-NAME, it is a plugin.
+//   - With the arguments "serve NAME VERSION", it is a plugin.
 //   - With the arguments "lock DIR NAME", it adds a plugin to the lock file in DIR, which
 //     lists the approved plugins.
 func TestMain(m *testing.M) {
@@ -28,13 +26,9 @@ func TestMain(m *testing.M) {
 		serve.Plugin(fakePlugin{os.Args[2], os.Args[3]})
 		return
 	}
-	if name, ok := pluginName(filepath.Base(os.Args[0])); ok {
-		serve.Plugin(fakePlugin{name, "2.0.0"})
-		return
-	}
 	if len(os.Args) == 4 && os.Args[1] == "lock" {
 		r := &Registry{Config: os.Args[2], Settings: policies.PluginSettings{Directory: os.Args[2]}}
-		if _, err := r.Lock(context.Background(), LockOptions{Plugin: os.Args[3]}); err != nil {
+		if _, err := r.Lock(context.Background(), os.Args[3], false, nil); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -104,25 +98,10 @@ func (fx *fixture) writeScript(path, name, version string, lines ...string) {
 	fx.must(os.Rename(path+".new", path))
 }
 
-// installBinary installs a copy of the test binary as a plugin.
-func (fx *fixture) installBinary(name string) string {
-	fx.Helper()
-	self, err := os.Executable()
-	fx.must(err)
-	from, err := os.Open(self)
-	fx.must(err)
-	defer from.Close()
-	to, err := os.OpenFile(fx.path(name), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o755)
-	fx.must(err)
-	_, err = io.Copy(to, from)
-	fx.must(errors.Join(err, to.Close()))
-	return fx.path(name)
-}
-
 // mustLock adds a plugin to the lock file, or fails the test.
-func (fx *fixture) mustLock(opts LockOptions) Change {
+func (fx *fixture) mustLock(name string) Entry {
 	fx.Helper()
-	c, err := fx.Lock(fx.Context(), opts)
+	c, err := fx.Lock(fx.Context(), name, false, nil)
 	fx.must(err)
 	return c
 }

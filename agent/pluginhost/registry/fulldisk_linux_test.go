@@ -29,7 +29,7 @@ func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
 	})
 	fx.installScript("fdc", "1.0")
 	fx.installScript("dlq", "1.0")
-	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.mustLock("fdc")
 	before := fx.lockText()
 
 	filler := filepath.Join(fx.Config, "filler")
@@ -42,7 +42,7 @@ func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
 	fx.must(syscall.Mount("", fx.Config, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 	fx.assertLockFails(before, syscall.EROFS)
 	fx.must(syscall.Mount("", fx.Config, "", syscall.MS_REMOUNT, ""))
-	fx.mustLock(LockOptions{Plugin: "dlq"})
+	fx.mustLock("dlq")
 	fx.must(fx.startAndStop("dlq"))
 }
 
@@ -50,7 +50,7 @@ func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
 // file still has the text before, and that the plugin "fdc" still starts.
 func (fx *fixture) assertLockFails(before string, wantErr error) {
 	fx.Helper()
-	err := fx.lockError(LockOptions{Plugin: "dlq"})
+	err := fx.lockError("dlq")
 	if !errors.Is(err, wantErr) || !strings.Contains(err.Error(), policies.LockName) {
 		fx.Errorf("got %v, want %v", err, wantErr)
 	}

@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,20 +11,22 @@ import (
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Entry describes a plugin in a listing. The lock file lists the approved plugins, each
-// with its version and hash. A plugin is "locked" if it is listed there.
+// Entry describes a plugin and its state.
 type Entry struct {
-	Name    string `json:"name"`    // the file name without "mqhk-plugin-"; may be an invalid plugin name
-	Version string `json:"version"` // the version in the lock file; empty if unknown
-	Origin  string `json:"origin"`  // "built-in" or the path of the file
-	SHA256  string `json:"sha256"`  // current hash of the file; empty if unreadable
+	Name    string `json:"name"`           // may be an invalid plugin name
+	Version string `json:"version"`        // empty unless the plugin may be started
+	Path    string `json:"path,omitempty"` // empty for a built-in plugin
+	SHA256  string `json:"sha256"`         // current hash of the file; empty if it is unusable
 	State   State  `json:"state"`
-	Reason  string `json:"why,omitempty"` // why the plugin will not be started
-	Fix     string `json:"fix,omitempty"` // the command that would allow the plugin to start
+	Reason  string `json:"reason,omitempty"` // why the plugin will not be started
+	Fix     string `json:"fix,omitempty"`    // the command that would allow it to start
 }
+
+func (e Entry) refusal() error { return &RefusedError{e.State, e.Reason, e.Fix} }
 
 // List returns the third-party plugins sorted by name: the files in the plugin directory,
 // and locked plugins whose file is missing. It starts nothing. The list is valid even
@@ -31,16 +34,16 @@ type Entry struct {
 func (r *Registry) List() ([]Entry, error) {
 	lock, lockErr := r.readLock()
 	names, err := r.installedNames()
+	names = append(names, lock.Names()...)
+	slices.Sort(names)
 	var list []Entry
-	for _, name := range names {
-		list = append(list, r.installedEntry(name, lock, lockErr))
-	}
-	for _, p := range lock.Plugins {
-		if !slices.Contains(names, p.Name) {
-			list = append(list, r.missingEntry(p))
+	for _, name := range slices.Compact(names) {
+		e := r.inspect(name, lock, pluginhost.Hash)
+		if lockErr != nil && e.State == NotLocked {
+			e.State, e.Reason, e.Fix = Broken, policies.LockName+" has errors, so no third-party plugin is allowed", ""
 		}
+		list = append(list, e)
 	}
-	slices.SortStableFunc(list, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 	return list, errors.Join(lockErr, err)
 }
 
@@ -88,57 +91,65 @@ func pluginName(file string) (string, bool) {
 	return name, ok && hasSuffix
 }
 
-// installedEntry returns the entry for a file in the plugin directory.
-func (r *Registry) installedEntry(name string, lock policies.Lock, lockErr error) Entry {
-	entry := Entry{Name: name, Origin: filepath.Join(r.Settings.Directory, FileName(name))}
-	nameProblem := sdk.CheckName(name)
-	// both empty if the file may be run
-	fileState, fileReason := checkFile(entry.Origin)
-	var hashErr error
-	entry.SHA256, hashErr = pluginhost.Hash(entry.Origin)
-	switch {
+// inspect determines the state of a third-party plugin without starting it.
+func (r *Registry) inspect(name string, lock policies.Lock, hash func(path string) (string, error)) Entry {
+	e := Entry{Name: name, Path: filepath.Join(r.Settings.Directory, FileName(name))}
+	switch problem := sdk.CheckName(name); {
 	case r.isBuiltin(name):
-		entry.State, entry.Reason = ShadowsBuiltIn, reasonReservedName
-	case nameProblem != "":
-		entry.State, entry.Reason = Broken, nameProblem
-	case fileState != "":
-		entry.State, entry.Reason = fileState, fileReason
-	case hashErr != nil:
-		entry.State, entry.Reason = Broken, hashErr.Error()
-	case lockErr != nil:
-		entry.State, entry.Reason = Broken, policies.LockName+" has errors, so no third-party plugin is allowed"
+		e.State, e.Reason = ShadowsBuiltIn, "the name is reserved for a built-in plugin"
+	case problem != "":
+		e.State, e.Reason = Broken, problem
+	case r.Settings.Directory == "":
+		e.State, e.Reason = Missing, `no plugin directory is configured; add plugins { directory = "..." }`
 	default:
-		r.compareWithLock(&entry, lock)
+		e.State, e.Reason = checkFile(e.Path)
 	}
-	return entry
-}
-
-// compareWithLock sets the state of e by comparing its hash with the lock file. The
-// plugin's name and file have passed all other checks.
-func (r *Registry) compareWithLock(e *Entry, lock policies.Lock) {
-	locked, refused := r.findEntry(e.Name, lock)
-	want := locked.SHA256[Platform()]
-	switch {
-	case refused != nil:
-		e.State, e.Reason, e.Fix = refused.State, refused.Reason, refused.Fix
+	if e.State != "" {
+		return e
+	}
+	var err error
+	e.SHA256, err = hash(e.Path)
+	locked, _ := lock.Find(name)
+	switch want := locked.SHA256[Platform()]; {
+	case err != nil:
+		e.State, e.Reason = Broken, err.Error()
+	case r.Config == "":
+		e.State, e.Reason = NotLocked, "there is no configuration directory and therefore no "+policies.LockName
+	case want == "":
+		e.State, e.Fix = NotLocked, r.commandLine("plugin", "lock", name)
+		e.Reason = fmt.Sprintf("the plugin is not in %s for %s", lock.File, Platform())
 	case want != e.SHA256:
-		e.State, e.Fix = Mismatch, r.commandLine("plugin", "lock", "--replace", e.Name)
-		e.Reason = fmt.Sprintf("%s expects version %s, SHA-256 %s", lock.File, locked.Version, want)
+		e.State, e.Fix = Mismatch, r.commandLine("plugin", "lock", "--replace", name)
+		e.Reason = (&pluginhost.HashError{Path: e.Path, Got: e.SHA256, Want: want}).Error()
+	case locked.Protocol != wire.Version:
+		e.State, e.Reason = Broken, fmt.Sprintf("the plugin uses protocol %d, but mqhk uses protocol %d", locked.Protocol, wire.Version)
 	default:
 		e.State, e.Version = Locked, locked.Version
 	}
+	return e
 }
 
-// missingEntry returns the entry for a locked plugin that has no file.
-func (r *Registry) missingEntry(locked policies.LockedPlugin) Entry {
-	entry := Entry{Name: locked.Name, Version: locked.Version, Origin: filepath.Join(r.Settings.Directory, FileName(locked.Name)), State: Missing}
+// checkFile checks whether the plugin file at path may be run, apart from its hash. If
+// not, it returns the plugin's [State] and the reason; otherwise both results are empty.
+// It follows symbolic links, as hashing and execution do.
+func checkFile(path string) (State, string) {
+	info, err := os.Stat(path)
 	switch {
-	case r.isBuiltin(locked.Name):
-		entry.State, entry.Reason = ShadowsBuiltIn, reasonReservedName
-	case r.Settings.Directory == "":
-		entry.Origin, entry.Reason = "", reasonNoDirectory
-	default:
-		entry.Reason = entry.Origin + " does not exist"
+	case errors.Is(err, fs.ErrNotExist):
+		if _, err := os.Lstat(path); err == nil {
+			return Broken, path + " is a dangling symbolic link"
+		}
+		return Missing, path + " does not exist"
+	case err != nil:
+		return Broken, err.Error()
+	case !info.Mode().IsRegular():
+		return Broken, path + " is not a regular file"
 	}
-	return entry
+	if state, reason := checkTrusted(path); state != "" {
+		return state, reason
+	}
+	if !isExecutable(path) {
+		return NotExecutable, path + " is not executable by this user; run chmod +x"
+	}
+	return "", ""
 }

@@ -58,7 +58,7 @@ func TestListUnusableFiles(t *testing.T) {
 		if err := fx.startAndStop(name); err == nil {
 			t.Errorf("%q was started", name)
 		}
-		if _, err := fx.Lock(t.Context(), LockOptions{Plugin: name}); test.want != NotLocked {
+		if _, err := fx.Lock(t.Context(), name, false, nil); test.want != NotLocked {
 			fx.assertRefused(err, e.State)
 		}
 	}
@@ -78,7 +78,7 @@ func TestUnreadablePlugin(t *testing.T) {
 	if e := fx.listEntry("fdc"); e.State != Broken || e.SHA256 != "" {
 		t.Errorf("listed as %+v, want state Broken and no hash", e)
 	}
-	fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc"}), Broken)
+	fx.assertRefused(fx.lockError("fdc"), Broken)
 }
 
 // writeScriptWithMode writes an empty shell script with exactly the given mode.

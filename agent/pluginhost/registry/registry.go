@@ -12,7 +12,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/internal/shell"
-	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -59,76 +58,9 @@ func (r *Registry) readLock() (policies.Lock, error) {
 	return ReadLock(r.Config)
 }
 
-// Reasons for refusing a plugin.
-const (
-	reasonReservedName = "the name is reserved for a built-in plugin"
-	reasonNoDirectory  = `no plugin directory is configured; add plugins { directory = "..." }`
-)
-
 // isBuiltin reports whether name is reserved. It ignores case, as some file systems do.
 func (r *Registry) isBuiltin(name string) bool {
 	return slices.ContainsFunc(r.Builtins, func(b string) bool { return strings.EqualFold(b, name) })
-}
-
-// Source returns the program to run for a built-in or locked plugin. The error is a
-// [*RefusedError] or comes from [ReadLock].
-func (r *Registry) Source(name string) (pluginhost.Source, error) {
-	if slices.Contains(r.Builtins, name) {
-		return pluginhost.SelfExec(name), nil
-	}
-	_, source, err := r.lockedSource(name)
-	return source, err
-}
-
-// lockedSource returns the lock entry and source of a third-party plugin.
-func (r *Registry) lockedSource(name string) (policies.LockedPlugin, pluginhost.Source, error) {
-	refuse := func(state State, reason string) (policies.LockedPlugin, pluginhost.Source, error) {
-		return policies.LockedPlugin{}, pluginhost.Source{}, &RefusedError{Plugin: name, State: state, Reason: reason}
-	}
-	if r.isBuiltin(name) {
-		return refuse(ShadowsBuiltIn, reasonReservedName)
-	}
-	if problem := sdk.CheckName(name); problem != "" {
-		return refuse(Broken, problem)
-	}
-	lock, err := r.readLock()
-	if err != nil {
-		return policies.LockedPlugin{}, pluginhost.Source{}, err
-	}
-	entry, refused := r.findEntry(name, lock)
-	if refused != nil {
-		return policies.LockedPlugin{}, pluginhost.Source{}, refused
-	}
-	if r.Settings.Directory == "" {
-		return refuse(Missing, reasonNoDirectory)
-	}
-	path := filepath.Join(r.Settings.Directory, FileName(name))
-	if state, reason := checkFile(path); state != "" {
-		return refuse(state, reason)
-	}
-	return entry, pluginhost.Source{Name: name, Path: path, SHA256: entry.SHA256[Platform()]}, nil
-}
-
-// findEntry returns the lock entry that allows a plugin on this platform. It does not
-// look at the plugin file.
-func (r *Registry) findEntry(name string, lock policies.Lock) (policies.LockedPlugin, *RefusedError) {
-	entry, found := lock.Find(name)
-	refused := &RefusedError{Plugin: name, State: NotLocked}
-	switch _, hasHash := entry.SHA256[Platform()]; {
-	case r.Config == "":
-		refused.Reason = "there is no configuration directory and therefore no " + policies.LockName
-	case !found:
-		refused.Reason, refused.Fix = "the plugin is not in "+lock.File, r.commandLine("plugin", "lock", name)
-	case !hasHash:
-		refused.Reason = fmt.Sprintf("%s locks the plugin only for %s, not for %s", lock.File, strings.Join(entry.Platforms(), ", "), Platform())
-		refused.Fix = r.commandLine("plugin", "lock", name)
-	case entry.Protocol != pluginhost.Protocol:
-		refused.State = Broken
-		refused.Reason = fmt.Sprintf("the plugin uses protocol %d, but mqhk uses protocol %d", entry.Protocol, pluginhost.Protocol)
-	default:
-		return entry, nil
-	}
-	return policies.LockedPlugin{}, refused
 }
 
 // Start starts a built-in plugin, or a third-party plugin that matches its lock entry.
@@ -137,29 +69,36 @@ func (r *Registry) Start(ctx context.Context, name string, log slog.Handler) (*p
 	if slices.Contains(r.Builtins, name) {
 		return pluginhost.Start(ctx, pluginhost.SelfExec(name), r.HostSettings(log))
 	}
-	entry, source, err := r.lockedSource(name)
+	lock, err := r.readLock()
 	if err != nil {
 		return nil, err
 	}
-	process, err := pluginhost.Start(ctx, source, r.HostSettings(log))
-	var hashErr *pluginhost.HashError
-	switch {
-	case errors.As(err, &hashErr):
-		return nil, r.mismatchError(name, "%s", hashErr.Error())
-	case err != nil:
-		return nil, err
+	// Hashing is slow, so assume the locked hash here. r.start verifies it.
+	locked, _ := lock.Find(name)
+	entry := r.inspect(name, lock, func(string) (string, error) { return locked.SHA256[Platform()], nil })
+	if entry.State != Locked {
+		return nil, entry.refusal()
 	}
-	// Check the version too, because the hash of a script does not cover the programs
-	// that it calls.
-	if version := process.Describe().Version; version != entry.Version {
-		err := r.mismatchError(name, "the plugin reports version %q, but %s has %q", version, policies.LockName, entry.Version)
-		return nil, errors.Join(err, process.Stop()) //nolint:contextcheck // must stop even if ctx is done
+	process, err := r.start(ctx, entry, log)
+	// The hash of a script does not cover the programs that it calls.
+	if err == nil && process.Describe().Version != entry.Version {
+		return nil, errors.Join(r.versionError(name, process.Describe().Version, entry.Version), process.Stop())
 	}
-	return process, nil
+	return process, err
 }
 
-func (r *Registry) mismatchError(name, format string, args ...any) error {
-	return &RefusedError{Plugin: name, State: Mismatch, Reason: fmt.Sprintf(format, args...), Fix: r.commandLine("plugin", "lock", "--replace", name)}
+// start starts the entry's file if it has the entry's hash.
+func (r *Registry) start(ctx context.Context, entry Entry, log slog.Handler) (*pluginhost.Process, error) {
+	process, err := pluginhost.Start(ctx, pluginhost.Source{Name: entry.Name, Path: entry.Path, SHA256: entry.SHA256}, r.HostSettings(log))
+	if mismatch, ok := errors.AsType[*pluginhost.HashError](err); ok {
+		return nil, &RefusedError{State: Mismatch, Reason: mismatch.Error(), Fix: r.commandLine("plugin", "lock", "--replace", entry.Name)}
+	}
+	return process, err
+}
+
+func (r *Registry) versionError(name, reported, locked string) error {
+	reason := fmt.Sprintf("the plugin reports version %.100q, but %s has %q", reported, policies.LockName, locked)
+	return &RefusedError{State: Mismatch, Reason: reason, Fix: r.commandLine("plugin", "lock", "--replace", name)}
 }
 
 // HostSettings returns the configured plugin limits. log receives the plugin's standard
@@ -187,18 +126,17 @@ const (
 	BuiltIn        State = "built-in"
 	Locked         State = "locked"           // matches its lock entry
 	NotLocked      State = "not-locked"       // installed but not in the lock file
-	Mismatch       State = "differs"          // does not match its lock entry
+	Mismatch       State = "mismatch"         // does not match its lock entry
 	Missing        State = "missing"          // locked but not installed
 	ShadowsBuiltIn State = "shadows-built-in" // has the name of a built-in plugin
 	NotExecutable  State = "not-executable"
-	WorldWritable  State = "writable-by-others" // the file or a parent directory is world-writable
-	ForeignOwner   State = "foreign-owner"      // the file or a parent directory belongs to neither root nor this user
-	Broken         State = "broken"             // any other problem
+	WorldWritable  State = "world-writable" // the file or a parent directory is world-writable
+	ForeignOwner   State = "foreign-owner"  // the file or a parent directory belongs to neither root nor this user
+	Broken         State = "broken"         // any other problem
 )
 
 // RefusedError reports why a plugin may not be started or locked.
 type RefusedError struct {
-	Plugin string
 	State  State
 	Reason string
 	Fix    string // the command that would allow it, if any

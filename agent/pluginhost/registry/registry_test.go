@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -18,58 +16,12 @@ import (
 // The fixture is defined in fixture_test.go. "fdc" is the arbitrary name of a third-party
 // plugin, and "journal" is a built-in plugin.
 
-// Binaries and scripts start only after they have been locked, that is, after their version
-// and hash have been recorded in the lock file.
-func TestLockedPluginStarts(t *testing.T) {
-	fx := newFixture(t)
-	for name, version := range map[string]string{"tool": "2.0.0", "script": "1.0"} {
-		path := fx.path(name)
-		if name == "tool" {
-			fx.installBinary(name)
-		} else {
-			fx.installScript(name, version)
-		}
-		refused := fx.assertRefused(fx.startAndStop(name), NotLocked)
-		if want := "mqhk plugin lock " + name; refused.Fix != want || !strings.Contains(refused.Error(), want) {
-			t.Errorf("%v does not name %s", refused, want)
-		}
-		if e := fx.listEntry(name); e.State != NotLocked || e.Version != "" || e.Fix != refused.Fix {
-			t.Errorf("before locking, listed as %+v; want state NotLocked, no version and the same fix as the error", e)
-		}
-		hash, err := pluginhost.Hash(path)
-		fx.must(err)
-		want := Change{Name: name, Version: version, Protocol: 1, Platform: Platform(), SHA256: hash,
-			File: path, LockFile: filepath.Join(fx.Config, policies.LockName), Changed: true}
-		if diff := cmp.Diff(want, fx.mustLock(LockOptions{Plugin: name})); diff != "" {
-			t.Error(diff)
-		}
-		process, err := fx.Start(t.Context(), name, nil)
-		fx.must(err)
-		if process.SHA256() != hash || process.Describe().Version != version {
-			t.Errorf("the process has hash %s and version %s, want %s and %s", process.SHA256(), process.Describe().Version, hash, version)
-		}
-		fx.must(process.Stop())
-		wantEntry := Entry{Name: name, Version: version, Origin: path, SHA256: hash, State: Locked}
-		if diff := cmp.Diff(wantEntry, fx.listEntry(name)); diff != "" {
-			t.Error(diff)
-		}
-	}
-}
-
-func TestBuiltInNeedsNoLock(t *testing.T) {
-	fx := newFixture(t)
-	source, err := fx.Source("journal")
-	if diff := cmp.Diff(pluginhost.SelfExec("journal"), source); diff != "" || err != nil {
-		t.Error(diff, err)
-	}
-}
-
 // If a plugin's file no longer matches the lock file, the error shows both hashes and the
 // command that would approve the new file.
 func TestChangedPluginIsNotStarted(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
-	before := fx.mustLock(LockOptions{Plugin: "fdc"})
+	before := fx.mustLock("fdc")
 	ranFile := filepath.Join(t.TempDir(), "ran")
 	fx.installScript("fdc", "1.0", "touch "+ranFile)
 	refused := fx.assertRefused(fx.startAndStop("fdc"), Mismatch)
@@ -95,7 +47,7 @@ func TestOtherVersionIsNotStarted(t *testing.T) {
 	self, err := os.Executable()
 	fx.must(err)
 	fx.must(os.WriteFile(fx.path("fdc"), []byte("#!/bin/sh\nexec '"+self+"' serve fdc \"$(cat "+versionFile+")\"\n"), 0o755))
-	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.mustLock("fdc")
 	fx.must(fx.startAndStop("fdc"))
 	fx.must(os.WriteFile(versionFile, []byte("1.1"), 0o600))
 	refused := fx.assertRefused(fx.startAndStop("fdc"), Mismatch)
@@ -108,7 +60,7 @@ func TestOtherVersionIsNotStarted(t *testing.T) {
 func TestLockRejectsNameMismatch(t *testing.T) {
 	fx := newFixture(t)
 	fx.writeScript(fx.path("fdc"), "journal", "1.0")
-	if _, err := fx.Lock(t.Context(), LockOptions{Plugin: "fdc"}); !errors.As(err, new(*pluginhost.StartError)) {
+	if _, err := fx.Lock(t.Context(), "fdc", false, nil); !errors.As(err, new(*pluginhost.StartError)) {
 		t.Errorf("got %v, want a StartError", err)
 	}
 	if text := fx.lockText(); text != "" {
@@ -123,7 +75,7 @@ func TestLinkedPlugin(t *testing.T) {
 	target := filepath.Join(t.TempDir(), "fdc-1.0")
 	fx.writeScript(target, "fdc", "1.0")
 	fx.must(os.Symlink(target, fx.path("fdc")))
-	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.mustLock("fdc")
 	fx.must(fx.startAndStop("fdc"))
 	fx.must(os.Remove(fx.path("fdc")))
 	fx.must(os.Symlink("/bin/sh", fx.path("fdc")))
@@ -135,7 +87,7 @@ func TestLinkedPlugin(t *testing.T) {
 func TestWorldWritableDirectory(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
-	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.mustLock("fdc")
 	fx.must(os.Chmod(fx.Settings.Directory, os.ModeSticky|0o777))
 	refused := fx.assertRefused(fx.startAndStop("fdc"), WorldWritable)
 	if !strings.Contains(refused.Reason, fx.Settings.Directory) {
@@ -157,7 +109,7 @@ func TestWorldWritableDirectory(t *testing.T) {
 func TestInvalidLockFile(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
-	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.mustLock("fdc")
 	file := filepath.Join(fx.Config, policies.LockName)
 	valid := fx.lockText()
 	fx.must(os.Chmod(file, 0o646))
@@ -186,7 +138,7 @@ func (fx *fixture) assertLockFileRejected(reason string) {
 	if err := fx.startAndStop("fdc"); !errors.As(err, &diags) {
 		fx.Errorf("Start returned %v, want diagnostics", err)
 	}
-	if _, err := fx.Lock(fx.Context(), LockOptions{Plugin: "fdc", Replace: true}); !errors.As(err, &diags) {
+	if _, err := fx.Lock(fx.Context(), "fdc", true, nil); !errors.As(err, &diags) {
 		fx.Errorf("Lock returned %v, want diagnostics", err)
 	}
 	if fx.lockText() != before {
@@ -204,7 +156,7 @@ func TestNoConfiguration(t *testing.T) {
 	if e := fx.listEntry("fdc"); e.State != NotLocked || e.Fix != "" {
 		t.Errorf("listed as %+v, want state NotLocked and no fix", e)
 	}
-	if _, err := fx.Lock(t.Context(), LockOptions{Plugin: "fdc"}); !errors.Is(err, ErrNoConfiguration) {
+	if _, err := fx.Lock(t.Context(), "fdc", false, nil); !errors.Is(err, ErrNoConfiguration) {
 		t.Errorf("Lock returned %v, want ErrNoConfiguration", err)
 	}
 }
@@ -213,11 +165,11 @@ func TestNoConfiguration(t *testing.T) {
 func TestLockedAndMissing(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
-	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.mustLock("fdc")
 	fx.must(os.Remove(fx.path("fdc")))
 	fx.assertRefused(fx.startAndStop("fdc"), Missing)
-	if e := fx.listEntry("fdc"); e.State != Missing || e.Version != "1.0" || !strings.Contains(e.Reason, fx.path("fdc")) {
-		t.Errorf("listed as %+v, want state Missing with the locked version and the file's path", e)
+	if e := fx.listEntry("fdc"); e.State != Missing || !strings.Contains(e.Reason, fx.path("fdc")) {
+		t.Errorf("listed as %+v, want state Missing with the file's path", e)
 	}
 	fx.must(os.RemoveAll(fx.Settings.Directory))
 	fx.assertRefused(fx.startAndStop("fdc"), Missing)
@@ -233,7 +185,7 @@ func TestLockedAndMissing(t *testing.T) {
 func TestRemovingLockEntryRevokesPlugin(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
-	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.mustLock("fdc")
 	fx.must(fx.startAndStop("fdc"))
 	fx.must(os.Remove(filepath.Join(fx.Config, policies.LockName)))
 	fx.assertRefused(fx.startAndStop("fdc"), NotLocked)

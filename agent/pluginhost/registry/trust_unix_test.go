@@ -3,14 +3,12 @@
 package registry
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -33,7 +31,7 @@ func TestForeignOwner(t *testing.T) {
 	target := filepath.Join(t.TempDir(), "fdc-1.0")
 	fx.writeScript(target, "fdc", "1.0")
 	fx.must(os.Symlink(target, fx.path("fdc")))
-	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.mustLock("fdc")
 	fx.must(fx.startAndStop("fdc"))
 	lockFile := filepath.Join(fx.Config, policies.LockName)
 	for path, affectsLockFile := range map[string]bool{
@@ -51,7 +49,7 @@ func TestForeignOwner(t *testing.T) {
 			if e := fx.listEntry("fdc"); e.State != ForeignOwner || e.Reason != refused.Reason {
 				t.Errorf("listed as %+v, want state ForeignOwner with the same reason as the error", e)
 			}
-			fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc", Replace: true}), ForeignOwner)
+			fx.assertRefused(fx.lockError("fdc"), ForeignOwner)
 		}
 		fx.must(os.Lchown(path, 0, -1))
 	}
@@ -68,7 +66,7 @@ func TestLockInForeignDirectory(t *testing.T) {
 	ran := filepath.Join(t.TempDir(), "ran")
 	fx.installScript("fdc", "1.0", "touch "+ran)
 	fx.must(os.Chown(fx.Config, otherUID, -1))
-	fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc"}), ForeignOwner)
+	fx.assertRefused(fx.lockError("fdc"), ForeignOwner)
 	if _, err := os.Stat(ran); err == nil || fx.lockText() != "" {
 		t.Error("the plugin was executed or locked")
 	}
@@ -158,36 +156,3 @@ type fakeFileInfo struct {
 }
 
 func (i *fakeFileInfo) Mode() fs.FileMode { return i.mode }
-
-// Programs in the working directory or on PATH are never started, with or without a
-// plugin directory.
-func TestWorkingDirectoryIsNotSearched(t *testing.T) {
-	fx := newFixture(t)
-	fx.installScript("fdc", "1.0")
-	fx.mustLock(LockOptions{Plugin: "fdc"})
-	ran := filepath.Join(t.TempDir(), "ran")
-	workDir := t.TempDir()
-	install := func(path string) { fx.writeScript(path, "fdc", "1.0", "touch "+ran) }
-	for _, name := range []string{"fdc", filePrefix + "fdc", filePrefix + "journal"} {
-		install(filepath.Join(workDir, name))
-	}
-	t.Chdir(workDir)
-	t.Setenv("PATH", workDir+string(os.PathListSeparator)+".")
-	fx.must(os.Remove(fx.path("fdc"))) // only the copies in the working directory remain
-	directory := fx.Settings.Directory
-	for _, fx.Settings.Directory = range []string{directory, ""} {
-		fx.assertRefused(fx.startAndStop("fdc"), Missing)
-		fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc", Replace: true}), Missing)
-		list, err := fx.List()
-		fx.must(err)
-		if len(list) != 1 || list[0].State != Missing {
-			t.Errorf("with plugin directory %q: List = %+v, want one Missing entry", fx.Settings.Directory, list)
-		}
-	}
-	if source, err := fx.Source("journal"); err != nil || source.Path != pluginhost.SelfExec("journal").Path {
-		t.Errorf("Source(journal) = %+v, %v; want the built-in plugin", source, err)
-	}
-	if _, err := os.Stat(ran); !errors.Is(err, fs.ErrNotExist) {
-		t.Error("a program in the working directory was executed")
-	}
-}

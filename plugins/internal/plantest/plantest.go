@@ -22,7 +22,7 @@ type Host struct{ mq.Querier }
 func NewHost(querier mq.Querier) Host { return Host{querier} }
 
 // Progress implements [sdk.Host].
-func (Host) Progress(int64, int64, string) {}
+func (Host) Progress(string) {}
 
 // Log implements [sdk.Host].
 func (Host) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }

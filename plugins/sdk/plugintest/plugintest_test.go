@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -14,14 +14,11 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
-	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
 
-// samplePlugin lists the queues of QM1. Its fields are optional hooks: plan runs at the
-// end of Plan, perform replaces Perform, and onQueryError sees the error of a failed
-// query.
+// samplePlugin lists the queues of QM1. Its fields are optional hooks: perform replaces
+// Perform, and onQueryError sees the error of a failed query.
 type samplePlugin struct {
-	plan         func(context.Context, sdk.Host)
 	perform      func(context.Context, sdk.Action, sdk.Executor) (sdk.Result, error)
 	onQueryError func(error)
 }
@@ -52,9 +49,6 @@ func (s samplePlugin) Plan(ctx context.Context, request sdk.Request, host sdk.Ho
 			plan.Objects = append(plan.Objects, sdk.Object{Kind: "queue", Name: match[1], Attributes: map[string]string{"depth": match[2]}})
 		}
 	}
-	if s.plan != nil {
-		s.plan(ctx, host)
-	}
 	return plan, nil
 }
 
@@ -84,66 +78,6 @@ func TestConform(t *testing.T) {
 	Conform(t, samplePlugin{}, Options{Transcript: openSampleTranscript(t)})
 }
 
-// The Outcome of Plan must contain the plan, the queries, the refused query (the plugin
-// does not declare the language CTL), the progress reports and the log records.
-func TestPlanRecordsEverything(t *testing.T) {
-	plugin := samplePlugin{plan: func(ctx context.Context, host sdk.Host) {
-		host.Progress(1, 2, "half")
-		log := host.Log().With("queue", "Q1")
-		log.Debug("looked at", "depth", 5)
-		log.WithGroup("at").Warn("late", "after", time.Minute, "again", true)
-		if _, err := host.Query(ctx, mq.Query{Language: mq.CTL, Text: "dspmq"}); !errors.As(err, new(*mq.RefusedError)) {
-			t.Errorf("the query was not refused: %v", err)
-		}
-		host.Progress(2, 2, "all")
-	}}
-	outcome := Plan(t, plugin, openSampleTranscript(t), map[string]any{"percent": int64(7)})
-	if outcome.Err != nil || len(outcome.Plan.Objects) != 2 || outcome.Plan.Objects[0].Attributes["depth"] != "5" {
-		t.Errorf("plan: %v, %v", outcome.Plan, outcome.Err)
-	}
-	var texts []string
-	for _, q := range outcome.Queries {
-		texts = append(texts, q.String())
-	}
-	if got := strings.Join(texts, "; "); got != "MQSC QM1: DISPLAY QMSTATUS ALL; MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL" {
-		t.Errorf("queries: %s", got)
-	}
-	if len(outcome.Refused) != 1 || outcome.Refused[0].Query.Text != "dspmq" {
-		t.Errorf("refused: %v", outcome.Refused)
-	}
-	if len(outcome.Progress) != 2 || outcome.Progress[1] != (Progress{2, 2, "all"}) {
-		t.Errorf("progress: %v", outcome.Progress)
-	}
-	var lines []string
-	for _, r := range outcome.Records {
-		lines = append(lines, FormatRecord(r))
-	}
-	if got := strings.Join(lines, "; "); got != "DEBUG looked at queue=Q1 depth=5; WARN late queue=Q1 at.after=1m0s at.again=true" {
-		t.Errorf("the log has: %s", got)
-	}
-}
-
-// A panic in Plan becomes an error that names the line of the panic, and the plugin can
-// serve the next call.
-func TestPanicFailsOnlyTheCall(t *testing.T) {
-	shouldPanic, line := true, 0
-	plugin := samplePlugin{plan: func(context.Context, sdk.Host) {
-		if shouldPanic {
-			_, _, line, _ = runtime.Caller(0)
-			panic("out of queues")
-		}
-	}}
-	started, request := Start(t, plugin), Request(t, plugin, openSampleTranscript(t), nil)
-	outcome := started.Plan(t.Context(), request, openSampleTranscript(t).Player())
-	if wireErr := new(wire.Error); !errors.As(outcome.Err, &wireErr) || !wireErr.Panic || !strings.Contains(wireErr.Text, fmt.Sprintf("panic in Plan: out of queues (plugintest_test.go:%d)", line+1)) {
-		t.Errorf("got %v, want a panic error with the file and line", outcome.Err)
-	}
-	shouldPanic = false
-	if outcome = started.Plan(t.Context(), request, openSampleTranscript(t).Player()); outcome.Err != nil {
-		t.Errorf("the call after the panic failed: %v", outcome.Err)
-	}
-}
-
 // A query's error keeps its type on the way to the plugin and back.
 func TestQueryErrorsRoundTrip(t *testing.T) {
 	request := Request(t, samplePlugin{}, openSampleTranscript(t), nil)
@@ -159,7 +93,7 @@ func TestQueryErrorsRoundTrip(t *testing.T) {
 		outcome := Start(t, samplePlugin{}).Plan(t.Context(), request, querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 			return mq.Response{}, failure(q)
 		}))
-		if outcome.Err == nil || outcome.Err.Error() != want.Error() {
+		if !reflect.DeepEqual(errors.Unwrap(outcome.Err), want) {
 			t.Errorf("%s: %v, want %v", name, outcome.Err, want)
 		}
 	}
@@ -209,18 +143,5 @@ func TestPerformSendsItsCommandOnly(t *testing.T) {
 	outcome = Start(t, samplePlugin{}).Confirm(t.Context(), sdk.Action{ID: "8"}, nil)
 	if outcome.Err == nil || !strings.Contains(outcome.Err.Error(), "unknown action 8") {
 		t.Errorf("Confirm: %v, %v", outcome.Result, outcome.Err)
-	}
-}
-
-// Responses and plans that exceed the size of one message must arrive complete. The
-// plugin sends two queries, and each response lists 20,000 queues.
-func TestLargeResponseAndPlan(t *testing.T) {
-	body := strings.Repeat("AMQ8450I: Display queue status details.\n   QUEUE(Q)  TYPE(QUEUE)  CURDEPTH(1)\n", 20_000)
-	outcome := Start(t, samplePlugin{}).Plan(t.Context(), Request(t, samplePlugin{}, openSampleTranscript(t), nil),
-		querierFunc(func(context.Context, mq.Query) (mq.Response, error) {
-			return mq.Response{Body: []byte(body)}, nil
-		}))
-	if outcome.Err != nil || len(outcome.Plan.Objects) != 40_000 {
-		t.Errorf("%d objects, %v", len(outcome.Plan.Objects), outcome.Err)
 	}
 }

@@ -1,3 +1,15 @@
+// Package serve runs a plugin. A plugin's main function calls [Plugin]:
+//
+//	func main() { serve.Plugin(myPlugin{}) }
+//
+// A panic in a call becomes that call's error, so other targets are not affected, but a
+// panic in a goroutine that the plugin started ends the process.
+//
+// The process runs as the user of the host (mqhk) and inherits only the environment variables
+// for the search path, home directory, user, locale, time zone and temporary directory.
+// On Linux it runs from an in-memory copy of the locked file, so [os.Executable] does not
+// lead to the installation directory; a plugin that starts itself uses /proc/self/exe.
+// Child processes are killed when the plugin stops; docs/limits.md has the exceptions.
 package serve
 
 import (
@@ -5,125 +17,107 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
+	"runtime"
+	"runtime/debug"
+	"sync"
 
 	"github.com/hashicorp/go-hclog"
 	goplugin "github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/wire"
 )
-
-// windowSize is the gRPC flow-control window of one stream, in bytes. It holds four
-// messages of wire.PartSize, so that encoding, sending and decoding can overlap.
-const windowSize = 4 * wire.PartSize
-
-// Option configures [Plugin].
-type Option func(*options)
-
-type options struct{ level slog.Leveler }
-
-// LogLevel sets the minimum level for records that the plugin logs while it is not
-// serving a call from the host (mqhk). The default is info. During a call, the host
-// chooses the level.
-func LogLevel(level slog.Leveler) Option { return func(o *options) { o.level = level } }
 
 // Plugin serves p until the host asks it to stop. It then cancels the running calls,
 // waits for them and returns. The program must not write to standard output before
 // calling Plugin, because the handshake goes there.
 //
 // Plugin exits with status 1 if the process was not started by mqhk or if the host dies.
-// It also sets slog's default logger to write JSON lines to standard error, which the
-// host logs at their level.
-func Plugin(p sdk.Plugin, opts ...Option) {
-	o := options{level: slog.LevelInfo}
-	for _, option := range opts {
-		option(&o)
-	}
-	handshake := Handshake()
-	if os.Getenv(handshake.MagicCookieKey) != handshake.MagicCookieValue {
+// It makes slog's default logger write to the host's log.
+func Plugin(p sdk.Plugin) {
+	if os.Getenv(wire.Handshake.MagicCookieKey) != wire.Handshake.MagicCookieValue {
 		fmt.Fprintf(os.Stderr, "%s is an mqhk plugin and cannot be run directly\n", os.Args[0])
 		os.Exit(1)
 	}
-	stderr := os.Stderr // go-plugin replaces os.Stderr with a pipe
-	if err := watchLifeline(os.Getenv(EnvLifeline), os.Exit); err != nil {
-		fmt.Fprintf(stderr, "serving the plugin: %v\n", err)
+	go func() {
+		// A host that is killed sends no signal, but its end of this pipe is closed.
+		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(1)
+	}()
+	stderr := os.Stderr
+	s := newServer(p, stderr)
+	slog.SetDefault(s.log)
+
+	// go-plugin replaces os.Stderr with a pipe that loses what is written just before an exit.
+	restoreStderr := sync.OnceFunc(func() { os.Stderr = stderr })
+	var calls sync.RWMutex
+	handler := func(_ any, stream grpc.ServerStream) error {
+		calls.RLock()
+		defer calls.RUnlock()
+		defer releaseMemory()
+		restoreStderr()
+		return s.handle(nil, stream)
 	}
-	outsideCalls := slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: o.level})
-	slog.SetDefault(slog.New(outsideCalls))
-	handler := &server{plugin: p, ownsProcess: true, stderr: stderr, fallback: outsideCalls, restoreStderr: func() { os.Stderr = stderr }}
 	goplugin.Serve(&goplugin.ServeConfig{
-		HandshakeConfig:  handshake,
-		VersionedPlugins: Versions(handler),
-		Logger:           hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: io.Writer(stderr), JSONFormat: true}),
-		GRPCServer: func(opts []grpc.ServerOption) *grpc.Server {
-			return grpc.NewServer(append(opts, serverOptions()...)...)
-		},
+		HandshakeConfig: wire.Handshake,
+		Plugins:         goplugin.PluginSet{wire.Service: grpcPlugin{}},
+		Logger:          hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: stderr}),
+		GRPCServer:      func(options []grpc.ServerOption) *grpc.Server { return newGRPCServer(handler, options...) },
 	})
-	handler.wait()
+	calls.Lock() // waits for the running calls
 }
 
-func serverOptions() []grpc.ServerOption {
-	return []grpc.ServerOption{
-		grpc.MaxRecvMsgSize(MaxMessage),
-		grpc.InitialWindowSize(windowSize),
-		grpc.InitialConnWindowSize(4 * windowSize),
-	}
-}
-
-// ProtocolVersion is the version of the plugin protocol. It increases only when an older
-// program would misread the messages of a newer one, not when fields are added.
-const ProtocolVersion = 1
-
-// ServiceName is the name under which the host requests the plugin's service from
-// go-plugin.
-const ServiceName = "mqhk"
-
-// EnvLifeline is the environment variable that identifies the lifeline: a file descriptor
-// number, or "stdin". The lifeline is the read end of a pipe that the host never writes
-// to, so EOF means that the host has exited.
-const EnvLifeline = "MQHK_PLUGIN_LIFELINE"
-
-// MaxMessage is the size in bytes of the largest message that a plugin accepts. The host
-// splits responses and previous results into much smaller parts.
-const MaxMessage = 4 << 20
-
-// Handshake returns the go-plugin handshake configuration. The cookie is not a secret. It
-// only prevents a user from running a plugin directly, and a host from starting itself
-// recursively.
-func Handshake() goplugin.HandshakeConfig {
-	return goplugin.HandshakeConfig{
-		ProtocolVersion:  ProtocolVersion,
-		MagicCookieKey:   "MQHK_PLUGIN",
-		MagicCookieValue: "b1e6d1a0-mqhk-housekeeping-plugin",
-	}
-}
-
-// Versions returns the go-plugin services for each supported protocol version. A plugin
-// passes its server; the host, which is only a client, passes nil.
-func Versions(server wire.PluginServer) map[int]goplugin.PluginSet {
-	return map[int]goplugin.PluginSet{
-		ProtocolVersion: {ServiceName: &service{server: server}},
-	}
-}
-
-// service connects the generated gRPC code to go-plugin. go-plugin's GRPCBroker, which
-// opens extra connections, is not needed, because each call has its own bidirectional
-// stream.
-type service struct {
+// grpcPlugin only makes go-plugin choose gRPC. newGRPCServer registers the service.
+type grpcPlugin struct {
 	goplugin.NetRPCUnsupportedPlugin
-	server wire.PluginServer
+	goplugin.GRPCPlugin
 }
 
-// GRPCServer is called in the plugin.
-func (s *service) GRPCServer(_ *goplugin.GRPCBroker, registrar *grpc.Server) error {
-	wire.RegisterPluginServer(registrar, s.server)
-	return nil
+func (grpcPlugin) GRPCServer(*goplugin.GRPCBroker, *grpc.Server) error { return nil }
+
+// InMemory serves p in this process, for tests, and writes its log to stderr. The function
+// stop cancels the running calls and waits for them.
+func InMemory(ctx context.Context, p sdk.Plugin, stderr io.Writer) (client *wire.Client, stop func(), err error) {
+	listener := bufconn.Listen(64 << 10)
+	conn, err := grpc.NewClient("passthrough:///memory", grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }))
+	if err != nil {
+		return nil, nil, err
+	}
+	s := newGRPCServer(newServer(p, stderr).handle, grpc.WaitForHandlers(true))
+	go func() { _ = s.Serve(listener) }() // returns after Stop
+	stop = func() {
+		_ = conn.Close()
+		s.Stop()
+	}
+	if client, err = wire.NewClient(ctx, conn); err != nil {
+		stop()
+		return nil, nil, err
+	}
+	return client, stop, nil
 }
 
-// GRPCClient is called in the host; the result is a wire.PluginClient.
-func (s *service) GRPCClient(_ context.Context, _ *goplugin.GRPCBroker, conn *grpc.ClientConn) (any, error) {
-	return wire.NewPluginClient(conn), nil
+func newGRPCServer(handler grpc.StreamHandler, options ...grpc.ServerOption) *grpc.Server {
+	s := grpc.NewServer(append(options, grpc.MaxRecvMsgSize(wire.MaxMessageSize))...)
+	s.RegisterService(&grpc.ServiceDesc{
+		ServiceName: wire.Service,
+		Streams:     []grpc.StreamDesc{{StreamName: wire.Stream, Handler: handler, ClientStreams: true, ServerStreams: true}},
+	}, nil)
+	return s
+}
+
+// releaseMemory returns a large heap to the operating system. A run starts several plugins,
+// and most of them are idle at any time.
+func releaseMemory() {
+	const maxIdleHeap = 32 << 20
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	if m.HeapSys-m.HeapReleased > maxIdleHeap {
+		go debug.FreeOSMemory()
+	}
 }

@@ -8,86 +8,71 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Error is an error received from the other end of the connection, which is the host or
-// the plugin. If the original error was or wrapped one of the errors documented by
-// [mq.Querier], or a context error, Cause is that error.
+// Values of [Error.Kind]. The first four stand for the errors of [mq.Querier].
+const (
+	NoResponse       = "no-response"
+	Refused          = "refused"
+	Failed           = "failed"
+	Timeout          = "timeout"
+	Canceled         = "canceled"
+	DeadlineExceeded = "deadline-exceeded"
+	Panic            = "panic" // the plugin recovered and is still running
+)
+
+// Error is an error that the other side sent.
 type Error struct {
-	Text  string
-	Panic bool  // the other process recovered from a panic
-	Cause error // nil for other error types
+	Message string        `json:"message"`
+	Kind    string        `json:"kind,omitzero"`
+	Query   mq.Query      `json:"query,omitzero"`
+	Needs   string        `json:"needs,omitzero"`  // NoResponse
+	Reason  string        `json:"reason,omitzero"` // Refused
+	Body    []byte        `json:"body,omitzero"`   // Failed; Base64 in JSON
+	After   time.Duration `json:"after,omitzero"`  // Timeout
 }
 
-func (e *Error) Error() string { return e.Text }
-
-func (e *Error) Unwrap() error { return e.Cause }
-
-// EncodeError encodes an error. The body of a failed query is truncated to [PartSize]
-// bytes.
-func EncodeError(err error) *Failure {
-	failure := &Failure{Text: err.Error()}
+// NewError encodes err so that errors.Is and errors.As find its kind on the other side.
+func NewError(err error) *Error {
+	e := &Error{Message: err.Error()}
 	var (
 		noResponse *mq.NoResponseError
 		refused    *mq.RefusedError
 		failed     *mq.QueryError
-		timedOut   *mq.TimeoutError
-		wireErr    *Error
+		timeout    *mq.TimeoutError
 	)
 	switch {
 	case errors.As(err, &noResponse):
-		failure.Kind, failure.Query = Failure_KIND_NOT_ANSWERED, EncodeQuery(0, noResponse.Query)
-		failure.Reason = noResponse.Needs
+		e.Kind, e.Query, e.Needs = NoResponse, noResponse.Query, noResponse.Needs
 	case errors.As(err, &refused):
-		failure.Kind, failure.Query = Failure_KIND_REFUSED, EncodeQuery(0, refused.Query)
-		failure.Reason = refused.Reason
+		e.Kind, e.Query, e.Reason = Refused, refused.Query, refused.Reason
 	case errors.As(err, &failed):
-		failure.Kind, failure.Query = Failure_KIND_FAILED, EncodeQuery(0, failed.Query)
-		failure.Body = failed.Body[:min(len(failed.Body), PartSize)]
-	case errors.As(err, &timedOut):
-		failure.Kind, failure.Query = Failure_KIND_TIMED_OUT, EncodeQuery(0, timedOut.Query)
-		failure.TimeoutNanos = int64(timedOut.After)
+		e.Kind, e.Query, e.Body = Failed, failed.Query, failed.Body
+	case errors.As(err, &timeout):
+		e.Kind, e.Query, e.After = Timeout, timeout.Query, timeout.After
 	case errors.Is(err, context.Canceled):
-		failure.Kind = Failure_KIND_CANCELLED
+		e.Kind = Canceled
 	case errors.Is(err, context.DeadlineExceeded):
-		failure.Kind = Failure_KIND_DEADLINE
-	case errors.As(err, &wireErr) && wireErr.Panic:
-		failure.Kind = Failure_KIND_PANIC
+		e.Kind = DeadlineExceeded
 	}
-	return failure
+	return e
 }
 
-// DecodeError is the inverse of [EncodeError]. If body is not nil, it is used as the
-// output of a failed query instead of the truncated body in f. If the original error was
-// one of the known causes itself, without added text, DecodeError returns that cause;
-// otherwise it returns an [*Error].
-func DecodeError(f *Failure, body []byte) error {
-	if body == nil {
-		body = f.GetBody()
-	}
-	cause := decodeCause(f, body)
-	if cause != nil && cause.Error() == f.GetText() {
-		return cause
-	}
-	return &Error{Text: f.GetText(), Panic: f.GetKind() == Failure_KIND_PANIC, Cause: cause}
-}
+func (e *Error) Error() string { return e.Message }
 
-// decodeCause rebuilds the typed error that f describes. It returns nil if f has no known
-// type.
-func decodeCause(f *Failure, body []byte) error {
-	query := DecodeQuery(f.GetQuery())
-	switch f.GetKind() {
-	case Failure_KIND_NOT_ANSWERED:
-		return &mq.NoResponseError{Query: query, Needs: f.GetReason()}
-	case Failure_KIND_REFUSED:
-		return &mq.RefusedError{Query: query, Reason: f.GetReason()}
-	case Failure_KIND_FAILED:
-		return &mq.QueryError{Query: query, Body: body}
-	case Failure_KIND_TIMED_OUT:
-		return &mq.TimeoutError{Query: query, After: time.Duration(f.GetTimeoutNanos())}
-	case Failure_KIND_CANCELLED:
+// Unwrap returns the error that Kind stands for, or nil.
+func (e *Error) Unwrap() error {
+	switch e.Kind {
+	case NoResponse:
+		return &mq.NoResponseError{Query: e.Query, Needs: e.Needs}
+	case Refused:
+		return &mq.RefusedError{Query: e.Query, Reason: e.Reason}
+	case Failed:
+		return &mq.QueryError{Query: e.Query, Body: e.Body}
+	case Timeout:
+		return &mq.TimeoutError{Query: e.Query, After: e.After}
+	case Canceled:
 		return context.Canceled
-	case Failure_KIND_DEADLINE:
+	case DeadlineExceeded:
 		return context.DeadlineExceeded
-	default:
-		return nil
 	}
+	return nil
 }

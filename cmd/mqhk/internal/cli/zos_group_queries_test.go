@@ -231,5 +231,5 @@ func (h *countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 	return h.Querier.Query(ctx, q)
 }
 
-func (*countingHost) Progress(int64, int64, string) {}
-func (*countingHost) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }
+func (*countingHost) Progress(string)   {}
+func (*countingHost) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }

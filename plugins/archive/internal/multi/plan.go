@@ -26,7 +26,7 @@ var terms = recoverypoint.Terms{
 // the deletes that are possible without them. The second call reads the log again and
 // plans the deletes that the images made possible.
 func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
-	host.Progress(0, 0, "reading the log of "+request.Target.Name)
+	host.Progress("reading the log of " + request.Target.Name)
 	facts, err := observemulti.ReadExtents(ctx, host, request.Target)
 	if err != nil {
 		return sdk.Plan{}, err
@@ -47,7 +47,7 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 	plan.Findings = append(plan.Findings, p.lagFindings(ctx)...)
 	plan.Findings = append(plan.Findings, p.archiveGapFindings()...)
 	plan.Findings = append(plan.Findings, images.Findings...)
-	host.Progress(1, 1, "planned")
+	host.Progress("planned")
 	return plan, ctx.Err()
 }
 

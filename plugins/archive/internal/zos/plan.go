@@ -18,7 +18,7 @@ import (
 // Plan plans the deletion or migration of the archive logs of a queue-sharing group. A
 // stand-alone queue manager is treated as a group with one member and no structures.
 func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, error) {
-	host.Progress(0, 0, "reading the logs of "+request.Target.Name)
+	host.Progress("reading the logs of " + request.Target.Name)
 	group, err := observezos.Read(ctx, host, request.Target, archives.RequiredData|observezos.FailureData)
 	if err != nil {
 		return sdk.Plan{}, err
@@ -26,7 +26,7 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 	facts := archives.Build(&group, backupRules(request))
 	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "frozen", len(facts.Blocking), "open", len(group.Findings))
 	plan := buildPlan(&group, facts, request)
-	host.Progress(1, 1, "planned")
+	host.Progress("planned")
 	return plan, ctx.Err()
 }
 

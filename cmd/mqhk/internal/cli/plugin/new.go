@@ -65,9 +65,8 @@ docs/plugins.md for the next steps.
 The module requires the version of mqhk that generated it. If mqhk was built from
 a checkout that still exists, a replace directive points to that checkout.
 
-The directory must be new or empty; no file is overwritten.`,
+The directory mqhk-plugin-NAME must be new or empty; no file is overwritten.`,
 		Example: `  mqhk plugin new depths
-  mqhk plugin new depths --module git.example.com/mq/mqhk-plugin-depths
   mqhk plugin new depths --replace ~/src/mqhk`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -75,10 +74,7 @@ The directory must be new or empty; no file is overwritten.`,
 			return a.pluginNew(cmd.Context(), opts)
 		},
 	}
-	flags := cmd.Flags()
-	flags.StringVar(&opts.dir, "dir", "", "output `DIR` (default mqhk-plugin-NAME)")
-	flags.StringVar(&opts.Module, "module", "", "`PATH` of the module (default example.com/mqhk-plugin-NAME)")
-	flags.StringVar(&opts.Checkout, "replace", "", "build against the mqhk checkout in `DIR`")
+	cmd.Flags().StringVar(&opts.Checkout, "replace", "", "build against the mqhk checkout in `DIR`")
 	return cmd
 }
 
@@ -104,15 +100,7 @@ func (s *scaffold) validateAndSetDefaults(builtins []string) error {
 	if slices.Contains(builtins, s.Name) {
 		return cliutil.Usagef("%s is the name of a built-in plugin; choose another name", s.Name)
 	}
-	if s.dir == "" {
-		s.dir = "mqhk-plugin-" + s.Name
-	}
-	if s.Module == "" {
-		s.Module = "example.com/mqhk-plugin-" + s.Name
-	}
-	if err := module.CheckPath(s.Module); err != nil {
-		return cliutil.Usagef("--module: %v", err)
-	}
+	s.dir, s.Module = "mqhk-plugin-"+s.Name, "example.com/mqhk-plugin-"+s.Name
 	if s.Checkout == "" {
 		s.Checkout = buildCheckout()
 		return nil
@@ -165,7 +153,7 @@ func (s *scaffold) render(text string) ([]byte, error) {
 func writeFiles(ctx context.Context, dir string, files map[string][]byte) error {
 	switch entries, err := os.ReadDir(dir); {
 	case err == nil && len(entries) > 0:
-		return cliutil.Usagef("%s is not empty (it contains %s); choose another directory with --dir", dir, entries[0].Name())
+		return cliutil.Usagef("%s is not empty (it contains %s); move it or choose another name", dir, entries[0].Name())
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return cliutil.Usagef("%v", err)
 	}

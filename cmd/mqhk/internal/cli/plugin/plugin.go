@@ -8,12 +8,15 @@ package plugin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/shell"
@@ -32,10 +35,9 @@ func NewCommand(shared *cliutil.App) *cobra.Command {
 		&cobra.Command{Use: "list", Short: "List plugins and their lock state",
 			Long: `Show the built-in plugins, the third-party plugins in the configured
 directory, and locked plugins whose file is missing. For each it shows the version,
-hash, state and any reason why it cannot be started. Only the built-in plugins
-are executed.`,
+hash, state and any reason why it cannot be started. No plugin is executed.`,
 			Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return a.pluginList(cmd.Context()) }},
+			RunE: func(*cobra.Command, []string) error { return a.pluginList() }},
 		&cobra.Command{Use: "describe NAME", Short: "Show a plugin's description and settings", Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeNames,
 			RunE: func(cmd *cobra.Command, args []string) error { return a.pluginDescribe(cmd.Context(), args[0]) }},
 		a.pluginLockCommand(),
@@ -53,18 +55,19 @@ func (a *app) completeNames(*cobra.Command, []string, string) ([]string, cobra.S
 	return reg.Names(), cobra.ShellCompDirectiveNoFileComp
 }
 
-func (a *app) pluginList(ctx context.Context) error {
+func (a *app) pluginList() error {
 	reg, err := a.Service().Registry()
 	if err != nil {
 		return err
 	}
+	hash, err := pluginhost.SelfHash()
+	if err != nil {
+		return cliutil.Failed(err)
+	}
 	var list []registry.Entry
 	for _, name := range a.Builtins.Names() {
-		description, hash, err := a.Service().DescribePlugin(ctx, reg, name)
-		if err != nil {
-			return err
-		}
-		list = append(list, registry.Entry{Name: name, Version: description.Version, Origin: string(registry.BuiltIn), SHA256: hash, State: registry.BuiltIn})
+		version := a.Builtins[name].Plugin.Describe().Version
+		list = append(list, registry.Entry{Name: name, Version: version, SHA256: hash, State: registry.BuiltIn})
 	}
 	thirdParty, listErr := reg.List()
 	list = append(list, thirdParty...)
@@ -82,22 +85,19 @@ func (a *app) pluginList(ctx context.Context) error {
 func writeList(out *cliutil.Text, list []registry.Entry) {
 	var table cliutil.Table
 	for _, p := range list {
-		name, origin := p.Name, p.Origin
+		name, path := p.Name, p.Path
 		// Names and paths of third-party files are untrusted, so quote unusual ones.
 		if sdk.CheckName(name) != "" {
 			name = strconv.QuoteToASCII(name)
 		}
-		if !shell.Printable(origin) {
-			origin = strconv.QuoteToASCII(origin)
+		if !shell.Printable(path) {
+			path = strconv.QuoteToASCII(path)
 		}
 		state := cliutil.Bad(string(p.State))
-		switch p.State {
-		case registry.BuiltIn:
-			state, origin = cliutil.Good(string(p.State)), ""
-		case registry.Locked:
+		if p.State == registry.BuiltIn || p.State == registry.Locked {
 			state = cliutil.Good(string(p.State))
 		}
-		table.Row(name, cmp.Or(p.Version, "-"), state, cmp.Or(p.SHA256, "-"), cliutil.Prose(origin))
+		table.Row(name, cmp.Or(p.Version, "-"), state, cmp.Or(p.SHA256, "-"), cliutil.Prose(path))
 		if p.Reason != "" {
 			table.Detailf("%s", p.Reason)
 		}
@@ -113,11 +113,23 @@ func (a *app) pluginDescribe(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	description, hash, err := a.Service().DescribePlugin(ctx, reg, name)
-	if err != nil {
-		return err
+	if names := reg.Names(); !slices.Contains(names, name) {
+		return cliutil.Usagef("unknown plugin %q; available plugins: %s", name, strings.Join(names, ", "))
 	}
-	return a.PrintText(description, func(out *cliutil.Text) { writeDescription(out, description, hash) })
+	process, err := reg.Start(ctx, name, a.Log.Handler())
+	if err != nil {
+		return pluginError(name, err)
+	}
+	_ = process.Stop() // only the description is needed
+	return a.PrintText(process.Describe(), func(out *cliutil.Text) { writeDescription(out, process.Describe(), process.SHA256()) })
+}
+
+// pluginError adds the exit status to an error from starting or locking a plugin.
+func pluginError(name string, err error) error {
+	if errors.As(err, new(policies.Diagnostics)) || errors.Is(err, registry.ErrNoConfiguration) {
+		return cliutil.Usage(err)
+	}
+	return cliutil.Exit(cliutil.ExitPlugin, fmt.Errorf("plugin %s: %w", name, err))
 }
 
 func writeDescription(out *cliutil.Text, description sdk.Description, hash string) {

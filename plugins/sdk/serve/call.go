@@ -1,0 +1,138 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/plugins/sdk/wire"
+)
+
+type server struct {
+	plugin sdk.Plugin
+	log    *slog.Logger
+}
+
+func newServer(p sdk.Plugin, stderr io.Writer) server {
+	// The host drops the levels that it does not want.
+	return server{p, slog.New(slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))}
+}
+
+// handle serves one call.
+func (s server) handle(_ any, stream grpc.ServerStream) error {
+	var start wire.Message
+	if err := stream.RecvMsg(&start); err != nil {
+		return err
+	}
+	h := &host{stream: stream, log: s.log.With("target", cmp.Or(start.Request.Target.Name, start.Action.QueueManager))}
+	reply, err := s.call(stream.Context(), &start, h)
+	if err != nil {
+		reply = &wire.Message{Error: wire.NewError(err)}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.stream = nil
+	return stream.SendMsg(reply)
+}
+
+func (s server) call(ctx context.Context, start *wire.Message, h *host) (reply *wire.Message, err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			h.log.Error("plugin panicked", "stack", string(debug.Stack()))
+			reply = &wire.Message{Error: &wire.Error{Kind: wire.Panic, Message: fmt.Sprint("panic: ", value)}}
+		}
+	}()
+	var request sdk.Request
+	if start.Method == "Check" || start.Method == "Plan" {
+		if request, err = start.Request.Decode(s.plugin.Describe().Schema); err != nil {
+			return nil, fmt.Errorf("the configuration does not match the plugin's schema: %w", err)
+		}
+	}
+	checker, checks := s.plugin.(sdk.Checker)
+	confirmer, confirms := s.plugin.(sdk.Confirmer)
+	performer, performs := s.plugin.(sdk.Performer)
+	switch {
+	case start.Method == "Describe":
+		description := wire.Description{Description: s.plugin.Describe(), Checks: checks, Confirms: confirms, Performs: performs}
+		return &wire.Message{Description: description}, nil
+	case start.Method == "Check" && checks:
+		return &wire.Message{Diagnostics: checker.Check(ctx, request)}, nil
+	case start.Method == "Plan":
+		plan, err := s.plugin.Plan(ctx, request, h)
+		return &wire.Message{Plan: &plan}, err
+	case start.Method == "Confirm" && confirms:
+		result, err := confirmer.Confirm(ctx, start.Action, h)
+		return &wire.Message{Result: &result}, err
+	case start.Method == "Perform" && performs:
+		result, err := performer.Perform(ctx, start.Action, executor{h})
+		return &wire.Message{Result: &result}, err
+	}
+	return nil, fmt.Errorf("the plugin does not implement %s", start.Method)
+}
+
+// host implements [sdk.Host] on the stream of one call.
+type host struct {
+	log *slog.Logger
+
+	mu     sync.Mutex        // held from a query until its response
+	stream grpc.ServerStream // nil after the call
+}
+
+func (h *host) Log() *slog.Logger { return h.log }
+
+func (h *host) Progress(step string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.stream != nil {
+		_ = h.stream.SendMsg(&wire.Message{Progress: &step}) // the next query or the result fails too
+	}
+}
+
+func (h *host) Query(ctx context.Context, query mq.Query) (mq.Response, error) {
+	return h.roundTrip(ctx, &wire.Message{Query: &query})
+}
+
+func (h *host) roundTrip(ctx context.Context, out *wire.Message) (mq.Response, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.stream == nil {
+		return mq.Response{}, errors.New("the host was used after its call had returned")
+	}
+	if err := ctx.Err(); err != nil {
+		return mq.Response{}, err
+	}
+	var in wire.Message
+	err := h.stream.SendMsg(out)
+	if err == nil {
+		err = h.stream.RecvMsg(&in)
+	}
+	switch {
+	case err != nil:
+		return mq.Response{}, cmp.Or(h.stream.Context().Err(), err)
+	case in.Error != nil:
+		return mq.Response{}, in.Error
+	}
+	// Decoding picks this machine's time zone if the offset matches, but the target's
+	// daylight saving rules may differ.
+	if _, offset := in.At.Zone(); offset != 0 {
+		in.At = in.At.In(time.FixedZone("", offset))
+	}
+	return mq.Response{Body: in.Body, At: in.At}, nil
+}
+
+// executor implements [sdk.Executor].
+type executor struct{ *host }
+
+func (e executor) Do(ctx context.Context, command sdk.Command) (mq.Response, error) {
+	return e.roundTrip(ctx, &wire.Message{Command: &command})
+}

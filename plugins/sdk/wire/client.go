@@ -1,0 +1,218 @@
+package wire
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"google.golang.org/grpc"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// maxQueries limits the queries and commands of one call, because the host caches responses.
+const maxQueries = 100_000
+
+// Client calls a plugin, which it does not trust. It is safe for concurrent use.
+//
+// A querier gets only read-only queries in the languages that the plugin declared, one at a
+// time, and must honour its context. Queriers and callbacks may be nil. An error that the
+// plugin returned is an [*Error].
+type Client struct {
+	conn        *grpc.ClientConn
+	description Description
+}
+
+// CommandFunc sends the command of the action that a plugin is performing.
+type CommandFunc = func(context.Context, sdk.Command) (mq.Response, error)
+
+// RefusalObserver is a querier that wants to know of the queries and commands that were
+// refused before they reached it. A plugin that sends them is faulty or malicious.
+type RefusalObserver interface{ RecordRefusal(*mq.RefusedError) }
+
+// NewClient asks the plugin on conn for its description.
+func NewClient(ctx context.Context, conn *grpc.ClientConn) (*Client, error) {
+	c := &Client{conn: conn}
+	reply, err := c.call(ctx, &Message{Method: "Describe"}, callbacks{})
+	if err != nil {
+		return nil, fmt.Errorf("requesting the description: %w", err)
+	}
+	c.description = reply.Description
+	return c, nil
+}
+
+// Describe returns the description that the plugin gave at startup.
+func (c *Client) Describe() sdk.Description { return c.description.Description }
+
+// Confirms reports whether the plugin implements Confirm.
+func (c *Client) Confirms() bool { return c.description.Confirms }
+
+// Performs reports whether the plugin implements Perform.
+func (c *Client) Performs() bool { return c.description.Performs }
+
+// Check validates a configuration, if the plugin implements Check.
+func (c *Client) Check(ctx context.Context, request sdk.Request) ([]sdk.Diagnostic, error) {
+	if !c.description.Checks {
+		return nil, nil
+	}
+	reply, err := c.call(ctx, &Message{Method: "Check", Request: encodeRequest(request)}, callbacks{})
+	if err != nil {
+		return nil, err
+	}
+	return reply.Diagnostics, nil
+}
+
+// Plan asks the plugin to plan for one target.
+func (c *Client) Plan(ctx context.Context, request sdk.Request, querier mq.Querier, progress func(string)) (sdk.Plan, error) {
+	reply, err := c.call(ctx, &Message{Method: "Plan", Request: encodeRequest(request)}, callbacks{querier: querier, progress: progress})
+	if err == nil {
+		err = c.validate(reply.Plan)
+	}
+	if err != nil {
+		return sdk.Plan{}, err
+	}
+	return *reply.Plan, nil
+}
+
+func (c *Client) validate(plan *sdk.Plan) error {
+	if plan == nil {
+		return errors.New("the plugin returned no plan")
+	}
+	for _, m := range plan.Decision.Managers {
+		if len(m.Verdicts) != len(m.Inventory.Segments) {
+			return fmt.Errorf("the plan for %.100q has %d verdicts for %d segments; each segment needs exactly one",
+				m.Inventory.QueueManager, len(m.Verdicts), len(m.Inventory.Segments))
+		}
+	}
+	for _, action := range plan.Actions {
+		if !slices.Contains(c.description.Actions, action.Kind) {
+			return fmt.Errorf("action %.100q has kind %.100q, which the plugin does not declare", action.ID, action.Kind)
+		}
+	}
+	return sdk.ValidateCharts(plan.Charts)
+}
+
+// Confirm asks the plugin whether an action has taken effect.
+func (c *Client) Confirm(ctx context.Context, action sdk.Action, querier mq.Querier, progress func(string)) (sdk.Result, error) {
+	return c.callAction(ctx, "Confirm", action, callbacks{querier: querier, progress: progress})
+}
+
+// Perform asks the plugin to run a custom action. Only the action's exact command reaches do.
+func (c *Client) Perform(ctx context.Context, action sdk.Action, querier mq.Querier,
+	do CommandFunc, progress func(string)) (sdk.Result, error) {
+	return c.callAction(ctx, "Perform", action, callbacks{querier, do, progress})
+}
+
+func (c *Client) callAction(ctx context.Context, method string, action sdk.Action, host callbacks) (sdk.Result, error) {
+	reply, err := c.call(ctx, &Message{Method: method, Action: action}, host)
+	switch {
+	case err != nil:
+		return sdk.Result{}, err
+	case reply.Result == nil:
+		return sdk.Result{}, errNoResult
+	case reply.Result.Action != "" && reply.Result.Action != action.ID:
+		return sdk.Result{}, fmt.Errorf("the result is for action %.100q, not %q", reply.Result.Action, action.ID)
+	}
+	reply.Result.Action = action.ID
+	return *reply.Result, nil
+}
+
+var errNoResult = errors.New("the plugin returned no result")
+
+// call sends start, serves the plugin's messages and returns its last one.
+func (c *Client) call(ctx context.Context, start *Message, host callbacks) (*Message, error) {
+	// The plugin is not told the deadline. Its timer could fire before the host's, and the
+	// host would then accept an incomplete plan.
+	streamCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	stream, err := c.conn.NewStream(streamCtx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/"+Service+"/"+Stream,
+		grpc.CallContentSubtype(codec{}.Name()), grpc.MaxCallRecvMsgSize(MaxMessageSize))
+	out := start
+	for range maxQueries {
+		var in *Message
+		if err == nil && ctx.Err() == nil {
+			in, err = exchange(stream, out, host.progress)
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case err != nil:
+			return nil, err
+		case in.Error != nil:
+			return nil, in.Error
+		case in.Query != nil:
+			out = responseMessage(host.query(ctx, *in.Query, c.Describe()))
+		case in.Command != nil:
+			out = responseMessage(host.command(ctx, *in.Command, start.Action))
+		default:
+			return in, nil
+		}
+	}
+	return nil, fmt.Errorf("the plugin reached the limit of %d queries", maxQueries)
+}
+
+// exchange sends a message and returns the next one that is not a progress report.
+func exchange(stream grpc.ClientStream, out *Message, progress func(string)) (*Message, error) {
+	if err := stream.SendMsg(out); err != nil && !errors.Is(err, io.EOF) { // after EOF, RecvMsg has the cause
+		return nil, err
+	}
+	for {
+		in := new(Message)
+		switch err := stream.RecvMsg(in); {
+		case errors.Is(err, io.EOF):
+			return nil, errNoResult
+		case err != nil || in.Progress == nil:
+			return in, err
+		case progress != nil:
+			progress(*in.Progress)
+		}
+	}
+}
+
+func responseMessage(response mq.Response, err error) *Message {
+	if err != nil {
+		return &Message{Error: NewError(err)}
+	}
+	return &Message{At: response.At, Body: response.Body}
+}
+
+// callbacks serve the plugin during one call.
+type callbacks struct {
+	querier  mq.Querier
+	do       CommandFunc
+	progress func(string)
+}
+
+func (c callbacks) query(ctx context.Context, query mq.Query, plugin sdk.Description) (mq.Response, error) {
+	if !slices.Contains(plugin.Languages, query.Language) {
+		return mq.Response{}, c.refuse(query, fmt.Sprintf("the plugin does not declare the query language %.20q", query.Language))
+	}
+	if err := classify.CheckPluginQuery(query); err != nil {
+		return mq.Response{}, c.refuse(query, err.Error())
+	}
+	if c.querier == nil {
+		return mq.Response{}, &mq.NoResponseError{Query: query}
+	}
+	return c.querier.Query(ctx, query)
+}
+
+func (c callbacks) command(ctx context.Context, command sdk.Command, action sdk.Action) (mq.Response, error) {
+	if c.do == nil || command == (sdk.Command{}) || command != action.Command {
+		query := mq.Query{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
+		return mq.Response{}, c.refuse(query, "not the command of the action being performed")
+	}
+	return c.do(ctx, command)
+}
+
+func (c callbacks) refuse(query mq.Query, reason string) error {
+	refused := &mq.RefusedError{Query: query, Reason: reason}
+	if observer, ok := c.querier.(RefusalObserver); ok {
+		observer.RecordRefusal(refused)
+	}
+	return refused
+}
